@@ -66,8 +66,12 @@ func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.m.Hash
 
 func (p *peerService) Live() []peer.Live { return ownLive(p.live) }
 
-func (p *peerService) Frames(ctx context.Context, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
-	return p.reader.DiskFrames(ctx, disk, want, links, w)
+func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
+	var region gallery.RegionName // none yet, of a node that this one's state does not know
+	if n := p.n.m.View().Node(to); n != nil {
+		region = n.Region
+	}
+	return p.reader.DiskFrames(ctx, region, disk, want, links, w)
 }
 
 func (p *peerService) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have {

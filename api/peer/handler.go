@@ -123,7 +123,7 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	out := wire.NewWriter(way)
 	// What is read from the store passes by every limit: then there is no link.
-	err = h.s.Frames(r.Context(), asked.Disk, want, asked.Links && way.Free, out)
+	err = h.s.Frames(r.Context(), nodeOf(r.Context()), asked.Disk, want, asked.Links && way.Free, out)
 	if err == nil {
 		err = out.End()
 	}

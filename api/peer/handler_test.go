@@ -46,7 +46,7 @@ func (s *service) Have(ctx context.Context, d gallery.DiskID, m replicate.Mark) 
 	return s.have(ctx, d, m)
 }
 
-func (s *service) Frames(ctx context.Context, d gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
+func (s *service) Frames(ctx context.Context, _ gallery.NodeID, d gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
 	return s.frames(ctx, d, want, links, w)
 }
 

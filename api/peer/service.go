@@ -30,10 +30,10 @@ type Service interface {
 	// Have returns the pieces of a disk whose copy is being made here, announced after m. It waits a few seconds for
 	// some. A disk of which no copy is made here has none.
 	Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have
-	// Frames writes frames that hold the wanted chunks of a disk that is whole here, or of which a copy is being made. It
+	// Frames writes, for another node, frames that hold the wanted chunks of a disk that is whole here, or of which a copy is being made. It
 	// ends a stream with CodeBusy where too many are sent to already, before the first frame. With links it may write links to
 	// frames in its store instead.
-	Frames(ctx context.Context, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error
+	Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error
 	// Outgoing returns w at the pace of what may go to a node; it may wait.
 	Outgoing(ctx context.Context, to gallery.NodeID, r Asked, w io.Writer) (Way, error)
 	// Shares notes what a node says of its limits, and returns what this one says to it.

@@ -39,21 +39,17 @@ type Options struct {
 	Linked func(id gallery.StoreID, clients bool) bool // whether links to a store's objects are given to clients, or to other regions
 }
 
-// The bounds of what is sent to other nodes. Each answer under way reads through some MiB of the pool; more of them
-// at once than that would wait for each other with their connections idle.
-const (
-	maxSending = 24
-	busyFor    = 300 * time.Millisecond
-)
+// busyFor is when a node is to ask again that got no place.
+const busyFor = 300 * time.Millisecond
 
 // Reader is safe for use by many goroutines.
 type Reader struct {
 	o       Options
-	sending chan struct{} // holds one element for each answer to a node
+	sending *places
 }
 
 // New returns a Reader.
-func New(o Options) *Reader { return &Reader{o: o, sending: make(chan struct{}, maxSending)} }
+func New(o Options) *Reader { return &Reader{o: o, sending: newPlaces()} }
 
 // Tree implements data.Disks.
 func (r *Reader) Tree(ctx context.Context, d data.Version, w *wire.Writer) error {
@@ -101,18 +97,16 @@ func asked(asks []data.Ask) []serve.Ask {
 
 // DiskFrames writes frames for another node, which may read all of the domain. Of a copy that is being made here it
 // sends what is there, and so of one that is no longer whole. Where the other node can follow links, it gets such
-// to what it can read from the store. The error is a *replicate.Busy, and nothing was written, where too many are sent to already.
-func (r *Reader) DiskFrames(ctx context.Context, id gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
+// to what it can read from the store. to is the other node's region. The error is a *replicate.Busy, and nothing was written, where too many are sent to already.
+func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
 	disk := r.o.State().Disk(id)
 	if disk == nil {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
 	}
-	select {
-	case r.sending <- struct{}{}:
-		defer func() { <-r.sending }()
-	default:
+	if !r.sending.take(to) {
 		return &replicate.Busy{After: busyFor}
 	}
+	defer r.sending.give(to)
 	view, store, err := r.whole(ctx, disk)
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {

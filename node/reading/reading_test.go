@@ -54,11 +54,11 @@ func TestAFullNodeSaysThatItIsBusy(t *testing.T) {
 		defer r.o.Seeds.Begin(disk, h, replicate.NewShare(1)).End()
 		ask := func() (int, error) {
 			var out bytes.Buffer
-			err := r.DiskFrames(t.Context(), disk, make([]chunk.ID, 1), false, wire.NewWriter(&out))
+			err := r.DiskFrames(t.Context(), "b", disk, make([]chunk.ID, 1), false, wire.NewWriter(&out))
 			return out.Len(), err
 		}
 		var work sync.WaitGroup
-		for range maxSending {
+		for range alone {
 			work.Go(func() {
 				if _, err := ask(); err != nil {
 					t.Error(err)
