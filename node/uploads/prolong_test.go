@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -90,13 +92,68 @@ func TestAFullNodeHasOthersWait(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		if _, err := u.await(t.Context(), "new"); !errors.Is(err, errFull) || time.Since(began) != queueTime {
+		if _, err := u.await(t.Context(), "new", time.Now()); !errors.Is(err, errFull) || time.Since(began) != queueTime {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 		time.AfterFunc(time.Second, func() { u.drop("a", first) })
 		began = time.Now()
-		if _, err := u.await(t.Context(), "new"); err != nil || time.Since(began) != time.Second {
+		if _, err := u.await(t.Context(), "new", time.Now()); err != nil || time.Since(began) != time.Second {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
+}
+
+// TestTheOldestUploadComesFirst: whoever has waited elsewhere, or came back, goes before those that were opened later; and who gives up holds nobody up.
+func TestTheOldestUploadComesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := New(Options{Now: time.Now})
+		var held []*session
+		for i := range MaxSessions {
+			s, err := u.claim(gallery.UploadID(rune('a' + i)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			held = append(held, s)
+		}
+		opened := time.Now()
+		gone, giveUp := context.WithCancel(t.Context())
+		var got []gallery.UploadID
+		var wg sync.WaitGroup
+		wait := func(ctx context.Context, id gallery.UploadID, after time.Duration) {
+			wg.Go(func() {
+				if _, err := u.await(ctx, id, opened.Add(after)); err == nil {
+					got = append(got, id) // one at a time, as places become free
+				}
+			})
+			synctest.Wait()
+		}
+		wait(t.Context(), "third", 3*time.Minute)
+		wait(t.Context(), "second", 2*time.Minute)
+		wait(gone, "gone", 0)
+		wait(t.Context(), "first", time.Minute)
+		giveUp()
+		synctest.Wait()
+		for i := range 3 {
+			u.drop(gallery.UploadID(rune('a'+i)), held[i])
+			synctest.Wait()
+		}
+		wg.Wait()
+		if want := []gallery.UploadID{"first", "second", "third"}; !slices.Equal(got, want) {
+			t.Errorf("places went to %v, want %v", got, want)
+		}
+	})
+}
+
+// TestWhoHasAPlaceIsNotAhead: between getting its place and leaving the queue an upload counts once.
+func TestWhoHasAPlaceIsNotAhead(t *testing.T) {
+	u := New(Options{Now: time.Now})
+	for i := range MaxSessions - 1 {
+		if _, err := u.claim(gallery.UploadID(rune('a' + i))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	u.waiting["a"] = time.Now().Add(-time.Minute)
+	if _, err := u.claim("next"); err != nil {
+		t.Errorf("with one place free: %v", err)
+	}
 }

@@ -10,8 +10,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"golang.org/x/sync/semaphore"
-
 	"loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/command"
@@ -48,7 +46,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err := u.ours(row); err != nil {
 		return v1.Upload{}, err
 	}
-	s, err := u.await(ctx, id)
+	s, err := u.await(ctx, id, row.Created)
 	if err != nil {
 		return v1.Upload{}, err
 	}
@@ -72,98 +70,6 @@ func (u *Uploads) ours(row *gallery.Upload) error {
 	}
 	return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: string(row.ID),
 		Message: fmt.Sprintf("belongs to region %s; this node is in %s", row.Region, u.o.Region)}
-}
-
-// queueTime is how long an upload waits for a place at this node before its client is sent to look elsewhere, and placeEvery how often it looks whether one has become idle.
-const (
-	queueTime  = 20 * time.Second
-	placeEvery = 5 * time.Second
-)
-
-// await is claim that waits while the node is full.
-func (u *Uploads) await(ctx context.Context, id gallery.UploadID) (*session, error) {
-	over := time.After(queueTime)
-	for {
-		u.mu.Lock()
-		freed := u.freed
-		u.mu.Unlock()
-		s, err := u.claim(id)
-		if !errors.Is(err, errFull) {
-			return s, err
-		}
-		select {
-		case <-freed:
-		case <-time.After(placeEvery):
-		case <-over:
-			return nil, err
-		case <-ctx.Done():
-			return nil, err
-		}
-	}
-}
-
-// removeLocked takes a session out of the uploads; u.mu is held.
-func (u *Uploads) removeLocked(id gallery.UploadID) {
-	delete(u.sessions, id)
-	u.freeLocked()
-}
-
-func (u *Uploads) freeLocked() {
-	close(u.freed)
-	u.freed = make(chan struct{})
-}
-
-// errFull: each open upload holds buffers.
-var errFull = fmt.Errorf("this node has %d uploads open, its most; try again later", MaxSessions)
-
-// claim returns the upload's session, an empty one where there is none.
-func (u *Uploads) claim(id gallery.UploadID) (*session, error) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	s := u.sessions[id]
-	if s == nil {
-		if u.closed {
-			return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Message: "the node is stopping"}
-		}
-		if len(u.sessions) >= MaxSessions && !u.yieldLocked() {
-			return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Field: v1.TargetUploads, Err: errFull}
-		}
-		s = &session{used: u.o.Now(), turn: semaphore.NewWeighted(1)}
-		u.sessions[id] = s
-	}
-	s.users++
-	return s, nil
-}
-
-func (u *Uploads) leave(s *session) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	s.users--
-}
-
-// worked notes that a client got on with its upload: who only asks about one does not keep it open.
-func (u *Uploads) worked(s *session) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	s.used = u.o.Now()
-}
-
-// yieldLocked has the session that has been idle for longest give its place to another upload, if it is idle for a minute: what is durable is gone on with when its client
-// comes back. u.mu is held.
-func (u *Uploads) yieldLocked() bool {
-	var idlest gallery.UploadID
-	for id, s := range u.sessions {
-		if s.users == 0 && u.o.Now().Sub(s.used) >= time.Minute && (idlest == "" || s.used.Before(u.sessions[idlest].used)) {
-			idlest = id
-		}
-	}
-	if idlest == "" {
-		return false
-	}
-	old := u.sessions[idlest]
-	u.removeLocked(idlest)
-	u.closing.Go(func() { u.shut(old) })
-	return true
 }
 
 func (u *Uploads) drop(id gallery.UploadID, s *session) {

@@ -75,9 +75,10 @@ type Uploads struct {
 
 	mu       sync.Mutex
 	sessions map[gallery.UploadID]*session
-	granted  map[gallery.UploadID]grant // claims of this process that no session uses yet
-	renewing map[gallery.UploadID]bool  // claims that are being replaced
-	freed    chan struct{}              // closed, and made anew, when a session has left, or none is opened any more
+	granted  map[gallery.UploadID]grant     // claims of this process that no session uses yet
+	renewing map[gallery.UploadID]bool      // claims that are being replaced
+	waiting  map[gallery.UploadID]time.Time // for a place: when they were opened
+	freed    chan struct{}                  // closed, and made anew, when a session has left, or none is opened any more
 	closed   bool
 	closing  sync.WaitGroup // sessions that ended aside
 }
@@ -103,7 +104,8 @@ type session struct {
 
 // New returns no uploads; Run tends them.
 func New(o Options) *Uploads {
-	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{}, renewing: map[gallery.UploadID]bool{}, freed: make(chan struct{})}
+	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{}, renewing: map[gallery.UploadID]bool{},
+		waiting: map[gallery.UploadID]time.Time{}, freed: make(chan struct{})}
 }
 
 // Run closes sessions that nobody uses, until ctx ends; then it closes them all.
