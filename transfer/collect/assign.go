@@ -2,6 +2,7 @@ package collect
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -88,10 +89,10 @@ type assigner struct {
 
 // assign deals the live chunks out to packs: those of the writer first, then the view's, newest first. Every chunk goes to the first pack
 // that lists it. pass is another number each time.
-func (m *marks) assign(o Options, pass uint64, v *repository.View, spared func(uint64) bool) (*assignment, error) {
+func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repository.View, spared func(uint64) bool) (*assignment, error) {
 	a := &assigner{m: m, spared: spared, pass: pass, assignment: &assignment{packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
 		purge: o.Purge, mostDead: o.MostDead}}
-	err := o.Writer.Packs(func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
+	err := o.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
 	a.written = a.number
 	if err == nil {
 		err = v.Packs(a.pack)

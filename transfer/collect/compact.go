@@ -51,7 +51,7 @@ func (r *Run) compact(ctx context.Context) error {
 		return err
 	}
 	r.report.Written = r.Writer.Stats().ObjectBytes
-	return r.assign()
+	return r.assign(ctx)
 }
 
 // compactor gathers live chunks of frames that are mostly dead into new frames.

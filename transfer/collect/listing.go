@@ -132,7 +132,7 @@ func (l *listing) ask(ctx context.Context) error {
 		}
 		return l.now.packs.Add(place, v|packSeen)
 	}
-	if err := l.Writer.Packs(one); err != nil {
+	if err := l.Writer.Packs(ctx, one); err != nil {
 		return err
 	}
 	return l.view.Packs(func(_ int, p index.Pack, d *pack.Directory) error { return one(p, d) })

@@ -141,14 +141,14 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 		err = r.marks.mark(ctx, view, s)
 	}
 	if err == nil {
-		err = r.assign()
+		err = r.assign(ctx)
 	}
 	return err
 }
 
-func (r *Run) assign() error {
+func (r *Run) assign(ctx context.Context) error {
 	r.pass++
-	now, err := r.marks.assign(r.Options, r.pass, r.view, r.spared)
+	now, err := r.marks.assign(ctx, r.Options, r.pass, r.view, r.spared)
 	if err != nil {
 		return err
 	}

@@ -80,8 +80,10 @@ func (w *Writer) adoptPacks(ctx context.Context, kind pack.Kind, epoch uint64, s
 	if err != nil {
 		return found, err
 	}
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
+	if err := w.indexing.Acquire(ctx, 1); err != nil {
+		return found, err
+	}
+	defer w.indexing.Release(1)
 	return found, w.spillIfLarge()
 }
 

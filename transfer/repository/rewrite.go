@@ -11,9 +11,11 @@ import (
 )
 
 // Packs calls fn for every pack that the Writer's uploaded segments list.
-func (w *Writer) Packs(fn func(index.Pack, *pack.Directory) error) error {
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
+func (w *Writer) Packs(ctx context.Context, fn func(index.Pack, *pack.Directory) error) error {
+	if err := w.indexing.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer w.indexing.Release(1)
 	w.mu.RLock()
 	own := w.uploaded
 	w.mu.RUnlock()
@@ -28,8 +30,10 @@ func (w *Writer) Packs(fn func(index.Pack, *pack.Directory) error) error {
 // Rewrite makes segments that list the packs of some live segments of a view (by number in its Refs) but those that keep refuses, and
 // everything that this Writer's own segments list. It returns what the log is told: segments to add and live ones to remove. Call it after Segment.
 func (w *Writer) Rewrite(ctx context.Context, v *View, which []int, keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
+	if err := w.indexing.Acquire(ctx, 1); err != nil {
+		return nil, nil, err
+	}
+	defer w.indexing.Release(1)
 	var all []*index.Segment
 	w.mu.RLock()
 	for _, s := range w.uploaded {

@@ -30,8 +30,10 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 	if len(picked)+len(own) < tidyAt {
 		return Tidy{Own: own, Add: own}, nil
 	}
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
+	if err := w.indexing.Acquire(ctx, 1); err != nil {
+		return Tidy{}, err
+	}
+	defer w.indexing.Release(1)
 	w.mu.Lock()
 	var all []*index.Segment
 	for _, s := range w.uploaded {

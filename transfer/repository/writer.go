@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"loggia/internal/digest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -68,7 +70,7 @@ type Writer struct {
 	nodes  *nodeFramer
 	dir    string // of local segment files
 
-	indexing sync.Mutex // held while segments are written; before mu
+	indexing *semaphore.Weighted // 1: held while segments are written; before mu
 
 	mu       sync.RWMutex
 	filling  map[stream]*openPack
@@ -134,7 +136,7 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 	}
 	w := &Writer{repo: r, opts: o, slots: make(chan struct{}, o.InFlight+2), turn: make(chan struct{}, 1),
 		cache: r.cache(), filling: make(map[stream]*openPack), open: make(map[*openPack]struct{}),
-		recent: index.NewMemory()}
+		recent: index.NewMemory(), indexing: semaphore.NewWeighted(1)}
 	var err error
 	if w.dir, err = r.writerDir(); err != nil {
 		return nil, err
@@ -456,8 +458,10 @@ func (w *Writer) Close() error {
 	w.closed = true
 	w.mu.Unlock()
 	w.work.Wait()
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
+	if err := w.indexing.Acquire(context.Background(), 1); err != nil {
+		return err // never
+	}
+	defer w.indexing.Release(1)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for p := range w.open {

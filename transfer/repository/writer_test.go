@@ -320,6 +320,9 @@ func TestNoSegmentOfPacksThatFail(t *testing.T) {
 	if _, err := w.Segment(t.Context()); !errors.Is(err, blobstore.ErrFull) {
 		t.Errorf("Segment: %v, want ErrFull", err)
 	}
+	if err := w.Close(); err != nil { // other packs may still be on their way
+		t.Fatal(err)
+	}
 	if slices.ContainsFunc(g.store.puts, func(key string) bool { return strings.Contains(key, "/i/") }) {
 		t.Errorf("a segment was written: %v", g.store.puts)
 	}

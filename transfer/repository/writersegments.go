@@ -17,8 +17,10 @@ const mergeAt = 8
 // Segment makes everything that was added before the call durable, lists it in segments, and what was adopted too, and returns every
 // segment of this Writer that counts, the oldest first. The index is made while the last packs are on their way, and written behind them.
 func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
+	if err := w.indexing.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer w.indexing.Release(1)
 	sent, err := w.sendAll(ctx)
 	if err != nil {
 		return nil, err
@@ -169,8 +171,10 @@ func (w *Writer) uploadSegment(ctx context.Context, ref SegmentRef, s *index.Seg
 
 // spillAside bounds the memory of the index; a failure ends the Writer.
 func (w *Writer) spillAside() {
-	w.indexing.Lock()
-	defer w.indexing.Unlock()
+	if w.indexing.Acquire(w.ctx, 1) != nil {
+		return // it has ended
+	}
+	defer w.indexing.Release(1)
 	w.mu.Lock()
 	enough := w.recent.Chunks() > spillChunks
 	w.mu.Unlock()
