@@ -16,8 +16,8 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Disk is one disk of a version as package pull wants it. A request that breaks is sent again, to
-// another node where there is one; frames that came twice are harmless.
+// Disk is one disk of a version as package pull wants it. Where an answer breaks the rest is asked for, of
+// another node where there is one.
 type Disk struct {
 	c    *Client
 	path string
@@ -165,11 +165,25 @@ func (t *tree) Close() error {
 
 // Fetch implements pull.Source.
 func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn func(stored []byte, refs []chunk.Ref) error) error {
-	body, err := asking(want)
-	if err != nil {
-		return err
+	left := owe(want)
+	take := func(stored []byte, refs []chunk.Ref) error {
+		if err := fn(stored, refs); err != nil {
+			return err
+		}
+		left.settle(refs)
+		return nil
 	}
-	return d.again(ctx, func(node int64) error { return d.fetch(ctx, node, body, checked, fn) })
+	return d.again(ctx, func(node int64) error {
+		rest := left.rest()
+		if len(rest) == 0 { // only the answer's end was lost
+			return nil
+		}
+		body, err := asking(rest)
+		if err != nil {
+			return err
+		}
+		return d.fetch(ctx, node, body, checked, take)
+	})
 }
 
 func (d *Disk) fetch(ctx context.Context, node int64, body []byte, checked bool, fn func(stored []byte, refs []chunk.Ref) error) error {

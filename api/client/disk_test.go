@@ -6,12 +6,16 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
+	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
+	"loggia/transfer/pull"
 	"loggia/transfer/wire"
 )
 
@@ -88,4 +92,55 @@ func TestAPullLeavesNodes(t *testing.T) {
 			}
 		})
 	}
+}
+
+// brittle is a node whose every answer breaks behind the frame of the first chunk that was asked for.
+type brittle struct{ asked []int } // chunks, in each request
+
+func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
+	var ids []chunk.ID
+	for in := wire.NewReader(r.Body, make([]byte, usualRecord)); ; {
+		rec, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, rec.IDs...)
+	}
+	n.asked = append(n.asked, len(ids))
+	stored, _, err := frame.Encode(nil, []byte("x"), nil)
+	if err != nil {
+		return nil, err
+	}
+	var answer bytes.Buffer
+	if err := wire.NewWriter(&answer).Frame([]chunk.Ref{{ID: ids[0], Length: 1}}, stored); err != nil {
+		return nil, err
+	}
+	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(&answer)}, nil
+}
+
+// TestABrokenAnswerIsNotFetchedAgain: what came before a break is not asked for again, so a pull ends also where no answer ever does.
+func TestABrokenAnswerIsNotFetchedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, err := New(Options{Addresses: []string{"https://brittle"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := &brittle{}
+		c.http.Transport = n
+		want := []pull.Want{{Span: 0, IDs: []chunk.ID{{1}, {2}}}, {Span: 7, IDs: []chunk.ID{{3}}}}
+		var came []chunk.ID
+		err = c.Disk("g", "i", "1.0.0", -1).Fetch(t.Context(), want, false, func(_ []byte, refs []chunk.Ref) error {
+			came = append(came, refs[0].ID)
+			return nil
+		})
+		if err != nil || !slices.Equal(came, []chunk.ID{{1}, {2}, {3}}) || !slices.Equal(n.asked, []int{3, 2, 1}) {
+			t.Errorf("%v: %d frames came for requests of %v chunks, want 3 for 3, 2 and 1", err, len(came), n.asked)
+		}
+		if !slices.Equal(want[0].IDs, []chunk.ID{{1}, {2}}) {
+			t.Errorf("the caller's list was changed: %v", want)
+		}
+	})
 }

@@ -30,7 +30,7 @@ func (f *fetcher) fromDirect(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// rest is what is left of the job, in requests of a size to be sent again.
+// rest is what is left of the job, in requests of the size that the source is asked for.
 func (f *fetcher) rest() (requests [][]Want) {
 	part := newJob(sourceLimit(f.wire.Load(), f.fetched.Load()))
 	for _, w := range f.job.want {

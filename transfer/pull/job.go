@@ -7,8 +7,8 @@ import (
 	"loggia/transfer/idmap"
 )
 
-// jobStored bounds the stored bytes that one request asks for, as far as what came so far tells: what a broken connection costs, times
-// the requests in flight, stays below 64 MiB. Smaller requests would halve more frames at their borders. jobPlain bounds the plain ones.
+// jobStored bounds the stored bytes that one request asks for, as far as what came so far tells: the requests in flight end at about the
+// same time. Smaller requests would halve more frames at their borders. jobPlain bounds the plain ones.
 const (
 	jobStored = 16 << 20
 	jobPlain  = 32 << 20
@@ -42,7 +42,7 @@ func (w *wanted) place(at int64) {
 
 func newJob(limit int64) *job { return &job{limit: limit} }
 
-// jobLimit is where a job is full. Where chunks are looked for past the source, and some came so, a connection that breaks costs one request of several,
+// jobLimit is where a job is full. Where chunks are looked for past the source, and some came so, a job is several requests,
 // and the fewer borders there are the more neighbours are one request.
 func (p *puller) jobLimit() int64 {
 	if p.o.Direct != nil && (p.direct.Load() > 0 || p.wire.Load() == 0) {
@@ -92,7 +92,7 @@ func (j *job) take(o *job) {
 }
 
 // wasteLimit is how many stored bytes may come in a row of which nothing is wanted: a source that tries
-// again after a break repeats what came before it, and does so a few times.
+// again after a break may repeat what came before it, and do so a few times.
 func (j *job) wasteLimit() int64 { return 16*j.plain + 16<<20 }
 
 // gather joins small jobs as long as nobody is free to fetch them.
