@@ -24,7 +24,7 @@ FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
-.PHONY: help build test test-clients test-devices demo bench bench-peers bench-fanout bench-longpipe bench-nightly bench-memory lint fuzz faults faults-ci faults-sources pace simulate planted tools clean
+.PHONY: help build test test-clients test-devices demo bench bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-many profiles lint fuzz faults faults-ci faults-sources pace simulate planted tools clean
 .DEFAULT_GOAL := help
 
 help: ## this list
@@ -66,6 +66,9 @@ bench-peers: build ## Loggia beside zstd, restic, kopia, desync, mc, rclone, aws
 	@scripts/images.sh - v1 v2 v2b rand sparse
 	@$(GO) run ./testing/peers -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
 
+profiles: ## where each job spends processor time, heap and waiting, in the command and in the nodes (STORE as above)
+	@$(MAKE) --no-print-directory bench-peers ARGS='-profiles -tools loggia -jobs pull-v1-links,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'
+
 bench-fanout: build ## one origin, four regions, equal lines: what the origin sends, when the last is done (ARGS: flags)
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/fanout -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/fanout $(ARGS)
@@ -89,11 +92,11 @@ bench-many: build ## thousands of small versions, many at once: whether publishe
 
 faults: build ## kill and cut things, many times each
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/faultlab -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES)
+	@$(GO) run ./testing/faultlab -loggia $(LOGGIA_BIN) -json $(BENCH_OUT)/faults/faults.json $(ARGS)
 
 faults-ci: build ## each kind of fault once
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/faultlab -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -once
+	@$(GO) run ./testing/faultlab -loggia $(LOGGIA_BIN) -once
 
 faults-sources: build ## kill -9 of a source and of the target of a copy that has two sources
 	@scripts/setup.sh demo

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"loggia/testing/measure"
 )
 
 // lab is one run of the faults.
@@ -24,15 +26,17 @@ type lab struct {
 	count  int
 	rng    *rand.Rand
 	failed []string
+	out    string // file of resent; empty: none
+	resent measure.Verdicts
 }
 
 func main() {
 	loggia := flag.String("loggia", "bin/loggia", "the binary")
 	once := flag.Bool("once", false, "each kind of fault once")
 	count := flag.Int("count", 20, "how often each kind of fault")
-	only := flag.String("only", "cli,source,target,leader,stop", "kinds of faults: these, and many-source, many-target of a copy with two sources")
+	only := flag.String("only", "cli,pull,source,target,leader,stop", "kinds of faults: these, and many-source, many-target of a copy with two sources")
 	seed := flag.Uint64("seed", seedFrom(os.Getenv("LOGGIA_SEED")), "of the random moments (LOGGIA_SEED)")
-	flag.String("images", "", "not used: the images are made here, and do not compress")
+	out := flag.String("json", "", "file for the verdicts on what was sent again")
 	flag.Parse()
 	if *once {
 		*count = 1
@@ -40,7 +44,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	fmt.Printf("seed %d (LOGGIA_SEED=%d repeats the moments)\n", *seed, *seed)
-	l := &lab{ctx: ctx, count: *count, rng: rand.New(rand.NewPCG(*seed, 1))}
+	l := &lab{ctx: ctx, count: *count, out: *out, rng: rand.New(rand.NewPCG(*seed, 1))}
 	if err := l.run(*loggia, strings.Split(*only, ",")); err != nil {
 		fmt.Fprintln(os.Stderr, "faultlab: FAILED: "+err.Error())
 		os.Exit(1)
@@ -71,14 +75,14 @@ func (l *lab) run(loggia string, kinds []string) (err error) {
 	var transfers, elections, sources []string
 	for _, k := range kinds {
 		switch k {
-		case "cli", "source", "target":
+		case "cli", "pull", "source", "target":
 			transfers = append(transfers, k)
 		case "leader", "stop":
 			elections = append(elections, k)
 		case "many-source", "many-target":
 			sources = append(sources, k)
 		default:
-			return fmt.Errorf("--only: %q: must be cli, source, target, many-source, many-target, leader or stop", k)
+			return fmt.Errorf("--only: %q: must be cli, pull, source, target, many-source, many-target, leader or stop", k)
 		}
 	}
 	if len(transfers) > 0 {
@@ -93,6 +97,11 @@ func (l *lab) run(loggia string, kinds []string) (err error) {
 	}
 	if len(elections) > 0 {
 		if err := l.elections(elections); err != nil {
+			return err
+		}
+	}
+	if l.out != "" {
+		if err := measure.WriteJSON(l.out, l.resent); err != nil {
 			return err
 		}
 	}

@@ -118,9 +118,8 @@ func (s *sourcesLab) kind(kind string) error {
 		}
 		fmt.Printf("   %-7s killed at %2.0f %%  %5.1f MiB sent again, done after %s%s\n", who, 100*k.at, float64(k.again)/(1<<20), time.Since(began).Round(100*time.Millisecond), note)
 	}
-	worst := slices.Max(again)
-	s.check(worst <= limit, "kill -9 of %s, %d sources: %d times between %.0f and %.0f %%, worst %.1f MiB of stored bytes sent again (at most %d MiB), all verified, longest %s",
-		map[string]string{"many-source": "the source that sends most", "many-target": "the target node"}[kind], len(s.holders), len(again), 100*earliest, 100*latest, float64(worst)/(1<<20), limit>>20, slices.Max(took).Round(100*time.Millisecond))
+	victim := map[string]string{"many-source": "the source that sends most", "many-target": "the target node"}[kind]
+	s.checkKills(fmt.Sprintf("%s, %d sources", victim, len(s.holders)), again, took)
 	return nil
 }
 

@@ -91,12 +91,38 @@ func (t *transferLab) calibrate() error {
 	}
 	t.overhead["publish"] = float64(t.sent(client, source)-up) / diskSize
 	t.overhead["replicate"] = float64(t.sent(source, target)-across) / diskSize
-	fmt.Printf("undisturbed, a stored byte costs %.3f bytes on the link in a publish, %.3f in a replication\n", t.overhead["publish"], t.overhead["replicate"])
+	down := t.sent(source, client)
+	if err := t.pull(name).Run(); err != nil {
+		return err
+	}
+	t.overhead["pull"] = float64(t.sent(source, client)-down) / diskSize
+	fmt.Printf("undisturbed, a stored byte costs %.3f bytes on the link in a publish, %.3f in a replication, %.3f in a pull\n", t.overhead["publish"], t.overhead["replicate"], t.overhead["pull"])
+	if err := t.compare(file); err != nil {
+		return err
+	}
 	return t.verify(file, name)
 }
 
 func (t *transferLab) publish(file, name string) *exec.Cmd {
 	return t.c.CLI(t.ctx, client, "publish", file, name, "--regions", source+","+target, "--base", "")
+}
+
+func (t *transferLab) pull(name string) *exec.Cmd {
+	return t.c.CLI(t.ctx, client, "pull", name, "-o", t.pulled())
+}
+
+// pulled is the file that pulls write.
+func (t *transferLab) pulled() string { return filepath.Join(t.dir, "pulled.raw") }
+
+// victims are the kinds of kills in a transfer: who is killed, and in which phases, by turns.
+var victims = map[string]struct {
+	name   string
+	phases []string
+}{
+	"cli":    {"the publishing CLI", []string{"publish"}},
+	"pull":   {"the pulling CLI", []string{"pull"}},
+	"source": {"the source node", []string{"publish", "replicate", "pull"}},
+	"target": {"the target node", []string{"replicate"}},
 }
 
 // A kill counts only between these parts of the transfer's bytes.
@@ -114,16 +140,14 @@ type kill struct {
 // kind kills one party at random moments, as often as asked. A process that was gone only when the
 // transfer was nearly done does not count: another round is made for it.
 func (t *transferLab) kind(kind string) error {
+	victim := victims[kind]
 	var again []int64
 	var took []time.Duration
 	for round := 0; len(again) < t.count; round++ {
 		if round > 2*t.count+5 {
 			return fmt.Errorf("only %d of %d kills met the transfer", len(again), round)
 		}
-		phase := "publish"
-		if kind == "target" || kind == "source" && len(again)%2 == 1 {
-			phase = "replicate"
-		}
+		phase := victim.phases[len(again)%len(victim.phases)]
 		aim := 0.12 + 0.74*t.rng.Float64()
 		began := time.Now()
 		k, err := t.once(kind, phase, aim)
@@ -139,10 +163,16 @@ func (t *transferLab) kind(kind string) error {
 			again, took = append(again, k.again), append(took, time.Since(began))
 		}
 	}
-	worst := slices.Max(again)
-	t.check(worst <= limit, "kill -9 of the %s: %d times between %.0f and %.0f %%, worst %.1f MiB of stored bytes sent again (at most %d MiB), all verified, longest %s",
-		map[string]string{"cli": "publishing CLI", "source": "source node", "target": "target node"}[kind], len(again), 100*earliest, 100*latest, float64(worst)/(1<<20), limit>>20, slices.Max(took).Round(100*time.Millisecond))
+	t.checkKills(victim.name, again, took)
 	return nil
+}
+
+// checkKills holds what the kills of one victim had sent again to the limit.
+func (l *lab) checkKills(victim string, again []int64, took []time.Duration) {
+	worst := slices.Max(again)
+	l.check(worst <= limit, "kill -9 of %s: %d times between %.0f and %.0f %%, worst %.1f MiB of stored bytes sent again (at most %d MiB), all verified, longest %s",
+		victim, len(again), 100*earliest, 100*latest, float64(worst)/(1<<20), limit>>20, slices.Max(took).Round(100*time.Millisecond))
+	l.resent.AtMost(fmt.Sprintf("kill -9 of %s: sent again, the worst of %d", victim, len(again)), float64(worst)/(1<<20), limit>>20, "MiB")
 }
 
 // once publishes a fresh disk, kills when that part of the phase's bytes has crossed the link, lets
@@ -154,12 +184,19 @@ func (t *transferLab) once(kind, phase string, aim float64) (kill, error) {
 		return k, err
 	}
 	from, to := client, source
-	if phase == "replicate" {
+	command := func() *exec.Cmd { return t.publish(file, name) }
+	switch phase {
+	case "replicate":
 		from, to = source, target
+	case "pull":
+		if out, err := command().CombinedOutput(); err != nil {
+			return k, fmt.Errorf("publish: %w\n%s", err, out)
+		}
+		from, to, command = source, client, func() *exec.Cmd { return t.pull(name) }
 	}
 	before := t.sent(from, to)
 	stored := func() float64 { return float64(t.sent(from, to)-before) / t.overhead[phase] }
-	cmd := t.publish(file, name)
+	cmd := command()
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {
@@ -171,10 +208,13 @@ func (t *transferLab) once(kind, phase string, aim float64) (kill, error) {
 		return k, fmt.Errorf("the moment did not come: %w\n%s", err, said.String())
 	}
 	gone := func() { k.at = stored() / diskSize }
-	if kind == "cli" {
-		err = t.killClient(cmd, ended, gone, file, name)
-	} else {
+	if kind == source || kind == target {
 		err = t.killNode(kind, ended, gone)
+	} else {
+		err = killClient(cmd, ended, gone, command())
+	}
+	if err == nil && phase == "pull" {
+		err = t.compare(file)
 	}
 	if err != nil {
 		return k, fmt.Errorf("%w\n%s", err, said.String())
@@ -186,20 +226,20 @@ func (t *transferLab) once(kind, phase string, aim float64) (kill, error) {
 	return k, t.verify(file, name)
 }
 
-// killClient kills the publishing command, and gives it again.
-func (t *transferLab) killClient(cmd *exec.Cmd, ended <-chan error, gone func(), file, name string) error {
+// killClient kills a command, and gives it again.
+func killClient(cmd *exec.Cmd, ended <-chan error, gone func(), again *exec.Cmd) error {
 	if err := cmd.Process.Kill(); err != nil {
 		return err
 	}
 	<-ended
 	gone()
-	if out, err := t.publish(file, name).CombinedOutput(); err != nil {
-		return fmt.Errorf("publish again: %w\n%s", err, out)
+	if out, err := again.CombinedOutput(); err != nil {
+		return fmt.Errorf("the same command again: %w\n%s", err, out)
 	}
 	return nil
 }
 
-// killNode kills a region's node and starts it again; the publish goes on by itself.
+// killNode kills a region's node and starts it again; the command goes on by itself.
 func (t *transferLab) killNode(region string, ended <-chan error, gone func()) error {
 	if err := t.c.Node(region).Kill(); err != nil {
 		return err
@@ -211,11 +251,11 @@ func (t *transferLab) killNode(region string, ended <-chan error, gone func()) e
 	select {
 	case err := <-ended:
 		if err != nil {
-			return fmt.Errorf("the publish did not survive: %w", err)
+			return fmt.Errorf("the command did not survive: %w", err)
 		}
 		return nil
 	case <-time.After(5 * time.Minute):
-		return errors.New("the publish hangs")
+		return errors.New("the command hangs")
 	}
 }
 
@@ -246,16 +286,20 @@ func (t *transferLab) verify(file, name string) error {
 	if _, err := t.c.Run(ctx, io.Discard, target, "wait", name, "--through-failures"); err != nil {
 		return err
 	}
-	out := filepath.Join(t.dir, "pulled.raw")
-	if _, err := t.c.Run(ctx, io.Discard, target, "pull", name, "-o", out); err != nil {
+	if _, err := t.c.Run(ctx, io.Discard, target, "pull", name, "-o", t.pulled()); err != nil {
 		return err
 	}
-	if msg, err := exec.CommandContext(ctx, "cmp", file, out).CombinedOutput(); err != nil {
-		return fmt.Errorf("what was pulled differs: %s", strings.TrimSpace(string(msg)))
-	}
-	if err := os.Remove(out); err != nil {
+	if err := t.compare(file); err != nil {
 		return err
 	}
 	_, err := t.c.Run(ctx, io.Discard, witness, "version", "delete", name)
 	return err
+}
+
+// compare holds every byte of what was pulled against a file, and removes it.
+func (t *transferLab) compare(file string) error {
+	if msg, err := exec.CommandContext(t.ctx, "cmp", file, t.pulled()).CombinedOutput(); err != nil {
+		return fmt.Errorf("what was pulled differs: %s", strings.TrimSpace(string(msg)))
+	}
+	return os.Remove(t.pulled())
 }

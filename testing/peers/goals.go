@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"os"
 	"strings"
 
 	"loggia/testing/measure"
@@ -79,6 +80,26 @@ func (b *bench) ratio(mine, other []result, number func(result) float64) measure
 
 func wireBytes(r result) float64 { return float64(r.Cost.WireBytes()) }
 
+// busy is the share of all processors' time that a job's command and servers used: near 1, only less work makes it faster.
+func (b *bench) busy(r result) float64 {
+	return r.Cost.AllCPU().Seconds() / r.seconds() / float64(b.Machine.CPUs)
+}
+
+// grown is by how many bytes a publish made its tool's store grow.
+func (b *bench) grown(r result) float64 {
+	var before int64
+	for _, o := range b.Results {
+		if o.Tool != r.Tool || o.Rep != r.Rep || !strings.HasPrefix(o.Job, publish) {
+			continue
+		}
+		if o.Job == r.Job {
+			break
+		}
+		before = o.Stored
+	}
+	return float64(r.Stored - before)
+}
+
 // has says whether a job was asked for.
 func (b *bench) has(job string) bool {
 	for _, j := range b.jobs {
@@ -123,6 +144,12 @@ func (b *bench) judgeTime(g goal) {
 	}
 	b.AtMost(name, got, g.most, "")
 	var notes []string
+	if all := b.ratio(mine, b.of(their, g.peer), result.seconds); all.Min < all.Max {
+		notes = append(notes, fmt.Sprintf("repetitions %.2f to %.2f", all.Min, all.Max))
+	}
+	if busy := measure.Over(mine, b.busy).Median; busy > 0 {
+		notes = append(notes, fmt.Sprintf("processors %.0f %% busy", 100*busy))
+	}
 	if part := of(b.of(their, g.least)); part > 0 {
 		notes = append(notes, fmt.Sprintf("%s takes %.2f", g.least, part))
 	}
@@ -170,6 +197,9 @@ func (b *bench) judgeBytes() {
 	}
 	if b.has("pull-v2-with-v1") && b.has("replicate-v2") {
 		b.AtMost("pull-v2-with-v1: bytes over the wire, in those of replicate-v2", wire("pull-v2-with-v1")/wire("replicate-v2"), mostPulledOfDelta, "")
+	}
+	if info, err := os.Stat(b.image("rand")); err == nil && b.has("publish-rand") {
+		b.AtMost("publish-rand: bytes stored, in those of the image", measure.Over(b.of("publish-rand", loggia), b.grown).Median/float64(info.Size()), mostRandStored, "")
 	}
 	if b.has("publish-rand") && peers {
 		b.AtMost("publish-rand: bytes over the wire, in those of mc", b.ratio(b.of("publish-rand", loggia), b.of("publish-rand", "mc"), wireBytes).Median, mostRandStored, "")

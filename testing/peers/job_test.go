@@ -70,3 +70,17 @@ func TestEarlierRepetitionsCount(t *testing.T) {
 		t.Error("repetitions on another kind of store were taken in")
 	}
 }
+
+func TestGrown(t *testing.T) {
+	b := bench{Results: []result{
+		{Tool: loggia, Job: "publish-v1", Rep: 0, Stored: 7},
+		{Tool: loggia, Job: "publish-v1", Rep: 1, Stored: 10},
+		{Tool: "mc", Job: "publish-v1", Rep: 1, Stored: 99},
+		{Tool: loggia, Job: "replicate-v1", Rep: 1, Stored: 11},
+		{Tool: loggia, Job: "publish-rand", Rep: 1, Stored: 30},
+		{Tool: loggia, Job: "publish-solid", Rep: 1, Stored: 50},
+	}}
+	if first, later := b.grown(b.Results[1]), b.grown(b.Results[4]); first != 10 || later != 20 {
+		t.Errorf("got %v and %v, want 10 and 20", first, later)
+	}
+}

@@ -24,6 +24,7 @@ func main() {
 	flag.StringVar(&b.Work, "work", "", "folder for stores and outputs, about 40 GiB (default: the one for temporary files)")
 	flag.IntVar(&b.Reps, "reps", 3, "repetitions")
 	flag.BoolVar(&b.small, "small", false, "try the rig with images of some MiB, made for it")
+	flag.BoolVar(&b.profiles, "profiles", false, "compare nothing: do each job once with Loggia, and print where processor time, heap and waiting are")
 	install := flag.Bool("install", false, "install the peers that the Go module proxy has, and end")
 	flag.StringVar(&b.earlier, "earlier", "", "JSON of an earlier run on the same kind of store, whose repetitions count, too: all tools take longer than a machine may be there")
 	jobs := flag.String("jobs", "", "comma-separated jobs (default: all); what a job needs is done before it. There are: "+strings.Join(jobNames(), " "))
@@ -50,7 +51,8 @@ type bench struct {
 	Out    string `json:"-"`
 	Work   string `json:"-"`
 	Store  string `json:"store"`
-	Reps   int    `json:"repetitions"`
+	Reps   int    `json:"-"`
+	Done   int    `json:"repetitions"` // with those of an earlier run
 
 	Machine  measure.Machine   `json:"machine"`
 	Tools    map[string]string `json:"tools"`   // that took part, with their versions
@@ -59,11 +61,12 @@ type bench struct {
 	Failures []string          `json:"failures"`
 	measure.Verdicts
 
-	small   bool
-	earlier string
-	dir     string
-	tools   []tool
-	jobs    []job
+	small    bool
+	profiles bool
+	earlier  string
+	dir      string
+	tools    []tool
+	jobs     []job
 }
 
 func (b *bench) run(ctx context.Context, jobs, names string) (err error) {
@@ -83,16 +86,22 @@ func (b *bench) run(ctx context.Context, jobs, names string) (err error) {
 	if err := b.prepareImages(); err != nil {
 		return err
 	}
+	if b.profiles {
+		return b.profile(ctx)
+	}
 	b.Machine = measure.ThisMachine()
 	fmt.Printf("regions a and b on %s; %d repetitions of %d jobs\n", b.Store, b.Reps, len(b.jobs))
-	done, err := b.add(b.earlier)
-	if err != nil {
+	if b.Done, err = b.add(b.earlier); err != nil {
 		return err
 	}
 	for rep := range b.Reps {
 		fmt.Printf("\nrepetition %d of %d\n", rep+1, b.Reps)
-		if err := b.repetition(ctx, done+rep); err != nil {
+		if err := b.repetition(ctx, b.Done); err != nil {
 			return errors.Join(err, b.report()) // what was measured is not lost
+		}
+		b.Done++
+		if err := measure.WriteJSON(b.file(), b); err != nil { // nor where the run is killed: -earlier goes on from here
+			return err
 		}
 	}
 	return b.report()

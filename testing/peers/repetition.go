@@ -111,27 +111,29 @@ func (t tool) needs(image string, jobs []job) bool {
 	return slices.ContainsFunc(jobs, func(j job) bool { return j.image == image && t.does(j) })
 }
 
-// do runs one job and checks what came out.
-func (s *site) do(ctx context.Context, t tool, j job, rep int) (result, error) {
-	r := result{Tool: t.Name, Job: j.Name, Rep: rep}
+// ready settles the machine for a job, and returns its command.
+func (s *site) ready(ctx context.Context, t tool, j job) (*exec.Cmd, error) {
 	where := client
 	if j.step == replicate {
 		where = cmp.Or(t.at, regionA)
 	}
 	image, out := s.b.image(j.image), s.out(t, j.image)
 	vars := []string{"IMAGE=" + image, "NAME=" + j.image, "NUMBER=" + j.number, "OUT=" + out}
-	if j.seed != "" {
-		vars = append(vars, "SEED="+s.b.image(j.seed))
-	}
 	inputs := []string{image}
 	if j.seed != "" {
-		inputs = append(inputs, s.b.image(j.seed))
+		vars, inputs = append(vars, "SEED="+s.b.image(j.seed)), append(inputs, s.b.image(j.seed))
 	}
-	if err := settle(ctx, t.whole, inputs...); err != nil {
+	return s.script(t, where, t.steps[j.step], vars...), settle(ctx, t.whole, inputs...)
+}
+
+// do runs one job and checks what came out.
+func (s *site) do(ctx context.Context, t tool, j job, rep int) (result, error) {
+	r := result{Tool: t.Name, Job: j.Name, Rep: rep}
+	cmd, err := s.ready(ctx, t, j)
+	if err != nil {
 		return r, err
 	}
-	var err error
-	if r.Cost, err = s.probe(t).Run(ctx, s.script(t, where, t.steps[j.step], vars...)); err != nil {
+	if r.Cost, err = s.probe(t).Run(ctx, cmd); err != nil {
 		return r, err
 	}
 	switch j.step {
@@ -140,7 +142,7 @@ func (s *site) do(ctx context.Context, t tool, j job, rep int) (result, error) {
 	case replicate:
 		r.Stored, r.Objects, err = s.stored(t, regionB)
 	default:
-		r.Written, err = s.compare(ctx, t, image, rep)
+		r.Written, err = s.compare(ctx, t, s.b.image(j.image), rep)
 	}
 	return r, err
 }

@@ -32,15 +32,17 @@ func (b *bench) report() error {
 	}
 	fmt.Println()
 	b.judge()
-	errs = append(errs, b.Print(os.Stdout), b.engine())
-	file := filepath.Join(b.Out, "peers-"+b.Store+".json")
-	fmt.Println("numbers:", file)
-	errs = append(errs, measure.WriteJSON(file, b))
+	errs = append(errs, b.Print(os.Stdout), printElsewhere(os.Stdout, filepath.Dir(b.Out)), b.engine())
+	fmt.Println("numbers:", b.file())
+	errs = append(errs, measure.WriteJSON(b.file(), b))
 	for _, f := range b.Failures {
 		errs = append(errs, errors.New(f))
 	}
 	return errors.Join(append(errs, b.Err())...)
 }
+
+// file is where the results go.
+func (b *bench) file() string { return filepath.Join(b.Out, "peers-"+b.Store+".json") }
 
 // table prints a job's tools, the fastest first.
 func (b *bench) table(j job) error {

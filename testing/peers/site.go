@@ -50,6 +50,9 @@ func (b *bench) site(ctx context.Context, rep int) (*site, error) {
 	if b.Store != "filesystem" {
 		o.S3 = b.Store
 	}
+	if b.profiles {
+		o.Config = "debug: {listen: '" + debugAddress + "'}\n"
+	}
 	var err error
 	if s.c, err = clusterlab.New(ctx, o); err != nil {
 		return nil, err
