@@ -127,7 +127,7 @@ func (s *speed) get() (rate float64, rtt time.Duration) {
 	return s.rate, s.trip()
 }
 
-// The measures of flights (docs/performance.md, "Between regions").
+// The measures of flights (docs/tuning.md, "Between regions").
 const (
 	maxFlights = 12 // at once, of a run; each that brings bytes holds 1 MiB of the pool
 
