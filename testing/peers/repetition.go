@@ -179,7 +179,7 @@ func (s *site) probe(t tool) measure.Probe {
 		if s3 := s.c.S3(r); s3 != nil {
 			p.Servers["s3-"+r] = s3.PID
 		}
-		if t.Name == loggia {
+		if t.Name == loggia || t.Name == hasty {
 			p.Servers["node-"+r] = s.c.Node(r).PID()
 		}
 	}
