@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 )
 
 // lossy is a node that takes requests in and loses the first answers.
@@ -110,7 +110,7 @@ func TestNodeDiesWithAWrite(t *testing.T) {
 		waits   time.Duration
 		want    error
 	}{{5, time.Hour, nil}, {1000, time.Hour, gallery.ErrUnknownOutcome}, {1000, time.Second, gallery.ErrUnknownOutcome}} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), tc.waits)
 			defer cancel()
 			c, err := New(Options{Addresses: []string{"https://node"}})

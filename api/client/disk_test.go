@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
+	"loggia/testing/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/pull"
@@ -70,7 +70,7 @@ func TestAPullLeavesNodes(t *testing.T) {
 		{"lacking down", gallery.ErrUnavailable, goOn + pause},
 		{"silent silent", gallery.ErrUnavailable, 4*still + pause},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var addresses []string
 			for name := range strings.FieldsSeq(tc.nodes) {
 				addresses = append(addresses, "https://"+name)
@@ -123,7 +123,7 @@ func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // TestABrokenAnswerIsNotFetchedAgain: what came before a break is not asked for again, so a pull ends also where no answer ever does.
 func TestABrokenAnswerIsNotFetchedAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c, err := New(Options{Addresses: []string{"https://brittle"}})
 		if err != nil {
 			t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
+	"loggia/testing/bubble"
 )
 
 // service is a store at a distance that works on some requests at once, lets others wait, and refuses beyond that.
@@ -62,7 +63,7 @@ func load(t *testing.T, l *Limiter, s blobstore.Store, workers int, d time.Durat
 }
 
 func TestWindowFillsALongWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		load(t, l, newService(200*time.Millisecond, time.Millisecond, 64, 0), 80, time.Minute)
 		if _, n := l.Windows(); n != defaultRequests {
@@ -72,7 +73,7 @@ func TestWindowFillsALongWay(t *testing.T) {
 }
 
 func TestWindowIsNoLongerThanTheStoreNeeds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		const servers = 4
 		done := load(t, l, newService(0, 100*time.Millisecond, servers, 0), 80, time.Minute)
@@ -86,7 +87,7 @@ func TestWindowIsNoLongerThanTheStoreNeeds(t *testing.T) {
 }
 
 func TestThrottlingHalvesTheWindow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		s := newService(50*time.Millisecond, 50*time.Millisecond, 64, 5)
 		tries := &counting{Store: s}
@@ -113,7 +114,7 @@ func (c *counting) Put(ctx context.Context, key string, data []byte) error {
 }
 
 func TestWindowAfterTheWayGrewLonger(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		s := newService(10*time.Millisecond, time.Millisecond, 64, 0)
 		load(t, l, s, 80, 10*time.Second)
@@ -126,7 +127,7 @@ func TestWindowAfterTheWayGrewLonger(t *testing.T) {
 }
 
 func TestWindowIgnoresShortWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		load(t, l, newService(10*time.Microsecond, 2*time.Millisecond, 16, 0), 1, time.Second)
 		load(t, l, newService(10*time.Microsecond, 2*time.Millisecond, 16, 0), 80, 10*time.Second)
@@ -137,7 +138,7 @@ func TestWindowIgnoresShortWaits(t *testing.T) {
 }
 
 func TestWhoGivesUpLosesNoSlot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWindow(1)
 		held, err := w.acquire(t.Context())
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
+	"loggia/testing/bubble"
 	"loggia/testing/faults"
 )
 
@@ -140,7 +141,7 @@ func TestStoreThatSaysFullItself(t *testing.T) {
 }
 
 func TestRunFollowsTheStore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		below := faults.New(memory.New(nil, 0))
 		var seen []Status
 		s := New(below, Options{Interval: time.Second, Changed: func(st State) { seen = append(seen, st.Status) }})
@@ -186,7 +187,7 @@ func (a asked) Capacity(ctx context.Context) (blobstore.Capacity, error) { retur
 
 // TestAStoreThatDoesNotAnswer: a file system whose server is away keeps who asks, whatever they say; the state says so all the same, and is right again later.
 func TestAStoreThatDoesNotAnswer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		back := make(chan struct{})
 		var questions atomic.Int64
 		s := New(asked{answer: func(context.Context) (blobstore.Capacity, error) {

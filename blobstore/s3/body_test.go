@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 // TestReleasedUploadReadsNoMore plays the transport that goes on reading after Put has returned.
@@ -101,7 +103,7 @@ func TestUploadsAreBare(t *testing.T) {
 }
 
 func TestWatchCountsOnlyWhileItWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, w := newWatch(t.Context(), time.Minute)
 		defer w.end()
 		for range 10 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"loggia/testing/bubble"
 	"loggia/testing/simnet"
 )
 
@@ -51,7 +52,7 @@ func alone(t *testing.T, log *slog.Logger, end *fatals) *Node {
 // TestOutcomeOfAFailedWriteIsUnknown holds that nobody is told that nothing happened: what a disk kept
 // of a write that failed is committed when the node starts again.
 func TestOutcomeOfAFailedWriteIsUnknown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var end fatals
 		n := alone(t, discard, &end)
 		if err := n.stores.close(); err != nil { // the disk goes away
@@ -70,7 +71,7 @@ func TestOutcomeOfAFailedWriteIsUnknown(t *testing.T) {
 
 // TestDutiesThatAreDoneAreNotBegunAnew holds that a term has one scope, whatever else wakes a leader.
 func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var end fatals
 		var d duty
 		n := alone(t, discard, &end)
@@ -91,7 +92,7 @@ func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
 
 // TestChangesOfLeaderAreNews holds that an operator sees them, other than raft's own talk.
 func TestChangesOfLeaderAreNews(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var end fatals
 		var out bytes.Buffer // the handler writes one record at a time
 		alone(t, slog.New(slog.NewTextHandler(&out, nil)), &end)

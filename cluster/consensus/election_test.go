@@ -5,8 +5,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 // How long writes may fail at 100 ms round trip.
@@ -19,7 +20,7 @@ func TestWritesGoOnAfterTheLeaderIsLost(t *testing.T) {
 	for _, voters := range []int{3, 5} {
 		var took []time.Duration
 		for _, seed := range seeds(t, 100) {
-			synctest.Test(t, func(t *testing.T) { took = append(took, lose(t, seed, voters)) })
+			bubble.Test(t, func(t *testing.T) { took = append(took, lose(t, seed, voters)) })
 		}
 		slices.Sort(took)
 		at := func(part float64) time.Duration { return took[int(part*float64(len(took)-1))].Round(time.Millisecond) }
@@ -57,7 +58,7 @@ func lose(t *testing.T, seed uint64, voters int) time.Duration {
 
 func TestPlannedStopHandsLeadershipOver(t *testing.T) {
 	for _, seed := range seeds(t, 10) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			l := newLab(t, seed, 3)
 			old := l.leader()
 			start := time.Now()
@@ -76,7 +77,7 @@ func TestPlannedStopHandsLeadershipOver(t *testing.T) {
 // TestLeadershipGoesToWhoeverAnswers holds that a voter that is cut off does not stop a planned stop.
 func TestLeadershipGoesToWhoeverAnswers(t *testing.T) {
 	for i := range 2 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, 3)
 			old := l.leader()
 			var others []*member
@@ -103,7 +104,7 @@ func TestLeadershipGoesToWhoeverAnswers(t *testing.T) {
 // TestLeadershipDoesNotGoToWhoIsKnownToBeSilent holds that such a voter costs a planned stop nothing.
 func TestLeadershipDoesNotGoToWhoIsKnownToBeSilent(t *testing.T) {
 	for i := range 2 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, 3)
 			old := l.leader()
 			silent := l.all[(slices.Index(l.all, old)+1+i)%3]
@@ -124,7 +125,7 @@ func TestLeadershipDoesNotGoToWhoIsKnownToBeSilent(t *testing.T) {
 }
 
 func TestMinorityTakesNoWrites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		l.net.Isolate(old.id)
@@ -148,7 +149,7 @@ func TestMinorityTakesNoWrites(t *testing.T) {
 }
 
 func TestStandbyGetsTheLogAndHasNoVote(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		s := l.add("s", "")
 		if err := l.all[0].AddStandby(t.Context(), s.id, s.id+":raft"); err != nil {

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 // duty notes when it runs, on all nodes together.
@@ -57,7 +58,7 @@ func (l *lab) lead(d *duty, body func(context.Context) error) {
 }
 
 func TestLeadingIsAScope(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		var d duty
 		l.lead(&d, untilEnd)
@@ -76,7 +77,7 @@ func TestLeadingIsAScope(t *testing.T) {
 }
 
 func TestDutiesThatFailHandLeadershipOver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		var d duty
@@ -93,7 +94,7 @@ func TestDutiesThatFailHandLeadershipOver(t *testing.T) {
 }
 
 func TestDutiesOfALoneNodeAreBegunAnew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		var d duty
 		times := 0 // one at a time: the next scope begins when the last has ended
@@ -108,7 +109,7 @@ func TestDutiesOfALoneNodeAreBegunAnew(t *testing.T) {
 }
 
 func TestProposeSaysWhatBecameOfIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		m := l.leader()
 		if _, _, err := m.Propose(t.Context(), make([]byte, MaxCommand+1)); !errors.Is(err, ErrTooLarge) {
@@ -158,7 +159,7 @@ func TestLeaseMustCoverTheDistance(t *testing.T) {
 
 // TestBegin holds that what is to be done before a node leads is done once in its term, beside the barrier, and before all else.
 func TestBegin(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		var voters [][]string

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"loggia/testing/bubble"
 )
 
 // faulty is a store whose writes fail or hang by rule.
@@ -220,7 +222,7 @@ func TestChecksumIsGolden(t *testing.T) {
 
 // TestHungWriteIsFatal holds C3.
 func TestHungWriteIsFatal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c, f, end := newChecked()
 		f.hang = make(chan struct{})
 		done := make(chan error)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"loggia/testing/bubble"
 )
 
 // TestFollowersHearOfACommitAtOnce writes into a cluster in which nothing else is said: when the writer has its answer, the others
@@ -15,7 +17,7 @@ import (
 func TestFollowersHearOfACommitAtOnce(t *testing.T) {
 	heard, late := 0, 0
 	for _, seed := range seeds(t, 10) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			l := newLab(t, seed, 3)
 			for range 10 {
 				pause(time.Second)
@@ -51,7 +53,7 @@ func TestNoNewsOfWhatAFollowerLacks(t *testing.T) {
 	take := func(upTo, committed uint64) {
 		n.taken("b", "", &raft.AppendEntriesRequest{Term: 3, LeaderCommitIndex: committed, Entries: []*raft.Log{{Index: upTo, Term: 2}}})
 	}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		for _, step := range []func(){
 			func() { take(3, 0) },
 			func() { n.commit(3, 5) }, // it has 3
@@ -85,7 +87,7 @@ func TestNoNewsOfAnEarlierTerm(t *testing.T) {
 	take := func(term, upTo uint64) {
 		n.taken("b", "", &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: upTo, Term: term}}})
 	}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		take(2, 10) // which nobody else took
 		n.commit(4, 12)
 		synctest.Wait()

@@ -6,8 +6,9 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 // history knows the highest index whose write was acknowledged.
@@ -48,7 +49,7 @@ func (h *history) read(ok bool) {
 func TestReadsAreNeverStale(t *testing.T) {
 	var all history
 	for _, seed := range seeds(t, 15) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			h := partitionedReads(t, seed)
 			all.writes, all.reads, all.failed = all.writes+h.writes, all.reads+h.reads, all.failed+h.failed
 		})
@@ -132,7 +133,7 @@ func (l *lab) disturb(ctx context.Context, r *rand.Rand) {
 }
 
 func TestReadOnALeaderThatIsCutOffFailsSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		if _, err := old.ReadIndex(t.Context(), old.ask); err != nil {
@@ -159,7 +160,7 @@ func TestReadOnALeaderThatIsCutOffFailsSoon(t *testing.T) {
 
 // TestVotersOfAnotherTermConfirmNothing: they have elected somebody else, whose writes this leader has not seen, even while it does not know of that yet.
 func TestVotersOfAnotherTermConfirmNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
 		for later, want := range map[uint64]error{0: nil, 1: ErrNotLeader} {
@@ -175,7 +176,7 @@ func TestVotersOfAnotherTermConfirmNothing(t *testing.T) {
 }
 
 func TestReadersShareARound(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		m := l.leader()
 		asked := make(chan string, 1000)
@@ -201,7 +202,7 @@ func TestReadersShareARound(t *testing.T) {
 
 // TestReadIndexIsACommand holds that whoever waits for the index waits for something a machine sees.
 func TestReadIndexIsACommand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		want := l.write("last")
 		if err := l.leader().TransferLeadership(t.Context()); err != nil { // more entries of raft's own

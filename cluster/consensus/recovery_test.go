@@ -7,8 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 // recovered lets a node of the lab that has ended go on alone, with one more command, and starts it.
@@ -44,7 +45,7 @@ func has(m *member, entry string) bool {
 // TestGoingOnWithoutTheMajority loses three of five voters. Of the two that are left the one goes on that has less, and is of an older term; the other one follows it, also after
 // a restart, for which raft takes the snapshot of the highest term.
 func TestGoingOnWithoutTheMajority(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 5)
 		l.write("together")
 		l.settle()
@@ -96,7 +97,7 @@ func TestGoingOnWithoutTheMajority(t *testing.T) {
 
 // TestRecoveryThatIsNotCommitted changes nothing, whenever it ends.
 func TestRecoveryThatIsNotCommitted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		l.write("together")
 		l.settle()
@@ -120,7 +121,7 @@ func TestRecoveryThatIsNotCommitted(t *testing.T) {
 
 // TestRecoverKnows what the node has: entries behind its snapshot, and the servers.
 func TestRecoverKnows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		l.write("before the snapshot")
 		m := l.all[0]
@@ -176,7 +177,7 @@ func TestRecoverRefuses(t *testing.T) {
 
 // TestCrashBeforeTheOldLogIsDropped leaves the new snapshot beside the old log: the node goes on with the snapshot.
 func TestCrashBeforeTheOldLogIsDropped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		l.write("together")
 		l.settle()

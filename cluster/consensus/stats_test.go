@@ -2,12 +2,13 @@ package consensus
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 func TestStatsOfLeaderAndFollower(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		leader := l.leader()
 		i := l.write("last")

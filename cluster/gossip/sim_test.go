@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"loggia/testing/bubble"
 	"loggia/testing/simnet"
 )
 
@@ -45,7 +45,7 @@ func within(t *testing.T, d time.Duration, what string, ok func() bool) {
 
 // TestRumourFollowsThePartition lets a region be cut off from two others, with one packet in twenty lost.
 func TestRumourFollowsThePartition(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Minute) }) // probes that are under way outlive memberlist
 		n := simnet.New(1, 100*time.Millisecond)
 		n.Lose(0.05)

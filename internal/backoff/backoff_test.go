@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 func TestCeilingDoublesAndStops(t *testing.T) {
@@ -44,7 +45,7 @@ func TestNextDrawsBelowTheCeiling(t *testing.T) {
 }
 
 func TestWaitEndsWithTheContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := New(Policy{Base: time.Hour, Max: time.Hour}, func() float64 { return 0.999 })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

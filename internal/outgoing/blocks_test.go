@@ -7,7 +7,8 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
+
+	"loggia/testing/bubble"
 )
 
 func noise(n int) []byte {
@@ -51,7 +52,7 @@ func TestBlocksAreTriedAgain(t *testing.T) {
 		fails int
 		want  int
 	}{{io.ErrUnexpectedEOF, 2, 3}, {io.ErrUnexpectedEOF, 99, maxTries}, {ErrChanged, 99, 1}, {Final{io.ErrNoProgress}, 99, 1}} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			tries := 0
 			f := NewBlocks(t.Context(), 9, t.TempDir(), nil, func([]byte, int64) error {
 				if tries++; tries <= x.fails {

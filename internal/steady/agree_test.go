@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 const day = 24 * time.Hour
@@ -70,7 +71,7 @@ func TestAgree(t *testing.T) {
 		{"nobody answers, and it was right", right, []any{refused, refused}, right, false, trip},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				m := &machine{set: x.own}
 				c := m.clock()
 				m.floor = start
@@ -114,7 +115,7 @@ func TestMachineIsPutRight(t *testing.T) {
 
 // TestAgreeEnds holds that a node which leads no more changes nothing.
 func TestAgreeEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := &machine{set: day, floor: start}
 		c := m.clock()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 	"loggia/testing/faults"
 	"loggia/transfer/collect"
 	"loggia/transfer/serve/servetest"
@@ -144,7 +144,7 @@ func TestADamagedTwinIsReported(t *testing.T) {
 
 // TestRequestsArePaced: a run and the sweep behind it ask no more of the store than the rates allow.
 func TestRequestsArePaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const rate = 10 // per second
 		r := newRig(t)
 		r.o.Rates = collect.Rates{Requests: rate}

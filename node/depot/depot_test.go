@@ -13,6 +13,7 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/testing/bubble"
 	"loggia/testing/faults"
 	"loggia/transfer/chunk"
 	"loggia/transfer/collect"
@@ -46,7 +47,7 @@ func newRig(t *testing.T) *rig {
 
 // TestAWaitForAViewEnds: whoever waits for a view that another opens from a store that hangs is no longer than it wants to wait.
 func TestAWaitForAViewEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.store.Add(faults.Rule{Op: faults.Get, Delay: time.Hour})
 		var first sync.WaitGroup
@@ -77,7 +78,7 @@ func TestAWaitForAViewEnds(t *testing.T) {
 
 // TestAViewThatIsThereIsLent: it is not waited for, whatever is being opened beside it.
 func TestAViewThatIsThereIsLent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		l, err := r.Open(t.Context(), &r.row)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/internal/outgoing"
+	"loggia/testing/bubble"
 )
 
 func content(n int) []byte {
@@ -30,7 +31,7 @@ func within(d time.Duration) {
 }
 
 func TestSnapshot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, want := newRig(t), content(3<<20)
 		r.fetch = func(*gallery.Import) (File, error) { return of(want) }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -53,7 +54,7 @@ func TestSnapshot(t *testing.T) {
 
 // TestVersion: a version's disks are made each for itself, and a package may have any length.
 func TestVersion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, pack, conf := newRig(t), content(1<<20+7), content(13)
 		r.fetch = func(i *gallery.Import) (File, error) {
 			if i.URI == "https://a.test/conf" {
@@ -89,7 +90,7 @@ func TestVersion(t *testing.T) {
 }
 
 func TestTriesAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) {
 			if tries.Add(1) < 4 {
@@ -108,7 +109,7 @@ func TestTriesAgain(t *testing.T) {
 
 // TestPatience: what may pass is tried for an hour, with pauses, and then given up for good.
 func TestPatience(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, blobstore.ErrUnavailable }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -142,7 +143,7 @@ func (s slow) ReadAt([]byte, int64) (int, error) {
 
 // TestALongImportIsTriedAgain: what was done before a first failure does not count against it.
 func TestALongImportIsTriedAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) {
 			f, err := of(content(512))
@@ -181,7 +182,7 @@ func TestGivenUp(t *testing.T) {
 		{"a broken qcow2", nil, append([]byte("QFI\xfb\x00\x00\x00\x03"), make([]byte, 504)...), gallery.ReasonSourceInvalid},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				r.fetch = func(*gallery.Import) (File, error) {
 					if test.err != nil {
@@ -222,7 +223,7 @@ func TestStored(t *testing.T) {
 		{"on its way", replica(here), "", ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r, want, tries := newRig(t), content(1<<20), 0
 				r.stored = func(gallery.DiskID) (File, error) {
 					if tries++; tries < 3 {
@@ -250,7 +251,7 @@ func TestStored(t *testing.T) {
 
 // TestWithdrawn: an import whose row goes is ended, and nobody reports about it.
 func TestWithdrawn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, errors.New("down") }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -268,7 +269,7 @@ func TestWithdrawn(t *testing.T) {
 
 // TestGoesOn: a node that ended after the upload was whole leaves only the report to be made.
 func TestGoesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return of(content(512)) }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
@@ -287,7 +288,7 @@ func TestGoesOn(t *testing.T) {
 
 // TestASourceThatChangesBetweenTries: what came of the bytes before is not mixed with those of now.
 func TestASourceThatChangesBetweenTries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, tries, now := newRig(t), 0, content(1<<20+512)
 		r.fetch = func(*gallery.Import) (File, error) {
 			if tries++; tries > 2 {
@@ -312,7 +313,7 @@ func TestASourceThatChangesBetweenTries(t *testing.T) {
 
 // TestShares: of the nodes that live exactly one takes an import; what a dead one had, another takes.
 func TestShares(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), map[gallery.NodeID]int{}
 		other := gallery.NodeID("00000000-0000-4000-8000-000000000002")
 		put(r, &gallery.Node{ID: other, Region: here})

@@ -2,12 +2,13 @@ package live
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 func TestRateAndETA(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := New(time.Now)
 		tr := r.Begin(Key{"d", 1})
 		for i := int64(1); i <= 60; i++ {
@@ -49,7 +50,7 @@ func TestWatchersSeeBeginAndEnd(t *testing.T) {
 
 // TestStalledRateIsHonest holds that the rate of a transfer that gets nothing falls at once, and to zero.
 func TestStalledRateIsHonest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := New(time.Now)
 		tr := r.Begin(Key{"d", 1})
 		for i := int64(1); i <= 30; i++ {
@@ -72,7 +73,7 @@ func TestStalledRateIsHonest(t *testing.T) {
 
 // TestSourcesOfOneName: the nodes of a region have its name, and each has its rate.
 func TestSourcesOfOneName(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		tr := New(time.Now).Begin(Key{"d", 1})
 		for i := int64(1); i <= 60; i++ {
 			time.Sleep(time.Second)

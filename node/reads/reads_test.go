@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/gallery"
+	"loggia/testing/bubble"
 )
 
 // group is a consensus group as a follower sees it: with a leader, with a silent one, or with none.
@@ -63,7 +63,7 @@ func TestReadsSayWhatTheyAre(t *testing.T) {
 		{"stale never waits", "stale", group{}, true, nil, 0},
 		{"nonsense", "sometimes", group{leader: "me"}, false, gallery.ErrInvalid, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			g := tc.g
 			r := New("me", &g, door{&g}, time.Now, time.Time{})
 			time.Sleep(time.Minute) // the state has its age
@@ -87,7 +87,7 @@ func TestReadsSayWhatTheyAre(t *testing.T) {
 
 // TestAStartMakesNothingNewer: a node that begins where no leader is answers from a state as old as its last entry.
 func TestAStartMakesNothingNewer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		g := group{}
 		r := New("me", &g, door{&g}, time.Now, time.Now().Add(-time.Hour))
 		if age, stale, err := r.Settle(t.Context(), "stale"); age != time.Hour || !stale || err != nil {
@@ -101,7 +101,7 @@ func TestAStartMakesNothingNewer(t *testing.T) {
 }
 
 func TestCatchUpWaitsForALeaderOnlySoLong(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		g := group{}
 		r := New("me", &g, door{&g}, time.Now, time.Time{})
 		if r.CaughtUp() {

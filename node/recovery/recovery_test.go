@@ -7,7 +7,6 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/cluster/consensus"
@@ -16,6 +15,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/identity"
+	"loggia/testing/bubble"
 	"loggia/testing/simnet"
 )
 
@@ -109,7 +109,7 @@ func run(t *testing.T, dir identity.Dir, id gallery.NodeID, f func(*consensus.No
 
 // TestAStandbyGoesOn recovers a node that has no voter's seat, in a cluster whose other node is gone: it has the vote now, leads.
 func TestAStandbyGoesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		dir := identity.Dir(t.TempDir())
 		if err := errors.Join(dir.Make(), dir.Save(identity.Identity{Node: east, Cluster: gallery.ClusterID(west2), Region: "east", Secret: make([]byte, 32)})); err != nil {
 			t.Fatal(err)

@@ -13,10 +13,11 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/depot"
+	"loggia/testing/bubble"
 )
 
 func TestUrgentTakesThePlaceOfTheLeastUrgent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, gallery.PriorityLow)
 		r.publish(2, gallery.PriorityNormal)
@@ -53,7 +54,7 @@ func TestUrgentTakesThePlaceOfTheLeastUrgent(t *testing.T) {
 func TestAnIdleNodeGoesBeforeAPreemption(t *testing.T) {
 	for name, works := range map[string]bool{"it works": true, "it does nothing": false} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t, 2)
 				r.publish(1, gallery.PriorityLow)
 				r.publish(2, gallery.PriorityLow)
@@ -81,7 +82,7 @@ func TestAnIdleNodeGoesBeforeAPreemption(t *testing.T) {
 }
 
 func TestEqualsDoNotTakeEachOthersPlace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		for n := range 4 {
 			r.publish(n+1, gallery.PriorityHigh)
@@ -101,7 +102,7 @@ func TestEqualsDoNotTakeEachOthersPlace(t *testing.T) {
 }
 
 func TestPauseAndResume(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, "")
 		r.start(1)
@@ -149,7 +150,7 @@ func TestACopyThatRestsSaysHowFarItCame(t *testing.T) {
 // TestSpread holds that the nodes of a region share its work, and that nobody waits for one that does none.
 // TestACopyUnderWayIsOffered: others of its region and beyond ask it for what it has, until it ends.
 func TestACopyUnderWayIsOffered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, gallery.PriorityNormal)
 		r.start(1)
@@ -182,7 +183,7 @@ func TestSpread(t *testing.T) {
 		"one copy is made by one of them": {1, []int{1, 2}, nil, -1, -1, -1, -1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t, 2)
 				for _, n := range x.dead {
 					r.dead[node(n)] = true
@@ -216,7 +217,7 @@ func TestSpread(t *testing.T) {
 
 // TestClassFollowsPriority holds that the requests of a copy have the class of its priority, and follow it.
 func TestClassFollowsPriority(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, gallery.PriorityLow)
 		r.start(1)
@@ -237,7 +238,7 @@ func TestClassFollowsPriority(t *testing.T) {
 // TestAFailureInAnyLanguage holds that a copy that failed says so, whatever the text: the log takes UTF-8 of some length.
 func TestAFailureInAnyLanguage(t *testing.T) {
 	for _, text := range []string{strings.Repeat("\u00fc", 1000), "x" + strings.Repeat("\u00fc", 1000), "\xff"} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			r := newRig(t, 1)
 			r.fault = errors.New(text)
 			r.publish(1, "")
@@ -254,7 +255,7 @@ func TestAFailureInAnyLanguage(t *testing.T) {
 
 // TestClaimsOfAnEarlierLife holds that a node does not renew what it cannot make: its store did not come back with it.
 func TestClaimsOfAnEarlierLife(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, "")
 		r.do(&command.ReplicaClaim{Replica: r.replica(1).Key, Node: node(1), Lease: Lease})
@@ -272,7 +273,7 @@ func TestClaimsOfAnEarlierLife(t *testing.T) {
 // TestClaimsWithoutWork: a claim that could not be given back when its copy was paused, as without a leader, is given back later: else the node would renew
 // it for ever.
 func TestClaimsWithoutWork(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		for n := range 3 {
 			r.publish(n+1, "")
@@ -296,7 +297,7 @@ func TestClaimsWithoutWork(t *testing.T) {
 
 // TestASourceThatGivesNothing: while a whole copy stands in the log, but cannot be had, the attempts come farther and farther apart, and the log says why.
 func TestASourceThatGivesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.fault = errors.New("the store is down")
 		r.publish(1, "")
@@ -312,7 +313,7 @@ func TestASourceThatGivesNothing(t *testing.T) {
 
 // TestNoSourceIsSaidOnce: the log hears that a copy has no source, and nothing more until there is one.
 func TestNoSourceIsSaidOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, "")
 		r.do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged})

@@ -3,9 +3,9 @@ package seeding
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"loggia/testing/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
 	"loggia/transfer/replicate"
@@ -50,7 +50,7 @@ func TestASeedEndsWithItsCopy(t *testing.T) {
 
 // Whoever asks for a copy that is not there yet waits a little, so as not to ask at once again, and hears nothing.
 func TestNoCopyHasNoPieces(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r, began, m := New(), time.Now(), replicate.Mark{Epoch: 7, Seq: 2}
 		if h := r.Have(t.Context(), "disk", m); h.Mark != m || len(h.Spans) != 0 {
 			t.Errorf("got %+v", h)

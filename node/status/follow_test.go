@@ -4,19 +4,19 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 )
 
 // Whoever waits hears of a change at once, where it comes apart from the last look; changes that follow each other closely are one.
 func TestAChangeIsToldAtOnce(t *testing.T) {
 	for after, want := range map[time.Duration]time.Duration{0: apart, 10 * time.Millisecond: apart, apart: apart, 300 * time.Millisecond: 300 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			s := state.New()
 			looked := time.Now()
 			v, watch := s.View().Watched()
@@ -36,7 +36,7 @@ func TestAChangeIsToldAtOnce(t *testing.T) {
 			}
 		})
 	}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		began := time.Now()
 		v, watch := state.New().View().Watched()
 		v.AllVersions()

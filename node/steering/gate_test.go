@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 	"loggia/transfer/pace"
 )
 
@@ -47,7 +47,7 @@ func TestSmallLimitsAreSharedAlike(t *testing.T) {
 	} {
 		for _, limit := range []gallery.Rate{mb, 4 * mb, 20 * mb} {
 			t.Run(fmt.Sprintf("%s at %s", name, limit), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
 					r := newRig(t, 1)
 					r.limit(gallery.LimitKey{From: "a", To: "b"}, limit)
 					ctx, cancel := context.WithCancel(t.Context())
@@ -71,7 +71,7 @@ func TestSmallLimitsAreSharedAlike(t *testing.T) {
 
 // TestAnswersThatWaitAreFew holds that a transfer below a small limit has two answers open at once, and that whoever gives up leaves no trace.
 func TestAnswersThatWaitAreFew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		defer r.end()
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, mb)

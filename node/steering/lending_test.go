@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/api/peer"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 	"loggia/testing/seeded"
 	"loggia/transfer/pace"
 )
@@ -55,7 +55,7 @@ func watch(t *testing.T, sinks ...*sink) (stop func()) {
 }
 
 func TestIdleNodesLeaveTheirPart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newThree(t)
 		one, stopOne := r.send(1, 4, only)
 		time.Sleep(3 * time.Second)
@@ -85,7 +85,7 @@ func TestIdleNodesLeaveTheirPart(t *testing.T) {
 
 // A node that needs less than its share lends the rest, and gets it back when it needs more.
 func TestDemandChanges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newThree(t)
 		r.limit(gallery.LimitKey{FromNode: node(2)}, mb) // what holds node 2 up is not the region's limit
 		one, stopOne := r.send(1, 4, only)
@@ -113,7 +113,7 @@ func TestDemandChanges(t *testing.T) {
 
 // Two nodes look at what is to be copied, and one makes the copy: a second later it has the whole limit.
 func TestAGlanceTakesNoShare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newThree(t)
 		time.Sleep(300 * time.Millisecond)
 		w, err := r.of(node(2)).Outgoing(t.Context(), node(4), peer.Asked{Disk: "d", Class: pace.Normal, Sharers: only}, io.Discard)
@@ -136,7 +136,7 @@ func TestAGlanceTakesNoShare(t *testing.T) {
 
 // A node that has borrowed goes on with the loans when the limit rises: what it used of the smaller one is not all that it can use of this one.
 func TestALimitRises(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newThree(t)
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, threes/12)
 		one, stop := r.send(1, 4, only)
@@ -157,7 +157,7 @@ func TestALimitRises(t *testing.T) {
 
 // A node that lent what it had, and then hears nobody, begins with little and has its even share after the silence.
 func TestACutOffNodeHasItsEvenShare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newThree(t)
 		one, stopOne := r.send(1, 4, only)
 		time.Sleep(5 * time.Second)
@@ -186,7 +186,7 @@ func TestACutOffNodeHasItsEvenShare(t *testing.T) {
 func TestNodesThatLentAreCutOff(t *testing.T) {
 	for name, again := range map[string]bool{"the same processes": false, "other processes": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRigOf(t, []gallery.RegionName{"a", "a", "a", "b"}, 1)
 				r.limit(gallery.LimitKey{From: "a", To: "b"}, threes)
 				kill := map[int]func(){2: r.start(2), 3: r.start(3)}
@@ -221,7 +221,7 @@ func TestNodesThatLentAreCutOff(t *testing.T) {
 // Whatever begins, ends, dies, comes back and is cut off: in no ten seconds there is more than the limit.
 func TestNeverMoreThanTheLimit(t *testing.T) {
 	seed := seeded.Seed(t)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(seed, 3))
 		r := newRigOf(t, []gallery.RegionName{"a", "a", "a", "b"})
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, threes)
@@ -268,7 +268,7 @@ func TestNeverMoreThanTheLimit(t *testing.T) {
 
 // What arrives at a region is divided like what leaves it: a node that takes nothing in leaves its part.
 func TestReceiversDivideByDemand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRigOf(t, []gallery.RegionName{"a", "b", "b"}, 1, 2, 3)
 		r.limit(gallery.LimitKey{To: "b"}, threes)
 		var got [2]sink

@@ -15,6 +15,7 @@ import (
 	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 	"loggia/transfer/pace"
 )
 
@@ -206,7 +207,7 @@ func TestEveryLimit(t *testing.T) {
 		"into the region that the bytes are": {gallery.LimitKey{To: "a"}, only, 194 * mb},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t, 1, 2)
 				r.limit(x.k, 10*mb)
 				s, stop := r.send(1, 3, x.sharers)
@@ -227,7 +228,7 @@ func TestEveryLimit(t *testing.T) {
 }
 
 func TestInsideTheRegionNothingIsLimited(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.limit(gallery.LimitKey{FromNode: node(1)}, mb)
 		r.limit(gallery.LimitKey{From: "a"}, mb)
@@ -242,7 +243,7 @@ func TestInsideTheRegionNothingIsLimited(t *testing.T) {
 
 // TestChangeTakesEffectWithinASecond changes a limit of a receiver, which the request under way does not carry.
 func TestChangeTakesEffectWithinASecond(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.limit(gallery.LimitKey{To: "b"}, mb)
 		s, stop := r.send(1, 3, only)
@@ -259,7 +260,7 @@ func TestChangeTakesEffectWithinASecond(t *testing.T) {
 
 // TestWhatWasSaidLastCounts has news of a receiver's part come before the request that says what it was, as over a connection that must be made first.
 func TestWhatWasSaidLastCounts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		half, whole := peer.Sharers{Part: peer.Whole, Nodes: 1, Share: peer.Millionths / 2, Serial: 7}, peer.Sharers{Part: peer.Whole, Nodes: 1, Share: peer.Millionths, Serial: 8}
@@ -277,7 +278,7 @@ func TestWhatWasSaidLastCounts(t *testing.T) {
 
 // TestReceiverHoldsTheSum: two sources send what they like.
 func TestReceiverHoldsTheSum(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 3, 4)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		s := r.nodes[node(3)]
@@ -308,7 +309,7 @@ func (endless) Read(b []byte) (int, error) { return len(b), nil }
 
 // TestSourcesDivideWhatMayArrive joins a receiver with two sources: they keep below its limit from the first second on, however unlike they are.
 func TestSourcesDivideWhatMayArrive(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1, 3, 4, 5)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		r.limit(gallery.LimitKey{From: "c"}, mb) // node 5 is slow
@@ -427,7 +428,7 @@ func TestWhatIsLimitedIsNotFree(t *testing.T) {
 		{From: "b"}: true, {From: "c", To: "b"}: true, {From: "a", To: "c"}: true, {To: "a"}: true, {To: "c"}: true, {FromNode: node(2)}: true, {FromNode: node(3)}: true,
 		{ToNode: node(4)}: true, {ToNode: node(1)}: true,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			r := newRig(t, 1, 2, 3)
 			defer r.end()
 			from, to := r.of(node(1)), r.of(node(3))

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,6 +17,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/testing/bubble"
 	"loggia/transfer/repository"
 )
 
@@ -78,7 +78,7 @@ func (s late) PutIfAbsent(ctx context.Context, key string, data []byte) (bool, e
 
 // TestTwoNodesOpenANewStore: the second one had found it without an owner, too, and its mark arrives when the first is done. Both serve the same store, also after a restart.
 func TestTwoNodesOpenANewStore(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l, s := newLog(t), memory.New(time.Now, 1<<40)
 		counters, err := metrics.New(prometheus.NewRegistry())
 		if err != nil {

@@ -2,16 +2,16 @@ package turns
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 )
 
 // TestAClaimThatNobodyHasIsReturned: giving it back failed, and the node's checkpoints, which it makes for something else, do not keep it.
 func TestAClaimThatNobodyHasIsReturned(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		k := l.givenUp(1)
 		c := &Claims{Self: aNode, Lease: time.Minute, Reports: l, Version: func() uint32 { return command.CurrentVersion }}

@@ -6,17 +6,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 )
 
 // TestPokeEndsTheRest: a store that comes into service is nothing that the state tells of.
 func TestPokeEndsTheRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 		_, watch := machine.New().Watched()
 		began := time.Now()
@@ -34,7 +34,7 @@ func TestPokeEndsTheRest(t *testing.T) {
 
 // TestPokeAfterALook: a store comes into service while the loop lets the state be. It looks again at once, not when something changes.
 func TestPokeAfterALook(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := state.New()
 		tx := s.Begin(1, 1, time.Now())
 		state.Put(tx, &gallery.Cluster{Version: 9})

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/testing/bubble"
 )
 
 const (
@@ -76,7 +76,7 @@ func (l *log) givenUp(n int) gallery.RepositoryKey {
 
 // TestRestartsPostponeNothing: a node that begins anew far more often than its duty's period does the duty all the same.
 func TestRestartsPostponeNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		k := l.givenUp(1)
 		began := time.Now()
@@ -109,7 +109,7 @@ func TestRestartsPostponeNothing(t *testing.T) {
 
 // TestBeginnings: the first garbage counts until it is collected, and more of it postpones nothing.
 func TestBeginnings(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		if b := Beginnings(l.m.View(), aStore); len(b) != 0 {
 			t.Errorf("an empty store has %v", b)

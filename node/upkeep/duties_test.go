@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
@@ -15,6 +14,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/steady"
+	"loggia/testing/bubble"
 )
 
 // oneNode is a log of one machine.
@@ -112,7 +112,7 @@ func TestCollectorsClaimsRunOut(t *testing.T) {
 func TestSuccessorWaitsALease(t *testing.T) {
 	const lease, gap = 2 * time.Minute, 10 * time.Minute
 	for _, wrong := range []time.Duration{0, 8 * 24 * time.Hour, -8 * 24 * time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			n, l := newNode(t, command.CurrentVersion)
 			silent, heard := n.join(1), n.join(2)
 			n.do(&command.StorePut{Store: gallery.Store{ID: id[gallery.StoreID](300), Region: "a", Name: "main", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}})

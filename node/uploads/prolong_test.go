@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 )
 
 // reports keeps what is reported.
@@ -79,7 +80,7 @@ func TestAFullNodeTakesWhoWorks(t *testing.T) {
 
 // TestAFullNodeHasOthersWait: the next upload has its place as soon as one has ended, and not when its client asks once more.
 func TestAFullNodeHasOthersWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		u := New(Options{Now: time.Now})
 		var first *session
 		for i := range MaxSessions {
@@ -105,7 +106,7 @@ func TestAFullNodeHasOthersWait(t *testing.T) {
 
 // TestTheOldestUploadComesFirst: whoever has waited elsewhere, or came back, goes before those that were opened later; and who gives up holds nobody up.
 func TestTheOldestUploadComesFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		u := New(Options{Now: time.Now})
 		var held []*session
 		for i := range MaxSessions {

@@ -20,7 +20,7 @@ func source(fset *token.FileSet, f *ast.File, room string) []string {
 	s := scan{fset: fset, file: room + "/" + name, test: strings.HasSuffix(name, "_test.go")}
 	s.shipped = !s.test && !forTests(room)
 	s.pure = s.shipped && in(room, []string{"fsm", "gallery"})
-	s.time, s.virtual = imported(f, "time"), imported(f, "testing/synctest")
+	s.time, s.synctest, s.virtual = imported(f, "time"), imported(f, "testing/synctest"), imported(f, "loggia/testing/bubble")
 	if slices.Contains(nameless, strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")) {
 		s.fault(f.Package, "the file's name names no subject")
 	}
@@ -44,12 +44,12 @@ func imported(f *ast.File, path string) string {
 
 // scan looks for calls that a room may not make.
 type scan struct {
-	fset                *token.FileSet
-	file                string // for messages
-	test, shipped, pure bool
-	time, virtual       string // names of packages time and testing/synctest
-	bubble              bool   // inside a call of synctest.Test, or where one may be around the caller
-	faults              []string
+	fset                    *token.FileSet
+	file                    string // for messages
+	test, shipped, pure     bool
+	time, synctest, virtual string // names of packages time, synctest and bubble
+	bubble                  bool   // inside a call of bubble.Test, or where one may be around the caller
+	faults                  []string
 }
 
 func (s *scan) fault(pos token.Pos, what string) {
@@ -67,8 +67,8 @@ func (s *scan) Visit(n ast.Node) ast.Visitor {
 		if s.shipped && n.Recv == nil && n.Name.Name == "init" {
 			s.fault(n.Pos(), "work in init")
 		}
-		// Files that know synctest have helpers that are called inside a bubble; tests themselves are not.
-		s.bubble = s.virtual != "" && !isTest(n)
+		// Files that know of bubbles have helpers that are called inside a bubble; tests themselves are not.
+		s.bubble = (s.virtual != "" || s.synctest != "") && !isTest(n)
 	case *ast.SelectorExpr:
 		s.selector(n)
 	case *ast.CallExpr:
@@ -102,7 +102,9 @@ func (s *scan) selector(sel *ast.SelectorExpr) {
 	case s.of(sel, s.time) && s.pure && slices.Contains(clock, sel.Sel.Name):
 		s.fault(sel.Pos(), "time."+sel.Sel.Name+" in pure code: time comes in the command")
 	case s.of(sel, s.time) && s.test && !s.bubble && sel.Sel.Name == "Sleep":
-		s.fault(sel.Pos(), "time.Sleep in a test, outside synctest.Test: wait for a condition")
+		s.fault(sel.Pos(), "time.Sleep in a test, outside bubble.Test: wait for a condition")
+	case s.of(sel, s.synctest) && sel.Sel.Name == "Test" && s.file != "testing/bubble/bubble.go":
+		s.fault(sel.Pos(), "synctest.Test now and then crashes the race detector: call bubble.Test")
 	case s.test && slices.Contains([]string{"Skip", "Skipf", "SkipNow"}, sel.Sel.Name) && (s.of(sel, "t") || s.of(sel, "f") || s.of(sel, "b")):
 		s.fault(sel.Pos(), "a test that skips: it must fail for want of a server or a right")
 	}

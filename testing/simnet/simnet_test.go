@@ -8,8 +8,9 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 const rtt = 100 * time.Millisecond
@@ -53,7 +54,7 @@ func expect(t *testing.T, c net.Conn, want string) {
 }
 
 func TestBytesTakeTheirTimeAndKeepTheirOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b := pair(t, New(1, rtt))
 		start := time.Now()
 		send(t, a, "one ")
@@ -73,7 +74,7 @@ func TestBytesTakeTheirTimeAndKeepTheirOrder(t *testing.T) {
 }
 
 func TestCutLinkHoldsStreamsUntilItHeals(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		a, b := pair(t, n)
 		send(t, a, "in flight ")
@@ -96,7 +97,7 @@ func TestCutLinkHoldsStreamsUntilItHeals(t *testing.T) {
 }
 
 func TestWriterWaitsForRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		a, b := pair(t, New(1, rtt))
 		_ = a.SetWriteDeadline(time.Now().Add(time.Second))
 		n, err := a.Write(make([]byte, window+1))
@@ -113,7 +114,7 @@ func TestWriterWaitsForRoom(t *testing.T) {
 }
 
 func TestNobodyListens(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		h := n.Host("a")
 		n.Host("b")
@@ -124,7 +125,7 @@ func TestNobodyListens(t *testing.T) {
 }
 
 func TestPackets(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		a, in := n.Host("a"), n.Host("b").Packets("x")
 		a.Send("b:x", []byte("hello"))

@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/testing/bubble"
 	"loggia/testing/seeded"
 )
 
@@ -28,7 +28,7 @@ func TestWholeSystem(t *testing.T) {
 		troubles = n
 	}
 	t.Logf("LOGGIA_TROUBLES=%d", troubles)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := found(t, seed, nodes...)
 		c.prepare()
 		b := &book{}

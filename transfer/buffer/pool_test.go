@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 func get(t *testing.T, p *Pool, n int) *Buffer {
@@ -20,7 +22,7 @@ func get(t *testing.T, p *Pool, n int) *Buffer {
 }
 
 func TestBlocksOverBudget(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := New(1 << 20)
 		first := get(t, p, 1<<20)
 		var second *Buffer
@@ -40,7 +42,7 @@ func TestBlocksOverBudget(t *testing.T) {
 }
 
 func TestFirstComeFirstServed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := New(1 << 20)
 		held := get(t, p, 512<<10)
 		var mu sync.Mutex
@@ -70,7 +72,7 @@ func TestFirstComeFirstServed(t *testing.T) {
 }
 
 func TestCancelledWaiterLetsOthersPass(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := New(1 << 20)
 		held := get(t, p, 512<<10)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -3,15 +3,15 @@ package collect
 import (
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/blobstore/memory"
+	"loggia/testing/bubble"
 )
 
 // TestPace holds that requests and bytes stay within their rates.
 func TestPace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := Pace(memory.New(time.Now, 0), Rates{Requests: 10, Bytes: 1 << 20})
 		began := time.Now()
 		for range 50 {
@@ -34,7 +34,7 @@ func TestPace(t *testing.T) {
 
 // TestPaceWeighs holds that what is slowed down takes its multiple, from the moment that it is.
 func TestPaceWeighs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		weight := int64(1)
 		below := memory.New(time.Now, 0)
 		s := Pace(below, Rates{Requests: 10, Bytes: 1 << 20, Weight: func() int64 { return weight }})

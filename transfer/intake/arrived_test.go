@@ -8,10 +8,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/internal/digest"
+	"loggia/testing/bubble"
 	"loggia/testing/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -139,7 +139,7 @@ func TestFramesBeforeAFault(t *testing.T) {
 
 // Who waits for memory, because a frame is longer than most, can be called off.
 func TestWaitForALongFrame(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := newRegion(t).config(make(disk, 16<<20), nil)
 		c.Scratch = buffer.New(largeBuffer + smallBuffer)
 		s, err := Open(context.Background(), c)

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"loggia/testing/bubble"
 )
 
 // load keeps a flow busy with streams until ctx ends, and counts what it got.
@@ -79,7 +81,7 @@ func TestLimitHolds(t *testing.T) {
 	for _, rate := range []int64{64 << 10, 1_250_000, 12_500_000, 125_000_000} {
 		for _, n := range []int{1, 2, 4, 8} {
 			t.Run(fmt.Sprintf("%d transfers at %d", n, rate), func(t *testing.T) {
-				synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+				bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 					p.Set(map[Key]int64{"node": rate})
 					var all []*load
 					for i := range n {
@@ -103,7 +105,7 @@ func TestLimitHolds(t *testing.T) {
 }
 
 func TestChangeWhileRunning(t *testing.T) {
-	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		l := begin("a", Normal, 4, "pair")
 		time.Sleep(time.Second)
 		for _, rate := range []int64{1_000_000, 20_000_000, 2_000_000} {
@@ -124,7 +126,7 @@ func TestChangeWhileRunning(t *testing.T) {
 }
 
 func TestNestedLimits(t *testing.T) {
-	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"node": 10_000_000, "slow": 1_000_000})
 		slow, fast := begin("slow", High, 4, "node", "slow"), begin("fast", Low, 4, "node", "fast")
 		time.Sleep(10 * time.Second)
@@ -134,7 +136,7 @@ func TestNestedLimits(t *testing.T) {
 }
 
 func TestFairness(t *testing.T) {
-	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"node": 12_500_000})
 		one, twelve := begin("one", Normal, 1, "node"), begin("twelve", Normal, 12, "node")
 		time.Sleep(10 * time.Second)
@@ -150,7 +152,7 @@ func TestFairness(t *testing.T) {
 }
 
 func TestPriorities(t *testing.T) {
-	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"node": 10_000_000})
 		low := begin("nightly", Low, 8, "node")
 		time.Sleep(5 * time.Second)
@@ -174,7 +176,7 @@ func TestPriorities(t *testing.T) {
 
 // TestCreditIsOfTheSharedLimit holds that bytes of a higher class elsewhere give a lower one nothing here.
 func TestCreditIsOfTheSharedLimit(t *testing.T) {
-	synctest.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
+	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"a": 1_000_000, "b": 100_000_000})
 		begin("elsewhere", High, 4, "b")
 		low, high := begin("low", Low, 4, "a"), begin("high", High, 4, "a")
@@ -185,7 +187,7 @@ func TestCreditIsOfTheSharedLimit(t *testing.T) {
 }
 
 func TestWaitEndsWithContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := New(nil)
 		p.Set(map[Key]int64{"k": 1})
 		f := p.Flow("f", Normal, "k")
@@ -218,7 +220,7 @@ func TestWaitEndsWithContext(t *testing.T) {
 
 // TestClockJumps holds that a clock that jumps neither stops a limit nor lifts it.
 func TestClockJumps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		base := time.Now()
 		var jump atomic.Int64
 		p := New(func() time.Duration { return time.Since(base) + time.Duration(jump.Load()) })
@@ -239,7 +241,7 @@ func TestClockJumps(t *testing.T) {
 }
 
 func TestActiveAndStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := New(nil)
 		started := 0
 		p.OnStart(func() { started++ })
@@ -265,7 +267,7 @@ func TestActiveAndStart(t *testing.T) {
 }
 
 func TestReader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := New(nil)
 		p.Set(map[Key]int64{"k": 1_000_000})
 		f := p.Flow("f", Normal, "k")

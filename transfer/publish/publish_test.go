@@ -8,11 +8,11 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/internal/digest"
+	"loggia/testing/bubble"
 	"loggia/testing/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -204,7 +204,7 @@ func (b *blocked) Send(ctx context.Context, _ int, _ []byte) error {
 // In a bubble of synctest a goroutine that is left behind is a failure.
 func TestCancelLeavesNothing(t *testing.T) {
 	disk := sparseDisk(seeded.Rand(t), 32<<20)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		opts := testOptions()
 		b := &blocked{newCollector(), make(chan struct{}, opts.InFlight+8)}

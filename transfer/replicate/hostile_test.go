@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"loggia/testing/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/pack"
@@ -133,7 +133,7 @@ func (c *counting) news(frames []Arrived, want []chunk.ID) bool {
 
 // One wrong frame among some that come together is a lie. Those before it are kept, and not asked for again; what is left comes from another source.
 func TestAWrongFrameAmongOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // in which no request lags and is made twice
+	bubble.Test(t, func(t *testing.T) { // in which no request lags and is made twice
 		w := newWorld(t, 24<<20)
 		var mu sync.Mutex  // nodes and frames are asked for at once
 		var ids []chunk.ID // of the frames that came together
@@ -182,7 +182,7 @@ func TestAWrongFrameAmongOthers(t *testing.T) {
 
 // A source that sends some frames once more after a wrong one, as a node does for its store, costs their bytes and no more.
 func TestFramesThatComeAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // in which no request lags and is made twice
+	bubble.Test(t, func(t *testing.T) { // in which no request lags and is made twice
 		w := newWorld(t, 24<<20)
 		again := map[chunk.ID]int{} // the bytes of each frame that was right and came again
 		h := &several{Source: newHolder("a", w.from, w.to), n: 3}
@@ -291,7 +291,7 @@ func TestSourcesThatFailRest(t *testing.T) {
 		"stalls for ever": {do: func(ctx context.Context, _ int) error { return stall(ctx) }, want: errStalled},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(t, 12<<20)
 				var failed atomic.Int64
 				src := failing(newHolder("a", w.from, w.to), func(ctx context.Context, n int) error {
@@ -320,7 +320,7 @@ func TestSourcesThatFailRest(t *testing.T) {
 
 // A source that fails is dropped also where many spans of the disk are equal, and so are their nodes.
 func TestSourceOfEqualSpansFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		from, to := servetest.New(t, servetest.Memory()), servetest.New(t, servetest.Memory())
 		span := servetest.NewDisk(servetest.Random(t), int(servetest.Params().Span))
 		v := from.Publish(servetest.Disk(bytes.Repeat(span, 6)), servetest.Params())
@@ -341,7 +341,7 @@ func TestSourceOfEqualSpansFails(t *testing.T) {
 // A source that dies leaves its work to the others, also where several streams see it at once.
 func TestSourceDiesInTheMiddle(t *testing.T) {
 	for range 2 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, 24<<20)
 			at := 1 + w.r.IntN(30)
 			dying := altered(newHolder("dying", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
@@ -360,7 +360,7 @@ func TestSourceDiesInTheMiddle(t *testing.T) {
 
 func TestCancelLeavesNothingBehind(t *testing.T) {
 	for range 3 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, 12<<20)
 			ctx, cancel := context.WithCancel(t.Context())
 			at := 1 + w.r.IntN(10)

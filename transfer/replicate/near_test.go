@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"loggia/testing/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 )
@@ -55,7 +55,7 @@ const (
 func TestTheNearestIsPreferred(t *testing.T) {
 	var sent [4]int64
 	for range 6 { // in one copy of a few pieces their sizes decide
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, 8<<20)
 			p, err := once(t, w, nil, neighbours(w, []float64{slow, slow, slow, slow}, 5, 40, 0, 0)...)
 			if err != nil {
@@ -84,7 +84,7 @@ func TestWithoutDistancesWhoStandsByIsSpared(t *testing.T) {
 		"a region makes it, too": {[]float64{slow, slow, slow, fast}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(t, 48<<20)
 				all := neighbours(w, c.rates)
 				if c.member {
@@ -120,7 +120,7 @@ func TestFarAndFastWins(t *testing.T) {
 		"also where nothing is said":  {[]float64{slow / 10, slow / 10, slow / 10, fast}, nil, "s3"}, // some 10 s are over before it is asked,
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(t, 24<<20)
 				speeds := NewSpeeds()
 				all := neighbours(w, c.rates, c.far...)

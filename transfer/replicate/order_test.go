@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"loggia/testing/bubble"
 	"loggia/transfer/buffer"
 )
 
@@ -90,7 +90,7 @@ func TestSoonest(t *testing.T) {
 
 // TestTreesComeFromWhoAnswersSoonest: a copy measures two sources, and the next one reads its trees from the nearer, which is named last.
 func TestTreesComeFromWhoAnswersSoonest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 16<<20)
 		w.to.Scratch = buffer.New(64 << 20) // each answer of these holders takes 5 MiB of it, and would wait
 		far, near := newHolder("far", w.from, w.to), newHolder("near", w.from, w.to)

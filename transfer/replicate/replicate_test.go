@@ -7,10 +7,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/blobstore"
+	"loggia/testing/bubble"
 	"loggia/testing/faults"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
@@ -231,7 +231,7 @@ func (h *hasty) Hasten() {
 
 // The target is told once that little is left: when all of it is on its way, and before it has come.
 func TestTheTargetIsToldOfTheEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // in which what was asked for comes when nothing else can be done
+	bubble.Test(t, func(t *testing.T) { // in which what was asked for comes when nothing else can be done
 		w := newWorld(t, 24<<20)
 		v := w.to.View()
 		out := w.to.Writer(v)

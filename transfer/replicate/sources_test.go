@@ -8,10 +8,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/internal/digest"
+	"loggia/testing/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
@@ -90,7 +90,7 @@ func at(s Source, each time.Duration) *source {
 
 // A busy source has not failed: it is asked again when it said.
 func TestBusySourcesAreAskedLater(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 12<<20)
 		until := time.Now().Add(time.Minute)
 		busy := failing(newHolder("a", w.from, w.to), func(context.Context, int) error {
@@ -110,7 +110,7 @@ func TestBusySourcesAreAskedLater(t *testing.T) {
 
 // What a slow source holds up is asked of a faster one, which wins; the slow one is not asked for ever.
 func TestSlowSourcesAreOvertaken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20) // each answer of these holders takes 5 MiB of it
 		fast := at(newHolder("fast", w.from, w.to), 20*time.Millisecond)
@@ -130,7 +130,7 @@ func TestSlowSourcesAreOvertaken(t *testing.T) {
 
 // A request whose connection stands still, though its source is well, is made again on another one: the only source is no reason to wait.
 func TestARequestThatLagsIsMadeAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		inner := at(newHolder("only", w.from, w.to), 5*time.Millisecond)
@@ -167,7 +167,7 @@ func TestARequestThatLagsIsMadeAgain(t *testing.T) {
 
 // A source that is slow all over, as one under a limit is, is not asked for things twice, but for what two requests share anyway.
 func TestALimitIsNoLag(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		p, err := once(t, w, nil, paced(newHolder("only", w.from, w.to), slow/8))
@@ -215,7 +215,7 @@ func TestMembersThatLie(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(t, 24<<20)
 				began := time.Now()
 				p, err := once(t, w, nil, at(newHolder("origin", w.from, w.to), 50*time.Millisecond), lie(w))
@@ -234,7 +234,7 @@ func TestMembersThatLie(t *testing.T) {
 // A chunk that nobody has ends the copy with its reason in bounded time, also where a member might still come to have it.
 func TestAChunkThatNobodyHas(t *testing.T) {
 	for _, members := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, 12<<20)
 			h := newHolder("origin", w.from, w.to)
 			h.o.Whole = func([]chunk.Ref) bool { return false }
@@ -288,7 +288,7 @@ func TestSourcesComeAndGo(t *testing.T) {
 
 // comeAndGo has a source fall silent some time before another one takes its place.
 func comeAndGo(t *testing.T, silent time.Duration) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		began := time.Now()
@@ -338,7 +338,7 @@ func (s *sluggish) Add(ctx context.Context, kind pack.Kind, lane uint64, stored 
 // A source that packs together what two requests ask for, as one does whose packs were compacted, does not lack what the other request
 // has brought and is still being kept.
 func TestWhatAnotherRequestBringsIsNotLacking(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		inner := newHolder("mixing", w.from, w.to)
@@ -404,7 +404,7 @@ func (w *waiting) Add(ctx context.Context, kind pack.Kind, lane uint64, stored [
 
 // What was being kept when its source went away is asked of another one.
 func TestASourceGoesWhileItsFramesAreKept(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 12<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		began := time.Now()
@@ -484,7 +484,7 @@ func TestSilentSourcesEndTheCopy(t *testing.T) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, 2<<20)
 		began := time.Now()
 		_, err := once(t, w, nil, failing(newHolder("a", w.from, w.to), silent), failing(newHolder("b", w.from, w.to), silent))

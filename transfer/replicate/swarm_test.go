@@ -9,11 +9,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"loggia/testing/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
 	"loggia/transfer/repository"
@@ -271,7 +271,7 @@ func (s *swarm) figures(sites ...*site) (sent, took float64) {
 func TestOriginSendsOnce(t *testing.T) {
 	for _, n := range []int{1, 4} {
 		t.Run(fmt.Sprintf("%d regions", n), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				// Its pieces are spans: the fewer there are, the longer the last ones count.
 				s := newSwarm(t, 64<<20, n)
 				s.all(s.sites[1:]...)
@@ -290,7 +290,7 @@ func TestOriginSendsOnce(t *testing.T) {
 
 // One region dies in the middle, in silence; another comes when the others are half done.
 func TestARegionDiesAndOneJoins(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 48<<20, 4)
 		dying, joining := s.sites[2], s.sites[4]
 		s.sites = s.sites[:4]
@@ -326,7 +326,7 @@ func TestARegionDiesAndOneJoins(t *testing.T) {
 
 // A member whose lines are slow does not hold the others up, and does not make them take all from the origin.
 func TestASlowRegion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 48<<20, 4)
 		slow := s.sites[4]
 		slow.up.rate, slow.down.rate = swarmRate/10, swarmRate/10

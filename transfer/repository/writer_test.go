@@ -16,6 +16,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
+	"loggia/testing/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
@@ -264,7 +265,7 @@ func TestManyCheckpointsLeaveFewSegments(t *testing.T) {
 
 // The index lists packs that are still on their way, and is in the store only behind them.
 func TestIndexIsMadeWhilePacksGo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		w := g.writer(t, 9, nil)
 		arrive := make(chan struct{})
@@ -442,7 +443,7 @@ func TestFailedUploadEndsTheWriter(t *testing.T) {
 
 // Two writers that share a pool too small for both do not wait for each other for ever.
 func TestIdlePackGivesItsMemoryBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		pool := buffer.New(dataBuffer + 1<<20)
 		writer := func(epoch uint64) *Writer {
@@ -471,7 +472,7 @@ func TestIdlePackGivesItsMemoryBack(t *testing.T) {
 
 // TestWhoWaitsForMemoryHoldsNone: there is room for some packs of data, and none is left for the nodes that each of the writers needs in the end.
 func TestWhoWaitsForMemoryHoldsNone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		g.pool = buffer.New(4 * dataBuffer)
 		began := time.Now()

@@ -1,0 +1,2 @@
+// Package bubble runs tests in virtual time in a way that the race detector survives.
+package bubble
