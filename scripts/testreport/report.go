@@ -24,21 +24,17 @@ type event struct {
 // key names a test, or with an empty test its package.
 type key struct{ pkg, test string }
 
-// maxOutput bounds what is kept of one test's output, from its end.
-const maxOutput = 64 << 10
-
 // report counts tests, subtests among them. passed+failed+skipped is what ran.
 type report struct {
 	w                       io.Writer
-	output                  map[key][]string // of tests under way
-	size                    map[key]int      // bytes in output
-	failedIn                map[string]int   // failed tests by package
-	bad                     []string         // names of failures and skips, in order
+	output                  map[key]excerpt // of tests under way
+	failedIn                map[string]int  // failed tests by package
+	bad                     []string        // names of failures and skips, in order
 	passed, failed, skipped int
 }
 
 func newReport(w io.Writer) *report {
-	return &report{w: w, output: map[key][]string{}, size: map[key]int{}, failedIn: map[string]int{}}
+	return &report{w: w, output: map[key]excerpt{}, failedIn: map[string]int{}}
 }
 
 // good says whether tests ran and all passed.
@@ -68,7 +64,9 @@ func (r *report) event(e event) {
 	k := key{e.Package, e.Test}
 	switch e.Action {
 	case "output":
-		r.keep(k, e.Output)
+		output := r.output[k]
+		output.add(e.Output)
+		r.output[k] = output
 	case "build-output":
 		r.print("%s", e.Output)
 	case "pass", "fail", "skip":
@@ -78,16 +76,6 @@ func (r *report) event(e event) {
 			r.testDone(k, e)
 		}
 		delete(r.output, k)
-		delete(r.size, k)
-	}
-}
-
-func (r *report) keep(k key, output string) {
-	r.output[k] = append(r.output[k], output)
-	r.size[k] += len(output)
-	for r.size[k] > maxOutput && len(r.output[k]) > 1 {
-		r.size[k] -= len(r.output[k][0])
-		r.output[k] = r.output[k][1:]
 	}
 }
 
@@ -103,7 +91,7 @@ func (r *report) testDone(k key, e event) {
 		r.skipped++
 	}
 	r.bad = append(r.bad, fmt.Sprintf("%s %s %s", e.Action, k.pkg, k.test))
-	r.print("%s", strings.Join(r.output[k], ""))
+	r.print("%s", r.output[k])
 }
 
 // packageDone shows a package. One that failed without a failed test (it could not be built, or
@@ -115,12 +103,15 @@ func (r *report) packageDone(k key, e event) {
 	case e.Action == "fail" && r.failedIn[k.pkg] == 0:
 		r.failed++
 		r.bad = append(r.bad, "fail "+k.pkg)
-		for other, lines := range r.output { // whatever was under way
+		for other, output := range r.output { // whatever was under way
 			if other.pkg == k.pkg && other.test != "" {
-				r.print("%s", strings.Join(lines, ""))
+				r.print("%s", output)
+				if output.cause != "" {
+					r.bad = append(r.bad, fmt.Sprintf("fail %s %s: %s", k.pkg, other.test, output.cause))
+				}
 			}
 		}
-		r.print("%s", strings.Join(r.output[k], ""))
+		r.print("%s", r.output[k])
 	}
 	r.print("%-4s %s %.1fs\n", e.Action, k.pkg, e.Elapsed)
 }

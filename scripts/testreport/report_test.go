@@ -44,3 +44,30 @@ func TestReport(t *testing.T) {
 		})
 	}
 }
+
+// TestACrashKeepsItsCause: the seed and the cause stand far from the end of what a crashed test has printed.
+func TestACrashKeepsItsCause(t *testing.T) {
+	var out strings.Builder
+	r := newReport(&out)
+	say := func(times int, line string) {
+		for range times {
+			r.event(event{Action: "output", Package: "p", Test: "TestA", Output: line + "\n"})
+		}
+	}
+	say(1, "seed 7")
+	say(100_000, "a line of the log")
+	say(1, "SIGSEGV: segmentation violation")
+	say(1, "the guilty function")
+	say(100_000, "another goroutine")
+	say(1, "the last register")
+	r.event(event{Action: "fail", Package: "p"})
+	r.finish()
+	for _, want := range []string{"seed 7", "the guilty function", "lines left out", "the last register", "fail p TestA: SIGSEGV: segmentation violation\n0 passed, 1 failed"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the report lacks %q", want)
+		}
+	}
+	if out.Len() > 256<<10 {
+		t.Errorf("the report has %d bytes", out.Len())
+	}
+}
