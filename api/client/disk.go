@@ -49,7 +49,11 @@ func (d *Disk) Tree(ctx context.Context) (pull.NodeReader, error) {
 // again calls fn, which asks the node that it is given, until it does not fail for want of one. What one region lacks another may have: all addresses are asked in
 // turn, and once more after a pause as long as one of them did not answer.
 func (d *Disk) again(ctx context.Context, fn func(node int64) error) error {
-	began := time.Now()
+	return d.againSince(ctx, new(time.Now()), fn)
+}
+
+// againSince is again for work that advances in parts: goOn counts from *progress, which fn moves on.
+func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node int64) error) error {
 	for round := 1; ; round++ {
 		var lacking, silent error
 		start := d.c.current.Load()
@@ -72,7 +76,7 @@ func (d *Disk) again(ctx context.Context, fn func(node int64) error) error {
 		if silent == nil {
 			return lacking
 		}
-		if round > 1 && time.Since(began) >= goOn {
+		if round > 1 && time.Since(*progress) >= goOn {
 			return silent
 		}
 		select {
@@ -165,15 +169,17 @@ func (t *tree) Close() error {
 
 // Fetch implements pull.Source.
 func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn func(stored []byte, refs []chunk.Ref) error) error {
-	left := owe(want)
+	left, progress := owe(want), time.Now()
 	take := func(stored []byte, refs []chunk.Ref) error {
 		if err := fn(stored, refs); err != nil {
 			return err
 		}
-		left.settle(refs)
+		if left.settle(refs) {
+			progress = time.Now()
+		}
 		return nil
 	}
-	return d.again(ctx, func(node int64) error {
+	return d.againSince(ctx, &progress, func(node int64) error {
 		rest := left.rest()
 		if len(rest) == 0 { // only the answer's end was lost
 			return nil

@@ -95,7 +95,10 @@ func TestAPullLeavesNodes(t *testing.T) {
 }
 
 // brittle is a node whose every answer breaks behind the frame of the first chunk that was asked for.
-type brittle struct{ asked []int } // chunks, in each request
+type brittle struct {
+	always *chunk.ID // if set, it sends this chunk instead
+	asked  []int     // chunks, in each request
+}
 
 func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
 	var ids []chunk.ID
@@ -110,6 +113,9 @@ func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
 		ids = append(ids, rec.IDs...)
 	}
 	n.asked = append(n.asked, len(ids))
+	if n.always != nil {
+		ids[0] = *n.always
+	}
 	stored, _, err := frame.Encode(nil, []byte("x"), nil)
 	if err != nil {
 		return nil, err
@@ -143,4 +149,36 @@ func TestABrokenAnswerIsNotFetchedAgain(t *testing.T) {
 			t.Errorf("the caller's list was changed: %v", want)
 		}
 	})
+}
+
+// TestPatienceCountsFromProgress: a request goes on for as long as answers bring something new, and no longer where they bring the same again.
+func TestPatienceCountsFromProgress(t *testing.T) {
+	var ids []chunk.ID
+	for i := range byte(3 * goOn / pause) {
+		ids = append(ids, chunk.ID{i})
+	}
+	for name, tc := range map[string]struct {
+		node brittle
+		want error
+		took time.Duration
+	}{
+		"a new chunk each time":   {brittle{}, nil, 3 * goOn},
+		"the same chunk":          {brittle{always: &ids[0]}, errRead, goOn},
+		"a chunk that is not due": {brittle{always: &chunk.ID{1, 1}}, errRead, goOn},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			c, err := New(Options{Addresses: []string{"https://brittle"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			c.http.Transport = &tc.node
+			began := time.Now()
+			err = c.Disk("g", "i", "1.0.0", -1).Fetch(ctx, []pull.Want{{IDs: ids}}, false, func([]byte, []chunk.Ref) error { return nil })
+			if took := time.Since(began); !errors.Is(err, tc.want) || took != tc.took {
+				t.Errorf("%s: %v after %v, want %v after %v", name, err, took, tc.want, tc.took)
+			}
+		})
+	}
 }

@@ -24,13 +24,14 @@ func owe(want []pull.Want) *owed {
 	return o
 }
 
-// settle notes that a frame with these chunks was taken.
-func (o *owed) settle(refs []chunk.Ref) {
+// settle notes that a frame with these chunks was taken, and says whether any of them was still owed.
+func (o *owed) settle(refs []chunk.Ref) (news bool) {
 	for _, ref := range refs {
-		if came := o.came.Find(ref.ID); came != nil {
-			*came = true
+		if came := o.came.Find(ref.ID); came != nil && !*came {
+			*came, news = true, true
 		}
 	}
+	return news
 }
 
 // rest is what has not come, in the order in which it was wanted.
