@@ -70,6 +70,7 @@ func TestALostListEndsTheCollection(t *testing.T) {
 	r := newRig(t)
 	rnd := servetest.Random(t)
 	r.publish(1, servetest.NewDisk(rnd, 8<<20))
+	garbage, _ := r.stored("p/")
 	r.publish(2, servetest.NewDisk(rnd, 2<<20))
 	r.remove(1)
 	r.step()
@@ -82,9 +83,7 @@ func TestALostListEndsTheCollection(t *testing.T) {
 	}
 	r.step()
 	r.step()
-	if _, after := r.stored(""); r.row().Last.State != gallery.CollectionDone || after > before/2 {
-		t.Errorf("from %d to %d bytes, %+v", before, after, r.row().Last)
-	}
+	r.freed(garbage)
 	r.check()
 }
 
@@ -93,11 +92,11 @@ func TestObjectsThatStayAreSaid(t *testing.T) {
 	r := newRig(t)
 	rnd := servetest.Random(t)
 	r.publish(1, servetest.NewDisk(rnd, 8<<20))
+	garbage, _ := r.stored("p/")
 	r.publish(2, servetest.NewDisk(rnd, 2<<20))
 	r.remove(1)
 	r.step()
 	r.store.Add(faults.Rule{Op: faults.Delete, Err: blobstore.ErrForbidden})
-	_, before := r.stored("p/")
 	r.step()
 	if last := r.row().Last; r.row().Condemned != nil || last.State != gallery.CollectionStopped || last.Reason != gallery.CollectionStore || last.Held() || last.Message == "" {
 		t.Errorf("condemned %+v, report %+v", r.row().Condemned, last)
@@ -105,9 +104,7 @@ func TestObjectsThatStayAreSaid(t *testing.T) {
 	r.store.Heal()
 	r.step()
 	r.step()
-	if _, after := r.stored("p/"); r.row().Last.State != gallery.CollectionDone || after > before/2 {
-		t.Errorf("from %d to %d bytes, %+v", before, after, r.row().Last)
-	}
+	r.freed(garbage)
 	r.check()
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -168,6 +169,16 @@ func (r *rig) stored(kind string) (keys []string, bytes int64) {
 		return nil
 	}))
 	return keys, bytes
+}
+
+// freed holds that the last collection is done, and that none of these packs is left.
+func (r *rig) freed(packs []string) {
+	r.t.Helper()
+	left, _ := r.stored("p/")
+	left = slices.DeleteFunc(left, func(key string) bool { return !slices.Contains(packs, key) })
+	if last := r.row().Last; last.State != gallery.CollectionDone || len(packs) == 0 || len(left) > 0 {
+		r.t.Errorf("%d of %d packs are left, %+v", len(left), len(packs), last)
+	}
 }
 
 // flip changes a byte of an object.
