@@ -19,7 +19,7 @@ import (
 // scattered publishes two versions of which the second changes much, and deletes the first, so that most packs hold little that is live.
 func scattered(t *testing.T, s blobstore.Store) *rig {
 	g := newRig(t, s)
-	d := servetest.NewDisk(g.rnd, 24<<20)
+	d := servetest.Solid(g.rnd, 24<<20)
 	g.publish(version(1), d)
 	for at := 0; at+3<<20 < len(d); at += 6 << 20 { // the half of each pack
 		copy(d[at:at+3<<20], servetest.NewDisk(g.rnd, 3<<20))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"loggia/testing/seeded"
@@ -27,7 +28,8 @@ func (d Disk) ReadAt(p []byte, off int64) (int, error) { return bytes.NewReader(
 // NextData says that everything may be data.
 func (d Disk) NextData(off int64) (start, end int64, err error) { return off, d.Size(), nil }
 
-// NewDisk makes random runs, some of them repeated, between holes. The first MiB is never a hole.
+// NewDisk makes random runs, some of them repeated, between holes. The first MiB is never a hole, but all the rest may be: a test that counts on
+// what is stored takes [Solid].
 func NewDisk(r *rand.Rand, size int) Disk {
 	d := make(Disk, size)
 	var old []byte
@@ -44,6 +46,15 @@ func NewDisk(r *rand.Rand, size int) Disk {
 		at += n
 	}
 	fill(r, d[:min(size, 1<<20)])
+	return d
+}
+
+// Solid makes a disk without holes or repeats, which takes half of its size in a store at least.
+func Solid(r *rand.Rand, size int) Disk {
+	d := make(Disk, size)
+	for run := range slices.Chunk(d, 1<<20) {
+		fill(r, run)
+	}
 	return d
 }
 
