@@ -98,6 +98,7 @@ func TestDirectFallsBack(t *testing.T) {
 	broken := errors.New("the store is gone")
 	nth := 0 // of all frames of a case
 	published := newRig(t, 20<<20+512)
+	part := published.d.New / 2 // stored bytes that come before the way fails for good
 	for name, c := range map[string]struct {
 		alter func(stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error
 		err   error
@@ -106,7 +107,7 @@ func TestDirectFallsBack(t *testing.T) {
 	}{
 		"nothing": {func([]byte, []chunk.Ref, func([]byte, []chunk.Ref) error) error { return broken }, nil, 0, 0},
 		"a part, and then it fails": {func(stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error {
-			if nth++; nth%20 == 0 {
+			if part -= int64(len(stored)); part < 0 {
 				return broken
 			}
 			return pass(stored, refs)
