@@ -27,7 +27,7 @@ func run(m *testing.M) (int, error) {
 	}
 	defer os.RemoveAll(dir)
 	loggia = filepath.Join(dir, "loggia")
-	args := append([]string{"build", "-tags", "hashicorpmetrics", "-o", loggia}, buildFlags...)
+	args := append([]string{"build", "-o", loggia}, buildFlags...)
 	if out, err := exec.Command("go", append(args, "loggia/cmd/loggia")...).CombinedOutput(); err != nil {
 		return 1, fmt.Errorf("build the program under test: %w\n%s", err, out)
 	}
