@@ -74,7 +74,8 @@ func Allowed(k Kind, clusterVersion uint32) bool {
 //	7  who writes to a repository looks again when something there is found damaged
 //	8  nodes that were removed are not let in again; remembered errors are compared by their kind
 //	9  after a recovery no index is relied on before its store was looked through
-const CurrentVersion = 9
+//	10 the kinds from 230 on, and the fields and apply rules that are gated on 10
+const CurrentVersion = 10
 
 // def describes a kind with a body of type B and a result of type R; noValue stands for none.
 func def[B any, P interface {
