@@ -55,68 +55,68 @@ demo: build ## publish, replicate, lose a region, pull: three daemons and real i
 bench: build ## throughput beside zstd and a plain copy
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2 v2b sparse
-	@$(GO) run ./testing/bench -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES)
-	@$(GO) run ./testing/armbench -loggia $(LOGGIA_BIN)
+	@$(GO) run ./testing/bench/throughput -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES)
+	@$(GO) run ./testing/bench/arm -loggia $(LOGGIA_BIN)
 	$(GO) test -run '^$$' -bench . -benchmem ./transfer/...
 
 bench-peers: build ## Loggia beside zstd, restic, kopia, desync, mc, rclone, aws and casync, and its goals (STORE=minio, versitygw or filesystem)
 	@scripts/setup.sh demo peers
 	@$(GO) run ./scripts/s3install
-	@$(GO) run ./testing/peers -install
+	@$(GO) run ./testing/bench/peers -install
 	@scripts/images.sh - v1 v2 v2b rand sparse
-	@$(GO) run ./testing/peers -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
+	@$(GO) run ./testing/bench/peers -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
 
 profiles: ## where each job spends processor time, heap and waiting, in the command and in the nodes (STORE as above)
 	@$(MAKE) --no-print-directory bench-peers ARGS='-profiles -tools loggia -jobs pull-v1-links,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'
 
 bench-fanout: build ## one origin, four regions, equal lines: what the origin sends, when the last is done (ARGS: flags)
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/fanout -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/fanout $(ARGS)
+	@$(GO) run ./testing/bench/fanout -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/fanout $(ARGS)
 
 bench-longpipe: build ## one replication over 200 ms and 1 Gbit/s, and of the real images over 20 ms
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2
-	@$(GO) run ./testing/longpipe -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/longpipe $(ARGS)
+	@$(GO) run ./testing/bench/longpipe -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/longpipe $(ARGS)
 
 bench-nightly: build ## a hundred nightly versions, seven kept: what the store holds, is asked and takes (STORE as above)
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2
-	@$(GO) run ./testing/nightly -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/nightly -store $(or $(STORE),filesystem) $(ARGS)
+	@$(GO) run ./testing/bench/nightly -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/nightly -store $(or $(STORE),filesystem) $(ARGS)
 
 bench-memory: build ## peak memory of command and nodes over disks of 1, 4 and 20 GiB and 1 TiB
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/memory -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/memory $(ARGS)
+	@$(GO) run ./testing/bench/memory -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/memory $(ARGS)
 
 bench-many: build ## thousands of small versions, many at once: whether publishes stay as quick (ARGS: flags)
-	@$(GO) run ./testing/many -loggia $(LOGGIA_BIN) $(ARGS)
+	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)
 
 faults: build ## kill and cut things, many times each
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/faultlab -loggia $(LOGGIA_BIN) -json $(BENCH_OUT)/faults/faults.json $(ARGS)
+	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -json $(BENCH_OUT)/faults/faults.json $(ARGS)
 
 faults-ci: build ## each kind of fault once
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/faultlab -loggia $(LOGGIA_BIN) -once
+	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -once
 
 faults-sources: build ## kill -9 of a source and of the target of a copy that has two sources
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/faultlab -loggia $(LOGGIA_BIN) -only many-source,many-target $(ARGS)
+	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -only many-source,many-target $(ARGS)
 
 pace: build ## limits between regions against the kernel's counters, without and with distance (needs root)
-	@$(GO) run ./testing/pacelab -loggia $(LOGGIA_BIN)
-	@$(GO) run ./testing/pacelab -loggia $(LOGGIA_BIN) -rtt 20ms
+	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN)
+	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN) -rtt 20ms
 
 simulate: ## whole clusters in virtual time, killed, cut off and with failing stores, N (20) times with new seeds
 	@LOGGIA_TROUBLES=12 $(GO) test -count=$(or $(N),20) -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
 
 planted: ## bugs planted one at a time: each must be caught by the tests that own the place (ARGS='-only claim')
-	@$(GO) run ./testing/planted $(ARGS)
+	@$(GO) run ./testing/mutation $(ARGS)
 
 lint: $(STATICCHECK) ## gofmt, vet, staticcheck, and the rules of the house
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "gofmt would change:"; echo "$$bad"; exit 1; }
 	$(GO) vet ./...
 	$(STATICCHECK) ./...
-	$(GO) test -count=1 ./testing/imports
+	$(GO) test -count=1 ./testing/architecture
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/loggia
 
 tools: $(STATICCHECK) ## install staticcheck and the S3 servers of the tests, which lint and test do too

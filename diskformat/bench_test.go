@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // BenchmarkRead reads one disk from start to end, a MiB at a time, in each format.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // readAll opens an image and reads it, and returns the first error.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 var layoutMade = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)

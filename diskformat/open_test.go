@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 func write(t testing.TB, b []byte) string {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // zstdEncoder is the Compressor of the tests.

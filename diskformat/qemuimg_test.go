@@ -15,7 +15,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // zstdDecoder is the Decompressor of the tests.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestQemuImgRefused: what qemu-img writes and no plain disk is refused by its kind.

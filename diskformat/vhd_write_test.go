@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestFixedVHD: qemu-img and our own reader find the same bytes in what we show as a VHD.

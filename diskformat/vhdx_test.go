@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 func (b image) l16(off int, v uint16) image { binary.LittleEndian.PutUint16(b[off:], v); return b }

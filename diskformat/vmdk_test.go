@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // Places in tinyVMDK, whose grains are of 4 KiB: the first is data, the second zeros that are written

@@ -9,13 +9,13 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/node/access"
-	"loggia/node/reads"
-	"loggia/node/tokens"
+	"loggia/node/auth/access"
+	"loggia/node/auth/tokens"
+	"loggia/node/raftclient"
 )
 
 // access makes the parts that know who asks and what they may do.
-func (n *Node) access(current *reads.Reads) (*access.Access, access.Rights, *tokens.Service) {
+func (n *Node) access(current *raftclient.Reads) (*access.Access, access.Rights, *tokens.Service) {
 	rows := func() access.View { return n.m.View() }
 	log := n.log.With("component", "access")
 	settle := func(ctx context.Context) { _, _, _ = current.Settle(ctx, "default") } // it answers from what is at hand where no leader does

@@ -18,21 +18,21 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/arm"
-	"loggia/node/backup"
-	"loggia/node/front"
-	"loggia/node/joining"
-	"loggia/node/reading"
-	"loggia/node/reads"
-	"loggia/node/replication"
+	"loggia/node/controller/leader"
+	"loggia/node/controller/replication"
+	"loggia/node/data/download"
+	"loggia/node/member"
+	"loggia/node/raftclient"
+	"loggia/node/recovery"
+	"loggia/node/router"
 	"loggia/node/service"
 	"loggia/node/status"
-	"loggia/node/upkeep"
 )
 
 // assemble makes the parts that stand on log, port and gossip, and lets them go.
-func (n *Node) assemble(ctx context.Context, local joining.Local) error {
+func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	settled := reads.New(n.id.Node, n.raft, n.peers, time.Now, n.m.View().Meta().Time)
+	settled := raftclient.NewReads(n.id.Node, n.raft, n.peers, time.Now, n.m.View().Meta().Time)
 	who, rights, sts := n.access(settled)
 	svc := service.New(service.Options{NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
 		Cluster: group{r: n.raft, gossip: n.gossip, ca: n.caHash()}})
@@ -46,7 +46,7 @@ func (n *Node) assemble(ctx context.Context, local joining.Local) error {
 
 	board := status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
 		Metadata: svc, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready, Now: n.clock.Now})
-	door := &joining.Door{Propose: n.reports.Propose, Authority: n.cred.Authority, Identity: n.id, Now: time.Now, Log: n.log,
+	door := &member.JoinHandler{Propose: n.reports.Propose, Authority: n.cred.Authority, Identity: n.id, Now: time.Now, Log: n.log,
 		Admit: func(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
 			return admit(n.m.View(), time.Now(), id, secret, request)
 		}, Version: func() uint32 {
@@ -59,11 +59,11 @@ func (n *Node) assemble(ctx context.Context, local joining.Local) error {
 	if err != nil {
 		return err
 	}
-	shown := links.Handler(signer, reading.Links{Reader: r.reader, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
+	shown := links.Handler(signer, download.Links{Reader: r.reader, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
 	resources := arm.New(arm.Options{State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Link: signer.Sign, Notes: board.Notes, Now: time.Now})
-	n.front = front.New(front.Options{Links: shown, Azure: azure.Options{Service: resources, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
+	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: resources, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
-		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Backup: backup.Source{Secrets: backup.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
+		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	n.serve(peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers")))
 
 	loops := map[string]func(context.Context) error{
@@ -78,11 +78,11 @@ func (n *Node) assemble(ctx context.Context, local joining.Local) error {
 
 // lead does what the leader does besides answering, while this node is it.
 func (n *Node) lead(ctx context.Context) error {
-	leader := upkeep.New(upkeep.Options{Self: n.id.Node, Watched: n.m.Watched, Log: n.reports, Raft: seats{n.raft}, Lease: replication.Lease,
+	tasks := leader.New(leader.Options{Self: n.id.Node, Watched: n.m.Watched, Log: n.reports, Raft: seats{n.raft}, Lease: replication.Lease,
 		Understands: n.understands, Now: n.clock.Now, Logger: n.log.With("component", "upkeep")})
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
-		g.Go(func() error { return leader.Lead(upkeep.Since(ctx, n.clock.Now())) })
+		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })
 		g.Go(func() error { return n.rotator().Run(ctx) })
 		return g.Wait()
 	})

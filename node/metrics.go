@@ -7,7 +7,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/node/live"
+	"loggia/node/status"
 )
 
 // gauges tells Prometheus how the node stands, from the state at the moment of the scrape.
@@ -16,7 +16,7 @@ type gauges struct {
 	leading  func() bool
 	caughtUp func() bool
 	region   gallery.RegionName
-	live     *live.Registry
+	live     *status.Registry
 	uploads  func() int
 }
 

@@ -23,29 +23,26 @@ import (
 	"loggia/gallery"
 	"loggia/internal/logbridge"
 	"loggia/internal/steady"
-	"loggia/node/asking"
 	"loggia/node/config"
-	"loggia/node/credentials"
 	"loggia/node/debug"
-	"loggia/node/front"
-	"loggia/node/identity"
-	"loggia/node/joining"
-	"loggia/node/proposal"
+	"loggia/node/member"
+	"loggia/node/raftclient"
 	"loggia/node/recovery"
+	"loggia/node/router"
 )
 
 // Node is a running region node.
 type Node struct {
 	world World
 	opts  config.Options
-	dir   identity.Dir
-	id    identity.Identity
+	dir   member.Dir
+	id    member.Identity
 	log   *slog.Logger
 	life  lifecycle
 	fatal chan error
 	halt  halted
 
-	cred *credentials.Holder
+	cred *member.Credentials
 	port *port.Port
 	m    *machine.Machine
 
@@ -56,10 +53,10 @@ type Node struct {
 
 	moved   sync.Map // id of a node -> the address that it answered at last, where the state and rumour differ
 	peers   *peer.Client
-	reports *proposal.Proposer
+	reports *raftclient.Proposer
 	clock   *steady.Clock // of the log's times
 	reg     *prometheus.Registry
-	front   *front.Front
+	front   *router.Front
 	version string                   // of the binary
 	serving func() map[string]string // stores that are not in service, and why
 
@@ -85,7 +82,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 	if w.Count == nil {
 		w.Count = steady.Count
 	}
-	n := &Node{world: w, opts: o, version: version, dir: identity.Dir(o.Data), log: log, fatal: make(chan error, 1), reg: prometheus.NewRegistry()}
+	n := &Node{world: w, opts: o, version: version, dir: member.Dir(o.Data), log: log, fatal: make(chan error, 1), reg: prometheus.NewRegistry()}
 	n.life.log = log
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, n.life.end())
@@ -113,8 +110,8 @@ func (n *Node) start(ctx context.Context) error {
 }
 
 // local is what a node with these options says of itself.
-func local(o config.Options, version string, log *slog.Logger) joining.Local {
-	return joining.Local{Dir: identity.Dir(o.Data), Hosts: hosts(o), Version: version, Now: time.Now, Log: log,
+func local(o config.Options, version string, log *slog.Logger) member.Local {
+	return member.Local{Dir: member.Dir(o.Data), Hosts: hosts(o), Version: version, Now: time.Now, Log: log,
 		Node: gallery.Node{Region: gallery.RegionName(o.Region), Zone: o.Zone, Address: o.Advertise, GossipAddress: o.Gossip.Advertise, Version: version}}
 }
 
@@ -125,15 +122,15 @@ func Restore(o config.Options, version string, from io.Reader, log *slog.Logger)
 }
 
 // who returns the node's identity, which it gets once.
-func (n *Node) who(ctx context.Context, local joining.Local) (identity.Identity, error) {
+func (n *Node) who(ctx context.Context, local member.Local) (member.Identity, error) {
 	id, err := n.dir.Load()
 	switch {
 	case err == nil && string(id.Region) != n.opts.Region:
 		return id, fmt.Errorf("region: %q: this directory is a node of region %s; a node never changes its region", n.opts.Region, id.Region)
-	case err == nil || !errors.Is(err, identity.ErrNone):
+	case err == nil || !errors.Is(err, member.ErrNone):
 		return id, err
 	case n.opts.Cluster.Bootstrap:
-		return joining.Found(local)
+		return member.Found(local)
 	case len(n.opts.Cluster.Join) == 0:
 		return id, errors.New("cluster: the node has no state yet: give bootstrap, or join with a token")
 	}
@@ -141,7 +138,7 @@ func (n *Node) who(ctx context.Context, local joining.Local) (identity.Identity,
 	if err != nil {
 		return id, err
 	}
-	return joining.Join(ctx, local, token, n.opts.Cluster.Join)
+	return member.Join(ctx, local, token, n.opts.Cluster.Join)
 }
 
 // hosts are the names in the node's certificate.
@@ -180,7 +177,7 @@ func (n *Node) openDebug(ctx context.Context) error {
 func (n *Node) openPort(ctx context.Context) (err error) {
 	n.m = machine.New()
 	cluster := func() *gallery.Cluster { return n.m.View().Cluster() }
-	if n.cred, err = credentials.Open(n.dir, n.id, hosts(n.opts), cluster, time.Now, n.log); err != nil {
+	if n.cred, err = member.OpenCredentials(n.dir, n.id, hosts(n.opts), cluster, time.Now, n.log); err != nil {
 		return err
 	}
 	n.port, err = port.Listen(ctx, n.opts.Listen, port.Options{Credentials: n.cred.Current, Expelled: n.expelled, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
@@ -285,7 +282,7 @@ func (n *Node) openLog(ctx context.Context) error {
 	n.starting.Lock()
 	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.m, peers: n.peers}
 	n.starting.Unlock()
-	n.reports = &proposal.Proposer{Self: n.id.Node, Log: n.raft, Door: asking.Leader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion}
+	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Door: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion}
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {
 		return err
 	}
@@ -352,7 +349,7 @@ func (n *Node) ID() gallery.NodeID { return n.id.Node }
 func (n *Node) Addr() string       { return n.port.Addr().String() }
 
 // Dir is the node's directory.
-func (n *Node) Dir() identity.Dir { return n.dir }
+func (n *Node) Dir() member.Dir { return n.dir }
 
 // Ready says why the node cannot serve; nil: it can.
 func (n *Node) Ready() error {

@@ -11,10 +11,9 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/node/live"
-	"loggia/node/reading"
-	"loggia/node/seeding"
-	"loggia/node/steering"
+	"loggia/node/data/bandwidth"
+	"loggia/node/data/download"
+	"loggia/node/status"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
 	"loggia/transfer/wire"
@@ -23,10 +22,10 @@ import (
 // peerService is what other nodes may ask of this one.
 type peerService struct {
 	n      *Node
-	reader *reading.Reader
-	seeds  *seeding.Registry
-	live   *live.Registry
-	steer  *steering.Steering
+	reader *download.Reader
+	seeds  *download.Seeds
+	live   *status.Registry
+	steer  *bandwidth.Steering
 }
 
 // Member implements peer.Service. A node that this one's state does not know yet may call, too, while

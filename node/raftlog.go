@@ -15,8 +15,8 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/controller/leader"
 	"loggia/node/service"
-	"loggia/node/upkeep"
 )
 
 // raftlog is consensus in the words of the rooms that use it.
@@ -124,11 +124,11 @@ func (r *raftlog) servers() ([]consensus.Server, error) { return r.raft.Servers(
 // seats implements upkeep.Raft.
 type seats struct{ r *raftlog }
 
-func (s seats) Servers() ([]upkeep.Server, error) {
+func (s seats) Servers() ([]leader.Server, error) {
 	all, err := s.r.servers()
-	var out []upkeep.Server
+	var out []leader.Server
 	for _, v := range all {
-		out = append(out, upkeep.Server{ID: gallery.NodeID(v.ID), Voter: v.Voter})
+		out = append(out, leader.Server{ID: gallery.NodeID(v.ID), Voter: v.Voter})
 	}
 	return out, err
 }

@@ -8,22 +8,19 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/metrics"
 	"loggia/gallery"
-	"loggia/node/access"
-	"loggia/node/checking"
-	"loggia/node/collection"
-	"loggia/node/depot"
-	"loggia/node/imports"
-	"loggia/node/live"
-	"loggia/node/reading"
-	"loggia/node/reads"
-	"loggia/node/replication"
-	"loggia/node/seeding"
+	"loggia/node/auth/access"
+	"loggia/node/controller/gc"
+	"loggia/node/controller/importer"
+	"loggia/node/controller/replication"
+	"loggia/node/controller/schedule"
+	"loggia/node/controller/scrub"
+	"loggia/node/data/bandwidth"
+	"loggia/node/data/download"
+	"loggia/node/data/stores"
+	"loggia/node/data/upload"
+	"loggia/node/raftclient"
 	"loggia/node/service"
-	"loggia/node/sources"
-	"loggia/node/steering"
-	"loggia/node/stores"
-	"loggia/node/turns"
-	"loggia/node/uploads"
+	"loggia/node/status"
 	"loggia/transfer/buffer"
 	"loggia/transfer/collect"
 	"loggia/transfer/replicate"
@@ -33,30 +30,30 @@ import (
 // regional is the part of a node that holds its region's bytes and moves them: what takes in, hands out, copies, collects and checks.
 type regional struct {
 	n       *Node
-	settled *reads.Reads
+	settled *raftclient.Reads
 	svc     *service.Service
 
 	mem     *memory
-	depot   *depot.Depot
+	depot   *stores.Depot
 	serving serve.Options
-	claims  *turns.Claims
-	live    *live.Registry
-	seeds   *seeding.Registry
-	finder  *sources.Finder
+	claims  *schedule.Claims
+	live    *status.Registry
+	seeds   *download.Seeds
+	finder  *replication.Finder
 
-	uploads   *uploads.Uploads
-	reader    *reading.Reader
-	steer     *steering.Steering
-	collector *collection.Loop
-	checker   *checking.Checker
+	uploads   *upload.Uploads
+	reader    *download.Reader
+	steer     *bandwidth.Steering
+	collector *gc.Loop
+	checker   *scrub.Checker
 	loop      *replication.Loop
 	keeper    *stores.Keeper
-	importing *imports.Loop
+	importing *importer.Loop
 }
 
 // newRegional makes the parts, each of those before it. Nothing runs yet.
-func (n *Node) newRegional(settled *reads.Reads, rights access.Rights, svc *service.Service) (*regional, error) {
-	r := &regional{n: n, settled: settled, svc: svc, live: live.New(time.Now), seeds: seeding.New()}
+func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc *service.Service) (*regional, error) {
+	r := &regional{n: n, settled: settled, svc: svc, live: status.NewRegistry(time.Now), seeds: download.NewSeeds()}
 	var err error
 	if r.mem, err = newMemory(int64(n.opts.Memory.Buffers)); err != nil {
 		return nil, err
@@ -65,7 +62,7 @@ func (n *Node) newRegional(settled *reads.Reads, rights access.Rights, svc *serv
 	if err != nil {
 		return nil, err
 	}
-	r.depot = depot.New(depot.Options{Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
+	r.depot = stores.NewDepot(stores.DepotOptions{Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
 	n.life.after("stores", func(context.Context) error { return r.depot.Close() })
 	r.serving = serve.Options{Pool: r.mem.reads, Decoder: r.mem.dec, Encoder: r.mem.enc,
 		Damaged: func(err error) { n.log.Error("stored bytes are damaged or lost", "component", "reading", "error", err) }}
@@ -101,9 +98,9 @@ func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 // doors makes what clients send to and read from.
 func (r *regional) doors(rights access.Rights) {
 	n := r.n
-	r.uploads = uploads.New(uploads.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Find,
+	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Find,
 		Pool: r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
-	r.reader = reading.New(reading.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
+	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
 		Linked: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
 		Settle: func(ctx context.Context) (time.Duration, error) {
 			age, _, err := r.settled.Settle(ctx, "")
@@ -114,20 +111,20 @@ func (r *regional) doors(rights access.Rights) {
 // between makes what finds other regions and holds what goes to them below its limits.
 func (r *regional) between() {
 	n := r.n
-	r.steer = steering.New(steering.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
+	r.steer = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
 	n.peers.Steering = r.steer
-	r.finder = &sources.Finder{Self: n.id.Node, Region: n.id.Region, Depot: r.depot, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving, Alive: r.alive}
+	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Depot: r.depot, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving, Alive: r.alive}
 }
 
 // duties makes what looks after repositories in turns.
 func (r *regional) duties() {
 	n := r.n
-	r.claims = &turns.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.reports, Version: n.clusterVersion}
+	r.claims = &schedule.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.reports, Version: n.clusterVersion}
 	asked := collect.Rates{Requests: n.opts.Collection.Requests, Bytes: int64(n.opts.Collection.Bytes)}
-	r.collector = collection.New(collection.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
+	r.collector = gc.New(gc.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
 		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		Period: n.opts.Collection.Period, Grace: n.opts.Collection.Grace, Rates: asked, Now: n.clock.Now, Log: r.log("collection")})
-	r.checker = checking.New(checking.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
+	r.checker = scrub.New(scrub.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
 		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		Asked: asked, Own: collect.Rates{Requests: n.opts.Checks.Requests, Bytes: int64(n.opts.Checks.Bytes)},
 		Period: n.opts.Checks.Period, Quick: n.opts.Checks.Quick, Repair: n.opts.Checks.Repair, Now: n.clock.Now, Log: r.log("checking")})
@@ -142,15 +139,15 @@ func (r *regional) replication() *replication.Loop {
 		Return: r.claims.Return, Now: n.clock.Now, Log: r.log("replication")})
 }
 
-func (r *regional) imports() (*imports.Loop, error) {
+func (r *regional) imports() (*importer.Loop, error) {
 	n := r.n
-	web, err := imports.NewWeb(n.opts.Imports, n.defaultSubscription)
+	web, err := importer.NewWeb(n.opts.Imports, n.defaultSubscription)
 	if err != nil {
 		return nil, err
 	}
 	n.life.after("imports", func(context.Context) error { return web.Close() })
-	return imports.New(imports.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: web,
-		Disk: func(ctx context.Context, id gallery.DiskID) (imports.File, error) { return r.reader.Disk(ctx, id) },
+	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: web,
+		Disk: func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
 		Pool: buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: int64(n.opts.Imports.MaxSize), Now: time.Now, Log: r.log("imports")}), nil
 }
 

@@ -15,7 +15,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
 	"loggia/internal/digest"
-	"loggia/node/live"
+	"loggia/node/status"
 )
 
 func newUUID() string { return uuid.NewString() }
@@ -168,7 +168,7 @@ func (d *differs) Error() string {
 }
 
 // ownLive tells what this node's transfers do.
-func ownLive(r *live.Registry) []peer.Live {
+func ownLive(r *status.Registry) []peer.Live {
 	all, _ := r.All()
 	out := make([]peer.Live, 0, len(all))
 	for _, d := range all {

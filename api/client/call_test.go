@@ -15,7 +15,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // lossy is a node that takes requests in and loses the first answers.

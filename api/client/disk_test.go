@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"loggia/gallery"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/pull"

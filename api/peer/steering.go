@@ -116,7 +116,7 @@ type Shares struct {
 // Parts are what a node says to another one of its region about the region's limits, in millionths of each.
 type Parts struct {
 	Wants map[string]int `json:"wants,omitempty"` // that it could use
-	// Lent is what the one may use of the other's even share. In an answer it holds for the time that node/steering says, counted from the question;
+	// Lent is what the one may use of the other's even share. In an answer it holds for the time that node/data/bandwidth says, counted from the question;
 	// in a question it takes back what is more.
 	Lent   map[string]int `json:"lent,omitempty"`
 	Serial uint64         `json:"serial"` // of what is lent; it grows

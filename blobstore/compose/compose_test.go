@@ -14,7 +14,7 @@ import (
 	"loggia/blobstore/reserve"
 	"loggia/blobstore/retry"
 	"loggia/blobstore/storetest"
-	"loggia/testing/faults"
+	"loggia/testing/harness/faults"
 )
 
 func options(t *testing.T) Options {

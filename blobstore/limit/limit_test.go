@@ -13,8 +13,8 @@ import (
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/storetest"
-	"loggia/testing/bubble"
-	"loggia/testing/faults"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
 )
 
 func TestContract(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // service is a store at a distance that works on some requests at once, lets others wait, and refuses beyond that.

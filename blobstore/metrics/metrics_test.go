@@ -13,7 +13,7 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/blobstore/retry"
 	"loggia/blobstore/storetest"
-	"loggia/testing/faults"
+	"loggia/testing/harness/faults"
 )
 
 func newMetrics(t *testing.T) *Metrics {

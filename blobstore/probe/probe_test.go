@@ -17,8 +17,8 @@ import (
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/s3"
-	"loggia/testing/faults"
-	"loggia/testing/s3servers"
+	"loggia/testing/harness/faults"
+	"loggia/testing/harness/s3servers"
 )
 
 func wantEmpty(t *testing.T, s blobstore.Store) {

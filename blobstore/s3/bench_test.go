@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"loggia/blobstore"
-	"loggia/testing/s3servers"
+	"loggia/testing/harness/s3servers"
 )
 
 // BenchmarkObjects writes and reads packs as nodes do, three at once, over TLS; cpu-s/GB is this process alone, without the server.

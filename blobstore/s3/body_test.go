@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // TestReleasedUploadReadsNoMore plays the transport that goes on reading after Put has returned.

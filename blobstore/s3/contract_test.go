@@ -15,7 +15,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/storetest"
-	"loggia/testing/s3servers"
+	"loggia/testing/harness/s3servers"
 )
 
 func optionsFor(srv s3servers.Server, bucket string) Options {

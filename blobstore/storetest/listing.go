@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"loggia/blobstore"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // treacherous is in byte order, which is not the order in which folders are walked: '-' and '.'

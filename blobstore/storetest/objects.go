@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 func testPutGet(t *testing.T, s blobstore.Store) {

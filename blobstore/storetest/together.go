@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/blobstore"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // parallel calls fn for 0..n-1, at most width at once.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/bubble"
-	"loggia/testing/simnet"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/simnet"
 )
 
 // alone opens the only voter of a group on disk, and waits until it takes writes. What ends it goes

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // How long writes may fail at 100 ms round trip.

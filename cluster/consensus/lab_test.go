@@ -20,7 +20,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/simnet"
+	"loggia/testing/harness/simnet"
 )
 
 // ledger is a machine that remembers what was applied where.

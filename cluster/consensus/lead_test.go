@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // duty notes when it runs, on all nodes together.

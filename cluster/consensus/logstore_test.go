@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // faulty is a store whose writes fail or hang by rule.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // TestFollowersHearOfACommitAtOnce writes into a cluster in which nothing else is said: when the writer has its answer, the others

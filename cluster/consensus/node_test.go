@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 func TestNodesComeBackWithWhatTheyHad(t *testing.T) {

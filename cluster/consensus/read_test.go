@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // history knows the highest index whose write was acknowledged.

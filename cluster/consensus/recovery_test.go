@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // recovered lets a node of the lab that has ended go on alone, with one more command, and starts it.

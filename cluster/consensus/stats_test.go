@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 func TestStatsOfLeaderAndFollower(t *testing.T) {

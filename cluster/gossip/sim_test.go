@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
-	"loggia/testing/simnet"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/simnet"
 )
 
 const simPort = 7946

@@ -13,7 +13,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/internal/atomicfile"
 	"loggia/node"
-	"loggia/node/backup"
+	"loggia/node/recovery"
 )
 
 func (c *cli) backupCommand() *cobra.Command {
@@ -31,7 +31,7 @@ It is read back before it gets its name; a file that was there is replaced.`,
 					return err
 				}
 				defer from.Close()
-				_, err = backup.Read(io.TeeReader(from, w), m)
+				_, err = recovery.ReadBackup(io.TeeReader(from, w), m)
 				return err
 			})
 			if err != nil {

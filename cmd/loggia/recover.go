@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/node/identity"
+	"loggia/node/member"
 	"loggia/node/recovery"
 )
 
@@ -33,7 +33,7 @@ left, recover the one with the highest term and, in that, the latest entry. What
 		if data == "" {
 			return usageError{errors.New("--data: name the node's data folder")}
 		}
-		s, err := recovery.Open(identity.Dir(data), slog.New(slog.DiscardHandler))
+		s, err := recovery.Open(member.Dir(data), slog.New(slog.DiscardHandler))
 		if err != nil {
 			return err
 		}

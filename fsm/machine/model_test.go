@@ -12,7 +12,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 var modelRegions = []gallery.RegionName{"a", "b", "c", "d"}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 func TestCeilingDoublesAndStops(t *testing.T) {

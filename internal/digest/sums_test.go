@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 func noise(r *rand.Rand, n int) []byte {

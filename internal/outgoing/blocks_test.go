@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 func noise(n int) []byte {

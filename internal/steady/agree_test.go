@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 const day = 24 * time.Hour

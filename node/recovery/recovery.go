@@ -15,19 +15,19 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
-	"loggia/node/identity"
+	"loggia/node/member"
 )
 
 // Survivor is a node that does not run, with all that it has of the log. It is for one goroutine.
 type Survivor struct {
-	id  identity.Identity
+	id  member.Identity
 	log *consensus.Recovery
 	m   *machine.Machine
 }
 
 // Open reads the node in dir. Whoever calls must own the directory: what a recovery writes belongs to the node. Errors:
 // identity.ErrNone, consensus.ErrState.
-func Open(dir identity.Dir, log *slog.Logger) (*Survivor, error) {
+func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
 	id, err := dir.Load()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)

@@ -14,9 +14,9 @@ import (
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/node/identity"
-	"loggia/testing/bubble"
-	"loggia/testing/simnet"
+	"loggia/node/member"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/simnet"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 	east  gallery.NodeID = "00000000-0000-4000-8000-00000000000d"
 )
 
-func member(id gallery.NodeID, region string, seat gallery.Seat) gallery.Node {
+func testMember(id gallery.NodeID, region string, seat gallery.Seat) gallery.Node {
 	return gallery.Node{ID: id, Region: gallery.RegionName(region), Address: region + ":7443", GossipAddress: region + ":7444", Seat: seat, Version: "test"}
 }
 
@@ -34,7 +34,7 @@ func TestPlan(t *testing.T) {
 	s := state.New()
 	tx := s.Begin(1, 1, time.Unix(1, 0))
 	state.Put(tx, &gallery.Cluster{ID: "c", Generation: 3})
-	for _, n := range []gallery.Node{member(west, "west", gallery.SeatVoter), member(west2, "west", gallery.SeatVoter), member(north, "north", gallery.SeatVoter), member(east, "east", gallery.SeatStandby)} {
+	for _, n := range []gallery.Node{testMember(west, "west", gallery.SeatVoter), testMember(west2, "west", gallery.SeatVoter), testMember(north, "north", gallery.SeatVoter), testMember(east, "east", gallery.SeatStandby)} {
 		state.Put(tx, &n)
 	}
 	if err := tx.Commit(); err != nil {
@@ -87,7 +87,7 @@ func TestPlan(t *testing.T) {
 }
 
 // run opens the log of a node, lets f use it, and closes it.
-func run(t *testing.T, dir identity.Dir, id gallery.NodeID, f func(*consensus.Node, *machine.Machine)) {
+func run(t *testing.T, dir member.Dir, id gallery.NodeID, f func(*consensus.Node, *machine.Machine)) {
 	t.Helper()
 	host := simnet.New(1, time.Millisecond).Host("a")
 	in, err := host.Listen("raft")
@@ -110,8 +110,8 @@ func run(t *testing.T, dir identity.Dir, id gallery.NodeID, f func(*consensus.No
 // TestAStandbyGoesOn recovers a node that has no voter's seat, in a cluster whose other node is gone: it has the vote now, leads.
 func TestAStandbyGoesOn(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		dir := identity.Dir(t.TempDir())
-		if err := errors.Join(dir.Make(), dir.Save(identity.Identity{Node: east, Cluster: gallery.ClusterID(west2), Region: "east", Secret: make([]byte, 32)})); err != nil {
+		dir := member.Dir(t.TempDir())
+		if err := errors.Join(dir.Make(), dir.Save(member.Identity{Node: east, Cluster: gallery.ClusterID(west2), Region: "east", Secret: make([]byte, 32)})); err != nil {
 			t.Fatal(err)
 		}
 		propose := func(n *consensus.Node, c command.Command) {
@@ -144,7 +144,7 @@ func TestAStandbyGoesOn(t *testing.T) {
 			leads(n)
 			propose(n, &command.ClusterInit{Cluster: gallery.Cluster{ID: gallery.ClusterID(west2), Tenant: gallery.TenantID(west2), Subscription: gallery.SubscriptionID(west2),
 				CACert: []byte("cert"), CAKey: []byte("key"), Generation: 1, Version: command.CurrentVersion}})
-			propose(n, &command.NodeJoin{Node: member(east, "east", gallery.SeatStandby)})
+			propose(n, &command.NodeJoin{Node: testMember(east, "east", gallery.SeatStandby)})
 			if err := n.AddVoter(t.Context(), string(west), "nowhere:1"); err != nil { // from now on nothing is committed without it
 				t.Fatal(err)
 			}

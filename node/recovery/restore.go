@@ -14,9 +14,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
-	"loggia/node/backup"
-	"loggia/node/identity"
-	"loggia/node/joining"
+	"loggia/node/member"
 )
 
 // Restored says what came back.
@@ -30,12 +28,12 @@ type Restored struct {
 
 // Restore makes a new node, the only one of a cluster that goes on from a backup, in a folder that is empty or not there. Errors: those of backup.Read; gallery.ErrConflict where the
 // folder holds something, gallery.ErrInvalid where the cluster has no such region.
-func Restore(l joining.Local, from io.Reader) (out Restored, err error) {
+func Restore(l member.Local, from io.Reader) (out Restored, err error) {
 	if err := empty(string(l.Dir)); err != nil {
 		return out, err
 	}
 	m := machine.New()
-	secrets, err := backup.Read(from, m)
+	secrets, err := ReadBackup(from, m)
 	if err != nil {
 		return out, err
 	}
@@ -55,7 +53,7 @@ func Restore(l joining.Local, from io.Reader) (out Restored, err error) {
 			err = errors.Join(err, sweep(string(l.Dir)))
 		}
 	}()
-	id := identity.Identity{Node: gallery.NodeID(identity.NewID()), Cluster: c.ID, Region: l.Node.Region, Secret: secrets.Secret, Gossip: secrets.Gossip, Began: true}
+	id := member.Identity{Node: gallery.NodeID(member.NewID()), Cluster: c.ID, Region: l.Node.Region, Secret: secrets.Secret, Gossip: secrets.Gossip, Began: true}
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {
 		out.Removed = append(out.Removed, n.ID)
@@ -99,7 +97,7 @@ func sweep(dir string) error {
 }
 
 // keys gives the new node a certificate of the cluster.
-func keys(l joining.Local, id identity.Identity, c *gallery.Cluster) error {
+func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 	ca, err := pki.Unseal(c.CACert, c.CAKey, id.Secret)
 	if err != nil {
 		return err
@@ -116,7 +114,7 @@ func keys(l joining.Local, id identity.Identity, c *gallery.Cluster) error {
 }
 
 // refound writes the new node's log, in which it takes the place of all others, and returns the cluster's generation.
-func refound(l joining.Local, id identity.Identity, m *machine.Machine, others []gallery.NodeID) (uint64, error) {
+func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID) (uint64, error) {
 	log, err := consensus.Refound(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
 	if err != nil {
 		return 0, err

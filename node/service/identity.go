@@ -18,7 +18,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
-	"loggia/node/tokens"
+	"loggia/node/auth/tokens"
 )
 
 // Me implements manage.Identity.

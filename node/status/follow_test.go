@@ -10,7 +10,7 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // Whoever waits hears of a change at once, where it comes apart from the last look; changes that follow each other closely are one.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"os"
 
-	"loggia/testing/s3servers"
+	"loggia/testing/harness/s3servers"
 )
 
 func main() {

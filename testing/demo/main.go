@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"loggia/testing/clusterlab"
+	"loggia/testing/harness/clusterlab"
 )
 
 func main() {

@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/clusterlab"
-	"loggia/testing/netlab"
+	"loggia/testing/harness/clusterlab"
+	"loggia/testing/harness/netlab"
 )
 
 var regions = []string{"amsterdam", "berlin", "cairo"}

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"loggia/api/azure/fault"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // gallery of clients: three regions as processes, and the environment from which alone the clients work.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // stored is the objects of a region's store, by path.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestFaultyStores fills, hides and damages stores and loses a region: each has a name and a bound,

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestFormats publishes one disk in every format and wrapper, each time as the same content, and pulls it

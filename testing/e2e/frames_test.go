@@ -9,7 +9,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/internal/digest"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
 	"loggia/transfer/frame"

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // granted is what the token endpoint says.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"loggia/testing/s3servers"
+	"loggia/testing/harness/s3servers"
 )
 
 // TestImport has a region's node fetch images, from a web server and from a bucket that only the node can read.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestInput gives the command line what breaks a rule: one error that names it, exit 2, nothing changed.

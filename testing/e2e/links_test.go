@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/s3servers"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/s3servers"
+	"loggia/testing/harness/seeded"
 )
 
 var mostByLinks = regexp.MustCompile(`MiB by links, [0-9.]+ (B|KiB) through the node`)

@@ -23,14 +23,14 @@ import (
 	"loggia/api/v1"
 )
 
-// provider is a certified OpenID provider in a process of its own (testing/oidcop).
+// provider is a certified OpenID provider in a process of its own (testing/harness/oidcop).
 type provider struct {
 	url, ca string
 }
 
 var buildProvider = sync.OnceValues(func() (string, error) {
 	out := filepath.Join(filepath.Dir(loggia), "oidcop")
-	cmd := exec.Command("go", "build", "-C", "../oidcop", "-o", out, ".")
+	cmd := exec.Command("go", "build", "-C", "../harness/oidcop", "-o", out, ".")
 	cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false")
 	if b, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the OpenID provider: %w\n%s", err, b)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestLoss kills the home region of a version, with -9, and goes on without it.

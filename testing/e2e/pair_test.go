@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/s3servers"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/s3servers"
+	"loggia/testing/harness/seeded"
 )
 
 // pair is a region b of two nodes and one store, in a cluster of three regions.

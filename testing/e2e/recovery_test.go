@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestRecovery loses three of five regions for good, with -9. One of the two that are left goes on alone, the other one follows it while it runs, and nobody hears the lost ones when they come back.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestWhatIsLeftOfLostCopies: no copy of a version is whole any more, as a person let both go. That is said of it; and as each region still has what the

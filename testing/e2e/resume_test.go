@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestResume kills the command line in the middle of a transfer; the same command goes on.

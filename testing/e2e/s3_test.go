@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/s3servers"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/s3servers"
+	"loggia/testing/harness/seeded"
 )
 
 // TestS3Stores runs regions on real S3 servers. One of them becomes slow, then refuses: that has a

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestSteering limits, pauses and frees a copy while it runs, and looks at it from a third region.

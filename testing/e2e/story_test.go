@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"loggia/api/v1"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // TestStory publishes every format, replicates, pulls anywhere and deletes, on one development cluster.

@@ -20,9 +20,9 @@ import (
 	"loggia/cluster/port"
 	"loggia/node"
 	"loggia/node/config"
-	"loggia/node/identity"
-	"loggia/testing/faults"
-	"loggia/testing/simnet"
+	"loggia/node/member"
+	"loggia/testing/harness/faults"
+	"loggia/testing/harness/simnet"
 )
 
 // cluster is region nodes as `loggia server` runs them, on a simulated network. It lives in a synctest bubble.
@@ -103,7 +103,7 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 }
 
 // keys keeps what clients need.
-func (c *cluster) keys(dir identity.Dir) {
+func (c *cluster) keys(dir member.Dir) {
 	c.t.Helper()
 	token, err := os.ReadFile(dir.TokenFile())
 	ca, e := os.ReadFile(dir.CAFile())

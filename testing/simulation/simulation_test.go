@@ -13,8 +13,8 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/testing/bubble"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/seeded"
 )
 
 // regions have a letter each. The one in the middle has two nodes with one store.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
-	"loggia/testing/faults"
+	"loggia/testing/harness/faults"
 )
 
 // mishap is one thing that goes wrong at a node or with its region's store, and how it is mended.

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 func get(t *testing.T, p *Pool, n int) *Buffer {

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 func random(n int, seed byte) []byte {

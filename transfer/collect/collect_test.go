@@ -10,7 +10,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/testing/faults"
+	"loggia/testing/harness/faults"
 	"loggia/transfer/collect"
 	"loggia/transfer/pack"
 	"loggia/transfer/serve/servetest"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"loggia/blobstore/memory"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // TestPace holds that requests and bytes stay within their rates.

@@ -7,7 +7,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/s3"
 	"loggia/internal/digest"
-	"loggia/testing/s3servers"
+	"loggia/testing/harness/s3servers"
 	"loggia/transfer/pack"
 	"loggia/transfer/serve/servetest"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/testing/faults"
+	"loggia/testing/harness/faults"
 	"loggia/transfer/index"
 	"loggia/transfer/serve/servetest"
 )

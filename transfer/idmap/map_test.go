@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 )
 

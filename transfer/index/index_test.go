@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"loggia/internal/digest"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
 )

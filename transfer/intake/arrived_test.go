@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"loggia/internal/digest"
-	"loggia/testing/bubble"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"

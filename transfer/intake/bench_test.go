@@ -8,7 +8,7 @@ import (
 
 	"loggia/blobstore/filesystem"
 	"loggia/diskformat"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/publish"

@@ -10,7 +10,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/publish"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/publish"
 )
 

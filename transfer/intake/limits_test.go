@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"loggia/internal/digest"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"

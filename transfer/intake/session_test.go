@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"loggia/internal/digest"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/publish"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 )
 

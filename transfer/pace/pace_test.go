@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 )
 
 // load keeps a flow busy with streams until ctx ends, and counts what it got.

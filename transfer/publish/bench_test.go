@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"loggia/diskformat"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"

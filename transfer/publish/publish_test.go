@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/internal/digest"
-	"loggia/testing/bubble"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"

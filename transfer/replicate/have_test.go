@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/manifest"
 	"loggia/transfer/serve/servetest"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"loggia/blobstore"
-	"loggia/testing/bubble"
-	"loggia/testing/faults"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
 	"loggia/transfer/pack"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"loggia/internal/digest"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"

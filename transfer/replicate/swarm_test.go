@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
 	"loggia/transfer/repository"

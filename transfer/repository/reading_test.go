@@ -11,7 +11,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/limit"
 	"loggia/internal/digest"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"

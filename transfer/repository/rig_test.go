@@ -11,7 +11,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/internal/digest"
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"

@@ -16,7 +16,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
-	"loggia/testing/bubble"
+	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"

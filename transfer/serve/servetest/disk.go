@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"loggia/testing/seeded"
+	"loggia/testing/harness/seeded"
 )
 
 // Random returns random numbers that follow from the test's seed.

@@ -1,2 +1,0 @@
-// Package collection has the repositories of this node's stores collected, one after the other.
-package collection

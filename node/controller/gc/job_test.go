@@ -1,0 +1,164 @@
+package gc
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/blobstore"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
+	"loggia/transfer/collect"
+	"loggia/transfer/serve/servetest"
+)
+
+// TestCompletedBeforeTheCondemn: a copy that is completed between the mark and the Condemn, and relies on what was garbage when it was marked, makes the
+// log refuse the list; the run looks again, and condemns nothing that the copy needs.
+func TestCompletedBeforeTheCondemn(t *testing.T) {
+	r := newRig(t)
+	rnd := servetest.Random(t)
+	d := servetest.NewDisk(rnd, 6<<20)
+	r.publish(1, d)
+	base := r.disks[1].Root
+	needed, _ := r.stored("p/")
+	r.publish(2, servetest.NewDisk(rnd, 3<<20))
+	packs, _ := r.stored("p/")
+	r.publish(3, servetest.NewDisk(rnd, 3<<20))
+	r.remove(1)
+	r.remove(2)
+
+	var answers []error
+	r.seen = func(c command.Command) {
+		if _, ok := c.(*command.RepositoryCondemn); ok && len(answers) == 0 {
+			r.seen = func(command.Command) {}
+			r.publish(4, d, base) // it began before the delete
+		}
+	}
+	r.heard = func(c command.Command, err error) {
+		if _, ok := c.(*command.RepositoryCondemn); ok {
+			answers = append(answers, err)
+		}
+	}
+	r.step()
+	if len(answers) != 2 || !errors.Is(answers[0], gallery.ErrStaleRepository) || answers[1] != nil {
+		t.Fatalf("the log answered %v", answers)
+	}
+	c := r.row().Condemned
+	if c == nil {
+		t.Fatal("nothing is condemned")
+	}
+	list, err := collect.ReadList(t.Context(), r.Repo, c.Claim, c.List)
+	r.must(err)
+	condemned := func(key string) bool { return list.Contains(key[len(r.Repo.Keys.Prefix()):]) }
+	if slices.ContainsFunc(needed, condemned) || !slices.ContainsFunc(packs, condemned) {
+		t.Error("what the new copy needs is condemned, or what nobody needs is not")
+	}
+	r.check()
+	r.step()
+	if r.row().Condemned != nil {
+		t.Error("the collection has not ended")
+	}
+	r.check()
+}
+
+// TestALostListEndsTheCollection: nothing is deleted, and the next run frees what the lost list named, without an operator.
+func TestALostListEndsTheCollection(t *testing.T) {
+	r := newRig(t)
+	rnd := servetest.Random(t)
+	r.publish(1, servetest.NewDisk(rnd, 8<<20))
+	garbage, _ := r.stored("p/")
+	r.publish(2, servetest.NewDisk(rnd, 2<<20))
+	r.remove(1)
+	r.step()
+	lists, _ := r.stored("g/")
+	r.must(r.store.Delete(t.Context(), lists[0]))
+	_, before := r.stored("")
+	r.step()
+	if _, after := r.stored(""); r.row().Condemned != nil || after != before {
+		t.Errorf("condemned %+v, from %d to %d bytes", r.row().Condemned, before, after)
+	}
+	r.step()
+	r.step()
+	r.freed(garbage)
+	r.check()
+}
+
+// TestObjectsThatStayAreSaid: a store that refuses to delete something stops no later collection, and the report says so.
+func TestObjectsThatStayAreSaid(t *testing.T) {
+	r := newRig(t)
+	rnd := servetest.Random(t)
+	r.publish(1, servetest.NewDisk(rnd, 8<<20))
+	garbage, _ := r.stored("p/")
+	r.publish(2, servetest.NewDisk(rnd, 2<<20))
+	r.remove(1)
+	r.step()
+	r.store.Add(faults.Rule{Op: faults.Delete, Err: blobstore.ErrForbidden})
+	r.step()
+	if last := r.row().Last; r.row().Condemned != nil || last.State != gallery.CollectionStopped || last.Reason != gallery.CollectionStore || last.Held() || last.Message == "" {
+		t.Errorf("condemned %+v, report %+v", r.row().Condemned, last)
+	}
+	r.store.Heal()
+	r.step()
+	r.step()
+	r.freed(garbage)
+	r.check()
+}
+
+// TestADamagedTwinIsReported: where the copy that is to stay of what lies there twice is damaged, the other one stays, and the region's next check comes soon
+// and reads the damaged pack.
+func TestADamagedTwinIsReported(t *testing.T) {
+	r := newRig(t)
+	d := servetest.NewDisk(servetest.Random(t), 4<<20)
+	r.publish(1, d)
+	older, _ := r.stored("p/")
+	r.publish(2, d)
+	both, _ := r.stored("p/")
+	newer := slices.DeleteFunc(both, func(k string) bool { return slices.Contains(older, k) })
+	r.flip(newer[0])
+	r.step()
+	name := newer[0][strings.LastIndexByte(newer[0], '/')+1:]
+	if c := r.row().Checked; c == nil || !c.More || c.Found.Damaged != 1 || len(c.Damaged) != 1 || c.Damaged[0].String() != name {
+		t.Errorf("checks stand at %+v, want %s", c, name)
+	}
+	if !strings.Contains(r.log.String(), newer[0]) {
+		t.Error("the log does not name the pack")
+	}
+	if r.row().Condemned != nil {
+		r.step()
+	}
+	if left, _ := r.stored("p/"); !slices.Contains(left, older[0]) {
+		t.Error("the good copy is gone")
+	}
+	r.step() // and it is told of once
+	if c := r.row().Checked; c.Found.Damaged != 1 || len(c.Damaged) != 1 {
+		t.Errorf("after the next run checks stand at %+v", c)
+	}
+}
+
+// TestRequestsArePaced: a run and the sweep behind it ask no more of the store than the rates allow.
+func TestRequestsArePaced(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		const rate = 10 // per second
+		r := newRig(t)
+		r.o.Rates = collect.Rates{Requests: rate}
+		rnd := servetest.Random(t)
+		r.publish(1, servetest.NewDisk(rnd, 4<<20))
+		r.publish(2, servetest.NewDisk(rnd, 2<<20))
+		r.remove(1)
+		for _, what := range []string{"run", "sweep"} {
+			began, before := time.Now(), r.store.Calls(faults.Any)
+			r.step()
+			n, took := r.store.Calls(faults.Any)-before, time.Since(began)
+			if least := time.Duration(n-1) * time.Second / rate; n < 5 || took < least {
+				t.Errorf("%s: %d requests in %v, want %v at least", what, n, took, least)
+			}
+		}
+		if r.row().Last == nil {
+			t.Error("nothing was swept")
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package schedule
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"loggia/fsm/machine"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/testing/harness/bubble"
+)
+
+// TestPokeEndsTheRest: a store that comes into service is nothing that the state tells of.
+func TestPokeEndsTheRest(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := New(Options{Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+		_, watch := machine.New().Watched()
+		began := time.Now()
+		time.AfterFunc(time.Second, l.Poke)
+		l.rest(t.Context(), watch, idle)
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("it rested for %s", took)
+		}
+		l.rest(t.Context(), watch, idle)
+		if took := time.Since(began); took != time.Second+idle {
+			t.Errorf("unasked it rested until %s", took)
+		}
+	})
+}
+
+// TestPokeAfterALook: a store comes into service while the loop lets the state be. It looks again at once, not when something changes.
+func TestPokeAfterALook(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := state.New()
+		tx := s.Begin(1, 1, time.Now())
+		state.Put(tx, &gallery.Cluster{Version: 9})
+		state.Put(tx, &gallery.Store{ID: "s", Region: "r"})
+		if err := tx.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		var looks atomic.Int64
+		l := New(Options{Region: "r", Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Now: time.Now, Has: func(gallery.StoreID) bool {
+			time.Sleep(10 * time.Millisecond) // there is much to look at
+			looks.Add(1)
+			return false
+		}})
+		ctx, cancel := context.WithCancel(t.Context())
+		var work sync.WaitGroup
+		work.Go(func() { _ = l.Run(ctx) })
+		time.Sleep(100 * time.Millisecond)
+		l.Poke()
+		time.Sleep(time.Second)
+		if n := looks.Load(); n != 2 {
+			t.Errorf("%d looks, want 2", n)
+		}
+		cancel()
+		work.Wait()
+	})
+}

@@ -1,0 +1,221 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node/controller/gc"
+	"loggia/transfer/index"
+	"loggia/transfer/repository"
+	"loggia/transfer/scrub"
+)
+
+// tellEvery is the pace of progress.
+const tellEvery = time.Second
+
+// maxRepairs bounds what one check remembers to repair; the next one finds the rest.
+const maxRepairs = 1 << 14
+
+// job is the check of one repository.
+type job struct {
+	*Checker
+	key   gallery.RepositoryKey
+	repo  *repository.Repository
+	emit  func(v1.CheckEvent) error
+	quick bool
+	part  *scrub.Part          // nil: everything
+	hear  func(scrub.Progress) // nil: nobody
+	spare bool                 // a repair leaves what a copy needs that is the only one
+	pause func() error         // asked before such a repair reads a pack: nil goes on
+
+	counts   gallery.CheckCounts
+	packs    map[index.Pack]bool // that are lost or damaged
+	segments map[string]bool     // keys of segments that are
+	records  map[string]bool     // names of replicas that have none
+	others   []digest.Digest     // ids of what else is damaged
+	broken   bool                // something needs repair
+	kept     map[index.Pack]bool // that are bad, and left because of spare
+	standIns map[index.Pack]bool // that were read for spare, and whether they are sound
+	repaired int64               // copies that are made whole again
+	told     time.Time
+	shown    v1.CheckProgress // the newest
+}
+
+func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit func(v1.CheckEvent) error) *job {
+	return &job{Checker: c, key: k, repo: r, emit: emit, packs: map[index.Pack]bool{}, segments: map[string]bool{}, records: map[string]bool{},
+		kept: map[index.Pack]bool{}, standIns: map[index.Pack]bool{}}
+}
+
+// asked does what an operator asked for.
+func (j *job) asked(ctx context.Context, repair bool) (err error) {
+	if j.o.State().Repository(j.key).Unsure {
+		if err := j.claimed(ctx, j.reindex); err != nil {
+			return err
+		}
+	}
+	if err := j.scrub(ctx); err != nil || !j.broken || !repair {
+		return err
+	}
+	return j.claimed(ctx, j.repair)
+}
+
+// claimed does something to the repository under a claim.
+func (j *job) claimed(ctx context.Context, do func(ctx context.Context, claim uint64) error) (err error) {
+	row, err := j.take(ctx)
+	if err != nil {
+		return fmt.Errorf("claim the repository to repair it: %w", err)
+	}
+	defer func() { err = errors.Join(err, j.o.Claims.Release(j.key, row.Claim.Epoch, nil)) }()
+	return do(ctx, row.Claim.Epoch)
+}
+
+// patience is how long a repair waits for another node's turn, or collection, to end.
+const patience = turnLimit + giveWay
+
+// take claims the repository. A check of this region's own, in this process, gives its place up as soon as it sees that an operator checks; another
+// node's is waited for.
+func (j *job) take(ctx context.Context) (*gallery.Repository, error) {
+	bounded, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for {
+		v, watch := j.o.Watched()
+		claim := v.Repository(j.key).Claim
+		if claim == nil || claim.Node == j.o.Self {
+			row, err := j.o.Claims.Take(bounded, j.key, true, false)
+			if !errors.Is(err, gallery.ErrClaimed) || bounded.Err() != nil {
+				return row, err
+			}
+			continue // another node was faster
+		}
+		// The reader hears that somebody is at work.
+		if err := j.emit(v1.CheckEvent{Type: "progress", Progress: &j.shown}); err != nil {
+			return nil, err
+		}
+		tick, end := context.WithTimeout(bounded, tellEvery)
+		_ = watch.Wait(tick) // a change or the time: both mean to look again
+		end()
+		if bounded.Err() != nil {
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
+			}
+			return nil, &gallery.Error{Kind: gallery.ErrClaimed, Op: "repair", Resource: string(j.key.Store), Message: "node " + string(claim.Node) + " checks or collects it; try again"}
+		}
+	}
+}
+
+// scrub finds what is wrong.
+func (j *job) scrub(ctx context.Context) error {
+	v := j.o.State()
+	return scrub.Run(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir,
+		Quick: j.quick, Part: j.part, Found: func(f scrub.Finding) error { return j.found(ctx, v, f) }, Progress: j.progress})
+}
+
+// condemned is the list of a collection that waits; nil: none does.
+func condemned(r *gallery.Repository) *scrub.List {
+	if r.Condemned == nil {
+		return nil
+	}
+	return &scrub.List{Claim: r.Condemned.Claim, ID: r.Condemned.List}
+}
+
+// found passes a finding on, unless the state says by now that it is none: the check looks at a state that gets older.
+func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
+	if f.Bad() && moved(v.Repository(j.key), j.o.State().Repository(j.key)) {
+		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify", Message: "a collection has changed the repository meanwhile; check again"}
+	}
+	object, err := j.repo.Keys.Parse(f.Key)
+	if err == nil && object.Kind == 'g' {
+		if ended, err := j.ended(ctx, v); ended || err != nil {
+			return err
+		}
+	}
+	count(&j.counts, f.Kind)
+	if f.Bad() && f.Kind != scrub.Unknown {
+		j.broken = true
+		j.o.Log.Error("stored content is not as it should be", "kind", f.Kind, "key", f.Key, "replica", f.Disk, "detail", f.Detail)
+		if f.Pack != nil && len(j.packs) < maxRepairs {
+			j.packs[*f.Pack] = true
+		}
+		if f.Record {
+			j.records[f.Disk] = true
+		}
+		if err == nil && f.Kind == scrub.Damaged && f.Pack == nil && object.Kind != 'g' && len(j.others) < maxRepairs { // each turn reads the list of a collection
+			j.others = append(j.others, object.ID)
+		}
+		if err == nil && object.Kind == 'i' {
+			j.segments[f.Key] = true
+		}
+	}
+	return j.emit(v1.CheckEvent{Type: "finding", Finding: &v1.CheckFinding{Kind: string(f.Kind), Key: f.Key, Size: f.Size, Disk: f.Disk, Detail: f.Detail}})
+}
+
+// moved says whether something may have left a repository since an earlier state. Its epoch alone does not: it moves with newly found damage, too.
+func moved(from, to *gallery.Repository) bool {
+	if from.Epoch == to.Epoch {
+		return false
+	}
+	a, b := from.Condemned, to.Condemned
+	return (a == nil) != (b == nil) || a != nil && a.Epoch != b.Epoch ||
+		slices.ContainsFunc(from.Segments, func(s gallery.Segment) bool { return !slices.Contains(to.Segments, s) })
+}
+
+// ended says whether the collection that waited in v has ended by now: its list goes with it.
+func (j *job) ended(ctx context.Context, v *state.View) (bool, error) {
+	if err := j.o.Settle(ctx); err != nil {
+		return false, err
+	}
+	now := j.o.State().Repository(j.key).Condemned
+	return now == nil || now.Epoch != v.Repository(j.key).Condemned.Epoch, nil
+}
+
+func count(c *gallery.CheckCounts, k scrub.Kind) {
+	switch k {
+	case scrub.Lost:
+		c.Lost++
+	case scrub.Damaged:
+		c.Damaged++
+	case scrub.Unindexed:
+		c.Unindexed++
+	case scrub.Orphaned:
+		c.Orphaned++
+	default:
+		c.Unknown++
+	}
+}
+
+// damaged are the ids of objects that are bad, or only of the packs that a repair has left.
+func (j *job) damaged(repaired bool) []digest.Digest {
+	var out []digest.Digest
+	for p := range j.kept {
+		out = append(out, p.ID)
+	}
+	if !repaired {
+		out = append(out, j.others...)
+		for p := range j.packs {
+			out = append(out, p.ID)
+		}
+	}
+	slices.SortFunc(out, digest.Digest.Compare)
+	return out
+}
+
+func (j *job) progress(p scrub.Progress) {
+	if j.hear != nil {
+		j.hear(p)
+	}
+	j.shown = v1.CheckProgress{Disks: p.Disks, Packs: p.Packs, PacksTotal: p.PacksTotal, Bytes: p.Bytes, BytesTotal: p.BytesTotal}
+	now := j.o.Now()
+	if now.Sub(j.told) < tellEvery && p.Packs != p.PacksTotal {
+		return
+	}
+	j.told = now
+	// A reader that is gone ends the check through its context.
+	_ = j.emit(v1.CheckEvent{Type: "progress", Progress: &j.shown})
+}

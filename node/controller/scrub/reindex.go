@@ -1,0 +1,142 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/node/controller/gc"
+	"loggia/node/data/stores"
+	"loggia/transfer/index"
+	"loggia/transfer/pack"
+	"loggia/transfer/repository"
+	"loggia/transfer/scrub"
+)
+
+// reindex makes the index what lies in the store, after the log went on from an earlier state: what is gone leaves the live segments, and what the log does not know
+// comes in. Then it may be relied on, and copies that lack something are made whole again.
+func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
+	j = newJob(j.Checker, j.key, j.repo, j.emit)
+	v := j.o.State()
+	if err := gc.Identity(ctx, v, j.key.Store, j.repo.Store); err != nil {
+		return err
+	}
+	stock, err := scrub.TakeStock(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stock.Close()) }()
+	for before := []gallery.Segment(nil); ; { // a command changes so many segments and no more
+		now := j.o.State().Repository(j.key)
+		if before != nil && slices.Equal(before, now.Segments) || len(now.Segments) == 0 {
+			break
+		}
+		before = now.Segments
+		if err := j.gone(ctx, now, stock); err != nil {
+			return err
+		}
+		if err := j.rewrite(ctx, claim); err != nil {
+			return err
+		}
+	}
+	found, err := j.learn(ctx, claim, stock)
+	if err != nil {
+		return err
+	}
+	if err := j.compact(ctx, &command.RepositoryCompact{Claim: claim, Sure: true}); err != nil {
+		return err
+	}
+	j.o.Log.Info("the index is what lies in the store again", "store", j.key.Store, "slot", j.key.Slot, "packs gone", len(j.packs), "packs found", found)
+	if j.o.Period > 0 || len(j.packs) == 0 { // the check that follows sees to the copies
+		return nil
+	}
+	j.spare = true
+	return j.mark(ctx)
+}
+
+// gone notes the packs that the live segments list and that are not there, and the segments of which only this node has a copy.
+func (j *job) gone(ctx context.Context, row *gallery.Repository, stock *scrub.Stock) error {
+	good, _ := j.split(ctx, row)
+	v, err := j.repo.Open(ctx, good)
+	if err != nil {
+		return err
+	}
+	defer v.Close()
+	for _, ref := range good {
+		there, err := stock.HasSegment(ctx, ref)
+		if err != nil {
+			return err
+		}
+		if !there {
+			j.segments[j.repo.Keys.Segment(ref.Epoch, ref.ID)] = true
+		}
+	}
+	return v.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
+		there, err := stock.Has(ctx, p)
+		if err == nil && !there {
+			j.packs[p] = true
+		}
+		return err
+	})
+}
+
+// learnAtOnce is how many segments that the log does not know become one.
+const learnAtOnce = 64
+
+// learn lists what lies in the store and no live segment lists, and returns how many packs that are. Each is read before: one that was found to be damaged, and repaired from elsewhere, lies
+// there as well. What was listed stays listed if it is broken off.
+func (j *job) learn(ctx context.Context, claim uint64, stock *scrub.Stock) (found int, err error) {
+	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: j.o.Pool, Encoder: j.o.Encoder})
+	if err != nil {
+		return 0, err
+	}
+	defer w.Close()
+	for some := range slices.Chunk(stock.Unknown, learnAtOnce) {
+		add, n, err := j.list(ctx, w, stock, some)
+		if err == nil && len(add) > 0 {
+			err = j.compact(ctx, &command.RepositoryCompact{Claim: claim, Add: stores.Segments(add)})
+		}
+		if err != nil {
+			return found, err
+		}
+		found += n
+	}
+	return found, nil
+}
+
+// list makes segments of what is sound in some others and not listed yet, and counts the packs.
+func (j *job) list(ctx context.Context, w *repository.Writer, stock *scrub.Stock, some []repository.SegmentRef) (_ []repository.SegmentRef, n int, err error) {
+	v, err := j.repo.Open(ctx, some)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer func() { err = errors.Join(err, v.Close()) }()
+	sound := map[index.Pack]bool{}
+	if err := v.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
+		is, err := stock.New(p)
+		if err != nil || !is {
+			return err
+		}
+		bad, err := scrub.Pack(ctx, j.repo, p)
+		if err == nil && bad == nil {
+			sound[p] = true
+		}
+		return err
+	}); err != nil {
+		return nil, 0, err
+	}
+	all := make([]int, len(some))
+	for i := range all {
+		all[i] = i
+	}
+	add, _, err := w.Rewrite(ctx, v, all, func(p index.Pack) bool { return sound[p] })
+	return add, len(sound), err
+}
+
+func (j *job) compact(ctx context.Context, c *command.RepositoryCompact) error {
+	c.Repository, c.Epoch = j.key, j.o.State().Repository(j.key).Epoch
+	_, err := j.o.Reports.Report(ctx, c)
+	return err
+}

@@ -1,0 +1,173 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"loggia/blobstore"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/transfer/buffer"
+	"loggia/transfer/collect"
+	"loggia/transfer/frame"
+	"loggia/transfer/repository"
+)
+
+// DepotOptions is what a Depot needs.
+type DepotOptions struct {
+	Cache   string             // directory of index segments; can be lost
+	Pool    *buffer.Pool       // for reads
+	Decoder frame.Decompressor //
+}
+
+// Depot is safe for use by many goroutines.
+type Depot struct {
+	o DepotOptions
+
+	nodes *repository.NodeCache
+
+	mu     sync.Mutex
+	stores map[gallery.StoreID]blobstore.Store
+	repos  map[gallery.RepositoryKey]*repo
+	unused []*repo // whose view nobody has, the last one used at the end
+}
+
+// repo is an open repository and the view of its newest index that was asked for.
+type repo struct {
+	*repository.Repository
+	turn chan struct{} // holds one while a view is opened; taken before Depot.mu
+	view *shared
+}
+
+// NewDepot returns an empty depot.
+func NewDepot(o DepotOptions) *Depot {
+	return &Depot{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes), stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
+}
+
+// Add makes a store known, or takes the place of the one with its id.
+func (d *Depot) Add(id gallery.StoreID, s blobstore.Store) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.stores[id] = s
+}
+
+// Has says whether this node can reach a store.
+func (d *Depot) Has(id gallery.StoreID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.stores[id] != nil
+}
+
+// Repository opens a repository of a store that this node has.
+func (d *Depot) Repository(k gallery.RepositoryKey) (*repository.Repository, error) {
+	r, err := d.repo(k)
+	if err != nil {
+		return nil, err
+	}
+	return r.Repository, nil
+}
+
+func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if r, ok := d.repos[k]; ok {
+		return r, nil
+	}
+	s, ok := d.stores[k.Store]
+	if !ok {
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open repository", Resource: string(k.Store), Message: "this node does not have the store"}
+	}
+	keys, err := repository.NewKeys(string(k.Domain), k.Slot)
+	if err != nil {
+		return nil, err
+	}
+	made, err := repository.New(repository.Options{Store: s, Keys: keys, Pool: d.o.Pool, Decoder: d.o.Decoder, Nodes: d.nodes,
+		Cache: filepath.Join(d.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot))})
+	if err != nil {
+		return nil, err
+	}
+	r := &repo{Repository: made, turn: make(chan struct{}, 1)}
+	d.repos[k] = r
+	return r, nil
+}
+
+// Condemned says which keys of a repository a collector has condemned: they count as absent for whoever adopts. nil: none.
+// Where the list of them is gone or damaged, or was dropped because the collection has ended since row was read, every key counts as condemned: who adopts
+// takes nothing over, and who checks has to ask only about keys that nothing live names. It fails only where the store does.
+func (d *Depot) Condemned(ctx context.Context, row *gallery.Repository) (func(key string) bool, error) {
+	if row.Condemned == nil {
+		return nil, nil
+	}
+	r, err := d.Repository(row.Key)
+	if err != nil {
+		return nil, err
+	}
+	list, err := collect.ReadList(ctx, r, row.Condemned.Claim, row.Condemned.List)
+	if errors.Is(err, collect.ErrList) {
+		return func(string) bool { return true }, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	prefix := r.Keys.Prefix()
+	return func(key string) bool { return list.Contains(strings.TrimPrefix(key, prefix)) }, nil
+}
+
+// Close closes the views; nobody has one any more.
+func (d *Depot) Close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var errs []error
+	for _, r := range d.repos {
+		if r.view != nil {
+			errs = append(errs, r.view.view.Close())
+			r.view = nil
+		}
+	}
+	for _, s := range d.stores {
+		if c, ok := s.(interface{ Close() error }); ok {
+			errs = append(errs, c.Close())
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func names(segments []gallery.Segment) string {
+	var b strings.Builder
+	for _, s := range segments {
+		b.WriteString(s.ID.String())
+	}
+	return b.String()
+}
+
+// Refs turns the log's segments into the repository's.
+func Refs(segments []gallery.Segment) []repository.SegmentRef {
+	out := make([]repository.SegmentRef, 0, len(segments))
+	for i := len(segments) - 1; i >= 0; i-- { // the newest first
+		s := segments[i]
+		out = append(out, repository.SegmentRef{Epoch: s.Epoch, ID: s.ID, Size: s.Size, Chunks: s.Chunks})
+	}
+	return out
+}
+
+// Segments turns the repository's segments into the log's.
+func Segments(refs []repository.SegmentRef) []gallery.Segment {
+	out := make([]gallery.Segment, 0, len(refs))
+	for _, s := range refs {
+		out = append(out, gallery.Segment{Epoch: s.Epoch, ID: s.ID, Size: s.Size, Chunks: s.Chunks})
+	}
+	return out
+}
+
+// Complete has what a writer has brought told to the log: with small segments merged, or, where somebody else has merged them meanwhile, as it is.
+func Complete(t repository.Tidy, tell func(add []gallery.Segment, remove []digest.Digest) error) error {
+	err := tell(Segments(t.Add), t.Remove)
+	if errors.Is(err, gallery.ErrStaleRepository) && len(t.Remove) > 0 {
+		err = tell(Segments(t.Own), nil)
+	}
+	return err
+}

@@ -1,0 +1,109 @@
+package stores
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"loggia/blobstore"
+	"loggia/blobstore/memory"
+	"loggia/blobstore/metrics"
+	"loggia/fsm/command"
+	"loggia/fsm/machine"
+	"loggia/gallery"
+	"loggia/node/config"
+	"loggia/testing/harness/bubble"
+	"loggia/transfer/repository"
+)
+
+// log is a machine of one region a, which has no store yet.
+type log struct {
+	mu    sync.Mutex
+	m     *machine.Machine
+	index uint64
+}
+
+func newLog(t *testing.T) *log {
+	l := &log{m: machine.New()}
+	for _, c := range []command.Command{
+		&command.ClusterInit{Cluster: gallery.Cluster{ID: "cccccccc-0000-4000-8000-000000000001", Tenant: "aaaaaaaa-0000-4000-8000-000000000001",
+			Subscription: "bbbbbbbb-0000-4000-8000-000000000001", Generation: 1, Version: command.CurrentVersion}},
+		&command.NodeJoin{Node: gallery.Node{ID: "00000001-0000-4000-8000-000000000001", Region: "a", Address: "127.0.0.1:1", Seat: gallery.SeatVoter}},
+	} {
+		if _, err := l.Report(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return l
+}
+
+// Report implements Reporter.
+func (l *log) Report(_ context.Context, c command.Command) (command.Result, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b, err := command.Encode(command.Header{Time: time.Now()}, c)
+	if err != nil {
+		return command.Result{}, err
+	}
+	l.index++
+	res, ok := l.m.Apply(l.index, 1, b).(command.Result)
+	if !ok {
+		return res, fmt.Errorf("entry %d is fatal", l.index)
+	}
+	return res, res.Failure()
+}
+
+// late is a store to which somebody's first write takes its time.
+type late struct {
+	*memory.Store
+	delay time.Duration
+}
+
+func (s late) Put(ctx context.Context, key string, data []byte) error {
+	if key == repository.IdentityKey {
+		time.Sleep(s.delay)
+	}
+	return s.Store.Put(ctx, key, data)
+}
+
+func (s late) PutIfAbsent(ctx context.Context, key string, data []byte) (bool, error) {
+	time.Sleep(s.delay)
+	return s.Store.PutIfAbsent(ctx, key, data)
+}
+
+// TestTwoNodesOpenANewStore: the second one had found it without an owner, too, and its mark arrives when the first is done. Both serve the same store, also after a restart.
+func TestTwoNodesOpenANewStore(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l, s := newLog(t), memory.New(time.Now, 1<<40)
+		counters, err := metrics.New(prometheus.NewRegistry())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			ctx, cancel := context.WithCancel(t.Context())
+			ids := make(chan gallery.StoreID, 2)
+			var nodes sync.WaitGroup
+			for n := range 2 {
+				k := New(Options{Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}}, State: l.m.View, Settle: func(context.Context) error { return nil }, Reports: l,
+					Ready: func(id gallery.StoreID, _ blobstore.Store) { ids <- id }, Metrics: counters, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+					Dial: func(config.Store) (blobstore.Store, error) {
+						return late{s, time.Duration(1+9*n) * 100 * time.Millisecond}, nil
+					}})
+				nodes.Go(func() { _ = k.Run(ctx) })
+			}
+			time.Sleep(time.Minute)
+			if len(ids) != 2 {
+				t.Errorf("%d nodes of two serve the store", len(ids))
+			} else if a, b := <-ids, <-ids; a != b {
+				t.Errorf("one store has the ids %s and %s", a, b)
+			}
+			cancel()
+			nodes.Wait()
+		}
+	})
+}

@@ -1,0 +1,325 @@
+package upload
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"loggia/api/authn"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/data/stores"
+	"loggia/node/raftclient"
+	"loggia/transfer/buffer"
+	"loggia/transfer/frame"
+	"loggia/transfer/intake"
+)
+
+// Reporter puts this node's reports into the log.
+type Reporter interface {
+	Report(ctx context.Context, c command.Command) (command.Result, error)
+}
+
+// Rights says what the caller of a context may do.
+type Rights interface {
+	// Upload says whether it may upload a disk for target: the canonical id of that, and whose the disk will be; named is
+	// what the caller called it.
+	Upload(ctx context.Context, target, named string) (string, gallery.TenantID, error)
+	// Read says whether it may read a version.
+	Read(ctx context.Context, g, i, v string) error
+	// Disk says whether it may make something of a disk.
+	Disk(ctx context.Context, id gallery.DiskID) error
+}
+
+// Options is what Uploads needs.
+type Options struct {
+	Rights  Rights
+	Self    gallery.NodeID
+	Region  gallery.RegionName
+	State   func() *state.View
+	Reports Reporter
+	Depot   *stores.Depot
+	Find    func(v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
+	Pool    *buffer.Pool // packs
+	Scratch *buffer.Pool // frames being checked
+	Decoder frame.Decompressor
+	Encoder frame.Compressor
+	TempDir string
+	Now     func() time.Time
+	Log     *slog.Logger
+}
+
+// The times of an upload. The claim is renewed with the node's other claims.
+const (
+	lease = 2 * time.Minute
+	life  = 7 * 24 * time.Hour
+	// renewAfter is how old an upload that is in use may become before it has a whole life before it again.
+	renewAfter = 24 * time.Hour
+	// idle is how long a session without a call is kept: then another node may take over
+	// without a word, and the client finds what is durable.
+	idle = 10 * time.Minute
+	// look is how often sessions are looked at.
+	look = 5 * time.Second
+	// MaxSessions bounds the uploads that one node takes in at once: each holds buffers.
+	MaxSessions = 8
+)
+
+// Uploads is safe for use by many goroutines.
+type Uploads struct {
+	o Options
+
+	mu       sync.Mutex
+	sessions map[gallery.UploadID]*session
+	granted  map[gallery.UploadID]grant     // claims of this process that no session uses yet
+	renewing map[gallery.UploadID]bool      // claims that are being replaced
+	waiting  map[gallery.UploadID]time.Time // for a place: when they were opened
+	freed    chan struct{}                  // closed, and made anew, when a session has left, or none is opened any more
+	closed   bool
+	closing  sync.WaitGroup // sessions that ended aside
+}
+
+type grant struct {
+	epoch      uint64
+	repository uint64
+}
+
+// session is an open upload. Its turn is held while it is opened, committed or closed.
+type session struct {
+	upload gallery.Upload
+	epoch  grant
+	turn   *semaphore.Weighted // 1
+	in     *intake.Session     // nil while it is being opened and after it was closed
+	lease  *stores.Lease
+	over   bool // it was taken out of the uploads: nobody would close what is opened in it now
+
+	// Guarded by Uploads.mu.
+	users int
+	used  time.Time
+}
+
+// New returns no uploads; Run tends them.
+func New(o Options) *Uploads {
+	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{}, renewing: map[gallery.UploadID]bool{},
+		waiting: map[gallery.UploadID]time.Time{}, freed: make(chan struct{})}
+}
+
+// Run closes sessions that nobody uses, until ctx ends; then it closes them all.
+func (u *Uploads) Run(ctx context.Context) error {
+	t := time.NewTicker(look)
+	defer t.Stop()
+	for {
+		select {
+		case <-t.C:
+			u.sweep(idle)
+			u.renew(ctx)
+			u.prolong(ctx)
+		case <-ctx.Done():
+			u.mu.Lock()
+			u.closed = true
+			u.freeLocked()
+			u.mu.Unlock()
+			u.sweep(0)
+			u.closing.Wait()
+			return nil
+		}
+	}
+}
+
+func (u *Uploads) sweep(older time.Duration) {
+	u.mu.Lock()
+	var old []*session
+	for id, s := range u.sessions {
+		if older == 0 || s.users == 0 && u.o.Now().Sub(s.used) > older {
+			old = append(old, s)
+			u.removeLocked(id)
+		}
+	}
+	u.mu.Unlock()
+	for _, s := range old {
+		u.shut(s)
+	}
+}
+
+// renew takes new claims for this node's uploads whose repository a collector has changed since they were granted: what is condemned is
+// deleted only when no older claim is left. A session that is open goes on under the new claim when its client comes back.
+func (u *Uploads) renew(ctx context.Context) {
+	v := u.o.State()
+	for _, row := range v.OpenUploadsOfNode(u.o.Self) {
+		if row.Claim.Epoch > v.Repository(row.Repository()).Epoch {
+			continue
+		}
+		u.mu.Lock()
+		s, again := u.sessions[row.ID], u.renewing[row.ID]
+		if !again {
+			u.renewing[row.ID] = true
+			u.removeLocked(row.ID)
+		}
+		u.mu.Unlock()
+		if !again { // aside: one that is being opened, or committed, takes as long as its store does
+			u.closing.Go(func() { u.reopen(ctx, row.ID, s) })
+		}
+	}
+}
+
+// reopen ends a session, if there is one, and takes a new claim for its upload where nobody has meanwhile.
+func (u *Uploads) reopen(ctx context.Context, id gallery.UploadID, s *session) {
+	defer func() {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		delete(u.renewing, id)
+	}()
+	if s != nil {
+		u.shut(s)
+	}
+	v := u.o.State()
+	if row := v.Upload(id); row == nil || row.State != gallery.UploadOpen || row.Claim.Epoch > v.Repository(row.Repository()).Epoch {
+		return
+	}
+	if _, err := u.o.Reports.Report(ctx, &command.UploadReopen{ID: id, Node: u.o.Self, Lease: lease}); err != nil {
+		u.o.Log.Info("an upload's claim was not renewed; it is tried again", "upload", id, "error", err)
+	}
+}
+
+// prolong puts off the end of uploads that are in use: one may take longer than the life of one that nobody goes on with.
+func (u *Uploads) prolong(ctx context.Context) {
+	now := u.o.Now()
+	for _, row := range u.o.State().OpenUploadsOfNode(u.o.Self) {
+		u.mu.Lock()
+		s := u.sessions[row.ID]
+		used := s != nil && (s.users > 0 || now.Sub(s.used) < idle)
+		u.mu.Unlock()
+		if !used || row.Expires.Sub(now) > life-renewAfter {
+			continue
+		}
+		if _, err := u.o.Reports.Report(ctx, &command.UploadRenew{ID: row.ID, Epoch: row.Claim.Epoch, Lease: lease, Life: life}); err != nil {
+			u.o.Log.Info("an upload's end was not put off; it is tried again", "upload", row.ID, "error", err)
+		}
+	}
+}
+
+func (u *Uploads) shut(s *session) {
+	if s.turn.Acquire(context.Background(), 1) != nil { // never
+		return
+	}
+	defer s.turn.Release(1)
+	s.over = true
+	if s.in == nil {
+		return
+	}
+	if err := s.in.Close(); err != nil {
+		u.o.Log.Warn("closing an upload failed; what is durable stays", "upload", s.upload.ID, "error", err)
+	}
+	s.in = nil
+	s.lease.Release()
+}
+
+// Active says how many uploads are open here.
+func (u *Uploads) Active() int {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.sessions)
+}
+
+// Open begins an upload, or returns the one under that id as it stands.
+func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
+	if !gallery.ValidID(r.ID) {
+		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must be a UUID in lower case"}
+	}
+	kind := gallery.ContentKind(r.Kind)
+	if kind == "" {
+		kind = gallery.ContentDisk
+	}
+	v := u.o.State()
+	target := r.Target
+	row := v.Upload(gallery.UploadID(r.ID))
+	if row != nil {
+		target = row.Target
+	}
+	target, tenant, err := u.o.Rights.Upload(ctx, target, r.ID)
+	if err == nil && row != nil {
+		err = u.ours(row)
+	}
+	if err != nil {
+		return v1.Upload{}, err
+	}
+	bases, err := u.bases(ctx, v, r.Base, target)
+	if err != nil {
+		return v1.Upload{}, err
+	}
+	place, err := u.place(v, bases, r.Size)
+	if err != nil {
+		return v1.Upload{}, err
+	}
+	got, err := raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, &command.UploadOpen{ID: gallery.UploadID(r.ID),
+		Domain: gallery.DomainOf(tenant), Region: u.o.Region, Store: place, Node: u.o.Self, Content: kind, Size: r.Size, Lease: lease, Life: life,
+		Principal: actor(ctx), Target: target}))
+	if err != nil {
+		return v1.Upload{}, err
+	}
+	if got.Upload.Target != target { // another opening of the id came first
+		if _, _, err := u.o.Rights.Upload(ctx, got.Upload.Target, r.ID); err != nil {
+			return v1.Upload{}, err
+		}
+	}
+	if got.Upload.State == gallery.UploadOpen && got.Upload.Claim.Node == u.o.Self && len(got.Upload.Claim.Predecessors) == 0 {
+		u.mu.Lock()
+		if u.sessions[got.Upload.ID] == nil {
+			u.granted[got.Upload.ID] = grant{got.Upload.Claim.Epoch, got.RepositoryEpoch}
+		}
+		u.mu.Unlock()
+	}
+	return u.describe(&got.Upload), nil
+}
+
+// actor is who asks, as the log remembers it.
+func actor(ctx context.Context) string {
+	p, _ := authn.From(ctx)
+	return p.Actor()
+}
+
+// Get returns how an upload stands.
+func (u *Uploads) Get(id string) (v1.Upload, error) {
+	row := u.o.State().Upload(gallery.UploadID(id))
+	if row == nil {
+		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "get upload", Resource: id, Message: "does not exist, or has expired"}
+	}
+	return u.describe(row), nil
+}
+
+func (u *Uploads) describe(row *gallery.Upload) v1.Upload {
+	out := v1.Upload{ID: string(row.ID), Region: string(row.Region), Node: string(row.Claim.Node), State: string(row.State),
+		Size: row.Size, Epoch: row.Claim.Epoch, Expires: row.Expires, Disk: string(row.Disk)}
+	if row.Disk != "" {
+		if d := u.o.State().Disk(row.Disk); d != nil {
+			out.Root = d.Root.String()
+		}
+	}
+	u.mu.Lock()
+	s := u.sessions[row.ID]
+	u.mu.Unlock()
+	if s != nil && s.turn.TryAcquire(1) {
+		if s.in != nil {
+			out.Stored = s.in.Durable()
+		}
+		s.turn.Release(1)
+	}
+	return out
+}
+
+// Abandon ends an upload without a disk.
+func (u *Uploads) Abandon(ctx context.Context, id string) error {
+	_, err := u.o.Reports.Report(ctx, &command.UploadAbandon{ID: gallery.UploadID(id)})
+	u.mu.Lock()
+	s := u.sessions[gallery.UploadID(id)]
+	u.removeLocked(gallery.UploadID(id))
+	u.mu.Unlock()
+	if s != nil {
+		u.shut(s)
+	}
+	return err
+}

@@ -1,0 +1,255 @@
+package member
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"loggia/api/respond"
+	"loggia/api/v1"
+	"loggia/cluster/membership"
+	"loggia/cluster/pki"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/internal/digest"
+)
+
+// JoinRequest is what a new node says to the cluster: POST /v1/join.
+type JoinRequest struct {
+	Token  string       `json:"token"`  // id of the join token
+	Secret []byte       `json:"secret"` // of the join token
+	Node   gallery.Node `json:"node"`
+	Hosts  []string     `json:"hosts"`
+	CSR    string       `json:"csr"`   // PEM
+	Knows  uint32       `json:"knows"` // command.CurrentVersion of the new node's release
+}
+
+// JoinResponse is what the cluster says to the new node.
+type JoinResponse struct {
+	Cluster    gallery.ClusterID `json:"cluster"`
+	Generation uint64            `json:"generation"`
+	Cert       string            `json:"cert"` // PEM
+	CA         string            `json:"ca"`   // PEM
+	Secret     []byte            `json:"secret"`
+	Gossip     []byte            `json:"gossip"`
+}
+
+// Local is what a node says of itself when it founds or joins.
+type Local struct {
+	Dir     Dir
+	Node    gallery.Node // without its id
+	Hosts   []string
+	Version string
+	Now     func() time.Time
+	Log     *slog.Logger
+	Dial    func(ctx context.Context, addr string) (net.Conn, error) // to the cluster; nil: as the machine does
+}
+
+// transport speaks to nodes of which only the CA's hash is known.
+func (l Local) transport(ca digest.Digest) *http.Transport {
+	t := &http.Transport{TLSClientConfig: membership.Trust(ca, l.Now)}
+	if l.Dial != nil {
+		t.DialContext = func(ctx context.Context, _, addr string) (net.Conn, error) { return l.Dial(ctx, addr) }
+	}
+	return t
+}
+
+func random(n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.Read(b) // never fails since Go 1.24
+	return b
+}
+
+// Found makes the identity of the first node of a new cluster. The cluster itself comes to be when
+// the log takes ClusterInit.
+func Found(l Local) (Identity, error) {
+	id := Identity{Node: gallery.NodeID(NewID()), Cluster: gallery.ClusterID(NewID()), Generation: 1,
+		Region: l.Node.Region, Secret: random(pki.SecretSize), Gossip: random(32), Bootstrap: true}
+	ca, err := pki.NewCA(string(id.Cluster), l.Now())
+	if err != nil {
+		return id, err
+	}
+	key, csr, err := pki.NewKey()
+	if err != nil {
+		return id, err
+	}
+	cert, err := ca.Issue(csr, pki.Node{Cluster: string(id.Cluster), ID: string(id.Node)}, l.Hosts, l.Now())
+	if err != nil {
+		return id, err
+	}
+	sealed, err := ca.Seal(id.Secret)
+	if err != nil {
+		return id, err
+	}
+	if err := l.Dir.SaveKeys(cert, key, ca.CertPEM()); err != nil {
+		return id, err
+	}
+	if err := l.Dir.SaveSealed(sealed); err != nil {
+		return id, err
+	}
+	return id, l.Dir.Save(id)
+}
+
+// Join asks the nodes at the addresses, one after the other, to take this node in.
+func Join(ctx context.Context, l Local, token string, addrs []string) (Identity, error) {
+	t, err := membership.Parse(token)
+	if err != nil {
+		return Identity{}, err
+	}
+	key, csr, err := pki.NewKey()
+	if err != nil {
+		return Identity{}, err
+	}
+	n := l.Node
+	n.ID = gallery.NodeID(NewID())
+	body, err := json.Marshal(JoinRequest{Token: t.ID, Secret: t.Secret[:], Node: n, Hosts: l.Hosts, CSR: string(csr), Knows: command.CurrentVersion})
+	if err != nil {
+		return Identity{}, err
+	}
+	tr := l.transport(t.CA)
+	defer tr.CloseIdleConnections()
+	client := &http.Client{Transport: tr}
+	for {
+		var errs []error
+		for _, a := range addrs {
+			ans, err := ask(ctx, client, a, body)
+			if err == nil {
+				return l.keep(n, ans, key)
+			}
+			errs = append(errs, fmt.Errorf("join through %s: %w", a, err))
+			if final(err) {
+				return Identity{}, err
+			}
+		}
+		err := errors.Join(errs...)
+		l.Log.Warn("no node has let this one in yet; trying again", "error", err)
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return Identity{}, err
+		}
+	}
+}
+
+// final says whether asking again cannot help.
+func final(err error) bool {
+	for _, kind := range []error{gallery.ErrUnauthenticated, gallery.ErrInvalid, gallery.ErrConflict, gallery.ErrNotFound,
+		gallery.ErrForbidden, gallery.ErrNotAllowed, membership.ErrUntrusted} {
+		if errors.Is(err, kind) {
+			return true
+		}
+	}
+	return false
+}
+
+func ask(ctx context.Context, client *http.Client, addr string, body []byte) (JoinResponse, error) {
+	var out JoinResponse
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+addr+"/v1/join", bytes.NewReader(body))
+	if err != nil {
+		return out, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := client.Do(req)
+	if err != nil {
+		return out, err
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	if err != nil {
+		return out, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		var e v1.ErrorBody
+		if json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
+			return out, v1.ToGallery(e.Error)
+		}
+		return out, fmt.Errorf("unexpected answer %s", resp.Status)
+	}
+	return out, json.Unmarshal(b, &out)
+}
+
+func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error) {
+	id := Identity{Node: n.ID, Cluster: a.Cluster, Generation: a.Generation, Region: n.Region, Secret: a.Secret, Gossip: a.Gossip}
+	if err := l.Dir.SaveKeys([]byte(a.Cert), key, []byte(a.CA)); err != nil {
+		return id, err
+	}
+	return id, l.Dir.Save(id)
+}
+
+// JoinHandler takes new nodes in, on the leader.
+type JoinHandler struct {
+	Propose   func(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
+	Authority func() (*pki.CA, error)
+	// Admit says which seat a token gives, or refuses: nothing is proposed or signed for who has none. request is the id under which the log remembers
+	// this very request, whose token may be used up by then. The log checks the token itself, too.
+	Admit    func(token gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error)
+	Version  func() uint32 // of the cluster
+	Identity Identity
+	Now      func() time.Time
+	Log      *slog.Logger
+}
+
+// ServeHTTP implements POST /v1/join. Who shows a good token gets the cluster's secrets.
+func (d *JoinHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var in JoinRequest
+	err := respond.Decode(w, r, &in)
+	var out JoinResponse
+	if err == nil {
+		out, err = d.take(r, in)
+	}
+	if err != nil {
+		respond.Error(d.Log, w, r, err)
+		return
+	}
+	respond.JSON(w, http.StatusOK, out)
+}
+
+// id names a request by all that it shows: whoever repeats it has the token's secret. What a client calls its request proves nothing.
+func (in JoinRequest) id() string {
+	h := sha256.New()
+	for _, part := range [][]byte{[]byte(in.Token), in.Secret, []byte(in.Node.ID), []byte(in.CSR)} {
+		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(part))))
+		h.Write(part)
+	}
+	return "join-" + hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+func (d *JoinHandler) take(r *http.Request, in JoinRequest) (_ JoinResponse, err error) {
+	request := in.id()
+	if in.Node.Seat, err = d.Admit(gallery.TokenID(in.Token), digest.Of(in.Secret), request); err != nil {
+		return JoinResponse{}, err
+	}
+	if v := d.Version(); in.Knows < v { // it would stop at the first entry that it does not understand
+		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join", Message: fmt.Sprintf("the cluster has version %d, and this release of Loggia understands %d: install the release of the other nodes", v, in.Knows)}
+	}
+	ca, err := d.Authority()
+	if err != nil {
+		return JoinResponse{}, err
+	}
+	cert, err := ca.Issue([]byte(in.CSR), pki.Node{Cluster: string(d.Identity.Cluster), ID: string(in.Node.ID)}, in.Hosts, d.Now())
+	if err != nil {
+		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "csr", Err: err}
+	}
+	h := command.Header{RequestID: request, Principal: "join token " + in.Token, Time: d.Now()}
+	res, err := d.Propose(r.Context(), h, &command.NodeJoin{Node: in.Node, Token: gallery.TokenID(in.Token), Hash: digest.Of(in.Secret)})
+	if err == nil {
+		err = res.Failure()
+	}
+	if err != nil {
+		return JoinResponse{}, err
+	}
+	d.Log.Info("node joined", "node", in.Node.ID, "region", in.Node.Region, "seat", in.Node.Seat)
+	return JoinResponse{Cluster: d.Identity.Cluster, Generation: d.Identity.Generation, Cert: string(cert), CA: string(ca.CertPEM()),
+		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip}, nil
+}

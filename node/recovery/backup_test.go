@@ -1,0 +1,108 @@
+package recovery
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/fsm/machine"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+const cluster gallery.ClusterID = "00000000-0000-4000-8000-000000000001"
+
+// founded is a machine with a cluster.
+func founded(t testing.TB, id gallery.ClusterID) *machine.Machine {
+	t.Helper()
+	m := machine.New()
+	b, err := command.Encode(command.Header{Principal: "test", Time: time.Unix(0, 0)}, &command.ClusterInit{Cluster: gallery.Cluster{ID: id, Tenant: gallery.TenantID(id),
+		Subscription: gallery.SubscriptionID(id), CACert: []byte("cert"), CAKey: []byte("key"), Generation: 1, Version: 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, ok := m.Apply(1, 1, b).(command.Result); !ok || r.Failure() != nil {
+		t.Fatal(r.Failure())
+	}
+	return m
+}
+
+func written(t testing.TB, s Secrets) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	if err := WriteBackup(&b, s, founded(t, cluster).Snapshot()); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+func TestBackup(t *testing.T) {
+	want := Secrets{Cluster: cluster, Secret: []byte("secret"), Gossip: []byte("gossip")}
+	m := machine.New()
+	got, err := ReadBackup(bytes.NewReader(written(t, want)), m)
+	if err != nil || got.Cluster != want.Cluster || string(got.Secret)+string(got.Gossip) != "secretgossip" {
+		t.Errorf("%+v, %v", got, err)
+	}
+	_, before := founded(t, cluster).Hash()
+	if _, after := m.Hash(); after != before {
+		t.Errorf("the state has hash %s, and had %s", after, before)
+	}
+}
+
+// TestGolden: what was written once is read for ever.
+func TestGolden(t *testing.T) {
+	const want = "loggiabk\x00\x01\x00\x00\x00\x52" + `{"cluster":"00000000-0000-4000-8000-000000000001","secret":"AQI=","gossip":"Aw=="}`
+	if got := string(written(t, Secrets{Cluster: cluster, Secret: []byte{1, 2}, Gossip: []byte{3}})); !strings.HasPrefix(got, want) {
+		t.Errorf("a backup begins with %q, want %q", got[:len(want)], want)
+	}
+}
+
+func TestRefused(t *testing.T) {
+	whole := written(t, Secrets{Cluster: cluster})
+	edit := func(f func(b []byte) []byte) []byte { return f(bytes.Clone(whole)) }
+	for name, c := range map[string]struct {
+		b    []byte
+		want error
+		says string
+	}{
+		"nothing":              {nil, ErrFormat, "ends too soon"},
+		"something else":       {[]byte("a file that is no backup at all"), ErrFormat, "does not begin like one"},
+		"a newer version":      {edit(func(b []byte) []byte { b[9]++; return b }), ErrFormat, "version 2"},
+		"more secrets":         {edit(func(b []byte) []byte { binary.BigEndian.PutUint32(b[10:], 1<<30); return b }), ErrFormat, "at most"},
+		"a flipped bit":        {edit(func(b []byte) []byte { b[20] ^= 1; return b }), ErrFormat, "damaged"},
+		"half of the secrets":  {whole[:40], ErrFormat, "ends too soon"},
+		"no state":             {whole[:bytes.Index(whole, []byte("loggiafs"))], state.ErrSnapshot, ""},
+		"half of the state":    {whole[:len(whole)-10], state.ErrSnapshot, ""},
+		"of another cluster":   {written(t, Secrets{Cluster: "another"}), ErrFormat, "another"},
+		"a flip in the state":  {edit(func(b []byte) []byte { b[len(b)-40] ^= 1; return b }), state.ErrSnapshot, ""},
+		"a flip at its digest": {edit(func(b []byte) []byte { b[len(b)-1] ^= 1; return b }), state.ErrSnapshot, ""},
+	} {
+		if _, err := ReadBackup(bytes.NewReader(c.b), machine.New()); !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// FuzzRead: whatever is read as a backup is written as it was.
+func FuzzRead(f *testing.F) {
+	f.Add(written(f, Secrets{Cluster: cluster, Secret: []byte("s"), Gossip: []byte("g")}))
+	f.Add([]byte(magic))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		m := machine.New()
+		s, err := ReadBackup(bytes.NewReader(b), m)
+		if err != nil {
+			return
+		}
+		var again bytes.Buffer
+		if err := WriteBackup(&again, s, m.Snapshot()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ReadBackup(&again, machine.New()); err != nil {
+			t.Errorf("written anew: %v", err)
+		}
+	})
+}

@@ -1,0 +1,105 @@
+package main
+
+// bug is one place of the program as it is right, and as it would be wrong.
+type bug struct {
+	name  string // what goes wrong
+	rule  string // the invariant that it breaks, where it is one of those
+	file  string
+	right string // stands in the file once
+	wrong string
+	pkg   string // whose tests own the place
+	tests string // as of go test -run
+}
+
+var bugs = []bug{
+	// The replicated state machine.
+	{name: "a repeated request takes effect again", rule: "M2", file: "fsm/machine/apply.go", pkg: "fsm/machine", tests: ".",
+		right: `if e.RequestID == "" {
+		return command.Result{}, false, nil`, wrong: `if e.RequestID != "!" {
+		return command.Result{}, false, nil`},
+	{name: "a refused command leaves rows behind", rule: "M6", file: "fsm/machine/apply.go", pkg: "fsm/machine", tests: ".",
+		right: "tx.Abort()\n\t\ttx = st.Begin(index, term, e.Time)\n\t\tr.Err", wrong: "r.Err"},
+	{name: "the state's time goes back", rule: "M5", file: "fsm/state/state.go", pkg: "fsm/...", tests: ".",
+		right: "if at.After(meta.Time) {", wrong: "if !at.IsZero() {"},
+	{name: "a damaged snapshot is taken", rule: "M7", file: "fsm/state/restore.go", pkg: "fsm/...", tests: ".",
+		right: "if !bytes.Equal(flat(tx.meta.Sum[:]), flat(h.Sum)) || !tx.meta.Time.Equal(h.Time) {", wrong: "if false {"},
+	{name: "an entry that is applied twice counts twice", rule: "M4", file: "fsm/machine/machine.go", pkg: "fsm/machine", tests: ".",
+		right: "if index <= before.Index() {", wrong: "if index < before.Index() {"},
+	{name: "an old claim's report counts", rule: "D5", file: "fsm/machine/replica.go", pkg: "fsm/machine", tests: ".",
+		right: "if r.Claim == nil || r.Claim.Epoch != epoch {", wrong: "if r.Claim == nil {"},
+	{name: "a completion under an old index counts", rule: "D5", file: "fsm/machine/repository.go", pkg: "fsm/machine", tests: ".",
+		right: "if old.Epoch != epoch {", wrong: "if old.Epoch < epoch {"},
+	{name: "progress goes back", rule: "D6", file: "fsm/machine/replica.go", pkg: "fsm/machine", tests: ".",
+		right: "Sent: max(old.Sent, p.Sent)", wrong: "Sent: p.Sent"},
+	{name: "the last whole copy retires", rule: "D11", file: "fsm/machine/plan.go", pkg: "fsm/machine", tests: ".",
+		right: "case r.State == gallery.ReplicaRetiring && completed:", wrong: "case r.State == gallery.ReplicaRetiring && (completed || whole || true):"},
+	{name: "what was completed after the mark is condemned", rule: "D2", file: "fsm/machine/collection.go", pkg: "fsm/machine", tests: ".",
+		right: "if old.Changed > c.Marked {", wrong: "if old.Changed > c.Marked+1 {"},
+	{name: "condemned keys are deleted below an older claim", rule: "D2", file: "fsm/machine/collection.go", pkg: "fsm/machine", tests: ".",
+		right: "if epoch := e.olderClaim(c.Repository, c.Epoch); epoch != 0 {", wrong: "if epoch := e.olderClaim(c.Repository, c.Epoch); epoch == 1 {"},
+
+	// Consensus.
+	{name: "a leader that was replaced answers strong reads", rule: "M1", file: "cluster/consensus/read.go", pkg: "cluster/consensus", tests: ".",
+		right: "answers <- err == nil && t == term", wrong: "answers <- err == nil && t == t"},
+	{name: "a failed write of the log is tried again", rule: "C1", file: "cluster/consensus/logstore.go", pkg: "cluster/consensus", tests: ".",
+		right: "if err := fn(); err != nil {\n\t\treturn c.stop(fmt.Errorf(\"%s: %w\", what, err))", wrong: "if err := fn(); err != nil {\n\t\treturn fmt.Errorf(\"%s: %w\", what, err)"},
+	{name: "a damaged log entry is applied", rule: "C1", file: "cluster/consensus/logstore.go", pkg: "cluster/consensus", tests: ".",
+		right: "|| binary.BigEndian.Uint32(l.Extensions[n:]) != sum(l) {", wrong: "{"},
+	{name: "a recovery gives an index twice", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "GoingOn",
+		right: "return Position{p.Index + leap,", wrong: "return Position{p.Index + 1,"},
+	{name: "a follower's old snapshot is newer than a recovery", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "GoingOn",
+		right: "p.Term + leap}", wrong: "p.Term + 1}"},
+
+	// Chunks, packs and copies.
+	{name: "a client's word is taken for what a frame holds", rule: "D3", file: "transfer/intake/arrived.go", pkg: "transfer/intake", tests: ".",
+		right: "if got := ids[1+i]; got != ref.ID {", wrong: "if got := ids[1+i]; got.IsZero() {"},
+	{name: "spans are adopted whose base is gone", rule: "D2", file: "transfer/intake/adopt.go", pkg: "transfer/intake", tests: ".",
+		right: "if err != nil || !s.allThere(leaf) {", wrong: "if err != nil {"},
+	{name: "a region's word is taken for what a frame holds", rule: "D3", file: "transfer/replicate/verify.go", pkg: "transfer/replicate", tests: "Lie|Liar|Wrong|Lied",
+		right: "if id != refs[i].ID {", wrong: "if id.IsZero() {"},
+	{name: "what is not durable is listed", rule: "D1", file: "transfer/repository/writersegments.go", pkg: "transfer/repository", tests: ".",
+		right: "if err := w.await(ctx, sent); err != nil {", wrong: "if err := ctx.Err(); err != nil {"},
+	{name: "a pulled chunk is not checked", rule: "D10", file: "transfer/pull/fetch.go", pkg: "transfer/pull", tests: ".",
+		right: "if id != came[i] {", wrong: "if id.IsZero() {"},
+	{name: "a reader gets what it may not read", rule: "S2", file: "transfer/serve/tree.go", pkg: "transfer/serve", tests: ".",
+		right: "return !may(r.ID)", wrong: "return false"},
+	{name: "the collector takes what a claim is writing", rule: "D2", file: "transfer/collect/run.go", pkg: "transfer/collect", tests: ".",
+		right: "return epoch > r.first.Index || r.open[epoch] || epoch == r.Writer.Epoch()", wrong: "return epoch == r.Writer.Epoch()"},
+	{name: "garbage that nothing explains is deleted", rule: "D2", file: "transfer/collect/run.go", pkg: "transfer/collect", tests: ".",
+		right: "if !r.Accept && float64(r.report.Unaccounted)", wrong: "if !r.Accept && -float64(r.report.Unaccounted)"},
+
+	{name: "of two copies of a chunk the damaged one stays", rule: "D11", file: "transfer/collect/run.go", pkg: "transfer/collect", tests: ".",
+		right: "if err := r.twins(ctx); err != nil {", wrong: "if err := ctx.Err(); err != nil {"},
+	{name: "version records are not read", rule: "D9", file: "transfer/scrub/records.go", pkg: "transfer/scrub", tests: ".",
+		right: "if !c.reads(root) {", wrong: "if true {"},
+	{name: "what many regions have comes first", file: "transfer/replicate/pick.go", pkg: "transfer/replicate", tests: "Rarest",
+		right: "uint64(d.holders(p))<<56 | mine>>8", wrong: "mine"},
+	{name: "a copy is compared with a disk of another LUN", file: "node/controller/replication/job.go", pkg: "node/controller/replication", tests: "Compared",
+		right: "if d.LUN != version.Disks[at].LUN || d.Disk == disk.ID {", wrong: "if at < 0 || d.Disk == disk.ID {"},
+
+	// Stores and what comes from outside.
+	{name: "a short body passes for a whole one", rule: "D10", file: "blobstore/exact.go", pkg: "blobstore/...", tests: "Exact|Short|Suite|Contract|Store",
+		right: "case err == io.EOF && e.left > 0:", wrong: "case err == io.EOF && e.left < 0:"},
+	{name: "a range beyond the object is cut", rule: "D10", file: "blobstore/exact.go", pkg: "blobstore/...", tests: "Exact|Range|Suite|Contract|Store",
+		right: "if off < 0 || off > size || n > size-off {", wrong: "if off < 0 || off > size {"},
+	{name: "frames unpack to more than they say", rule: "S5", file: "transfer/codec/decoder.go", pkg: "transfer/codec", tests: ".",
+		right: "zstd.WithDecodeAllCapLimit(true)", wrong: "zstd.WithDecodeAllCapLimit(false)"},
+	{name: "imports reach the operator's own networks", rule: "S4", file: "internal/outgoing/policy.go", pkg: "internal/outgoing", tests: ".",
+		right: "open := ip.IsGlobalUnicast() && !ip.IsPrivate()", wrong: "open := ip.IsGlobalUnicast()"},
+
+	// What an operator relies on.
+	{name: "an urgent copy waits for others below a small limit", file: "transfer/pace/flow.go", pkg: "node/data/bandwidth", tests: "SmallLimits",
+		right: "return f.virtual < o.virtual", wrong: "return f.virtual > o.virtual"},
+	{name: "a store without its identity is taken for a new one", file: "node/data/stores/identity.go", pkg: "testing/e2e", tests: "TestAStoreWithoutItsIdentity",
+		right: "former, err := k.former(ctx, c, s)", wrong: "former, err := gallery.StoreID(\"\"), error(nil)"},
+	{name: "a copy counts as unreachable at once", rule: "D8", file: "node/controller/leader/upkeep.go", pkg: "node/controller/leader", tests: "Unreachable",
+		right: "now.Sub(r.Wanted) < l.o.Unreachable {", wrong: "now.Sub(r.Wanted) < 0 {"},
+	{name: "a new leader expires claims at once", rule: "D5", file: "node/controller/leader/upkeep.go", pkg: "node/controller/leader", tests: "Successor",
+		right: "if ok && now.Sub(led) < l.o.Lease {", wrong: "if ok && now.Sub(led) < 0 {"},
+	{name: "a new leader's own clock counts", rule: "M5", file: "internal/steady/agree.go", pkg: "internal/steady", tests: ".",
+		right: "if v.Right = same > (len(others)+1)/2; v.Right {", wrong: "if v.Right = same > 0; v.Right {"},
+	{name: "a cut-off region answers for ever", rule: "D7", file: "gallery/resource.go", pkg: "gallery", tests: ".",
+		right: "|| age <= g.MaxStale {", wrong: "|| age >= 0 {"},
+	{name: "a disk for which nobody may read the base gets it", rule: "S2", file: "node/data/upload/bases.go", pkg: "node/data/upload", tests: ".",
+		right: "} else if !errors.Is(err, gallery.ErrNotFound) {", wrong: "} else if out = append(out, disk); !errors.Is(err, gallery.ErrNotFound) {"},
+}
