@@ -1,13 +1,9 @@
 package digest
 
-import (
-	"encoding/binary"
-	"math/bits"
-	"slices"
-)
+import "encoding/binary"
 
-// Sums puts the digest of each message into out, which is as long. Where the processor can it works on two messages at a time, which
-// takes hardly longer than one does, and on sixteen, where there are many (docs/adr/0032).
+// Sums writes the digest of messages[i] to out[i]. On CPUs with the SHA extensions it hashes two messages at once,
+// which takes little longer than one (docs/adr/0032).
 func Sums(out []Digest, messages [][]byte) {
 	if !paired {
 		for i, m := range messages {
@@ -15,35 +11,18 @@ func Sums(out []Digest, messages [][]byte) {
 		}
 		return
 	}
-	s := sums{out: out, messages: messages}
-	if wide && len(messages) >= leastCrowd {
-		s.together()
+	var one, other lane
+	next := 0
+	// fill advances a lane until it has blocks to hash or no message is left.
+	fill := func(l *lane) {
+		for l.left == 0 && l.proceed(out) && next < len(messages) {
+			l.begin(next, messages[next])
+			next++
+		}
 	}
-	s.pairs()
-}
-
-// lanes is how many messages crowd takes, and leastCrowd for how many it is faster than blocks.
-const (
-	lanes      = 16
-	leastCrowd = 10
-)
-
-// sums is the work of one call of Sums.
-type sums struct {
-	out      []Digest
-	messages [][]byte
-	order    []int // in which they are begun; nil: as they are
-	next     int   // of order
-
-	lanes [lanes + 2]lane // those of together, and two for pairs
-	begun uint16          // a bit for each lane with a message that together has left to pairs
-}
-
-// pairs makes what is left, two messages at a time.
-func (s *sums) pairs() {
-	for i, j := lanes, lanes+1; ; {
-		i, j = s.fill(i), s.fill(j)
-		one, other := &s.lanes[i], &s.lanes[j]
+	for {
+		fill(&one)
+		fill(&other)
 		switch {
 		case one.left > 0 && other.left > 0:
 			n := min(one.left, other.left, atOnce)
@@ -60,76 +39,6 @@ func (s *sums) pairs() {
 	}
 }
 
-// together works on sixteen messages at a time, until too few are left. The longest begin first: so the last ones end at about the same time.
-func (s *sums) together() {
-	s.order = make([]int, len(s.messages))
-	for i := range s.order {
-		s.order[i] = i
-	}
-	slices.SortFunc(s.order, func(i, j int) int { return len(s.messages[j]) - len(s.messages[i]) })
-	var (
-		all states
-		at  [lanes]*byte
-	)
-	for {
-		busy, n := 0, atOnce*2/lanes
-		var some *byte
-		for i := range at {
-			l := &s.lanes[i]
-			if l.left == 0 {
-				all.leave(i, &l.state)
-				s.fill(i)
-				all.enter(i, &l.state)
-			}
-			if at[i] = nil; l.left > 0 {
-				at[i], some = l.at(), l.at()
-				busy, n = busy+1, min(n, l.left)
-			}
-		}
-		if busy < leastCrowd {
-			break
-		}
-		for i := range at {
-			if at[i] == nil { // for nothing
-				at[i] = some
-			}
-		}
-		crowd(&all, &at, n)
-		for i := range at {
-			if l := &s.lanes[i]; l.left > 0 {
-				l.pass(n)
-			}
-		}
-	}
-	for i := range at {
-		if l := &s.lanes[i]; l.left > 0 {
-			all.leave(i, &l.state)
-			s.begun |= 1 << i
-		}
-	}
-}
-
-// fill returns the number of a lane that has blocks to be done: i, or one that was begun. Where nothing is left, that lane has none.
-func (s *sums) fill(i int) int {
-	for s.lanes[i].left == 0 && s.lanes[i].proceed(s.out) {
-		switch {
-		case s.begun != 0:
-			i = bits.TrailingZeros16(s.begun)
-			s.begun &= s.begun - 1
-		case s.next < len(s.messages):
-			number := s.next
-			if s.order != nil {
-				number = s.order[number]
-			}
-			s.lanes[i].begin(number, s.messages[number])
-			s.next++
-		default:
-			return i
-		}
-	}
-	return i
-}
-
 // blockSize is what SHA-256 takes at a time, in bytes; atOnce is how many blocks go by before a goroutine can be stopped: 0.1 ms.
 const (
 	blockSize = 64
@@ -141,22 +50,6 @@ type state [8]uint32
 
 // places are those of the words A to H in a state.
 var places = [8]int{3, 2, 7, 6, 1, 0, 5, 4}
-
-// states are the words A to H of sixteen messages: those of one kind lie together.
-type states [8][lanes]uint32
-
-// enter puts the state of a message into a lane, and leave takes it out.
-func (all *states) enter(i int, s *state) {
-	for word, place := range places {
-		all[word][i] = s[place]
-	}
-}
-
-func (all *states) leave(i int, s *state) {
-	for word, place := range places {
-		s[place] = all[word][i]
-	}
-}
 
 // initial is the state before the first block (FIPS 180-4, 5.3.3).
 var initial = state{0x9b05688c, 0x510e527f, 0xbb67ae85, 0x6a09e667, 0x5be0cd19, 0x1f83d9ab, 0xa54ff53a, 0x3c6ef372}

@@ -11,11 +11,3 @@ var paired = cpuid.CPU.Supports(cpuid.AVX, cpuid.SHA)
 //
 //go:noescape
 func blocks(a, b *state, p, q *byte, n int)
-
-// wide says whether it has what crowd needs.
-var wide = paired && cpuid.CPU.Supports(cpuid.AVX512F, cpuid.AVX512BW)
-
-// crowd takes n blocks of sixteen messages into their states, n at least 0.
-//
-//go:noescape
-func crowd(s *states, at *[lanes]*byte, n int)

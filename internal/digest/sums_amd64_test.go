@@ -4,15 +4,11 @@ package digest
 
 import "testing"
 
-// TestSumsOfOlderProcessors does it two at a time, and one by one, as on a processor that cannot do more.
+// TestSumsOfOlderProcessors tests the fallback for CPUs without the SHA extensions.
 func TestSumsOfOlderProcessors(t *testing.T) {
-	defer func(p, w bool) { paired, wide = p, w }(paired, wide)
-	for wide = false; ; paired = false {
-		t.Run("", TestSumsOfEveryLength)
-		t.Run("", TestSumsOfMany)
-		t.Run("", TestVectors)
-		if !paired {
-			return
-		}
-	}
+	defer func(was bool) { paired = was }(paired)
+	paired = false
+	t.Run("every length", TestSumsOfEveryLength)
+	t.Run("many", TestSumsOfMany)
+	t.Run("vectors", TestVectors)
 }

@@ -5,9 +5,4 @@ package digest
 // paired: blocks is for processors of one kind only. crypto/sha256 uses what others have.
 const paired = false
 
-// wide: nor is crowd.
-const wide = false
-
 func blocks(_, _ *state, _, _ *byte, _ int) { panic("digest: no blocks for this processor") }
-
-func crowd(_ *states, _ *[lanes]*byte, _ int) { panic("digest: no crowd for this processor") }

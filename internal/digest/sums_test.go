@@ -36,7 +36,7 @@ func checkSums(t *testing.T, messages [][]byte) {
 }
 
 func TestSumsOfEveryLength(t *testing.T) {
-	t.Logf("two at a time: %v, sixteen: %v", paired, wide)
+	t.Logf("two at a time: %v", paired)
 	r := seeded.Rand(t)
 	b := noise(r, 4*blockSize+1)
 	for n := range b {

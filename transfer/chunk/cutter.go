@@ -47,7 +47,7 @@ type Cutter struct {
 	hasher Hasher
 }
 
-// together is how many chunks are hashed before they are emitted, at most: sixteen at a time take less than two, where the processor can (digest.Sums).
+// together is the maximum number of chunks hashed in one call of digest.Sums.
 const together = 64
 
 // NewCutter makes a Cutter that works in buf, which is at least p.BufferSize() long. The longer
