@@ -121,7 +121,7 @@ func (e *entry) endGroup(ref gallery.GroupRef) { e.succeed(e.OperationsOfGroup(r
 // progressOf looks at what waits for the copies of a disk: open operations of its versions, and snapshots that are being made.
 // Whatever changes replicas comes here.
 func (e *entry) progressOf(disk gallery.DiskID) {
-	for _, v := range e.VersionsOfDisk(disk) {
+	for _, v := range e.VersionsAwaited(disk) {
 		e.progress(v)
 	}
 	for _, s := range e.SnapshotsOfDisk(disk) {

@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"cmp"
 	"slices"
 
 	"loggia/fsm/state"
@@ -11,12 +10,33 @@ import (
 // plan makes the replica rows of a disk what its versions and snapshots want, the largest count of each region and class. New rows are Unknown.
 // Rows that nobody wants any more go, but a whole one stays Retiring while no wanted one is whole (D11).
 func (e *entry) plan(disk gallery.DiskID) {
+	if e.Disk(disk) != nil {
+		e.planReplicas(disk)
+		e.progressOf(disk)
+	}
+}
+
+// planForOne is plan after a single version or snapshot was written or deleted. The caller updates the operations of that
+// resource. Those of the others, which may be thousands, are visited only if a replica changed.
+func (e *entry) planForOne(disk gallery.DiskID) {
+	if !e.knows(10) {
+		e.plan(disk)
+		return
+	}
+	before := e.ReplicasOfDisk(disk)
+	e.planReplicas(disk)
+	if !slices.Equal(before, e.ReplicasOfDisk(disk)) { // rows are immutable, so a change replaces the pointer
+		e.progressOf(disk)
+	}
+}
+
+func (e *entry) planReplicas(disk gallery.DiskID) {
 	d := e.Disk(disk)
 	if d == nil {
 		return
 	}
 	wanted := make(map[gallery.ReplicaKey]bool)
-	for _, t := range e.wants(disk) {
+	for _, t := range e.TargetsOfDisk(disk) {
 		for _, s := range e.slots(disk, t) {
 			k := gallery.ReplicaKey{Disk: disk, Region: t.Region, Slot: s.Number}
 			wanted[k] = true
@@ -35,37 +55,7 @@ func (e *entry) plan(disk gallery.DiskID) {
 			state.Put(e.Tx, &row)
 		}
 	}
-	e.settle(disk)
-}
-
-// wants returns where a disk is wanted, by region and class: the union of the targets of its versions, but for those that wait
-// for further disks, and of its snapshots.
-func (e *entry) wants(disk gallery.DiskID) []gallery.TargetRegion {
-	var all []gallery.TargetRegion
-	for _, v := range e.VersionsOfDisk(disk) {
-		if len(v.Imports) == 0 {
-			all = append(all, v.Publishing.Targets()...)
-		}
-	}
-	for _, s := range e.SnapshotsOfDisk(disk) {
-		if e.Region(s.Location) != nil {
-			all = append(all, s.Target())
-		}
-	}
-	slices.SortFunc(all, func(a, b gallery.TargetRegion) int {
-		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.StorageClass, b.StorageClass), cmp.Compare(b.ReplicaCount, a.ReplicaCount))
-	})
-	// The most urgent version decides for all slots of a region and class that share a disk.
-	for i := range all {
-		for _, t := range all {
-			if t.Region == all[i].Region && t.StorageClass == all[i].StorageClass && t.Priority.Rank() > all[i].Priority.Rank() {
-				all[i].Priority = t.Priority
-			}
-		}
-	}
-	return slices.CompactFunc(all, func(a, b gallery.TargetRegion) bool {
-		return a.Region == b.Region && a.StorageClass == b.StorageClass // the first one has the largest count
-	})
+	e.settleReplicas(disk)
 }
 
 // slots places the replicas of one target, keeping the places they have. Slots for which the region has no store have none.
@@ -134,6 +124,11 @@ func (e *entry) want(d *gallery.Disk, k gallery.ReplicaKey, store gallery.StoreI
 // settle ends what a disk's whole copies decide: Retiring rows go once another copy is Completed (D11); without any whole
 // copy the others say NoSource, and with one they no longer do.
 func (e *entry) settle(disk gallery.DiskID) {
+	e.settleReplicas(disk)
+	e.progressOf(disk)
+}
+
+func (e *entry) settleReplicas(disk gallery.DiskID) {
 	rows := e.ReplicasOfDisk(disk)
 	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool { return r.State == gallery.ReplicaCompleted })
 	whole := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
@@ -155,7 +150,6 @@ func (e *entry) settle(disk gallery.DiskID) {
 			state.Put(e.Tx, &row)
 		}
 	}
-	e.progressOf(disk)
 }
 
 // retry makes the failed copies of a disk due at once: whoever writes the version again asks for that, and their operation waits
@@ -201,7 +195,7 @@ func (e *entry) remove(r *gallery.Replica) {
 // release follows the removal of a version or a snapshot: a disk that none has goes with its replicas.
 func (e *entry) release(disk gallery.DiskID) {
 	if e.Referred(disk) {
-		e.plan(disk)
+		e.planForOne(disk)
 		return
 	}
 	for _, r := range e.ReplicasOfDisk(disk) {

@@ -345,7 +345,7 @@ func (e *entry) putVersion(row *gallery.ImageVersion) {
 	}
 	state.Put(e.Tx, row)
 	for _, d := range row.Disks {
-		e.plan(d.Disk)
+		e.planForOne(d.Disk)
 	}
 	e.progress(row)
 }

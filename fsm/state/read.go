@@ -155,11 +155,6 @@ func (v *View) DefinitionsIn(sub gallery.SubscriptionID, at gallery.RegionName) 
 	return count(v, images, key(sub), func(i *gallery.Image) bool { return i.Location == at })
 }
 
-// VersionsIn counts the versions of a subscription, of all kinds, whose home is a region.
-func (v *View) VersionsIn(sub gallery.SubscriptionID, at gallery.RegionName) int {
-	return count(v, versions, key(sub), func(x *gallery.ImageVersion) bool { return x.Location == at })
-}
-
 // count walks the rows whose key begins with prefix.
 func count[T Row](v *View, t *table[T], prefix []byte, is func(*T) bool) int {
 	n := 0

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"time"
 
 	"loggia/gallery"
@@ -17,6 +18,14 @@ func (v *View) OpenOperations() []*gallery.Operation { return list(v, operations
 // OperationsOfVersion returns the open operations that wait for a version.
 func (v *View) OperationsOfVersion(ref gallery.VersionRef) []*gallery.Operation {
 	return list(v, operations, "open", append([]byte{waitsForVersion}, versionKey(ref)...))
+}
+
+// VersionsAwaited returns the versions of a disk that an open operation waits for.
+func (v *View) VersionsAwaited(id gallery.DiskID) []*gallery.ImageVersion {
+	if findBy(v, operations, "open_prefix", []byte{waitsForVersion}) == nil {
+		return nil
+	}
+	return slices.DeleteFunc(v.VersionsOfDisk(id), func(x *gallery.ImageVersion) bool { return len(v.OperationsOfVersion(x.Ref)) == 0 })
 }
 
 // OperationsOfSnapshot returns the open operations that wait for a snapshot.
@@ -81,5 +90,5 @@ func (v *View) SnapshotsImporting(region gallery.RegionName) []*gallery.Snapshot
 
 // Referred says whether a version or a snapshot has the disk.
 func (v *View) Referred(id gallery.DiskID) bool {
-	return len(v.VersionsOfDisk(id)) > 0 || len(v.SnapshotsOfDisk(id)) > 0
+	return findBy(v, versions, "disk", key(id)) != nil || findBy(v, snapshots, "disk", key(id)) != nil
 }

@@ -107,7 +107,7 @@ func Delete[T Row](tx *Tx, row *T) {
 	tx.fail(tx.txn.Delete(t.name, old))
 }
 
-// account keeps the sum and the count of requests while old gives way to row; nil stands for none.
+// account keeps the sum, the tallies and the count of requests while old gives way to row; nil stands for none.
 func account[T Row](tx *Tx, t *table[T], old, row *T) {
 	for _, x := range []struct {
 		row   *T
@@ -120,6 +120,7 @@ func account[T Row](tx *Tx, t *table[T], old, row *T) {
 		h, err := rowHash(t.name, x.row)
 		tx.fail(err)
 		x.sum(&tx.meta.Sum, h)
+		tx.tallyRow(x.row, x.count)
 		if t.name == requests.name {
 			tx.meta.Requests += x.count
 		}

@@ -227,7 +227,7 @@ const metaTable = "meta"
 func schema() *memdb.DBSchema {
 	s := &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{metaTable: {Name: metaTable, Indexes: map[string]*memdb.IndexSchema{
 		"id": {Name: "id", Unique: true, Indexer: metaIndexer{}},
-	}}}}
+	}}, tallyTable: tallySchema()}}
 	for _, t := range inOrder() {
 		s.Tables[t.tableName()] = t.schema()
 	}
