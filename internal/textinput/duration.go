@@ -1,0 +1,45 @@
+package textinput
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"time"
+)
+
+var (
+	durationTerm = regexp.MustCompile(`^([0-9.]+) *([^0-9. ]+) *`)
+	hoursPerUnit = map[string]time.Duration{"d": 24, "w": 7 * 24}
+)
+
+// ParseDuration is time.ParseDuration with two more units, d (24 hours) and w (7 days), and optional spaces.
+func ParseDuration(text string) (time.Duration, error) {
+	rest := Trim(text)
+	if d, err := time.ParseDuration(rest); err == nil {
+		return d, nil
+	}
+	invalid := fmt.Errorf("%.64q: must be 0 or a duration with a unit (ms, s, m, h, d, w), such as 90s or 30d", text)
+	var total time.Duration
+	for {
+		term := durationTerm.FindStringSubmatch(rest)
+		if term == nil {
+			return 0, invalid
+		}
+		unit, factor := term[2], time.Duration(1)
+		if hours, ok := hoursPerUnit[unit]; ok {
+			unit, factor = "h", hours
+		}
+		d, err := time.ParseDuration(term[1] + unit)
+		if err != nil {
+			return 0, invalid
+		}
+		if d > (math.MaxInt64-total)/factor {
+			return 0, fmt.Errorf("%.64q: must be at most 292 years", text)
+		}
+		total += d * factor
+		if rest = strings.TrimPrefix(rest, term[0]); rest == "" {
+			return total, nil
+		}
+	}
+}

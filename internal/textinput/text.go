@@ -1,0 +1,76 @@
+// Package textinput reads small files and values in the forms that editors save and people type.
+package textinput
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"unicode/utf16"
+)
+
+// MaxFileSize is the largest file that ReadFile accepts, in bytes.
+const MaxFileSize = 4 << 20
+
+const byteOrderMark = "\ufeff"
+
+// ReadFile returns the normalized content of a text file.
+func ReadFile(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, MaxFileSize+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(b) > MaxFileSize {
+		return nil, fmt.Errorf("%s is larger than %d bytes", path, MaxFileSize)
+	}
+	return Normalize(b), nil
+}
+
+// Normalize converts text to UTF-8 with LF line endings. It decodes UTF-16 that starts with a byte order mark.
+// It removes byte order marks at the start of any line, because bundles are made by concatenating files.
+func Normalize(b []byte) []byte {
+	switch {
+	case bytes.HasPrefix(b, []byte{0xff, 0xfe}):
+		b = decodeUTF16(b, binary.LittleEndian)
+	case bytes.HasPrefix(b, []byte{0xfe, 0xff}):
+		b = decodeUTF16(b, binary.BigEndian)
+	}
+	b = bytes.ReplaceAll(b, []byte("\r\n"), []byte("\n"))
+	b = bytes.ReplaceAll(b, []byte("\r"), []byte("\n"))
+	out := make([]byte, 0, len(b))
+	for line := range bytes.Lines(b) {
+		out = append(out, bytes.TrimLeft(line, byteOrderMark)...)
+	}
+	return out
+}
+
+func decodeUTF16(b []byte, order binary.ByteOrder) []byte {
+	units := make([]uint16, len(b)/2)
+	for i := range units {
+		units[i] = order.Uint16(b[2*i:])
+	}
+	return []byte(string(utf16.Decode(units)))
+}
+
+// Trim removes surrounding whitespace and a leading byte order mark, which VAR=$(cat FILE) carries over.
+func Trim(s string) string {
+	return strings.TrimSpace(strings.TrimPrefix(s, byteOrderMark))
+}
+
+// List splits a comma-separated list. It trims the items and drops empty ones.
+func List(s string) []string {
+	var items []string
+	for item := range strings.SplitSeq(s, ",") {
+		if item = Trim(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}

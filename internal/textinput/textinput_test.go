@@ -1,0 +1,48 @@
+package textinput
+
+import (
+	"bytes"
+	"testing"
+	"time"
+)
+
+func TestNormalize(t *testing.T) {
+	for _, in := range []string{"a\nb", "\ufeffa\r\n\ufeffb", "a\rb", "\xff\xfea\x00\r\x00\n\x00b\x00", "\xfe\xff\x00a\x00\n\x00b"} {
+		if got := string(Normalize([]byte(in))); got != "a\nb" {
+			t.Errorf("Normalize(%q) = %q", in, got)
+		}
+	}
+}
+
+func TestParseDuration(t *testing.T) {
+	const day = 24 * time.Hour
+	for in, want := range map[string]time.Duration{"0": 0, "30d": 30 * day, "1.5d": 36 * time.Hour, "2w": 14 * day,
+		"1d 12h": 36 * time.Hour, "100 ms\r\n": 100 * time.Millisecond} {
+		if got, err := ParseDuration(in); err != nil || got != want {
+			t.Errorf("ParseDuration(%q) = %v, %v, want %v", in, got, err, want)
+		}
+	}
+	for _, in := range []string{"", "30", "d", "1d2", "1M", "1,5d", "1 5d", "-1d", "999999d"} {
+		if got, err := ParseDuration(in); err == nil {
+			t.Errorf("ParseDuration(%q) = %v, want an error", in, got)
+		}
+	}
+}
+
+func FuzzParseDuration(f *testing.F) {
+	f.Add("15250w1d23h")
+	f.Fuzz(func(t *testing.T, text string) {
+		if d, err := ParseDuration(text); err == nil && d < 0 && Trim(text)[0] != '-' {
+			t.Errorf("%q overflows to %v", text, d)
+		}
+	})
+}
+
+func FuzzNormalize(f *testing.F) {
+	f.Add([]byte("\xff\xfea\x00\r"))
+	f.Fuzz(func(t *testing.T, in []byte) {
+		if out := Normalize(in); bytes.ContainsRune(out, '\r') || bytes.HasPrefix(out, []byte(byteOrderMark)) {
+			t.Errorf("Normalize(%q) = %q", in, out)
+		}
+	})
+}
