@@ -9,11 +9,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"loggia/internal/bulk"
+	"loggia/internal/textinput"
 )
 
 // Options says how the cluster is reached.
@@ -51,7 +51,7 @@ func New(o Options) (*Client, error) {
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(16)}
 	if o.CACert != "" {
-		pem, err := os.ReadFile(o.CACert)
+		pem, err := textinput.ReadFile(o.CACert)
 		if err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)
 		}

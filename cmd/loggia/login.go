@@ -80,7 +80,7 @@ func (c *cli) login(cmd *cobra.Command, cl *client.Client, o loginOptions) error
 	if err != nil {
 		return err
 	}
-	if err := saveLogin(c.address, token, expires); err != nil {
+	if err := saveLogin(nodeURLs(c.address), token, expires); err != nil {
 		return err
 	}
 	fmt.Fprintf(c.err, "logged in at %s until %s\n", where.Name, expires.Format(time.RFC3339))
@@ -108,7 +108,7 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 
 func (c *cli) logoutCommand() *cobra.Command {
 	return &cobra.Command{Use: "logout", Short: "Forget the login", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
-		return saveLogin(c.address, "", time.Time{})
+		return saveLogin(nodeURLs(c.address), "", time.Time{})
 	}}
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +25,7 @@ Run it on the node's machine, as the user that the node runs as, while the node 
 changes nothing and says what it would do, and which entry of the log is the node's last: of the nodes that are
 left, recover the one with the highest term and, in that, the latest entry. What only the lost ones had is lost.`}
 	f := cmd.Flags()
-	f.StringVar(&data, "data", os.Getenv("LOGGIA_SERVER_DATA"), "the node's data folder (LOGGIA_SERVER_DATA)")
+	f.StringVar(&data, "data", env("LOGGIA_SERVER_DATA", ""), "the node's data folder (LOGGIA_SERVER_DATA)")
 	f.StringSliceVar(&lost, "lost", nil, "nodes that are gone for good: their ids, or the names of regions that are gone with all their nodes")
 	f.BoolVar(&sure, "yes", false, "do it")
 	cmd.RunE = func(*cobra.Command, []string) (err error) {

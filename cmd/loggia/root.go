@@ -3,13 +3,12 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/internal/textinput"
 )
 
 // cli is what every subcommand shares.
@@ -49,10 +48,10 @@ Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	f := root.PersistentFlags()
 	f.StringVarP(&c.format, "output", "o", env("LOGGIA_OUTPUT", "table"), "table, json or yaml (for pull: the file)")
-	f.StringSliceVar(&c.address, "address", split(os.Getenv("LOGGIA_ADDRESS")), "https URLs of nodes (LOGGIA_ADDRESS)")
+	f.StringSliceVar(&c.address, "address", textinput.List(env("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
 	f.StringVar(&c.token, "token", "", "access token (LOGGIA_TOKEN)")
 	f.StringVar(&c.profile, "profile", "", "directory for profiles of this command: CPU, heap, waiting")
-	f.StringVar(&c.cacert, "cacert", os.Getenv("LOGGIA_CACERT"), "file with the cluster's CA (LOGGIA_CACERT)")
+	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "file with the cluster's CA (LOGGIA_CACERT)")
 	root.AddCommand(
 		c.serverCommand(), c.devCommand(),
 		c.regionCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
@@ -61,6 +60,7 @@ Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_
 		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(),
 	)
 	wrapArgs(root)
+	visitFlags(root, acceptDays)
 	c.profiled(root)
 	return root
 }
@@ -91,13 +91,13 @@ func wrapArgs(cmd *cobra.Command) {
 
 // client returns a client of the cluster that flags and environment name.
 func (c *cli) client() (*client.Client, error) {
-	token := c.token
+	token := textinput.Trim(c.token)
 	if token == "" {
-		token = os.Getenv("LOGGIA_TOKEN")
+		token = env("LOGGIA_TOKEN", "")
 	}
 	if token == "" {
 		var err error
-		if token, err = savedToken(c.address, time.Now()); err != nil {
+		if token, err = savedToken(nodeURLs(c.address), time.Now()); err != nil {
 			return nil, err
 		}
 	}
@@ -105,7 +105,7 @@ func (c *cli) client() (*client.Client, error) {
 }
 
 func (c *cli) clientWith(token string) (*client.Client, error) {
-	cl, err := client.New(client.Options{Addresses: c.address, Token: token, CACert: c.cacert, Agent: "loggia/" + version})
+	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + version})
 	if err != nil {
 		return nil, usageError{err}
 	}
@@ -122,18 +122,4 @@ func (c *cli) call(run func(cmd *cobra.Command, cl *client.Client, args []string
 		defer cl.Close()
 		return run(cmd, cl, args)
 	}
-}
-
-func env(name, otherwise string) string {
-	if v, ok := os.LookupEnv(name); ok {
-		return v
-	}
-	return otherwise
-}
-
-func split(s string) []string {
-	if s == "" {
-		return nil
-	}
-	return strings.Split(s, ",")
 }

@@ -36,7 +36,7 @@ from the environment (LOGGIA_SERVER_...), then from the file, then from defaults
 func serverOptions(cmd *cobra.Command) func() (config.Options, error) {
 	var file string
 	f := cmd.Flags()
-	f.StringVar(&file, "config", os.Getenv("LOGGIA_SERVER_CONFIG"), "YAML file (LOGGIA_SERVER_CONFIG)")
+	f.StringVar(&file, "config", env("LOGGIA_SERVER_CONFIG", ""), "YAML file (LOGGIA_SERVER_CONFIG)")
 	for _, s := range config.Settings() {
 		f.String(s.Flag, "", s.Help+" ("+s.Env()+")")
 	}

@@ -8,29 +8,30 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Bytes is a size, written as a number with an optional unit: 64MiB, 1.5GB, 4096.
+// Bytes is a size, written as a number with an optional unit: 64MiB, 1.5GB, 4096. Case and the final B do not
+// matter: G and GB are powers of 1000, Gi and GiB powers of 1024.
 type Bytes int64
 
 var units = []struct {
 	suffix string
 	factor float64
 }{
-	{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30}, {"TiB", 1 << 40},
-	{"kB", 1e3}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9}, {"TB", 1e12}, {"B", 1},
+	{"ki", 1 << 10}, {"mi", 1 << 20}, {"gi", 1 << 30}, {"ti", 1 << 40}, {"pi", 1 << 50},
+	{"k", 1e3}, {"m", 1e6}, {"g", 1e9}, {"t", 1e12}, {"p", 1e15},
 }
 
 // ParseBytes reads what Bytes describes.
 func ParseBytes(s string) (Bytes, error) {
-	number, factor := strings.TrimSpace(s), 1.0
+	number, factor := strings.TrimSuffix(strings.ToLower(strings.TrimSpace(s)), "b"), 1.0
 	for _, u := range units {
 		if rest, ok := strings.CutSuffix(number, u.suffix); ok {
-			number, factor = strings.TrimSpace(rest), u.factor
+			number, factor = rest, u.factor
 			break
 		}
 	}
-	f, err := strconv.ParseFloat(number, 64)
+	f, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	if err != nil || f < 0 || f*factor >= 1<<62 || f != f {
-		return 0, fmt.Errorf("%q: must be a size such as 64MiB", s)
+		return 0, fmt.Errorf("%.64q: must be a size such as 64MiB or 10GB", s)
 	}
 	return Bytes(f * factor), nil
 }

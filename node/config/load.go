@@ -8,9 +8,10 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"loggia/internal/textinput"
 )
 
 // maxFile bounds a configuration file, in bytes.
@@ -39,18 +40,18 @@ func Settings() []Setting {
 		{"zone", "failure domain inside the region", text(func(o *Options) *string { return &o.Zone })},
 		{"listen", "host:port of the one TLS port", text(func(o *Options) *string { return &o.Listen })},
 		{"advertise", "host:port where others reach this node", text(func(o *Options) *string { return &o.Advertise })},
-		{"host", "further name or IP for the node's certificate, comma separated", func(o *Options, v string) error { o.Hosts = strings.Split(v, ","); return nil }},
+		{"host", "further name or IP for the node's certificate, comma separated", func(o *Options, v string) error { o.Hosts = textinput.List(v); return nil }},
 		{"gossip-listen", "host:port of gossip", text(func(o *Options) *string { return &o.Gossip.Listen })},
 		{"gossip-advertise", "host:port where others reach gossip", text(func(o *Options) *string { return &o.Gossip.Advertise })},
 		{"bootstrap", "make a new cluster of this one node (true or false)", func(o *Options, v string) (err error) {
 			o.Cluster.Bootstrap, err = strconv.ParseBool(v)
 			return err
 		}},
-		{"join", "host:port of nodes to join through, comma separated", func(o *Options, v string) error { o.Cluster.Join = strings.Split(v, ","); return nil }},
+		{"join", "host:port of nodes to join through, comma separated", func(o *Options, v string) error { o.Cluster.Join = textinput.List(v); return nil }},
 		{"token", "the join token", text(func(o *Options) *string { return &o.Cluster.Token })},
 		{"token-file", "file that holds the join token", text(func(o *Options) *string { return &o.Cluster.TokenFile })},
 		{"rtt", "worst round trip between voters", func(o *Options, v string) (err error) {
-			o.Cluster.RTT, err = time.ParseDuration(v)
+			o.Cluster.RTT, err = textinput.ParseDuration(v)
 			return err
 		}},
 		{"store-path", "directory of a filesystem store named main", func(o *Options, v string) error {
@@ -67,19 +68,19 @@ func Settings() []Setting {
 		}},
 		{"api-url", "origin under which clients reach the cluster", text(func(o *Options) *string { return &o.API.URL })},
 		{"collection-period", "time between two collections of a repository's garbage", func(o *Options, v string) (err error) {
-			o.Collection.Period, err = time.ParseDuration(v)
+			o.Collection.Period, err = textinput.ParseDuration(v)
 			return err
 		}},
 		{"collection-grace", "time between condemning garbage and deleting it", func(o *Options, v string) (err error) {
-			o.Collection.Grace, err = time.ParseDuration(v)
+			o.Collection.Grace, err = textinput.ParseDuration(v)
 			return err
 		}},
 		{"checks-period", "time within which a region reads every pack by itself; 0: never", func(o *Options, v string) (err error) {
-			o.Checks.Period, err = time.ParseDuration(v)
+			o.Checks.Period, err = textinput.ParseDuration(v)
 			return err
 		}},
 		{"checks-quick", "time between two looks at existence and length of everything stored", func(o *Options, v string) (err error) {
-			o.Checks.Quick, err = time.ParseDuration(v)
+			o.Checks.Quick, err = textinput.ParseDuration(v)
 			return err
 		}},
 		{"log-level", "debug, info, warn or error", text(func(o *Options) *string { return &o.Log.Level })},
@@ -108,7 +109,7 @@ func Load(file string, env func(string) (string, bool), flags map[string]string)
 		if from == "" {
 			continue
 		}
-		if err := s.set(&o, v); err != nil {
+		if err := s.set(&o, textinput.Trim(v)); err != nil {
 			return Options{}, fmt.Errorf("%s: %w", from, err)
 		}
 	}
@@ -133,9 +134,12 @@ func (o *Options) read(file string) error {
 	if len(b) > maxFile {
 		return fmt.Errorf("configuration %s: larger than %d bytes", file, maxFile)
 	}
-	d := yaml.NewDecoder(bytes.NewReader(b))
-	d.KnownFields(true)
-	if err := d.Decode(o); err != nil && !errors.Is(err, io.EOF) {
+	d := yaml.NewDecoder(bytes.NewReader(textinput.Normalize(b)))
+	var document yaml.Node
+	if err = d.Decode(&document); err == nil {
+		err = o.decode(&document)
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("configuration %s: %w", file, err)
 	}
 	if err := d.Decode(new(Options)); !errors.Is(err, io.EOF) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"loggia/internal/outgoing"
+	"loggia/internal/textinput"
 	"loggia/node/debug"
 )
 
@@ -328,9 +328,9 @@ func (s *Store) validate(field string, bad func(string, string, ...any)) {
 // JoinToken returns the token that Cluster gives, read from its file where it is in one.
 func (o *Options) JoinToken() (string, error) {
 	if o.Cluster.TokenFile == "" {
-		return o.Cluster.Token, nil
+		return textinput.Trim(o.Cluster.Token), nil
 	}
-	b, err := os.ReadFile(o.Cluster.TokenFile)
+	b, err := textinput.ReadFile(o.Cluster.TokenFile)
 	if err != nil {
 		return "", fmt.Errorf("cluster.token_file: %w", err)
 	}
