@@ -17,14 +17,19 @@ func apply(st *state.State, index, term uint64, e command.Envelope) (command.Res
 		return r, commit(tx, err)
 	}
 	r := command.Result{Kind: e.Kind, Index: index}
-	if value, err := run(tx, e); err != nil {
-		tx.Abort()
-		tx = st.Begin(index, term, e.Time)
+	at := &entry{Tx: tx, Header: e.Header}
+	if c, ok := e.Body.(command.UserCommand); ok {
+		action := c.Action(tx) // resolved first, since the change may delete the target
+		at.action = &action
+	}
+	if value, err := run(at, e); err != nil {
+		at.Abort()
+		at.Tx = st.Begin(index, term, e.Time)
 		r.Err = failure(e.Kind, err)
 	} else {
 		r.Value = value
 	}
-	return r, commit(tx, remember(tx, e, r))
+	return r, commit(at.Tx, at.record(r))
 }
 
 func commit(tx *state.Tx, err error) error {
@@ -35,19 +40,21 @@ func commit(tx *state.Tx, err error) error {
 	return tx.Commit()
 }
 
-// run calls the handler of the kind.
-func run(tx *state.Tx, e command.Envelope) (any, error) {
+// run validates and admits a command, then calls its handler.
+func run(at *entry, e command.Envelope) (any, error) {
 	h, ok := handlers[e.Kind]
 	if !ok {
 		return nil, fmt.Errorf("%w: %d has no handler", command.ErrUnknownKind, e.Kind)
 	}
-	if e.RequestID != "" && tx.Meta().Requests >= MaxRequests {
+	if e.RequestID != "" && at.Meta().Requests >= MaxRequests {
 		return nil, &gallery.Error{Kind: gallery.ErrLimit, Message: "too many requests within 24 h"}
 	}
 	if err := e.Body.Check(); err != nil {
 		return nil, err
 	}
-	at := &entry{Tx: tx, Header: e.Header}
+	if err := at.admit(e.Body); err != nil {
+		return nil, err
+	}
 	if err := at.begin(); err != nil {
 		return nil, err
 	}
@@ -55,8 +62,7 @@ func run(tx *state.Tx, e command.Envelope) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	at.keep()
-	return value, nil
+	return value, at.lateRefusal
 }
 
 // failure turns a handler's error into one that survives the log.
@@ -101,8 +107,8 @@ func repeated(tx *state.Tx, e command.Envelope) (command.Result, bool, error) {
 }
 
 // remember keeps the result under the request id.
-func remember(tx *state.Tx, e command.Envelope, r command.Result) error {
-	if e.RequestID == "" {
+func remember(tx *state.Tx, requestID string, r command.Result) error {
+	if requestID == "" {
 		return nil
 	}
 	c := tx.Cluster()
@@ -122,8 +128,8 @@ func remember(tx *state.Tx, e command.Envelope, r command.Result) error {
 		return err
 	}
 	if len(b)+len(words) > command.MaxResult {
-		return fmt.Errorf("result of %s has %d bytes, at most %d", e.Kind, len(b), command.MaxResult)
+		return fmt.Errorf("result of %s has %d bytes, at most %d", r.Kind, len(b), command.MaxResult)
 	}
-	state.Put(tx, &state.Request{ID: e.RequestID, Index: tx.Index(), Kind: uint16(e.Kind), Time: tx.Now(), Result: b, Words: words})
+	state.Put(tx, &state.Request{ID: requestID, Index: tx.Index(), Kind: uint16(r.Kind), Time: tx.Now(), Result: b, Words: words})
 	return nil
 }

@@ -13,9 +13,6 @@ func distancePut(e *entry, c *command.DistancePut) (*gallery.Distance, error) {
 			return nil, notFound("region", r)
 		}
 	}
-	if e.Distance(row.Pair) == nil && len(e.Distances()) >= gallery.MaxDistances {
-		return nil, fail(gallery.ErrLimit, row.Pair.String(), "a cluster has at most %d distances", gallery.MaxDistances)
-	}
 	row.Updated, row.By = e.Now(), e.Principal
 	state.Put(e.Tx, &row)
 	return &row, nil

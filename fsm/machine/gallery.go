@@ -56,14 +56,7 @@ func (e *entry) newGallery(row *gallery.Gallery) error {
 		return err
 	}
 	row.ResourceGroup = string(g.Ref.Group)
-	if e.GalleriesIn(row.Ref.Subscription, row.Location) >= gallery.MaxGalleries {
-		return quota(name, gallery.MaxGalleries, "galleries", row.Location)
-	}
 	return nil
-}
-
-func quota(resource string, limit int, what string, at gallery.RegionName) error {
-	return fail(gallery.ErrQuota, resource, "a subscription has at most %d %s in region %q", limit, what, at)
 }
 
 // etagOf returns the etag of a gallery, 0 where there is none.

@@ -45,9 +45,6 @@ func (e *entry) newGroup(row *gallery.ResourceGroup) error {
 	if e.Region(row.Location) == nil {
 		return invalid(name, "location", "no region %q in this cluster", row.Location)
 	}
-	if len(e.Groups(row.Ref.Subscription)) >= gallery.MaxResourceGroups {
-		return fail(gallery.ErrQuota, name, "a subscription holds at most %d resource groups", gallery.MaxResourceGroups)
-	}
 	return nil
 }
 

@@ -10,7 +10,9 @@ import (
 type entry struct {
 	*state.Tx
 	command.Header
-	started *gallery.Operation // that the header asks for; handlers may let it wait
+	started     *gallery.Operation // that the header asks for; handlers may let it wait
+	action      *command.Action    // target and verb of a user command; nil for other kinds
+	lateRefusal error              // an exceeded quota under cluster versions before 10; see admit
 }
 
 type handler func(*entry, command.Command) (any, error)

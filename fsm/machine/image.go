@@ -56,10 +56,7 @@ func (e *entry) newImage(row *gallery.Image) error {
 			return err
 		}
 	}
-	if e.knows(2) && e.DefinitionsIn(row.Ref.Subscription, row.Location) >= gallery.MaxDefinitions {
-		return quota(name, gallery.MaxDefinitions, "definitions", row.Location)
-	}
-	return nil
+	return e.lateRefusal
 }
 
 // freeIdentifier checks that no other image definition of the gallery has the identifier.

@@ -40,21 +40,16 @@ func (e *entry) fitIssuer(row *gallery.Issuer) error {
 	if e.Tenant(row.Tenant) == nil {
 		return invalid(name, "tenant", "no tenant %s", row.Tenant)
 	}
-	others := 0
 	for _, o := range e.Issuers() {
 		if o.ID == row.ID {
 			continue
 		}
-		others++
 		if strings.EqualFold(o.Name, row.Name) {
 			return conflict(name, "name", "another issuer has it")
 		}
 		if o.URL == row.URL && o.ClientID == row.ClientID {
 			return conflict(name, "url", "issuer "+o.Name+" has it with this client id")
 		}
-	}
-	if others >= gallery.MaxIssuers {
-		return fail(gallery.ErrQuota, name, "at most %d issuers", gallery.MaxIssuers)
 	}
 	return nil
 }
@@ -76,9 +71,6 @@ func signingKeyPut(e *entry, c *command.SigningKeyPut) (*gallery.SigningKey, err
 	row.Created, row.NotBefore, row.Retires = e.Now(), row.NotBefore.UTC(), row.Retires.UTC()
 	old := e.SigningKey(row.ID)
 	if old == nil {
-		if len(e.SigningKeys()) >= gallery.MaxSigningKeys {
-			return nil, fail(gallery.ErrQuota, row.ID, "at most %d signing keys", gallery.MaxSigningKeys)
-		}
 		state.Put(e.Tx, &row)
 		return &row, nil
 	}

@@ -27,8 +27,8 @@ func (e *entry) begin() error {
 	return nil
 }
 
-// keep puts the operation beside what the handler wrote, and looks whether it waits for something that is there already.
-func (e *entry) keep() {
+// recordOperation puts the operation beside what the handler wrote, and looks whether it waits for something that is there already.
+func (e *entry) recordOperation() {
 	o := e.started
 	if o == nil {
 		return

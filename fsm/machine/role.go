@@ -49,9 +49,6 @@ func (e *entry) fitRole(row, old *gallery.RoleDefinition) error {
 	if twin := e.RoleByName(row.Tenant, row.Name); twin != nil && twin.ID != row.ID {
 		return conflict(name, "properties.roleName", "role "+string(twin.ID)+" has this name")
 	}
-	if old == nil && len(e.Roles(row.Tenant)) >= gallery.MaxRoles {
-		return fail(gallery.ErrQuota, name, "a tenant has at most %d roles of its own", gallery.MaxRoles)
-	}
 	return nil
 }
 
@@ -120,13 +117,6 @@ func (e *entry) newAssignment(row *gallery.RoleAssignment) error {
 	}
 	if twin := e.AssignmentOf(row.Principal, row.Role, row.Scope); twin != nil {
 		return fail(gallery.ErrAssignmentExists, name, "the role assignment already exists; its id is %s", twin.ID)
-	}
-	limit := gallery.RootScope
-	if in {
-		limit = sub.Scope()
-	}
-	if len(e.AssignmentsUnder(limit)) >= gallery.MaxAssignments {
-		return fail(gallery.ErrQuota, name, "at most %d role assignments in %s", gallery.MaxAssignments, limit)
 	}
 	return nil
 }

@@ -61,8 +61,8 @@ func (e *entry) newSnapshot(row *gallery.Snapshot) error {
 	if err != nil {
 		return err
 	}
-	if len(e.Snapshots(row.Ref.GroupRef)) >= gallery.MaxSnapshots {
-		return fail(gallery.ErrQuota, "", "a resource group holds at most %d snapshots", gallery.MaxSnapshots)
+	if e.lateRefusal != nil {
+		return e.lateRefusal
 	}
 	row.Ref.GroupRef = g.Ref
 	row.Size, row.Access = 0, nil

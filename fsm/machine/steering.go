@@ -20,9 +20,6 @@ func limitPut(e *entry, c *command.LimitPut) (*gallery.Limit, error) {
 			return nil, notFound("node", n)
 		}
 	}
-	if e.Limit(row.Key) == nil && len(e.Limits()) >= gallery.MaxLimits {
-		return nil, fail(gallery.ErrLimit, row.Key.String(), "a cluster has at most %d limits", gallery.MaxLimits)
-	}
 	row.Updated, row.By = e.Now(), e.Principal
 	state.Put(e.Tx, &row)
 	return &row, nil

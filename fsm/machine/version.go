@@ -76,16 +76,7 @@ func (e *entry) newVersion(row *gallery.ImageVersion, g *gallery.Gallery) error 
 		row.Publishing.TargetRegions = []gallery.TargetRegion{{Region: row.Location}}
 	}
 	row.Created, row.CreatedBy = e.Now(), e.Principal
-	if !e.knows(2) {
-		return nil
-	}
-	if row.Ref.Kind == gallery.ArtifactApplication && len(e.Versions(row.Ref.ImageRef)) >= gallery.MaxAppVersions {
-		return fail(gallery.ErrQuota, "", "an application has at most %d versions", gallery.MaxAppVersions)
-	}
-	if e.VersionsIn(row.Ref.Subscription, row.Location) >= gallery.MaxVersions {
-		return quota("", gallery.MaxVersions, "versions", row.Location)
-	}
-	return nil
+	return e.lateRefusal
 }
 
 // fillDisk takes over what the disk's row says. A disk of another domain is told like one that is not there (S2).

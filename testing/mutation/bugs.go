@@ -18,7 +18,7 @@ var bugs = []bug{
 		return command.Result{}, false, nil`, wrong: `if e.RequestID != "!" {
 		return command.Result{}, false, nil`},
 	{name: "a refused command leaves rows behind", rule: "M6", file: "fsm/machine/apply.go", pkg: "fsm/machine", tests: ".",
-		right: "tx.Abort()\n\t\ttx = st.Begin(index, term, e.Time)\n\t\tr.Err", wrong: "r.Err"},
+		right: "at.Abort()\n\t\tat.Tx = st.Begin(index, term, e.Time)\n\t\tr.Err", wrong: "r.Err"},
 	{name: "the state's time goes back", rule: "M5", file: "fsm/state/state.go", pkg: "fsm/...", tests: ".",
 		right: "if at.After(meta.Time) {", wrong: "if !at.IsZero() {"},
 	{name: "a damaged snapshot is taken", rule: "M7", file: "fsm/state/restore.go", pkg: "fsm/...", tests: ".",

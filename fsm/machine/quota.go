@@ -1,0 +1,93 @@
+package machine
+
+import (
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+// checkQuota refuses a command that would create one resource too many. Updates are never refused. Bounds within a single
+// resource, such as the secrets of a principal, belong to its handler.
+func checkQuota(e *entry, c command.Command) error {
+	switch c := c.(type) {
+	case *command.GalleryPut:
+		g := &c.Gallery
+		if e.knows(2) && e.Gallery(g.Ref) == nil && e.GalleriesIn(g.Ref.Subscription, g.Location) >= gallery.MaxGalleries {
+			return regionalQuota(g.Ref.String(), gallery.MaxGalleries, "galleries", g.Location)
+		}
+	case *command.ImagePut:
+		return e.definitionQuota(c.Image.Ref, c.Image.Location)
+	case *command.VersionPut:
+		return e.versionQuota(c.Version.Ref, c.Version.Location)
+	case *command.SnapshotPut:
+		if ref := c.Snapshot.Ref; e.Snapshot(ref) == nil && len(e.Snapshots(ref.GroupRef)) >= gallery.MaxSnapshots {
+			return fail(gallery.ErrQuota, ref.String(), "a resource group holds at most %d snapshots", gallery.MaxSnapshots)
+		}
+	case *command.GroupPut:
+		if ref := c.Group.Ref; e.Group(ref) == nil && len(e.Groups(ref.Subscription)) >= gallery.MaxResourceGroups {
+			return fail(gallery.ErrQuota, ref.String(), "a subscription holds at most %d resource groups", gallery.MaxResourceGroups)
+		}
+	case *command.RolePut:
+		if e.Role(c.Role.ID) == nil && len(e.Roles(c.Role.Tenant)) >= gallery.MaxRoles {
+			return fail(gallery.ErrQuota, string(c.Role.ID), "a tenant has at most %d roles of its own", gallery.MaxRoles)
+		}
+	case *command.AssignmentPut:
+		return e.assignmentQuota(&c.Assignment)
+	case *command.IssuerPut:
+		if e.Issuer(c.Issuer.ID) == nil && len(e.Issuers()) >= gallery.MaxIssuers {
+			return fail(gallery.ErrQuota, string(c.Issuer.ID), "at most %d issuers", gallery.MaxIssuers)
+		}
+	case *command.SigningKeyPut:
+		if e.SigningKey(c.Key.ID) == nil && len(e.SigningKeys()) >= gallery.MaxSigningKeys {
+			return fail(gallery.ErrQuota, c.Key.ID, "at most %d signing keys", gallery.MaxSigningKeys)
+		}
+	case *command.LimitPut:
+		if e.Limit(c.Limit.Key) == nil && len(e.Limits()) >= gallery.MaxLimits {
+			return fail(gallery.ErrLimit, c.Limit.Key.String(), "a cluster has at most %d limits", gallery.MaxLimits)
+		}
+	case *command.DistancePut:
+		if e.Distance(c.Distance.Pair) == nil && len(e.Distances()) >= gallery.MaxDistances {
+			return fail(gallery.ErrLimit, c.Distance.Pair.String(), "a cluster has at most %d distances", gallery.MaxDistances)
+		}
+	}
+	return nil
+}
+
+func (e *entry) definitionQuota(ref gallery.ImageRef, home gallery.RegionName) error {
+	g := e.Gallery(ref.GalleryRef)
+	if !e.knows(2) || g == nil || e.Image(ref) != nil || e.DefinitionsIn(ref.Subscription, home) < gallery.MaxDefinitions {
+		return nil
+	}
+	ref.GalleryRef = g.Ref // the stored spelling
+	return regionalQuota(ref.String(), gallery.MaxDefinitions, "definitions", home)
+}
+
+func (e *entry) versionQuota(ref gallery.VersionRef, home gallery.RegionName) error {
+	if !e.knows(2) || e.Version(ref) != nil {
+		return nil
+	}
+	if ref.Kind == gallery.ArtifactApplication && len(e.Versions(ref.ImageRef)) >= gallery.MaxAppVersions {
+		return fail(gallery.ErrQuota, ref.String(), "an application has at most %d versions", gallery.MaxAppVersions)
+	}
+	if e.VersionsIn(ref.Subscription, home) >= gallery.MaxVersions {
+		return regionalQuota(ref.String(), gallery.MaxVersions, "versions", home)
+	}
+	return nil
+}
+
+func (e *entry) assignmentQuota(a *gallery.RoleAssignment) error {
+	if e.Assignment(a.Scope, a.ID) != nil || e.AssignmentOf(a.Principal, a.Role, a.Scope) != nil {
+		return nil // an update, or a duplicate that the handler reports as such
+	}
+	scope := gallery.RootScope
+	if sub, ok := subscriptionOf(a.Scope); ok {
+		scope = sub.Scope()
+	}
+	if len(e.AssignmentsUnder(scope)) >= gallery.MaxAssignments {
+		return fail(gallery.ErrQuota, string(a.ID), "at most %d role assignments in %s", gallery.MaxAssignments, scope)
+	}
+	return nil
+}
+
+func regionalQuota(resource string, limit int, what string, at gallery.RegionName) error {
+	return fail(gallery.ErrQuota, resource, "a subscription has at most %d %s in region %q", limit, what, at)
+}
