@@ -59,10 +59,16 @@ type Store struct {
 	Abilities []byte     `cbor:"11,keyasint,omitempty"` // JSON of the probe's answers, opaque here
 	Created   time.Time  `cbor:"12,keyasint,omitzero"`
 	Checked   time.Time  `cbor:"13,keyasint,omitzero"` // when State and Capacity were last told
+
+	Nodes    []NodeID `cbor:"14,keyasint,omitempty" since:"10"` // that serve it, sorted
+	Unserved string   `cbor:"15,keyasint,omitempty" since:"10"` // set, with the cause, while no node serves it
+	Draining bool     `cbor:"16,keyasint,omitempty" since:"10"` // its replicas move to other stores
 }
 
 // Readable says whether the store gave what it holds when it was asked last. One that is full does.
-func (s *Store) Readable() bool { return s.State == StoreOK || s.State == StoreFull }
+func (s *Store) Readable() bool {
+	return s.Unserved == "" && (s.State == StoreOK || s.State == StoreFull)
+}
 
 // MaxAbilities bounds Store.Abilities, in bytes.
 const MaxAbilities = 4 << 10

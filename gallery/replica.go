@@ -89,7 +89,9 @@ func (r *Replica) Whole() bool { return r.State == ReplicaCompleted || r.State =
 func (r *Replica) Remains() bool { return !r.Whole() && r.Store != "" && !r.Table.IsZero() }
 
 // Repository returns the repository that holds the copy.
-func (r *Replica) Repository() RepositoryKey { return RepositoryKey{r.Store, r.Key.Slot, r.Domain} }
+func (r *Replica) Repository() RepositoryKey {
+	return RepositoryKey{r.Store, r.Key.Final().Slot, r.Domain}
+}
 
 // MaxLastError bounds Replica.LastError, in bytes.
 const MaxLastError = 512

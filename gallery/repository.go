@@ -53,7 +53,8 @@ type Repository struct {
 	Checking bool `cbor:"10,keyasint,omitempty" since:"4"`
 	// Unsure says that the log went on from an earlier state (C8): packs that the segments list may be gone, and others may lie in the store. Until a node of the region has
 	// looked, nobody who writes relies on them, and nothing is collected.
-	Unsure bool `cbor:"11,keyasint,omitempty" since:"9"`
+	Unsure bool    `cbor:"11,keyasint,omitempty" since:"9"`
+	Repair *Repair `cbor:"12,keyasint,omitempty" since:"10"`
 }
 
 // Due says whether an operator's request is unanswered.

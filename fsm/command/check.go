@@ -74,7 +74,7 @@ func checkSlot(n int) error {
 }
 
 func checkReplica(k gallery.ReplicaKey) error {
-	return first(checkID("disk", k.Disk), checkRegion("region", k.Region), checkSlot(k.Slot))
+	return first(checkID("disk", k.Disk), checkRegion("region", k.Region), checkSlot(k.Final().Slot))
 }
 
 func checkRepository(k gallery.RepositoryKey) error {

@@ -103,4 +103,8 @@ const (
 
 	KindDistancePut    Kind = 220
 	KindDistanceRemove Kind = 221
+
+	KindStoreDrain     Kind = 250
+	KindStoresServed   Kind = 251
+	KindReplicaDamaged Kind = 252
 )

@@ -7,11 +7,11 @@ import (
 )
 
 func storeDefs() []Def {
-	return []Def{
+	return append(storeOperationDefs(),
 		def[StorePut, *StorePut, gallery.Store](KindStorePut, "store.put"),
 		def[StoreSetState, *StoreSetState, noValue](KindStoreSetState, "store.setState"),
 		def[StoreRemove, *StoreRemove, RegionRemoved](KindStoreRemove, "store.remove"),
-	}
+	)
 }
 
 // StorePut adds a store to its region or changes it; region, zone, class and kind never change
@@ -34,6 +34,8 @@ type StoreSetState struct {
 type StoreRemove struct {
 	ID   gallery.StoreID `cbor:"1,keyasint"`
 	Lost bool            `cbor:"2,keyasint,omitempty"`
+	// KeepLastCopies makes Lost fail with ErrInUse if a version or snapshot has no readable copy on another store.
+	KeepLastCopies bool `cbor:"3,keyasint,omitempty" since:"10"`
 }
 
 func (*StorePut) Kind() Kind      { return KindStorePut }

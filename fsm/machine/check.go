@@ -41,6 +41,7 @@ func repositoryChecked(e *entry, c *command.RepositoryChecked) (*none, error) {
 	if e.knows(7) && slices.ContainsFunc(now.Damaged, func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }) {
 		row.Epoch = e.Index() // copies and uploads that rely on it look again (D5)
 	}
+	e.concludeRepair(&row)
 	state.Put(e.Tx, &row)
 	return nil, nil
 }

@@ -65,7 +65,7 @@ func (c *chaos) checkDisk(v *state.View, d *gallery.Disk) {
 	whole := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
 	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool { return r.State == gallery.ReplicaCompleted })
 	for _, r := range rows {
-		c.must(want[r.Key] != (r.State == gallery.ReplicaRetiring), "%s is %s and wanted %t", r.Key, r.State, want[r.Key])
+		c.must(r.Key.IsMove() || want[r.Key] != (r.State == gallery.ReplicaRetiring), "%s is %s and wanted %t", r.Key, r.State, want[r.Key])
 		c.must(r.State != gallery.ReplicaRetiring || !completed, "%s still retires beside a completed one", r.Key)
 		c.must(!whole || r.Reason != gallery.ReasonNoSource, "%s says NoSource and there is one", r.Key)
 		c.must(whole || r.Claim != nil || r.Reason == gallery.ReasonNoSource, "%s does not say NoSource, but %q", r.Key, r.Reason)
@@ -125,7 +125,16 @@ func (c *chaos) checkReplica(before, after *state.View, r *gallery.Replica) {
 	c.must(r.Store == "" || after.Store(r.Store) != nil && after.Store(r.Store).Region == r.Key.Region, "%s lies in no store of its region", r.Key)
 	c.must(r.Store != "" || !r.Whole() && r.Claim == nil, "%s is %s without a store", r.Key, r.State)
 	c.must((r.State == gallery.ReplicaReplicating) == (r.Claim != nil), "%s is %s, claim %v", r.Key, r.State, r.Claim)
-	c.must(r.Priority == most(after, r), "%s has the priority %q", r.Key, r.Priority)
+	if r.Key.IsMove() {
+		from := after.Replica(r.Key.Final())
+		c.must(!r.Whole() && from != nil && from.Whole() && after.Store(from.Store).Draining, "%s moves nothing", r.Key)
+	} else if r.Whole() && after.Store(r.Store).Draining {
+		c.must(after.Replica(r.Key.Move()) != nil, "%s stays on a draining store", r.Key)
+	}
+	if was := before.Replica(r.Key); !r.Whole() && r.Store != "" && (was == nil || was.Store != r.Store) {
+		c.must(after.Store(r.Store).AcceptsReplicas(), "%s was placed on an unserved or draining store", r.Key)
+	}
+	c.must(r.Key.IsMove() || r.Priority == most(after, r), "%s has the priority %q", r.Key, r.Priority)
 	c.must(r.Paused == nil || !r.Whole(), "%s is whole and paused", r.Key)
 	if r.Claim == nil {
 		return

@@ -156,6 +156,13 @@ func (c *chaos) choose() command.Command {
 		return &command.ExpireUploads{}
 	case n < 94:
 		if s, ok := pick(c, v.Stores("")); ok {
+			switch c.rnd.IntN(4) {
+			case 0:
+				return &command.StoreDrain{ID: s.ID, Cancel: s.Draining}
+			case 1:
+				at := 1 + c.rnd.IntN(len(modelRegions))
+				return &command.StoresServed{Node: node(at), Stores: []gallery.StoreID{s.ID, c.storeIn(at), c.storeIn(at)}}
+			}
 			return &command.StoreRemove{ID: s.ID, Lost: c.rnd.IntN(2) == 0}
 		}
 	default:

@@ -71,6 +71,9 @@ func nodeRemove(e *entry, c *command.NodeRemove) (*none, error) {
 	for _, r := range e.RepositoriesOfNode(c.ID) {
 		e.stopCollecting(r)
 	}
+	if e.knows(command.StoreOperationsSince) {
+		e.setServed(row.Region, &command.StoresServed{Node: c.ID})
+	}
 	e.expel(row)
 	return nil, nil
 }

@@ -44,7 +44,7 @@ func (e *entry) planReplicas(disk gallery.DiskID) {
 		}
 	}
 	for _, r := range e.ReplicasOfDisk(disk) {
-		if wanted[r.Key] {
+		if wanted[r.Key] || r.Key.IsMove() {
 			continue
 		}
 		if !r.Whole() {
@@ -66,8 +66,10 @@ func (e *entry) slots(disk gallery.DiskID, t gallery.TargetRegion) []gallery.Slo
 			kept = append(kept, gallery.Slot{Number: r.Key.Slot, Store: r.Store})
 		}
 	}
-	if placed, err := gallery.Slots(t, e.storesOf(t.Region), kept...); err == nil {
-		return placed
+	if !e.knows(10) { // from version 10 on, place assigns the stores of new slots
+		if placed, err := gallery.Slots(t, e.storesOf(t.Region), kept...); err == nil {
+			return placed
+		}
 	}
 	var out []gallery.Slot
 	for _, n := range gallery.SlotNumbers(t.StorageClass, t.ReplicaCount) {
@@ -150,6 +152,7 @@ func (e *entry) settleReplicas(disk gallery.DiskID) {
 			state.Put(e.Tx, &row)
 		}
 	}
+	e.place(disk)
 }
 
 // retry makes the failed copies of a disk due at once: whoever writes the version again asks for that, and their operation waits

@@ -132,6 +132,9 @@ func replicaComplete(e *entry, c *command.ReplicaComplete) (*gallery.Replica, er
 	row.Progress = forward(r.Progress, c.Progress)
 	row.Progress.Left = 0
 	row.Finished, row.Table, row.Stored = e.Now(), c.Table, c.Stored
+	if r.Key.IsMove() {
+		e.finishMove(r, &row)
+	}
 	state.Put(e.Tx, &row)
 	e.settle(c.Replica.Disk)
 	return &row, nil

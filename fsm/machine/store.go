@@ -22,17 +22,18 @@ func storePut(e *entry, c *command.StorePut) (*gallery.Store, error) {
 		if row.Region != old.Region || row.Zone != old.Zone || row.Class != old.Class || row.Kind != old.Kind {
 			return nil, fail(gallery.ErrImmutable, name, "a store's region, zone, class and kind cannot be changed")
 		}
-		row.Created = old.Created
+		row.Created, row.Draining, row.Nodes = old.Created, old.Draining, nodeSet(old.Nodes, row.Nodes)
 	}
 	if row.State == "" {
 		row.State = gallery.StoreOK
 	}
 	state.Put(e.Tx, &row)
 	for _, r := range e.ReplicasOfRegion(row.Region) {
-		if r.Store == "" {
+		if r.Store == "" && !e.knows(10) {
 			e.plan(r.Key.Disk)
 		}
 	}
+	e.placeRegion(row.Region)
 	return &row, nil
 }
 
@@ -47,6 +48,9 @@ func storeSetState(e *entry, c *command.StoreSetState) (*none, error) {
 		row.Abilities = c.Abilities
 	}
 	state.Put(e.Tx, &row)
+	if row.State != old.State {
+		e.placeRegion(row.Region)
+	}
 	return nil, nil
 }
 
@@ -66,9 +70,15 @@ func storeRemove(e *entry, c *command.StoreRemove) (*command.RegionRemoved, erro
 			}
 		}
 	}
+	if c.KeepLastCopies {
+		if err := e.CheckNoLastCopies(row); err != nil {
+			return nil, err
+		}
+	}
 	out := &command.RegionRemoved{}
 	disks := e.dropReplicas(rows, out)
 	e.dropStore(row)
 	e.replan(disks, out)
+	e.placeRegion(row.Region)
 	return out, nil
 }

@@ -24,6 +24,9 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 	if s.State != gallery.StoreOK {
 		return nil, fail(gallery.ErrUnavailable, name, "store %s is %s: %s", s.Name, s.State, s.Reason)
 	}
+	if s.Draining {
+		return nil, fail(gallery.ErrUnavailable, name, "store %s is draining", s.Name)
+	}
 	row := &gallery.Upload{ID: c.ID, Domain: c.Domain, Region: c.Region, Store: c.Store, Slot: gallery.FirstSlot(s.Class),
 		Kind: c.Content, Size: c.Size, State: gallery.UploadOpen, Principal: e.Principal, Created: e.Now(), Expires: e.Now().Add(c.Life),
 		Target: c.Target, Claim: gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}}
@@ -143,5 +146,6 @@ func uploadComplete(e *entry, c *command.UploadComplete) (*gallery.Upload, error
 	state.Put(e.Tx, &gallery.Replica{Key: gallery.ReplicaKey{Disk: c.Disk, Region: u.Region, Slot: u.Slot}, Domain: u.Domain, Store: u.Store,
 		State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: c.Stored, Sent: c.Stored}, Started: u.Created, Finished: e.Now(),
 		Table: c.Table, Stored: c.Stored, Wanted: e.Now()})
+	e.place(c.Disk) // the store may have started draining during the upload
 	return &row, nil
 }

@@ -121,6 +121,7 @@ func (p *Proposer) send(ctx context.Context, leader gallery.NodeID, data []byte)
 // reports are the kinds that a node may send of itself.
 var reports = map[command.Kind]bool{
 	command.KindStorePut: true, command.KindStoreSetState: true, command.KindRegionPut: true, command.KindNodeUpdate: true,
+	command.KindStoresServed: true, command.KindReplicaDamaged: true,
 	command.KindUploadOpen: true, command.KindUploadReopen: true, command.KindUploadRenew: true,
 	command.KindUploadAbandon: true, command.KindUploadComplete: true,
 	command.KindReplicaClaim: true, command.KindReplicaCheckpoint: true, command.KindReplicaComplete: true,

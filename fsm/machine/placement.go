@@ -1,0 +1,146 @@
+package machine
+
+import (
+	"cmp"
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// place assigns stores to a disk's incomplete replicas and keeps one move for each complete replica on a draining
+// store. It never removes a complete replica.
+func (e *entry) place(disk gallery.DiskID) {
+	if !e.knows(command.StoreOperationsSince) {
+		return
+	}
+	for _, r := range e.ReplicasOfDisk(disk) {
+		switch {
+		case r.Key.IsMove() && !e.mustMove(e.Replica(r.Key.Final())):
+			e.remove(r)
+		case !r.Whole():
+			e.assignStore(r)
+		case e.mustMove(r) && e.Replica(r.Key.Move()) == nil:
+			move := &gallery.Replica{Key: r.Key.Move(), Domain: r.Domain, State: gallery.ReplicaUnknown,
+				Wanted: e.Now(), Priority: gallery.PriorityLow}
+			state.Put(e.Tx, move)
+			e.assignStore(move)
+		}
+	}
+}
+
+func (e *entry) mustMove(r *gallery.Replica) bool {
+	if r == nil || !r.Whole() {
+		return false
+	}
+	s := e.Store(r.Store)
+	return s != nil && s.Draining
+}
+
+// assignStore gives an incomplete replica a store, or a better one if its own cannot be written.
+func (e *entry) assignStore(r *gallery.Replica) {
+	current := e.Store(r.Store)
+	usable := current != nil && current.AcceptsReplicas()
+	if r.Claim != nil || usable && current.State == gallery.StoreOK {
+		return
+	}
+	if r.Remains() && !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool {
+		return o.Whole() && e.Readable(o)
+	}) {
+		return // what is left of it may be the only source
+	}
+	best := e.bestStore(r.Key, (*gallery.Store).AcceptsReplicas)
+	if best == nil && current == nil {
+		e.awaitStore(r)
+	}
+	if best == nil || usable && best.State != gallery.StoreOK {
+		return
+	}
+	row := gallery.Replica{Key: r.Key, Domain: r.Domain, Store: best.ID, State: gallery.ReplicaUnknown,
+		Wanted: r.Wanted, Priority: r.Priority, Paused: r.Paused}
+	if r.Reason == gallery.ReasonNoSource {
+		row.State, row.Reason = r.State, r.Reason
+	}
+	if current != nil {
+		e.remove(r)
+	}
+	state.Put(e.Tx, &row)
+}
+
+// awaitStore records why a replica has no store. If a suitable store only lacks a node, as in a partitioned region,
+// the replica has not failed and operations keep waiting for it.
+func (e *entry) awaitStore(r *gallery.Replica) {
+	if r.Reason == gallery.ReasonNoSource || r.Reason == gallery.ReasonUnreachable {
+		return
+	}
+	row := *r
+	row.State, row.Reason, row.LastError = gallery.ReplicaFailed, gallery.ReasonNoStore, "the region has no store for it"
+	if s := e.bestStore(r.Key, func(s *gallery.Store) bool { return !s.Draining }); s != nil {
+		row.State, row.Reason = gallery.ReplicaUnknown, gallery.ReasonStoreUnavailable
+		row.LastError = "no node serves store " + s.Path()
+	}
+	if row.State != r.State || row.Reason != r.Reason || row.LastError != r.LastError {
+		state.Put(e.Tx, &row)
+	}
+}
+
+// bestStore picks among the eligible stores: the zone, then the store, with the fewest replicas of the disk, then a
+// healthy store. Spread comes before health so that a short outage does not put two replicas on one store.
+func (e *entry) bestStore(k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
+	slot := k.Final().Slot
+	class := gallery.ClassStandard
+	if gallery.ClassOfSlot(slot) == gallery.PremiumLRS {
+		class = gallery.ClassPremium
+	}
+	perZone, perStore, excluded := map[string]int{}, map[gallery.StoreID]int{}, map[string]bool{}
+	for _, r := range e.ReplicasOfDisk(k.Disk) {
+		other := r.Key.Final().Slot
+		if r.Key.Region != k.Region || other == slot || gallery.ClassOfSlot(other) != gallery.ClassOfSlot(slot) {
+			continue
+		}
+		if s := e.Store(r.Store); s != nil {
+			perZone[s.Zone]++
+			perStore[s.ID]++
+			excluded[s.Zone] = excluded[s.Zone] || gallery.NeedDistinctZones(slot, other)
+		}
+	}
+	candidates := slices.DeleteFunc(e.Stores(k.Region), func(s *gallery.Store) bool {
+		return s.Class != class || excluded[s.Zone] || !eligible(s)
+	})
+	if len(candidates) == 0 {
+		return nil
+	}
+	unhealthy := func(s *gallery.Store) int {
+		if s.State == gallery.StoreOK {
+			return 0
+		}
+		return 1
+	}
+	return slices.MinFunc(candidates, func(a, b *gallery.Store) int {
+		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID], unhealthy(a)-unhealthy(b),
+			cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+// placeRegion revisits placement after a store of the region changed.
+func (e *entry) placeRegion(region gallery.RegionName) {
+	if !e.knows(command.StoreOperationsSince) {
+		return
+	}
+	var previous gallery.DiskID
+	for _, r := range e.ReplicasOfRegion(region) {
+		if r.Key.Disk != previous && (!r.Whole() || e.mustMove(r)) {
+			previous = r.Key.Disk
+			e.settle(r.Key.Disk)
+		}
+	}
+}
+
+// finishMove removes a move's row and the replica that it copied, and gives that replica's key to completed.
+func (e *entry) finishMove(move, completed *gallery.Replica) {
+	old := e.Replica(move.Key.Final()) // place removes a move together with its original
+	state.Delete(e.Tx, move)
+	e.remove(old)
+	completed.Key, completed.State, completed.Wanted, completed.Priority = old.Key, old.State, old.Wanted, old.Priority
+}

@@ -1,0 +1,95 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"loggia/gallery"
+)
+
+// StoreNamed returns a region's store by name, or nil.
+func (v *View) StoreNamed(region gallery.RegionName, name string) *gallery.Store {
+	for _, s := range v.Stores(region) {
+		if s.Name == name {
+			return s
+		}
+	}
+	return nil
+}
+
+// ReplicaFault says why a complete replica cannot be read now. The reason is empty if it can, or is not complete.
+func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
+	if !r.Whole() {
+		return "", ""
+	}
+	if s := v.Store(r.Store); s != nil && !s.Readable() {
+		condition, why := s.Condition()
+		reason := gallery.ReasonStoreUnavailable
+		if condition == gallery.StoreForbidden {
+			reason = gallery.ReasonStoreForbidden
+		}
+		return reason, fmt.Sprintf("store %s is %s: %s", s.Path(), condition, why)
+	}
+	switch {
+	case r.Reason != gallery.ReasonDamaged:
+		return "", ""
+	case v.Repository(r.Repository()).RepairQueued():
+		return r.Reason, "a read found corrupt or missing data; repair is queued"
+	}
+	return r.Reason, "corrupt or missing data was not repaired: there is no other good copy, or checks.repair is off"
+}
+
+// ObservedStatus is VersionStatus for display: a complete replica that cannot be read now counts as Failed.
+func (v *View) ObservedStatus(version *gallery.ImageVersion) []gallery.RegionStatus {
+	var rows []gallery.Replica
+	for _, d := range version.Disks {
+		for _, r := range v.ReplicasOfDisk(d.Disk) {
+			row := *r
+			if reason, message := v.ReplicaFault(r); reason != "" {
+				row.State, row.Reason, row.LastError = gallery.ReplicaFailed, reason, message
+			}
+			rows = append(rows, row)
+		}
+	}
+	return version.Status(rows)
+}
+
+// LastCopies returns the sorted names of the versions and snapshots that have data on a store
+// and no readable, complete copy on any other.
+func (v *View) LastCopies(id gallery.StoreID) []string {
+	goodElsewhere := func(r *gallery.Replica) bool {
+		return r.Store != id && r.Whole() && r.Reason != gallery.ReasonDamaged && v.Readable(r)
+	}
+	var names []string
+	for _, r := range v.ReplicasOfStore(id) {
+		if !r.Whole() && !r.Remains() || slices.ContainsFunc(v.ReplicasOfDisk(r.Key.Disk), goodElsewhere) {
+			continue
+		}
+		for _, version := range v.VersionsOfDisk(r.Key.Disk) {
+			names = append(names, version.Ref.String())
+		}
+		for _, snapshot := range v.SnapshotsOfDisk(r.Key.Disk) {
+			names = append(names, "snapshot "+snapshot.Ref.String())
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// maxNamedCopies limits the names in one error message.
+const maxNamedCopies = 20
+
+// CheckNoLastCopies returns an ErrInUse that names the store's LastCopies, or nil if it has none.
+func (v *View) CheckNoLastCopies(s *gallery.Store) error {
+	names := v.LastCopies(s.ID)
+	if len(names) == 0 {
+		return nil
+	}
+	text := strings.Join(names[:min(len(names), maxNamedCopies)], ", ")
+	if more := len(names) - maxNamedCopies; more > 0 {
+		text += fmt.Sprintf(" and %d more (`loggia store list --format json` names all)", more)
+	}
+	return &gallery.Error{Kind: gallery.ErrInUse, Resource: s.Path(), Message: "no other store has a readable copy of " +
+		text + "; restore the store, delete these, or add --force to accept the data loss"}
+}
