@@ -67,3 +67,9 @@ type Expirer interface {
 	// ExpiryRules names the enabled rules that would delete objects of this store.
 	ExpiryRules(ctx context.Context) ([]string, error)
 }
+
+// Advisor is a store that can report settings that waste space or that could not be checked.
+type Advisor interface {
+	// Warnings returns one short sentence per finding. None of them prevents the use of the store.
+	Warnings(ctx context.Context) []string
+}

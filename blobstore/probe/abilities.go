@@ -30,6 +30,12 @@ type Abilities struct {
 	SkewAlarm   bool     `json:"skewAlarm"`   // above a minute: somebody should look
 	ExpiryRules []string `json:"expiryRules"` // rules by which the store deletes by itself
 
+	// Warnings describe settings that waste space or could not be checked. The store is usable regardless.
+	Warnings []string `json:"warnings,omitempty"`
+	// Full means that the store had no space for the probe. Abilities that take a write to test are then those
+	// of Options.Previous.
+	Full bool `json:"full,omitempty"`
+
 	ProbedAt time.Time `json:"probedAt"`
 }
 
@@ -56,7 +62,8 @@ func (a Abilities) check() error {
 		{a.Range, "ranges of an object cannot be read"},
 		{a.Overwrite, "the same bytes cannot be put twice"},
 		{a.Delete, "objects cannot be deleted"},
-		{len(a.ExpiryRules) == 0, "it would delete our objects by itself, by rules " + strings.Join(a.ExpiryRules, ", ")},
+		{len(a.ExpiryRules) == 0, "lifecycle rules would delete or archive image data: " + strings.Join(a.ExpiryRules, ", ") +
+			" (remove them or limit them to another prefix)"},
 	} {
 		if !c.ok {
 			reasons = append(reasons, c.reason)

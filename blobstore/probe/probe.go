@@ -17,6 +17,10 @@ import (
 type Options struct {
 	Now func() time.Time // our clock, against which the store's is held; nil means time.Now
 	ID  string           // makes the probe's keys unique; empty means a new UUID
+
+	// Previous is the result of an earlier successful probe of the same store, or nil. With it, a store that is
+	// full passes, so that reads and deletes go on.
+	Previous *Abilities
 }
 
 // cleanUp bounds the time for deleting what the probe wrote, also after its context has ended.
@@ -43,6 +47,7 @@ func Probe(ctx context.Context, s blobstore.Store, o Options) (a Abilities, err 
 	}{
 		{"clock", p.clock}, // first: with a wrong clock everything else is refused
 		{"expiry rules", p.expiry},
+		{"settings", p.settings},
 		{"write and read", p.readAfterWrite},
 		{"ranges", p.ranges},
 		{"overwrite", p.overwrite},
@@ -55,7 +60,12 @@ func Probe(ctx context.Context, s blobstore.Store, o Options) (a Abilities, err 
 		{"capacity", p.capacity},
 		{"delete", p.delete},
 	} {
-		if err := step.try(ctx); err != nil {
+		err := step.try(ctx)
+		if errors.Is(err, blobstore.ErrFull) && o.Previous != nil {
+			p.inherit(*o.Previous)
+			break
+		}
+		if err != nil {
 			return p.found, fmt.Errorf("probe %s: %w", step.name, err)
 		}
 		if p.found.skew() > SkewRefuse {
@@ -149,10 +159,24 @@ func (p *prober) expiry(ctx context.Context) error {
 	}
 	rules, err := e.ExpiryRules(ctx)
 	if errors.Is(err, blobstore.ErrForbidden) {
-		return nil // narrow rights are good practice; then nobody can tell
+		return nil // the settings step warns about it
 	}
 	p.found.ExpiryRules = rules
 	return err
+}
+
+func (p *prober) settings(ctx context.Context) error {
+	if advisor, ok := p.s.(blobstore.Advisor); ok {
+		p.found.Warnings = advisor.Warnings(ctx)
+	}
+	return ctx.Err()
+}
+
+// inherit takes the results that need a write from an earlier probe.
+func (p *prober) inherit(a Abilities) {
+	a.SkewMillis, a.SkewAlarm, a.ProbedAt = p.found.SkewMillis, p.found.SkewAlarm, p.found.ProbedAt
+	a.ExpiryRules, a.Warnings, a.Full = p.found.ExpiryRules, p.found.Warnings, true
+	p.found = a
 }
 
 // read returns the bytes of a range, or nil where the store damages or denies it.

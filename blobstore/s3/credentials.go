@@ -7,15 +7,18 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"loggia/internal/textinput"
 )
 
-// Credentials says where the keys come from: exactly one of the three.
+// Credentials says where the keys come from: exactly one source.
 type Credentials struct {
 	// Static keys. SessionToken may be empty.
 	AccessKey, SecretKey, SessionToken string
@@ -24,10 +27,16 @@ type Credentials struct {
 	AccessKeyEnv, SecretKeyEnv, TokenEnv string
 
 	// File in the form of ~/.aws/credentials (names with or without "aws_", its profile Profile
-	// or "default"), readable by its owner only. It is read again whenever it changes, so keys
+	// or "default"), readable by its owner and group only. It is read again whenever it changes, so keys
 	// can be rotated without a restart.
 	File    string
 	Profile string
+
+	// WebIdentityTokenFile holds an OIDC token that STSEndpoint exchanges for temporary keys. RoleARN may be empty.
+	WebIdentityTokenFile, RoleARN, STSEndpoint string
+
+	// InstanceRoleEndpoint is the origin of the EC2 metadata service or of a container credentials agent.
+	InstanceRoleEndpoint string
 }
 
 // String keeps secrets out of logs.
@@ -37,6 +46,10 @@ func (c Credentials) String() string {
 		return "file " + c.File
 	case c.AccessKeyEnv != "":
 		return "environment " + c.AccessKeyEnv
+	case c.WebIdentityTokenFile != "":
+		return "web identity " + c.WebIdentityTokenFile
+	case c.InstanceRoleEndpoint != "":
+		return "instance role"
 	}
 	return "static (hidden)"
 }
@@ -49,14 +62,19 @@ func (c Credentials) Validate() error {
 	static := c.AccessKey != "" || c.SecretKey != ""
 	env := c.AccessKeyEnv != "" || c.SecretKeyEnv != ""
 	n := 0
-	for _, given := range []bool{static, env, c.File != ""} {
+	for _, given := range []bool{static, env, c.File != "", c.WebIdentityTokenFile != "", c.InstanceRoleEndpoint != ""} {
 		if given {
 			n++
 		}
 	}
 	switch {
 	case n != 1:
-		return errors.New("s3: credentials: give either static keys, names of variables, or a file")
+		return errors.New("s3: credentials: set exactly one of credentials_file, access_key, access_key_env, " +
+			"web_identity_token_file and instance_role_endpoint")
+	case c.TokenEnv != "" && !env:
+		return errors.New("s3: credentials: session_token_env needs access_key_env and secret_key_env")
+	case c.Profile != "" && c.File == "":
+		return errors.New("s3: credentials: profile needs credentials_file")
 	case static && (c.AccessKey == "" || c.SecretKey == ""):
 		return errors.New("s3: credentials: both the access key and the secret key are needed")
 	case env && (c.AccessKeyEnv == "" || c.SecretKeyEnv == ""):
@@ -66,28 +84,39 @@ func (c Credentials) Validate() error {
 }
 
 // open returns the provider for minio-go. It reads once, so that a wrong file is found at the start.
-func (c Credentials) open() (*credentials.Credentials, error) {
+func (c Credentials) open(transport http.RoundTripper) (credentials.Provider, error) {
 	switch {
+	case c.WebIdentityTokenFile != "":
+		return c.webIdentity(transport)
+	case c.InstanceRoleEndpoint != "":
+		return c.instanceRole()
 	case c.File != "":
 		p := &fileProvider{path: c.File, profile: c.Profile}
 		if _, err := p.Retrieve(); err != nil {
 			return nil, err
 		}
-		return credentials.New(p), nil
+		return p, nil
 	case c.AccessKeyEnv != "":
-		v := value{accessKey: os.Getenv(c.AccessKeyEnv), secretKey: os.Getenv(c.SecretKeyEnv)}
+		v := value{accessKey: textinput.Trim(os.Getenv(c.AccessKeyEnv)), secretKey: textinput.Trim(os.Getenv(c.SecretKeyEnv))}
 		if c.TokenEnv != "" {
-			v.token = os.Getenv(c.TokenEnv)
+			if v.token = textinput.Trim(os.Getenv(c.TokenEnv)); v.token == "" {
+				return nil, fmt.Errorf("s3: credentials: %s is not set", c.TokenEnv)
+			}
 		}
 		if v.accessKey == "" || v.secretKey == "" {
 			return nil, fmt.Errorf("s3: credentials: %s or %s is not set", c.AccessKeyEnv, c.SecretKeyEnv)
 		}
-		return credentials.NewStaticV4(v.accessKey, v.secretKey, v.token), nil
+		return &credentials.Static{Value: v.signingKeys()}, nil
 	}
-	return credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken), nil
+	return &credentials.Static{Value: value{c.AccessKey, c.SecretKey, c.SessionToken}.signingKeys()}, nil
 }
 
 type value struct{ accessKey, secretKey, token string }
+
+func (v value) signingKeys() credentials.Value {
+	return credentials.Value{AccessKeyID: v.accessKey, SecretAccessKey: v.secretKey, SessionToken: v.token,
+		SignerType: credentials.SignatureV4}
+}
 
 // fileProvider is a credentials.Provider that looks at the file before every request (one stat).
 // A file that is broken while it is being replaced does not take the last good keys away.
@@ -140,8 +169,7 @@ func (p *fileProvider) Retrieve() (credentials.Value, error) {
 	case p.good == nil:
 		return credentials.Value{}, fmt.Errorf("s3: credentials: %w", err)
 	}
-	return credentials.Value{AccessKeyID: p.good.accessKey, SecretAccessKey: p.good.secretKey, SessionToken: p.good.token,
-		SignerType: credentials.SignatureV4}, nil
+	return p.good.signingKeys(), nil
 }
 
 func readCredentials(path, profile string) (value, fs.FileInfo, error) {
@@ -154,8 +182,9 @@ func readCredentials(path, profile string) (value, fs.FileInfo, error) {
 	if err != nil {
 		return value{}, nil, err
 	}
-	if !st.Mode().IsRegular() || st.Mode().Perm()&0o077 != 0 {
-		return value{}, st, fmt.Errorf("%s has mode %v; only its owner may read it (chmod 600)", path, st.Mode())
+	if !st.Mode().IsRegular() || st.Mode().Perm()&0o037 != 0 {
+		return value{}, st, fmt.Errorf("%s has mode %v: it must be a regular file that only its owner can write "+
+			"and only its owner and group can read (chmod 600 or 640)", path, st.Mode())
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxCredentials+1))
 	if err != nil {
@@ -179,7 +208,7 @@ func parseCredentials(b []byte, profile string) (value, error) {
 	}
 	var v value
 	section := profile
-	lines := bufio.NewScanner(bytes.NewReader(b))
+	lines := bufio.NewScanner(bytes.NewReader(textinput.Normalize(b)))
 	lines.Buffer(nil, maxCredentials+1)
 	for n := 1; lines.Scan(); n++ {
 		line := strings.TrimSpace(lines.Text())
@@ -192,14 +221,14 @@ func parseCredentials(b []byte, profile string) (value, error) {
 		}
 		name, text, ok := strings.Cut(line, "=")
 		if !ok {
-			return value{}, fmt.Errorf("line %d is no name = value", n)
+			return value{}, fmt.Errorf(`line %d: expected "[profile]" or a setting such as "aws_access_key_id = KEY"`, n)
 		}
 		if section == profile {
-			v.set(strings.TrimPrefix(strings.TrimSpace(name), "aws_"), strings.TrimSpace(text))
+			v.set(strings.TrimPrefix(strings.ToLower(strings.TrimSpace(name)), "aws_"), strings.TrimSpace(text))
 		}
 	}
 	if v.accessKey == "" || v.secretKey == "" {
-		return value{}, fmt.Errorf("no access_key_id and secret_access_key for profile %q", profile)
+		return value{}, fmt.Errorf("profile %q must set aws_access_key_id and aws_secret_access_key", profile)
 	}
 	return v, lines.Err()
 }

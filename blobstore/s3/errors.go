@@ -80,6 +80,9 @@ func classifyAnswer(a minio.ErrorResponse) error {
 	if !ok {
 		kind = statusKind(a)
 	}
+	if a.Code == "AccessDenied" && strings.Contains(a.Message, "quota is reached") { // Garage has no code for it
+		kind = blobstore.ErrFull
+	}
 	return fmt.Errorf("%w: %s", kind, text)
 }
 
@@ -144,4 +147,13 @@ func code(err error) string {
 		return answer.Code
 	}
 	return ""
+}
+
+// statusCode returns the HTTP status of an error response, or 0.
+func statusCode(err error) int {
+	var answer minio.ErrorResponse
+	if errors.As(err, &answer) {
+		return answer.StatusCode
+	}
+	return 0
 }

@@ -59,7 +59,7 @@ func (s *Store) get(ctx context.Context, key string, off, n int64) (io.ReadClose
 	body, _, header, err := s.core.GetObject(wctx, s.o.Bucket, s.prefix+key, o)
 	if err != nil {
 		watch.end()
-		return nil, wrap(ctx, "get", key, stalled(wctx, err))
+		return nil, wrap(ctx, "get", key, s.deniedOrMissing(ctx, key, stalled(wctx, err)))
 	}
 	d := &download{parent: ctx, ctx: wctx, watch: watch, key: key, body: body}
 	length, err := answered(header, ranged, off, n)

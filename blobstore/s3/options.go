@@ -17,6 +17,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/bulk"
+	"loggia/internal/textinput"
 )
 
 // PathStyle is how the bucket is named in requests.
@@ -42,7 +43,7 @@ type Options struct {
 	Insecure  bool      // allows http://, where anybody on the way reads and changes everything
 
 	// Checksum is the cheapest one that a probe found enforced. Empty means not known yet: then
-	// CRC-32C is sent, and the size is compared after each Put, as for ChecksumNone.
+	// CRC-32C is sent (MD5 if rejected), and the size is compared after each Put, as for ChecksumNone.
 	Checksum blobstore.Checksum
 
 	MaxRetries     int           // attempts inside minio-go, 1: package retry repeats, by kind
@@ -51,10 +52,13 @@ type Options struct {
 	AnswerTimeout  time.Duration // from the last byte sent to the answer's header, 60 s
 	MaxIdleConns   int           // kept warm, 64
 
-	// Quota is the room that was agreed on, in bytes, with Used counting what is taken, for
-	// services that do not say. 0 means not known.
+	// Quota is the number of bytes that the store may hold; 0 means unknown. Used returns the bytes in use.
+	// If it is nil, the store counts them by listing its objects.
 	Quota int64
 	Used  func() int64
+
+	// Proxy chooses the proxy for a request; nil means http.ProxyFromEnvironment.
+	Proxy func(*http.Request) (*url.URL, error)
 }
 
 func (o Options) withDefaults() Options {
@@ -66,6 +70,9 @@ func (o Options) withDefaults() Options {
 	set(&o.ConnectTimeout, 10*time.Second)
 	set(&o.StallTimeout, 30*time.Second)
 	set(&o.AnswerTimeout, 60*time.Second)
+	if o.Proxy == nil {
+		o.Proxy = http.ProxyFromEnvironment
+	}
 	if o.PathStyle == "" {
 		o.PathStyle = StyleAuto
 	}
@@ -126,10 +133,7 @@ func (o Options) Validate() error {
 	if o.ConnectTimeout < 0 || o.StallTimeout < 0 || o.AnswerTimeout < 0 || o.MaxIdleConns < 0 || o.Quota < 0 {
 		bad("a timeout, idle connections or quota below 0")
 	}
-	if o.Quota > 0 && o.Used == nil {
-		bad("quota: needs somebody who counts what is used")
-	}
-	return errors.Join(append(errs, o.Credentials.Validate())...)
+	return errors.Join(append(errs, o.Credentials.Validate(), o.Credentials.validateRole(o.Insecure))...)
 }
 
 // maxPrefix leaves room for the longest key in S3's 1,024 bytes.
@@ -178,7 +182,7 @@ func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 	// Some services close a connection after every answer: the next one resumes its session.
 	conf := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true, ClientSessionCache: tls.NewLRUClientSessionCache(o.MaxIdleConns)}
 	return &http.Transport{
-		Proxy:                 http.ProxyFromEnvironment,
+		Proxy:                 o.Proxy,
 		DialContext:           dial,
 		DialTLSContext:        bulk.TLS(dial, conf, o.ConnectTimeout),
 		Protocols:             protocols,
@@ -203,7 +207,7 @@ func (o Options) roots() (*x509.CertPool, []byte, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("s3: CA file: %w", err)
 	}
-	ca, pool := certificates(file), x509.NewCertPool()
+	ca, pool := certificates(textinput.Normalize(file)), x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(ca) {
 		return nil, nil, fmt.Errorf("s3: CA file %s holds no certificate", o.CAFile)
 	}

@@ -43,7 +43,7 @@ func TestValidate(t *testing.T) {
 		"checksum":        {func(o *Options) { o.Checksum = "crc64" }, "checksum"},
 		"retries":         {func(o *Options) { o.MaxRetries = 10 }, "max retries"},
 		"timeout":         {func(o *Options) { o.StallTimeout = -1 }, "below 0"},
-		"quota":           {func(o *Options) { o.Quota = 1 }, "quota"},
+		"quota":           {func(o *Options) { o.Quota = -1 }, "quota"},
 		"no credentials":  {func(o *Options) { o.Credentials = Credentials{} }, "credentials"},
 		"two credentials": {func(o *Options) { o.Credentials.File = "/x" }, "credentials"},
 		"half":            {func(o *Options) { o.Credentials.SecretKey = "" }, "both"},

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/minio/minio-go/v7"
 
@@ -13,19 +14,25 @@ import (
 )
 
 // Put implements blobstore.Store: one PUT with a checksum that the service is known to enforce,
-// or one with CRC-32C and a HEAD that compares the size.
+// or one with CRC-32C (MD5 if the service rejects that) and a HEAD that compares the size.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
-	kind := s.o.Checksum
-	enforced := kind != "" && kind != blobstore.ChecksumNone
-	if !enforced {
-		kind = blobstore.ChecksumCRC32C
+	putWith := func(kind blobstore.Checksum) error {
+		return s.put(ctx, "put", key, data, kind, func() []byte { return kind.Sum(data) }, minio.PutObjectOptions{})
 	}
-	sum := func() []byte { return kind.Sum(data) }
-	if err := s.put(ctx, "put", key, data, kind, sum, minio.PutObjectOptions{}); err != nil {
+	if kind := s.o.Checksum; kind != "" && kind != blobstore.ChecksumNone {
+		return putWith(kind)
+	}
+	err := errRejected
+	if !s.crcRejected.Load() {
+		err = putWith(blobstore.ChecksumCRC32C)
+	}
+	if errors.Is(err, errRejected) {
+		if err = putWith(blobstore.ChecksumMD5); err == nil {
+			s.crcRejected.Store(true)
+		}
+	}
+	if err != nil {
 		return err
-	}
-	if enforced {
-		return nil
 	}
 	return s.compareSize(ctx, "put", key, int64(len(data)))
 }
@@ -45,6 +52,15 @@ func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (bool,
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// errRejected marks a response that may mean that the service does not support a header of the request.
+var errRejected = errors.New("request rejected")
+
+func rejected(err error) bool {
+	_, known := codes[code(err)]
+	status := statusCode(err)
+	return (status == http.StatusBadRequest || status == http.StatusNotImplemented) && !known && code(err) != "RequestTimeout"
 }
 
 // errTaken is how a condition that failed comes out of put.
@@ -81,9 +97,12 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 		return fmt.Errorf("s3 %s %s: %w: %v", op, key, errors.ErrUnsupported, err)
 	case c == "NoSuchKey": // a put has no key that could be missing
 		return wrap(ctx, op, key, fmt.Errorf("%w: %v", blobstore.ErrUnavailable, err))
+	case rejected(err):
+		return fmt.Errorf("%w: %w", errRejected, wrap(ctx, op, key, err))
 	case err != nil:
 		return wrap(ctx, op, key, err)
 	}
+	s.usage.written.Add(int64(len(data)))
 	if want := o.UserMetadata[crc32cHeader]; want != "" && info.ChecksumCRC32C != "" && info.ChecksumCRC32C != want {
 		return wrap(ctx, op, key, fmt.Errorf("%w: service computed CRC-32C %s, we %s", blobstore.ErrDamaged, info.ChecksumCRC32C, want))
 	}
@@ -153,5 +172,6 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	if info.ETag == "" {
 		return wrap(ctx, "copy", to, fmt.Errorf("%w: answer names no copy", blobstore.ErrUnavailable))
 	}
+	s.usage.written.Add(src.Size)
 	return s.compareSize(ctx, "copy", to, src.Size)
 }

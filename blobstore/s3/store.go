@@ -6,21 +6,28 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"loggia/blobstore"
 )
 
 // Store is a blobstore.Store in one bucket. It also is a Copier, a ChecksumPutter, a
-// ConditionalPutter, a Clock, an Expirer and a Linker.
+// ConditionalPutter, a Clock, an Expirer, an Advisor and a Linker.
 type Store struct {
 	o         Options
 	core      minio.Core
 	transport *http.Transport
 	ca        []byte // certificates in PEM that vouch for the service; nil: the system's
 	prefix    string // before every key: empty, or ending in a slash
+
+	keys             replaceableProvider
+	usage            usage
+	crcRejected      atomic.Bool // the service rejects the CRC-32C header and accepts Content-MD5
+	headBucketDenied atomic.Bool // the policy allows listing only under the prefix
 }
 
 // Open checks the options and reads the files they name. It sends nothing: whether the bucket is
@@ -30,17 +37,17 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	creds, err := o.Credentials.open()
-	if err != nil {
-		return nil, err
-	}
 	transport, ca, err := o.transport()
 	if err != nil {
 		return nil, err
 	}
+	s := &Store{o: o, transport: transport, ca: ca}
+	if err := s.SetCredentials(o.Credentials); err != nil {
+		return nil, err
+	}
 	scheme, host, _ := strings.Cut(strings.TrimRight(o.Endpoint, "/"), "://")
 	client, err := minio.New(host, &minio.Options{
-		Creds:        creds,
+		Creds:        credentials.New(&s.keys),
 		Secure:       scheme == "https",
 		Transport:    checked{next: transport},
 		Region:       o.Region,
@@ -50,7 +57,7 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("s3: %w", err)
 	}
-	s := &Store{o: o, core: minio.Core{Client: client}, transport: transport, ca: ca}
+	s.core = minio.Core{Client: client}
 	if o.Prefix != "" {
 		s.prefix = o.Prefix + "/"
 	}
@@ -80,7 +87,7 @@ func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 	}
 	o, err := s.core.StatObject(ctx, s.o.Bucket, s.prefix+key, minio.StatObjectOptions{})
 	if err != nil {
-		return blobstore.Info{}, wrap(ctx, "stat", key, s.notFound(ctx, err))
+		return blobstore.Info{}, wrap(ctx, "stat", key, s.deniedOrMissing(ctx, key, s.notFound(ctx, err)))
 	}
 	if o.Size < 0 {
 		return blobstore.Info{}, wrap(ctx, "stat", key, fmt.Errorf("%w: answer without a length", blobstore.ErrUnavailable))
@@ -102,18 +109,42 @@ func (s *Store) notFound(ctx context.Context, err error) error {
 
 // reachable says whether the bucket answers.
 func (s *Store) reachable(ctx context.Context) error {
-	ok, err := s.core.BucketExists(ctx, s.o.Bucket)
-	if err != nil || ok {
+	var headErr error
+	if !s.headBucketDenied.Load() {
+		var exists bool
+		exists, headErr = s.core.BucketExists(ctx, s.o.Bucket)
+		if exists || headErr != nil && statusCode(headErr) != http.StatusForbidden {
+			return headErr
+		}
+	}
+	// A policy with an s3:prefix condition denies HeadBucket, and versitygw answers it with 404 for unknown
+	// access keys too. A listing works in the first case and has a precise error in the second.
+	_, err := s.firstKey(ctx, s.prefix)
+	if err == nil && headErr != nil {
+		s.headBucketDenied.Store(true)
+	}
+	return err
+}
+
+// firstKey returns the first key of the bucket that starts with prefix, or "".
+func (s *Store) firstKey(ctx context.Context, prefix string) (string, error) {
+	o := minio.ListObjectsOptions{Prefix: prefix, MaxKeys: 1, Recursive: true}
+	for object := range s.core.ListObjectsIter(ctx, s.o.Bucket, o) {
+		return object.Key, object.Err
+	}
+	return "", ctx.Err()
+}
+
+// deniedOrMissing resolves an ambiguous 403: S3 hides missing keys that way from callers who may not list the
+// whole bucket.
+func (s *Store) deniedOrMissing(ctx context.Context, key string, err error) error {
+	if s.prefix == "" || code(err) != "AccessDenied" {
 		return err
 	}
-	// versitygw says 404 to unknown keys too; only an answer with a body tells them apart.
-	for object := range s.core.ListObjectsIter(ctx, s.o.Bucket, minio.ListObjectsOptions{MaxKeys: 1}) {
-		if object.Err != nil {
-			return object.Err
-		}
-		break
+	if first, listErr := s.firstKey(ctx, s.prefix+key); listErr == nil && first != s.prefix+key {
+		return blobstore.ErrNotFound
 	}
-	return ctx.Err() // it was made in between
+	return err
 }
 
 // List implements blobstore.Store. An order that is not the contract's is an error, as the
@@ -156,6 +187,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 		return err
 	}
 	err := s.core.RemoveObject(ctx, s.o.Bucket, s.prefix+key, minio.RemoveObjectOptions{})
+	s.usage.deleted.Store(true)
 	if err != nil && errors.Is(classify(err), blobstore.ErrNotFound) {
 		return nil
 	}
@@ -171,7 +203,18 @@ func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 	if s.o.Quota == 0 {
 		return blobstore.Capacity{}, nil
 	}
-	return blobstore.Capacity{Known: true, Total: s.o.Quota, Free: max(0, s.o.Quota-s.o.Used())}, nil
+	used, err := s.used(ctx)
+	if err != nil {
+		return blobstore.Capacity{}, err
+	}
+	return blobstore.Capacity{Known: true, Total: s.o.Quota, Free: max(0, s.o.Quota-used)}, nil
+}
+
+func (s *Store) used(ctx context.Context) (int64, error) {
+	if s.o.Used != nil {
+		return s.o.Used(), nil
+	}
+	return s.usage.bytes(ctx, s, time.Now)
 }
 
 // Time implements blobstore.Clock by the Date of any answer, a refusal too.
@@ -190,26 +233,4 @@ func (s *Store) Time(ctx context.Context) (time.Time, error) {
 		return time.Time{}, wrap(ctx, "time", "", fmt.Errorf("%w: answer without a date", blobstore.ErrUnavailable))
 	}
 	return t, nil
-}
-
-// ExpiryRules implements blobstore.Expirer. A service without lifecycle rules has none. Rules for versions that were deleted already, and for what marks them, free room.
-func (s *Store) ExpiryRules(ctx context.Context) ([]string, error) {
-	rules, err := s.core.GetBucketLifecycle(ctx, s.o.Bucket)
-	switch code(err) {
-	case "NoSuchLifecycleConfiguration", "NotImplemented", "MethodNotAllowed", "UnsupportedOperation":
-		return nil, nil
-	}
-	if err != nil {
-		return nil, wrap(ctx, "lifecycle", "", err)
-	}
-	var names []string
-	for _, r := range rules.Rules {
-		expires := !r.Expiration.IsDaysNull() || !r.Expiration.IsDateNull() || r.Expiration.DeleteAll.IsEnabled()
-		prefix := r.Prefix + r.RuleFilter.Prefix + r.RuleFilter.And.Prefix // only one of them is used
-		ours := strings.HasPrefix(prefix, s.prefix) || strings.HasPrefix(s.prefix, prefix)
-		if r.Status == minio.Enabled && expires && ours {
-			names = append(names, r.ID)
-		}
-	}
-	return names, nil
 }

@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -23,7 +24,9 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 		return absent(resp)
 	}
 	want := document(req)
-	if err != nil || resp.StatusCode != http.StatusOK || want == "" {
+	lifecycle, _ := req.Context().Value(rawLifecycleKey{}).(*[]byte)
+	capture := lifecycle != nil && req.URL.Query().Has("lifecycle")
+	if err != nil || resp.StatusCode != http.StatusOK || want == "" && !capture {
 		return resp, err
 	}
 	doc, err := io.ReadAll(io.LimitReader(resp.Body, maxDocument+1))
@@ -39,6 +42,8 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp.Body = io.NopCloser(bytes.NewReader(doc))
 	root, err := rootElement(doc)
 	switch {
+	case capture && root != "Error":
+		*lifecycle = doc
 	case err != nil:
 		return nil, fmt.Errorf("answer is no document: %w", err)
 	case root == "Error":
@@ -49,6 +54,8 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
+var errEmptyNotFound = errors.New("404 response without an S3 error document")
+
 // absent passes an answer of 404 on if it is the service's own, which says in XML what is not there. A proxy in front of one that begins anew says it in its own words,
 // and of everything.
 func absent(resp *http.Response) (*http.Response, error) {
@@ -58,6 +65,9 @@ func absent(resp *http.Response) (*http.Response, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read answer: %w", err)
+	}
+	if len(doc) == 0 {
+		return nil, errEmptyNotFound
 	}
 	if root, err := rootElement(doc); err != nil || root != "Error" {
 		return nil, fmt.Errorf("answer %s is not the service's", resp.Status)

@@ -1,0 +1,79 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/minio/minio-go/v7"
+
+	"loggia/blobstore"
+)
+
+// rawLifecycleKey is the context key of a *[]byte that receives the lifecycle document. minio-go's own parser
+// drops rules in the form of Google Cloud Storage.
+type rawLifecycleKey struct{}
+
+func (s *Store) lifecycle(ctx context.Context) (lifecycleEffects, error) {
+	var doc []byte
+	_, err := s.core.GetBucketLifecycle(context.WithValue(ctx, rawLifecycleKey{}, &doc), s.o.Bucket)
+	if doc == nil {
+		return lifecycleEffects{}, wrap(ctx, "lifecycle", "", s.ignoreUnset(ctx, err))
+	}
+	effects, err := parseLifecycle(doc, s.prefix)
+	return effects, wrap(ctx, "lifecycle", "", err)
+}
+
+// ignoreUnset drops an error that only says that a bucket setting is not set or not supported.
+func (s *Store) ignoreUnset(ctx context.Context, err error) error {
+	switch code(err) {
+	case "NoSuchLifecycleConfiguration", "NotImplemented", "MethodNotAllowed", "UnsupportedOperation":
+		return nil
+	}
+	// Garage sends an empty 404. So may a proxy in front of a service that is down, hence the second request.
+	if errors.Is(err, errEmptyNotFound) || statusCode(err) == http.StatusNotFound {
+		return s.reachable(ctx)
+	}
+	return err
+}
+
+// ExpiryRules implements blobstore.Expirer. It includes rules that move objects to an offline archive class.
+func (s *Store) ExpiryRules(ctx context.Context) ([]string, error) {
+	effects, err := s.lifecycle(ctx)
+	return effects.destructive, err
+}
+
+// Warnings implements blobstore.Advisor.
+func (s *Store) Warnings(ctx context.Context) []string {
+	var warnings []string
+	unreadable := func(err error, setting, action string) {
+		if err = wrap(ctx, setting, "", err); err != nil {
+			warnings = append(warnings, fmt.Sprintf("cannot check the bucket's %s (%s): allow s3:%s",
+				setting, blobstore.KindOf(err), action))
+		}
+	}
+
+	effects, err := s.lifecycle(ctx)
+	unreadable(err, "lifecycle rules, which may delete image data", "GetLifecycleConfiguration")
+	if effects.tiering {
+		warnings = append(warnings, "a lifecycle rule moves objects to another storage class: reads and scrubs may cost more")
+	}
+
+	versioning, err := s.core.GetBucketVersioning(ctx, s.o.Bucket)
+	unreadable(s.ignoreUnset(ctx, err), "versioning", "GetBucketVersioning")
+	if (versioning.Enabled() || versioning.Suspended()) && !effects.expiresNoncurrent {
+		warnings = append(warnings, "bucket versioning keeps deleted objects, so garbage collection frees no space: "+
+			"add a lifecycle rule that expires noncurrent versions")
+	}
+
+	lock, _, _, _, err := s.core.GetObjectLockConfig(ctx, s.o.Bucket)
+	if statusCode(err) != http.StatusBadRequest { // from services that do not know the query
+		unreadable(s.ignoreUnset(ctx, err), "object lock", "GetBucketObjectLockConfiguration")
+	}
+	if lock == minio.Enabled {
+		warnings = append(warnings, "object lock is enabled, so deleted objects take space until their retention ends: "+
+			"use a bucket without object lock")
+	}
+	return warnings
+}

@@ -1,0 +1,114 @@
+package s3
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/xml"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// lifecycleRule is a rule in the XML form of S3 or of Google Cloud Storage.
+type lifecycleRule struct {
+	// S3
+	ID, Status, Prefix string
+	FilterPrefix       string `xml:"Filter>Prefix"`
+	AndPrefix          string `xml:"Filter>And>Prefix"`
+	Expiration         struct {
+		Days                     int
+		Date                     string
+		ExpiredObjectAllVersions bool
+	}
+	AllVersionsExpiration       struct{ Days int }
+	NoncurrentVersionExpiration struct{ NoncurrentDays, NewerNoncurrentVersions int }
+	Transitions                 []string `xml:"Transition>StorageClass"`
+
+	// Google Cloud Storage
+	Action struct {
+		Delete          *struct{}
+		SetStorageClass string
+	}
+	Condition struct {
+		IsLive                  *bool
+		NumberOfNewerVersions   int
+		DaysSinceNoncurrentTime *int
+		NoncurrentTimeBefore    string
+		MatchesPrefix           []struct {
+			Text     string   `xml:",chardata"`
+			Prefixes []string `xml:"Prefix"`
+		}
+	}
+}
+
+// lifecycleEffects is what a bucket's rules do to the objects under one prefix.
+type lifecycleEffects struct {
+	destructive       []string // rules that delete objects or make them unreadable
+	tiering           bool     // a rule moves objects to a class that stays readable
+	expiresNoncurrent bool     // a rule removes the deleted versions of all objects
+}
+
+func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
+	var effects lifecycleEffects
+	if len(bytes.TrimSpace(doc)) == 0 {
+		return effects, nil
+	}
+	var config struct {
+		Rules []lifecycleRule `xml:"Rule"`
+	}
+	if err := xml.Unmarshal(doc, &config); err != nil {
+		return effects, err
+	}
+	for i, rule := range config.Rules {
+		all := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(prefix, p) })
+		some := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(p, prefix) })
+		if strings.EqualFold(rule.Status, "Disabled") || !all && !some {
+			continue
+		}
+		name := cmp.Or(rule.ID, fmt.Sprintf("#%d", i+1))
+		noncurrent := rule.NoncurrentVersionExpiration
+		if all && (noncurrent.NoncurrentDays > 0 && noncurrent.NewerNoncurrentVersions == 0 || rule.Action.Delete != nil) {
+			effects.expiresNoncurrent = true
+		}
+		switch archive := slices.IndexFunc(rule.Transitions, needsRestore); {
+		case rule.noncurrentOnly():
+		case rule.deletes():
+			effects.destructive = append(effects.destructive, name)
+		case archive >= 0:
+			effects.destructive = append(effects.destructive, name+" (transition to "+rule.Transitions[archive]+")")
+		case len(rule.Transitions) > 0 || rule.Action.SetStorageClass != "": // every class of Google's is online
+			effects.tiering = true
+		}
+	}
+	return effects, nil
+}
+
+func (r lifecycleRule) prefixes() []string {
+	if len(r.Condition.MatchesPrefix) == 0 {
+		return []string{cmp.Or(r.Prefix, r.FilterPrefix, r.AndPrefix)}
+	}
+	var prefixes []string
+	for _, match := range r.Condition.MatchesPrefix {
+		if prefixes = append(prefixes, match.Prefixes...); len(match.Prefixes) == 0 {
+			prefixes = append(prefixes, strings.TrimSpace(match.Text))
+		}
+	}
+	return prefixes
+}
+
+func (r lifecycleRule) deletes() bool {
+	return r.Expiration.Days > 0 || r.Expiration.Date != "" || r.Expiration.ExpiredObjectAllVersions ||
+		r.AllVersionsExpiration.Days > 0 || r.Action.Delete != nil
+}
+
+func (r lifecycleRule) noncurrentOnly() bool {
+	c := r.Condition
+	return c.IsLive != nil && !*c.IsLive || c.NumberOfNewerVersions > 0 || c.DaysSinceNoncurrentTime != nil ||
+		c.NoncurrentTimeBefore != ""
+}
+
+// needsRestore reports whether objects in an S3 storage class must be restored before they can be read.
+func needsRestore(class string) bool {
+	class = strings.ToUpper(strings.TrimSpace(class))
+	return class == "GLACIER" || strings.Contains(class, "ARCHIVE")
+}
