@@ -16,6 +16,7 @@ import (
 const (
 	maxRedirects  = 5
 	dialTimeout   = 10 * time.Second
+	lookupTimeout = time.Second // for the address check before a proxied request
 	headerTimeout = 30 * time.Second
 	idleTimeout   = 60 * time.Second // between two bytes of a body
 	maxHeader     = 64 << 10
@@ -26,12 +27,14 @@ type Options struct {
 	Policy   Policy
 	CA       *x509.CertPool // nil: the system's
 	Resolver *net.Resolver  // nil: the system's
+	Proxy    Proxy          // nil: none, whatever the environment says
 }
 
 // Client fetches what its policy allows. It is safe for use by many goroutines.
 type Client struct {
-	rules *rules
-	http  *http.Client
+	rules    *rules
+	http     *http.Client
+	unstable unstableURLs
 }
 
 // New returns a client.
@@ -44,11 +47,12 @@ func New(o Options) (*Client, error) {
 	dialer := &net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver, ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error {
 		return r.dials(address) // the address that is really dialled, whatever the name said before
 	}}
-	c.http = &http.Client{
-		Transport: &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
-			TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: headerTimeout, MaxResponseHeaderBytes: maxHeader, IdleConnTimeout: time.Minute,
-			MaxIdleConnsPerHost: 4, DisableCompression: true}, // no Proxy: the environment has no say
-		CheckRedirect: c.redirect,
+	direct := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
+		TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: headerTimeout, MaxResponseHeaderBytes: maxHeader, IdleConnTimeout: time.Minute,
+		MaxIdleConnsPerHost: 4, DisableCompression: true}
+	c.http = &http.Client{Transport: direct, CheckRedirect: c.redirect}
+	if o.Proxy != nil {
+		c.http.Transport = newProxyTransport(direct, r, o)
 	}
 	return c, nil
 }
@@ -57,8 +61,10 @@ func New(o Options) (*Client, error) {
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Check says whether a URL may be fetched, as far as its text tells.
-func (c *Client) Check(text string) error {
-	u, err := parse(text)
+func (c *Client) Check(text string) error { return c.check(text, maxURL) }
+
+func (c *Client) check(text string, limit int) error {
+	u, err := parse(text, limit)
 	if err != nil {
 		return err
 	}
@@ -72,17 +78,13 @@ func (c *Client) redirect(req *http.Request, via []*http.Request) error {
 	if via[len(via)-1].URL.Scheme == "https" && req.URL.Scheme != "https" {
 		return fmt.Errorf("%w: a redirect from https to %s", ErrForbidden, req.URL.Scheme)
 	}
-	u, err := parse(req.URL.String())
-	if err != nil {
-		return err
-	}
 	req.Header.Del("Referer")
-	return c.rules.allows(u)
+	return c.check(req.URL.String(), maxRedirectURL)
 }
 
 // get asks for a range, or for everything where from is negative.
 func (c *Client) get(ctx context.Context, text string, from, to int64, match string) (*http.Response, error) {
-	if err := c.Check(text); err != nil {
+	if err := c.check(text, maxRedirectURL); err != nil {
 		return nil, err
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, text, nil)
@@ -96,13 +98,14 @@ func (c *Client) get(ctx context.Context, text string, from, to int64, match str
 		req.Header.Set("If-Match", match)
 	}
 	req.Header.Set("User-Agent", "loggia-import")
+	req.Header.Set("Accept-Encoding", "identity")
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("fetch from %s: %w", req.URL.Host, refusal(err))
 	}
 	err = status(resp)
-	if coding := resp.Header.Get("Content-Encoding"); err == nil && coding != "" && coding != "identity" {
-		err = fmt.Errorf("%w: its bytes come packed, which was not asked for", ErrContent)
+	if coding := contentCoding(resp); err == nil && coding != "" && coding != "gzip" {
+		err = fmt.Errorf("%w: Content-Encoding %.40q is not supported, only gzip", ErrContent, coding)
 	}
 	if err != nil {
 		resp.Body.Close()

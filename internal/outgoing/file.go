@@ -34,6 +34,9 @@ type File struct {
 
 // Open opens the file at a URL. max bounds its size; dir is where a copy goes if one is needed, and told hears how many bytes of that there are; it may be nil.
 func (c *Client) Open(ctx context.Context, url string, max int64, dir string, told func(done int64)) (*File, error) {
+	if err := c.Check(url); err != nil {
+		return nil, err
+	}
 	f := &File{ctx: ctx, c: c, url: url}
 	resp, err := c.get(ctx, url, 0, 0, "")
 	if err != nil {
@@ -43,20 +46,30 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, to
 	if etag := resp.Header.Get("ETag"); strings.HasPrefix(etag, `"`) {
 		f.etag = etag
 	}
-	if total, ok := total(resp); ok && f.etag != "" {
+	if total, ok := total(resp); ok && f.etag != "" && contentCoding(resp) == "" && !c.unstable.contains(url) {
 		f.size = total
 		f.follow(resp)
-		f.blocks = NewBlocks(ctx, total, dir, told, f.fetch)
+		f.blocks = NewBlocks(ctx, total, dir, told, func(b []byte, from int64) error {
+			err := f.fetch(b, from)
+			if errors.Is(err, ErrChanged) {
+				c.unstable.add(url)
+			}
+			return err
+		})
 		return f, tooLarge(total, max)
 	}
-	if resp.StatusCode == http.StatusPartialContent { // by ranges, but nothing says that the file stays the same: take it all in one answer
+	if resp.StatusCode == http.StatusPartialContent { // the ranges cannot be combined safely
 		resp.Body.Close()
 		if resp, err = c.get(ctx, url, -1, -1, ""); err != nil {
 			return nil, err
 		}
 		defer resp.Body.Close()
 	}
-	return f, f.copy(resp, max, dir, told)
+	err = f.copy(resp, max, dir, told)
+	if errors.Is(err, ErrNoRoom) {
+		c.unstable.remove(url) // ranges need no disk space, and work if the file was only replaced
+	}
+	return f, err
 }
 
 // Identity is the same for the same bytes at the same URL only: the server's strong entity tag, or else the SHA-256 of the copy.
@@ -105,12 +118,12 @@ func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)
 		}
 	}()
 	sum := sha256.New()
-	f.size, err = io.Copy(io.MultiWriter(f.spool, sum), io.LimitReader(&alive{r: resp.Body, told: told}, min(max, room)+1))
+	f.size, err = copyDecoded(io.MultiWriter(f.spool, sum), &alive{r: resp.Body, told: told}, contentCoding(resp), min(max, room)+1)
 	if err != nil {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, err)
 	}
 	f.sum = hex.EncodeToString(sum.Sum(nil))
-	if resp.ContentLength >= 0 && f.size < resp.ContentLength && f.size <= max {
+	if contentCoding(resp) == "" && f.size < resp.ContentLength && f.size <= max {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, io.ErrUnexpectedEOF)
 	}
 	if f.size > room {
@@ -207,7 +220,8 @@ func (f *File) fetch(b []byte, from int64) error {
 		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusPartialContent || resp.Header.Get("ETag") != f.etag || resp.Header.Get("Content-Range") != fmt.Sprintf("bytes %d-%d/%d", from, to, f.size) {
+	if resp.StatusCode != http.StatusPartialContent || resp.Header.Get("ETag") != f.etag || contentCoding(resp) != "" ||
+		resp.Header.Get("Content-Range") != fmt.Sprintf("bytes %d-%d/%d", from, to, f.size) {
 		return fmt.Errorf("read from %s: %w: other bytes were sent than were asked for", resp.Request.URL.Host, ErrChanged)
 	}
 	if _, err := io.ReadFull(&alive{r: resp.Body}, b); err != nil {

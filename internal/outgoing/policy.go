@@ -19,7 +19,7 @@ var (
 	ErrChanged   = errors.New("the source changed meanwhile") //
 	ErrTooLarge  = errors.New("the source is too large")      //
 	ErrNoRoom    = errors.New("no room for a copy")           // may pass
-	ErrContent   = errors.New("the source cannot be used")    // empty, or packed on its way
+	ErrContent   = errors.New("the source cannot be used")    // empty, or in an unsupported encoding
 )
 
 // Permanent says whether trying again cannot help before somebody changes something.
@@ -57,8 +57,11 @@ type origin struct {
 	below              bool // any host below
 }
 
-// maxURL bounds a URL, in bytes.
-const maxURL = 2 << 10
+// Limits on URLs, in bytes. Redirects often lead to presigned URLs with long session tokens.
+const (
+	maxURL         = 2 << 10
+	maxRedirectURL = 32 << 10
+)
 
 func (p Policy) rules() (*rules, error) {
 	out := &rules{}
@@ -93,10 +96,10 @@ func portOf(u *url.URL) string {
 	return "443"
 }
 
-// parse reads a URL that a user gave.
-func parse(text string) (*url.URL, error) {
-	if len(text) > maxURL {
-		return nil, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, maxURL)
+// parse reads a URL of at most limit bytes.
+func parse(text string, limit int) (*url.URL, error) {
+	if len(text) > limit {
+		return nil, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, limit)
 	}
 	u, err := url.Parse(text)
 	switch {

@@ -183,13 +183,15 @@ func TestCertificate(t *testing.T) {
 // TestAddresses: links lead to no address that only this machine's surroundings answer at.
 func TestAddresses(t *testing.T) {
 	for _, host := range []string{"169.254.169.254", "[fe80::1]", "[::ffff:169.254.169.254]", "0.0.0.0", "224.0.0.1"} {
-		c, err := New(Options{Origin: "http://" + host, Insecure: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.Get(t.Context(), "/latest/meta-data", 0, 1); !errors.Is(err, ErrOrigin) {
+		if err := allowed("tcp", host+":80", nil); !errors.Is(err, ErrOrigin) { // nothing is dialed
 			t.Errorf("%s: %v, want %v", host, err, ErrOrigin)
 		}
-		c.Close()
+	}
+	// The dialer applies the check. Without it, 0.0.0.0 would reach this test's own server.
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	unspecified := strings.Replace(server.Listener.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
+	if _, err := transport(nil, stall, connect).DialContext(t.Context(), "tcp", unspecified); !errors.Is(err, ErrOrigin) {
+		t.Errorf("%s: %v, want %v", unspecified, err, ErrOrigin)
 	}
 }
