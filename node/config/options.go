@@ -30,6 +30,7 @@ type Options struct {
 	Memory    Memory   `yaml:"memory"`
 	API       API      `yaml:"api"`
 	Imports   Imports  `yaml:"imports"`
+	Issuers   Issuers  `yaml:"issuers"`
 	Log       Log      `yaml:"log"`
 	Debug     Debug    `yaml:"debug"`
 
@@ -67,6 +68,14 @@ type Imports struct {
 	CAFile   string             `yaml:"ca_file"`  // PEM; beside the system's authorities
 	MaxSize  Bytes              `yaml:"max_size"` // of one file, default 2 TiB
 	Accounts map[string]Account `yaml:"accounts"` // by the name of a storage account, as Azure's clients give it
+	Proxy    string             `yaml:"proxy"`    // http://[user:password@]host:port; default none
+	NoProxy  []string           `yaml:"no_proxy"` // domains, addresses and networks that are reached directly
+}
+
+// Issuers configures how the node reaches external OIDC providers.
+type Issuers struct {
+	Proxy   string   `yaml:"proxy"` // as in Imports
+	NoProxy []string `yaml:"no_proxy"`
 }
 
 // Account is what a storage account stands for: the URLs below a prefix, fetched with the credentials of an S3
@@ -138,6 +147,13 @@ type S3 struct {
 	AccessKey       string `yaml:"access_key"`
 	SecretKey       string `yaml:"secret_key"`
 	Quota           Bytes  `yaml:"quota"` // bytes the bucket may hold; 0: unknown
+
+	Profile              string `yaml:"profile"` // section of the credentials file; default "default"
+	SessionTokenEnv      string `yaml:"session_token_env"`
+	WebIdentityTokenFile string `yaml:"web_identity_token_file"`
+	RoleARN              string `yaml:"role_arn"`
+	STSEndpoint          string `yaml:"sts_endpoint"`
+	InstanceRoleEndpoint string `yaml:"instance_role_endpoint"`
 }
 
 // Memory is the node's budget in bytes.
@@ -190,7 +206,7 @@ func (o *Options) complete() {
 			s.Name = "main"
 		}
 		if s.Reserve == 0 {
-			s.Reserve = 1 << 30
+			s.Reserve = s.defaultReserve()
 		}
 		if s.S3.Style == "" {
 			s.S3.Style = "auto"
@@ -258,6 +274,9 @@ func (o *Options) Validate() error {
 		}
 	}
 	o.Imports.validate(bad)
+	if _, err := outgoing.ParseProxy(o.Issuers.Proxy, o.Issuers.NoProxy); err != nil {
+		bad("issuers", "%v", err)
+	}
 	if c := o.Collection; c.Period < time.Second || c.Grace < 0 || c.Requests < 0 || c.Bytes < 0 {
 		bad("collection", "period must be at least 1s, and nothing below 0")
 	}
@@ -278,6 +297,9 @@ func (o *Options) Validate() error {
 
 func (i *Imports) validate(bad func(string, string, ...any)) {
 	if err := (outgoing.Policy{Allow: i.Allow, Networks: i.Networks}).Validate(); err != nil {
+		bad("imports", "%v", err)
+	}
+	if _, err := outgoing.ParseProxy(i.Proxy, i.NoProxy); err != nil {
 		bad("imports", "%v", err)
 	}
 	if i.MaxSize < 0 {
@@ -316,6 +338,9 @@ func (s *Store) validate(field string, bad func(string, string, ...any)) {
 		}
 		if s.S3.Bucket == "" {
 			bad(field+".s3.bucket", "must name a bucket")
+		}
+		if s.S3.Quota > 0 && s.S3.Quota <= s.Reserve {
+			bad(field+".s3.quota", "%d bytes: must be more than reserve (%d bytes)", s.S3.Quota, s.Reserve)
 		}
 		if s.S3.AccessKey != "" && s.S3.CredentialsFile != "" {
 			bad(field+".s3", "access_key and credentials_file exclude each other")

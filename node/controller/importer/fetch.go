@@ -15,6 +15,7 @@ import (
 	"loggia/blobstore/s3"
 	"loggia/gallery"
 	"loggia/internal/outgoing"
+	"loggia/internal/textinput"
 	"loggia/node/config"
 )
 
@@ -38,7 +39,11 @@ var _ Fetcher = (*Web)(nil)
 
 // NewWeb reads the configuration of imports.
 func NewWeb(c config.Imports, home func() gallery.SubscriptionID) (*Web, error) {
-	o := outgoing.Options{Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
+	proxy, err := outgoing.ParseProxy(c.Proxy, c.NoProxy)
+	if err != nil {
+		return nil, fmt.Errorf("imports.%w", err)
+	}
+	o := outgoing.Options{Proxy: proxy, Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
 	w := &Web{accounts: map[string]account{}, max: int64(c.MaxSize), home: home}
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)
@@ -48,7 +53,7 @@ func NewWeb(c config.Imports, home func() gallery.SubscriptionID) (*Web, error) 
 		if o.CA, err = x509.SystemCertPool(); err != nil {
 			o.CA = x509.NewCertPool()
 		}
-		if !o.CA.AppendCertsFromPEM(pem) {
+		if !o.CA.AppendCertsFromPEM(textinput.Normalize(pem)) {
 			return nil, errors.New("imports.ca_file: it holds no certificate")
 		}
 	}
@@ -59,7 +64,6 @@ func NewWeb(c config.Imports, home func() gallery.SubscriptionID) (*Web, error) 
 		}
 		w.accounts[strings.ToLower(name)] = made
 	}
-	var err error
 	w.client, err = outgoing.New(o)
 	return w, err
 }
@@ -75,10 +79,10 @@ func newAccount(a config.Account, o outgoing.Options) (account, error) {
 		out.client, err = outgoing.New(o)
 		return out, err
 	}
+	bucket := a.S3.Options()
+	bucket.Proxy = o.Proxy
 	var err error
-	out.bucket, err = s3.Open(s3.Options{Endpoint: a.S3.Endpoint, Bucket: a.S3.Bucket, Prefix: a.S3.Prefix, Region: a.S3.Region, PathStyle: s3.PathStyle(a.S3.Style),
-		CAFile: a.S3.CAFile, Insecure: a.S3.Insecure,
-		Credentials: s3.Credentials{AccessKey: a.S3.AccessKey, SecretKey: a.S3.SecretKey, AccessKeyEnv: a.S3.AccessKeyEnv, SecretKeyEnv: a.S3.SecretKeyEnv, File: a.S3.CredentialsFile}})
+	out.bucket, err = s3.Open(bucket)
 	return out, err
 }
 
