@@ -22,17 +22,6 @@ func TestJobsStandAfterWhatTheyNeed(t *testing.T) {
 			}
 		}
 	}
-	for _, g := range timeGoals {
-		if !slices.Contains(names, g.job) || !slices.Contains(toolNames(), g.peer) {
-			t.Errorf("a goal for %s and %s, of which one is not there", g.job, g.peer)
-		}
-		if !isPeer(g.peer) {
-			t.Errorf("a goal for %s is held against %s, which is no peer", g.job, g.peer)
-		}
-		if g.least != "" && !slices.Contains(parts, g.least) {
-			t.Errorf("a goal for %s is explained by %s, which is no part", g.job, g.least)
-		}
-	}
 }
 
 func TestChooseJobs(t *testing.T) {

@@ -1,4 +1,4 @@
-// Command peers measures Loggia beside the tools that a user would pick instead, and holds it to its goals.
+// Command peers benchmarks Loggia against other tools and against its last release, and fails on a regression.
 package main
 
 import (
@@ -11,13 +11,13 @@ import (
 	"strings"
 
 	"loggia/testing/bench/measure"
-	"loggia/testing/bench/peers/bare"
 	"loggia/testing/harness/clusterlab"
 )
 
 func main() {
 	b := bench{}
 	flag.StringVar(&b.Loggia, "loggia", "bin/loggia", "the binary")
+	flag.StringVar(&b.baseline, "baseline", "", "binary of the last release, to compare CPU time and bytes with")
 	flag.StringVar(&b.Images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1, v2, v2b, rand and sparse .raw")
 	flag.StringVar(&b.Out, "out", "bin/bench/peers", "folder of peers.json")
 	flag.StringVar(&b.Store, "store", "minio", "what regions a and b keep objects in: minio, versitygw or filesystem")
@@ -30,9 +30,6 @@ func main() {
 	jobs := flag.String("jobs", "", "comma-separated jobs (default: all); what a job needs is done before it. There are: "+strings.Join(jobNames(), " "))
 	names := flag.String("tools", "", "comma-separated tools (default: all). There are: "+strings.Join(toolNames(), " "))
 	clusterlab.Main("peers", func(ctx context.Context) error {
-		if len(os.Args) == 3 && os.Args[1] == bare.Arg {
-			return bare.Run(ctx, os.Args[2])
-		}
 		if len(os.Args) == 3 && os.Args[1] == warmArg {
 			return warm(os.Args[2])
 		}
@@ -63,6 +60,7 @@ type bench struct {
 
 	small    bool
 	profiles bool
+	baseline string
 	earlier  string
 	dir      string
 	tools    []tool
@@ -72,6 +70,11 @@ type bench struct {
 func (b *bench) run(ctx context.Context, jobs, names string) (err error) {
 	if b.Loggia, err = filepath.Abs(b.Loggia); err != nil {
 		return err
+	}
+	if b.baseline != "" {
+		if b.baseline, err = filepath.Abs(b.baseline); err != nil {
+			return err
+		}
 	}
 	if b.jobs, err = chooseJobs(jobs); err != nil {
 		return err
@@ -96,7 +99,7 @@ func (b *bench) run(ctx context.Context, jobs, names string) (err error) {
 	}
 	for rep := range b.Reps {
 		fmt.Printf("\nrepetition %d of %d\n", rep+1, b.Reps)
-		if err := b.repetition(ctx, b.Done); err != nil {
+		if err := b.pairedRepetition(ctx, b.Done); err != nil {
 			return errors.Join(err, b.report()) // what was measured is not lost
 		}
 		b.Done++

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,6 +48,26 @@ func (b *bench) add(file string) (done int, err error) {
 	}
 	b.Results, b.Failures = append(b.Results, old.Results...), append(b.Failures, old.Failures...)
 	return done, nil
+}
+
+// pairedRepetition runs one repetition and, with -baseline, the same jobs on a separate cluster of that binary.
+func (b *bench) pairedRepetition(ctx context.Context, rep int) error {
+	if err := b.repetition(ctx, rep); err != nil || b.baseline == "" {
+		return err
+	}
+	fmt.Println("baseline:", b.baseline)
+	old := *b
+	old.Loggia, old.Results, old.Failures = b.baseline, nil, nil
+	old.tools = slices.DeleteFunc(slices.Clone(b.tools), func(t tool) bool { return t.Name != loggia })
+	err := old.repetition(ctx, rep)
+	for _, r := range old.Results {
+		r.Tool = release
+		b.Results = append(b.Results, r)
+	}
+	for _, failure := range old.Failures {
+		b.Failures = append(b.Failures, "baseline: "+failure)
+	}
+	return err
 }
 
 // repetition runs every job for every tool on a fresh site.
@@ -103,7 +122,7 @@ func (b *bench) fail(t tool, job string, rep int, err error) {
 // does says whether a tool has a job.
 func (t tool) does(j job) bool {
 	_, knows := t.steps[j.step]
-	return knows && !(t.whole && j.delta) && (len(j.only) == 0 || slices.Contains(j.only, t.Name)) && (t.solely == "" || t.solely == j.Name)
+	return knows && !(t.whole && j.delta) && (len(j.only) == 0 || slices.Contains(j.only, t.Name))
 }
 
 // needs says whether a tool has any of the jobs with an image.
@@ -115,7 +134,7 @@ func (t tool) needs(image string, jobs []job) bool {
 func (s *site) ready(ctx context.Context, t tool, j job) (*exec.Cmd, error) {
 	where := client
 	if j.step == replicate {
-		where = cmp.Or(t.at, regionA)
+		where = regionA
 	}
 	image, out := s.b.image(j.image), s.out(t, j.image)
 	vars := []string{"IMAGE=" + image, "NAME=" + j.image, "NUMBER=" + j.number, "OUT=" + out}
@@ -164,7 +183,7 @@ func (s *site) compare(ctx context.Context, t tool, image string, rep int) (int6
 		return 0, err
 	}
 	n, err := measure.Allocated(file)
-	if err == nil && rep == 0 && !t.other {
+	if err == nil && rep == 0 {
 		if out, e := exec.CommandContext(ctx, "cmp", file, image).CombinedOutput(); e != nil {
 			err = fmt.Errorf("what was pulled differs: %s", out)
 		}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"loggia/testing/bench/measure"
 )
@@ -31,8 +30,11 @@ func (b *bench) report() error {
 		}
 	}
 	fmt.Println()
+	if !b.matchesReference() {
+		fmt.Println("not compared with the reference figures: they apply to the real images on MinIO")
+	}
 	b.judge()
-	errs = append(errs, b.Print(os.Stdout), printElsewhere(os.Stdout, filepath.Dir(b.Out)), b.engine())
+	errs = append(errs, b.Print(os.Stdout), printElsewhere(os.Stdout, filepath.Dir(b.Out)))
 	fmt.Println("numbers:", b.file())
 	errs = append(errs, measure.WriteJSON(b.file(), b))
 	for _, f := range b.Failures {
@@ -54,7 +56,7 @@ func (b *bench) table(j job) error {
 	var rows []row
 	best := ""
 	bestWall := math.Inf(1)
-	for _, t := range b.tools {
+	for _, t := range append(slices.Clone(b.tools), tool{Name: release}) {
 		all := b.of(j.Name, t.Name)
 		if len(all) == 0 {
 			continue
@@ -78,30 +80,6 @@ func (b *bench) table(j job) error {
 			number(median(func(r result) float64 { return r.Cost.CPU.Seconds() }), "%.2f"), number(median(func(r result) float64 { return (r.Cost.AllCPU() - r.Cost.CPU).Seconds() }), "%.2f"),
 			number(median(func(r result) float64 { return float64(r.Cost.RSS) })/(1<<20), "%.0f"), number(median(func(r result) float64 { return float64(nodeRSS(r)) })/(1<<20), "%.0f"),
 			number(median(func(r result) float64 { return float64(r.Written) })/1e6, "%.0f"))
-	}
-	fmt.Println()
-	return t.Print(os.Stdout)
-}
-
-// engine prints what the rows that are no peers take, and what that is of others' time in the same job.
-func (b *bench) engine() error {
-	t := measure.Table{Head: []string{"what the parts take", "", "s", "of loggia", "of zstd pipe", "of kopia", "of restic", "of mc"}}
-	rows := 0
-	for _, j := range b.jobs {
-		for _, name := range parts {
-			mine := b.of(j.Name, name)
-			if len(mine) == 0 || !strings.HasPrefix(j.step, about[name]) {
-				continue
-			}
-			of := func(tool string) string {
-				return number(b.ratio(mine, b.of(j.Name, tool), result.seconds).Median, "%.2f")
-			}
-			t.Row(j.Name, name, fmt.Sprintf("%.2f", measure.Over(mine, result.seconds).Median), of(loggia), of("zstd-pipe"), of("kopia"), of("restic"), of("mc"))
-			rows++
-		}
-	}
-	if rows == 0 {
-		return nil
 	}
 	fmt.Println()
 	return t.Print(os.Stdout)

@@ -1,37 +1,15 @@
 package main
 
-import (
-	"slices"
-
-	"loggia/testing/bench/peers/bare"
-)
-
-// Rows that are no peers: nothing is held against them.
+// Rows that do not count as competing tools.
 const (
 	loggia  = "loggia"
-	alone   = "bare"              // Loggia's engine without nodes: package bare
-	checked = "bare-checked"      // the same where what is published is checked as a node does
-	passed  = "bare-checked-node" // and has come over one more connection before, as from a client to its node
-	blind   = "blind"             // the same objects, read and written by one client that looks at none
-	hashed  = "blind-hashed"      // the same, and what arrives is hashed
-	beside  = "blind-hashed-b"    // that by a client beside b, where a target is: it reads over the line
-	relayed = "relayed"           // that over one more connection
-	plain   = "relayed-file"      // the file as it is, by way of a node that hashes it
-	chunked = "relayed-chunks"    // the same, cut and named by chunks and frames
-	opened  = "unpacked"          // what a pull reads, unpacks, hashes and writes, without its places
-	handed  = "unpacked-node"     // the same by way of a node
-	synced  = "zstd-pipe-sync"    // the zstd pipe, and its file is there after a power cut
-	hasty   = "loggia-no-sync"    // Loggia, whose pulls wait for the disk as little as others do
-)
-
-// parts are the rows that say what a part of the work takes; about has the step that one is about, where the others only lead to it.
-var (
-	parts = []string{alone, checked, passed, blind, hashed, beside, relayed, plain, chunked, opened, handed, synced, hasty}
-	about = map[string]string{blind: replicate, hashed: replicate, beside: replicate, relayed: replicate, opened: pull, handed: pull, synced: pull, hasty: pull}
+	release = "loggia-release" // the binary given by -baseline
+	hasty   = "loggia-no-sync" // pulls without fsync, as the other tools do
+	synced  = "zstd-pipe-sync" // the zstd pipe followed by fsync, as Loggia does
 )
 
 func isPeer(name string) bool {
-	return name != loggia && !slices.Contains(parts, name)
+	return name != loggia && name != release && name != hasty && name != synced
 }
 
 // tool is a row of the table: what it is called, which programs it takes, and how it does each step.
@@ -41,16 +19,12 @@ func isPeer(name string) bool {
 // $REPO_A and $REPO_B where restic keeps a repository, $CHUNKS_A and $CHUNKS_B where desync keeps
 // chunks, $KOPIA_A and $KOPIA_B the words with which kopia names them; a: and b: are remotes of
 // rclone. put, get and mirror move one object, or all objects from a to b, without any tool's help.
-// $PEERS is this program.
 type tool struct {
 	Name     string
 	programs []string // on the path, or in the folder of tools
 	version  string   // script that prints it
 	whole    bool     // copies whole files: v2 costs what v1 did, and is left out
-	solely   string   // the one job that it is about; empty: all whose step it has
 	s3Only   bool
-	other    bool   // what it pulls is not the image
-	at       string // region in whose network it copies; empty: a
 	before   string
 	steps    map[string]string
 	perhaps  map[string]string // scripts that succeed where the tool at hand has the step
@@ -72,29 +46,6 @@ var allTools = []tool{
 			pullSeed:  `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT" --no-sync --seed "$SEED"`,
 			pullLinks: `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT" --no-sync --links`,
 		}},
-	{Name: alone, version: `echo "the engine as this program was built with it"`,
-		before: bareStep("prepare"),
-		steps:  map[string]string{publish: bareStep("publish"), replicate: bareStep("replicate"), pull: bareStep("pull"), pullSeed: bareStep("pull")}},
-	{Name: checked, version: `echo "the engine as this program was built with it"`,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish-checked")}},
-	{Name: passed, version: `echo "the engine as this program was built with it"`,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish-passed")}},
-	{Name: blind, version: `echo "the client of stores as this program was built with it"`,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish"), replicate: bareStep("blind")}},
-	{Name: hashed, version: `echo "the client of stores as this program was built with it"`,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish"), replicate: bareStep("hashed")}},
-	{Name: beside, version: `echo "the client of stores as this program was built with it"`, at: regionB,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish"), replicate: bareStep("hashed")}},
-	{Name: relayed, version: `echo "the client of stores as this program was built with it"`,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish"), replicate: bareStep("relayed")}},
-	{Name: plain, version: `echo "the client of stores as this program was built with it"`, whole: true, solely: "publish-rand",
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("put")}},
-	{Name: chunked, version: `echo "the cutter as this program was built with it"`, whole: true, solely: "publish-rand",
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("put-chunks")}},
-	{Name: opened, version: `echo "the engine as this program was built with it"`, other: true,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish"), pull: bareStep("unpack"), pullSeed: bareStep("unpack")}},
-	{Name: handed, version: `echo "the engine as this program was built with it"`, other: true,
-		before: bareStep("prepare"), steps: map[string]string{publish: bareStep("publish"), pull: bareStep("unpack-relayed"), pullSeed: bareStep("unpack-relayed")}},
 	{Name: synced, programs: []string{"zstd"}, version: `zstd --version`,
 		steps: map[string]string{
 			publish:  `zstd -q -1 -T0 -c "$IMAGE" | put $NAME.zst`,
@@ -167,9 +118,6 @@ func desync(name, size string) tool {
 			pullSeed:  `desync extract -s $CHUNKS_A --seed "$WORK/v1.caibx:$SEED" "$WORK/$NAME.caibx" "$OUT"`,
 		}}
 }
-
-// bareStep is this program as package bare.
-func bareStep(step string) string { return `"$PEERS" ` + bare.Arg + " " + step }
 
 func toolNames() []string {
 	names := make([]string, len(allTools))
