@@ -29,6 +29,8 @@ var regions = []string{"amsterdam", "berlin", "cairo"}
 type story struct {
 	ctx                        context.Context
 	dir, loggia, images, store string
+	userImage                  string
+	namespaces                 bool
 	c                          *clusterlab.Cluster
 	began                      time.Time
 	rows                       [][2]string
@@ -48,7 +50,7 @@ func (s *story) note(what, came string, args ...any) {
 func (s *story) check(ok bool, what, came string, args ...any) {
 	verdict := "ok: "
 	if !ok {
-		verdict = "WRONG: "
+		verdict = "FAILED: "
 		s.failed = append(s.failed, what)
 	}
 	s.note(what, verdict+came, args...)
@@ -56,7 +58,7 @@ func (s *story) check(ok bool, what, came string, args ...any) {
 
 func (s *story) tell() error {
 	s.began = time.Now()
-	steps := []func() error{s.cluster, s.publishFirst, s.publishSecond, s.loseHome, s.goOn, s.pullBoth, s.memory}
+	steps := []func() error{s.prepareImages, s.cluster, s.publishFirst, s.publishSecond, s.loseHome, s.goOn, s.pullBoth, s.memory}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			if s.c != nil {
@@ -68,13 +70,13 @@ func (s *story) tell() error {
 	err := s.c.Close()
 	s.table()
 	if len(s.failed) > 0 {
-		err = errors.Join(err, fmt.Errorf("wrong: %s", strings.Join(s.failed, ", ")))
+		err = errors.Join(err, fmt.Errorf("failed checks: %s", strings.Join(s.failed, ", ")))
 	}
 	return err
 }
 
 func (s *story) cluster() (err error) {
-	o := clusterlab.Options{Loggia: s.loggia, Dir: s.dir, Regions: regions, Networks: true, S3: s.store}
+	o := clusterlab.Options{Loggia: s.loggia, Dir: s.dir, Regions: regions, Networks: s.namespaces, S3: s.store}
 	switch s.store {
 	case "filesystem", "":
 		o.S3 = ""
@@ -84,7 +86,7 @@ func (s *story) cluster() (err error) {
 	if self, err := os.Executable(); err == nil {
 		o.S3Helper = []string{self, "s3"}
 	}
-	s.say("starting three region daemons, each a process with TLS, its own network and store: %s", strings.Join(regions, ", "))
+	s.say("starting three regions, each with its own server process and store: %s", strings.Join(regions, ", "))
 	s.c, err = clusterlab.New(s.ctx, o)
 	if errors.Is(err, netlab.ErrForbidden) {
 		s.say("no network namespaces here (%v): all on loopback", err)
@@ -98,12 +100,12 @@ func (s *story) cluster() (err error) {
 	if o.S3 != "" {
 		kind = o.S3 + " (S3 over TLS), one server a region"
 	}
-	counted := "each node's own count"
+	counted := "the nodes"
 	if s.c.Lab != nil {
-		counted = "the kernel's counters of each link, all traffic between the regions included"
+		counted = "the kernel's interface counters"
 	}
 	s.note("stores", "%s", kind)
-	s.note("bytes on links are", "%s", counted)
+	s.note("traffic measured by", "%s", counted)
 	return nil
 }
 
@@ -122,7 +124,7 @@ func (indent) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-const gallery, image = "demo", "debian"
+const gallery, image = "demo", "linux"
 
 func version(n string) string { return gallery + "/" + image + "/" + n }
 
@@ -237,13 +239,17 @@ func (s *story) publishSecond() error {
 	}
 	for _, r := range regions[1:] {
 		part := 100 * float64(second.into(r)) / float64(s.first.into(r))
-		s.check(part <= mostRebuilt, "rebuilt image to "+r, "%.1f %% of the bytes of the first, compressed full copy (at most %d %%)", part, mostRebuilt)
+		if s.userImage != "" { // no limit applies: the image may hold less data than the change
+			s.note("changed image to "+r, "%s, after %s for the first version", mb(second.into(r)), mb(s.first.into(r)))
+			continue
+		}
+		s.check(part <= mostRebuilt, "rebuilt image to "+r, "%.1f %% of the first version's traffic (at most %d %%)", part, mostRebuilt)
 	}
 	return nil
 }
 
 func (s *story) loseHome() error {
-	s.say("kill -9 of the daemon of %s (pid %d), the images' home", regions[0], s.c.Node(regions[0]).PID())
+	s.say("killing the server in %s (pid %d), where the images were published", regions[0], s.c.Node(regions[0]).PID())
 	return s.c.Node(regions[0]).Kill()
 }
 
@@ -270,7 +276,7 @@ func (s *story) goOn() error {
 		}
 		i := slices.IndexFunc(st.Regions, func(r v1.RegionStatus) bool { return r.Region == regions[2] })
 		if i >= 0 && st.Regions[i].State == "Completed" {
-			from := "what the region still had"
+			from := "chunks already in the region"
 			for _, p := range st.Regions[i].Replicas {
 				if p.Source != "" && p.Sent > 0 {
 					from = p.Source
@@ -321,7 +327,7 @@ func (s *story) memory() error {
 		if err != nil {
 			return err
 		}
-		s.check(rss < 400<<20, "peak memory of the daemon of "+r, "%s (below 400 MiB)", mb(rss))
+		s.check(rss < 400<<20, "peak memory of the server in "+r, "%s (below 400 MiB)", mb(rss))
 	}
 	cli := s.c.CommandPeakRSS()
 	s.check(cli < 400<<20, "peak memory of a command", "%s (below 400 MiB)", mb(cli))
@@ -335,7 +341,7 @@ func (s *story) table() {
 		fmt.Fprintf(w, "%s\t%s\n", r[0], r[1])
 	}
 	w.Flush()
-	fmt.Printf("\n%s in %s\n", map[bool]string{true: "all as it must be", false: "SOMETHING IS WRONG"}[len(s.failed) == 0], time.Since(s.began).Round(time.Second))
+	fmt.Printf("\n%s in %s\n", map[bool]string{true: "all checks passed", false: "SOME CHECKS FAILED"}[len(s.failed) == 0], time.Since(s.began).Round(time.Second))
 }
 
 func mb(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
