@@ -6,13 +6,19 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 )
 
-// version is stamped by the build.
-var version = "dev"
+const unknownVersion = "dev"
+
+// version is set by make build, or else from the build information.
+var version = unknownVersion
 
 func main() {
+	if version == unknownVersion {
+		version = buildVersion(debug.ReadBuildInfo())
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
