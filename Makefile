@@ -1,11 +1,19 @@
-# make help lists what there is. Needs Go and, to install what else is missing, apt.
+# make help lists the targets. build and test need only Go; other targets install what they need (CONTRIBUTING.md).
 
 GO      ?= go
 BIN     := bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 
-# The metrics library that raft, memberlist and the log store share is chosen by this tag (docs/adr/0002).
-export GOFLAGS := $(strip $(filter-out -tags=% -buildvcs=%,$(GOFLAGS)) -tags=hashicorpmetrics -buildvcs=false)
+# All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
+export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
+export CGO_ENABLED := 0
+ALL_TAGS := full,clients,devices
+
+# Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
+# -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
+CPUS      := $(shell getconf _NPROCESSORS_ONLN)
+GO_TEST   := env -u LOGGIA_IMAGES $(GO) test -count=1 -json -vet=off
+RACE_TEST := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -tags full -timeout 35m
 
 # Tools and images are kept outside the repository.
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/loggia
@@ -20,65 +28,81 @@ ARGS      ?=
 STATICCHECK_VERSION := v0.8.2
 STATICCHECK := $(LOGGIA_TOOLS)/staticcheck-$(STATICCHECK_VERSION)
 
+APIDIFF_VERSION := v0.0.0-20261009195045-ca0d7ba23607
+APIDIFF := $(LOGGIA_TOOLS)/apidiff-$(APIDIFF_VERSION)
+
 FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
-.PHONY: help build test test-clients test-devices demo bench bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-many profiles lint fuzz faults faults-ci faults-sources pace simulate planted tools clean
+.PHONY: help build test test-full test-clients test-devices apidiff demo demo-full
+.PHONY: bench bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-many profiles
+.PHONY: lint fuzz faults faults-ci faults-sources pace simulate planted tools clean
 .DEFAULT_GOAL := help
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
 
-build: ## bin/loggia, which needs no library of the system
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
+build: ## build bin/loggia, a static binary
+	$(GO) build -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
 
-test: ## all tests with the race detector, on the filesystem and on real S3 servers; never from the cache, which does not see the program change
+test: ## quick tests: need only Go, no root
+	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
+	@$(GO_TEST) -p $$(($(CPUS) + 2)) -parallel $$(($(CPUS) + 2)) ./testing/e2e ./... 2>&1 | $(BIN)/testreport
+
+# netlab checks link speeds, so it runs alone.
+test-full: ## all tests, with the race detector, real S3 servers and network namespaces (root)
 	@scripts/setup.sh test
 	@$(GO) run ./scripts/s3install
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@env -u LOGGIA_IMAGES $(GO) test -race -count=1 -json -timeout 20m ./... 2>&1 | $(BIN)/testreport
+	@packages=$$($(GO) list -tags full ./testing/e2e ./...) && { \
+		$(RACE_TEST) -p $$(($(CPUS) + 1)) -parallel $$(($(CPUS) + 1)) $$(echo "$$packages" | grep -v '/netlab$$'); \
+		$(RACE_TEST) ./testing/harness/netlab; } 2>&1 | $(BIN)/testreport
 
 test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodified, against three regions
 	@scripts/setup.sh test clients
 	@scripts/clients.sh $(CACHE)/clients
-	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk PATH=$(CACHE)/clients/npm/node_modules/.bin:$$PATH NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags=hashicorpmetrics,clients -count=1 -v -timeout 20m -run '^TestClients$$' ./testing/e2e
+	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk PATH=$(CACHE)/clients/npm/node_modules/.bin:$$PATH NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags full,clients -count=1 -v -timeout 20m -run '^TestClients$$' ./testing/e2e
 
-test-devices: ## pulls to a real block device, for which root is needed
-	$(GO) test -tags=hashicorpmetrics,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull
+test-devices: ## pull to a real block device (root)
+	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull
 
-demo: build ## publish, replicate, lose a region, pull: three daemons and real images
+demo: build ## three regions on this machine: publish, delta, region loss, verified pull (IMAGE=file)
+	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) $(if $(IMAGE),-image "$$IMAGE")
+
+demo-full: build ## the demo with Debian images and network namespaces (root; LOGGIA_STORE=minio)
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2
-	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -store $(or $(LOGGIA_STORE),filesystem)
+	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) -namespaces -images $(LOGGIA_IMAGES) -store $(or $(LOGGIA_STORE),filesystem)
 
-bench: build ## throughput beside zstd and a plain copy
+bench: build ## throughput compared with zstd and a plain copy
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2 v2b sparse
 	@$(GO) run ./testing/bench/throughput -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES)
 	@$(GO) run ./testing/bench/arm -loggia $(LOGGIA_BIN)
-	$(GO) test -run '^$$' -bench . -benchmem ./transfer/...
+	$(GO) test -tags full -run '^$$' -bench . -benchmem ./transfer/...
 
-bench-peers: build ## Loggia beside zstd, restic, kopia, desync, mc, rclone, aws and casync, and its goals (STORE=minio, versitygw or filesystem)
+bench-peers: build ## compare with other tools and the last release (STORE=minio, versitygw or filesystem)
 	@scripts/setup.sh demo peers
 	@$(GO) run ./scripts/s3install
 	@$(GO) run ./testing/bench/peers -install
 	@scripts/images.sh - v1 v2 v2b rand sparse
-	@$(GO) run ./testing/bench/peers -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
+	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
+	@$(GO) run ./testing/bench/peers -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
 
-profiles: ## where each job spends processor time, heap and waiting, in the command and in the nodes (STORE as above)
+profiles: ## CPU, heap and blocking profiles of each job (STORE as above)
 	@$(MAKE) --no-print-directory bench-peers ARGS='-profiles -tools loggia -jobs pull-v1-links,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'
 
-bench-fanout: build ## one origin, four regions, equal lines: what the origin sends, when the last is done (ARGS: flags)
+bench-fanout: build ## replicate from one origin to four regions
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/bench/fanout -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/fanout $(ARGS)
 
-bench-longpipe: build ## one replication over 200 ms and 1 Gbit/s, and of the real images over 20 ms
+bench-longpipe: build ## replicate over 1 Gbit/s links with high latency
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2
 	@$(GO) run ./testing/bench/longpipe -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/longpipe $(ARGS)
 
-bench-nightly: build ## a hundred nightly versions, seven kept: what the store holds, is asked and takes (STORE as above)
+bench-nightly: build ## store growth over 100 nightly versions (STORE as above)
 	@scripts/setup.sh demo
 	@scripts/images.sh - v1 v2
 	@$(GO) run ./testing/bench/nightly -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/nightly -store $(or $(STORE),filesystem) $(ARGS)
@@ -87,10 +111,10 @@ bench-memory: build ## peak memory of command and nodes over disks of 1, 4 and 2
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/bench/memory -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/memory $(ARGS)
 
-bench-many: build ## thousands of small versions, many at once: whether publishes stay as quick (ARGS: flags)
+bench-many: build ## publish latency with thousands of small versions
 	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)
 
-faults: build ## kill and cut things, many times each
+faults: build ## kill processes and partition the network, many times each
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -json $(BENCH_OUT)/faults/faults.json $(ARGS)
 
@@ -98,28 +122,31 @@ faults-ci: build ## each kind of fault once
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -once
 
-faults-sources: build ## kill -9 of a source and of the target of a copy that has two sources
+faults-sources: build ## kill a source or the target of a replication with two sources
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -only many-source,many-target $(ARGS)
 
-pace: build ## limits between regions against the kernel's counters, without and with distance (needs root)
+pace: build ## check bandwidth limits against the kernel's counters (root)
 	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN)
 	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN) -rtt 20ms
 
-simulate: ## whole clusters in virtual time, killed, cut off and with failing stores, N (20) times with new seeds
-	@LOGGIA_TROUBLES=12 $(GO) test -count=$(or $(N),20) -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
+simulate: ## simulate clusters with faults in virtual time, with N (20) new seeds
+	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=$(or $(N),20) -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
 
-planted: ## bugs planted one at a time: each must be caught by the tests that own the place (ARGS='-only claim')
+planted: ## mutation tests: the tests must catch each injected bug (ARGS='-only claim')
 	@$(GO) run ./testing/mutation $(ARGS)
 
-lint: $(STATICCHECK) ## gofmt, vet, staticcheck, and the rules of the house
+lint: $(STATICCHECK) ## gofmt, vet, staticcheck and the architecture rules, including tagged files
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "gofmt would change:"; echo "$$bad"; exit 1; }
-	$(GO) vet ./...
-	$(STATICCHECK) ./...
+	$(GO) vet -tags $(ALL_TAGS) ./...
+	$(STATICCHECK) -tags $(ALL_TAGS) ./...
 	$(GO) test -count=1 ./testing/architecture
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/loggia
 
-tools: $(STATICCHECK) ## install staticcheck and the S3 servers of the tests, which lint and test do too
+apidiff: $(APIDIFF) ## check the public Go packages for incompatible changes since the last release
+	@scripts/apidiff.sh $(APIDIFF)
+
+tools: $(STATICCHECK) $(APIDIFF) ## install staticcheck, apidiff and the S3 servers in advance
 	@$(GO) run ./scripts/s3install
 
 $(STATICCHECK):
@@ -128,7 +155,12 @@ $(STATICCHECK):
 	@cd $(LOGGIA_TOOLS) && GOFLAGS= GOBIN=$(LOGGIA_TOOLS) $(GO) install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
 	@mv $(LOGGIA_TOOLS)/staticcheck $@
 
-fuzz: ## the fuzz targets whose turn it is today (FUZZTIME each, FUZZTOTAL together; FUZZSEED: a date)
+$(APIDIFF):
+	@echo "installing apidiff into $(LOGGIA_TOOLS)"
+	@GOBIN=$(LOGGIA_TOOLS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+	@mv $(LOGGIA_TOOLS)/apidiff $@
+
+fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FUZZSEED: a date)
 	@$(GO) run ./scripts/fuzz -time $(FUZZTIME) -total $(FUZZTOTAL) -seed "$(FUZZSEED)"
 
 clean: ## remove what was built here

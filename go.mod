@@ -2,9 +2,8 @@ module loggia
 
 go 1.26.0
 
-// Pinned together: raise all or none (docs/adr/0002-core-versions.md). These four build together with
-// -tags hashicorpmetrics, which the Makefile sets; raft 1.8.0 and memberlist 0.7.0 build with no
-// published raft-boltdb, because of the metrics library that they share.
+// Upgrade these four together (docs/adr/0002-core-versions.md). raft 1.8.0 and memberlist 0.7.0 do not build with
+// any published raft-boltdb, because of the metrics library that they share.
 require (
 	github.com/hashicorp/memberlist v0.6.0
 	github.com/hashicorp/raft v1.7.3

@@ -86,7 +86,7 @@ func dayOf(seed string) (int, error) {
 func (t target) run(ctx context.Context, each time.Duration) error {
 	fmt.Printf("%s\n", t)
 	// Minimising an interesting input takes a minute unless it is told otherwise.
-	cmd := exec.CommandContext(ctx, "go", "test", "-run=^$", "-fuzz=^"+t.name+"$", "-fuzztime="+each.String(), "-fuzzminimizetime=10x", t.pkg)
+	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-run=^$", "-fuzz=^"+t.name+"$", "-fuzztime="+each.String(), "-fuzzminimizetime=10x", t.pkg)
 	out, err := cmd.CombinedOutput()
 	if err != nil && ranOut(out) {
 		return nil

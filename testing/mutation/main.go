@@ -94,7 +94,7 @@ func (b *bug) caught(ctx context.Context) (bool, error) {
 	if err := os.WriteFile(overlay, text, 0o600); err != nil {
 		return false, err
 	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-failfast", "-timeout", "3m", "-run", b.tests, "./"+b.pkg)
+	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-count=1", "-failfast", "-timeout", "3m", "-run", b.tests, "./"+b.pkg)
 	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay) // also for the program that a test builds
 	out, err := cmd.CombinedOutput()
 	var failed *exec.ExitError
