@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
 	"net/http"
 	"time"
@@ -19,7 +20,8 @@ import (
 type Service interface {
 	// Ready says why the node cannot serve; nil: it can.
 	Ready() error
-	Status(ctx context.Context) (v1.Status, error)
+	// Status returns the cluster without its Versions, and separately the versions that q selects.
+	Status(ctx context.Context, q v1.StatusQuery) (v1.Status, iter.Seq[v1.VersionStatus], error)
 	Version(ctx context.Context, g, i, v string) (v1.VersionStatus, error)
 	// Follow calls fn for the versions as they are now and then for each change, until ctx ends
 	// or fn fails. key "" means all versions.
@@ -52,10 +54,7 @@ func Handler(s Service, metrics http.Handler, guard *authz.Guard, log *slog.Logg
 	h := &handler{s: s, log: log}
 	mux := guard.Mux()
 	mux.Handle("GET", "/metrics", metrics)
-	mux.HandleFunc("GET", "/v1/status", func(w http.ResponseWriter, r *http.Request) {
-		v, err := s.Status(r.Context())
-		h.answer(w, r, v, err)
-	})
+	mux.HandleFunc("GET", "/v1/status", h.cluster)
 	mux.HandleFunc("GET", "/v1/galleries/{g}/images/{i}/versions/{v}/status", func(w http.ResponseWriter, r *http.Request) {
 		v, err := s.Version(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"))
 		h.answer(w, r, v, err)

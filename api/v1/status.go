@@ -17,6 +17,9 @@ type Status struct {
 	Members      []Member        `json:"members"`
 	Versions     []VersionStatus `json:"versions"`
 	Limits       []Limit         `json:"limits,omitempty"`
+
+	Summary *VersionSummary `json:"summary,omitempty"` // on the first page, unless versions=none
+	Next    string          `json:"next,omitempty"`    // StatusQuery.After for the next page; empty on the last
 }
 
 // VersionStatus tells of every replica of a version.

@@ -19,7 +19,7 @@ type place struct {
 // here asks where a write would land. It refuses, before a byte is sent, where the cluster has no leader; who may not see
 // the cluster's state hears of that from the write itself.
 func here(ctx context.Context, cl *client.Client, op string) (place, error) {
-	s, err := cl.Status(ctx)
+	s, err := cl.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
 	if errors.Is(err, gallery.ErrForbidden) {
 		me, err := cl.Me(ctx)
 		return place{region: me.Region, subscription: me.Subscription}, err

@@ -13,13 +13,22 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 func (c *cli) statusCommand() *cobra.Command {
 	var watch bool
-	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]", Short: "Show every replica's state; --watch follows it", Args: cobra.MaximumNArgs(1)}
+	var query v1.StatusQuery
+	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]", Short: "Show the cluster, or the replicas of one version", Args: cobra.MaximumNArgs(1)}
+	cmd.Example = `  loggia status
+  loggia status --gallery prod --region west --limit 20
+  loggia status prod/debian/1.0.0 --watch`
+	addStatusFilters(cmd, &query)
 	cmd.Flags().BoolVar(&watch, "watch", false, "show each change until interrupted")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		if (watch || len(args) == 1) && query != (v1.StatusQuery{}) {
+			return usageError{errors.New("filter and paging flags cannot be combined with --watch or a version argument")}
+		}
 		if len(args) == 1 {
 			n, err := names(args[0], 3)
 			if err != nil {
@@ -38,12 +47,7 @@ func (c *cli) statusCommand() *cobra.Command {
 		if watch {
 			return c.follow(cmd.Context(), cl, "")
 		}
-		s, err := cl.Status(cmd.Context())
-		if err != nil {
-			return err
-		}
-		c.aged(s.StateAge)
-		return c.print(s, statusTable(s))
+		return c.clusterStatus(cmd.Context(), cl, query, cmd.Flags().Changed("limit"))
 	})
 	return cmd
 }
@@ -184,7 +188,7 @@ func stateText(v v1.VersionStatus) string {
 	if v.Reason == "" {
 		return v.State
 	}
-	return v.State + ", " + v.Reason + ": " + v.LastError
+	return printable.Line(v.State + ", " + v.Reason + ": " + v.LastError)
 }
 
 // sourceText lists the sources in use, the one of the log's word where nobody tells of them.

@@ -84,10 +84,13 @@ func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRe
 	for ref := range told {
 		gone[ref] = true
 	}
-	for _, row := range v.AllVersions() {
-		if only != nil && (row.Ref.Subscription != only.Subscription || !strings.EqualFold(row.Ref.String(), only.String())) {
-			continue
-		}
+	var rows []*gallery.ImageVersion
+	if only == nil {
+		rows = v.AllVersions()
+	} else if row := v.Version(*only); row != nil {
+		rows = append(rows, row)
+	}
+	for _, row := range rows {
 		delete(gone, row.Ref)
 		s := b.version(v, row, live)
 		busy = busy || s.State == string(gallery.AggregatedInProgress) || s.State == string(gallery.AggregatedUnknown)

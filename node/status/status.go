@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -47,7 +48,8 @@ type Options struct {
 
 // Board implements the service of package api/status. It is safe for use by many goroutines.
 type Board struct {
-	o Options
+	o      Options
+	queues queues
 
 	mu   sync.Mutex
 	seen map[gallery.NodeID]sighting // what nodes last said of themselves
@@ -65,13 +67,27 @@ func New(o Options) *Board { return &Board{o: o, seen: map[gallery.NodeID]sighti
 func (b *Board) Ready() error { return b.o.Ready() }
 
 // Status implements status.Service.
-func (b *Board) Status(ctx context.Context) (v1.Status, error) {
+func (b *Board) Status(ctx context.Context, given v1.StatusQuery) (v1.Status, iter.Seq[v1.VersionStatus], error) {
 	age, err := b.settle(ctx)
 	if err != nil {
-		return v1.Status{}, err
+		return v1.Status{}, nil, err
 	}
 	v := b.o.State()
-	out := v1.Status{Region: string(b.o.Region), Node: string(b.o.Self), Version: b.o.Version, Applied: v.Index(), StateAge: age, Versions: []v1.VersionStatus{}}
+	q, err := parseQuery(v, given)
+	if err != nil {
+		return v1.Status{}, nil, err
+	}
+	out, err := b.cluster(ctx, v, age)
+	if err != nil {
+		return v1.Status{}, nil, err
+	}
+	versions := b.selectVersions(ctx, v, q, &out)
+	return out, versions, nil
+}
+
+// cluster returns the status without versions.
+func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1.Status, err error) {
+	out = v1.Status{Region: string(b.o.Region), Node: string(b.o.Self), Version: b.o.Version, Applied: v.Index(), StateAge: age}
 	if c := v.Cluster(); c != nil {
 		out.Cluster, out.Tenant, out.Subscription = string(c.ID), string(c.Tenant), string(c.Subscription)
 	}
@@ -86,10 +102,6 @@ func (b *Board) Status(ctx context.Context) (v1.Status, error) {
 	}
 	if out.Limits, err = b.o.Metadata.Limits(ctx); err != nil {
 		return out, err
-	}
-	live := b.live(ctx, v)
-	for _, row := range v.AllVersions() {
-		out.Versions = append(out.Versions, b.version(v, row, live))
 	}
 	return out, nil
 }

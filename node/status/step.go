@@ -47,7 +47,7 @@ func (b *Board) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Rep
 		out.Step = stepSource
 	default:
 		out.Step = stepSlot
-		if n := ahead(v, p); n > 0 {
+		if n := b.queues.ahead(v, p); n > 0 {
 			out.ETANote = fmt.Sprintf("behind %d transfers", n)
 			if n == 1 {
 				out.ETANote = "behind 1 transfer"
@@ -95,21 +95,6 @@ func covers(v *state.View, k gallery.LimitKey, p gallery.Replica, from gallery.R
 
 // near is the part of a limit from which on a transfer is said to be held by it. Others may share it.
 const near = 0.8
-
-// ahead counts the copies of a region that come before one that waits.
-func ahead(v *state.View, p gallery.Replica) int {
-	n := 0
-	for _, r := range v.ReplicasOfRegion(p.Key.Region) {
-		if r.Key == p.Key || r.Whole() || r.Paused != nil {
-			continue
-		}
-		more, less := r.Priority.Rank() > p.Priority.Rank(), r.Priority.Rank() < p.Priority.Rank()
-		if r.Claim != nil && !less || more || !less && r.Wanted.Before(p.Wanted) {
-			n++
-		}
-	}
-	return n
-}
 
 // note is a copy's step in words, for surfaces that have no fields of their own for it.
 func note(r v1.Replica) string {
