@@ -21,6 +21,9 @@ type Issuer struct {
 	ETag        uint64    `cbor:"12,keyasint"`
 	Created     time.Time `cbor:"13,keyasint,omitzero"`
 	Updated     time.Time `cbor:"14,keyasint,omitzero"`
+
+	// ClientSecret is that of a native application (RFC 8252, section 8.5). Clients read it before they log in.
+	ClientSecret string `cbor:"15,keyasint,omitempty" since:"10"`
 }
 
 // Validate checks what needs no other row.
@@ -33,6 +36,7 @@ func (i *Issuer) Validate() error {
 	f.unless(validIssuerURL(i.URL), "url", "http or https with a host and no user, query or fragment")
 	f.unless(i.ClientID != "", "clientId", "required")
 	f.text("clientId", i.ClientID, maxIssuerClientID)
+	f.text("clientSecret", i.ClientSecret, maxIssuerClientID)
 	f.unless(len(i.CACert) <= maxIssuerCA, "caCert", "at most %d bytes", maxIssuerCA)
 	f.text("userClaim", i.UserClaim, maxClaimName)
 	f.text("nameClaim", i.NameClaim, maxClaimName)

@@ -9,6 +9,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/outgoing"
 	"loggia/node/auth/access"
 	"loggia/node/auth/tokens"
 	"loggia/node/raftclient"
@@ -19,7 +20,9 @@ func (n *Node) access(current *raftclient.Reads) (*access.Access, access.Rights,
 	rows := func() access.View { return n.m.View() }
 	log := n.log.With("component", "access")
 	settle := func(ctx context.Context) { _, _, _ = current.Settle(ctx, "default") } // it answers from what is at hand where no leader does
-	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log})
+	proxy, _ := outgoing.ParseProxy(n.opts.Issuers.Proxy, n.opts.Issuers.NoProxy)    // checked by config.Options.Validate
+	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log,
+		Proxy: proxy})
 	a := access.New(access.Options{State: rows, Tokens: issuing, Now: time.Now, Log: log})
 	return a, access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
 }

@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -8,6 +9,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
+	"strconv"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -22,16 +25,21 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 	if s.conf.Endpoint.AuthURL == "" {
 		return "", errors.New("the issuer offers no login in a browser; use --device")
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
+	redirect := url.URL{Scheme: "http", Host: "127.0.0.1", Path: callbackPath}
+	if s.redirect != nil {
+		redirect = *s.redirect
+	}
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:"+cmp.Or(redirect.Port(), "0"))
 	if err != nil {
 		return "", fmt.Errorf("listen for the browser: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(s.with(ctx), browserTime)
 	defer cancel()
 	conf := s.conf
-	conf.RedirectURL = "http://" + l.Addr().String() + callbackPath
+	redirect.Host = net.JoinHostPort(redirect.Hostname(), strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
+	conf.RedirectURL = redirect.String()
 	state, nonce, verifier := rand.Text(), rand.Text(), oauth2.GenerateVerifier()
-	back := &callback{state: state, answer: make(chan answer, 1)}
+	back := &callback{path: cmp.Or(redirect.Path, "/"), state: state, answer: make(chan answer, 1)}
 	srv := &http.Server{Handler: back, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 32 << 10}
 	done := make(chan struct{})
 	go func() {
@@ -63,6 +71,18 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 	}
 }
 
+// RedirectURL sets the redirect URL of Browser, for issuers that compare it exactly with the registered one.
+// Without a port in it, Browser picks a free one.
+func (s *Session) RedirectURL(text string) error {
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" || u.Hostname() != "127.0.0.1" && u.Hostname() != "localhost" ||
+		u.User != nil || u.RawQuery != "" || u.Fragment != "" {
+		return fmt.Errorf("%.100q: must be http://127.0.0.1[:PORT][/PATH] or http://localhost[:PORT][/PATH]", text)
+	}
+	s.redirect = u
+	return nil
+}
+
 const callbackPath = "/callback"
 
 type answer struct {
@@ -72,6 +92,7 @@ type answer struct {
 
 // callback takes the redirect. What does not carry our state is somebody else's.
 type callback struct {
+	path   string
 	state  string
 	answer chan answer
 }
@@ -79,7 +100,7 @@ type callback struct {
 func (c *callback) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	if r.URL.Path != callbackPath || r.Method != http.MethodGet || subtle.ConstantTimeCompare([]byte(q.Get("state")), []byte(c.state)) != 1 {
+	if r.URL.Path != c.path || r.Method != http.MethodGet || subtle.ConstantTimeCompare([]byte(q.Get("state")), []byte(c.state)) != 1 {
 		w.WriteHeader(http.StatusNotFound)
 		return
 	}

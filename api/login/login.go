@@ -22,6 +22,8 @@ type Issuer struct {
 	URL      string
 	ClientID string
 	CACert   []byte // PEM; empty: the system's
+
+	ClientSecret string // only for issuers that require one from native applications, such as Google
 }
 
 // The bounds of what an issuer answers.
@@ -35,6 +37,8 @@ type Session struct {
 	issuer Issuer
 	conf   oauth2.Config
 	http   *http.Client
+
+	redirect *url.URL // nil: the default
 }
 
 // document is the part of the discovery document that a login needs.
@@ -64,7 +68,7 @@ func Begin(ctx context.Context, i Issuer) (*Session, error) {
 			return nil, fmt.Errorf("issuer %s: its document names an endpoint that is no https URL", i.URL)
 		}
 	}
-	s.conf = oauth2.Config{ClientID: i.ClientID, Scopes: []string{"openid", "profile", "email"},
+	s.conf = oauth2.Config{ClientID: i.ClientID, ClientSecret: i.ClientSecret, Scopes: []string{"openid", "profile", "email"},
 		Endpoint: oauth2.Endpoint{AuthURL: d.Authorization, TokenURL: d.Token, DeviceAuthURL: d.Device, AuthStyle: oauth2.AuthStyleInParams}}
 	return s, nil
 }

@@ -80,3 +80,7 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 	unkept(w, e.Status, refusal{Error: e.Code, Codes: []int{e.Number}, Timestamp: stamp, TraceID: trace, CorrelationID: correlation,
 		Description: fmt.Sprintf("AADSTS%d: %s Trace ID: %s Correlation ID: %s Timestamp: %s", e.Number, e.Description, trace, correlation, stamp)})
 }
+
+// ErrUnverifiedEmail refuses a login that identifies the user by an unverified email address.
+var ErrUnverifiedEmail = &Error{Code: "invalid_grant", Number: 50027, Status: http.StatusBadRequest,
+	Description: "The issuer has not verified your email address (email_verified). Verify it there and log in again."}

@@ -121,6 +121,8 @@ type Issuer struct {
 	GroupPrefix string `json:"groupPrefix,omitempty"` // values without it are not looked at, and it is cut off
 	AutoCreate  bool   `json:"autoCreate,omitempty"`
 	Tenant      string `json:"tenant,omitempty"`
+
+	ClientSecret string `json:"clientSecret,omitempty"` // of a native application; not confidential
 }
 
 // LoginIssuer is what a person's client needs of an issuer to log in there.
@@ -129,6 +131,8 @@ type LoginIssuer struct {
 	URL      string `json:"url"`
 	ClientID string `json:"clientId"`
 	CACert   string `json:"caCert,omitempty"`
+
+	ClientSecret string `json:"clientSecret,omitempty"` // of a native application; not confidential
 }
 
 // Role is a role that can be assigned.

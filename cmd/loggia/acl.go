@@ -355,6 +355,8 @@ func (c *cli) issuerCommand() *cobra.Command {
 	f := add.Flags()
 	f.StringVar(&i.URL, "url", "", "its address, exactly as its tokens name it")
 	f.StringVar(&i.ClientID, "client-id", "", "the client that was registered there for this cluster")
+	f.StringVar(&i.ClientSecret, "client-secret", "",
+		"secret of a desktop or device client, as Google requires; NOT confidential: anyone who reaches the cluster can read it")
 	f.StringVar(&ca, "issuer-ca", "", "file with its CA (default: the system's)")
 	f.StringVar(&i.UserClaim, "user-claim", "", "claim that names the user for ever (default: sub)")
 	f.StringVar(&i.NameClaim, "name-claim", "", "claim with the name for people (default: name)")

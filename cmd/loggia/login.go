@@ -23,6 +23,7 @@ import (
 // loginOptions is how a person logs in.
 type loginOptions struct {
 	issuer          string
+	redirectURL     string
 	device, browser bool
 	scopes          []string
 }
@@ -38,7 +39,12 @@ while neither LOGGIA_TOKEN nor --token is given, until it expires or you log out
 	f.BoolVar(&o.device, "device", false, "with a code to type on any device (default)")
 	f.BoolVar(&o.browser, "browser", false, "with a browser on this machine")
 	f.StringSliceVar(&o.scopes, "scope", nil, "further scopes to ask for, such as one for groups")
+	f.StringVar(&o.redirectURL, "redirect-url", "",
+		"redirect URL registered at the issuer, for --browser (default: http://127.0.0.1/callback on a free port)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if o.redirectURL != "" && !o.browser {
+			return usageError{errors.New("--redirect-url needs --browser")}
+		}
 		if o.device && o.browser {
 			return usageError{errors.New("--device and --browser exclude each other")}
 		}
@@ -58,11 +64,17 @@ func (c *cli) login(cmd *cobra.Command, cl *client.Client, o loginOptions) error
 	if err != nil {
 		return err
 	}
-	s, err := login.Begin(ctx, login.Issuer{URL: where.URL, ClientID: where.ClientID, CACert: []byte(where.CACert)})
+	s, err := login.Begin(ctx, login.Issuer{URL: where.URL, ClientID: where.ClientID, ClientSecret: where.ClientSecret,
+		CACert: []byte(where.CACert)})
 	if err != nil {
 		return err
 	}
 	s.Scopes(o.scopes...)
+	if o.redirectURL != "" {
+		if err := s.RedirectURL(o.redirectURL); err != nil {
+			return usageError{fmt.Errorf("--redirect-url: %w", err)}
+		}
+	}
 	way := s.Device
 	if o.browser {
 		way = s.Browser

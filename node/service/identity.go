@@ -413,7 +413,8 @@ func (s *Service) CreateIssuer(ctx context.Context, r v1.Issuer) (v1.Issuer, err
 		return v1.Issuer{}, err
 	}
 	row := gallery.Issuer{ID: gallery.IssuerID(uuid.NewString()), Tenant: tenant, Name: r.Name, URL: r.URL, ClientID: r.ClientID, CACert: []byte(r.CACert),
-		UserClaim: r.UserClaim, NameClaim: r.NameClaim, GroupClaim: r.GroupClaim, GroupPrefix: r.GroupPrefix, AutoCreate: r.AutoCreate}
+		UserClaim: r.UserClaim, NameClaim: r.NameClaim, GroupClaim: r.GroupClaim, GroupPrefix: r.GroupPrefix, AutoCreate: r.AutoCreate,
+		ClientSecret: r.ClientSecret}
 	if err := tokens.CheckIssuer(&row); err != nil {
 		return v1.Issuer{}, err
 	}
@@ -439,7 +440,8 @@ func (s *Service) LoginIssuers(name string) []v1.LoginIssuer {
 	out := []v1.LoginIssuer{}
 	for _, i := range v.Issuers() {
 		if name == "" && c != nil && i.Tenant == c.Tenant || name != "" && strings.EqualFold(i.Name, name) {
-			out = append(out, v1.LoginIssuer{Name: i.Name, URL: i.URL, ClientID: i.ClientID, CACert: string(i.CACert)})
+			out = append(out, v1.LoginIssuer{Name: i.Name, URL: i.URL, ClientID: i.ClientID, CACert: string(i.CACert),
+				ClientSecret: i.ClientSecret})
 		}
 	}
 	return out

@@ -54,6 +54,9 @@ type outsider struct {
 	name    string
 	login   string // a name that the person knows, such as a mail address
 	groups  []string
+
+	unverified    bool // subject is an email address that the issuer has not verified
+	groupsOmitted bool // the token only refers to the groups, as Entra ID's do above 200
 }
 
 // outsider checks the subject token: an issuer that is configured, its own keys, its audience and its times.
@@ -92,6 +95,14 @@ func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, 
 	out, err := describe(issuer, payload)
 	if err != nil {
 		return refuse(err)
+	}
+	if out.unverified {
+		s.o.Logger.Info("login refused: the email address is not verified", "issuer", issuer.Name)
+		return outsider{}, sts.ErrUnverifiedEmail
+	}
+	if out.groupsOmitted {
+		s.o.Logger.Warn("the issuer omitted the user's groups because there are too many; group roles do not apply",
+			"issuer", issuer.Name, "user", out.subject)
 	}
 	return out, nil
 }
@@ -147,6 +158,10 @@ func describe(i *gallery.Issuer, payload []byte) (outsider, error) {
 	if out.subject == "" || len(out.subject) > maxSubject {
 		return out, refused("the claim that names the user must be a text of 1 to %d bytes", maxSubject)
 	}
+	if emailUnverified(all) {
+		out.unverified = i.UserClaim == "email"
+		delete(all, "email") // it must not become a name by which roles are assigned either
+	}
 	out.name, _ = claim(all, or(i.NameClaim, "name")).(string)
 	for _, name := range []string{"preferred_username", "upn", "email"} {
 		if s, _ := all[name].(string); s != "" && out.login == "" {
@@ -155,11 +170,19 @@ func describe(i *gallery.Issuer, payload []byte) (outsider, error) {
 	}
 	if i.GroupClaim != "" {
 		out.groups = texts(claim(all, i.GroupClaim))
+		out.groupsOmitted = claim(all, "_claim_names."+i.GroupClaim) != nil
 	}
 	if len(out.groups) > maxOutsideGroups {
 		return out, refused("more than %d groups", maxOutsideGroups)
 	}
 	return out, nil
+}
+
+// emailUnverified reports whether email_verified is present and not true. Some issuers send it as a string.
+// Others, such as Entra ID, never send it.
+func emailUnverified(claims map[string]any) bool {
+	verified, present := claims["email_verified"]
+	return present && verified != true && verified != "true"
 }
 
 func or(s, otherwise string) string {

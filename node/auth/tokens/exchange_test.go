@@ -166,12 +166,12 @@ func TestExchangeRefusesForgeries(t *testing.T) {
 	}
 	r, p := exchangeRig(t)
 	for name, token := range map[string]string{
-		"another key":      signed(t, jose.RS256, jose.JSONWebKey{Key: otherRSA(), KeyID: p.kid}, nil, p.claims()),
-		"a key in it":      signed(t, jose.RS256, otherRSA(), map[jose.HeaderKey]any{"jwk": jose.JSONWebKey{Key: otherRSA().Public()}}, p.claims()),
-		"HS256":            signed(t, jose.HS256, []byte(strings.Repeat("k", 64)), nil, p.claims()),
-		"one of our own":   r.token(t),
-		"nothing":          "",
-		"more than 8 KiB ": strings.Repeat("x", maxToken+1),
+		"another key":    signed(t, jose.RS256, jose.JSONWebKey{Key: otherRSA(), KeyID: p.kid}, nil, p.claims()),
+		"a key in it":    signed(t, jose.RS256, otherRSA(), map[jose.HeaderKey]any{"jwk": jose.JSONWebKey{Key: otherRSA().Public()}}, p.claims()),
+		"HS256":          signed(t, jose.HS256, []byte(strings.Repeat("k", 64)), nil, p.claims()),
+		"one of our own": r.token(t),
+		"nothing":        "",
+		"too long":       strings.Repeat("x", maxToken+1),
 	} {
 		if _, err := r.exchanged(t, token); err != sts.ErrSubjectToken {
 			t.Errorf("%s: %v, want a refusal", name, err)

@@ -15,8 +15,8 @@ import (
 
 // The bounds of a token that is looked at.
 const (
-	maxToken  = 8 << 10 // bytes, before anything is parsed
-	maxClaims = 6 << 10 // bytes of its payload
+	maxToken  = 64 << 10 // bytes, before anything is parsed; fits 200 groups with long names
+	maxClaims = 46 << 10 // bytes of its payload
 )
 
 // Skew is how far clocks may be apart.

@@ -16,7 +16,7 @@ import (
 const TokenLife = time.Hour
 
 // MaxGroups bounds the groups that a token carries from an outside issuer.
-const MaxGroups = 64
+const MaxGroups = 200
 
 // IssuerOf is the issuer of a cluster's tokens: a name, not an address.
 func IssuerOf(c gallery.ClusterID) string { return "https://sts.loggia/" + string(c) + "/" }

@@ -17,6 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"loggia/gallery"
+	"loggia/internal/outgoing"
 )
 
 // The bounds of what an outside issuer is asked for. Its address is an operator's word; what it answers is not.
@@ -32,14 +33,15 @@ const (
 
 // outside keeps the keys of outside issuers.
 type outside struct {
-	now func() time.Time
+	now   func() time.Time
+	proxy outgoing.Proxy
 
 	mu   sync.Mutex
 	sets map[string]*keySet // by id and etag of the issuer: a changed one begins anew
 }
 
-func newOutside(now func() time.Time) *outside {
-	return &outside{now: now, sets: map[string]*keySet{}}
+func newOutside(now func() time.Time, proxy outgoing.Proxy) *outside {
+	return &outside{now: now, proxy: proxy, sets: map[string]*keySet{}}
 }
 
 // keySet is the keys of one issuer. turn is held by who asks for them; others go on with what is there.
@@ -84,7 +86,7 @@ func (o *outside) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([
 	if enough {
 		return found, s.silent()
 	}
-	keys, err := fetchKeys(ctx, i)
+	keys, err := fetchKeys(ctx, i, o.proxy)
 	s.answered(keys, err, o.now())
 	if err != nil && len(found) == 0 {
 		return nil, err
@@ -128,8 +130,8 @@ func (s *keySet) answered(keys []jose.JSONWebKey, err error, now time.Time) {
 }
 
 // fetchKeys reads the issuer's discovery document (OpenID Connect Discovery, section 4) and then its keys.
-func fetchKeys(ctx context.Context, i *gallery.Issuer) ([]jose.JSONWebKey, error) {
-	cl, err := outsideClient(i)
+func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]jose.JSONWebKey, error) {
+	cl, err := outsideClient(i, proxy)
 	if err != nil {
 		return nil, err
 	}
@@ -181,8 +183,8 @@ func sameSafety(issuer, named string) bool {
 	return err1 == nil && err2 == nil && n.Host != "" && n.User == nil && (n.Scheme == "https" || n.Scheme == "http" && i.Scheme == "http" && n.Host == i.Host)
 }
 
-// outsideClient calls an issuer: no proxy, no redirects, no cookies, its own CA where it has one.
-func outsideClient(i *gallery.Issuer) (*http.Client, error) {
+// outsideClient calls an issuer: only the configured proxy, no redirects, no cookies, its own CA where it has one.
+func outsideClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(i.CACert) > 0 {
 		conf.RootCAs = x509.NewCertPool()
@@ -191,7 +193,7 @@ func outsideClient(i *gallery.Issuer) (*http.Client, error) {
 		}
 	}
 	return &http.Client{Timeout: outsideTime,
-		Transport:     &http.Transport{DialContext: (&net.Dialer{Timeout: outsideTime}).DialContext, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10, DisableKeepAlives: true},
+		Transport:     &http.Transport{Proxy: proxy, DialContext: (&net.Dialer{Timeout: outsideTime}).DialContext, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errRedirect },
 	}, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"loggia/api/sts"
 	"loggia/gallery"
+	"loggia/internal/outgoing"
 )
 
 // View is the state as a service reads it; rows that are not there are nil.
@@ -34,6 +35,7 @@ type Options struct {
 	Secret []byte // the cluster's: it opens the signing keys
 	Now    func() time.Time
 	Logger *slog.Logger
+	Proxy  outgoing.Proxy // for requests to external issuers; nil: none
 }
 
 // Service issues and checks tokens from the node's own state, so that logins work without a leader. It is safe for use
@@ -50,7 +52,7 @@ var _ sts.Service = (*Service)(nil)
 
 // New returns a service.
 func New(o Options) *Service {
-	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, outside: newOutside(o.Now),
+	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, outside: newOutside(o.Now, o.Proxy),
 		decoy: sync.OnceValue(newDecoy)}
 }
 
