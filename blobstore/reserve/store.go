@@ -9,6 +9,14 @@ import (
 	"loggia/blobstore"
 )
 
+type floorAccessKey struct{}
+
+// WithFloorAccess returns a context whose writes are attempted even if the store counts as full. Garbage
+// collection needs it, because it must write its deletion list and index before it can free anything.
+func WithFloorAccess(ctx context.Context) context.Context {
+	return context.WithValue(ctx, floorAccessKey{}, true)
+}
+
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
@@ -40,7 +48,7 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s %s: %w", op, key, err)
 	}
-	if err := s.claim(n); err != nil {
+	if err := s.claim(n, ctx.Value(floorAccessKey{}) != nil); err != nil {
 		return fmt.Errorf("%s %s: %w", op, key, err)
 	}
 	err := call()
@@ -57,10 +65,13 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 }
 
 // claim counts n bytes before they are written, so that many puts at once keep the floor too.
-func (s *Store) claim(n int64) error {
+func (s *Store) claim(n int64, useFloor bool) error {
 	var refused error
 	s.update(func() {
-		if refused = s.refuseLocked(n); refused == nil {
+		if !useFloor {
+			refused = s.refuseLocked(n)
+		}
+		if refused == nil {
 			s.pending += n
 		}
 	})

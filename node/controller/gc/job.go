@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -74,7 +75,11 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	if j.asked != nil {
 		report.Asked = j.asked.Index
 	}
-	counted, condemned, err := j.condemn(ctx, report)
+	counted, condemned, err := j.condemn(ctx, report, true)
+	if errors.Is(err, blobstore.ErrFull) && !j.purging() {
+		j.log.Warn("the store is full: collecting without repacking, using its reserved space")
+		counted, condemned, err = j.condemn(reserve.WithFloorAccess(ctx), report, false)
+	}
 	if len(counted.Damaged) > 0 {
 		j.damaged(ctx, counted.Damaged)
 	}
@@ -134,7 +139,7 @@ func fill(to *gallery.Collection, r collect.Report) {
 }
 
 // condemn makes a run as far as the log's word.
-func (j *job) condemn(ctx context.Context, report *gallery.Collection) (counted collect.Report, condemned bool, err error) {
+func (j *job) condemn(ctx context.Context, report *gallery.Collection, repack bool) (counted collect.Report, condemned bool, err error) {
 	if err := j.identity(ctx); err != nil {
 		return counted, false, err
 	}
@@ -145,8 +150,8 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection) (counted 
 		return counted, false, err
 	}
 	defer w.Close()
-	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder, Compact: !dry,
-		Accept: open && j.asked.Accept, Purge: open && j.asked.Purge, Reached: j.reached})
+	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder, Compact: repack && !dry,
+		Accept: open && j.asked.Accept, Purge: j.purging(), Reached: j.reached})
 	if err != nil {
 		return counted, false, err
 	}
@@ -162,6 +167,9 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection) (counted 
 	condemned, err = j.commit(ctx, r, report)
 	return r.Report(), condemned, err
 }
+
+// purging reports whether this run was requested with --purge, which cannot do without repacking.
+func (j *job) purging() bool { return j.asked != nil && j.asked.Index > j.answered() && j.asked.Purge }
 
 // answered is the newest request that a run before this one answered.
 func (j *job) answered() uint64 {
