@@ -36,7 +36,7 @@ func (r *raftlog) Propose(ctx context.Context, data []byte) (command.Result, err
 	case errors.Is(err, consensus.ErrUnknownOutcome):
 		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnknownOutcome, Message: "leadership was lost meanwhile; the write may or may not take effect", Err: err}
 	case errors.Is(err, consensus.ErrTooLarge):
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrLimit, Message: "the command is too large for the log", Err: err}
+		return command.Result{}, &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: "the command is too large for the log", Err: err}
 	case err != nil:
 		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the log did not take the write", Err: err}
 	}

@@ -2,9 +2,11 @@ package v1
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // ErrorBody is every answer that is no 2xx.
@@ -52,18 +54,24 @@ var statuses = map[gallery.Kind]int{
 // FromError returns what is answered for err and the HTTP status. Of an internal error the
 // text stays inside: it may name what the caller must not know.
 func FromError(err error) (int, Error) {
+	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
+		err = &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: fmt.Sprintf("larger than the limit of %d bytes", large.Limit)}
+	}
 	kind := gallery.KindOf(err)
 	status, ok := statuses[kind]
 	if !ok {
 		kind, status = gallery.ErrInternal, http.StatusInternalServerError
 	}
-	e := Error{Code: string(kind), Message: err.Error()}
+	e := Error{Code: string(kind), Message: printable.Shorten(err.Error())}
 	if kind == gallery.ErrInternal {
 		e.Message = "the node failed to answer; its log says why"
 	}
 	var g *gallery.Error
 	if errors.As(err, &g) {
-		e.Resource, e.Target = g.Resource, g.Field
+		e.Resource, e.Target = printable.Shorten(g.Resource), printable.Shorten(g.Field)
+	}
+	if gallery.TooLarge(err) {
+		status = http.StatusRequestEntityTooLarge
 	}
 	return status, e
 }

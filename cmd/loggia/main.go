@@ -24,7 +24,7 @@ func main() {
 	context.AfterFunc(ctx, stop)
 	err := newRoot(os.Stdout, os.Stderr).ExecuteContext(ctx)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "loggia: "+err.Error())
+		fmt.Fprintln(os.Stderr, "loggia: "+errorText(err))
 	}
 	os.Exit(exitCode(err))
 }

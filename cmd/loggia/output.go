@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"loggia/internal/printable"
 )
 
 // table is what a person sees of a value.
@@ -38,14 +41,37 @@ var formats = []string{"table", "json", "yaml", ""}
 func (c *cli) print(v any, t table) error {
 	switch c.format {
 	case "json":
-		e := json.NewEncoder(c.out)
-		e.SetIndent("", "  ")
-		return e.Encode(v)
+		return c.printJSON(json.MarshalIndent(v, "", "  "))
 	case "yaml":
 		return c.printYAML(v)
 	default:
 		return c.printTable(t)
 	}
+}
+
+// printJSON writes the result of a json.Marshal function.
+func (c *cli) printJSON(encoded []byte, err error) error {
+	if err == nil {
+		_, err = fmt.Fprintf(c.out, "%s\n", printable.JSON(encoded))
+	}
+	return err
+}
+
+// errorText escapes an error for a terminal. It indents continuation lines, so that quoted text cannot pose as other output.
+func errorText(err error) string {
+	separator := "\n  "
+	if errors.Is(err, errUsage) {
+		separator = "\n"
+	}
+	return joinEscaped(strings.Split(err.Error(), "\n"), separator)
+}
+
+func joinEscaped(texts []string, separator string) string {
+	escaped := make([]string, len(texts))
+	for i, text := range texts {
+		escaped[i] = printable.Line(text)
+	}
+	return strings.Join(escaped, separator)
 }
 
 // printYAML goes through JSON, so that both formats have the same names.
@@ -55,7 +81,7 @@ func (c *cli) printYAML(v any) error {
 		return err
 	}
 	var n yaml.Node
-	if err := yaml.Unmarshal(b, &n); err != nil {
+	if err := yaml.Unmarshal(printable.JSON(b), &n); err != nil {
 		return err
 	}
 	plain(&n)
@@ -78,10 +104,10 @@ func plain(n *yaml.Node) {
 func (c *cli) printTable(t table) error {
 	w := tabwriter.NewWriter(c.out, 0, 4, 2, ' ', 0)
 	if len(t.head) > 0 {
-		fmt.Fprintln(w, strings.Join(t.head, "\t"))
+		fmt.Fprintln(w, joinEscaped(t.head, "\t"))
 	}
 	for _, r := range t.rows {
-		fmt.Fprintln(w, strings.Join(r, "\t"))
+		fmt.Fprintln(w, joinEscaped(r, "\t"))
 	}
 	return w.Flush()
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"loggia/internal/printable"
 )
 
 // bar is one line of progress.
@@ -129,7 +131,7 @@ func (n bar) percent() int {
 
 // text is a bar as one plain line.
 func (n bar) text() string {
-	s := fmt.Sprintf("%-12s %3d%%  %s of %s", n.name, n.percent(), size(n.done), size(n.total))
+	s := fmt.Sprintf("%-12s %3d%%  %s of %s", printable.Line(n.name), n.percent(), size(n.done), size(n.total))
 	return s + n.tail()
 }
 
@@ -142,14 +144,14 @@ func (n bar) tail() string {
 		s += fmt.Sprintf("  %s left", n.eta.Round(time.Second))
 	}
 	if n.note != "" {
-		s += "  " + n.note
+		s += "  " + printable.Line(n.note)
 	}
 	return s
 }
 
 // graphic is a bar as one line of a terminal of that width.
 func (n bar) graphic(width int) string {
-	head := fmt.Sprintf("%-12s ", n.name)
+	head := fmt.Sprintf("%-12s ", printable.Line(n.name))
 	tail := fmt.Sprintf(" %3d%%  %s of %s%s", n.percent(), size(n.done), size(n.total), n.tail())
 	room := max(10, min(40, width-1-len(head)-len(tail)-2)) // the last column stays free: some terminals wrap there
 	full := room * n.percent() / 100

@@ -188,4 +188,4 @@ func settled(s v1.VersionStatus) bool {
 }
 
 // line prints v as one line of JSON.
-func (c *cli) line(v any) error { return json.NewEncoder(c.out).Encode(v) }
+func (c *cli) line(v any) error { return c.printJSON(json.Marshal(v)) }

@@ -18,7 +18,7 @@ func (f *Front) regional(refuse refusal) func(next http.Handler) http.Handler {
 			}
 			body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 			if err != nil {
-				refuse(w, r, &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: "larger than 1 MiB"})
+				refuse(w, r, unread(err))
 				return
 			}
 			r.Header.Set(regionHeader, string(f.o.Region))

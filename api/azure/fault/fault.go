@@ -7,6 +7,8 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+
+	"loggia/internal/printable"
 )
 
 // Code is an error code of the wire. Clients compare it; codes only grow.
@@ -130,4 +132,16 @@ func (f *Fault) Error() string {
 func (f *Fault) Is(target error) bool {
 	var other *Fault
 	return errors.As(target, &other) && other.Code == f.Code
+}
+
+// maxDetails bounds the details of a response.
+const maxDetails = 100
+
+// Shortened returns a copy of bounded size, however much input the fault quotes.
+func (f *Fault) Shortened() *Fault {
+	out := &Fault{Code: f.Code, Message: printable.Shorten(f.Message), Target: printable.Shorten(f.Target)}
+	for _, detail := range f.Details[:min(len(f.Details), maxDetails)] {
+		out.Details = append(out.Details, detail.Shortened())
+	}
+	return out
 }
