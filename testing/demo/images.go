@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"loggia/transfer/codec"
 	diskimage "loggia/transfer/image"
 )
 
@@ -46,7 +47,11 @@ func buildImages(ctx context.Context, dir string) error {
 // deriveImages writes the guest bytes of an image in any supported format to v1.raw, and to v2.raw with up to 1 MiB in
 // the middle replaced. The source is only read.
 func deriveImages(ctx context.Context, source, dir string) error {
-	disk, err := diskimage.Open(ctx, source, diskimage.Options{TempDir: dir})
+	zstd, err := codec.NewDecoder(1)
+	if err != nil {
+		return err
+	}
+	disk, err := diskimage.Open(ctx, source, diskimage.Options{Zstd: zstd, TempDir: dir})
 	if err != nil {
 		return err
 	}
