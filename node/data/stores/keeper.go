@@ -160,7 +160,7 @@ func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := probe.Probe(ctx, bare, probe.Options{Now: k.o.Now})
+	found, err := k.probeStore(ctx, c.Name, id, bare)
 	if err != nil {
 		return nil, err
 	}
