@@ -1,4 +1,4 @@
-// Command s3install builds the S3 servers of the tests where they are missing, and says so.
+// Command s3install installs the S3 servers of the tests where they are missing, and says so.
 package main
 
 import (
@@ -10,7 +10,7 @@ import (
 )
 
 func main() {
-	for _, kind := range s3servers.Kinds() {
+	for _, kind := range s3servers.AllKinds() {
 		if _, err := s3servers.Install(context.Background(), kind, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, "s3install:", err)
 			os.Exit(1)

@@ -11,13 +11,13 @@ import (
 // Kind names a server.
 type Kind string
 
-// The servers. Both are built from the Go module proxy.
+// The servers that are built from the Go module proxy.
 const (
 	VersityGW Kind = "versitygw"
 	MinIO     Kind = "minio"
 )
 
-// Kinds lists every server, for tests that run on all of them.
+// Kinds lists the servers that need only Go.
 func Kinds() []Kind { return []Kind{VersityGW, MinIO} }
 
 // pkg is what `go install` is given. MinIO is pinned to its last commit that builds this way.
@@ -34,6 +34,12 @@ func (k Kind) pkg() (string, error) {
 // Install returns the path of the server's binary, and builds it first where it is missing, saying
 // so on progress.
 func Install(ctx context.Context, kind Kind, progress io.Writer) (string, error) {
+	switch kind {
+	case Garage:
+		return installConda(ctx, "garage=2.2.0", "garage", progress)
+	case SeaweedFS:
+		return installConda(ctx, "seaweedfs=4.18", "weed", progress)
+	}
 	pkg, err := kind.pkg()
 	if err != nil {
 		return "", err

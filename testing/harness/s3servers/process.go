@@ -26,6 +26,7 @@ type Process struct {
 	CAFile    string // PEM of the CA that signed its certificate
 	LogFile   string // what it printed
 
+	bin    string
 	data   string // where it keeps its buckets
 	pid    int
 	exited chan struct{} // closed when it has been waited for
@@ -67,15 +68,24 @@ func start(ctx context.Context, kind Kind, bin, dir, addr string) (*Process, err
 	}
 	p := &Process{
 		Kind: kind, Endpoint: "https://" + addr, AccessKey: "loggia-test", SecretKey: "loggia-test-secret", Region: "us-east-1",
-		CAFile: c.ca, LogFile: filepath.Join(dir, "log"), data: filepath.Join(dir, "data"), exited: make(chan struct{}),
+		bin: bin, CAFile: c.ca, LogFile: filepath.Join(dir, "log"), data: filepath.Join(dir, "data"), exited: make(chan struct{}),
 	}
 	if err := os.MkdirAll(p.data, 0o755); err != nil {
 		return nil, err
 	}
-	if err := p.run(ctx, p.command(bin, addr, dir, c)); err != nil {
+	ready := p.ready
+	switch kind {
+	case Garage:
+		ready, err = p.setUpGarage, p.startGarage(ctx, addr, dir, c)
+	case SeaweedFS:
+		ready, err = p.awaitWritable, p.startSeaweedFS(ctx, addr, dir, c)
+	default:
+		err = p.run(ctx, p.command(bin, addr, dir, c))
+	}
+	if err != nil {
 		return nil, err
 	}
-	if err := p.ready(ctx); err != nil {
+	if err := ready(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("start %s: %w\n%s", kind, err, p.Log()), p.Stop())
 	}
 	return p, nil
@@ -174,12 +184,17 @@ func (p *Process) ready(ctx context.Context) error {
 	}
 	defer client.CloseIdleConnections()
 	path := map[Kind]string{VersityGW: "/health", MinIO: "/minio/health/ready"}[p.Kind]
+	return p.poll(ctx, 20*time.Millisecond, func(ctx context.Context) error { return answers(ctx, client, p.Endpoint+path) })
+}
+
+// poll repeats try until it succeeds, the server exits or the start times out.
+func (p *Process) poll(ctx context.Context, interval time.Duration, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, startPatience)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
-		last := answers(ctx, client, p.Endpoint+path)
+		last := try(ctx)
 		if last == nil {
 			return nil
 		}
@@ -232,4 +247,18 @@ func pickPort(addr string) (string, error) {
 	}
 	addr = l.Addr().String()
 	return addr, l.Close()
+}
+
+// freePorts returns n different loopback ports that are free now.
+func freePorts(n int) ([]int, error) {
+	var ports []int
+	for range n {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		defer l.Close()
+		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+	}
+	return ports, nil
 }
