@@ -1,0 +1,61 @@
+package compat
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"loggia/fsm/machine"
+	"loggia/fsm/state"
+	"loggia/node/recovery"
+)
+
+// fixture is a private copy of one stage of the archive.
+type fixture string
+
+// eachFixture runs test on a data directory with a Raft log only, and on one that also has a Raft snapshot.
+func eachFixture(t *testing.T, test func(*testing.T, fixture)) {
+	for _, stage := range []string{"log", "snapshot"} {
+		t.Run(stage, func(t *testing.T) {
+			dir := t.TempDir()
+			out, err := exec.Command("tar", "-xzf", "testdata/1972e91.tar.gz", "-C", dir, stage).CombinedOutput()
+			if err != nil {
+				t.Fatalf("extract the fixture: %v\n%s", err, out)
+			}
+			test(t, fixture(filepath.Join(dir, stage)))
+		})
+	}
+}
+
+func (f fixture) path(name string) string { return filepath.Join(string(f), name) }
+
+func (f fixture) read(t *testing.T, name string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(f.path(name))
+	check(t, err)
+	return content
+}
+
+func (f fixture) line(t *testing.T, name string) string {
+	t.Helper()
+	return strings.TrimSpace(string(f.read(t, name)))
+}
+
+// state returns the cluster state that the released binary wrote to the backup.
+func (f fixture) state(t *testing.T) *state.View {
+	t.Helper()
+	m := machine.New()
+	_, err := recovery.ReadBackup(bytes.NewReader(f.read(t, "backup")), m)
+	check(t, err)
+	return m.View()
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,136 @@
+package compat
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"testing"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/cluster/port"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node"
+	"loggia/node/config"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/simnet"
+	"loggia/transfer/pull"
+)
+
+func TestReleasedDataDirectoryServes(t *testing.T) {
+	eachFixture(t, func(t *testing.T, f fixture) {
+		bubble.Test(t, func(t *testing.T) {
+			s := newServer(t, f)
+			defer s.start()()
+			s.checkContent()
+		})
+	})
+}
+
+func TestReleasedBackupRestores(t *testing.T) {
+	eachFixture(t, func(t *testing.T, f fixture) {
+		bubble.Test(t, func(t *testing.T) {
+			s := newServer(t, f)
+			s.options.Data = f.path("restored")
+			_, err := node.Restore(s.options, buildVersion, bytes.NewReader(f.read(t, "backup")), s.log)
+			check(t, err)
+			defer s.start()()
+			s.checkContent()
+		})
+	})
+}
+
+const buildVersion = "upgraded"
+
+// server runs a node on a fixture, on a simulated network and in virtual time.
+type server struct {
+	fixture
+	t       *testing.T
+	host    *simnet.Host
+	options config.Options
+	log     *slog.Logger
+}
+
+// newServer sets the clock to just after the fixture was written, so that its certificates never expire.
+func newServer(t *testing.T, f fixture) *server {
+	<-time.After(time.Until(f.state(t).Meta().Time) + time.Minute)
+	options, err := config.Load("", func(string) (string, bool) { return "", false },
+		map[string]string{"data": f.path("data"), "region": "west", "store-path": f.path("store")})
+	check(t, err)
+	options.Stores[0].Reserve = 1 << 20
+	return &server{fixture: f, t: t, host: simnet.New(1, 0).Host("127.0.0.1"), options: options,
+		log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+}
+
+func (s *server) start() (stop func()) {
+	gossip, err := s.host.Gossip(7946)
+	check(s.t, err)
+	started := time.Now()
+	world := node.World{Gossip: gossip, Count: func() time.Duration { return time.Since(started) },
+		Network: port.Network{Dial: s.host.Dial,
+			Listen: func(context.Context, string) (net.Listener, error) { return s.host.Listen("7443") }}}
+	n, err := node.StartIn(s.t.Context(), world, s.options, buildVersion, s.log)
+	check(s.t, err)
+	<-time.After(time.Minute)
+	if err := n.Ready(); err != nil {
+		s.t.Error(err)
+	}
+	return func() {
+		check(s.t, n.Stop())
+		<-time.After(time.Minute) // let connections drain
+	}
+}
+
+func (s *server) client(tokenFile string) *client.Client {
+	c, err := client.New(client.Options{Addresses: []string{"https://127.0.0.1:7443"},
+		Token: s.line(s.t, tokenFile), CACert: s.path("data/ca.crt"),
+		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.host.Dial(ctx, addr) }})
+	check(s.t, err)
+	s.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// checkContent pulls every version, verifies the store and checks what each token may do.
+func (s *server) checkContent() {
+	t, ctx := s.t, s.t.Context()
+	admin, reader := s.client("data/admin.token"), s.client("reader.token")
+	var want []v1.Version
+	check(t, json.Unmarshal(s.read(t, "versions.json"), &want))
+	got, err := reader.Versions(ctx, "g", "i")
+	check(t, err)
+	if len(got.Value) != len(want) || len(want) == 0 {
+		t.Errorf("%d versions, the release listed %d", len(got.Value), len(want))
+	}
+	for _, version := range want {
+		root, err := digest.Parse(version.Disks[0].Root)
+		check(t, err)
+		_, err = pull.Run(ctx, reader.Disk("g", "i", version.Name, gallery.LUNOS),
+			pull.Options{Root: root, Out: s.path(version.Name), NoSync: true, TempDir: t.TempDir()})
+		check(t, err)
+		if fmt.Sprintf("%x", sha256.Sum256(s.read(t, version.Name))) != s.line(t, "sha256/"+version.Name) {
+			t.Errorf("%s differs from the published image", version.Name)
+		}
+	}
+	check(t, admin.Check(ctx, "west", v1.CheckRequest{}, func(e v1.CheckEvent) error {
+		if e.Finding != nil && e.Finding.Bad() {
+			t.Errorf("store check: %+v", *e.Finding)
+		}
+		return nil
+	}))
+	if _, err := s.client("revoked.token").Versions(ctx, "g", "i"); !errors.Is(err, gallery.ErrUnauthenticated) {
+		t.Errorf("read with a revoked token: %v", err)
+	}
+	added := v1.Gallery{Name: "added", Location: "west"}
+	if _, err := reader.PutGallery(ctx, added, client.Precondition{}); !errors.Is(err, gallery.ErrForbidden) {
+		t.Errorf("write by a reader: %v", err)
+	}
+	_, err = admin.PutGallery(ctx, added, client.Precondition{})
+	check(t, err)
+}

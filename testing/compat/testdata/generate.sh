@@ -1,0 +1,82 @@
+#!/bin/bash
+# Writes the golden fixture of a release: generate.sh RELEASED_BINARY NAME.tar.gz
+# Needs curl, jq and two free ports from PORT on. Never regenerate a committed fixture.
+#
+# The archive holds two stages of one throwaway cluster, keys included. Each has data/, store/, a backup,
+# the CLI's list of versions and the SHA-256 of their images:
+#   log/       a Raft log that starts at bootstrap
+#   snapshot/  a Raft snapshot (written by "operator restore") and the log entries after it
+set -euo pipefail
+loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid=
+work=$(mktemp -d)
+trap '[ -z "$pid" ] || kill "$pid"; rm -rf "$work"' EXIT
+cd "$work"
+export XDG_CACHE_HOME=$work/home XDG_CONFIG_HOME=$work/home XDG_STATE_HOME=$work/home
+export LOGGIA_ADDRESS=https://127.0.0.1:$port LOGGIA_CACERT=$work/data/ca.crt LOGGIA_TOKEN
+cat >loggia.yaml <<EOF
+data: $work/data
+region: west
+listen: 127.0.0.1:$port
+gossip: {listen: '127.0.0.1:$((port + 1))'}
+cluster: {bootstrap: true}
+collection: {grace: 1s}
+stores: [{name: main, kind: filesystem, path: $work/store, reserve: 1MiB}]
+EOF
+
+start() {
+	"$loggia" server --config loggia.yaml 2>>server.log &
+	pid=$!
+	until curl -sf --noproxy '*' --cacert "$LOGGIA_CACERT" "$LOGGIA_ADDRESS/readyz" && [ -s data/admin.token ]; do
+		kill -0 "$pid"
+		sleep 0.5
+	done
+	LOGGIA_TOKEN=$(<data/admin.token)
+}
+
+publish() {
+	{ seq 2000; echo "$1"; } >disk.raw
+	truncate -s 1M disk.raw
+	echo shared >>disk.raw
+	truncate -s 2M disk.raw
+	"$loggia" publish disk.raw "g/i/$1" --tag "build=$1"
+	sha256sum <disk.raw | cut -c-64 >"sha256/$1"
+}
+
+save() {
+	mkdir "$1"
+	"$loggia" version list g/i -o json >"$1/versions.json"
+	"$loggia" operator backup "$1/backup"
+	kill "$pid"
+	wait "$pid"
+	pid=
+	cp -r data store sha256 reader.token revoked.token "$1"
+}
+
+mkdir sha256
+start
+"$loggia" acl bootstrap >/dev/null
+for version in 1.0.0 1.0.1 1.0.2; do publish $version; done
+"$loggia" version delete g/i/1.0.1
+rm sha256/1.0.1
+"$loggia" upload disk.raw --name base
+"$loggia" app publish loggia.yaml g/agent/1.0.0 --install true --remove true
+"$loggia" gallery delete g && exit 1 # a rejected command is part of the log too
+"$loggia" limit set 800Mbit/s --from west
+"$loggia" members join-token --region east >/dev/null
+reader=$("$loggia" acl principal create reader -o json | jq -er .clientId)
+"$loggia" acl role assign Reader "$reader"
+"$loggia" token create reader --principal "$reader" -o json | jq -er '.secret // .token' >reader.token
+"$loggia" token create revoked -o json >revoked.json
+jq -er '.secret // .token' revoked.json >revoked.token
+"$loggia" token delete "$(jq -er .id revoked.json)"
+"$loggia" operator collect --region west
+save log
+
+rm -r data
+"$loggia" operator restore log/backup --config loggia.yaml
+cp log/data/admin.token data
+start
+publish 2.0.0
+save snapshot
+
+tar --owner=0 --group=0 --sort=name -czf "$archive" log snapshot
