@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/controller/schedule"
 )
 
 // Rotator is the leader's duty for the signing keys.
@@ -25,8 +26,7 @@ const rotateEvery = 10 * time.Minute
 // Run keeps the cluster in signing keys until ctx ends, which is when leadership is lost. The first key is made as soon
 // as the cluster is founded and all its nodes know of keys.
 func (r *Rotator) Run(ctx context.Context) error {
-	for {
-		v, watch := r.Watched()
+	return schedule.Reconciler{Watched: r.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		wait := rotateEvery
 		if c := v.Cluster(); c != nil && command.Needs(command.Header{}, &command.SigningKeyPut{}) <= c.Version {
 			if err := r.step(ctx, v.SigningKeys()); err != nil && ctx.Err() == nil {
@@ -34,13 +34,8 @@ func (r *Rotator) Run(ctx context.Context) error {
 				wait = time.Second
 			}
 		}
-		bounded, cancel := context.WithTimeout(ctx, wait)
-		_ = watch.Wait(bounded) // a change or the time: both mean to look again
-		cancel()
-		if ctx.Err() != nil {
-			return nil
-		}
-	}
+		return wait
+	}}.Run(ctx)
 }
 
 func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {

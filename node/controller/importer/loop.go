@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/node/controller/schedule"
 	"loggia/transfer/buffer"
 )
 
@@ -109,16 +110,10 @@ func (j *job) moved(furthest *int64, done int64) {
 func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
-	for {
-		v, watch := l.o.Watched()
+	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		l.reconcile(ctx, v, &work)
-		bounded, cancel := context.WithTimeout(ctx, lookAt)
-		_ = watch.Wait(bounded) // a change or the time: both mean to look again
-		cancel()
-		if ctx.Err() != nil {
-			return nil
-		}
-	}
+		return lookAt
+	}}.Run(ctx)
 }
 
 // reconcile begins what is wanted and ends what no longer is.

@@ -8,13 +8,13 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/controller/schedule"
 )
 
 // seats keeps the raft configuration what the nodes' seats say. A seat is an operator's committed request (a join
 // token, a promotion); nothing here acts on health (C5).
 func (l *Leader) seats(ctx context.Context) error {
-	for {
-		v, watch := l.o.Watched()
+	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		step, err := l.seat(ctx, v)
 		if err != nil && ctx.Err() == nil {
 			l.o.Logger.Warn("changing the raft configuration failed; it is tried again", "error", err)
@@ -23,13 +23,8 @@ func (l *Leader) seats(ctx context.Context) error {
 		if step || err != nil {
 			wait = time.Second
 		}
-		bounded, cancel := context.WithTimeout(ctx, wait)
-		_ = watch.Wait(bounded) // a change or the time: both mean to look again
-		cancel()
-		if ctx.Err() != nil {
-			return nil
-		}
-	}
+		return wait
+	}}.Run(ctx)
 }
 
 // seat takes one step: one server is changed at a time. It says whether it did.

@@ -12,7 +12,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/backoff"
+	"loggia/node/controller/schedule"
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/status"
@@ -82,12 +82,12 @@ type Loop struct {
 	jobs map[gallery.ReplicaKey]*job
 	left map[gallery.ReplicaKey]time.Time // replicas that are left to other nodes, and since when
 	lone map[gallery.ReplicaKey]time.Time // replicas that are said to have no source, and when to look for one again
-	wake chan struct{}
+	wake schedule.Trigger
 }
 
 // New returns a loop; Run makes it go.
 func New(o Options) *Loop {
-	return &Loop{o: o, jobs: map[gallery.ReplicaKey]*job{}, left: map[gallery.ReplicaKey]time.Time{}, lone: map[gallery.ReplicaKey]time.Time{}, wake: make(chan struct{}, 1)}
+	return &Loop{o: o, jobs: map[gallery.ReplicaKey]*job{}, left: map[gallery.ReplicaKey]time.Time{}, lone: map[gallery.ReplicaKey]time.Time{}, wake: schedule.NewTrigger()}
 }
 
 // Run works until ctx ends, then gives its claims back, so that another node of the region can take
@@ -96,15 +96,11 @@ func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { l.beat(ctx) })
-	for {
-		began := time.Now()
-		view, watch := l.o.Watched()
-		next := l.step(ctx, view, &work)
-		l.calm(ctx, backoff.Calm(began))
-		if err := l.wait(ctx, watch, next); err != nil {
-			return nil
-		}
+	step := func(ctx context.Context, v *state.View) time.Duration {
+		next := l.step(ctx, v, &work)
+		return max(0, next.Sub(l.o.Now())) + 10*time.Millisecond // just after it is due
 	}
+	return schedule.Reconciler{Watched: l.o.Watched, Step: step, Trigger: l.wake, Throttle: true}.Run(ctx)
 }
 
 // step starts jobs for replicas that are due, and says when the next one will be.
@@ -133,44 +129,7 @@ func (l *Loop) end(j *job) {
 }
 
 // Poke makes the loop look again, as when a store has come into service.
-func (l *Loop) Poke() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
-
-// calm waits for the time, or for Poke, which counts for the wait that follows, too.
-func (l *Loop) calm(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-l.wake:
-		l.Poke()
-	case <-ctx.Done():
-	}
-}
-
-// wait blocks until the state that was looked at changes, a job ends, or it is time.
-func (l *Loop) wait(ctx context.Context, watch *state.Watch, until time.Time) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	changed := make(chan error, 1)
-	go func() { changed <- watch.Wait(ctx) }()
-	t := time.NewTimer(max(0, until.Sub(l.o.Now())) + 10*time.Millisecond)
-	defer t.Stop()
-	select {
-	case <-changed:
-	case <-l.wake:
-		cancel()
-		<-changed
-		return nil
-	case <-t.C:
-		cancel()
-		<-changed
-		return nil
-	}
-	return ctx.Err()
-}
+func (l *Loop) Poke() { l.wake.Poke() }
 
 // beat renews this node's claims and tells its progress.
 func (l *Loop) beat(ctx context.Context) {

@@ -1,2 +1,3 @@
-// Package schedule has the repositories of a region's stores seen to when it is due, each by one node at a time.
+// Package schedule holds what controllers share. Reconciler is their loop. Loop builds on it to run a periodic job on each
+// repository of a region, with backoff, and Claims keeps a repository to one job at a time.
 package schedule

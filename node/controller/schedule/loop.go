@@ -8,7 +8,6 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/backoff"
 )
 
 // ErrLater means that a turn is not possible yet, and nothing is wrong.
@@ -40,7 +39,7 @@ const (
 // Loop gives the repositories of this node's stores their turns, one after the other.
 type Loop struct {
 	o    Options
-	wake chan struct{}
+	wake Trigger
 	wait map[gallery.RepositoryKey]pause // of the goroutine of Run
 }
 
@@ -52,58 +51,24 @@ type pause struct {
 
 // New returns a loop; Run makes it go.
 func New(o Options) *Loop {
-	return &Loop{o: o, wake: make(chan struct{}, 1), wait: map[gallery.RepositoryKey]pause{}}
+	return &Loop{o: o, wake: NewTrigger(), wait: map[gallery.RepositoryKey]pause{}}
 }
 
 // Run works until ctx ends.
 func (l *Loop) Run(ctx context.Context) error {
-	for ctx.Err() == nil {
-		began := time.Now()
-		v, watch := l.o.Watched()
-		k, at := l.next(v)
-		if left := at.Sub(l.o.Now()); left > 0 {
-			l.calm(ctx, min(left, backoff.Calm(began)))
-			l.rest(ctx, watch, at.Sub(l.o.Now()))
-			continue
-		}
+	return Reconciler{Watched: l.o.Watched, Step: l.step, Trigger: l.wake, Throttle: true}.Run(ctx)
+}
+
+// Poke makes the loop check for due work, for example after a store has opened.
+func (l *Loop) Poke() { l.wake.Poke() }
+
+func (l *Loop) step(ctx context.Context, v *state.View) time.Duration {
+	k, at := l.next(v)
+	left := at.Sub(l.o.Now())
+	if left <= 0 {
 		l.turn(ctx, k)
 	}
-	return nil
-}
-
-// Poke makes the loop look again, as when a store has come into service.
-func (l *Loop) Poke() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
-
-// calm waits for the time, or for Poke, which counts for the rest that follows, too.
-func (l *Loop) calm(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-l.wake:
-		l.Poke()
-	case <-ctx.Done():
-	}
-}
-
-// rest waits for a change of the state that was looked at, for Poke or for the time: all mean to look again.
-func (l *Loop) rest(ctx context.Context, watch *state.Watch, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	changed := make(chan struct{})
-	go func() {
-		defer close(changed)
-		_ = watch.Wait(ctx)
-	}()
-	select {
-	case <-changed:
-	case <-l.wake:
-		cancel()
-		<-changed
-	}
+	return left
 }
 
 func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey) {

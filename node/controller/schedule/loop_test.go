@@ -21,11 +21,11 @@ func TestPokeEndsTheRest(t *testing.T) {
 		_, watch := machine.New().Watched()
 		began := time.Now()
 		time.AfterFunc(time.Second, l.Poke)
-		l.rest(t.Context(), watch, idle)
+		Reconciler{Trigger: l.wake}.wait(t.Context(), watch, 0, idle)
 		if took := time.Since(began); took != time.Second {
 			t.Errorf("it rested for %s", took)
 		}
-		l.rest(t.Context(), watch, idle)
+		Reconciler{Trigger: l.wake}.wait(t.Context(), watch, 0, idle)
 		if took := time.Since(began); took != time.Second+idle {
 			t.Errorf("unasked it rested until %s", took)
 		}

@@ -1,0 +1,43 @@
+package schedule
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/testing/harness/bubble"
+)
+
+func TestReconcilerWakesOnChangePokeAndTimeout(t *testing.T) {
+	// A step takes 100 ms, so the throttle delays the change at 1 s until 2 s. It does not delay the poke at 2.5 s.
+	for throttle, want := range map[bool][]int64{false: {0, 1000, 2500, 12600}, true: {0, 2000, 2500, 12600}} {
+		bubble.Test(t, func(t *testing.T) {
+			s, trigger, began := state.New(), NewTrigger(), time.Now()
+			time.AfterFunc(time.Second, func() {
+				tx := s.Begin(1, 1, time.Time{})
+				state.Put(tx, &gallery.Region{Name: "a"})
+				if err := tx.Commit(); err != nil {
+					t.Error(err)
+				}
+			})
+			time.AfterFunc(2500*time.Millisecond, trigger.Poke)
+			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+			defer cancel()
+			var steps []int64
+			err := Reconciler{Trigger: trigger, Throttle: throttle,
+				Watched: func() (*state.View, *state.Watch) { return s.View().Watched() },
+				Step: func(_ context.Context, v *state.View) time.Duration {
+					v.Regions()
+					steps = append(steps, time.Since(began).Milliseconds())
+					time.Sleep(100 * time.Millisecond)
+					return 10 * time.Second
+				}}.Run(ctx)
+			if err != nil || !slices.Equal(steps, want) {
+				t.Errorf("throttle %v: steps at %v ms, want %v; error %v", throttle, steps, want, err)
+			}
+		})
+	}
+}
