@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/url"
-	"slices"
 	"time"
 
 	"loggia/fsm/command"
@@ -40,7 +39,7 @@ func (n *Node) ownOrigin(origin string) bool {
 	if h, _, err := net.SplitHostPort(u.Host); err == nil {
 		host = h
 	}
-	return slices.Contains(hosts(n.opts), host)
+	return n.hasHost(host)
 }
 
 // createPrincipal makes a user for whom an outside issuer vouches, at the first login. This node leads.

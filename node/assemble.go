@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
@@ -35,18 +36,21 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	settled := raftclient.NewReads(n.id.Node, n.raft, n.peers, time.Now, n.m.View().Meta().Time)
 	who, rights, sts := n.access(settled)
 	svc := service.New(service.Options{NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
-		Cluster: group{r: n.raft, gossip: n.gossip, ca: n.caHash()}})
+		Cluster: group{r: n.raft, gossip: n.gossip}})
 	r, err := n.newRegional(settled, rights, svc)
 	if err != nil {
 		return err
 	}
 	n.serving, n.caughtUp = r.keeper.Faults, settled.CaughtUp
+	n.reloadStores = r.keeper.ReloadCredentials
+	n.reg.MustRegister(prometheus.CollectorFunc(n.collectCertificateExpiry))
 	n.reg.MustRegister(&gauges{view: n.m.View, leading: n.raft.IsLeader, caughtUp: settled.CaughtUp, region: n.id.Region, live: r.live, uploads: r.uploads.Active},
 		linked(n.peers.Linked))
 
 	board := status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
 		Metadata: svc, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready, Now: n.clock.Now})
-	door := &member.JoinHandler{Propose: n.reports.Propose, Authority: n.cred.Authority, Identity: n.id, Now: time.Now, Log: n.log,
+	door := &member.JoinHandler{Propose: n.reports.Propose, Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
+		Identity: n.id, Now: time.Now, Log: n.log,
 		Admit: func(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
 			return admit(n.m.View(), time.Now(), id, secret, request)
 		}, Version: func() uint32 {
@@ -63,11 +67,12 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	resources := arm.New(arm.Options{State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Link: signer.Sign, Notes: board.Notes, Now: time.Now})
 	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: resources, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
-		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
+		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Keys: n.keyRotation(),
+		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	n.serve(peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers")))
 
 	loops := map[string]func(context.Context) error{
-		"uploads": r.uploads.Run, "certificate": n.cred.Run, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare, "upkeep": n.lead,
+		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare, "upkeep": n.lead,
 	}
 	for name, loop := range r.loops() {
 		loops[name] = n.afterFounding(loop)

@@ -42,6 +42,9 @@ type Node struct {
 	fatal chan error
 	halt  halted
 
+	reloaded     reloadable
+	reloadStores func([]config.Store) error
+
 	cred *member.Credentials
 	port *port.Port
 	m    *machine.Machine
@@ -91,6 +94,10 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 }
 
 func (n *Node) start(ctx context.Context) error {
+	n.reloaded.options.Store(&n.opts)
+	if err := n.loadAPICertificate(n.opts.TLS); err != nil {
+		return err
+	}
 	if err := n.dir.Make(); err != nil {
 		return err
 	}
@@ -101,7 +108,7 @@ func (n *Node) start(ctx context.Context) error {
 		return err
 	}
 	n.log = n.log.With("node", string(n.id.Node)[:8], "region", n.opts.Region)
-	for _, begin := range []func(context.Context) error{n.openDebug, n.openPort, n.openLog, n.openGossip} {
+	for _, begin := range []func(context.Context) error{n.openDebug, n.openPort, n.openLog, n.renewAtStart, n.openGossip} {
 		if err := begin(ctx); err != nil {
 			return err
 		}
@@ -123,16 +130,15 @@ func Restore(o config.Options, version string, from io.Reader, log *slog.Logger)
 
 // who returns the node's identity, which it gets once.
 func (n *Node) who(ctx context.Context, local member.Local) (member.Identity, error) {
+	if err := checkMembership(n.opts); err != nil {
+		return member.Identity{}, err
+	}
 	id, err := n.dir.Load()
 	switch {
-	case err == nil && string(id.Region) != n.opts.Region:
-		return id, fmt.Errorf("region: %q: this directory is a node of region %s; a node never changes its region", n.opts.Region, id.Region)
 	case err == nil || !errors.Is(err, member.ErrNone):
 		return id, err
 	case n.opts.Cluster.Bootstrap:
 		return member.Found(local)
-	case len(n.opts.Cluster.Join) == 0:
-		return id, errors.New("cluster: the node has no state yet: give bootstrap, or join with a token")
 	}
 	token, err := n.opts.JoinToken()
 	if err != nil {
@@ -176,11 +182,11 @@ func (n *Node) openDebug(ctx context.Context) error {
 
 func (n *Node) openPort(ctx context.Context) (err error) {
 	n.m = machine.New()
-	cluster := func() *gallery.Cluster { return n.m.View().Cluster() }
-	if n.cred, err = member.OpenCredentials(n.dir, n.id, hosts(n.opts), cluster, time.Now, n.log); err != nil {
+	if n.cred, err = member.OpenCredentials(n.dir, n.id, time.Now, n.log); err != nil {
 		return err
 	}
-	n.port, err = port.Listen(ctx, n.opts.Listen, port.Options{Credentials: n.cred.Current, Expelled: n.expelled, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
+	n.port, err = port.Listen(ctx, n.opts.Listen, port.Options{Credentials: n.cred.Current, CertificateFor: n.certificateFor,
+		Expelled: n.expelled, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
 	if err != nil {
 		return err
 	}
@@ -302,8 +308,12 @@ func (n *Node) setClock(ctx context.Context, voters []string) {
 }
 
 func (n *Node) openGossip(context.Context) error {
+	keys, err := n.cred.GossipKeys()
+	if err != nil {
+		return err
+	}
 	g, err := gossip.Start(gossip.Options{Node: string(n.id.Node), Cluster: string(n.id.Cluster), Bind: n.opts.Gossip.Listen,
-		Advertise: n.opts.Gossip.Advertise, Key: n.id.Gossip, Meta: gossip.Meta{Region: n.opts.Region, Zone: n.opts.Zone, Address: n.opts.Advertise},
+		Advertise: n.opts.Gossip.Advertise, Key: keys[0], Meta: gossip.Meta{Region: n.opts.Region, Zone: n.opts.Zone, Address: n.opts.Advertise},
 		Output: logbridge.Writer(n.log.With("component", "gossip")), OnFatal: n.die, Transport: n.world.Gossip})
 	if err != nil {
 		return err

@@ -11,10 +11,10 @@ import (
 	"loggia/cluster/consensus"
 	"loggia/cluster/gossip"
 	"loggia/cluster/membership"
+	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
-	"loggia/internal/digest"
 	"loggia/node/controller/leader"
 	"loggia/node/service"
 )
@@ -151,7 +151,6 @@ func (s seats) Transfer(ctx context.Context) error { return s.r.raft.TransferLea
 type group struct {
 	r      *raftlog
 	gossip *gossip.Gossip
-	ca     digest.Digest
 }
 
 func (g group) Leader() (gallery.NodeID, bool) { return g.r.Leader() }
@@ -175,7 +174,15 @@ func (g group) TransferLeadership(ctx context.Context) error {
 func (g group) Alive(id gallery.NodeID) string { return string(g.gossip.State(string(id))) }
 
 func (g group) JoinToken(id gallery.TokenID, secret [32]byte) (string, error) {
-	return membership.Token{CA: g.ca, ID: string(id), Secret: secret}.Format()
+	cluster := g.r.m.View().Cluster()
+	if cluster == nil {
+		return "", &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
+	}
+	ca, err := pki.HashPEM(cluster.CACert)
+	if err != nil {
+		return "", err
+	}
+	return membership.Token{CA: ca, ID: string(id), Secret: secret}.Format()
 }
 
 // stateMachine fits the machine to consensus.

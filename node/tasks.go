@@ -10,7 +10,6 @@ import (
 
 	"loggia/api/authn"
 	"loggia/api/peer"
-	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
@@ -33,18 +32,6 @@ func (n *Node) firstToken(propose func(command.Command) error) error {
 		n.log.Info("cluster founded", "cluster", n.id.Cluster, "token", n.dir.TokenFile())
 	}
 	return err
-}
-
-func (n *Node) caHash() digest.Digest {
-	_, _, ca, err := n.dir.Keys()
-	if err != nil {
-		return digest.Digest{}
-	}
-	h, err := pki.HashPEM(ca)
-	if err != nil {
-		return digest.Digest{}
-	}
-	return h
 }
 
 // mingleEvery is how often a node that hears of fewer members than there are joins gossip anew.

@@ -140,6 +140,8 @@ var table = []Rule{
 	{"PUT", "/v1/distances", distances + "/write", root},
 	{"DELETE", "/v1/distances", distances + "/delete", root},
 	{"POST", "/v1/backup", backups + "/action", root},
+	{"GET", "/v1/keys", "Loggia.Cluster/keys/read", root},
+	{"POST", "/v1/keys/rotate", "Loggia.Cluster/keys/rotate/action", root},
 	{"POST", "/v1/join-tokens", joinTokens + "/write", root},
 	{"GET", "/v1/raft/peers", raft + "/peers/read", root},
 	{"POST", "/v1/raft/transfer", raft + "/transfer/action", root},

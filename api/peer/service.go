@@ -22,6 +22,8 @@ type Service interface {
 	Term() uint64
 	// Understands returns the newest cluster version that the node's binary understands.
 	Understands() uint32
+	// InstalledKeys says which CA and gossip keys the node uses.
+	InstalledKeys() InstalledKeys
 	// ReadIndex returns an index that includes every write acknowledged before the call; this
 	// node must lead (else gallery.ErrNoLeader).
 	ReadIndex(ctx context.Context) (uint64, error)

@@ -12,6 +12,8 @@
 //	GET    /v1/members                                 List[Member]
 //	DELETE /v1/members/{id}
 //	POST   /v1/join-tokens                             JoinTokenRequest -> JoinToken
+//	GET    /v1/keys                                    ClusterKeys
+//	POST   /v1/keys/rotate                             RotateRequest -> ClusterKeys
 //	POST   /v1/backup                                  all that the cluster needs to go on without its nodes, its secrets included
 //	GET    /v1/tokens; POST /v1/tokens                 List[Token]; TokenRequest -> Token
 //	DELETE /v1/tokens/{id}

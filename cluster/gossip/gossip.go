@@ -59,9 +59,10 @@ type Member struct {
 
 // Gossip is a member of the cluster's gossip. It is safe for use by many goroutines.
 type Gossip struct {
-	list *memberlist.Memberlist
-	meta []byte
-	stop func() error // once: memberlist panics when it is told twice
+	list    *memberlist.Memberlist
+	keyring *memberlist.Keyring
+	meta    []byte
+	stop    func() error // once: memberlist panics when it is told twice
 
 	// What the delegate was told. memberlist must not be called from its own callbacks, so
 	// they only write here.
@@ -96,6 +97,7 @@ func Start(o Options) (*Gossip, error) {
 	if g.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("start gossip: %w", err)
 	}
+	g.keyring = conf.Keyring
 	g.stop = sync.OnceValue(func() error {
 		_ = g.list.Leave(leaveTime) // a courtesy: who does not hear of it finds out
 		return g.list.Shutdown()

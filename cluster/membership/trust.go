@@ -3,8 +3,10 @@ package membership
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"loggia/internal/digest"
@@ -13,11 +15,28 @@ import (
 // ErrUntrusted is returned where the other side is not of the token's cluster.
 var ErrUntrusted = errors.New("not the cluster that the join token names")
 
+// pinPrefix starts an ALPN entry that is never negotiated. It tells the server which CA the join token pins,
+// because the server may have several certificates.
+const pinPrefix = "loggia-join-"
+
+// PinnedCA returns the CA that a client configured by Trust expects.
+func PinnedCA(hello *tls.ClientHelloInfo) (digest.Digest, bool) {
+	for _, proto := range hello.SupportedProtos {
+		if text, ok := strings.CutPrefix(proto, pinPrefix); ok {
+			if hash, err := hex.DecodeString(text); err == nil && len(hash) == digest.Size {
+				return digest.Digest(hash), true
+			}
+		}
+	}
+	return digest.Digest{}, false
+}
+
 // Trust returns a TLS configuration that accepts only a server whose chain ends in the CA with
 // that hash: the server shows its CA beside its own certificate.
 func Trust(ca digest.Digest, now func() time.Time) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
+		NextProtos:         []string{"http/1.1", pinPrefix + hex.EncodeToString(ca[:])},
 		InsecureSkipVerify: true, // what follows verifies instead: the CA is known by its hash only
 		VerifyConnection: func(s tls.ConnectionState) error {
 			roots := x509.NewCertPool()
@@ -29,7 +48,8 @@ func Trust(ca digest.Digest, now func() time.Time) *tls.Config {
 				}
 			}
 			if !found {
-				return fmt.Errorf("%w: it does not show the CA with hash %s", ErrUntrusted, ca.Short())
+				return fmt.Errorf("%w: it does not show the CA with hash %s; if the CA was rotated, create a new token",
+					ErrUntrusted, ca.Short())
 			}
 			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
 			if err != nil {

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"net"
 	"net/url"
 	"time"
 
@@ -38,8 +37,11 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make CA key: %w", err)
 	}
+	// The subject is unique, because some trust stores keep one CA per subject and a rotation needs two.
+	number := serial()
+	subject := pkix.Name{CommonName: "Loggia cluster " + cluster, SerialNumber: number.Text(16)}
 	t := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: "Loggia cluster " + cluster}, URIs: []*url.URL{clusterURI(cluster)},
+		SerialNumber: number, Subject: subject, URIs: []*url.URL{clusterURI(cluster)},
 		NotBefore: now.Add(-skew), NotAfter: now.Add(CALife), IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
@@ -97,15 +99,8 @@ func (c *CA) Issue(csrPEM []byte, n Node, hosts []string, now time.Time) ([]byte
 		SerialNumber: serial(), Subject: pkix.Name{CommonName: "Loggia node " + n.ID}, URIs: []*url.URL{nodeURI(n)},
 		NotBefore: now.Add(-skew), NotAfter: now.Add(NodeLife), BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		DNSNames: []string{n.ID},
 	}
-	for _, h := range hosts {
-		if ip := net.ParseIP(h); ip != nil {
-			t.IPAddresses = append(t.IPAddresses, ip)
-		} else if h != "" {
-			t.DNSNames = append(t.DNSNames, h)
-		}
-	}
+	t.DNSNames, t.IPAddresses = alternativeNames(n, hosts)
 	der, err := x509.CreateCertificate(rand.Reader, t, c.cert, csr.PublicKey, c.key)
 	if err != nil {
 		return nil, fmt.Errorf("issue certificate: %w", err)

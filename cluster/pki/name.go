@@ -4,7 +4,9 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -33,11 +35,20 @@ func NodeOf(cert *x509.Certificate) (Node, error) {
 // Verify holds a chain (leaf first) against the authority and returns the node it speaks for.
 // usage is for a server or a client.
 func Verify(chain []*x509.Certificate, ca *x509.Certificate, cluster string, usage x509.ExtKeyUsage, now time.Time) (Node, error) {
+	return VerifyAny(chain, []*x509.Certificate{ca}, cluster, usage, now)
+}
+
+// VerifyAny is like Verify, but accepts a certificate from any of the authorities.
+func VerifyAny(chain, authorities []*x509.Certificate, cluster string, usage x509.ExtKeyUsage, now time.Time) (Node, error) {
 	if len(chain) == 0 {
 		return Node{}, fmt.Errorf("%w: none was shown", ErrPeer)
 	}
 	roots := x509.NewCertPool()
-	roots.AddCert(ca)
+	for _, ca := range authorities {
+		if ca != nil {
+			roots.AddCert(ca)
+		}
+	}
 	if _, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
 		return Node{}, fmt.Errorf("%w: %w", ErrPeer, err)
 	}
@@ -51,4 +62,23 @@ func Verify(chain []*x509.Certificate, ca *x509.Certificate, cluster string, usa
 // RenewAt is when a certificate's owner asks for a new one.
 func RenewAt(cert *x509.Certificate) time.Time {
 	return cert.NotBefore.Add(cert.NotAfter.Sub(cert.NotBefore) * 2 / 3)
+}
+
+func alternativeNames(n Node, hosts []string) (names []string, addresses []net.IP) {
+	names = []string{n.ID}
+	for _, host := range hosts {
+		if ip := net.ParseIP(host); ip != nil {
+			addresses = append(addresses, ip)
+		} else if host != "" {
+			names = append(names, host)
+		}
+	}
+	return names, addresses
+}
+
+// HasHosts reports whether a node's certificate was issued for exactly these hosts.
+func HasHosts(cert *x509.Certificate, hosts []string) bool {
+	n, err := NodeOf(cert)
+	names, addresses := alternativeNames(n, hosts)
+	return err == nil && slices.Equal(names, cert.DNSNames) && slices.EqualFunc(addresses, cert.IPAddresses, net.IP.Equal)
 }

@@ -21,6 +21,7 @@ var ErrSeal = errors.New("sealed key")
 const (
 	purposeCA      = "loggia CA key 1"
 	purposeSigning = "loggia signing key 1"
+	purposeGossip  = "loggia gossip key 1"
 )
 
 // sealer derives the key of AES-256-GCM from the cluster's secret (HKDF, RFC 5869).
@@ -100,4 +101,12 @@ func Unseal(certPEM, sealed, secret []byte) (*CA, error) {
 		return nil, err
 	}
 	return &CA{cert, key}, nil
+}
+
+// SealGossipKey encrypts a gossip key with the cluster secret.
+func SealGossipKey(key, secret []byte) ([]byte, error) { return seal(secret, purposeGossip, key, nil) }
+
+// OpenGossipKey decrypts the result of SealGossipKey.
+func OpenGossipKey(sealed, secret []byte) ([]byte, error) {
+	return open(secret, purposeGossip, sealed, nil)
 }

@@ -34,6 +34,8 @@ type Credentials struct {
 	Cert    tls.Certificate // the node's, with the CA behind it
 	CA      *x509.Certificate
 	Cluster string
+	// OtherCAs are trusted in addition to CA during a rotation.
+	OtherCAs []*x509.Certificate
 }
 
 // Options is what a Port needs.
@@ -43,6 +45,8 @@ type Options struct {
 	Now         func() time.Time
 	Log         *slog.Logger
 	Network     Network
+	// CertificateFor selects the certificate for an HTTP client. If it is nil or returns nil, the node's is used.
+	CertificateFor func(*tls.ClientHelloInfo) *tls.Certificate
 }
 
 // Network makes streams. The zero value is the machine's.
@@ -173,7 +177,12 @@ func (p *Port) serverConfig() *tls.Config {
 					conf.SessionTicketsDisabled = true // nothing comes over a new connection unasked
 					conf.ClientAuth = tls.RequireAnyClientCert
 					conf.VerifyConnection = p.verify(cr, x509.ExtKeyUsageClientAuth, "")
-					break
+					return conf, nil
+				}
+			}
+			if p.o.CertificateFor != nil {
+				if cert := p.o.CertificateFor(h); cert != nil {
+					conf.Certificates = []tls.Certificate{*cert}
 				}
 			}
 			return conf, nil
@@ -184,7 +193,8 @@ func (p *Port) serverConfig() *tls.Config {
 // verify accepts nodes of the cluster; want "" accepts any of them.
 func (p *Port) verify(cr Credentials, usage x509.ExtKeyUsage, want string) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
-		n, err := pki.Verify(s.PeerCertificates, cr.CA, cr.Cluster, usage, p.o.Now())
+		authorities := append([]*x509.Certificate{cr.CA}, cr.OtherCAs...)
+		n, err := pki.VerifyAny(s.PeerCertificates, authorities, cr.Cluster, usage, p.o.Now())
 		if err == nil && want != "" && n.ID != want {
 			err = fmt.Errorf("%w: is node %s, want %s", pki.ErrPeer, n.ID, want)
 		}

@@ -184,6 +184,7 @@ func (c *cli) operatorCommand() *cobra.Command {
 			return cl.Promote(cmd.Context(), args[0])
 		})},
 	)
+	cmd.AddCommand(c.caCommand(), c.gossipKeyCommand())
 	cmd.AddCommand(raft, c.collectCommand(), c.recoverCommand(), c.backupCommand(), c.restoreCommand())
 	return cmd
 }

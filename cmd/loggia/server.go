@@ -7,8 +7,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
 	"runtime/debug"
 	"sync"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -20,14 +22,12 @@ import (
 func (c *cli) serverCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "server", Short: "Run a region node", Args: cobra.NoArgs,
 		Long: `Run the daemon of one region node until it is told to stop (SIGTERM). Options come from flags, then
-from the environment (LOGGIA_SERVER_...), then from the file, then from defaults.`}
+from the environment (LOGGIA_SERVER_...), then from the file, then from defaults.
+
+SIGHUP reloads the log level, host names, certificates and store credentials.`}
 	options := serverOptions(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o, err := options()
-		if err != nil {
-			return usageError{err}
-		}
-		return serve(cmd.Context(), o, c.err)
+		return serve(cmd.Context(), options, c.err)
 	}
 	return cmd
 }
@@ -48,9 +48,18 @@ func serverOptions(cmd *cobra.Command) func() (config.Options, error) {
 }
 
 // serve runs a node until ctx ends or the node must stop.
-func serve(ctx context.Context, o config.Options, out io.Writer) error {
+func serve(ctx context.Context, load func() (config.Options, error), out io.Writer) error {
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, syscall.SIGHUP) // one that arrives during startup is handled afterwards
+	defer signal.Stop(hangup)
+	o, err := load()
+	if err != nil {
+		return usageError{err}
+	}
 	debug.SetMemoryLimit(int64(o.Memory.Limit))
-	log := logger(o.Log, out)
+	var level slog.LevelVar
+	level.Set(logLevel(o.Log))
+	log := newLogger(o.Log.Format, &level, out)
 	n, err := node.Start(ctx, o, version, log)
 	if err != nil {
 		return err
@@ -61,23 +70,52 @@ func serve(ctx context.Context, o config.Options, out io.Writer) error {
 	defer end()
 	aside.Go(func() { keepRoom(watched, int64(o.Memory.Limit), log) })
 	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise)
-	select {
-	case <-ctx.Done():
-		log.Info("stopping: leadership and claims are handed over first")
-		return n.Stop()
-	case err := <-n.Fatal():
-		// What the node has on disk may no longer be what it says: nothing more is written.
-		return fmt.Errorf("the node stopped itself: %w", err)
+	for {
+		select {
+		case <-hangup:
+			reload(n, load, &level, log)
+		case <-ctx.Done():
+			log.Info("stopping: leadership and claims are handed over first")
+			return n.Stop()
+		case err := <-n.Fatal():
+			// What the node has on disk may no longer be what it says: nothing more is written.
+			return fmt.Errorf("the node stopped itself: %w", err)
+		}
 	}
 }
 
-func logger(o config.Log, out io.Writer) *slog.Logger {
+// reload reads the configuration again and applies what can change while the node runs.
+func reload(n *node.Node, load func() (config.Options, error), level *slog.LevelVar, log *slog.Logger) {
+	var needRestart []string
+	o, err := load()
+	if err == nil {
+		needRestart, err = n.Reload(o)
+	}
+	if err != nil {
+		log.Error("reload failed; the node keeps running", "error", err)
+		return
+	}
+	level.Set(min(logLevel(o.Log), slog.LevelInfo)) // the outcome is logged at any level
+	if len(needRestart) > 0 {
+		log.Warn("some changed settings need a restart", "keys", needRestart)
+	}
+	log.Info("configuration reloaded", "log_level", o.Log.Level)
+	level.Set(logLevel(o.Log))
+}
+
+func logger(o config.Log, out io.Writer) *slog.Logger { return newLogger(o.Format, logLevel(o), out) }
+
+func logLevel(o config.Log) slog.Level {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(o.Level)); err != nil {
-		level = slog.LevelInfo
+		return slog.LevelInfo
 	}
+	return level
+}
+
+func newLogger(format string, level slog.Leveler, out io.Writer) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
-	if o.Format == "json" {
+	if format == "json" {
 		return slog.New(slog.NewJSONHandler(out, opts))
 	}
 	return slog.New(slog.NewTextHandler(out, opts))

@@ -104,6 +104,8 @@ const (
 	KindDistancePut    Kind = 220
 	KindDistanceRemove Kind = 221
 
+	KindClusterSetKeys Kind = 240
+
 	KindStoreDrain     Kind = 250
 	KindStoresServed   Kind = 251
 	KindReplicaDamaged Kind = 252

@@ -22,6 +22,7 @@ var handlers = map[command.Kind]handler{
 	command.KindClusterInit:           of(clusterInit),
 	command.KindClusterSetVersion:     of(clusterSetVersion),
 	command.KindClusterSetCollection:  of(clusterSetCollection),
+	command.KindClusterSetKeys:        of(clusterSetKeys),
 	command.KindClusterSetGeneration:  of(clusterSetGeneration),
 	command.KindRegionPut:             of(regionPut),
 	command.KindRegionRemove:          of(regionRemove),

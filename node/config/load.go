@@ -41,6 +41,8 @@ func Settings() []Setting {
 		{"listen", "host:port of the one TLS port", text(func(o *Options) *string { return &o.Listen })},
 		{"advertise", "host:port where others reach this node", text(func(o *Options) *string { return &o.Advertise })},
 		{"host", "further name or IP for the node's certificate, comma separated", func(o *Options, v string) error { o.Hosts = textinput.List(v); return nil }},
+		{"tls-cert-file", "your own certificate chain for API clients, PEM", text(func(o *Options) *string { return &o.TLS.CertFile })},
+		{"tls-key-file", "key of --tls-cert-file, PEM", text(func(o *Options) *string { return &o.TLS.KeyFile })},
 		{"gossip-listen", "host:port of gossip", text(func(o *Options) *string { return &o.Gossip.Listen })},
 		{"gossip-advertise", "host:port where others reach gossip", text(func(o *Options) *string { return &o.Gossip.Advertise })},
 		{"bootstrap", "make a new cluster of this one node (true or false)", func(o *Options, v string) (err error) {

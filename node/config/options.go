@@ -24,6 +24,7 @@ type Options struct {
 	Listen    string   `yaml:"listen"`    // host:port of the one TLS port
 	Advertise string   `yaml:"advertise"` // host:port where others reach it; default Listen
 	Hosts     []string `yaml:"hosts"`     // further names and IPs for the node's certificate
+	TLS       TLS      `yaml:"tls"`
 	Gossip    Gossip   `yaml:"gossip"`
 	Cluster   Cluster  `yaml:"cluster"`
 	Stores    []Store  `yaml:"stores"`
@@ -92,6 +93,12 @@ type API struct {
 	// URL is the origin under which clients reach the cluster, where that is not what they put into the Host
 	// header: "https://gallery.example.org". Links in answers begin with it.
 	URL string `yaml:"url"`
+}
+
+// TLS names the operator's own certificate for API clients. Nodes always use the cluster's CA with each other.
+type TLS struct {
+	CertFile string `yaml:"cert_file"` // PEM: the certificate, then its intermediates
+	KeyFile  string `yaml:"key_file"`  // PEM, unencrypted
 }
 
 // Gossip is where memberlist listens.
@@ -244,6 +251,9 @@ func (o *Options) Validate() error {
 	}
 	if o.Cluster.Bootstrap && len(o.Cluster.Join) > 0 {
 		bad("cluster", "bootstrap and join exclude each other")
+	}
+	if (o.TLS.CertFile == "") != (o.TLS.KeyFile == "") {
+		bad("tls", "cert_file and key_file must be set together")
 	}
 	if o.Cluster.Token != "" && o.Cluster.TokenFile != "" {
 		bad("cluster", "token and token_file exclude each other")

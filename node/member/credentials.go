@@ -1,121 +1,184 @@
 package member
 
 import (
-	"context"
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/cluster/port"
 	"loggia/gallery"
+	"loggia/internal/digest"
 )
 
-// Credentials is safe for use by many goroutines.
+// Credentials keeps the node's certificate valid and in step with the cluster's CA. It is safe for concurrent use.
 type Credentials struct {
-	dir     Dir
-	id      Identity
-	hosts   []string
-	cluster func() *gallery.Cluster // nil before the cluster is founded
-	now     func() time.Time
-	log     *slog.Logger
+	dir Dir
+	id  Identity
+	now func() time.Time
+	log *slog.Logger
 
-	mu   sync.RWMutex
-	cred port.Credentials
-	leaf *x509.Certificate
+	updating sync.Mutex // serializes Update
+	current  atomic.Pointer[nodeKeys]
 }
 
-// OpenCredentials reads the node's keys.
-func OpenCredentials(dir Dir, id Identity, hosts []string, cluster func() *gallery.Cluster, now func() time.Time, log *slog.Logger) (*Credentials, error) {
-	h := &Credentials{dir: dir, id: id, hosts: hosts, cluster: cluster, now: now, log: log}
-	return h, h.load()
+// nodeKeys is immutable once it is published.
+type nodeKeys struct {
+	keyring           Keyring
+	cert, key, bundle []byte           // PEM, as on disk
+	credentials       port.Credentials // Cert.Leaf is nil if the files are unusable
+	// previous is issued by the previous CA, for nodes whose join token pins that CA.
+	previous *tls.Certificate
 }
 
-func (h *Credentials) load() error {
-	cert, key, ca, err := h.dir.Keys()
+// OpenCredentials reads the key files. It tolerates a missing or damaged certificate, which Update replaces.
+func OpenCredentials(dir Dir, id Identity, now func() time.Time, log *slog.Logger) (*Credentials, error) {
+	keyring, err := dir.loadKeyring()
 	if err != nil {
-		return fmt.Errorf("node keys: %w", err)
+		return nil, err
 	}
-	// The CA goes along with the chain: a node that joins knows it by its hash only.
-	pair, err := tls.X509KeyPair(append(append([]byte(nil), cert...), ca...), key)
-	if err != nil {
-		return fmt.Errorf("node keys: %w", err)
+	keys := &nodeKeys{keyring: keyring}
+	keys.cert, keys.key, keys.bundle, err = dir.Keys()
+	if err = errors.Join(err, keys.parse(id.Cluster)); err != nil {
+		log.Warn("the node's certificate files are unusable and will be replaced", "error", err)
 	}
-	root, err := pki.ParseCert(ca)
+	c := &Credentials{dir: dir, id: id, now: now, log: log}
+	c.current.Store(keys)
+	return c, nil
+}
+
+// parse fills in the credentials from the PEM fields.
+func (k *nodeKeys) parse(cluster gallery.ClusterID) error {
+	roots, err := pki.ParseBundle(k.bundle)
 	if err != nil {
 		return err
 	}
-	leaf, err := pki.ParseCert(cert)
+	pair, err := tls.X509KeyPair(k.cert, k.key)
 	if err != nil {
 		return err
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.cred, h.leaf = port.Credentials{Cert: pair, CA: root, Cluster: string(h.id.Cluster)}, leaf
+	pair.Certificate = append(pair.Certificate, roots[0].Raw) // a joining node knows only the CA's hash
+	k.credentials = port.Credentials{Cert: pair, CA: roots[0], OtherCAs: roots[1:], Cluster: string(cluster)}
 	return nil
 }
 
-// Current returns what the node shows now.
-func (h *Credentials) Current() port.Credentials {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	return h.cred
-}
+// Current returns the node's certificate and the CAs that it trusts.
+func (c *Credentials) Current() port.Credentials { return c.current.Load().credentials }
 
-// Authority opens the cluster's CA with the node's secret.
-func (h *Credentials) Authority() (*pki.CA, error) {
-	c := h.cluster()
-	if c == nil {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not founded yet"}
+// Keyring returns the cluster keys that the node has stored.
+func (c *Credentials) Keyring() Keyring { return c.current.Load().keyring }
+
+// GossipKeys returns the gossip keys, the one to encrypt with first.
+func (c *Credentials) GossipKeys() ([][]byte, error) { return c.Keyring().gossipKeys(c.id) }
+
+// JoinCertificate returns the certificate for a node that joins with a token, and nil for any other client.
+func (c *Credentials) JoinCertificate(hello *tls.ClientHelloInfo) *tls.Certificate {
+	pinned, ok := membership.PinnedCA(hello)
+	if !ok {
+		return nil
 	}
-	return pki.Unseal(c.CACert, c.CAKey, h.id.Secret)
+	keys := c.current.Load()
+	if keys.previous != nil && digest.Of(keys.previous.Certificate[1]) == pinned {
+		return keys.previous
+	}
+	return &keys.credentials.Cert
 }
 
-// check is how often the certificate's age is looked at.
-const check = time.Hour
-
-// Run renews the certificate when two thirds of its life have passed, until ctx ends.
-func (h *Credentials) Run(ctx context.Context) error {
-	t := time.NewTicker(check)
-	defer t.Stop()
-	for {
-		h.mu.RLock()
-		now := h.now()
-		due := now.After(pki.RenewAt(h.leaf)) || now.Before(h.leaf.NotBefore) // made with a clock that was ahead
-		h.mu.RUnlock()
-		if due {
-			if err := h.renew(); err != nil {
-				h.log.Error("the node's certificate was not renewed; it is tried again", "error", err)
-			} else {
-				h.log.Info("the node's certificate was renewed")
-			}
-		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return nil
+// Update adopts the cluster's keys if they are newer, and reissues the certificate if necessary. It needs no
+// other node. cluster may be nil. After an error the node continues with the keys that it had.
+func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
+	c.updating.Lock()
+	defer c.updating.Unlock()
+	keys := *c.current.Load()
+	if cluster != nil && keyringOf(cluster).newerThan(keys.keyring) {
+		keys.keyring, keys.previous = keyringOf(cluster), nil
+		if err := c.dir.saveKeyring(keys.keyring); err != nil {
+			return err
 		}
 	}
+	if reason := c.reissueReason(&keys, hosts); reason != "" {
+		if err := c.reissue(&keys, hosts); err != nil {
+			return fmt.Errorf("reissue the node's certificate (%s): %w", reason, err)
+		}
+		c.log.Info("node certificate reissued", "reason", reason, "expires", keys.credentials.Cert.Leaf.NotAfter)
+	}
+	if ca := keys.keyring.CA.Previous; ca != nil && keys.previous == nil {
+		var err error
+		if keys.previous, err = c.issueChain(ca, hosts); err != nil {
+			return fmt.Errorf("issue a certificate from the previous CA: %w", err)
+		}
+	}
+	c.current.Store(&keys)
+	return nil
 }
 
-func (h *Credentials) renew() error {
-	ca, err := h.Authority()
+// reissueReason says why the certificate must be replaced, or returns "".
+func (c *Credentials) reissueReason(keys *nodeKeys, hosts []string) string {
+	leaf, now := keys.credentials.Cert.Leaf, c.now()
+	switch {
+	case leaf == nil:
+		return "unusable files"
+	case now.After(leaf.NotAfter):
+		return "expired"
+	case now.After(pki.RenewAt(leaf)):
+		return "renewal due"
+	case now.Before(leaf.NotBefore):
+		return "issued while the clock was ahead"
+	case keys.keyring.CA.Active != nil && !bytes.Equal(keys.bundle, keys.keyring.bundle()),
+		!issuedBy(leaf, keys.credentials.CA):
+		return "CA rotation"
+	case !pki.HasHosts(leaf, hosts):
+		return "host names changed"
+	}
+	return ""
+}
+
+func issuedBy(leaf, ca *x509.Certificate) bool {
+	return bytes.Equal(leaf.AuthorityKeyId, ca.SubjectKeyId)
+}
+
+func (c *Credentials) reissue(keys *nodeKeys, hosts []string) error {
+	ca, err := keys.keyring.authority(c.id.Secret)
 	if err != nil {
 		return err
 	}
+	if keys.cert, keys.key, err = c.issue(ca, hosts); err != nil {
+		return err
+	}
+	keys.bundle, keys.previous = keys.keyring.bundle(), nil
+	if err := keys.parse(c.id.Cluster); err != nil {
+		return err
+	}
+	return c.dir.SaveKeys(keys.cert, keys.key, keys.bundle)
+}
+
+func (c *Credentials) issue(ca *pki.CA, hosts []string) (cert, key []byte, err error) {
 	key, csr, err := pki.NewKey()
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	cert, err := ca.Issue(csr, pki.Node{Cluster: string(h.id.Cluster), ID: string(h.id.Node)}, h.hosts, h.now())
+	cert, err = ca.Issue(csr, pki.Node{Cluster: string(c.id.Cluster), ID: string(c.id.Node)}, hosts, c.now())
+	return cert, key, err
+}
+
+// issueChain returns a new certificate followed by its CA.
+func (c *Credentials) issueChain(sealed *gallery.SealedKey, hosts []string) (*tls.Certificate, error) {
+	ca, err := pki.Unseal(sealed.Cert, sealed.Key, c.id.Secret)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := h.dir.SaveKeys(cert, key, ca.CertPEM()); err != nil {
-		return err
+	cert, key, err := c.issue(ca, hosts)
+	if err != nil {
+		return nil, err
 	}
-	return h.load()
+	pair, err := tls.X509KeyPair(slices.Concat(cert, sealed.Cert), key)
+	return &pair, err
 }

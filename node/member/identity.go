@@ -2,12 +2,14 @@
 package member
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -22,7 +24,7 @@ type Identity struct {
 	Generation uint64             `json:"generation"`
 	Region     gallery.RegionName `json:"region"`
 	Secret     []byte             `json:"secret"`          // of the cluster: unseals its CA key
-	Gossip     []byte             `json:"gossip"`          // key of gossip
+	Gossip     []byte             `json:"gossip"`          // the gossip key until its first rotation
 	Bootstrap  bool               `json:"bootstrap"`       // it founds its cluster, and that is not done yet
 	Began      bool               `json:"began,omitempty"` // it has had a log
 }
@@ -70,14 +72,16 @@ func (d Dir) Save(id Identity) error {
 	return atomicfile.Write(d.path(file), b, 0o600)
 }
 
-// SaveKeys keeps the node's certificate, its key and the cluster's CA, all PEM.
+// SaveKeys stores the node's certificate, its key and the trusted CAs, all PEM. The key file also holds the
+// certificate, so that one rename replaces the pair. The certificate file is a copy for tools and older releases.
 func (d Dir) SaveKeys(cert, key, ca []byte) error {
-	for name, b := range map[string][]byte{keyFile: key, certFile: cert, caFile: ca} {
-		if err := atomicfile.Write(d.path(name), b, 0o600); err != nil {
-			return err
-		}
+	if err := atomicfile.Write(d.path(caFile), ca, 0o600); err != nil {
+		return err
 	}
-	return nil
+	if err := atomicfile.Write(d.path(keyFile), slices.Concat(key, cert), 0o600); err != nil {
+		return err
+	}
+	return atomicfile.Write(d.path(certFile), cert, 0o600)
 }
 
 // Keys reads what SaveKeys wrote.
@@ -87,7 +91,11 @@ func (d Dir) Keys() (cert, key, ca []byte, err error) {
 		err = errors.Join(err, e)
 		return b
 	}
-	cert, key, ca = read(certFile), read(keyFile), read(caFile)
+	key, ca = read(keyFile), read(caFile)
+	if i := bytes.Index(key, []byte("-----BEGIN CERTIFICATE-----")); i >= 0 {
+		return key[i:], key[:i:i], ca, err
+	}
+	cert = read(certFile)
 	return cert, key, ca, err
 }
 

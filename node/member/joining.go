@@ -43,6 +43,7 @@ type JoinResponse struct {
 	CA         string            `json:"ca"`   // PEM
 	Secret     []byte            `json:"secret"`
 	Gossip     []byte            `json:"gossip"`
+	Keyring    Keyring           `json:"keyring,omitzero"` // absent if the leader runs an older release
 }
 
 // Local is what a node says of itself when it founds or joins.
@@ -75,7 +76,7 @@ func random(n int) []byte {
 // the log takes ClusterInit.
 func Found(l Local) (Identity, error) {
 	id := Identity{Node: gallery.NodeID(NewID()), Cluster: gallery.ClusterID(NewID()), Generation: 1,
-		Region: l.Node.Region, Secret: random(pki.SecretSize), Gossip: random(32), Bootstrap: true}
+		Region: l.Node.Region, Secret: random(pki.SecretSize), Gossip: random(gossipKeySize), Bootstrap: true}
 	ca, err := pki.NewCA(string(id.Cluster), l.Now())
 	if err != nil {
 		return id, err
@@ -93,6 +94,10 @@ func Found(l Local) (Identity, error) {
 		return id, err
 	}
 	if err := l.Dir.SaveKeys(cert, key, ca.CertPEM()); err != nil {
+		return id, err
+	}
+	cluster := &gallery.Cluster{Generation: id.Generation, CACert: ca.CertPEM(), CAKey: sealed}
+	if err := l.Dir.saveKeyring(keyringOf(cluster)); err != nil {
 		return id, err
 	}
 	if err := l.Dir.SaveSealed(sealed); err != nil {
@@ -181,6 +186,9 @@ func ask(ctx context.Context, client *http.Client, addr string, body []byte) (Jo
 
 func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error) {
 	id := Identity{Node: n.ID, Cluster: a.Cluster, Generation: a.Generation, Region: n.Region, Secret: a.Secret, Gossip: a.Gossip}
+	if err := l.Dir.saveKeyring(a.Keyring); err != nil {
+		return id, err
+	}
 	if err := l.Dir.SaveKeys([]byte(a.Cert), key, []byte(a.CA)); err != nil {
 		return id, err
 	}
@@ -189,8 +197,8 @@ func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error
 
 // JoinHandler takes new nodes in, on the leader.
 type JoinHandler struct {
-	Propose   func(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
-	Authority func() (*pki.CA, error)
+	Propose func(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
+	Cluster func() *gallery.Cluster // not nil once Admit has accepted a token
 	// Admit says which seat a token gives, or refuses: nothing is proposed or signed for who has none. request is the id under which the log remembers
 	// this very request, whose token may be used up by then. The log checks the token itself, too.
 	Admit    func(token gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error)
@@ -233,7 +241,7 @@ func (d *JoinHandler) take(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	if v := d.Version(); in.Knows < v { // it would stop at the first entry that it does not understand
 		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join", Message: fmt.Sprintf("the cluster has version %d, and this release of Loggia understands %d: install the release of the other nodes", v, in.Knows)}
 	}
-	ca, err := d.Authority()
+	ca, err := keyringOf(d.Cluster()).authority(d.Identity.Secret)
 	if err != nil {
 		return JoinResponse{}, err
 	}
@@ -251,5 +259,5 @@ func (d *JoinHandler) take(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	}
 	d.Log.Info("node joined", "node", in.Node.ID, "region", in.Node.Region, "seat", in.Node.Seat)
 	return JoinResponse{Cluster: d.Identity.Cluster, Generation: d.Identity.Generation, Cert: string(cert), CA: string(ca.CertPEM()),
-		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip}, nil
+		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip, Keyring: keyringOf(d.Cluster())}, nil
 }

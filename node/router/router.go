@@ -18,6 +18,7 @@ import (
 	"loggia/api/backup"
 	"loggia/api/check"
 	"loggia/api/data"
+	"loggia/api/keys"
 	"loggia/api/links"
 	"loggia/api/manage"
 	"loggia/api/peer"
@@ -69,6 +70,7 @@ type Options struct {
 	Azure    azure.Options // of Resource Manager; what is the front's own is filled in here
 	Check    check.Service
 	Backup   backup.Service
+	Keys     keys.Service
 	// Nodes lists the nodes of a region, those first that are likely to answer.
 	Nodes   func(gallery.RegionName) []gallery.NodeID
 	Metrics http.Handler
@@ -89,13 +91,14 @@ func New(o Options) *Front {
 	forward, current := f.forward(refuse), f.current(refuse)
 	inner := http.NewServeMux()
 	guard := authz.New(o.Access, o.Names, refuse)
+	rotation := keys.Handler(o.Keys, guard, forward, o.Log)
 	backups := backup.Handler(o.Backup, guard, o.Log)
 	stats := status.Handler(o.Status, o.Metrics, guard, o.Log)
 	content := data.Handler(o.Uploads, o.Disks, guard, o.Log)
 	meta := manage.Handler(o.Service, guard, forward, o.Log)
 	checks := check.Handler(o.Check, guard, f.regional(refuse), o.Log)
 	for pattern, h := range map[string]http.Handler{
-		"/v1/regions/{region}/verify": checks, "/v1/backup": backups,
+		"/v1/regions/{region}/verify": checks, "/v1/backup": backups, "/v1/keys": rotation, "/v1/keys/rotate": rotation,
 		"/metrics": stats, "/v1/status": stats, "/v1/events": stats, "/v1/galleries/{g}/images/{i}/versions/{v}/status": stats,
 		"/v1/uploads": content, "/v1/uploads/": content, "/v1/galleries/{g}/images/{i}/versions/{v}/disks/": content,
 		"/v1/": meta,

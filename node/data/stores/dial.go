@@ -5,7 +5,6 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/filesystem"
-	"loggia/blobstore/s3"
 	"loggia/node/config"
 )
 
@@ -19,7 +18,7 @@ func (k *Keeper) dial(c config.Store, sum blobstore.Checksum) (blobstore.Store, 
 	}
 	o := c.S3.Options()
 	o.Checksum = sum
-	s, err := s3.Open(o)
+	s, err := k.s3Clients.open(c.Name, o)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", c.Name, err)
 	}

@@ -46,7 +46,8 @@ type Options struct {
 
 // Keeper is safe for use by many goroutines.
 type Keeper struct {
-	o Options
+	o         Options
+	s3Clients s3Clients
 
 	mu     sync.Mutex
 	faults map[string]string                // by store name: why it is not in service yet

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"crypto/sha256"
+	"encoding/pem"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/internal/textinput"
+)
+
+func (c *cli) caCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "ca", Short: "Inspect and rotate the cluster's certificate authority",
+		Long: `Rotate the CA without downtime: prepare a new one, install the exported bundle on every client,
+activate the new CA, then retire the old one.`,
+		Example: `  loggia operator ca prepare
+  loggia operator ca export > bundle.crt    # install it on every client
+  loggia operator ca activate --cacert bundle.crt
+  loggia operator ca retire --cacert bundle.crt`}
+	cmd.AddCommand(
+		c.keyStatusCommand("status", "Show the trusted CAs and each node's certificate",
+			"  loggia operator ca status", c.printCAs),
+		c.keyStatusCommand("export", "Print the trusted CAs in PEM, for LOGGIA_CACERT",
+			"  loggia operator ca export > bundle.crt", c.printBundle),
+		c.caStepCommand(v1.RotatePrepare, "Create a new CA that nodes trust but do not use yet"),
+		c.caStepCommand(v1.RotateActivate, "Reissue all node certificates from the new CA; clients must trust it by now"),
+		c.caStepCommand(v1.RotateRetire, "Stop trusting the old CA, and the join tokens that pin it"),
+		c.caStepCommand(v1.RotateAbort, "Discard a CA that was prepared but not activated"),
+	)
+	return cmd
+}
+
+func (c *cli) keyStatusCommand(use, short, example string, show func(v1.ClusterKeys) error) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Example: example, Args: cobra.NoArgs,
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			keys, err := cl.ClusterKeys(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return show(keys)
+		})}
+}
+
+func (c *cli) caStepCommand(step, short string) *cobra.Command {
+	return &cobra.Command{Use: step, Short: short, Example: "  loggia operator ca " + step, Args: cobra.NoArgs,
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			if step == v1.RotateActivate {
+				keys, err := cl.ClusterKeys(cmd.Context())
+				if err != nil {
+					return err
+				}
+				if err := c.checkTrustsNextCA(keys); err != nil {
+					return err
+				}
+			}
+			keys, err := cl.RotateKey(cmd.Context(), v1.RotateRequest{Key: v1.RotateCA, Step: step})
+			if err != nil {
+				return err
+			}
+			return c.printCAs(keys)
+		})}
+}
+
+// checkTrustsNextCA keeps operators from locking themselves out with a CA file that has only the old CA.
+func (c *cli) checkTrustsNextCA(keys v1.ClusterKeys) error {
+	if c.cacert == "" || keys.CAPhase != v1.RotationPrepared {
+		return nil
+	}
+	text, err := textinput.ReadFile(c.cacert)
+	if err != nil {
+		return err
+	}
+	trusted := map[string]bool{}
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		for _, ca := range keys.CAs {
+			if ca.Fingerprint == fmt.Sprintf("%x", sha256.Sum256(block.Bytes)) {
+				trusted[ca.Role] = true
+			}
+		}
+	}
+	if trusted["active"] && !trusted["next"] {
+		return usageError{fmt.Errorf(`--cacert: %s lacks the new CA, so this client would lose access; `+
+			`run "loggia operator ca export > bundle.crt" and install that file on every client first`, c.cacert)}
+	}
+	return nil
+}
+
+func (c *cli) gossipKeyCommand() *cobra.Command {
+	const example = "  loggia operator gossip-key rotate"
+	cmd := &cobra.Command{Use: "gossip-key", Short: "Rotate the key that encrypts gossip", Example: example}
+	show := func(keys v1.ClusterKeys) error {
+		return c.printKeys(keys, table{rows: [][]string{{"Gossip key rotation: " + keys.GossipPhase}}})
+	}
+	rotate := func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		keys, err := cl.ClusterKeys(cmd.Context())
+		if err != nil {
+			return err
+		}
+		steps := []string{v1.RotatePrepare, v1.RotateActivate, v1.RotateRetire}
+		if keys.GossipPhase == v1.RotationActivated {
+			steps = []string{v1.RotateRetire}
+		}
+		for _, step := range steps {
+			if keys, err = cl.RotateKey(cmd.Context(), v1.RotateRequest{Key: v1.RotateGossip, Step: step}); err != nil {
+				return err
+			}
+		}
+		return c.printKeys(keys, table{rows: [][]string{{"The gossip key was replaced."}}})
+	}
+	cmd.AddCommand(
+		c.keyStatusCommand("status", "Show whether a rotation is in progress", "  loggia operator gossip-key status", show),
+		&cobra.Command{Use: "rotate", Short: "Replace the gossip key on all nodes, or resume an interrupted rotation",
+			Example: example, Args: cobra.NoArgs, RunE: c.call(rotate)},
+	)
+	return cmd
+}
+
+func (c *cli) printBundle(keys v1.ClusterKeys) error {
+	for _, ca := range keys.CAs {
+		if _, err := fmt.Fprint(c.out, ca.PEM); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *cli) printCAs(keys v1.ClusterKeys) error {
+	t := table{head: []string{"CA", "SHA-256", "EXPIRES"}}
+	for _, ca := range keys.CAs {
+		t.add(ca.Role, ca.Fingerprint, when(ca.Expires))
+	}
+	err := c.printKeys(keys, t)
+	switch keys.CAPhase {
+	case v1.RotationPrepared:
+		fmt.Fprintln(c.err, `Next: install the output of "loggia operator ca export" on every client, `+
+			`then run "loggia operator ca activate".`)
+	case v1.RotationActivated:
+		fmt.Fprintln(c.err, `Next: run "loggia operator ca retire".`)
+	}
+	return err
+}
+
+// printKeys prints a summary, followed by the state of each node.
+func (c *cli) printKeys(keys v1.ClusterKeys, summary table) error {
+	summary.add()
+	summary.add("NODE", "REGION", "CERTIFICATE EXPIRES", "KEYS")
+	for _, node := range keys.Nodes {
+		state := "current"
+		if node.Error != "" {
+			state = "unknown: " + node.Error
+		} else if !node.Current {
+			state = "behind"
+		}
+		summary.add(node.ID, node.Region, when(node.CertificateExpires), state)
+	}
+	return c.print(keys, summary)
+}

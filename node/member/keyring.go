@@ -1,0 +1,86 @@
+package member
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"loggia/cluster/pki"
+	"loggia/gallery"
+	"loggia/internal/atomicfile"
+)
+
+const keyringFile = "keyring.json"
+
+// Keyring is a node's copy of the cluster's sealed keys. It is stored outside the Raft log, because a node needs
+// a valid certificate before it can receive the log. The zero value holds no keys.
+type Keyring struct {
+	Generation uint64 `json:"generation"`
+	gallery.ClusterKeys
+}
+
+func keyringOf(c *gallery.Cluster) Keyring { return Keyring{c.Generation, c.CurrentKeys()} }
+
+// newerThan keeps a node that replays the log from going back to retired keys.
+func (k Keyring) newerThan(other Keyring) bool {
+	return cmp.Or(cmp.Compare(k.Generation, other.Generation), cmp.Compare(k.Serial, other.Serial)) > 0
+}
+
+// authority unseals the active CA.
+func (k Keyring) authority(secret []byte) (*pki.CA, error) {
+	if k.CA.Active == nil {
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "this node has not received the cluster's CA yet"}
+	}
+	return pki.Unseal(k.CA.Active.Cert, k.CA.Active.Key, secret)
+}
+
+// bundle returns the trusted CAs in PEM, the active one first.
+func (k Keyring) bundle() []byte {
+	var bundle []byte
+	for _, ca := range k.CA.All() {
+		bundle = append(bundle, ca.Cert...)
+	}
+	return bundle
+}
+
+// gossipKeys unseals the gossip keys, the active one first.
+func (k Keyring) gossipKeys(id Identity) ([][]byte, error) {
+	if k.Gossip.Active == nil {
+		return [][]byte{id.Gossip}, nil
+	}
+	var keys [][]byte
+	for _, sealed := range k.Gossip.All() {
+		key, err := pki.OpenGossipKey(sealed.Key, id.Secret)
+		if err != nil {
+			return nil, fmt.Errorf("gossip key: %w", err)
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+func (d Dir) loadKeyring() (Keyring, error) {
+	var k Keyring
+	b, err := os.ReadFile(d.path(keyringFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return k, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &k)
+	}
+	if err != nil {
+		return k, fmt.Errorf("%s: %w; copy this file from another node of the cluster", d.path(keyringFile), err)
+	}
+	return k, nil
+}
+
+func (d Dir) saveKeyring(k Keyring) error {
+	b, err := json.MarshalIndent(k, "", "  ")
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(d.path(keyringFile), b, 0o600)
+}
