@@ -37,7 +37,7 @@ FUZZSEED  ?=
 
 .PHONY: help build test test-full test-clients test-devices apidiff demo demo-full
 .PHONY: bench bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-many profiles
-.PHONY: lint fuzz faults faults-ci faults-sources pace simulate planted tools clean
+.PHONY: lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .DEFAULT_GOAL := help
 
 help: ## this list
@@ -111,12 +111,16 @@ bench-memory: build ## peak memory of command and nodes over disks of 1, 4 and 2
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/bench/memory -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/memory $(ARGS)
 
-bench-many: build ## publish latency with thousands of small versions
+bench-many: build ## CPU time and memory at 1,000 and 10,000 versions
 	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)
 
 faults: build ## kill processes and partition the network, many times each
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -json $(BENCH_OUT)/faults/faults.json $(ARGS)
+
+linearizability: build ## check 20 client histories under kill -9, SIGSTOP and partitions (root)
+	@scripts/setup.sh test
+	$(GO) test -tags full -count=1 -v -timeout 60m ./testing/system/linearizability -loggia $(LOGGIA_BIN) -histories 20 $(ARGS)
 
 faults-ci: build ## each kind of fault once
 	@scripts/setup.sh demo

@@ -5,6 +5,7 @@ go 1.26.0
 // Upgrade these four together (docs/adr/0002-core-versions.md). raft 1.8.0 and memberlist 0.7.0 do not build with
 // any published raft-boltdb, because of the metrics library that they share.
 require (
+	github.com/anishathalye/porcupine v1.3.1
 	github.com/hashicorp/memberlist v0.6.0
 	github.com/hashicorp/raft v1.7.3
 	github.com/hashicorp/raft-boltdb/v2 v2.3.1
