@@ -11,7 +11,6 @@ import (
 	"io"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -346,11 +345,8 @@ func (s *story) table() {
 
 func mb(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
-// sum reads a file with another program than ours.
+// sum returns the SHA-256 of a file, computed without any Loggia code.
 func sum(file string) (string, error) {
-	if out, err := exec.Command("sha256sum", "--", file).Output(); err == nil && len(out) >= 64 {
-		return string(out[:64]), nil
-	}
 	f, err := os.Open(file)
 	if err != nil {
 		return "", err
