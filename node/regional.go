@@ -81,6 +81,14 @@ func (r *regional) log(component string) *slog.Logger { return r.n.log.With("com
 // alive says what gossip thinks of a node.
 func (r *regional) alive(id gallery.NodeID) bool { return r.n.gossip.State(string(id)) != "dead" }
 
+func (r *regional) catchUp(ctx context.Context) error {
+	resumed := r.n.raft.raft.Resumed()
+	if !resumed {
+		r.n.log.Info("the data directory has no valid applied index; serving starts once a leader is reachable")
+	}
+	return r.settled.CatchUp(ctx, resumed)
+}
+
 // strong waits for the state of this moment.
 func (r *regional) strong(ctx context.Context) error {
 	_, _, err := r.settled.Settle(ctx, "strong")
@@ -154,7 +162,7 @@ func (r *regional) imports() (*importer.Loop, error) {
 // loops are what runs in a member of a cluster.
 func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
-		"stores": r.keeper.Run, "catching up": r.settled.CatchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
+		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
 		"checks": r.checker.Run, "steering": r.steer.Run,
 	}
 }

@@ -77,6 +77,19 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	return nil
 }
 
+// restoreNewest restores the newest snapshot and returns its metadata, which is zero if there is none.
+func (f *fsm) restoreNewest(store raft.SnapshotStore) (raft.SnapshotMeta, error) {
+	list, err := store.List()
+	if err != nil || len(list) == 0 {
+		return raft.SnapshotMeta{}, err
+	}
+	meta, content, err := store.Open(list[0].ID)
+	if err != nil {
+		return raft.SnapshotMeta{}, fmt.Errorf("open snapshot %s: %w", list[0].ID, err)
+	}
+	return *meta, f.Restore(content)
+}
+
 type snapshot struct{ s Snapshot }
 
 // Persist implements raft.FSMSnapshot.

@@ -20,6 +20,7 @@ type Node struct {
 	stores    *stores
 	transport io.Closer
 	observer  *raft.Observer
+	resumed   bool
 
 	ctx  context.Context // ends with Close
 	stop context.CancelFunc
@@ -66,7 +67,13 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	if has, err := raft.HasExistingState(st, st, st.snapshots); o.Began && (err != nil || !has) {
 		return nil, errors.Join(fmt.Errorf("%w: %s is empty, and it was not", ErrState, o.Dir), err, st.close())
 	}
-	n := &Node{o: o, stores: st, failing: map[string]bool{}, changed: make(chan struct{})}
+	machine := &durableFSM{fsm: &fsm{m: o.Machine, fatal: o.OnFatal}, stores: st}
+	resumed, err := machine.replay()
+	if err != nil {
+		return nil, errors.Join(err, st.close())
+	}
+	conf.NoSnapshotRestoreOnStart = true // replay has restored it
+	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, changed: make(chan struct{})}
 	n.o.news = &news{work: n.begin, followers: map[raft.ServerID]*follower{}}
 	t, closer, err := o.Transport(n.o)
 	if err != nil {
@@ -75,7 +82,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	n.transport = closer
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	n.work.Go(func() { n.listen(notify) })
-	if n.raft, err = raft.NewRaft(conf, &fsm{m: o.Machine, fatal: o.OnFatal}, st, st, st.snapshots, t); err != nil {
+	if n.raft, err = raft.NewRaft(conf, machine, st, st, st.snapshots, t); err != nil {
 		n.stop()
 		n.work.Wait()
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), closer.Close(), st.close())

@@ -72,9 +72,11 @@ func Refound(o Options) (*Recovery, error) {
 
 // replay brings the machine to the end of the log.
 func (r *Recovery) replay() error {
-	if err := r.restore(); err != nil {
+	meta, err := r.fsm.restoreNewest(r.stores.snapshots)
+	if err != nil {
 		return err
 	}
+	r.end, r.servers = Position{meta.Index, meta.Term}, meta.Configuration
 	last, err := r.stores.LastIndex()
 	if err != nil {
 		return fmt.Errorf("read the log's end: %w", err)
@@ -103,20 +105,6 @@ func (r *Recovery) replay() error {
 	}
 	r.next = after(Position{r.end.Index, max(r.end.Term, voted)}, time.Now())
 	return nil
-}
-
-// restore takes the newest snapshot in, if there is one.
-func (r *Recovery) restore() error {
-	list, err := r.stores.snapshots.List()
-	if err != nil || len(list) == 0 {
-		return err
-	}
-	meta, from, err := r.stores.snapshots.Open(list[0].ID)
-	if err != nil {
-		return fmt.Errorf("open snapshot %s: %w", list[0].ID, err)
-	}
-	r.end, r.servers = Position{meta.Index, meta.Term}, meta.Configuration
-	return r.fsm.Restore(from)
 }
 
 func (r *Recovery) apply(l *raft.Log) error {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,6 +19,7 @@ import (
 type stores struct {
 	*checked
 	snapshots raft.SnapshotStore
+	applied   *appliedFile
 	close     func() error
 }
 
@@ -50,7 +52,12 @@ func openStores(o Options) (*stores, error) {
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	return &stores{checked: c, snapshots: snaps, close: bolt.Close}, nil
+	applied, err := openAppliedFile(filepath.Join(o.Dir, appliedFileName))
+	if err != nil {
+		return nil, errors.Join(err, bolt.Close())
+	}
+	closeAll := sync.OnceValue(func() error { return errors.Join(applied.close(), bolt.Close()) })
+	return &stores{checked: c, snapshots: snaps, applied: applied, close: closeAll}, nil
 }
 
 // private makes a directory for its owner only. Raft's snapshots in it are readable by all but for that.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"loggia/gallery"
@@ -44,6 +45,8 @@ type Reads struct {
 	mu      sync.Mutex
 	settled time.Time // when the state was last known to be current
 	caught  bool      // it has been, once since the start
+
+	timedOut atomic.Bool // a wait for the leader has timed out, and none has succeeded since
 }
 
 // NewReads returns Reads. last is the time of the last entry in the state that the node begins with: without a leader nobody knows how much it lacks. Zero: it has none.
@@ -68,26 +71,45 @@ func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Durati
 		}
 		return 0, false, nil
 	case "", "default":
+		// One wait covers a leadership transfer. After that, waiting would only slow every read down.
+		if _, known := r.log.Leader(); !known && r.timedOut.Load() {
+			return r.Age(), true, ctx.Err()
+		}
 		bounded, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
 		if r.settle(bounded) == nil {
 			return 0, false, nil
+		}
+		if ctx.Err() == nil {
+			r.timedOut.Store(true)
 		}
 		return r.Age(), true, ctx.Err()
 	}
 	return 0, false, &gallery.Error{Kind: gallery.ErrInvalid, Field: "consistency", Message: "must be strong, default or stale"}
 }
 
-// alone is how long a node that finds no leader after its start waits before it answers from what
-// it has: its region may be cut off.
-const alone = 20 * time.Second
+// After its start a node waits leaderTimeout to hear of a leader, and then catchUpTimeout for the entries
+// it has missed. When either expires, it serves the state it has.
+const (
+	leaderTimeout  = 5 * time.Second
+	catchUpTimeout = 20 * time.Second
+)
 
-// CatchUp brings the state up to date once after the start. Until it returns the node's state may be
-// of any age, and what it does not hold proves nothing.
-func (r *Reads) CatchUp(ctx context.Context) error {
-	bounded, cancel := context.WithTimeout(ctx, alone)
+// CatchUp brings the state up to date once after the start. resumed says that the state holds everything this
+// node had applied before; if it does not, CatchUp waits for a leader without a timeout.
+func (r *Reads) CatchUp(ctx context.Context, resumed bool) error {
+	if !resumed {
+		return r.settle(ctx)
+	}
+	bounded, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
-	_ = r.settle(bounded) // without a leader the node goes on with what it has
+	_, err := r.log.WaitLeader(bounded)
+	if err == nil {
+		bounded, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		err = r.settle(bounded)
+	}
+	r.timedOut.Store(err != nil)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.caught = ctx.Err() == nil
@@ -117,6 +139,7 @@ func (r *Reads) settle(ctx context.Context) error {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			r.caught = true
+			r.timedOut.Store(false)
 			if began.After(r.settled) {
 				r.settled = began
 			}

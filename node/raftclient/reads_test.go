@@ -108,11 +108,45 @@ func TestCatchUpWaitsForALeaderOnlySoLong(t *testing.T) {
 			t.Fatal("caught up before the start")
 		}
 		began := time.Now()
-		if err := r.CatchUp(t.Context()); err != nil || !r.CaughtUp() {
+		if err := r.CatchUp(t.Context(), true); err != nil || !r.CaughtUp() {
 			t.Fatalf("caught up: %v, %v", r.CaughtUp(), err)
 		}
-		if took := time.Since(began); took != alone {
-			t.Errorf("took %v, want %v", took, alone)
+		if took := time.Since(began); took != leaderTimeout {
+			t.Errorf("took %v, want %v", took, leaderTimeout)
+		}
+	})
+}
+
+func TestStateThatWasNotResumedNeedsALeader(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := group{}
+		r := NewReads("me", &g, door{&g}, time.Now, time.Time{})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		if err := r.CatchUp(ctx, false); err == nil || r.CaughtUp() {
+			t.Errorf("without a leader: caught up %v, error %v", r.CaughtUp(), err)
+		}
+		g.leader = "other"
+		if err := r.CatchUp(t.Context(), false); err != nil || !r.CaughtUp() {
+			t.Errorf("with a leader: caught up %v, error %v", r.CaughtUp(), err)
+		}
+	})
+}
+
+func TestOnlyTheFirstReadOfAnOutageWaits(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := group{}
+		r := NewReads("me", &g, door{&g}, time.Now, time.Time{})
+		for i, step := range []struct {
+			leader gallery.NodeID
+			wait   time.Duration
+		}{{"", patience}, {"", 0}, {"", 0}, {"other", 0}, {"", patience}, {"", 0}} {
+			g.leader = step.leader
+			began := time.Now()
+			_, stale, err := r.Settle(t.Context(), "")
+			if took := time.Since(began); took != step.wait || stale != (g.leader == "") || err != nil {
+				t.Errorf("read %d took %v, want %v; stale %v, error %v", i, took, step.wait, stale, err)
+			}
 		}
 	})
 }

@@ -1,0 +1,99 @@
+package consensus
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"loggia/testing/harness/bubble"
+)
+
+func TestRestartWithoutQuorumResumesAppliedState(t *testing.T) {
+	for _, withSnapshot := range []bool{false, true} {
+		bubble.Test(t, func(t *testing.T) {
+			l := newLabIn(t, t.TempDir(), 1, 3)
+			m := l.leader()
+			if withSnapshot {
+				if err := m.raft.Snapshot().Error(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			committed := l.write("committed")
+			want := m.m.all()
+			l.net.Isolate(m.id)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			if _, _, err := m.Propose(ctx, []byte("uncommitted")); err == nil || m.Stats().Last <= committed {
+				t.Fatalf("the log has no uncommitted entry: %v", err)
+			}
+			m.end(t)
+			l.start(m)
+			if got := m.m.all(); !maps.Equal(got, want) || !m.Resumed() {
+				t.Errorf("snapshot %v: state %v (resumed %v), want %v", withSnapshot, got, m.Resumed(), want)
+			}
+			l.write("meanwhile", m)
+			l.net.HealAll()
+			l.equal()
+		})
+	}
+}
+
+func TestRestartWithoutValidAppliedIndexIsNotResumed(t *testing.T) {
+	record := func(p Position) func(string) error {
+		return func(path string) error {
+			file, err := openAppliedFile(path)
+			if err != nil {
+				return err
+			}
+			return errors.Join(file.store(p), file.close())
+		}
+	}
+	bubble.Test(t, func(t *testing.T) {
+		l := newLabIn(t, t.TempDir(), 1, 1)
+		m := l.all[0]
+		for name, damage := range map[string]func(string) error{
+			"missing":        os.Remove,
+			"zeroed":         func(path string) error { return os.WriteFile(path, make([]byte, 20), 0o600) },
+			"beyond the log": record(Position{1000, 2}),
+			"wrong term":     record(Position{3, 1000}),
+		} {
+			m.end(t)
+			if err := damage(filepath.Join(m.dir, appliedFileName)); err != nil {
+				t.Fatal(err)
+			}
+			l.start(m)
+			if m.Resumed() || len(m.m.all()) != 0 {
+				t.Errorf("%s: resumed %v with state %v", name, m.Resumed(), m.m.all())
+			}
+			l.settle()
+		}
+		m.end(t)
+		l.start(m)
+		if !m.Resumed() {
+			t.Error("the record was not rewritten")
+		}
+	})
+}
+
+func TestReplayedEntriesAreSkippedAndDeferSnapshots(t *testing.T) {
+	st, err := openStores(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	machine := newLedger()
+	f := &durableFSM{fsm: &fsm{m: machine}, stores: st, replayed: 2}
+	f.ApplyBatch([]*raft.Log{{Index: 1}})
+	if _, err := f.Snapshot(); err == nil {
+		t.Error("the state of index 2 was snapshotted as index 1")
+	}
+	f.ApplyBatch([]*raft.Log{{Index: 2}, {Index: 3, Data: []byte("new")}, {Index: 4, Type: raft.LogConfiguration}})
+	if _, err := f.Snapshot(); err != nil || !maps.Equal(machine.all(), map[uint64]string{3: "new"}) {
+		t.Errorf("applied %v, snapshot error %v", machine.all(), err)
+	}
+}
