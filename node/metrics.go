@@ -130,7 +130,8 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 // Describe implements prometheus.Collector.
 func (g *gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descLeading, descCurrent, descApplied, descReplicas, descStore, descUploads, descBytes, descRate,
-		descStored, descLive, descGarbage, descHeld, descOff, descFound, descChecked, descRead, descRepairs, descUnsettled} {
+		descStored, descLive, descGarbage, descHeld, descOff, descFound, descChecked, descRead, descRepairs, descUnsettled,
+		descStoreAvailable, descStoreDraining, descStoreRepairs, descStoreReplicas} {
 		ch <- d
 	}
 }
@@ -147,16 +148,22 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	tell(descUploads, float64(g.uploads()))
 	states := map[gallery.ReplicaState]int{gallery.ReplicaUnknown: 0, gallery.ReplicaReplicating: 0, gallery.ReplicaCompleted: 0, gallery.ReplicaFailed: 0, gallery.ReplicaRetiring: 0}
 	for _, r := range v.ReplicasOfRegion(g.region) {
-		states[r.State]++
+		if reason, _ := v.ReplicaFault(r); reason != "" {
+			states[gallery.ReplicaFailed]++
+		} else {
+			states[r.State]++
+		}
 	}
 	for s, n := range states {
 		tell(descReplicas, float64(n), string(s))
 	}
 	for _, s := range v.Stores(g.region) {
-		tell(descStore, float64(s.Capacity.Free), s.Name, string(s.State))
+		condition, _ := s.Condition()
+		tell(descStore, float64(s.Capacity.Free), s.Name, string(condition))
 	}
 	g.collections(v, tell)
 	g.checks(v, tell)
+	storeMetrics(v, tell)
 	left, rate := map[string]int64{}, map[string]float64{}
 	all, _ := g.live.All()
 	for _, d := range all {

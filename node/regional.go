@@ -35,6 +35,7 @@ type regional struct {
 
 	mem     *memory
 	depot   *stores.Depot
+	damage  *stores.DamageQueue
 	serving serve.Options
 	claims  *schedule.Claims
 	live    *status.Registry
@@ -66,12 +67,13 @@ func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc 
 	n.life.after("stores", func(context.Context) error { return r.depot.Close() })
 	r.serving = serve.Options{Pool: r.mem.reads, Decoder: r.mem.dec, Encoder: r.mem.enc,
 		Damaged: func(err error) { n.log.Error("stored bytes are damaged or lost", "component", "reading", "error", err) }}
-	r.doors(rights)
+	r.damage = stores.NewDamageQueue(n.m.View, n.reports, n.clock.Now, r.log("stores"))
 	r.between()
+	r.doors(rights)
 	r.duties()
 	r.loop = r.replication()
 	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.opts.Stores, State: n.m.View, Settle: r.strong, Reports: n.reports, Metrics: counted,
-		Ready: r.ready, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
+		Self: n.id.Node, Ready: r.ready, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
 	r.importing, err = r.imports()
 	return r, err
 }
@@ -107,8 +109,10 @@ func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 func (r *regional) doors(rights access.Rights) {
 	n := r.n
 	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Find,
-		Pool: r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
+		StoreFaults: func() map[string]string { return r.keeper.Faults() },
+		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
 	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
+		Damage: r.damage, Fallbacks: r.finder.Holders,
 		Linked: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
 		Settle: func(ctx context.Context) (time.Duration, error) {
 			age, _, err := r.settled.Settle(ctx, "")
@@ -121,7 +125,8 @@ func (r *regional) between() {
 	n := r.n
 	r.steer = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
 	n.peers.Steering = r.steer
-	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Depot: r.depot, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving, Alive: r.alive}
+	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Depot: r.depot, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving,
+		Damage: r.damage, Alive: r.alive}
 }
 
 // duties makes what looks after repositories in turns.
@@ -163,6 +168,6 @@ func (r *regional) imports() (*importer.Loop, error) {
 func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
-		"checks": r.checker.Run, "steering": r.steer.Run,
+		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run,
 	}
 }

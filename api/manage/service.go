@@ -57,6 +57,7 @@ type Service interface {
 	Identity
 	Steering
 	Collecting
+	StoreAdmin
 
 	Tokens(ctx context.Context) ([]gallery.AccessToken, error)
 	CreateToken(ctx context.Context, r v1.TokenRequest) (v1.Token, error)

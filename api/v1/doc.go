@@ -9,6 +9,10 @@
 //	GET    /v1/events[?version=g/i/v]                  text/event-stream of Event
 //	GET    /v1/regions[/{region}]                      List[Region] | Region
 //	DELETE /v1/regions/{region}[?lost=true]            RegionRemoved
+//	GET    /v1/stores[?region=]                        List[StoreStatus]
+//	GET    /v1/stores/{region}/{name}                  StoreStatus
+//	DELETE /v1/stores/{region}/{name}[?lost=&force=]   StoreRemoved
+//	POST   /v1/stores/{region}/{name}/drain            (DELETE cancels)
 //	GET    /v1/members                                 List[Member]
 //	DELETE /v1/members/{id}
 //	POST   /v1/join-tokens                             JoinTokenRequest -> JoinToken

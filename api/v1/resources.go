@@ -133,6 +133,7 @@ type Store struct {
 	Class     string    `json:"class"` // standard, premium
 	Kind      string    `json:"kind"`  // filesystem, s3
 	State     string    `json:"state"` // ok, full, unavailable, forbidden
+	Draining  bool      `json:"draining,omitempty"`
 	Reason    string    `json:"reason,omitempty"`
 	Total     int64     `json:"totalBytes,omitempty"` // 0: the store cannot tell
 	Free      int64     `json:"freeBytes,omitempty"`

@@ -54,7 +54,7 @@ Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_
 	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "file with the cluster's CA (LOGGIA_CACERT)")
 	root.AddCommand(
 		c.serverCommand(), c.configCommand(), c.devCommand(),
-		c.regionCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
+		c.regionCommand(), c.storeCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
 		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
 		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(),

@@ -244,6 +244,7 @@ func statusTable(s v1.Status) table {
 	t.add("members", fmt.Sprint(len(s.Members)))
 	for _, r := range s.Regions {
 		t.add("region "+r.Name, fmt.Sprintf("%d nodes, %d stores", r.Nodes, len(r.Stores)))
+		addStoreProblems(&t, r)
 	}
 	for _, r := range s.Regions {
 		if text := collectionText(r.Collection); text != "" {

@@ -68,3 +68,5 @@ func (c *ReplicaDamaged) Check() error {
 	}
 	return first(checkReplica(c.Replica), checkID("store", c.Store))
 }
+
+func (c *StoreDrain) Action(Resolver) Action { return clusterTarget("stores", c.ID).write() }

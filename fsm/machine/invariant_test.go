@@ -167,7 +167,7 @@ func (c *chaos) checkCollector(before, after *state.View, cmd command.Command) {
 			c.must(p.Repository() != r.Key || p.Claim == nil || p.Claim.Epoch > x.Epoch || after.Meta().Time.After(p.Claim.Deadline), "%s is older than what is swept", p.Key)
 		}
 	case *command.ReplicaComplete:
-		r := after.Replica(x.Replica)
+		r := before.Replica(x.Replica)
 		c.must(x.RepositoryEpoch == before.Repository(r.Repository()).Epoch, "%s completed over an old epoch", x.Replica)
 		c.must(after.Repository(r.Repository()).Changed == c.index, "%s completed and its repository has not changed", x.Replica)
 	}

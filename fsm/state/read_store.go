@@ -88,7 +88,7 @@ func (v *View) CheckNoLastCopies(s *gallery.Store) error {
 	}
 	text := strings.Join(names[:min(len(names), maxNamedCopies)], ", ")
 	if more := len(names) - maxNamedCopies; more > 0 {
-		text += fmt.Sprintf(" and %d more (`loggia store list --format json` names all)", more)
+		text += fmt.Sprintf(" and %d more (`loggia store list -o json` names all)", more)
 	}
 	return &gallery.Error{Kind: gallery.ErrInUse, Resource: s.Path(), Message: "no other store has a readable copy of " +
 		text + "; restore the store, delete these, or add --force to accept the data loss"}

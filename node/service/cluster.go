@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -65,12 +64,7 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 	out := v1.Region{Name: string(r.Name), Nodes: len(v.Nodes(r.Name)), Stores: []v1.Store{}, Limits: limitsOf(v, r.Name), Distances: distancesOf(v, r.Name),
 		Collection: regionCollection(v, r.Name), Check: regionCheck(v, r.Name)}
 	for _, s := range v.Stores(r.Name) {
-		store := v1.Store{ID: string(s.ID), Name: s.Name, Zone: s.Zone, Class: string(s.Class), Kind: string(s.Kind), State: string(s.State),
-			Reason: s.Reason, Total: s.Capacity.Total, Free: s.Capacity.Free, Checked: s.Checked}
-		if len(s.Abilities) > 0 {
-			store.Abilities = json.RawMessage(s.Abilities)
-		}
-		out.Stores = append(out.Stores, store)
+		out.Stores = append(out.Stores, storeSummary(s))
 	}
 	return out
 }

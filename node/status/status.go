@@ -146,7 +146,7 @@ func (b *Board) find(v *state.View, g, i, number string, age float64) (*gallery.
 
 // version describes a version with the live detail of its transfers.
 func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[gallery.ReplicaKey]detail) v1.VersionStatus {
-	regions := v.VersionStatus(row)
+	regions := v.ObservedStatus(row)
 	out := v1.VersionStatus{Gallery: string(row.Ref.Gallery), Image: string(row.Ref.Image), Name: row.Ref.Version.String(),
 		State: string(row.Aggregated(regions)), Regions: []v1.RegionStatus{}}
 	if i := slices.IndexFunc(row.Imports, func(i gallery.DiskImport) bool { return i.Failed() }); i >= 0 {

@@ -18,6 +18,7 @@ const (
 	stepRetry     = "retry"              // at StepAt
 	stepSource    = "waiting for source" // no byte comes
 	stepStore     = "waiting for a store"
+	stepRepair    = "waiting for repair"
 	stepSlot      = "waiting for a slot" // of a node of the region
 )
 
@@ -32,8 +33,12 @@ func (b *Board) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Rep
 		out.Rate, out.ETA = 0, 0
 		return
 	}
+	store := v.Store(p.Store)
+	wasComplete := !p.Finished.IsZero() // and cannot be read now: see View.ObservedStatus
 	switch {
-	case p.Store == "":
+	case wasComplete && p.Reason == gallery.ReasonDamaged:
+		out.Step = stepRepair
+	case wasComplete, p.Store == "", store != nil && store.Unserved != "" && d == nil:
 		out.Step = stepStore
 	case d != nil && d.Total == 0:
 		out.Step = stepComparing

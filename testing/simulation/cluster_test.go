@@ -34,7 +34,8 @@ type cluster struct {
 	nodes   []*machine
 	regions map[string]*region
 	token   string
-	ca      string // file that outlives the nodes' folders
+	ca      string   // file that outlives the nodes' folders
+	lost    []string // versions whose last copy was on a lost store
 }
 
 // region is what outlives its nodes.

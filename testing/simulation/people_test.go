@@ -83,12 +83,13 @@ func (b *book) take(r *rand.Rand, remove bool) *entry {
 
 // person works in a region until ctx ends.
 type person struct {
-	c      *cluster
-	region string
-	r      *rand.Rand
-	book   *book
-	last   servetest.Disk
-	serial int
+	c       *cluster
+	region  string
+	r       *rand.Rand
+	book    *book
+	last    servetest.Disk
+	serial  int
+	targets []string // nil: random ones
 }
 
 func (p *person) work(ctx context.Context) {
@@ -132,6 +133,9 @@ func (p *person) publish(ctx context.Context, cl *client.Client) error {
 		if name != p.region && p.r.IntN(2) == 0 {
 			e.targets = append(e.targets, name)
 		}
+	}
+	if p.targets != nil {
+		e.targets = p.targets
 	}
 	id := uuid.NewString()
 	ask := func(_ context.Context, fresh bool) (v1.UploadRequest, error) {

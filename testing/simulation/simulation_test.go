@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -89,6 +90,9 @@ func (c *cluster) sound(b *book) {
 		cl.Close()
 	}
 	for _, e := range b.kept() {
+		if slices.Contains(c.lost, e.name) {
+			continue
+		}
 		for _, region := range e.targets {
 			cl := c.client(region)
 			if err := c.within(30*time.Minute, func() error { return c.same(c.t.Context(), cl, e) }); err != nil {

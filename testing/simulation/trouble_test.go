@@ -25,6 +25,7 @@ var mishaps = []mishap{
 	{"does not hear one of the others", func(c *cluster, m *machine, n int) { c.net.Cut(m.ip, c.beside(m, n).ip) }, func(c *cluster, m *machine, n int) { c.net.Heal(m.ip, c.beside(m, n).ip) }},
 	{"is killed", func(c *cluster, m *machine, _ int) { c.kill(m) }, func(c *cluster, m *machine, _ int) { c.start(m) }},
 	{"is stopped", func(c *cluster, m *machine, _ int) { c.stop(m) }, func(c *cluster, m *machine, _ int) { c.start(m) }},
+	{"loses its store", loseStore, removeLostStore},
 	{"has a store that fails", func(c *cluster, m *machine, n int) {
 		c.regions[m.region].store.Add(faults.Rule{Err: badDays[n%len(badDays)], Late: n >= 50})
 	}, mendStore},

@@ -70,6 +70,7 @@ func (l *Leader) Lead(ctx context.Context) error {
 	g.Go(func() error { return l.every(ctx, 30*time.Second, l.operations) })
 	g.Go(func() error { return l.every(ctx, time.Second, l.groups) })
 	g.Go(func() error { return l.every(ctx, 2*time.Second, l.version) })
+	g.Go(func() error { return l.monitorStores(ctx) })
 	return g.Wait()
 }
 

@@ -18,6 +18,7 @@ import (
 var (
 	errPaused    = errors.New("the copy was paused")
 	errUnwanted  = errors.New("no version wants the copy any more")
+	errRelocated = errors.New("the replica was placed on another store")
 	errPreempted = errors.New("a more urgent copy needs the place")
 )
 
@@ -133,6 +134,8 @@ func (l *Loop) heed(v *state.View, row *gallery.Replica) {
 	switch {
 	case row.Claim != nil && row.Claim.Node != l.o.Self:
 		j.stop(errSuperseded)
+	case row.Store != j.row.Store:
+		j.stop(errRelocated)
 	case row.Paused != nil:
 		j.stop(errPaused)
 	case row.Claim != nil && j.moved(row.Claim.Epoch, v.Repository(row.Repository()).Epoch):

@@ -266,8 +266,8 @@ func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) replicate.Ident
 				if d.LUN != version.Disks[at].LUN || d.Disk == disk.ID {
 					continue
 				}
-				other := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: r.Key.Region, Slot: r.Key.Slot})
-				if old := v.Disk(d.Disk); old != nil && old.Domain == disk.Domain && other != nil && other.Whole() && other.Finished.After(v.Cluster().Recovered) && other.Store == r.Store {
+				other := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: r.Key.Region, Slot: r.Key.Final().Slot})
+				if old := v.Disk(d.Disk); old != nil && old.Domain == disk.Domain && other != nil && other.Whole() && other.Finished.After(v.Cluster().Recovered) && other.Store == r.Store && other.Reason == "" {
 					return replicate.Identity{Root: old.Root, Table: old.Table}
 				}
 			}

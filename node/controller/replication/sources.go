@@ -24,6 +24,7 @@ type Finder struct {
 	Peers   *peer.Client
 	Scratch *buffer.Pool
 	Serve   serve.Options
+	Damage  *stores.DamageQueue
 	// Alive is gossip's hint: a node that is said to be dead is asked last.
 	Alive func(gallery.NodeID) bool
 }
@@ -44,8 +45,8 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 			continue
 		}
 		if r.Key.Region == f.Region && f.Depot.Has(r.Store) {
-			s := &sourceRepository{f: f, row: v.Repository(r.Repository()), name: string(f.Region) + " slot"}
-			if v.Readable(r) {
+			s := f.local(v, r)
+			if v.Readable(r) && r.Reason != gallery.ReasonDamaged {
 				local = append(local, s)
 			} else {
 				silent = append(silent, s)
@@ -67,7 +68,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 		return silent
 	}
 	if len(remote) == 0 {
-		return f.remains(v, rows, but)
+		return f.Holders(v, disk, but) // together, the remains may have everything
 	}
 	out := f.sorted(remote)
 	if near || len(out) == 0 {
@@ -76,16 +77,17 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	return append(out, f.members(v, rows, seen)...)
 }
 
-// remains finds where something is left of copies that were whole, where none is: together they may still have everything. Each sends what it has.
-func (f *Finder) remains(v *state.View, rows []*gallery.Replica, but gallery.ReplicaKey) (out []replicate.Source) {
+// Holders returns every source that has, or once had, a complete replica of the disk, nearest first.
+func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) (out []replicate.Source) {
+	rows := v.ReplicasOfDisk(disk.ID)
 	var remote []*sourceNode
 	seen := map[gallery.NodeID]bool{f.Self: true}
 	for _, r := range rows {
-		if !r.Remains() || r.Key == but {
+		if !r.Whole() && !r.Remains() || r.Key == but {
 			continue
 		}
 		if r.Key.Region == f.Region && f.Depot.Has(r.Store) {
-			out = append(out, &sourceRepository{f: f, row: v.Repository(r.Repository()), name: string(f.Region) + " slot"})
+			out = append(out, f.local(v, r))
 			continue
 		}
 		for _, n := range v.Nodes(r.Key.Region) {
@@ -204,9 +206,10 @@ func (n *sourceNode) Fetch(ctx context.Context, want []chunk.ID, fn func(frames 
 
 // sourceRepository is another repository of this node.
 type sourceRepository struct {
-	f    *Finder
-	row  *gallery.Repository
-	name string
+	f       *Finder
+	row     *gallery.Repository
+	name    string
+	replica *gallery.Replica
 }
 
 // Name implements replicate.Source.
@@ -222,5 +225,11 @@ func (r *sourceRepository) Fetch(ctx context.Context, want []chunk.ID, fn func(f
 		return nil, err
 	}
 	defer view.Release()
-	return replicate.OneByOne(serve.Local{View: view.View, Options: r.f.Serve}).Fetch(ctx, want, fn)
+	missing, err := replicate.OneByOne(serve.Local{View: view.View, Options: r.f.Serve}).Fetch(ctx, want, fn)
+	r.f.Damage.Add(r.replica, view, missing)
+	return missing, err
+}
+
+func (f *Finder) local(v *state.View, r *gallery.Replica) replicate.Source {
+	return &sourceRepository{f: f, replica: r, row: v.Repository(r.Repository()), name: string(f.Region) + " slot"}
 }

@@ -64,7 +64,7 @@ func New(o Options) *Checker {
 		Due: func(r *gallery.Repository, b schedule.Beginning, _ *gallery.Cluster) (time.Time, bool) {
 			return c.due(r, b)
 		},
-		Turn: c.turn, Pause: time.Minute, Now: o.Now, Log: o.Log})
+		Turn: c.scheduledTurn, Pause: time.Minute, Now: o.Now, Log: o.Log})
 	return c
 }
 

@@ -45,6 +45,8 @@ func (c *Checker) due(r *gallery.Repository, b schedule.Beginning) (time.Time, b
 		return last.Ended.Add(lookAgain), true
 	case r.Unsure:
 		return b.Stored, true // at once
+	case r.Repair != nil:
+		return c.repairDue(r)
 	case c.o.Period == 0:
 		return time.Time{}, false
 	case last == nil:
@@ -92,7 +94,14 @@ func (c *Checker) turn(ctx context.Context, k gallery.RepositoryKey, log *slog.L
 		t.before = *got.Checked
 	}
 	defer func() { err = errors.Join(err, c.o.Claims.Release(k, t.claim, nil)) }()
-	repo, err := c.repository(k, c.o.Own)
+	rates := c.o.Own
+	if row := c.o.State().Repository(k); row.Repair != nil {
+		t.reported = row.Repair.Packs
+		if t.urgent = urgent(row); t.urgent {
+			rates = c.o.Asked
+		}
+	}
+	repo, err := c.repository(k, rates)
 	if err != nil {
 		return err
 	}
@@ -114,6 +123,9 @@ type turn struct {
 	told    time.Time // the cursor
 	cancel  context.CancelCauseFunc
 
+	reported []digest.Digest // packs in which reads found damage
+	urgent   bool            // it reads only packs that are reported or known to be damaged
+
 	more     bool  // it gives its place to others before its end
 	mended   bool  // what is bad was repaired, but for what is kept
 	helpless error // why nothing could be
@@ -122,6 +134,9 @@ type turn struct {
 func (t *turn) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, repo *repository.Repository, last *gallery.Check) error {
 	t.job = newJob(c, k, repo, nothing)
 	t.from, t.to = c.share(last, t.began)
+	if t.urgent || c.o.Period == 0 {
+		t.to = t.from
+	}
 	t.reached, t.told, t.spare, t.hear, t.pause = t.from, t.began, true, t.heard, t.wanted
 	if t.o.State().Repository(k).Unsure {
 		fast, err := c.repository(k, c.o.Asked) // pulls may fail until it is done
@@ -140,7 +155,8 @@ func (t *turn) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	inner, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	t.cancel = cancel
-	t.part = &scrub.Part{From: t.from, To: t.to, Again: t.before.Damaged, Reached: func(at uint64) error { return t.arrived(inner, at) }}
+	t.part = &scrub.Part{From: t.from, To: t.to, Again: slices.Concat(t.before.Damaged, t.reported),
+		Reached: func(at uint64) error { return t.arrived(inner, at) }}
 	err := t.scrub(inner)
 	if cause := context.Cause(inner); cause != nil && ctx.Err() == nil {
 		err = cause
@@ -192,9 +208,9 @@ func (t *turn) heard(p scrub.Progress) {
 	}
 }
 
-// wanted is errYield where an operator wants the repository.
+// wanted is errYield where an operator wants the repository, or an urgent repair waits.
 func (t *turn) wanted() error {
-	if t.busy.Load() || t.o.State().Repository(t.key).Due() {
+	if t.busy.Load() || t.o.State().Repository(t.key).Due() || t.preempted() {
 		return errYield
 	}
 	return nil

@@ -22,26 +22,26 @@ const linkLife = 5 * time.Minute
 // Links implements data.Disks. A range holds frames of which every chunk is in the spans that the client asks of, and so in the
 // disk that it may read: what the pack holds beside them, of other disks, no link opens.
 func (r *Reader) Links(ctx context.Context, d data.Version, asks []data.Ask) (v1.Links, error) {
-	disk, view, store, err := r.open(ctx, d)
+	local, err := r.open(ctx, d)
 	if err != nil {
 		return v1.Links{}, err
 	}
-	defer view.Release()
-	root, err := manifest.Open(ctx, view.View, disk.Root)
+	defer local.release()
+	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {
 		return v1.Links{}, damaged(err)
 	}
-	ids, may, err := serve.Wanted(ctx, view.View, root, asked(asks))
+	ids, may, err := serve.Wanted(ctx, local, root, asked(asks))
 	if errors.Is(err, serve.ErrNotInDisk) {
 		return v1.Links{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "chunks", Err: err}
 	}
 	if err != nil {
 		return v1.Links{}, damaged(err)
 	}
-	if !r.o.Linked(store, true) {
+	if local.view == nil || !r.o.Linked(local.row.Store, true) {
 		return v1.Links{}, nil
 	}
-	return link(ctx, view, ids, may)
+	return link(ctx, local.view, ids, may)
 }
 
 // link makes the links to what can be read directly. A store that gives none is no error.
@@ -65,11 +65,11 @@ func link(ctx context.Context, view *stores.Lease, ids []chunk.ID, may func(chun
 	return out, nil
 }
 
-// sendLinked writes links to what a node of another region can read directly, and frames of all else. It may read all of the domain.
-func (r *Reader) sendLinked(ctx context.Context, view *stores.Lease, want []chunk.ID, w *wire.Writer) error {
+// sendLinks writes links to what a node of another region can read directly, and returns the other chunks. It may read all of the domain.
+func sendLinks(ctx context.Context, view *stores.Lease, want []chunk.ID, w *wire.Writer) ([]chunk.ID, error) {
 	ranges, err := serve.Ranges(view.View, want, func(chunk.ID) bool { return true })
 	if err != nil {
-		return damaged(err)
+		return nil, damaged(err)
 	}
 	for i, x := range ranges {
 		l, err := view.Link(ctx, x.First, x.Length, linkLife)
@@ -79,14 +79,14 @@ func (r *Reader) sendLinked(ctx context.Context, view *stores.Lease, want []chun
 		}
 		if i == 0 {
 			if err := w.Store(wire.Store{Origin: l.Origin, CA: string(l.CA), Life: linkLife}); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		if err := w.Range(wire.Range{Path: l.Path, Offset: x.First.FrameOffset, Frames: x.Frames}); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return r.send(ctx, view, serve.Beside(ranges, want), r.o.Serve, w)
+	return serve.Beside(ranges, want), nil
 }
 
 func frames(in []wire.RangeFrame) []v1.LinkFrame {

@@ -9,13 +9,29 @@ import (
 	"loggia/api/links"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
 )
 
 // Disk is a stored disk that is read at random. It ends with the context it was opened with.
 type Disk struct {
-	*repository.Random
-	release func()
+	*replica
+	ctx    context.Context
+	root   manifest.Root
+	random *repository.Random // nil if the local manifest is unreadable
+}
+
+// Size returns the length in bytes.
+func (d *Disk) Size() int64 { return d.root.Length }
+
+// ReadAt implements io.ReaderAt.
+func (d *Disk) ReadAt(p []byte, off int64) (int, error) {
+	if d.random != nil {
+		if n, err := d.random.ReadAt(p, off); !repository.Unreadable(err) {
+			return n, err
+		}
+	}
+	return d.readAt(d.ctx, d.root, p, off)
 }
 
 // Close gives up what reading holds.
@@ -30,16 +46,21 @@ func (r *Reader) Disk(ctx context.Context, id gallery.DiskID) (*Disk, error) {
 	if row == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
 	}
-	view, _, err := r.whole(ctx, row)
+	local, err := r.openReplica(ctx, row, true)
 	if err != nil {
 		return nil, err
 	}
-	random, err := view.Random(ctx, row.Root)
+	d := &Disk{ctx: ctx, replica: local}
+	if d.root, err = manifest.Open(ctx, local, row.Root); err == nil && local.view != nil {
+		if d.random, err = local.view.Random(ctx, row.Root); repository.Unreadable(err) {
+			err = nil
+		}
+	}
 	if err != nil {
-		view.Release()
+		local.release()
 		return nil, damaged(err)
 	}
-	return &Disk{random, view.Release}, nil
+	return d, nil
 }
 
 // Links opens what links to snapshots lead to.

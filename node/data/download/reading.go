@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"loggia/api/data"
@@ -36,6 +35,9 @@ type Options struct {
 	// version's that shared the rest of it, or, once packs were compacted, anybody's.
 	All    func(ctx context.Context, d gallery.Domain) bool
 	Linked func(id gallery.StoreID, clients bool) bool // whether links to a store's objects are given to clients, or to other regions
+	Damage *stores.DamageQueue
+	// Fallbacks returns the sources for chunks that a replica cannot supply, best first.
+	Fallbacks func(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
 }
 
 // busyFor is when a node is to ask again that got no place.
@@ -43,35 +45,38 @@ const busyFor = 300 * time.Millisecond
 
 // Reader is safe for use by many goroutines.
 type Reader struct {
-	o       Options
-	sending *places
+	o         Options
+	sending   *places
+	fallbacks chan struct{} // semaphore
 }
 
 // New returns a Reader.
-func New(o Options) *Reader { return &Reader{o: o, sending: newPlaces()} }
+func New(o Options) *Reader {
+	return &Reader{o: o, sending: newPlaces(), fallbacks: make(chan struct{}, maxFallbacks)}
+}
 
 // Tree implements data.Disks.
 func (r *Reader) Tree(ctx context.Context, d data.Version, w *wire.Writer) error {
-	disk, view, _, err := r.open(ctx, d)
+	local, err := r.open(ctx, d)
 	if err != nil {
 		return err
 	}
-	defer view.Release()
-	return damaged(serve.Tree(ctx, view.View, disk.Root, w))
+	defer local.release()
+	return damaged(serve.Tree(ctx, local, local.disk.Root, w))
 }
 
 // Frames implements data.Disks.
 func (r *Reader) Frames(ctx context.Context, d data.Version, asks []data.Ask, unchecked bool, w *wire.Writer) error {
-	disk, view, _, err := r.open(ctx, d)
+	local, err := r.open(ctx, d)
 	if err != nil {
 		return err
 	}
-	defer view.Release()
-	root, err := manifest.Open(ctx, view.View, disk.Root)
+	defer local.release()
+	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {
 		return damaged(err)
 	}
-	ids, may, err := serve.Wanted(ctx, view.View, root, asked(asks))
+	ids, may, err := serve.Wanted(ctx, local, root, asked(asks))
 	if errors.Is(err, serve.ErrNotInDisk) {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "chunks", Err: err}
 	}
@@ -80,10 +85,10 @@ func (r *Reader) Frames(ctx context.Context, d data.Version, asks []data.Ask, un
 	}
 	o := r.o.Serve
 	o.Unchecked = unchecked
-	if !r.o.All(ctx, disk.Domain) {
+	if !r.o.All(ctx, local.disk.Domain) {
 		o.Whole = serve.OnlyThose(may)
 	}
-	return r.send(ctx, view, ids, o, w)
+	return damaged(local.sendFrames(ctx, ids, o, w))
 }
 
 func asked(asks []data.Ask) []serve.Ask {
@@ -106,7 +111,7 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 		return &replicate.Busy{After: busyFor}
 	}
 	defer r.sending.give(to)
-	view, store, err := r.whole(ctx, disk)
+	local, err := r.openReplica(ctx, disk, false)
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {
 			return r.sendSeed(ctx, seed, want, w)
@@ -118,16 +123,22 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 		defer left.Release()
 		o := r.o.Serve
 		o.Damaged = nil // that it is not whole is known
-		return r.send(ctx, left, want, o, w)
-	}
-	defer view.Release()
-	if want, err = serve.Beginning(ctx, view.View, disk.Root, disk.Table, want, r.o.Serve, w); err != nil || len(want) == 0 {
+		_, err = serve.Frames(ctx, left.View, want, o, w)
 		return damaged(err)
 	}
-	if links && r.o.Linked(store, false) {
-		return r.sendLinked(ctx, view, want, w)
+	defer local.release()
+	if want, err = serve.Beginning(ctx, local.view.View, disk.Root, disk.Table, want, r.o.Serve, w); err != nil || len(want) == 0 {
+		return damaged(err)
 	}
-	return r.send(ctx, view, want, r.o.Serve, w)
+	if links && r.o.Linked(local.row.Store, false) {
+		if want, err = sendLinks(ctx, local.view, want, w); err != nil {
+			return err
+		}
+	}
+	// No fallback here: the other node tries the other replicas itself.
+	missing, err := serve.Frames(ctx, local.view.View, want, r.o.Serve, w)
+	r.o.Damage.Add(local.row, local.view, missing)
+	return damaged(err)
 }
 
 // sendSeed sends from a copy that is being made: that it ends meanwhile is no damage.
@@ -138,33 +149,27 @@ func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *w
 	return damaged(err)
 }
 
-func (r *Reader) send(ctx context.Context, view *stores.Lease, ids []chunk.ID, o serve.Options, w *wire.Writer) error {
-	_, err := serve.Frames(ctx, view.View, ids, o, w)
-	return damaged(err)
-}
-
-// open finds a disk of a version, and the index of a repository of this node that holds all of it. What an old state lacks proves nothing: before it refuses
+// open finds a disk of a version, and this node's replica of it. What an old state lacks proves nothing: before it refuses
 // for that, or because of its age, it waits for the newest.
-func (r *Reader) open(ctx context.Context, d data.Version) (*gallery.Disk, *stores.Lease, gallery.StoreID, error) {
+func (r *Reader) open(ctx context.Context, d data.Version) (*replica, error) {
 	age, err := r.o.Settle(ctx)
 	if err != nil {
-		return nil, nil, "", err
+		return nil, err
 	}
-	disk, view, store, err := r.held(ctx, d, age)
+	local, err := r.held(ctx, d, age)
 	if age > 0 && (errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrNoLeader)) && r.o.Newest(ctx) == nil {
 		return r.held(ctx, d, 0)
 	}
-	return disk, view, store, err
+	return local, err
 }
 
 // held is open in a state of some age.
-func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*gallery.Disk, *stores.Lease, gallery.StoreID, error) {
+func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*replica, error) {
 	disk, err := r.find(d, age)
 	if err != nil {
-		return nil, nil, "", err
+		return nil, err
 	}
-	view, store, err := r.whole(ctx, disk)
-	return disk, view, store, err
+	return r.openReplica(ctx, disk, true)
 }
 
 // find resolves a disk of a version that this region holds.
@@ -186,38 +191,6 @@ func (r *Reader) find(d data.Version, age time.Duration) (*gallery.Disk, error) 
 		}
 	}
 	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: row.Ref.String(), Message: fmt.Sprintf("has no disk at LUN %d", d.LUN)}
-}
-
-// whole opens the index of a repository of this node that holds the whole disk, and says in which store it lies. Stores that could not be read lately come last:
-// an index that is at hand says nothing of the bytes.
-func (r *Reader) whole(ctx context.Context, disk *gallery.Disk) (*stores.Lease, gallery.StoreID, error) {
-	v := r.o.State()
-	var last error
-	rows := slices.Clone(v.ReplicasOfDisk(disk.ID))
-	slices.SortStableFunc(rows, func(a, b *gallery.Replica) int {
-		switch {
-		case v.Readable(a) == v.Readable(b):
-			return 0
-		case v.Readable(a):
-			return -1
-		}
-		return 1
-	})
-	for _, row := range rows {
-		if row.Key.Region != r.o.Region || !row.Whole() || !r.o.Depot.Has(row.Store) {
-			continue
-		}
-		view, err := r.o.Depot.Open(ctx, v.Repository(row.Repository()))
-		if err == nil {
-			return view, row.Store, nil
-		}
-		last = err
-	}
-	if last != nil {
-		return nil, "", damaged(last)
-	}
-	return nil, "", &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(disk.ID),
-		Message: "region " + string(r.o.Region) + " has no whole copy; ask a region that is Completed"}
 }
 
 // remains opens the index of a repository of this node that has something left of a disk; nil: none has.

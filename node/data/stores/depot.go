@@ -55,6 +55,23 @@ func (d *Depot) Add(id gallery.StoreID, s blobstore.Store) {
 	d.stores[id] = s
 }
 
+// Remove forgets a store. Views that are in use stay open until they are released.
+func (d *Depot) Remove(id gallery.StoreID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.stores, id)
+	for k, r := range d.repos {
+		if k.Store != id {
+			continue
+		}
+		if r.view != nil && r.view.users == 0 {
+			d.drop(r)
+		}
+		r.view = nil
+		delete(d.repos, k)
+	}
+}
+
 // Has says whether this node can reach a store.
 func (d *Depot) Has(id gallery.StoreID) bool {
 	d.mu.Lock()

@@ -16,11 +16,15 @@ import (
 
 // identify returns the store's id: from its identity object, which is written where there is none.
 func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store, cluster *gallery.Cluster) (gallery.StoreID, error) {
+	nameTaken := k.o.State().StoreNamed(k.o.Region, c.Name) != nil
 	have, err := repository.ReadIdentity(ctx, s)
 	if errors.Is(err, repository.ErrNoIdentity) {
 		former, err := k.former(ctx, c, s)
 		if err != nil {
 			return "", err
+		}
+		if former == "" && nameTaken {
+			return "", k.nameConflict(c) // write nothing: this may be the mount point of a missing file system
 		}
 		want := repository.Identity{Cluster: string(cluster.ID), Generation: cluster.Generation, Region: string(k.o.Region), Store: cmp.Or(string(former), uuid.NewString())}
 		if err := repository.WriteIdentity(ctx, s, want); err != nil && !errors.Is(err, repository.ErrIdentity) {

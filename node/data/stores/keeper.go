@@ -31,15 +31,17 @@ type Reporter interface {
 
 // Options is what a Keeper needs.
 type Options struct {
-	Region  gallery.RegionName
-	Stores  []config.Store
-	State   func() *state.View
-	Settle  func(context.Context) error // brings the state up to date; it fails where no leader can be reached
-	Reports Reporter
-	Ready   func(id gallery.StoreID, s blobstore.Store) // called once for each store in service
-	Metrics *metrics.Metrics
-	Now     func() time.Time
-	Log     *slog.Logger
+	Self     gallery.NodeID
+	Region   gallery.RegionName
+	Stores   []config.Store
+	State    func() *state.View
+	Settle   func(context.Context) error // brings the state up to date; it fails where no leader can be reached
+	Reports  Reporter
+	Ready    func(id gallery.StoreID, s blobstore.Store) // called when a store enters service
+	Withdraw func(id gallery.StoreID)                    // called when it leaves service
+	Metrics  *metrics.Metrics
+	Now      func() time.Time
+	Log      *slog.Logger
 	// Dial opens a configured store; nil: the real one.
 	Dial func(config.Store) (blobstore.Store, error)
 }
@@ -52,13 +54,17 @@ type Keeper struct {
 	mu     sync.Mutex
 	faults map[string]string                // by store name: why it is not in service yet
 	linked map[gallery.StoreID]config.Links // of stores whose links open nothing else, as the probe saw: who gets some
+	served map[string]gallery.StoreID       // by store name; empty: not served; absent: the first attempt is running
+
+	servedChanged chan struct{}
 }
 
 // New returns a keeper; Run does the work.
 func New(o Options) *Keeper {
 	k := &Keeper{o: o, faults: map[string]string{}, linked: map[gallery.StoreID]config.Links{}}
+	k.served, k.servedChanged = map[string]gallery.StoreID{}, make(chan struct{}, 1)
 	for _, s := range o.Stores {
-		k.faults[s.Name] = "not looked at yet"
+		k.faults[s.Name] = "it is still being opened"
 	}
 	return k
 }
@@ -106,37 +112,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 			return nil
 		})
 	}
+	k.reportServed(ctx)
 	return g.Wait()
-}
-
-// The pause between attempts to bring a store into service.
-const (
-	firstPause = time.Second
-	lastPause  = time.Minute
-)
-
-func (k *Keeper) serve(ctx context.Context, c config.Store) {
-	log := k.o.Log.With("store", c.Name)
-	for pause := firstPause; ; pause = min(2*pause, lastPause) {
-		s, err := k.open(ctx, c)
-		if err == nil {
-			k.note(c.Name, nil)
-			log.Info("store in service", "id", s.id, "kind", c.Kind)
-			k.o.Ready(s.id, s.store)
-			k.watch(ctx, c, s)
-			return
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		k.note(c.Name, err)
-		log.Error("store is not in service", "error", err, "again", pause)
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // store is one that is in service.
@@ -145,9 +122,10 @@ type store struct {
 	store      *compose.Store
 	changed    chan struct{} // buffered by one: the state may have changed
 	generation uint64        // of the cluster, as the store's identity says
+	abilities  probe.Abilities
 }
 
-// open opens a store, makes sure that it is this cluster's, probes it and tells the log.
+// open opens a store, makes sure that it is this cluster's and probes it.
 func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 	cluster := k.o.State().Cluster()
 	if cluster == nil {
@@ -176,11 +154,11 @@ func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 		k.linked[id] = c.Links
 	}
 	k.mu.Unlock()
-	s := &store{id: id, changed: make(chan struct{}, 1), generation: cluster.Generation}
+	s := &store{id: id, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
 	s.store = compose.Wrap(bare, compose.Options{Name: c.Name, Metrics: k.o.Metrics, Limiter: limit.New(limit.Options{}), Reserve: reserve.Options{
 		Floor: int64(c.Reserve), Now: k.o.Now, Changed: func(reserve.State) { s.poke() }}})
 	s.store.Space.Check(ctx)
-	return s, k.register(ctx, c, s, found)
+	return s, nil
 }
 
 func (s *store) poke() {
@@ -191,14 +169,17 @@ func (s *store) poke() {
 }
 
 // register tells the log of the store, new or known.
-func (k *Keeper) register(ctx context.Context, c config.Store, s *store, found probe.Abilities) error {
-	abilities, err := json.Marshal(found)
+func (k *Keeper) register(ctx context.Context, c config.Store, s *store) error {
+	abilities, err := json.Marshal(s.abilities)
 	if err != nil {
 		return err
 	}
 	st, reason, room := health(s.store.Space.State())
 	row := gallery.Store{ID: s.id, Region: k.o.Region, Name: c.Name, Zone: c.Zone, Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind),
 		Location: location(c), State: st, Reason: reason, Capacity: room, Abilities: abilities, Checked: k.o.Now()}
+	if tracksServed(k.o.State()) {
+		row.Nodes = []gallery.NodeID{k.o.Self}
+	}
 	_, err = k.o.Reports.Report(ctx, &command.StorePut{Store: row})
 	return err
 }

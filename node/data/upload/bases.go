@@ -136,7 +136,7 @@ func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) [][]galle
 func (u *Uploads) place(v *state.View, bases []*gallery.Disk, size int64) (gallery.StoreID, error) {
 	for _, d := range bases {
 		if r := u.copyOf(v, d.ID, ""); r != nil {
-			if s := v.Store(r.Store); s == nil || s.State == gallery.StoreOK {
+			if s := v.Store(r.Store); s == nil || s.State == gallery.StoreOK && !s.Draining {
 				return r.Store, nil
 			}
 		}
@@ -144,7 +144,7 @@ func (u *Uploads) place(v *state.View, bases []*gallery.Disk, size int64) (galle
 	var best *gallery.Store
 	var why error
 	for _, s := range v.Stores(u.o.Region) {
-		if s.Class != gallery.ClassStandard || !u.o.Depot.Has(s.ID) {
+		if s.Class != gallery.ClassStandard || s.Draining || !u.o.Depot.Has(s.ID) {
 			continue
 		}
 		if s.State != gallery.StoreOK {
@@ -161,7 +161,7 @@ func (u *Uploads) place(v *state.View, bases []*gallery.Disk, size int64) (galle
 	if why != nil {
 		return "", why
 	}
-	return "", &gallery.Error{Kind: gallery.ErrUnavailable, Op: "publish", Message: "this node has no standard store"}
+	return "", u.noStoreError(v)
 }
 
 // copyOf returns a whole copy of a disk in the slot where uploads land, in a store of this node.

@@ -52,6 +52,8 @@ type Options struct {
 	TempDir string
 	Now     func() time.Time
 	Log     *slog.Logger
+	// StoreFaults returns, by name, why configured stores are not in service.
+	StoreFaults func() map[string]string
 }
 
 // The times of an upload. The claim is renewed with the node's other claims.

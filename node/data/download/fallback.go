@@ -1,0 +1,168 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"loggia/internal/digest"
+	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
+	"loggia/transfer/manifest"
+	"loggia/transfer/replicate"
+	"loggia/transfer/repository"
+	"loggia/transfer/serve"
+)
+
+const (
+	// maxFallbacks limits concurrent reads from other replicas. Each holds one decoded frame, at most 4 MiB.
+	maxFallbacks = 4
+	// fallbackBatch is the number of chunks in one request to another replica.
+	fallbackBatch = 4096
+	// fallbackStall is how long a source may be silent or busy before the next one is tried.
+	fallbackStall = 15 * time.Second
+)
+
+// useChunk receives a verified chunk. data is valid until it returns; calls do not overlap.
+type useChunk func(id chunk.ID, data []byte) error
+
+// fetchElsewhere queues the repair of chunks that the replica cannot supply and reads them from other replicas.
+// It returns those that none has. The error is that of use or ctx.
+func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChunk) ([]chunk.ID, error) {
+	r := c.reader
+	r.o.Damage.Add(c.row, c.view, ids)
+	select {
+	case r.fallbacks <- struct{}{}:
+		defer func() { <-r.fallbacks }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	f := &fallback{decoder: r.o.Serve.Decoder, use: use, wanted: make(map[chunk.ID]bool, len(ids))}
+	for _, id := range ids {
+		f.wanted[id] = true
+	}
+	ids = slices.Clone(ids)
+	for _, source := range r.o.Fallbacks(r.o.State(), c.disk, c.row.Key) {
+		for batch := range slices.Chunk(ids, fallbackBatch) {
+			if f.fetch(ctx, source, batch) != nil {
+				break
+			}
+		}
+		if err := errors.Join(f.useErr, ctx.Err()); err != nil {
+			return nil, err
+		}
+		ids = slices.DeleteFunc(ids, func(id chunk.ID) bool { return !f.wanted[id] })
+	}
+	return ids, nil
+}
+
+// fallback extracts the wanted chunks from frames. It ignores everything that fails verification.
+type fallback struct {
+	decoder frame.Decompressor
+	use     useChunk
+
+	mu     sync.Mutex
+	wanted map[chunk.ID]bool
+	plain  []byte
+	useErr error
+}
+
+func (f *fallback) fetch(ctx context.Context, source replicate.Source, ids []chunk.ID) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stall := time.AfterFunc(fallbackStall, cancel)
+	defer stall.Stop()
+	for {
+		_, err := source.Fetch(ctx, ids, func(frames []replicate.Arrived) error {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			stall.Stop() // a slow client is not the source's fault
+			defer stall.Reset(fallbackStall)
+			for _, a := range frames {
+				f.extract(a.Stored, a.Refs)
+			}
+			return f.useErr
+		})
+		var busy *replicate.Busy
+		if !errors.As(err, &busy) {
+			return err
+		}
+		select {
+		case <-time.After(busy.After):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+func (f *fallback) extract(stored []byte, refs []chunk.Ref) {
+	plain, err := frame.Decode(f.plain[:0], stored, f.decoder)
+	if err != nil {
+		return
+	}
+	f.plain = plain
+	for _, ref := range refs {
+		if f.useErr != nil || int64(ref.Length) > int64(len(plain)) {
+			return
+		}
+		if data := plain[:ref.Length]; f.wanted[ref.ID] && digest.Of(data) == ref.ID {
+			delete(f.wanted, ref.ID)
+			f.useErr = f.use(ref.ID, data)
+		}
+		plain = plain[ref.Length:]
+	}
+}
+
+// Frame implements serve.FrameWriter.
+func (f *fallback) Frame(refs []chunk.Ref, stored []byte) error {
+	f.extract(stored, refs)
+	return f.useErr
+}
+
+// Missing implements serve.FrameWriter: the chunks stay wanted.
+func (f *fallback) Missing([]chunk.ID) error { return nil }
+
+var _ serve.FrameWriter = (*fallback)(nil)
+
+// readAt reads guest bytes like io.ReaderAt. It is the slow path for a range with damage.
+func (c *replica) readAt(ctx context.Context, root manifest.Root, p []byte, off int64) (int, error) {
+	n := max(0, min(int64(len(p)), root.Length-off))
+	clear(p[:n])
+	extents := map[chunk.ID][]manifest.Extent{}
+	f := &fallback{decoder: c.reader.o.Serve.Decoder, wanted: map[chunk.ID]bool{}}
+	f.use = func(id chunk.ID, data []byte) error {
+		for _, x := range extents[id] {
+			if int64(x.Skip)+int64(x.Length) > int64(len(data)) {
+				return fmt.Errorf("%w: chunk %s has %d bytes", repository.ErrDamaged, id.Short(), len(data))
+			}
+			copy(p[x.Offset-off:], data[x.Skip:][:x.Length])
+		}
+		return nil
+	}
+	var ids []chunk.ID
+	err := manifest.Extents(ctx, c, root, min(off, root.Length), n, func(x manifest.Extent) error {
+		if id := x.Entry.ID; !x.Entry.Hole() {
+			if !f.wanted[id] {
+				ids = append(ids, id)
+			}
+			f.wanted[id], extents[id] = true, append(extents[id], x)
+		}
+		return nil
+	})
+	if err == nil {
+		err = c.sendFrames(ctx, ids, c.reader.o.Serve, f)
+	}
+	switch {
+	case err != nil:
+		return 0, err
+	case len(f.wanted) > 0:
+		return 0, fmt.Errorf("read disk at %d: %w, and no other replica has a good copy", off, repository.ErrDamaged)
+	case int(n) < len(p):
+		return int(n), io.EOF
+	}
+	return int(n), nil
+}

@@ -1,0 +1,153 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"loggia/gallery"
+	"loggia/node/config"
+	"loggia/transfer/repository"
+)
+
+const (
+	// The backoff between attempts to bring a store into service.
+	firstPause = time.Second
+	lastPause  = time.Minute
+	// identityInterval is how often an open store is checked for having been emptied or replaced.
+	identityInterval = 30 * time.Second
+)
+
+var (
+	errRemoved  = errors.New("the store was removed from the cluster")
+	errReplaced = fmt.Errorf("%s is gone or has changed: the store was emptied or replaced", repository.IdentityKey)
+)
+
+// serve keeps one configured store in service until ctx ends.
+func (k *Keeper) serve(ctx context.Context, c config.Store) {
+	log := k.o.Log.With("store", c.Name)
+	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, lastPause) {
+		nameTaken := k.o.State().StoreNamed(k.o.Region, c.Name) != nil
+		s, err := k.open(ctx, c)
+		if err == nil {
+			err = k.operate(ctx, c, s)
+		}
+		if errors.Is(err, errRemoved) {
+			log.Warn("store was removed from the cluster; delete it from the configuration, or a restart adds it again")
+			k.setServed(c.Name, "")
+			err = k.monitor(ctx, s, false)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		if errors.Is(err, errReplaced) {
+			pause = firstPause
+		}
+		k.note(c.Name, err)
+		k.setServed(c.Name, "")
+		log.Error("store is not in service", "error", err, "again", pause)
+		k.awaitRetry(ctx, c.Name, nameTaken, pause)
+	}
+}
+
+// awaitRetry waits for the backoff, or until the store that held the name is removed.
+func (k *Keeper) awaitRetry(ctx context.Context, name string, nameTaken bool, pause time.Duration) {
+	timeout := time.After(pause)
+	for v := k.o.State(); !nameTaken || v.StoreNamed(k.o.Region, name) != nil; v = k.o.State() {
+		select {
+		case <-v.Changed():
+		case <-v.Replaced():
+		case <-timeout:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// operate registers an open store and serves it. It returns the reason why that ended.
+func (k *Keeper) operate(ctx context.Context, c config.Store, s *store) error {
+	if other := k.setServed(c.Name, s.id); other != "" {
+		return fmt.Errorf("it has the same %s as store %q; each store needs its own location", repository.IdentityKey, other)
+	}
+	defer func() {
+		if ctx.Err() == nil {
+			k.o.Withdraw(s.id)
+		}
+	}()
+	known := k.o.State().Store(s.id) != nil
+	if known { // reads must not wait for a leader
+		k.o.Ready(s.id, s.store)
+	}
+	if err := k.registerWithRetry(ctx, c, s); err != nil {
+		return err
+	}
+	if !known {
+		k.o.Ready(s.id, s.store)
+	}
+	k.note(c.Name, nil)
+	k.o.Log.Info("store in service", "store", c.Name, "id", s.id, "kind", c.Kind)
+
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	watcher.Go(func() { k.watch(watching, c, s) })
+	return k.monitor(ctx, s, true)
+}
+
+// registerWithRetry returns once the cluster has accepted or rejected the store.
+func (k *Keeper) registerWithRetry(ctx context.Context, c config.Store, s *store) error {
+	for {
+		err := k.register(ctx, c, s)
+		if err == nil || errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrInvalid) {
+			return err
+		}
+		if errors.Is(err, gallery.ErrConflict) {
+			return k.nameConflict(c)
+		}
+		k.note(c.Name, err)
+		select {
+		case <-time.After(firstPause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (k *Keeper) nameConflict(c config.Store) error {
+	return fmt.Errorf("%s does not hold the data of store %s/%s; check the location or mount, give a new store "+
+		"another name, or run `loggia store remove %[2]s/%[3]s --lost` if the data is gone", location(c), k.o.Region, c.Name)
+}
+
+// monitor returns errReplaced when the location no longer holds the store, and errRemoved when a registered store
+// leaves the cluster state.
+func (k *Keeper) monitor(ctx context.Context, s *store, registered bool) error {
+	tick := time.NewTicker(identityInterval)
+	defer tick.Stop()
+	generation := k.o.State().Cluster().Generation
+	for {
+		v := k.o.State()
+		if registered && v.Store(s.id) == nil {
+			if v.Cluster().Generation != generation {
+				return errors.New("the cluster was recovered to a state without this store")
+			}
+			return errRemoved
+		}
+		select {
+		case <-v.Changed():
+		case <-v.Replaced():
+		case <-tick.C:
+			bounded, cancel := context.WithTimeout(ctx, identityInterval)
+			have, err := repository.ReadIdentity(bounded, s.store)
+			cancel()
+			if errors.Is(err, repository.ErrNoIdentity) || err == nil && have.Store != string(s.id) {
+				return errReplaced
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Stores implements manage.StoreAdmin.
+func (s *Service) Stores(_ context.Context, region string) (out []v1.StoreStatus, err error) {
+	v := s.o.State()
+	var name gallery.RegionName
+	if region != "" {
+		if name, err = gallery.ParseRegionName(region); err != nil {
+			return nil, err
+		}
+		if v.Region(name) == nil {
+			return nil, notFound("get region", region)
+		}
+	}
+	for _, row := range v.Stores(name) {
+		out = append(out, storeStatus(v, row))
+	}
+	slices.SortFunc(out, func(a, b v1.StoreStatus) int {
+		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.Name, b.Name))
+	})
+	return out, nil
+}
+
+// Store implements manage.StoreAdmin.
+func (s *Service) Store(_ context.Context, region, name string) (v1.StoreStatus, error) {
+	v := s.o.State()
+	row, err := findStore(v, region, name)
+	if err != nil {
+		return v1.StoreStatus{}, err
+	}
+	return storeStatus(v, row), nil
+}
+
+// SetDraining implements manage.StoreAdmin.
+func (s *Service) SetDraining(ctx context.Context, region, name string, draining bool) error {
+	row, err := findStore(s.o.State(), region, name)
+	if err != nil {
+		return err
+	}
+	_, err = s.propose(ctx, &command.StoreDrain{ID: row.ID, Cancel: !draining})
+	return err
+}
+
+// RemoveStore implements manage.StoreAdmin.
+func (s *Service) RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error) {
+	v := s.o.State()
+	// A retry gets its first result, although the name is now free or belongs to the replacement.
+	if q := v.Request(CallerOf(ctx).RequestID); q != nil && command.Kind(q.Kind) == command.KindStoreRemove {
+		if first, err := command.DecodeResult(q.Result); err == nil {
+			if removed, ok := first.Value.(*command.RegionRemoved); ok {
+				out := v1.StoreRemoved{Replicas: removed.Replicas}
+				for _, ref := range removed.NoSource {
+					out.LastCopies = append(out.LastCopies, ref.String())
+				}
+				return out, nil
+			}
+		}
+	}
+	row, err := findStore(v, region, name)
+	if err == nil {
+		err = checkStoreRemoval(v, row, r)
+	}
+	if err != nil {
+		return v1.StoreRemoved{}, err
+	}
+	removed, err := put[command.RegionRemoved](ctx, s, &command.StoreRemove{ID: row.ID, Lost: r.Lost,
+		KeepLastCopies: r.Lost && !r.Force && v.Cluster().Version >= command.StoreOperationsSince})
+	return v1.StoreRemoved{Replicas: removed.Replicas, LastCopies: v.LastCopies(row.ID)}, err
+}
+
+func checkStoreRemoval(v *state.View, row *gallery.Store, r v1.StoreRemoval) error {
+	switch replicas := len(v.ReplicasOfStore(row.ID)); {
+	case r.Force && !r.Lost:
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "force", Message: "requires lost"}
+	case r.Lost && !r.Force:
+		return v.CheckNoLastCopies(row)
+	case !r.Lost && replicas > 0:
+		return &gallery.Error{Kind: gallery.ErrInUse, Resource: row.Path(), Message: fmt.Sprintf(
+			"it holds replicas (%d); run `loggia store drain %s --wait` first, or add --lost if its data is gone",
+			replicas, row.Path())}
+	}
+	return nil
+}
+
+func findStore(v *state.View, region, name string) (*gallery.Store, error) {
+	r, err := gallery.ParseRegionName(region)
+	if err != nil {
+		return nil, err
+	}
+	if row := v.StoreNamed(r, name); row != nil {
+		return row, nil
+	}
+	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: region + "/" + name,
+		Message: "no such store; see `loggia store list`"}
+}
+
+func storeSummary(s *gallery.Store) v1.Store {
+	condition, reason := s.Condition()
+	out := v1.Store{ID: string(s.ID), Name: s.Name, Zone: s.Zone, Class: string(s.Class), Kind: string(s.Kind),
+		State: string(condition), Reason: reason, Draining: s.Draining, Total: s.Capacity.Total, Free: s.Capacity.Free,
+		Checked: s.Checked}
+	if len(s.Abilities) > 0 {
+		out.Abilities = json.RawMessage(s.Abilities)
+	}
+	return out
+}
+
+func storeStatus(v *state.View, s *gallery.Store) v1.StoreStatus {
+	out := v1.StoreStatus{Store: storeSummary(s), Region: string(s.Region), Location: s.Location, Nodes: []string{},
+		LastCopies: v.LastCopies(s.ID)}
+	for _, id := range s.Nodes {
+		out.Nodes = append(out.Nodes, string(id))
+	}
+	var probe struct{ Warnings []string }
+	if json.Unmarshal(s.Abilities, &probe) == nil {
+		out.Warnings = probe.Warnings
+	}
+	for _, r := range v.ReplicasOfStore(s.ID) {
+		out.Replicas++
+		if !r.Whole() {
+			out.Pending++
+		}
+		if r.Reason == gallery.ReasonDamaged {
+			out.Damaged++
+		}
+		if move := v.Replica(r.Key.Move()); move != nil && move.Paused != nil {
+			out.DrainError = "transfers are paused"
+		} else if move != nil && move.Reason != "" {
+			out.DrainError = string(move.Reason) + ": " + move.LastError
+		}
+	}
+	for _, u := range v.Uploads() {
+		if u.Store == s.ID && u.State == gallery.UploadOpen {
+			out.Uploads++
+		}
+	}
+	return out
+}
