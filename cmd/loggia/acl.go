@@ -12,6 +12,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/internal/clientsecret"
+	"loggia/internal/textinput"
 )
 
 func (c *cli) aclCommand() *cobra.Command {
@@ -249,7 +250,7 @@ func (c *cli) keyCommand() *cobra.Command {
 	return cmd
 }
 
-// readSmall reads a file of at most limit bytes.
+// readSmall reads a text file of at most limit bytes.
 func readSmall(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -260,7 +261,7 @@ func readSmall(path string, limit int64) ([]byte, error) {
 	if err == nil && int64(len(b)) > limit {
 		err = usageError{fmt.Errorf("%s: larger than %d bytes", path, limit)}
 	}
-	return b, err
+	return textinput.Normalize(b), err
 }
 
 func (c *cli) groupCommand() *cobra.Command {

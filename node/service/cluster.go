@@ -16,6 +16,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/textinput"
 )
 
 // Cluster is what the service asks of consensus and gossip.
@@ -185,7 +186,7 @@ func lifetime(text string, otherwise time.Duration) (time.Duration, error) {
 	if text == "" {
 		return otherwise, nil
 	}
-	d, err := time.ParseDuration(text)
+	d, err := textinput.ParseDuration(text)
 	if err != nil || d <= 0 {
 		return 0, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: fmt.Sprintf("%q: must be a positive duration such as 24h", text)}
 	}
