@@ -18,7 +18,6 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
-	"loggia/node/arm"
 	"loggia/node/controller/leader"
 	"loggia/node/controller/replication"
 	"loggia/node/data/download"
@@ -35,7 +34,16 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	settled := raftclient.NewReads(n.id.Node, n.raft, n.peers, time.Now, n.m.View().Meta().Time)
 	who, rights, sts := n.access(settled)
-	svc := service.New(service.Options{NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
+	signer, err := links.NewSigner(n.id.Secret)
+	if err != nil {
+		return err
+	}
+	var board *status.Board // needs the service, and is set before any request is served
+	notes := func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string {
+		return board.Notes(ctx, v)
+	}
+	svc := service.New(service.Options{Sees: who.Sees, Link: signer.Sign, Notes: notes,
+		NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
 		Cluster: group{r: n.raft, gossip: n.gossip}})
 	r, err := n.newRegional(settled, rights, svc)
 	if err != nil {
@@ -47,7 +55,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.reg.MustRegister(&gauges{view: n.m.View, leading: n.raft.IsLeader, caughtUp: settled.CaughtUp, region: n.id.Region, live: r.live, uploads: r.uploads.Active},
 		linked(n.peers.Linked))
 
-	board := status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
+	board = status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
 		Metadata: svc, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready, Now: n.clock.Now})
 	door := &member.JoinHandler{Propose: n.reports.Propose, Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
 		Identity: n.id, Now: time.Now, Log: n.log,
@@ -59,13 +67,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			}
 			return 0
 		}}
-	signer, err := links.NewSigner(n.id.Secret)
-	if err != nil {
-		return err
-	}
 	shown := links.Handler(signer, download.Links{Reader: r.reader, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
-	resources := arm.New(arm.Options{State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Link: signer.Sign, Notes: board.Notes, Now: time.Now})
-	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: resources, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
+	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: svc, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Keys: n.keyRotation(),
 		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})

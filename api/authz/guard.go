@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"loggia/api/authn"
+	"loggia/api/resource"
+	"loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -72,11 +74,18 @@ func (s *silent) Write(b []byte) (int, error) { return len(b), nil }
 func (m *Mux) Handle(method, pattern string, h http.Handler, before ...func(http.Handler) http.Handler) {
 	rule := m.g.rule(method, pattern)
 	checked := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := m.g.allowed(rule, r); err != nil {
+		names, r, err := m.g.scoped(rule, r)
+		if err == nil {
+			err = m.g.allowed(rule, names, r)
+		}
+		if err == nil { // only after the permission check, since it reveals the gallery's group
+			err = names.CheckGroup(r.PathValue("g"))
+		}
+		if err != nil {
 			m.g.refuse(w, r, err)
 			return
 		}
-		still := func() error { return m.g.allowed(rule, r) }
+		still := func() error { return m.g.allowed(rule, names, r) }
 		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), stillKey{}, still)))
 	}))
 	for _, wrap := range before {
@@ -122,8 +131,19 @@ func (g *Guard) Unused() []string {
 	return out
 }
 
-func (g *Guard) allowed(rule *Rule, r *http.Request) error {
-	t := rule.At(g.names, r)
+// scoped resolves the request's subscription and resource group once, for the permission check and the handler alike.
+// Cluster-wide routes have no scope.
+func (g *Guard) scoped(rule *Rule, r *http.Request) (Names, *http.Request, error) {
+	if rule.At(g.names, r).Scope == "/" {
+		return g.names, r, nil
+	}
+	query := r.URL.Query()
+	names, scope, err := g.names.In(r.Context(), query.Get(v1.SubscriptionParam), query.Get(v1.ResourceGroupParam))
+	return names, r.WithContext(resource.WithScope(r.Context(), scope)), err
+}
+
+func (g *Guard) allowed(rule *Rule, names Names, r *http.Request) error {
+	t := rule.At(names, r)
 	if t.Scope == "" {
 		return nil // the route asks by itself: self
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/api/resource"
 	"loggia/gallery"
 )
 
@@ -24,7 +25,11 @@ func (s *switchable) Check(context.Context, string, string) error {
 
 type nowhere struct{ Names }
 
-func (nowhere) Gallery(string) string { return "/subscriptions/s/secret" }
+func (n nowhere) In(context.Context, string, string) (Names, resource.Scope, error) {
+	return n, resource.Scope{}, nil
+}
+func (nowhere) CheckGroup(string) error { return nil }
+func (nowhere) Gallery(string) string   { return "/subscriptions/s/secret" }
 
 func TestStill(t *testing.T) {
 	a := &switchable{}

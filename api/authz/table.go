@@ -1,6 +1,11 @@
 package authz
 
-import "net/http"
+import (
+	"context"
+	"net/http"
+
+	"loggia/api/resource"
+)
 
 // Rule is what a route needs: an action at a scope.
 type Rule struct {
@@ -18,6 +23,11 @@ type Target struct{ Scope, Action string }
 // Names gives the canonical ids of what the native routes name. What does not exist has an id all the same: that of the
 // place where it would be made.
 type Names interface {
+	// In resolves a subscription (name or id; empty for the caller's own) and an optional resource group,
+	// and returns the names in that scope.
+	In(ctx context.Context, subscription, group string) (Names, resource.Scope, error)
+	// CheckGroup fails if the scope has a resource group and the gallery exists in another one.
+	CheckGroup(g string) error
 	Subscription() string
 	Gallery(g string) string
 	Image(g, i string) string
@@ -52,6 +62,14 @@ func theSnapshot(n Names, r *http.Request) Target {
 	return Target{Scope: n.Subscription() + "/resourceGroups/" + r.PathValue("group") + "/providers/Microsoft.Compute/snapshots/" + r.PathValue("name")}
 }
 func theUpload(n Names, r *http.Request) Target { return n.Upload(r.PathValue("id")) }
+
+// selected is the resource group that the request names, or else its subscription.
+func selected(n Names, r *http.Request) Target {
+	if group := resource.ScopeOf(r.Context()).Group; group != "" {
+		return Target{Scope: n.Subscription() + "/resourceGroups/" + string(group)}
+	}
+	return subscription(n, r)
+}
 
 // events are those of one version, or of everything.
 func events(n Names, r *http.Request) Target {
@@ -95,13 +113,15 @@ var table = []Rule{
 	{"GET", "/v1/status", status + "/read", root},
 	{"GET", "/v1/events", status + "/read", events},
 
-	{"GET", "/v1/galleries", galleries + "/read", subscription},
+	{"GET", "/v1/galleries", galleries + "/read", selected},
 	{"GET", galleryPath, galleries + "/read", theGallery},
 	{"PUT", galleryPath, galleries + "/write", theGallery},
+	{"PATCH", galleryPath, galleries + "/write", theGallery},
 	{"DELETE", galleryPath, galleries + "/delete", theGallery},
 	{"GET", galleryPath + "/images", images + "/read", theGallery},
 	{"GET", imagePath, images + "/read", theImage},
 	{"PUT", imagePath, images + "/write", theImage},
+	{"PATCH", imagePath, images + "/write", theImage},
 	{"DELETE", imagePath, images + "/delete", theImage},
 	{"GET", imagePath + "/versions", versions + "/read", theImage},
 	{"GET", versionPath, versions + "/read", theVersion},

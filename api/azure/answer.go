@@ -13,10 +13,11 @@ import (
 
 // answer is what a route says. A nil body has no content.
 type answer struct {
-	status int
-	body   any
-	etag   uint64
-	header http.Header
+	status    int
+	body      any
+	etag      uint64
+	header    http.Header
+	operation gallery.OperationID // that a write started
 }
 
 func ok(body any) answer { return answer{status: http.StatusOK, body: body} }

@@ -1,14 +1,22 @@
 package azure
 
 import (
-	"errors"
+	"context"
 	"net/http"
 	"strings"
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
+
+type galleryService interface {
+	Galleries(context.Context, gallery.SubscriptionID) ([]gallery.Gallery, error)
+	Gallery(context.Context, gallery.GalleryRef) (gallery.Gallery, error)
+	UpdateGallery(context.Context, gallery.GalleryRef, resource.Write, resource.Change[gallery.Gallery]) (gallery.Gallery, error)
+	DeleteGallery(context.Context, gallery.GalleryRef, resource.Write) error
+}
 
 func (r *request) galleryRef() gallery.GalleryRef {
 	return gallery.GalleryRef{Subscription: r.sub(), Gallery: gallery.GalleryName(r.vars["gallery"])}
@@ -16,8 +24,15 @@ func (r *request) galleryRef() gallery.GalleryRef {
 
 // galleries is the kind of galleries.
 func (h *handler) galleries() kind {
-	return kind{schema: schema.Gallery, created: http.StatusCreated, parent: h.inGroup, load: h.loadGallery, store: h.storeGallery,
-		remove: func(r *request, w Write) error { return h.o.Service.DeleteGallery(r.Context(), r.galleryRef(), w) }}
+	return kind{typ: galleryAction, path: galleryPath, schema: schema.Gallery, created: http.StatusCreated,
+		parent: h.inGroup, load: h.loadGallery, list: h.listGalleries, serveGet: h.getGallery,
+		update: func(r *request, w resource.Write, e edit) (shown, error) {
+			g, err := h.o.Service.UpdateGallery(r.Context(), r.galleryRef(), w, translate(e, showGallery, applyGallery))
+			return showGallery(g), err
+		},
+		remove: func(r *request, w resource.Write) error {
+			return h.o.Service.DeleteGallery(r.Context(), r.galleryRef(), w)
+		}}
 }
 
 func (h *handler) loadGallery(r *request) (shown, error) {
@@ -31,32 +46,13 @@ func (h *handler) loadGallery(r *request) (shown, error) {
 	return showGallery(g), nil
 }
 
-func (h *handler) storeGallery(r *request, tree schema.Tree, before *shown, w Write) (shown, error) {
-	name, err := gallery.ParseGalleryName(r.vars["gallery"])
-	if err != nil {
-		return shown{}, invalidName(err)
+func applyGallery(g *gallery.Gallery, tree schema.Tree) error {
+	if _, err := gallery.ParseGalleryName(string(g.Ref.Gallery)); err != nil {
+		return invalidName(err)
 	}
-	if before == nil {
-		if err := h.nameTaken(r); err != nil {
-			return shown{}, err
-		}
-	}
-	g := gallery.Gallery{Ref: gallery.GalleryRef{Subscription: r.sub(), Gallery: name}, ResourceGroup: r.vars["group"],
-		Location: gallery.NormalizeRegion(text(tree, "location")), Description: text(tree, "properties.description"), Tags: tags(tree), Wire: keep(tree)}
-	g, err = h.o.Service.PutGallery(r.Context(), g, w)
-	return showGallery(g), err
-}
-
-// nameTaken says of a new gallery whether another group of the subscription has its name.
-func (h *handler) nameTaken(r *request) error {
-	other, err := h.o.Service.Gallery(r.Context(), r.galleryRef())
-	if errors.Is(err, gallery.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return fault.New(fault.Conflict, "The gallery name '%s' is unique in a subscription, and resource group '%s' has it.", other.Ref.Gallery, other.ResourceGroup)
+	g.Location, g.Tags, g.Wire = locationOf(tree), tags(tree), keep(tree)
+	g.Description = text(tree, "properties.description")
+	return nil
 }
 
 func invalidName(err error) error {
@@ -89,7 +85,7 @@ func (h *handler) getGallery(r *request) (answer, error) {
 			return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported; SharingProfile/Groups is.", e)
 		}
 	}
-	tree := schema.Render(schema.Gallery, r.version, s.tree)
+	tree := r.render(schema.Gallery, s)
 	if sel := q.Get("$select"); sel != "" {
 		if !strings.EqualFold(sel, "Permissions") {
 			return answer{}, fault.At(fault.InvalidParameter, "$select", "$select=%s is not supported; Permissions is.", sel)
@@ -134,6 +130,6 @@ func (h *handler) listGalleries(r *request) (answer, error) {
 	}
 	return paged(r, kept, func(g gallery.Gallery) string { return string(g.Ref.Gallery.Fold()) },
 		func(g gallery.Gallery) (any, error) {
-			return schema.Render(schema.Gallery, r.version, showGallery(g).tree), nil
+			return r.render(schema.Gallery, showGallery(g)), nil
 		})
 }

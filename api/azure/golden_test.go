@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
 
@@ -32,7 +33,8 @@ type goldenCase struct {
 
 func goldenImage(a artifact) func(*request, schema.Tree) (shown, error) {
 	return func(r *request, t schema.Tree) (shown, error) {
-		i, err := imageOf(r, a, t)
+		i := gallery.Image{Ref: r.imageRef(a), ResourceGroup: "RG1"}
+		err := applyImage(&i, t)
 		i.Created, i.Updated, i.CreatedBy, i.UpdatedBy, i.ETag = goldenTime, goldenTime, "somebody", "somebody", 7
 		return showImage(i), err
 	}
@@ -45,17 +47,17 @@ func goldenVersion(a artifact) func(*request, schema.Tree) (shown, error) {
 			return shown{}, err
 		}
 		v := gallery.ImageVersion{Ref: ref, ResourceGroup: "RG1", Location: "north", Tags: tags(t), Wire: keep(t), Created: goldenTime, Updated: goldenTime, ETag: 7}
-		if v.Publishing, err = r.publishing(t, v.Location); err != nil {
+		if v.Publishing, err = r.publishing(t, v.Location, v.Publishing); err != nil {
 			return shown{}, err
 		}
 		v.Safety.AllowDeletionOfReplicatedLocations = flag(t, "properties.safetyProfile.allowDeletionOfReplicatedLocations")
 		v.Safety.BlockDeletionBeforeEndOfLife = flag(t, "properties.safetyProfile.blockDeletionBeforeEndOfLife")
-		out := Version{ImageVersion: v, Provisioning: gallery.ProvisioningSucceeded}
+		out := resource.Version{ImageVersion: v, Provisioning: gallery.ProvisioningSucceeded}
 		if a.kind == gallery.ArtifactImage {
 			out.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: "os", HostCaching: "None"}, {LUN: 0, Disk: "data", HostCaching: "ReadOnly"}}
 			out.Contents = []gallery.Disk{{Size: 4 << 30}, {Size: 1<<30 + 512}}
 		}
-		return r.h.showVersion(r, out), nil
+		return showVersion(out), nil
 	}
 }
 
@@ -78,7 +80,7 @@ func goldenGallery(_ *request, t schema.Tree) (shown, error) {
 
 func goldenSnapshot(r *request, t schema.Tree) (shown, error) {
 	p := members(t, "properties")
-	return showSnapshot(Snapshot{Snapshot: gallery.Snapshot{Ref: r.snapshotRef(), Location: "north", Tags: tags(t), SKU: text(t, "sku.name"), OSType: text(p, "osType"), Disk: "disk",
+	return showSnapshot(resource.Snapshot{Snapshot: gallery.Snapshot{Ref: r.snapshotRef(), Location: "north", Tags: tags(t), SKU: text(t, "sku.name"), OSType: text(p, "osType"), Disk: "disk",
 		State: gallery.SnapshotSucceeded, UniqueID: "unique", Wire: keep(t), Created: goldenTime, ETag: 7}, Content: gallery.Disk{Size: 1 << 30}}), nil
 }
 
@@ -135,6 +137,6 @@ func TestGolden(t *testing.T) {
 // golden is a service that knows regions.
 type golden struct{ nothing }
 
-func (golden) Regions(context.Context) ([]gallery.Region, error) {
+func (golden) RegionRows(context.Context) ([]gallery.Region, error) {
 	return []gallery.Region{{Name: "north"}, {Name: "westus"}}, nil
 }

@@ -1,34 +1,51 @@
 package azure
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
+
+type groupService interface {
+	Groups(context.Context, gallery.SubscriptionID) ([]gallery.ResourceGroup, error)
+	Group(context.Context, gallery.GroupRef) (gallery.ResourceGroup, error)
+	UpdateGroup(context.Context, gallery.GroupRef, resource.Write, resource.Change[gallery.ResourceGroup]) (gallery.ResourceGroup, error)
+	DeleteGroup(context.Context, gallery.GroupRef, resource.Write) error
+}
 
 // groups is the kind of resource groups.
 func (h *handler) groups() kind {
 	return kind{
-		schema:  schema.ResourceGroup,
-		created: http.StatusCreated,
+		typ:         groupAction,
+		path:        groupPath,
+		list:        h.listGroups,
+		serveDelete: h.deleteGroup,
+		schema:      schema.ResourceGroup,
+		created:     http.StatusCreated,
 		load: func(r *request) (shown, error) {
 			g, err := h.o.Service.Group(r.Context(), r.group())
 			return showGroup(g), err
 		},
-		store: func(r *request, tree schema.Tree, before *shown, w Write) (shown, error) {
-			if _, err := gallery.ParseGroupName(r.vars["group"]); err != nil {
-				return shown{}, invalidName(err)
-			}
-			g := gallery.ResourceGroup{Ref: r.group(), Location: gallery.NormalizeRegion(text(tree, "location")), Tags: tags(tree), ManagedBy: text(tree, "managedBy")}
-			g, err := h.o.Service.PutGroup(r.Context(), g, w)
+		update: func(r *request, w resource.Write, e edit) (shown, error) {
+			g, err := h.o.Service.UpdateGroup(r.Context(), r.group(), w, translate(e, showGroup, applyGroup))
 			return showGroup(g), err
 		},
-		remove: func(r *request, w Write) error { return h.o.Service.DeleteGroup(r.Context(), r.group(), w) },
+		remove: func(r *request, w resource.Write) error { return h.o.Service.DeleteGroup(r.Context(), r.group(), w) },
 	}
+}
+
+func applyGroup(g *gallery.ResourceGroup, tree schema.Tree) error {
+	if _, err := gallery.ParseGroupName(string(g.Ref.Group)); err != nil {
+		return invalidName(err)
+	}
+	g.Location, g.Tags, g.ManagedBy = locationOf(tree), tags(tree), text(tree, "managedBy")
+	return nil
 }
 
 func showGroup(g gallery.ResourceGroup) shown {
@@ -59,13 +76,6 @@ func (h *handler) headGroup(r *request) (answer, error) {
 	return empty(http.StatusNoContent), nil
 }
 
-func (h *handler) getGroup(r *request) (answer, error) {
-	if err := h.inGroup(r); err != nil {
-		return answer{}, err
-	}
-	return h.groups().get(r)
-}
-
 func (h *handler) deleteGroup(r *request) (answer, error) {
 	if err := h.inGroup(r); err != nil {
 		return answer{}, err
@@ -90,7 +100,7 @@ func (h *handler) listGroups(r *request) (answer, error) {
 	}
 	return paged(r, kept, func(g gallery.ResourceGroup) string { return string(g.Ref.Group.Fold()) },
 		func(g gallery.ResourceGroup) (any, error) {
-			return schema.Render(schema.ResourceGroup, r.version, showGroup(g).tree), nil
+			return r.render(schema.ResourceGroup, showGroup(g)), nil
 		})
 }
 

@@ -1,7 +1,6 @@
 package azure
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -31,14 +30,14 @@ type Options struct {
 	Base func(*http.Request) string
 	// Challenge is the origin's authorization endpoint, told in a 401.
 	Challenge func(base string) string
-	// Identity tells the callers of requests apart.
-	Identity func(ctx context.Context) string
-	Now      func() time.Time
-	Log      *slog.Logger
+	Now       func() time.Time
+	Log       *slog.Logger
 }
 
 // Handler serves Resource Manager. Owns says which paths are its.
-func Handler(o Options) http.Handler {
+func Handler(o Options) http.Handler { return newHandler(o) }
+
+func newHandler(o Options) *handler {
 	h := &handler{o: o}
 	h.router = newRouter(h.routes())
 	return h

@@ -1,13 +1,22 @@
 package azure
 
 import (
+	"context"
 	"errors"
 	"net/http"
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
+
+type imageService interface {
+	Images(context.Context, gallery.GalleryRef, gallery.ArtifactKind) ([]gallery.Image, error)
+	Image(context.Context, gallery.ImageRef) (gallery.Image, error)
+	UpdateImage(context.Context, gallery.ImageRef, resource.Write, resource.Change[gallery.Image]) (gallery.Image, error)
+	DeleteImage(context.Context, gallery.ImageRef, resource.Write) error
+}
 
 // artifact is what tells images and applications apart on the wire.
 type artifact struct {
@@ -21,6 +30,9 @@ var (
 	imageArtifact       = artifact{gallery.ArtifactImage, schema.Image, schema.ImageVersion, "galleries/images"}
 	applicationArtifact = artifact{gallery.ArtifactApplication, schema.Application, schema.ApplicationVersion, "galleries/applications"}
 )
+
+// path is the route pattern of a definition.
+func (a artifact) path() string { return galleryPath + "/" + artifacts(a.kind) + "/{image}" }
 
 func (r *request) imageRef(a artifact) gallery.ImageRef {
 	return gallery.ImageRef{GalleryRef: r.galleryRef(), Image: gallery.ImageName(r.vars["image"]), Kind: a.kind}
@@ -48,7 +60,8 @@ func (r *request) parentFault(err error, kind, name string) error {
 
 // images is the kind of image definitions, or of applications.
 func (h *handler) images(a artifact) kind {
-	return kind{schema: a.definition, created: http.StatusCreated, parent: h.inGallery,
+	return kind{typ: computeNamespace + "/" + a.typ, path: a.path(), schema: a.definition, created: http.StatusCreated,
+		parent: h.inGallery, list: h.listImages(a),
 		load: func(r *request) (shown, error) {
 			i, err := h.o.Service.Image(r.Context(), r.imageRef(a))
 			if err == nil {
@@ -59,45 +72,43 @@ func (h *handler) images(a artifact) kind {
 			}
 			return showImage(i), nil
 		},
-		store: func(r *request, tree schema.Tree, before *shown, w Write) (shown, error) {
-			i, err := imageOf(r, a, tree)
-			if err != nil {
-				return shown{}, err
-			}
-			i, err = h.o.Service.PutImage(r.Context(), i, w)
+		update: func(r *request, w resource.Write, e edit) (shown, error) {
+			i, err := h.o.Service.UpdateImage(r.Context(), r.imageRef(a), w, translate(e, showImage, applyImage))
 			return showImage(i), err
 		},
-		remove: func(r *request, w Write) error { return h.o.Service.DeleteImage(r.Context(), r.imageRef(a), w) }}
+		remove: func(r *request, w resource.Write) error {
+			return h.o.Service.DeleteImage(r.Context(), r.imageRef(a), w)
+		}}
 }
 
-func imageOf(r *request, a artifact, tree schema.Tree) (gallery.Image, error) {
-	ref := r.imageRef(a)
+func applyImage(i *gallery.Image, tree schema.Tree) error {
 	parse := gallery.ParseImageName
-	if a.kind == gallery.ArtifactApplication {
+	if i.Ref.Kind == gallery.ArtifactApplication {
 		parse = gallery.ParseApplicationName
 	}
-	if _, err := parse(string(ref.Image)); err != nil {
-		return gallery.Image{}, invalidName(err)
+	if _, err := parse(string(i.Ref.Image)); err != nil {
+		return invalidName(err)
 	}
 	p := members(tree, "properties")
-	i := gallery.Image{Ref: ref, ResourceGroup: r.vars["group"], Location: gallery.NormalizeRegion(text(tree, "location")), Tags: tags(tree),
-		Description: text(p, "description"), EULA: text(p, "eula"), PrivacyURI: text(p, "privacyStatementUri"), ReleaseNoteURI: text(p, "releaseNoteUri"),
-		EndOfLife: date(p, "endOfLifeDate"), Wire: keep(tree)}
-	if a.kind == gallery.ArtifactApplication {
+	i.Location, i.Tags, i.Wire = locationOf(tree), tags(tree), keep(tree)
+	i.Description, i.EndOfLife = text(p, "description"), date(p, "endOfLifeDate")
+	i.EULA, i.PrivacyURI, i.ReleaseNoteURI = text(p, "eula"), text(p, "privacyStatementUri"), text(p, "releaseNoteUri")
+	if i.Ref.Kind == gallery.ArtifactApplication {
 		i.OSType = text(p, "supportedOSType")
-		return i, nil
+		return nil
 	}
 	i.OSType, i.OSState = text(p, "osType"), text(p, "osState")
 	i.Identifier = gallery.Identifier{Publisher: text(p, "identifier.publisher"), Offer: text(p, "identifier.offer"), SKU: text(p, "identifier.sku")}
 	i.HyperVGeneration, i.Architecture = text(p, "hyperVGeneration"), text(p, "architecture")
 	i.AllowUpdate = flag(p, "allowUpdateImage")
+	i.Features = nil
 	for _, f := range objects(p, "features") {
 		i.Features = append(i.Features, gallery.Feature{Name: text(f, "name"), Value: text(f, "value"), StartsAtVersion: text(f, "startsAtVersion")})
 	}
 	i.Recommended = gallery.Recommended{VCPUs: boundsOf(p, "recommended.vCPUs"), Memory: boundsOf(p, "recommended.memory")}
 	i.DisallowedTypes = texts(p, "disallowed.diskTypes")
 	i.PurchasePlan = gallery.PurchasePlan{Name: text(p, "purchasePlan.name"), Publisher: text(p, "purchasePlan.publisher"), Product: text(p, "purchasePlan.product")}
-	return i, nil
+	return nil
 }
 
 func boundsOf(t schema.Tree, path string) gallery.Bounds {
@@ -196,7 +207,7 @@ func (h *handler) listImages(a artifact) func(*request) (answer, error) {
 		}
 		return paged(r, all, func(i gallery.Image) string { return string(i.Ref.Image.Fold()) },
 			func(i gallery.Image) (any, error) {
-				return schema.Render(a.definition, r.version, showImage(i).tree), nil
+				return r.render(a.definition, showImage(i)), nil
 			})
 	}
 }

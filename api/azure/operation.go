@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"time"
@@ -8,9 +9,14 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/azure/fault"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
+
+type operationService interface {
+	Operation(context.Context, gallery.SubscriptionID, gallery.OperationID) (resource.Operation, error)
+}
 
 // operationVersion is the api-version in the links to operations.
 const operationVersion = "2025-12-03"
@@ -20,12 +26,12 @@ var operations = uuid.MustParse("6f7b2c0e-0d0e-4e5a-9a52-0b0b6c1f7c11")
 
 // started is the operation that a write begins. A request that is sent to a second leader, because the first one was lost, begins the same
 // operation: its result may be that of the first.
-func (r *request) started(kind gallery.OperationKind, resource string, location gallery.RegionName) *gallery.OperationStart {
+func (r *request) started(kind gallery.OperationKind, path string, location gallery.RegionName) *gallery.OperationStart {
 	id := uuid.New()
 	if given := r.Header.Get(v1.RequestIDHeader); given != "" {
-		id = uuid.NewSHA1(operations, []byte(r.h.o.Identity(r.Context())+"/"+given))
+		id = uuid.NewSHA1(operations, []byte(resource.CallerOf(r.Context()).Principal+"/"+given))
 	}
-	return &gallery.OperationStart{ID: gallery.OperationID(id.String()), Subscription: r.sub(), Location: location, Kind: kind, Resource: resource}
+	return &gallery.OperationStart{ID: gallery.OperationID(id.String()), Subscription: r.sub(), Location: location, Kind: kind, Resource: path}
 }
 
 // operationURL is where an operation is asked for; it is absolute, as clients demand.
@@ -39,9 +45,10 @@ func (r *request) operationURL(id gallery.OperationID, location gallery.RegionNa
 // accepted adds the links of an operation to an answer. Polling each second is cheap while metadata is written; copies
 // take longer, and clients that double their waits by Retry-After are told so by the operation itself.
 func (r *request) accepted(a answer, id gallery.OperationID, location gallery.RegionName) answer {
-	if id == "" {
+	if id == "" || r.dryRun {
 		return a
 	}
+	a.operation = id
 	link := r.operationURL(id, location)
 	a = a.with("Azure-AsyncOperation", link).with("Retry-After", "1")
 	if r.Method == http.MethodDelete || r.Method == http.MethodPost {
@@ -78,13 +85,13 @@ func (h *handler) getOperation(r *request) (answer, error) {
 	if r.URL.Query().Get("monitor") == "true" {
 		return r.monitor(op)
 	}
-	return ok(h.operationBody(r, op)).with("Retry-After", op.retryAfter(h.o.Now())), nil
+	return ok(h.operationBody(r, op)).with("Retry-After", retryAfter(op, h.o.Now())), nil
 }
 
-func (h *handler) operationBody(r *request, op Operation) operationBody {
+func (h *handler) operationBody(r *request, op resource.Operation) operationBody {
 	b := operationBody{ID: r.path, Name: string(op.ID), Status: string(op.Status), Started: stamp(op.Started), Resource: op.Resource, Percent: 100}
 	if op.Status == gallery.OperationInProgress {
-		b.Percent, b.Details, b.Regions = float64(op.Percent()), op.Note, regionRows(op.Regions, nil, h.o.Now())
+		b.Percent, b.Details, b.Regions = float64(percent(op)), op.Note, regionRows(op.Regions, nil, h.o.Now())
 		return b
 	}
 	b.Ended = stamp(op.Ended)
@@ -95,11 +102,11 @@ func (h *handler) operationBody(r *request, op Operation) operationBody {
 }
 
 // monitor is the Location form: 202 while it runs, then 200 or the failure.
-func (r *request) monitor(op Operation) (answer, error) {
+func (r *request) monitor(op resource.Operation) (answer, error) {
 	switch op.Status {
 	case gallery.OperationInProgress:
 		return r.accepted(empty(http.StatusAccepted), op.ID, op.Location).with("Location", r.operationURL(op.ID, op.Location)+"&monitor=true").
-			with("Retry-After", op.retryAfter(r.h.o.Now())), nil
+			with("Retry-After", retryAfter(op, r.h.o.Now())), nil
 	case gallery.OperationFailed:
 		return answer{}, operationFault(op.Operation)
 	}
@@ -121,7 +128,7 @@ func operationFault(op gallery.Operation) *fault.Fault {
 }
 
 // retryAfter grows with the age of what is awaited: 1 s for metadata, up to 5 s for long copies.
-func (o *Operation) retryAfter(now time.Time) string {
+func retryAfter(o resource.Operation, now time.Time) string {
 	switch age := now.Sub(o.Started); {
 	case age < 20*time.Second:
 		return "1"
@@ -135,7 +142,7 @@ func (o *Operation) retryAfter(now time.Time) string {
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.0000000+00:00") }
 
 // percent of an operation is the mean of its regions.
-func (o *Operation) Percent() int {
+func percent(o resource.Operation) int {
 	if len(o.Regions) == 0 {
 		return 0
 	}

@@ -5,12 +5,13 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/resource"
 	"loggia/gallery"
 )
 
 // replicationStatus is what $expand=ReplicationStatus shows: a row for each target region, with its replicas as text in details and as an
 // extension of ours.
-func replicationStatus(v Version, notes map[gallery.ReplicaKey]string, now time.Time) map[string]any {
+func replicationStatus(v resource.Version, notes map[gallery.ReplicaKey]string, now time.Time) map[string]any {
 	return map[string]any{"aggregatedState": string(v.Aggregated(v.Regions)), "summary": anys(regionRows(v.Regions, notes, now))}
 }
 

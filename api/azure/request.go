@@ -10,6 +10,7 @@ import (
 	"loggia/api/azure/armid"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
 
@@ -21,6 +22,7 @@ type request struct {
 	w       http.ResponseWriter
 	h       *handler
 	version schema.Version
+	dryRun  bool
 }
 
 // resource is the canonical id at which rights are asked for: that of the path, of a list or an action that of its parent, of an
@@ -123,15 +125,15 @@ func (c condition) check(etag uint64) error {
 
 // conditional is the write of a request that is not merged: the condition holds against what there is, and what there is may not have changed
 // when it is applied.
-func (r *request) conditional(etag uint64) (Write, error) {
+func (r *request) conditional(etag uint64) (resource.Write, error) {
 	c, err := readCondition(r.Header)
 	if err == nil {
 		err = c.check(etag)
 	}
 	if err != nil || !c.given {
-		return Write{}, err
+		return resource.Write{}, err
 	}
-	return Write{ETag: etag, Absent: etag == 0}, nil
+	return resource.Write{If: resource.Condition{ETag: etag, Absent: etag == 0}}, nil
 }
 
 // explain says of an error what this request makes of it: a resource that is not there gets Azure's sentence.

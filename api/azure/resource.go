@@ -4,9 +4,11 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/gallery"
 )
@@ -19,32 +21,55 @@ type shown struct {
 	operation gallery.OperationID // the last one of a resource whose writes last; else ""
 }
 
-// kind is one kind of resource: how it is found, stored and removed. The rest (conditions, merging, operations,
-// statuses) is the same for all, and stands below.
+// kind describes one kind of tracked resource. Conditions, merging, operations and status codes are common to all.
 type kind struct {
-	schema schema.Kind
-	// parent checks that what the resource lies in is there; nil: nothing to check.
-	parent func(r *request) error
-	load   func(r *request) (shown, error)
-	// store writes the merged tree; before is nil for a new resource.
-	store  func(r *request, tree schema.Tree, before *shown, w Write) (shown, error)
-	remove func(r *request, w Write) error
-	// created is the status of a PUT that made the resource.
-	created int
+	typ     string // "Microsoft.Compute/galleries"; the prefix of its RBAC actions
+	path    string // route pattern of one resource
+	schema  schema.Kind
+	created int // status of a PUT that creates
+	// parent checks that the enclosing resources exist before a write. Optional.
+	parent func(*request) error
+	load   func(*request) (shown, error)
+	// update calls the service's Update method with a change built by translate.
+	update func(*request, resource.Write, edit) (shown, error)
+	remove func(*request, resource.Write) error
+	list   func(*request) (answer, error)
+	// serveGet and serveDelete replace the standard handlers. Optional.
+	serveGet, serveDelete func(*request) (answer, error)
+}
+
+// edit computes the new tree of a resource from the stored one. A new resource has etag 0.
+type edit func(before shown) (schema.Tree, error)
+
+// translate turns an edit of a tree into a change of a row. apply must set only the fields that ARM knows.
+func translate[T any](e edit, show func(T) shown, apply func(*T, schema.Tree) error) resource.Change[T] {
+	return func(row *T) error {
+		tree, err := e(show(*row))
+		if err != nil {
+			return err
+		}
+		return apply(row, tree)
+	}
+}
+
+// newWrite returns the options of a write to the request's resource.
+func (r *request) newWrite(operation gallery.OperationKind, location gallery.RegionName) resource.Write {
+	return resource.Write{Group: r.group().Group, Operation: r.started(operation, r.path, location), DryRun: r.dryRun,
+		DisksFromSource: true} // ARM bodies cannot hold disk ids
 }
 
 // maxBody bounds the body of a request, in bytes.
 const maxBody = 256 << 10
 
-// writeTries bounds how often a write without conditions is merged anew because another came between.
-const writeTries = 8
-
 func (k kind) get(r *request) (answer, error) {
+	if err := r.h.inGroup(r); err != nil {
+		return answer{}, err
+	}
 	s, err := k.load(r)
 	if err != nil {
 		return answer{}, err
 	}
-	return ok(schema.Render(k.schema, r.version, s.tree)).tagged(s.etag), nil
+	return ok(r.render(k.schema, s)).tagged(s.etag), nil
 }
 
 // write is PUT and PATCH.
@@ -57,18 +82,30 @@ func (k kind) write(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if k.parent != nil {
+	if k.parent != nil && !r.dryRun {
 		if err := k.parent(r); err != nil {
 			return answer{}, err
 		}
 	}
-	for try := 0; ; try++ {
-		a, err := k.writeOnce(r, in, cond, try)
-		if !cond.given && try+1 < writeTries && errors.Is(err, gallery.ErrPrecondition) {
-			continue
+	status := http.StatusOK
+	w := r.newWrite(gallery.OperationUpdate, "")
+	after, err := k.update(r, w, func(before shown) (schema.Tree, error) {
+		if err := cond.check(before.etag); err != nil {
+			return nil, err
 		}
-		return a, err
+		if before.etag == 0 {
+			status = k.created
+			return k.newTree(r, in)
+		}
+		status = http.StatusOK
+		tree := schema.Merge(k.schema, r.version, before.tree, in, r.Method)
+		return tree, schema.CheckUpdate(k.schema, before.tree, tree)
+	})
+	if err != nil {
+		return answer{}, err
 	}
+	a := answer{status: status, body: r.render(k.schema, after)}.tagged(after.etag)
+	return r.accepted(a, w.Operation.ID, after.location), nil
 }
 
 func (k kind) decode(r *request) (schema.Tree, error) {
@@ -83,53 +120,16 @@ func (k kind) decode(r *request) (schema.Tree, error) {
 	return schema.Decode(k.schema, r.version, body)
 }
 
-func (k kind) writeOnce(r *request, in schema.Tree, cond condition, try int) (answer, error) {
-	before, err := k.load(r)
-	exists := err == nil
-	if err != nil && !errors.Is(err, gallery.ErrNotFound) {
-		return answer{}, err
+// newTree validates the body of a new resource and fills in the defaults of its api-version.
+func (k kind) newTree(r *request, in schema.Tree) (schema.Tree, error) {
+	if r.Method == http.MethodPatch {
+		return nil, r.notFound()
 	}
-	if err := cond.check(before.etag); err != nil {
-		return answer{}, err
-	}
-	w := Write{ETag: before.etag, Absent: !exists, Try: try}
-	if !exists {
-		if r.Method == http.MethodPatch {
-			return answer{}, r.notFound()
-		}
-		return k.create(r, in, w)
-	}
-	tree := schema.Merge(k.schema, r.version, before.tree, in, r.Method)
-	if err := schema.CheckUpdate(k.schema, before.tree, tree); err != nil {
-		return answer{}, err
-	}
-	w.Start = r.started(gallery.OperationUpdate, r.path, before.location)
-	after, err := k.store(r, tree, &before, w)
-	if err != nil {
-		return answer{}, err
-	}
-	return k.written(r, http.StatusOK, after, w), nil
-}
-
-func (k kind) create(r *request, in schema.Tree, w Write) (answer, error) {
 	if err := schema.CheckCreate(k.schema, r.version, in); err != nil {
-		return answer{}, err
+		return nil, err
 	}
-	location, err := r.location(text(in, "location"))
-	if err != nil {
-		return answer{}, err
-	}
-	w.Start = r.started(gallery.OperationCreate, r.path, location)
-	after, err := k.store(r, in, nil, w)
-	if err != nil {
-		return answer{}, err
-	}
-	return k.written(r, k.created, after, w), nil
-}
-
-func (k kind) written(r *request, status int, s shown, w Write) answer {
-	a := answer{status: status, body: schema.Render(k.schema, r.version, s.tree)}.tagged(s.etag)
-	return r.accepted(a, w.Start.ID, s.location)
+	_, err := r.location(text(in, "location"))
+	return in, err
 }
 
 // delete is DELETE: 204 for what is not there.
@@ -148,14 +148,14 @@ func (k kind) delete(r *request) (answer, error) {
 	if err != nil {
 		return empty(http.StatusNoContent), nil
 	}
-	w := Write{Start: r.started(gallery.OperationDelete, r.path, s.location)}
+	w := r.newWrite(gallery.OperationDelete, s.location)
 	if cond.given {
-		w.ETag = s.etag
+		w.If.ETag = s.etag
 	}
 	if err := k.remove(r, w); err != nil {
 		return answer{}, err
 	}
-	return r.accepted(empty(http.StatusAccepted), w.Start.ID, s.location), nil
+	return r.accepted(empty(http.StatusAccepted), w.Operation.ID, s.location), nil
 }
 
 // location finds the region that a body names, or says which there are.
@@ -163,7 +163,7 @@ func (r *request) location(name string) (gallery.RegionName, error) {
 	if name == "" {
 		return "", fault.At(fault.LocationRequired, "location", "The location property is required for this definition.")
 	}
-	all, err := r.h.o.Service.Regions(r.Context())
+	all, err := r.h.o.Service.RegionRows(r.Context())
 	if err != nil {
 		return "", err
 	}
@@ -181,15 +181,24 @@ func (r *request) location(name string) (gallery.RegionName, error) {
 	return "", fault.At(fault.LocationNotAvailable, "location", "The provided location '%s' is not available. List of available regions is '%s'.", name, list)
 }
 
-// readOnly makes routes of a kind: GET.
-func (k kind) reading(path, action string) []route {
-	return []route{{method: http.MethodGet, path: path, action: action + "/read", do: k.get}}
-}
-
-// routes are GET, PUT, PATCH and DELETE of a kind; action is its type.
-func (k kind) routes(path, action string) []route {
-	return append(k.reading(path, action),
-		route{method: http.MethodPut, path: path, action: action + "/write", write: true, do: k.write},
-		route{method: http.MethodPatch, path: path, action: action + "/write", write: true, do: k.write},
-		route{method: http.MethodDelete, path: path, action: action + "/delete", write: true, do: k.delete})
+// routes returns the standard routes of a kind. One that lies directly in a resource group is listed by subscription too.
+func (k kind) routes() []route {
+	if k.serveGet == nil {
+		k.serveGet = k.get
+	}
+	if k.serveDelete == nil {
+		k.serveDelete = k.delete
+	}
+	collection := k.path[:strings.LastIndexByte(k.path, '/')]
+	routes := []route{
+		{method: http.MethodGet, path: collection, action: k.typ + "/read", do: k.list},
+		{method: http.MethodGet, path: k.path, action: k.typ + "/read", kind: &k, do: k.serveGet},
+		{method: http.MethodPut, path: k.path, action: k.typ + "/write", write: true, kind: &k, do: k.write},
+		{method: http.MethodPatch, path: k.path, action: k.typ + "/write", write: true, kind: &k, do: k.write},
+		{method: http.MethodDelete, path: k.path, action: k.typ + "/delete", write: true, kind: &k, do: k.serveDelete},
+	}
+	if provider := "/providers/" + k.typ; collection == groupPath+provider {
+		routes = append(routes, route{method: http.MethodGet, path: subPath + provider, action: k.typ + "/read", do: k.list})
+	}
+	return routes
 }

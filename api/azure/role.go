@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -10,10 +11,21 @@ import (
 
 	"loggia/api/azure/armid"
 	"loggia/api/azure/fault"
+	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
+
+type roleService interface {
+	RoleDefinitions(ctx context.Context, sub gallery.SubscriptionID) ([]gallery.RoleDefinition, error)
+	PutRoleDefinition(ctx context.Context, d gallery.RoleDefinition, w resource.Write) (gallery.RoleDefinition, error)
+	DeleteRoleDefinition(ctx context.Context, id gallery.RoleID, w resource.Write) error
+	RoleAssignments(ctx context.Context) ([]gallery.RoleAssignment, error)
+	PutRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) (gallery.RoleAssignment, error)
+	DeleteRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) error
+	PrincipalByID(ctx context.Context, id gallery.PrincipalID) (gallery.Principal, error)
+}
 
 // permissionBody is one permission on the wire.
 type permissionBody struct {
@@ -198,15 +210,15 @@ func (h *handler) putRole(r *request) (answer, error) {
 
 // writableRole finds the custom role of the path, if there is one, and holds the request's condition against it. Whoever changes or deletes a role does so wherever it can
 // be assigned: that needs the right there, too. The write is good for the role that was looked at alone.
-func (h *handler) writableRole(r *request, action string) (Write, *gallery.RoleDefinition, error) {
+func (h *handler) writableRole(r *request, action string) (resource.Write, *gallery.RoleDefinition, error) {
 	custom, err := h.o.Service.RoleDefinitions(r.Context(), subOfScope(r.scope))
 	if err != nil {
-		return Write{}, nil, err
+		return resource.Write{}, nil, err
 	}
 	i := slices.IndexFunc(custom, func(d gallery.RoleDefinition) bool { return strings.EqualFold(string(d.ID), r.vars["id"]) })
 	if i < 0 {
 		w, err := r.conditional(0)
-		w.Absent = true
+		w.If.Absent = true
 		return w, nil, err
 	}
 	d := &custom[i]
@@ -217,11 +229,11 @@ func (h *handler) writableRole(r *request, action string) (Write, *gallery.RoleD
 			}
 		}
 		if err := h.o.Access.Check(r.Context(), action, scope); err != nil {
-			return Write{}, nil, err
+			return resource.Write{}, nil, err
 		}
 	}
 	w, err := r.conditional(d.ETag)
-	w.ETag, w.Absent = d.ETag, false
+	w.If = resource.Condition{ETag: d.ETag}
 	return w, d, err
 }
 
@@ -337,7 +349,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 	if err := rbac.ValidateScope(r.scope); err != nil {
 		return answer{}, err
 	}
-	who, err := h.o.Service.Principal(r.Context(), gallery.PrincipalID(strings.ToLower(p.Principal)))
+	who, err := h.o.Service.PrincipalByID(r.Context(), gallery.PrincipalID(strings.ToLower(p.Principal)))
 	if err != nil {
 		return answer{}, fault.At(fault.PrincipalNotFound, "properties.principalId", "The principal '%s' does not exist in this cluster.", p.Principal)
 	}

@@ -18,6 +18,7 @@ type route struct {
 	write  bool                  // goes to the leader
 	scope  func(*request) string // where the action is checked; nil: the path's own resource
 	do     func(*request) (answer, error)
+	kind   *kind // set on the routes of a tracked resource
 }
 
 // node is one step of the tree of paths. Fixed segments are found by their lower case, and win over a name.
@@ -153,6 +154,14 @@ func (n *node) descend(segments []string, vars map[string]string) (map[string]*r
 		vars[n.name] = segments[0]
 	}
 	return routes, "/" + segments[0] + path
+}
+
+// kind returns the kind of the tracked resource at the path, or nil.
+func (m match) kind() *kind {
+	if put := m.routes[http.MethodPut]; put != nil {
+		return put.kind
+	}
+	return nil
 }
 
 // methods lists what a path answers to, for 405.

@@ -2,7 +2,6 @@ package azure
 
 import (
 	"net/http"
-	"slices"
 )
 
 const (
@@ -22,7 +21,6 @@ const (
 // routes is the table of everything that is served. What is not here is 404; what is here without an action does not start.
 func (h *handler) routes() []route {
 	get, put, patch, post, del := http.MethodGet, http.MethodPut, http.MethodPatch, http.MethodPost, http.MethodDelete
-	groups := h.groups()
 	table := []route{
 		{method: get, path: "/subscriptions", open: true, do: h.listSubscriptions},
 		{method: get, path: "/tenants", open: true, do: h.listTenants},
@@ -34,20 +32,8 @@ func (h *handler) routes() []route {
 		{method: get, path: subPath + "/resources", action: groupAction + "/resources/read", do: h.listResources},
 		{method: get, path: groupPath + "/resources", action: groupAction + "/resources/read", do: h.listResources},
 
-		{method: get, path: subPath + "/resourceGroups", action: groupAction + "/read", do: h.listGroups},
-		{method: get, path: groupPath, action: groupAction + "/read", do: h.getGroup},
 		{method: http.MethodHead, path: groupPath, action: groupAction + "/read", do: h.headGroup},
-		{method: put, path: groupPath, action: groupAction + "/write", write: true, do: groups.write},
-		{method: patch, path: groupPath, action: groupAction + "/write", write: true, do: groups.write},
-		{method: del, path: groupPath, action: groupAction + "/delete", write: true, do: h.deleteGroup},
 
-		{method: get, path: subPath + compute + "/galleries", action: galleryAction + "/read", do: h.listGalleries},
-		{method: get, path: groupPath + compute + "/galleries", action: galleryAction + "/read", do: h.listGalleries},
-		{method: get, path: galleryPath, action: galleryAction + "/read", do: h.getGallery},
-
-		{method: get, path: subPath + compute + "/snapshots", action: snapshotAction + "/read", do: h.listSnapshots},
-		{method: get, path: snapshotPath, action: snapshotAction + "/read", do: h.under(h.inGroup, h.snapshots().get)},
-		{method: get, path: groupPath + compute + "/snapshots", action: snapshotAction + "/read", do: h.listSnapshots},
 		{method: post, path: snapshotPath + "/beginGetAccess", action: snapshotAction + "/beginGetAccess/action", write: true, do: h.beginAccess},
 		{method: post, path: snapshotPath + "/endGetAccess", action: snapshotAction + "/endGetAccess/action", write: true, do: h.endAccess},
 
@@ -68,33 +54,8 @@ func (h *handler) routes() []route {
 		{method: patch, path: tagsPath, action: "Microsoft.Resources/tags/write", write: true, do: h.changeTags},
 		{method: del, path: tagsPath, action: "Microsoft.Resources/tags/delete", write: true, do: h.changeTags},
 	}
-	table = append(table, writing(h.galleries().routes(galleryPath, galleryAction))...)
-	table = append(table, writing(h.snapshots().routes(snapshotPath, snapshotAction))...)
-	for _, a := range []artifact{imageArtifact, applicationArtifact} {
-		segment := "/" + artifacts(a.kind)
-		action := galleryAction + segment
-		path := galleryPath + segment + "/{image}"
-		table = append(table,
-			route{method: get, path: galleryPath + segment, action: action + "/read", do: h.listImages(a)},
-			route{method: get, path: path, action: action + "/read", do: h.under(h.inGroup, h.images(a).get)},
-			route{method: get, path: path + "/versions", action: action + "/versions/read", do: h.listVersions(a)},
-			route{method: get, path: path + "/versions/{version}", action: action + "/versions/read", do: h.getVersion(a)})
-		table = append(table, writing(h.images(a).routes(path, action))...)
-		table = append(table, writing(h.versions(a).routes(path+"/versions/{version}", action+"/versions"))...)
+	for _, k := range h.kinds() {
+		table = append(table, k.routes()...)
 	}
 	return table
-}
-
-// writing leaves out the plain GET, which these kinds answer in a way of their own.
-func writing(all []route) []route {
-	return slices.DeleteFunc(all, func(r route) bool { return r.method == http.MethodGet })
-}
-
-func (h *handler) under(first func(*request) error, do func(*request) (answer, error)) func(*request) (answer, error) {
-	return func(r *request) (answer, error) {
-		if err := first(r); err != nil {
-			return answer{}, err
-		}
-		return do(r)
-	}
 }

@@ -1,18 +1,27 @@
 package azure
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/gallery"
 )
+
+type snapshotService interface {
+	Snapshots(context.Context, gallery.SubscriptionID) ([]resource.Snapshot, error)
+	Snapshot(context.Context, gallery.SnapshotRef) (resource.Snapshot, error)
+	UpdateSnapshot(context.Context, gallery.SnapshotRef, resource.Write, resource.Change[gallery.Snapshot]) (resource.Snapshot, error)
+	DeleteSnapshot(context.Context, gallery.SnapshotRef, resource.Write) error
+	GrantAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (path string, err error)
+	RevokeAccess(context.Context, gallery.SnapshotRef, resource.Write) error
+}
 
 func (r *request) snapshotRef() gallery.SnapshotRef {
 	return gallery.SnapshotRef{GroupRef: r.group(), Name: gallery.SnapshotName(r.vars["name"])}
@@ -20,7 +29,8 @@ func (r *request) snapshotRef() gallery.SnapshotRef {
 
 // snapshots is the kind of snapshots: bytes in Azure's terms. Clients refuse 201 for them.
 func (h *handler) snapshots() kind {
-	return kind{schema: schema.Snapshot, created: http.StatusOK, parent: h.inGroup,
+	return kind{typ: snapshotAction, path: snapshotPath, schema: schema.Snapshot, created: http.StatusOK,
+		parent: h.inGroup, list: h.listSnapshots,
 		load: func(r *request) (shown, error) {
 			s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef())
 			if err != nil {
@@ -28,30 +38,35 @@ func (h *handler) snapshots() kind {
 			}
 			return showSnapshot(s), nil
 		},
-		store:  h.storeSnapshot,
-		remove: func(r *request, w Write) error { return h.o.Service.DeleteSnapshot(r.Context(), r.snapshotRef(), w) }}
+		update: h.updateSnapshot,
+		remove: func(r *request, w resource.Write) error {
+			return h.o.Service.DeleteSnapshot(r.Context(), r.snapshotRef(), w)
+		}}
 }
 
-func (h *handler) storeSnapshot(r *request, tree schema.Tree, before *shown, w Write) (shown, error) {
-	ref := r.snapshotRef()
-	if _, err := gallery.ParseSnapshotName(string(ref.Name)); err != nil {
-		return shown{}, invalidName(err)
+func (h *handler) updateSnapshot(r *request, w resource.Write, e edit) (shown, error) {
+	show := func(s gallery.Snapshot) shown {
+		return showSnapshot(resource.Snapshot{Snapshot: s, Content: gallery.Disk{Size: s.Size}})
+	}
+	apply := func(s *gallery.Snapshot, tree schema.Tree) error { return h.applySnapshot(r, s, tree) }
+	s, err := h.o.Service.UpdateSnapshot(r.Context(), r.snapshotRef(), w, translate(e, show, apply))
+	return showSnapshot(s), err
+}
+
+func (h *handler) applySnapshot(r *request, s *gallery.Snapshot, tree schema.Tree) error {
+	if _, err := gallery.ParseSnapshotName(string(s.Ref.Name)); err != nil {
+		return invalidName(err)
 	}
 	p := members(tree, "properties")
-	s := gallery.Snapshot{Ref: ref, Location: gallery.NormalizeRegion(text(tree, "location")), Tags: tags(tree), SKU: text(tree, "sku.name"),
-		OSType: text(p, "osType"), HyperVGeneration: text(p, "hyperVGeneration"), Incremental: flag(p, "incremental"), UniqueID: uuid.NewString(), Wire: keep(tree)}
-	if before == nil {
-		if err := h.snapshotSource(r, p, &s); err != nil {
-			return shown{}, err
-		}
+	s.Location, s.Tags, s.Wire, s.SKU = locationOf(tree), tags(tree), keep(tree), text(tree, "sku.name")
+	s.OSType, s.HyperVGeneration, s.Incremental = text(p, "osType"), text(p, "hyperVGeneration"), flag(p, "incremental")
+	if s.ETag != 0 {
+		return nil
 	}
-	out, err := h.o.Service.PutSnapshot(r.Context(), s, w)
-	return showSnapshot(out), err
+	return h.snapshotSource(r, p, s)
 }
 
 const creationPath = "properties.creationData"
-
-func newImport() gallery.ImportID { return gallery.ImportID(uuid.NewString()) }
 
 // snapshotSource fills a new snapshot from its creationData.
 func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot) error {
@@ -64,7 +79,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 		if err := h.account(r, text(p, "creationData.storageAccountId"), creationPath+".storageAccountId"); err != nil {
 			return err
 		}
-		s.Import = &gallery.Import{ID: newImport(), URI: uri, Account: text(p, "creationData.storageAccountId")}
+		s.Import = &gallery.Import{URI: uri, Account: text(p, "creationData.storageAccountId")}
 		return nil
 	case "Copy":
 		src, err := h.findSource(r, id, creationPath+".sourceResourceId")
@@ -72,17 +87,17 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 			return err
 		}
 		i := 0
-		for n, d := range src.disks {
+		for n, d := range src.Disks {
 			if d.LUN == gallery.LUNOS {
 				i = n
 			}
 		}
-		if src.foreign {
-			s.Import = &gallery.Import{ID: newImport(), Source: src.disks[i].Disk, Resource: id}
+		if src.Foreign {
+			s.Import = &gallery.Import{Source: src.Disks[i].Disk, Resource: id}
 		} else {
-			s.Disk = src.disks[i].Disk
+			s.Disk = src.Disks[i].Disk
 		}
-		s.OSType = orDefault(s.OSType, src.osType)
+		s.OSType = orDefault(s.OSType, src.OSType)
 		return nil
 	case "Upload":
 		return fault.At(fault.InvalidParameter, creationPath+".createOption", "Bytes are uploaded with 'loggia upload', which makes the snapshot.")
@@ -90,7 +105,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 	return fault.At(fault.InvalidParameter, creationPath+".createOption", "The create option must be Import (with sourceUri) or Copy (with sourceResourceId).")
 }
 
-func showSnapshot(s Snapshot) shown {
+func showSnapshot(s resource.Snapshot) shown {
 	t := envelope{id: idOfSnapshot(s.Ref), name: string(s.Ref.Name), kind: "Microsoft.Compute/snapshots", location: s.Location, tags: s.Tags}.on(kept(s.Wire))
 	delete(t, "systemData")
 	p := made(t, "properties")
@@ -137,9 +152,9 @@ func (h *handler) listSnapshots(r *request) (answer, error) {
 			kept = append(kept, s)
 		}
 	}
-	return paged(r, kept, func(s Snapshot) string { return strings.ToLower(s.Ref.String()) },
-		func(s Snapshot) (any, error) {
-			return schema.Render(schema.Snapshot, r.version, showSnapshot(s).tree), nil
+	return paged(r, kept, func(s resource.Snapshot) string { return strings.ToLower(s.Ref.String()) },
+		func(s resource.Snapshot) (any, error) {
+			return r.render(schema.Snapshot, showSnapshot(s)), nil
 		})
 }
 
@@ -172,7 +187,7 @@ func (h *handler) beginAccess(r *request) (answer, error) {
 	if s.Disk == "" {
 		return answer{}, fault.New(fault.Conflict, "The snapshot has no bytes yet: it is still being made, or that failed.")
 	}
-	w := Write{Start: r.started(gallery.OperationAccess, r.path, s.Location)}
+	w := resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}
 	path, err := h.o.Service.GrantAccess(r.Context(), r.snapshotRef(), life, w)
 	if err != nil {
 		return answer{}, err
@@ -185,7 +200,7 @@ func (h *handler) endAccess(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if err := h.o.Service.RevokeAccess(r.Context(), r.snapshotRef(), Write{Start: r.started(gallery.OperationAccess, r.path, s.Location)}); err != nil {
+	if err := h.o.Service.RevokeAccess(r.Context(), r.snapshotRef(), resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}); err != nil {
 		return answer{}, err
 	}
 	return empty(http.StatusOK), nil

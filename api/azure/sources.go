@@ -1,16 +1,20 @@
 package azure
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"net/url"
-	"strings"
 
-	"loggia/api/azure/armid"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
+
+type sourceService interface {
+	Source(ctx context.Context, into gallery.SubscriptionID, id string) (resource.Source, error)
+	CheckStorageAccount(ctx context.Context, id string) error
+}
 
 const storagePath = "properties.storageProfile"
 
@@ -48,11 +52,11 @@ func (h *handler) wholeSource(r *request, tree schema.Tree, v *gallery.ImageVers
 	if err != nil {
 		return err
 	}
-	for _, d := range src.disks {
+	for _, d := range src.Disks {
 		d.HostCaching = orDefault(cachingOf(tree, d.LUN), d.HostCaching)
 		v.Disks = append(v.Disks, d)
 	}
-	if src.foreign {
+	if src.Foreign {
 		v.Imports = importsOf(v.Disks, id)
 		v.Disks = nil
 	}
@@ -75,7 +79,7 @@ func cachingOf(tree schema.Tree, lun int) string {
 func importsOf(disks []gallery.VersionDisk, id string) []gallery.DiskImport {
 	var out []gallery.DiskImport
 	for _, d := range disks {
-		out = append(out, gallery.DiskImport{LUN: d.LUN, HostCaching: d.HostCaching, Import: gallery.Import{ID: newImport(), Source: d.Disk, Resource: id}})
+		out = append(out, gallery.DiskImport{LUN: d.LUN, HostCaching: d.HostCaching, Import: gallery.Import{Source: d.Disk, Resource: id}})
 	}
 	return out
 }
@@ -95,21 +99,21 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 		if err := h.account(r, account, at+".storageAccountId"); err != nil {
 			return err
 		}
-		v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{ID: newImport(), URI: uri, Account: account}})
+		v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{URI: uri, Account: account}})
 		return nil
 	case id != "":
 		src, err := h.findSource(r, id, at+".id")
 		if err != nil {
 			return err
 		}
-		if len(src.disks) != 1 {
-			return fault.At(fault.InvalidParameter, at+".id", "The source has %d disks; name it as storageProfile.source.id, or name a snapshot.", len(src.disks))
+		if len(src.Disks) != 1 {
+			return fault.At(fault.InvalidParameter, at+".id", "The source has %d disks; name it as storageProfile.source.id, or name a snapshot.", len(src.Disks))
 		}
-		if src.foreign {
-			v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{ID: newImport(), Source: src.disks[0].Disk, Resource: id}})
+		if src.Foreign {
+			v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{Source: src.Disks[0].Disk, Resource: id}})
 			return nil
 		}
-		v.Disks = append(v.Disks, gallery.VersionDisk{LUN: lun, Disk: src.disks[0].Disk, HostCaching: caching})
+		v.Disks = append(v.Disks, gallery.VersionDisk{LUN: lun, Disk: src.Disks[0].Disk, HostCaching: caching})
 		return nil
 	}
 	return fault.At(fault.InvalidParameter, at, "The disk needs a source: an id of a snapshot, or a uri with its storageAccountId.")
@@ -129,7 +133,7 @@ func (h *handler) packageSources(tree schema.Tree, v *gallery.ImageVersion) erro
 		if err := checkURI(link, at); err != nil {
 			return err
 		}
-		v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, Import: gallery.Import{ID: newImport(), URI: link}})
+		v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, Import: gallery.Import{URI: link}})
 	}
 	return nil
 }
@@ -143,87 +147,29 @@ func checkURI(text, at string) error {
 	return nil
 }
 
-// account checks the right to read from a storage account that a body names: the operator's credentials stand behind it.
+// account checks the storage account at a member of the body, if it names one.
 func (h *handler) account(r *request, id, at string) error {
 	if id == "" {
 		return nil
 	}
-	parsed, err := armid.ParseID(id)
-	if err != nil || !strings.EqualFold(parsed.Type(), "Microsoft.Storage/storageAccounts") || parsed.Name() == "" {
-		return fault.At(fault.InvalidParameter, at, "The member must be the id of a storage account.")
-	}
-	if !h.o.Access.Sees(r.Context(), parsed.Subscription()) {
-		return fault.At(fault.NotFound, at, "The source '%s' could not be found.", id)
-	}
-	const action = "Microsoft.Storage/storageAccounts/blobServices/containers/blobs/read"
-	if err := h.o.Access.Check(r.Context(), action, parsed.String()); err != nil {
-		return fault.At(fault.LinkedAuthorization, at, "The client has permission to write the resource, but not to perform '%s' on the linked scope '%s'.", action, parsed)
-	}
-	return nil
+	return linkedFault(h.o.Service.CheckStorageAccount(r.Context(), id), at)
 }
 
-// source is what a body named and the caller may read.
-type source struct {
-	disks   []gallery.VersionDisk
-	foreign bool // of another domain: the bytes must be copied
-	osType  string
+// findSource resolves the id at a member of the body.
+func (h *handler) findSource(r *request, id, at string) (resource.Source, error) {
+	src, err := h.o.Service.Source(r.Context(), r.sub(), id)
+	return src, linkedFault(err, at)
 }
 
-// findSource reads an id in a body, checks the caller's right to read it, and returns its disks. One of a tenant in which the caller sees nothing is told
-// like one that is not there.
-func (h *handler) findSource(r *request, id, at string) (source, error) {
-	parsed, err := armid.ParseID(id)
-	if err != nil {
-		return source{}, fault.At(fault.InvalidParameter, at, "The id '%.200s' is malformed.", id)
+// linkedFault gives an error about a referenced resource the code that ARM uses for it.
+func linkedFault(err error, at string) error {
+	switch gallery.KindOf(err) {
+	case gallery.ErrInvalid:
+		return fault.At(fault.InvalidParameter, at, "%s", told(err))
+	case gallery.ErrNotFound:
+		return fault.At(fault.NotFound, at, "%s", told(err))
+	case gallery.ErrForbidden:
+		return fault.At(fault.LinkedAuthorization, at, "%s", told(err))
 	}
-	m := h.router.resource(parsed)
-	get := m.routes["GET"]
-	missing := fault.At(fault.NotFound, at, "The source '%s' could not be found.", id)
-	application := strings.EqualFold(parsed.Type(), "Microsoft.Compute/galleries/applications/versions") // a package, and the right to read it is none to read an image of that name
-	if get == nil || application || m.vars["name"] == "" && m.vars["version"] == "" {
-		return source{}, fault.At(fault.InvalidParameter, at, "The id '%s' names nothing that a disk can be made from: give a gallery image version or a snapshot.", id)
-	}
-	sub := gallery.SubscriptionID(strings.ToLower(m.vars["sub"]))
-	if !h.o.Access.Sees(r.Context(), sub) {
-		return source{}, missing
-	}
-	if err := h.o.Access.Check(r.Context(), get.action, m.path); err != nil {
-		return source{}, fault.At(fault.LinkedAuthorization, at, "The client has permission to write the resource, but not to perform '%s' on the linked scope '%s'.", get.action, m.path)
-	}
-	other := *r
-	other.match, other.id = m, parsed
-	src, err := h.sourceOf(&other)
-	if errors.Is(err, gallery.ErrNotFound) {
-		return source{}, missing
-	}
-	if err != nil {
-		return source{}, err
-	}
-	src.foreign, err = h.crossing(r, sub)
-	return src, err
-}
-
-func (h *handler) sourceOf(r *request) (source, error) {
-	if r.vars["version"] != "" {
-		v, err := h.loadVersion(r, imageArtifact)
-		if err == nil && len(v.Disks) == 0 {
-			err = fault.New(fault.Conflict, "The source version '%s' has no disks yet: it is still being made.", r.path)
-		}
-		return source{disks: v.Disks}, err
-	}
-	s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef())
-	if err == nil && s.Disk == "" {
-		err = fault.New(fault.Conflict, "The snapshot '%s' has no bytes yet: it is still being made, or that failed.", r.path)
-	}
-	return source{disks: []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: s.Disk}}, osType: s.OSType}, err
-}
-
-// crossing says whether a subscription belongs to another tenant than that of the path, so that nothing may be shared (S2).
-func (h *handler) crossing(r *request, from gallery.SubscriptionID) (bool, error) {
-	a, err := h.o.Service.Subscription(r.Context(), r.sub())
-	if err != nil {
-		return false, err
-	}
-	b, err := h.o.Service.Subscription(r.Context(), from)
-	return a.Tenant != b.Tenant, err
+	return err
 }

@@ -1,11 +1,19 @@
 package azure
 
 import (
+	"context"
 	"strings"
 
 	"loggia/api/azure/fault"
 	"loggia/gallery"
 )
+
+type directoryService interface {
+	TenantRows(context.Context) ([]gallery.Tenant, error)
+	SubscriptionRows(context.Context) ([]gallery.Subscription, error)
+	RegionRows(context.Context) ([]gallery.Region, error)
+	Subscription(context.Context, gallery.SubscriptionID) (gallery.Subscription, error)
+}
 
 func showSubscription(s gallery.Subscription) map[string]any {
 	return map[string]any{"id": "/subscriptions/" + string(s.ID), "subscriptionId": string(s.ID), "tenantId": string(s.Tenant), "displayName": s.Name,
@@ -14,7 +22,7 @@ func showSubscription(s gallery.Subscription) map[string]any {
 }
 
 func (h *handler) listSubscriptions(r *request) (answer, error) {
-	all, err := h.o.Service.Subscriptions(r.Context())
+	all, err := h.o.Service.SubscriptionRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -37,7 +45,7 @@ func (h *handler) getSubscription(r *request) (answer, error) {
 
 // listTenants shows the tenants of the subscriptions that the caller sees.
 func (h *handler) listTenants(r *request) (answer, error) {
-	subs, err := h.o.Service.Subscriptions(r.Context())
+	subs, err := h.o.Service.SubscriptionRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -45,7 +53,7 @@ func (h *handler) listTenants(r *request) (answer, error) {
 	for _, s := range subs {
 		seen[s.Tenant] = seen[s.Tenant] || h.o.Access.Sees(r.Context(), s.ID)
 	}
-	all, err := h.o.Service.Tenants(r.Context())
+	all, err := h.o.Service.TenantRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -61,7 +69,7 @@ func (h *handler) listTenants(r *request) (answer, error) {
 }
 
 func (h *handler) listLocations(r *request) (answer, error) {
-	all, err := h.o.Service.Regions(r.Context())
+	all, err := h.o.Service.RegionRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -75,14 +83,13 @@ func (h *handler) listLocations(r *request) (answer, error) {
 	return ok(map[string]any{"value": value}), nil
 }
 
-// provided are the resource types of each namespace, as clients look for their api-versions.
+// provided lists the namespaces, each with the resource types that are not in the registry of kinds.
 var provided = []struct {
 	namespace string
 	types     []string
 }{
 	{"Microsoft.Authorization", []string{"roleAssignments", "roleDefinitions", "permissions"}},
-	{"Microsoft.Compute", []string{"galleries", "galleries/images", "galleries/images/versions", "galleries/applications", "galleries/applications/versions", "snapshots",
-		"locations", "locations/capsOperations"}},
+	{"Microsoft.Compute", []string{"locations", "locations/capsOperations"}},
 	{"Microsoft.Resources", []string{"resourceGroups", "subscriptions", "tags", "tenants"}},
 }
 
@@ -95,7 +102,7 @@ var typeVersions = map[string][]string{
 }
 
 func (h *handler) provider(r *request, i int) (map[string]any, error) {
-	regions, err := h.o.Service.Regions(r.Context())
+	regions, err := h.o.Service.RegionRows(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +112,13 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 	}
 	p := provided[i]
 	types := []any{}
-	for _, t := range p.types {
+	var names []string
+	for _, k := range h.kinds() {
+		if name, ok := strings.CutPrefix(k.typ, p.namespace+"/"); ok && k.path != groupPath {
+			names = append(names, name)
+		}
+	}
+	for _, t := range append(names, p.types...) {
 		versions := typeVersions[p.namespace]
 		if t == "snapshots" {
 			versions = append([]string{"2025-01-02", "2024-03-02", "2023-10-02", "2023-04-02", "2022-07-02", "2022-03-02", "2021-12-01", "2021-04-01", "2020-12-01"}, versions...)

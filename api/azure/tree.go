@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"loggia/api/azure/schema"
+	"loggia/gallery"
 )
 
 // The helpers below read and write trees of a body. What has another type than asked for counts as absent: the schema
@@ -108,6 +109,10 @@ func texts(t schema.Tree, path string) []string {
 func date(t schema.Tree, path string) time.Time {
 	when, _ := time.Parse(time.RFC3339Nano, text(t, path))
 	return when.UTC()
+}
+
+func locationOf(tree schema.Tree) gallery.RegionName {
+	return gallery.NormalizeRegion(text(tree, "location"))
 }
 
 func tags(t schema.Tree) map[string]string {

@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -8,8 +9,18 @@ import (
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
+
+type versionService interface {
+	// Versions lists in numeric order; the function adds the status to one row.
+	Versions(context.Context, gallery.ImageRef) ([]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error)
+	Version(context.Context, gallery.VersionRef) (resource.Version, error)
+	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
+	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
+	Notes(context.Context, resource.Version) map[gallery.ReplicaKey]string
+}
 
 func (r *request) versionRef(a artifact) (gallery.VersionRef, error) {
 	n, err := gallery.ParseVersion(r.vars["version"])
@@ -29,18 +40,17 @@ func (h *handler) inImage(a artifact) func(*request) error {
 
 // versions is the kind of image versions, or of application versions.
 func (h *handler) versions(a artifact) kind {
-	return kind{schema: a.version, created: http.StatusCreated, parent: h.inImage(a),
+	return kind{typ: computeNamespace + "/" + a.typ + "/versions", path: a.path() + "/versions/{version}", schema: a.version,
+		created: http.StatusCreated, parent: h.inImage(a), list: h.listVersions(a), serveGet: h.getVersion(a),
 		load: func(r *request) (shown, error) {
 			v, err := h.loadVersion(r, a)
 			if err != nil {
 				return shown{}, err
 			}
-			return h.showVersion(r, v), nil
+			return showVersion(v), nil
 		},
-		store: func(r *request, tree schema.Tree, before *shown, w Write) (shown, error) {
-			return h.storeVersion(r, a, tree, before, w)
-		},
-		remove: func(r *request, w Write) error {
+		update: func(r *request, w resource.Write, e edit) (shown, error) { return h.updateVersion(r, a, w, e) },
+		remove: func(r *request, w resource.Write) error {
 			ref, err := r.versionRef(a)
 			if err != nil {
 				return err
@@ -50,10 +60,10 @@ func (h *handler) versions(a artifact) kind {
 }
 
 // loadVersion returns the version of the path. A name that is no version names none that is there.
-func (h *handler) loadVersion(r *request, a artifact) (Version, error) {
+func (h *handler) loadVersion(r *request, a artifact) (resource.Version, error) {
 	ref, err := r.versionRef(a)
 	if err != nil {
-		return Version{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.path}
+		return resource.Version{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.path}
 	}
 	v, err := h.o.Service.Version(r.Context(), ref)
 	if err == nil {
@@ -62,39 +72,48 @@ func (h *handler) loadVersion(r *request, a artifact) (Version, error) {
 	return v, err
 }
 
-func (h *handler) storeVersion(r *request, a artifact, tree schema.Tree, before *shown, w Write) (shown, error) {
+func (h *handler) updateVersion(r *request, a artifact, w resource.Write, e edit) (shown, error) {
 	ref, err := r.versionRef(a)
+	if err != nil && r.Method == http.MethodPatch {
+		return shown{}, r.notFound()
+	}
 	if err != nil {
 		return shown{}, invalidName(err)
 	}
-	v := gallery.ImageVersion{Ref: ref, ResourceGroup: r.vars["group"], Location: gallery.NormalizeRegion(text(tree, "location")), Tags: tags(tree), Wire: keep(tree)}
-	if v.Publishing, err = r.publishing(tree, v.Location); err != nil {
-		return shown{}, err
+	show := func(v gallery.ImageVersion) shown { return showVersion(resource.Version{ImageVersion: v}) }
+	apply := func(v *gallery.ImageVersion, tree schema.Tree) error { return h.applyVersion(r, a, v, tree) }
+	v, err := h.o.Service.UpdateVersion(r.Context(), ref, w, translate(e, show, apply))
+	return showVersion(v), err
+}
+
+func (h *handler) applyVersion(r *request, a artifact, v *gallery.ImageVersion, tree schema.Tree) (err error) {
+	v.Location, v.Tags, v.Wire = locationOf(tree), tags(tree), keep(tree)
+	if v.Publishing, err = r.publishing(tree, v.Location, v.Publishing); err != nil {
+		return err
 	}
-	v.Safety = gallery.SafetyProfile{AllowDeletionOfReplicatedLocations: flag(tree, "properties.safetyProfile.allowDeletionOfReplicatedLocations"),
-		BlockDeletionBeforeEndOfLife: flag(tree, "properties.safetyProfile.blockDeletionBeforeEndOfLife")}
+	safety := members(tree, "properties.safetyProfile")
+	v.Safety.AllowDeletionOfReplicatedLocations = flag(safety, "allowDeletionOfReplicatedLocations")
 	if a.kind == gallery.ArtifactApplication {
 		v.App = appVersionOf(tree)
+	} else {
+		v.Safety.BlockDeletionBeforeEndOfLife = flag(safety, "blockDeletionBeforeEndOfLife")
 	}
-	if before == nil {
-		if err := h.sources(r, a, tree, &v); err != nil {
-			return shown{}, err
-		}
+	if v.ETag != 0 {
+		return nil
 	}
-	out, err := h.o.Service.PutVersion(r.Context(), v, w)
-	if err != nil {
-		return shown{}, err
-	}
-	return h.showVersion(r, out), nil
+	return h.sources(r, a, tree, v)
 }
 
 const targetsPath = "properties.publishingProfile.targetRegions"
 
 // publishing reads the publishing profile. Regions that are not ours are told together with those that are.
-func (r *request) publishing(tree schema.Tree, home gallery.RegionName) (gallery.PublishingProfile, error) {
+func (r *request) publishing(tree schema.Tree, home gallery.RegionName, stored gallery.PublishingProfile) (gallery.PublishingProfile, error) {
 	p := members(tree, "properties.publishingProfile")
-	out := gallery.PublishingProfile{ReplicaCount: int(integer(p, "replicaCount")), StorageClass: gallery.StorageClass(text(p, "storageAccountType")),
-		ReplicationMode: text(p, "replicationMode"), ExcludeFromLatest: flag(p, "excludeFromLatest"), EndOfLife: date(p, "endOfLifeDate")}
+	out := stored
+	out.TargetRegions = nil
+	out.ReplicaCount, out.ReplicationMode = int(integer(p, "replicaCount")), text(p, "replicationMode")
+	out.StorageClass = gallery.StorageClass(text(p, "storageAccountType"))
+	out.ExcludeFromLatest, out.EndOfLife = flag(p, "excludeFromLatest"), date(p, "endOfLifeDate")
 	for i, t := range objects(p, "targetRegions") {
 		name, err := r.location(text(t, "name"))
 		if err != nil {
@@ -103,13 +122,13 @@ func (r *request) publishing(tree schema.Tree, home gallery.RegionName) (gallery
 		if slices.ContainsFunc(out.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == name }) {
 			return out, fault.At(fault.InvalidParameter, targetsPath, "The region '%s' is named twice.", name)
 		}
-		out.TargetRegions = append(out.TargetRegions, gallery.TargetRegion{Region: name, ReplicaCount: int(integer(t, "regionalReplicaCount")),
-			StorageClass: gallery.StorageClass(text(t, "storageAccountType")), ExcludeFromLatest: flagIf(t, "excludeFromLatest")})
+		target := resource.StoredTarget(&stored, name)
+		target.ReplicaCount = int(integer(t, "regionalReplicaCount"))
+		target.StorageClass = gallery.StorageClass(text(t, "storageAccountType"))
+		target.ExcludeFromLatest = flagIf(t, "excludeFromLatest")
+		out.TargetRegions = append(out.TargetRegions, target)
 	}
-	if len(out.TargetRegions) == 0 {
-		out.TargetRegions = []gallery.TargetRegion{{Region: home}}
-	}
-	if !slices.ContainsFunc(out.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == home }) {
+	if len(out.TargetRegions) > 0 && !slices.ContainsFunc(out.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == home }) {
 		return out, fault.At(fault.InvalidParameter, targetsPath, "The target regions must contain the version's own location '%s'.", home)
 	}
 	return out, nil
@@ -123,7 +142,7 @@ func appVersionOf(tree schema.Tree) *gallery.AppVersion {
 }
 
 // showVersion is a version as the wire shows it, without its replication status.
-func (h *handler) showVersion(_ *request, v Version) shown {
+func showVersion(v resource.Version) shown {
 	t := envelope{id: idOfVersion(v.Ref, v.ResourceGroup), name: v.Ref.Version.String(), kind: "Microsoft.Compute/galleries/" + artifacts(v.Ref.Kind) + "/versions",
 		location: v.Location, tags: v.Tags, created: v.Created, updated: v.Updated, createdBy: v.CreatedBy, updatedBy: v.UpdatedBy}.on(kept(v.Wire))
 	p := made(t, "properties")
@@ -131,6 +150,7 @@ func (h *handler) showVersion(_ *request, v Version) shown {
 	showPublishing(made(p, "publishingProfile"), v)
 	always(p, "safetyProfile.allowDeletionOfReplicatedLocations", v.Safety.AllowDeletionOfReplicatedLocations)
 	if v.Ref.Kind == gallery.ArtifactApplication {
+		showApp(made(p, "publishingProfile"), v.App)
 		return shown{tree: t, etag: v.ETag, location: v.Location, operation: v.Operation}
 	}
 	always(p, "safetyProfile.blockDeletionBeforeEndOfLife", v.Safety.BlockDeletionBeforeEndOfLife)
@@ -139,7 +159,19 @@ func (h *handler) showVersion(_ *request, v Version) shown {
 	return shown{tree: t, etag: v.ETag, location: v.Location, operation: v.Operation}
 }
 
-func showPublishing(p schema.Tree, v Version) {
+// showApp writes the commands and settings, which a version published through /v1 has in its row only.
+func showApp(p schema.Tree, app *gallery.AppVersion) {
+	if app == nil {
+		return
+	}
+	set(p, "manageActions.install", app.Install)
+	set(p, "manageActions.remove", app.Remove)
+	set(p, "manageActions.update", app.Update)
+	set(p, "settings.packageFileName", app.PackageFile)
+	set(p, "settings.configFileName", app.ConfigFile)
+}
+
+func showPublishing(p schema.Tree, v resource.Version) {
 	wire := map[gallery.RegionName]schema.Tree{}
 	for _, t := range objects(p, "targetRegions") {
 		wire[gallery.NormalizeRegion(text(t, "name"))] = t
@@ -179,7 +211,7 @@ func orDefault[T ~string](v, otherwise T) T {
 }
 
 // showStorage writes the disks' sizes and caching over the sources, which are echoed as they were written.
-func showStorage(s schema.Tree, v Version) {
+func showStorage(s schema.Tree, v resource.Version) {
 	wire := map[int]schema.Tree{}
 	for _, d := range objects(s, "dataDiskImages") {
 		wire[int(integer(d, "lun"))] = d
@@ -239,7 +271,7 @@ func (h *handler) getVersion(a artifact) func(*request) (answer, error) {
 		if err != nil {
 			return answer{}, err
 		}
-		s := h.showVersion(r, v)
+		s := showVersion(v)
 		status := false
 		for expand := range strings.SplitSeq(r.URL.Query().Get("$expand"), ",") {
 			switch e := strings.TrimSpace(expand); strings.ToLower(e) {
@@ -250,7 +282,7 @@ func (h *handler) getVersion(a artifact) func(*request) (answer, error) {
 				return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported; ReplicationStatus, UefiSettings and ValidationProfile are.", e)
 			}
 		}
-		out := schema.Render(a.version, r.version, s.tree)
+		out := r.render(a.version, s)
 		if status {
 			always(out, "properties.replicationStatus", replicationStatus(v, h.o.Service.Notes(r.Context(), v), h.o.Now()))
 		}
@@ -271,7 +303,7 @@ func (h *handler) listVersions(a artifact) func(*request) (answer, error) {
 			n := v.Ref.Version
 			return fmt.Sprintf("%010d.%010d.%010d", n.Major, n.Minor, n.Patch)
 		}, func(v *gallery.ImageVersion) (any, error) {
-			return schema.Render(a.version, r.version, h.showVersion(r, whole(v)).tree), nil
+			return r.render(a.version, showVersion(whole(v))), nil
 		})
 	}
 }

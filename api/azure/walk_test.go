@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/api/authn"
+	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
@@ -41,24 +42,24 @@ type nothing struct{ Service }
 
 func (nothing) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
 func (nothing) Fresh(gallery.GalleryRef) error                              { return nil }
-func (nothing) Subscriptions(context.Context) ([]gallery.Subscription, error) {
+func (nothing) SubscriptionRows(context.Context) ([]gallery.Subscription, error) {
 	return []gallery.Subscription{{ID: "secret"}}, nil
 }
 func (nothing) Subscription(context.Context, gallery.SubscriptionID) (gallery.Subscription, error) {
 	return gallery.Subscription{}, nil
 }
-func (nothing) Tenants(context.Context) ([]gallery.Tenant, error) {
+func (nothing) TenantRows(context.Context) ([]gallery.Tenant, error) {
 	return []gallery.Tenant{{ID: "secret"}}, nil
 }
-func (nothing) Regions(context.Context) ([]gallery.Region, error) { return nil, nil }
-func (nothing) Operation(context.Context, gallery.SubscriptionID, gallery.OperationID) (Operation, error) {
-	return Operation{Operation: gallery.Operation{ID: "o", Resource: "secret", Principal: "another"}}, nil
+func (nothing) RegionRows(context.Context) ([]gallery.Region, error) { return nil, nil }
+func (nothing) Operation(context.Context, gallery.SubscriptionID, gallery.OperationID) (resource.Operation, error) {
+	return resource.Operation{Operation: gallery.Operation{ID: "o", Resource: "secret", Principal: "another"}}, nil
 }
 
 func walker(s *stranger) http.Handler {
 	same := func(h http.Handler) http.Handler { return h }
 	return Handler(Options{Service: nothing{}, Access: s, Verifier: s, Writer: same, Caller: same, Base: func(*http.Request) string { return "https://x" },
-		Challenge: func(string) string { return "" }, Identity: func(context.Context) string { return "stranger" }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+		Challenge: func(string) string { return "" }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 }
 
 // TestEveryRouteRefuses walks every route with a principal who has no role: no use case is asked, and nothing leaks (S1, S2).

@@ -17,7 +17,10 @@ func Check(v v1.Version) error {
 	if err != nil {
 		return err
 	}
-	row := fromVersion(number, v)
+	row := gallery.ImageVersion{Ref: gallery.VersionRef{Version: number}}
+	if err := replaceVersion(&row, v); err != nil {
+		return err
+	}
 	row.ResourceGroup, row.Location = gallery.DefaultGroup, gallery.NormalizeRegion(v.Location)
 	if row.Ref.ImageRef, err = gallery.ParseImageRef(somebody, v.Gallery+"/"+v.Image); err != nil {
 		return err
@@ -34,7 +37,10 @@ func Check(v v1.Version) error {
 
 // CheckImage is Check for a definition, which has its location from its gallery where it names none.
 func CheckImage(i v1.Image) error {
-	row := fromImage(i.Name, i)
+	var row gallery.Image
+	if err := replaceImage(&row, i); err != nil {
+		return err
+	}
 	row.ResourceGroup, row.Location = gallery.DefaultGroup, gallery.NormalizeRegion(i.Location)
 	if row.Location == "" {
 		row.Location = "anywhere"

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"loggia/api/authz"
+	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -17,10 +18,10 @@ import (
 // the node forwards those to the leader.
 func Handler(s Service, guard *authz.Guard, writer func(http.Handler) http.Handler, log *slog.Logger) http.Handler {
 	h := &handler{s: s, log: log, writer: writer, mux: guard.Mux()}
-	h.galleries()
-	h.images()
-	h.versions()
-	h.snapshots()
+	h.galleries(s)
+	h.images(s)
+	h.versions(s)
+	h.snapshots(s)
 	h.cluster()
 	h.stores()
 	h.limits()
@@ -44,7 +45,7 @@ type answer func(w http.ResponseWriter, r *http.Request) (any, error)
 // read adds a route whose state is settled first, so that rights are checked as they are now.
 func (h *handler) read(pattern string, a answer) {
 	fresh := func(w http.ResponseWriter, r *http.Request) (any, error) {
-		if err := h.s.Fresh(r.PathValue("g")); err != nil {
+		if err := h.s.Fresh(resource.ScopeOf(r.Context()).Gallery(r.PathValue("g"))); err != nil {
 			return nil, err
 		}
 		return a(w, r)
@@ -84,20 +85,20 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, a answer) {
 }
 
 // condition reads If-Match and If-None-Match (RFC 9110, section 13).
-func condition(r *http.Request) (Condition, error) {
-	var c Condition
+func condition(r *http.Request) (resource.Condition, error) {
+	c := resource.Condition{Exists: r.Header.Get("If-Match") == "*"}
 	if v := r.Header.Get("If-Match"); v != "" && v != "*" {
 		n, err := strconv.ParseUint(strings.Trim(v, `"`), 10, 64)
 		if err != nil || n == 0 {
 			// An etag that this cluster never gave matches nothing.
 			return c, &gallery.Error{Kind: gallery.ErrPrecondition, Field: "If-Match", Message: fmt.Sprintf("%s is not the resource's etag", v)}
 		}
-		c.IfMatch = n
+		c.ETag = n
 	}
 	switch v := r.Header.Get("If-None-Match"); v {
 	case "":
 	case "*":
-		c.OnlyNew = true
+		c.Absent = true
 	default:
 		return c, &gallery.Error{Kind: gallery.ErrInvalid, Field: "If-None-Match", Message: "only * is supported"}
 	}

@@ -1,43 +1,51 @@
 package manage
 
 import (
+	"cmp"
+	"context"
 	"net/http"
 
-	"loggia/api/respond"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
 
 const snapshotPath = "/v1/groups/{group}/snapshots/{name}"
 
-func (h *handler) snapshots() {
-	h.read(snapshotPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
-		s, err := h.s.Snapshot(r.Context(), r.PathValue("group"), r.PathValue("name"))
-		return tagged(w, s.ETag, toSnapshot(s)), err
-	})
-	h.write("PUT", snapshotPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in v1.Snapshot
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		c, err := condition(r)
-		if err != nil {
-			return nil, err
-		}
-		s, err := h.s.PutSnapshot(r.Context(), r.PathValue("group"), r.PathValue("name"), fromSnapshot(in), c)
-		return tagged(w, s.ETag, toSnapshot(s)), err
-	})
+// SnapshotService is what the snapshot routes need.
+type SnapshotService interface {
+	Snapshot(context.Context, gallery.SnapshotRef) (resource.Snapshot, error)
+	UpdateSnapshot(context.Context, gallery.SnapshotRef, resource.Write, resource.Change[gallery.Snapshot]) (resource.Snapshot, error)
 }
 
-func toSnapshot(s Snapshot) v1.Snapshot {
+func (h *handler) snapshots(s SnapshotService) {
+	e := endpoint[gallery.SnapshotRef, gallery.Snapshot, resource.Snapshot]{ref: snapshotRef, update: s.UpdateSnapshot,
+		encode: func(s resource.Snapshot) (any, uint64) { return toSnapshot(s), s.ETag }}
+	h.read(snapshotPath, e.get(s.Snapshot))
+	h.write("PUT", snapshotPath, updating(e, replaceSnapshot))
+}
+
+func snapshotRef(r *http.Request) (ref gallery.SnapshotRef, err error) {
+	ref.Subscription = resource.ScopeOf(r.Context()).Subscription
+	if ref.Group, err = gallery.ParseGroupName(r.PathValue("group")); err == nil {
+		ref.Name, err = gallery.ParseSnapshotName(r.PathValue("name"))
+	}
+	return ref, err
+}
+
+func toSnapshot(s resource.Snapshot) v1.Snapshot {
 	reason := ""
 	if s.Import != nil {
 		reason = string(s.Import.Reason)
 	}
-	return v1.Snapshot{ResourceGroup: string(s.Ref.Group), Name: string(s.Ref.Name), ID: s.ID, Location: string(s.Location), OSType: s.OSType,
+	return v1.Snapshot{ResourceGroup: string(s.Ref.Group), Name: string(s.Ref.Name), ID: s.Scope(), Location: string(s.Location), OSType: s.OSType,
 		Generation: s.HyperVGeneration, Disk: string(s.Disk), Size: s.Size, State: string(s.State), Reason: reason, Tags: s.Tags, Created: s.Created, ETag: etag(s.ETag)}
 }
 
-func fromSnapshot(s v1.Snapshot) gallery.Snapshot {
-	return gallery.Snapshot{Location: gallery.RegionName(s.Location), OSType: s.OSType, HyperVGeneration: s.Generation, Disk: gallery.DiskID(s.Disk), Tags: s.Tags}
+func replaceSnapshot(s *gallery.Snapshot, in v1.Snapshot) error {
+	s.Location = cmp.Or(gallery.RegionName(in.Location), s.Location)
+	s.HyperVGeneration = cmp.Or(in.Generation, s.HyperVGeneration)
+	s.Disk = cmp.Or(gallery.DiskID(in.Disk), s.Disk)
+	s.OSType, s.Tags = in.OSType, in.Tags
+	return nil
 }

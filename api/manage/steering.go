@@ -6,6 +6,7 @@ import (
 
 	"loggia/api/respond"
 	"loggia/api/v1"
+	"loggia/gallery"
 )
 
 // Steering is what the handlers ask of the node about the traffic between regions.
@@ -19,8 +20,8 @@ type Steering interface {
 	// RemoveDistance takes back what was said of two regions; the request's distance does not count.
 	RemoveDistance(ctx context.Context, r v1.DistanceRequest) error
 	// Pause lets the copies of a version rest, in all its regions where none is named.
-	Pause(ctx context.Context, g, i, v string, regions []string) (v1.Steered, error)
-	Resume(ctx context.Context, g, i, v string, regions []string) (v1.Steered, error)
+	Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
+	Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
 }
 
 func (h *handler) limits() {
@@ -47,12 +48,16 @@ func (h *handler) distances() {
 	})
 }
 
-func (h *handler) steer(do func(ctx context.Context, g, i, v string, regions []string) (v1.Steered, error)) answer {
+func (h *handler) steer(do func(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)) answer {
 	return func(w http.ResponseWriter, r *http.Request) (any, error) {
 		var in v1.PauseRequest
 		if err := respond.Decode(w, r, &in); err != nil {
 			return nil, err
 		}
-		return do(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"), in.Regions)
+		ref, err := versionRef(r)
+		if err != nil {
+			return nil, err
+		}
+		return do(r.Context(), ref, in.Regions)
 	}
 }

@@ -1,83 +1,93 @@
 package manage
 
 import (
+	"context"
 	"net/http"
 
-	"loggia/api/respond"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
 
-const versionsPath = "/v1/galleries/{g}/images/{i}/versions"
+// VersionService is what the version routes need.
+type VersionService interface {
+	Image(context.Context, gallery.ImageRef) (gallery.Image, error)
+	Region(ctx context.Context, name string) (v1.Region, error)
+	Latest(context.Context, gallery.ImageRef, gallery.RegionName) (resource.Version, error)
+	// Versions lists in numeric order; the function adds the status to one row.
+	Versions(context.Context, gallery.ImageRef) ([]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error)
+	Version(context.Context, gallery.VersionRef) (resource.Version, error)
+	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
+	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
+}
 
-func (h *handler) versions() {
-	h.read(versionsPath, func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Versions(r.Context(), r.PathValue("g"), r.PathValue("i"))
-		return list(each(all, toVersion)), err
-	})
-	h.read(versionsPath+"/{v}", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		v, err := h.s.Version(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"), r.URL.Query().Get("region"))
-		return tagged(w, v.ETag, toVersion(v)), err
-	})
-	h.write("PUT", versionsPath+"/{v}", h.putVersion)
-	h.write("PATCH", versionsPath+"/{v}", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var p v1.VersionPatch
-		if err := respond.Decode(w, r, &p); err != nil {
-			return nil, err
-		}
-		c, err := condition(r)
+const versionPath = imagePath + "/versions/{v}"
+
+func (h *handler) versions(s VersionService) {
+	h.read(imagePath+"/versions", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		ref, err := imageRef(r)
 		if err != nil {
 			return nil, err
 		}
-		v, err := h.s.PatchVersion(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"), p, c)
-		return tagged(w, v.ETag, toVersion(v)), err
+		if _, err := s.Image(r.Context(), ref); err != nil {
+			return nil, err
+		}
+		rows, withStatus, err := s.Versions(r.Context(), ref)
+		return list(each(rows, func(row *gallery.ImageVersion) v1.Version { return toVersion(withStatus(row)) })), err
 	})
-	h.write("DELETE", versionsPath+"/{v}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		c, err := condition(r)
+	e := endpoint[gallery.VersionRef, gallery.ImageVersion, resource.Version]{ref: versionRef, update: s.UpdateVersion,
+		encode: func(v resource.Version) (any, uint64) { return toVersion(v), v.ETag }}
+	h.read(versionPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
+		region := r.URL.Query().Get("region")
+		if region != "" {
+			if _, err := s.Region(r.Context(), region); err != nil {
+				return nil, err
+			}
+		}
+		if r.PathValue("v") != "latest" {
+			return e.get(s.Version)(w, r)
+		}
+		ref, err := imageRef(r)
 		if err != nil {
 			return nil, err
 		}
-		return nil, h.s.DeleteVersion(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"), c)
+		v, err := s.Latest(r.Context(), ref, gallery.NormalizeRegion(region))
+		return e.respond(w, v, err)
 	})
-	h.write("POST", versionsPath+"/{v}/pause", h.steer(h.s.Pause))
-	h.write("POST", versionsPath+"/{v}/resume", h.steer(h.s.Resume))
+	h.write("PUT", versionPath, updating(e, replaceVersion))
+	h.write("PATCH", versionPath, updating(e, patchVersion, func(w *resource.Write, p v1.VersionPatch) {
+		w.AllowRemoval = p.AllowRemoval
+	}))
+	h.write("DELETE", versionPath, e.delete(s.DeleteVersion))
+	h.write("POST", versionPath+"/pause", h.steer(h.s.Pause))
+	h.write("POST", versionPath+"/resume", h.steer(h.s.Resume))
 }
 
-func (h *handler) putVersion(w http.ResponseWriter, r *http.Request) (any, error) {
-	var in v1.Version
-	if err := respond.Decode(w, r, &in); err != nil {
-		return nil, err
+func versionRef(r *http.Request) (ref gallery.VersionRef, err error) {
+	if ref.ImageRef, err = imageRef(r); err == nil {
+		ref.Version, err = gallery.ParseVersion(r.PathValue("v"))
 	}
-	c, err := condition(r)
-	if err != nil {
-		return nil, err
-	}
-	number, err := gallery.ParseVersion(r.PathValue("v"))
-	if err != nil {
-		return nil, err
-	}
-	v, err := h.s.PutVersion(r.Context(), r.PathValue("g"), r.PathValue("i"), fromVersion(number, in), c)
-	return tagged(w, v.ETag, toVersion(v)), err
+	return ref, err
 }
 
-func toVersion(v Version) v1.Version {
+func toVersion(v resource.Version) v1.Version {
 	p := v.Publishing
-	out := v1.Version{Gallery: string(v.Ref.Gallery), Image: artifactName(v.Ref.ImageRef), Name: v.Ref.Version.String(),
+	out := v1.Version{Gallery: string(v.Ref.Gallery), Image: artifactName(v.Ref.ImageRef), Name: v.Ref.Version.String(), ID: v.Scope(),
 		Location: string(v.Location), ReplicaCount: p.ReplicaCount, StorageClass: string(p.StorageClass), Priority: string(p.Priority),
 		ExcludeFromLatest:       p.ExcludeFromLatest,
 		AllowDeletionOfReplicas: v.Safety.AllowDeletionOfReplicatedLocations,
 		BlockDeletionBeforeEOL:  v.Safety.BlockDeletionBeforeEndOfLife,
-		Tags:                    v.Tags, State: string(v.State), Published: v.Created, Updated: v.Updated, ETag: etag(v.ETag)}
+		Tags:                    v.Tags, State: string(v.Aggregated(v.Regions)), Published: v.Created, Updated: v.Updated, ETag: etag(v.ETag)}
 	if !p.EndOfLife.IsZero() {
 		out.EndOfLife = &p.EndOfLife
 	}
 	if a := v.App; a != nil {
 		out.App = &v1.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile}
 	}
-	for n, d := range v.ImageVersion.Disks {
+	for n, d := range v.Disks {
 		disk := v1.Disk{LUN: d.LUN, Disk: string(d.Disk), Size: d.SizeBytes}
-		if n < len(v.Disks) {
-			c := v.Disks[n]
+		if n < len(v.Contents) {
+			c := v.Contents[n]
 			disk.Data, disk.Root = c.Data, c.Root.String()
 			if !c.FlatSHA256.IsZero() {
 				disk.SHA256 = c.FlatSHA256.String()
@@ -95,47 +105,10 @@ func toVersion(v Version) v1.Version {
 	return out
 }
 
-func fromVersion(number gallery.Version, v v1.Version) gallery.ImageVersion {
-	out := gallery.ImageVersion{
-		Ref:      gallery.VersionRef{Version: number},
-		Location: gallery.RegionName(v.Location),
-		Publishing: gallery.PublishingProfile{TargetRegions: Targets(v.TargetRegions), ReplicaCount: v.ReplicaCount,
-			StorageClass: gallery.StorageClass(v.StorageClass), ExcludeFromLatest: v.ExcludeFromLatest, Priority: gallery.Priority(v.Priority)},
-		Safety: gallery.SafetyProfile{AllowDeletionOfReplicatedLocations: v.AllowDeletionOfReplicas,
-			BlockDeletionBeforeEndOfLife: v.BlockDeletionBeforeEOL},
-		Tags: v.Tags,
-	}
-	if v.EndOfLife != nil {
-		out.Publishing.EndOfLife = *v.EndOfLife
-	}
-	if a := v.App; a != nil {
-		out.App = &gallery.AppVersion{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile}
-	}
-	for _, d := range v.Disks {
-		out.Disks = append(out.Disks, gallery.VersionDisk{LUN: d.LUN, Disk: gallery.DiskID(d.Disk)})
-	}
-	for _, i := range v.Imports {
-		if i.URI != "" { // else it is from an answer, and stays as it is
-			out.Imports = append(out.Imports, gallery.DiskImport{LUN: i.LUN, Import: gallery.Import{URI: i.URI, Account: i.Account}})
-		}
-	}
-	return out
-}
-
 // artifactName is the name of an image, or of an application with @ before it.
 func artifactName(r gallery.ImageRef) string {
 	if r.Kind == gallery.ArtifactApplication {
 		return "@" + string(r.Image)
 	}
 	return string(r.Image)
-}
-
-// Targets converts target regions as they were written.
-func Targets(in []v1.TargetRegion) []gallery.TargetRegion {
-	var out []gallery.TargetRegion
-	for _, t := range in {
-		out = append(out, gallery.TargetRegion{Region: gallery.RegionName(t.Name), ReplicaCount: t.ReplicaCount,
-			StorageClass: gallery.StorageClass(t.StorageClass), ExcludeFromLatest: t.ExcludeFromLatest, Priority: gallery.Priority(t.Priority)})
-	}
-	return out
 }

@@ -24,6 +24,7 @@ type Gallery struct {
 type Image struct {
 	Gallery          string            `json:"gallery"`
 	Name             string            `json:"name"`
+	ID               string            `json:"id,omitempty"` // ARM resource id
 	Location         string            `json:"location"`
 	OSType           string            `json:"osType"`           // Linux, Windows
 	OSState          string            `json:"osState"`          // Generalized, Specialized
@@ -44,7 +45,8 @@ type Image struct {
 type Version struct {
 	Gallery                 string            `json:"gallery"`
 	Image                   string            `json:"image"`
-	Name                    string            `json:"name"` // Major.Minor.Patch
+	Name                    string            `json:"name"`         // Major.Minor.Patch
+	ID                      string            `json:"id,omitempty"` // ARM resource id
 	Location                string            `json:"location"`
 	Disks                   []Disk            `json:"disks"`
 	Imports                 []Import          `json:"imports,omitempty"`     // disks that a node of its location has yet to make
@@ -83,6 +85,8 @@ type VersionPatch struct {
 	AllowDeletionOfReplicas *bool              `json:"allowDeletionOfReplicatedLocations,omitempty"`
 	BlockDeletionBeforeEOL  *bool              `json:"blockDeletionBeforeEndOfLife,omitempty"`
 	Tags                    *map[string]string `json:"tags,omitempty"`
+	// AllowRemoval permits dropping completed replicas in this request only. It is not stored.
+	AllowRemoval bool `json:"allowRemoval,omitempty"`
 }
 
 // Disk is one disk of a version. In a PUT, Disk names the disk that an upload made.

@@ -15,6 +15,8 @@ func versionDefs() []Def {
 type VersionPut struct {
 	Version gallery.ImageVersion `cbor:"1,keyasint"`
 	If      Precondition         `cbor:"2,keyasint,omitzero"`
+	// AllowRemoval permits dropping completed replicas in this write only.
+	AllowRemoval bool `cbor:"3,keyasint,omitempty" since:"10"`
 }
 
 // VersionDelete removes a version and, with the last version that has them, its disks and their replicas.

@@ -42,6 +42,11 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	if err := prepare(&row); err != nil {
 		return nil, named(err, name)
 	}
+	if old != nil && !c.AllowRemoval {
+		if err := e.checkDropped(&row, old); err != nil {
+			return nil, named(err, name)
+		}
+	}
 	if err := e.checkTargets(&row, old); err != nil {
 		return nil, named(err, name)
 	}
@@ -143,7 +148,7 @@ func (e *entry) changedVersion(row, old *gallery.ImageVersion) error {
 		}
 	}
 	row.Ref, row.Created, row.CreatedBy = old.Ref, old.Created, old.CreatedBy
-	return e.checkDropped(row, old)
+	return nil
 }
 
 // keepPriorities takes over those that a write does not name: clients of Azure know nothing of them.

@@ -20,6 +20,7 @@ import (
 	"loggia/api/data"
 	"loggia/api/manage"
 	"loggia/api/peer"
+	"loggia/api/resource"
 	"loggia/api/status"
 	"loggia/api/sts"
 	"loggia/gallery"
@@ -48,7 +49,11 @@ func (d *door) Check(ctx context.Context, action, scope string) error {
 
 type names struct{}
 
-func (names) Subscription() string { return "/subscriptions/s" }
+func (n names) In(context.Context, string, string) (authz.Names, resource.Scope, error) {
+	return n, resource.Scope{Subscription: "s"}, nil
+}
+func (names) CheckGroup(string) error { return nil }
+func (names) Subscription() string    { return "/subscriptions/s" }
 func (names) Gallery(g string) string {
 	return "/subscriptions/s/resourceGroups/secret-group/galleries/" + g
 }
@@ -64,7 +69,7 @@ const reached = "reached"
 type managed struct{ manage.Service }
 
 func (managed) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
-func (managed) Fresh(string) error                                          { return nil }
+func (managed) Fresh(gallery.GalleryRef) error                              { return nil }
 
 type leads struct{ Leadership }
 

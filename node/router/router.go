@@ -22,12 +22,12 @@ import (
 	"loggia/api/links"
 	"loggia/api/manage"
 	"loggia/api/peer"
+	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/api/status"
 	"loggia/api/sts"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/node/service"
 )
 
 // Leadership is what the front asks of consensus.
@@ -127,7 +127,6 @@ func (f *Front) dispatch(next http.Handler) http.Handler {
 	o := f.o.Azure
 	o.Writer, o.Caller, o.Base, o.Log = f.forward(asARM), f.caller, f.Base, f.o.Log
 	o.Challenge = func(base string) string { return base + "/adfs" }
-	o.Identity = func(ctx context.Context) string { return service.CallerOf(ctx).Principal }
 	arm := f.current(asARM)(azure.Handler(o))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -193,7 +192,7 @@ func (f *Front) Forwarded() http.Handler {
 // caller says who asks, and where.
 func (f *Front) caller(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c := service.Caller{Region: f.o.Region}
+		c := resource.Caller{Region: f.o.Region}
 		p, ok := authn.From(r.Context())
 		if ok {
 			c.Principal = p.Actor()
@@ -207,7 +206,7 @@ func (f *Front) caller(next http.Handler) http.Handler {
 				c.Region = name
 			}
 		}
-		next.ServeHTTP(w, r.WithContext(service.WithCaller(r.Context(), c)))
+		next.ServeHTTP(w, r.WithContext(resource.WithCaller(r.Context(), c)))
 	})
 }
 

@@ -1,2 +1,3 @@
-// Package service is what people can ask of a node: it answers from the state and turns wishes into commands.
+// Package service holds the use cases behind every API. It reads from the replicated state and turns writes into
+// commands. Defaults, permissions on sources and retries live here, so /v1 and ARM behave alike.
 package service

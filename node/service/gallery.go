@@ -1,164 +1,80 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"strings"
 
-	"loggia/api/manage"
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
-// galleryRef checks a gallery's name.
-func (s *Service) galleryRef(v *state.View, g string) (gallery.GalleryRef, *gallery.Cluster, error) {
-	c, err := s.defaults(v)
-	if err != nil {
-		return gallery.GalleryRef{}, nil, err
-	}
-	name, err := gallery.ParseGalleryName(g)
-	return gallery.GalleryRef{Subscription: c.Subscription, Gallery: name}, c, err
+// Galleries lists the galleries of a subscription, ordered by name.
+func (s *Service) Galleries(_ context.Context, sub gallery.SubscriptionID) ([]gallery.Gallery, error) {
+	return values(s.o.State().Galleries(sub)), nil
 }
 
-func (s *Service) imageRef(v *state.View, g, i string) (gallery.ImageRef, error) {
-	ref, _, err := s.galleryRef(v, g)
-	if err != nil {
-		return gallery.ImageRef{}, err
-	}
-	if app, ok := strings.CutPrefix(i, "@"); ok { // as gallery.ImageRef writes applications
-		name, err := gallery.ParseApplicationName(app)
-		return gallery.ImageRef{GalleryRef: ref, Image: name, Kind: gallery.ArtifactApplication}, err
-	}
-	name, err := gallery.ParseImageName(i)
-	return gallery.ImageRef{GalleryRef: ref, Image: name}, err
+// Gallery returns one gallery.
+func (s *Service) Gallery(_ context.Context, ref gallery.GalleryRef) (gallery.Gallery, error) {
+	return found(s.o.State().Gallery(ref), "get gallery", ref.String())
 }
 
-// Galleries implements manage.Service.
-func (s *Service) Galleries(context.Context) ([]gallery.Gallery, error) {
-	v := s.o.State()
-	c, err := s.defaults(v)
-	if err != nil {
-		return nil, err
-	}
-	return values(v.Galleries(c.Subscription)), nil
-}
-
-// Gallery implements manage.Service.
-func (s *Service) Gallery(_ context.Context, g string) (gallery.Gallery, error) {
-	v := s.o.State()
-	ref, _, err := s.galleryRef(v, g)
+// UpdateGallery creates or changes a gallery.
+func (s *Service) UpdateGallery(ctx context.Context, ref gallery.GalleryRef, w resource.Write,
+	change resource.Change[gallery.Gallery]) (gallery.Gallery, error) {
+	sub, err := s.Subscription(ctx, ref.Subscription)
 	if err != nil {
 		return gallery.Gallery{}, err
 	}
-	row := v.Gallery(ref)
-	if row == nil {
-		return gallery.Gallery{}, notFound("get gallery", g)
-	}
-	return *row, nil
+	return update(ctx, s, target[gallery.Gallery]{
+		subscription: ref.Subscription,
+		name:         ref.String(),
+		blank:        gallery.Gallery{Ref: ref, Tenant: sub.Tenant, ResourceGroup: groupOf(w)},
+		load:         func(v *state.View) *gallery.Gallery { return inGroup(v, ref, w, v.Gallery(ref)) },
+		meta:         func(g *gallery.Gallery) (uint64, gallery.RegionName) { return g.ETag, g.Location },
+		command: func(v *state.View, g, _ *gallery.Gallery, unchanged command.Precondition) (command.Command, error) {
+			if err := checkGroup(v, ref, w); err != nil {
+				return nil, err
+			}
+			err := setLocation(ctx, &g.Location, "")
+			return &command.GalleryPut{Gallery: *g, If: unchanged}, err
+		},
+	}, w, change)
 }
 
-// PutGallery implements manage.Service. A location that is not given is kept, or the asked node's.
-func (s *Service) PutGallery(ctx context.Context, g gallery.Gallery, c manage.Condition) (gallery.Gallery, error) {
-	v := s.o.State()
-	ref, cluster, err := s.galleryRef(v, string(g.Ref.Gallery))
-	if err != nil {
-		return g, err
-	}
-	g.Ref, g.Tenant, g.ResourceGroup = ref, cluster.Tenant, group
-	old := v.Gallery(ref)
-	if old != nil {
-		g.Ref, g.ResourceGroup, g.Wire = old.Ref, old.ResourceGroup, old.Wire
-	}
-	if g.Location, err = location(ctx, g.Location, old != nil, func() gallery.RegionName { return old.Location }); err != nil {
-		return g, err
-	}
-	return put[gallery.Gallery](ctx, s, &command.GalleryPut{Gallery: g, If: precondition(c)})
+// DeleteGallery deletes an empty gallery.
+func (s *Service) DeleteGallery(ctx context.Context, ref gallery.GalleryRef, w resource.Write) error {
+	return s.deleteIn(ctx, ref, w, &command.GalleryDelete{Ref: ref, If: precondition(w)})
 }
 
-// location normalises a location, or finds the one that stands for none.
-func location(ctx context.Context, given gallery.RegionName, exists bool, old func() gallery.RegionName) (gallery.RegionName, error) {
-	switch {
-	case given != "":
-		return gallery.ParseRegionName(string(given))
-	case exists:
-		return old(), nil
-	}
-	return CallerOf(ctx).Region, nil
-}
-
-// DeleteGallery implements manage.Service.
-func (s *Service) DeleteGallery(ctx context.Context, g string, c manage.Condition) error {
-	ref, _, err := s.galleryRef(s.o.State(), g)
-	if err != nil {
+// deleteIn submits the deletion of a gallery or of something in it.
+func (s *Service) deleteIn(ctx context.Context, ref gallery.GalleryRef, w resource.Write, c command.Command) error {
+	if err := checkGroup(s.o.State(), ref, w); err != nil {
 		return err
 	}
-	_, err = s.propose(ctx, &command.GalleryDelete{Ref: ref, If: precondition(c)})
+	_, err := s.submit(ctx, w, c)
 	return err
 }
 
-// Images implements manage.Service.
-func (s *Service) Images(_ context.Context, g string) ([]gallery.Image, error) {
-	v := s.o.State()
-	ref, _, err := s.galleryRef(v, g)
-	if err != nil {
-		return nil, err
+func groupOf(w resource.Write) string { return cmp.Or(string(w.Group), gallery.DefaultGroup) }
+
+// checkGroup fails if the gallery exists in another resource group than the write names.
+func checkGroup(v *state.View, ref gallery.GalleryRef, w resource.Write) error {
+	g := v.Gallery(ref)
+	if g == nil || w.Group == "" || strings.EqualFold(g.ResourceGroup, string(w.Group)) {
+		return nil
 	}
-	if v.Gallery(ref) == nil {
-		return nil, notFound("list images", g)
-	}
-	return values(v.Images(ref)), nil
+	return &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf(
+		"The gallery name '%s' is unique in a subscription, and resource group '%s' has it.", g.Ref.Gallery, g.ResourceGroup)}
 }
 
-// Image implements manage.Service.
-func (s *Service) Image(_ context.Context, g, i string) (gallery.Image, error) {
-	v := s.o.State()
-	ref, err := s.imageRef(v, g, i)
-	if err != nil {
-		return gallery.Image{}, err
+// inGroup hides a row from a write that names another resource group than its gallery's.
+func inGroup[T any](v *state.View, ref gallery.GalleryRef, w resource.Write, row *T) *T {
+	if checkGroup(v, ref, w) != nil {
+		return nil
 	}
-	row := v.Image(ref)
-	if row == nil {
-		return gallery.Image{}, notFound("get image", g+"/"+i)
-	}
-	return *row, nil
-}
-
-// PutImage implements manage.Service. A location that is not given is kept, or the gallery's.
-func (s *Service) PutImage(ctx context.Context, g string, i gallery.Image, c manage.Condition) (gallery.Image, error) {
-	v := s.o.State()
-	ref, err := s.imageRef(v, g, string(i.Ref.Image))
-	if err != nil {
-		return i, err
-	}
-	i.Ref, i.ResourceGroup = ref, group
-	if old := v.Image(ref); old != nil {
-		i = merged(i, old)
-	}
-	parent := v.Gallery(ref.GalleryRef)
-	if i.Location, err = location(ctx, i.Location, parent != nil, func() gallery.RegionName { return parent.Location }); err != nil {
-		return i, err
-	}
-	return put[gallery.Image](ctx, s, &command.ImagePut{Image: i, If: precondition(c)})
-}
-
-// merged keeps what this surface cannot say of an image definition.
-func merged(i gallery.Image, old *gallery.Image) gallery.Image {
-	i.Ref, i.ResourceGroup = old.Ref, old.ResourceGroup
-	if i.Location == "" {
-		i.Location = old.Location
-	}
-	i.Features, i.AllowUpdate, i.Recommended, i.DisallowedTypes = old.Features, old.AllowUpdate, old.Recommended, old.DisallowedTypes
-	i.Wire = old.Wire
-	i.PurchasePlan, i.EULA, i.PrivacyURI, i.ReleaseNoteURI = old.PurchasePlan, old.EULA, old.PrivacyURI, old.ReleaseNoteURI
-	return i
-}
-
-// DeleteImage implements manage.Service.
-func (s *Service) DeleteImage(ctx context.Context, g, i string, c manage.Condition) error {
-	ref, err := s.imageRef(s.o.State(), g, i)
-	if err != nil {
-		return err
-	}
-	_, err = s.propose(ctx, &command.ImageDelete{Ref: ref, If: precondition(c)})
-	return err
+	return row
 }

@@ -13,6 +13,7 @@ import (
 
 	"loggia/api/authn"
 	"loggia/api/azure/armid"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -28,9 +29,9 @@ func (s *Service) Me(ctx context.Context) (v1.Identity, error) {
 	if p.Operator() {
 		out.Kind = "Operator"
 	}
-	out.Region = string(CallerOf(ctx).Region)
-	if c := s.o.State().Cluster(); c != nil && visible(ctx, c.Tenant) {
-		out.Subscription = string(c.Subscription)
+	out.Region = string(resource.CallerOf(ctx).Region)
+	if sub, err := s.currentSubscription(ctx, s.o.State()); err == nil && s.o.Sees(ctx, sub) {
+		out.Subscription = string(sub)
 	}
 	for _, g := range p.Groups {
 		out.Groups = append(out.Groups, string(g))
@@ -346,9 +347,9 @@ func (s *Service) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boot
 
 // ReplaceKeys implements manage.Identity. The commands have no request id of their own: done twice, it is done again.
 func (s *Service) ReplaceKeys(ctx context.Context) error {
-	c := CallerOf(ctx)
+	c := resource.CallerOf(ctx)
 	c.RequestID = ""
-	ctx = WithCaller(ctx, c)
+	ctx = resource.WithCaller(ctx, c)
 	old := s.o.State().SigningKeys()
 	k, err := s.o.NewSigningKey()
 	if err != nil {

@@ -2,10 +2,10 @@ package service
 
 import (
 	"context"
-	"errors"
+	"fmt"
+	"sync"
 	"time"
 
-	"loggia/api/manage"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -15,26 +15,6 @@ import (
 // leader whole, before it comes here.
 type Log interface {
 	Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
-}
-
-// Caller is who asks, and where.
-type Caller struct {
-	RequestID string             // a repeat gets the first result
-	Principal string             // for people and for the audit
-	Region    gallery.RegionName // of the node that took the request
-}
-
-type callerKey struct{}
-
-// WithCaller puts the caller into a request's context.
-func WithCaller(ctx context.Context, c Caller) context.Context {
-	return context.WithValue(ctx, callerKey{}, c)
-}
-
-// CallerOf returns the caller of a request.
-func CallerOf(ctx context.Context) Caller {
-	c, _ := ctx.Value(callerKey{}).(Caller)
-	return c
 }
 
 // Options is what a Service needs.
@@ -48,71 +28,43 @@ type Options struct {
 	NewSigningKey func() (gallery.SigningKey, error)
 	// Allowed says whether the caller of a context may do action at scope; named is what the caller called it.
 	Allowed func(ctx context.Context, action, scope, named string) error
+	// Sees reports whether the caller may know that a subscription exists.
+	Sees func(ctx context.Context, sub gallery.SubscriptionID) bool
+	// Link signs a SAS URL for the disk of a snapshot and returns its path.
+	Link func(ref gallery.SnapshotRef, access gallery.Access) string
+	// Notes describes the running transfers of a version.
+	Notes func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string
 	// Disk says whether the caller of a context may make something of a disk that it names.
 	Disk func(ctx context.Context, id gallery.DiskID) error
 	Now  func() time.Time
 }
 
-// Service implements manage.Service. It is safe for use by many goroutines.
+// Service holds the use cases. It is safe for concurrent use.
 type Service struct {
-	o Options
+	o        Options
+	updating sync.Map // resource key -> channel that is closed when its update ends
 }
 
-var _ manage.Service = (*Service)(nil)
-
 // New returns a service.
-func New(o Options) *Service { return &Service{o} }
+func New(o Options) *Service { return &Service{o: o} }
 
 // Settle implements manage.Service.
 func (s *Service) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
 	return s.o.Settle(ctx, consistency)
 }
 
-// Fresh implements manage.Service.
-func (s *Service) Fresh(g string) error {
-	v := s.o.State()
-	ref, _, err := s.galleryRef(v, g)
-	if err != nil {
-		return nil // what names no gallery is refused by who reads it
-	}
-	return v.Gallery(ref).Fresh(s.o.Age())
+// Fresh fails if the local state is older than the gallery allows for reads. The gallery need not exist.
+func (s *Service) Fresh(ref gallery.GalleryRef) error {
+	return s.o.State().Gallery(ref).Fresh(s.o.Age())
 }
 
-// propose puts a command into the log in the caller's name.
-func (s *Service) propose(ctx context.Context, c command.Command) (command.Result, error) {
-	who := CallerOf(ctx)
-	res, err := s.o.Log.Propose(ctx, command.Header{RequestID: who.RequestID, Principal: who.Principal, Time: s.o.Now()}, c)
-	if err != nil {
-		return res, err
-	}
-	return res, res.Failure()
-}
-
-// put proposes a command whose result is a T.
-func put[T any](ctx context.Context, s *Service, c command.Command) (T, error) {
-	var zero T
-	res, err := s.propose(ctx, c)
-	if err != nil {
-		return zero, err
-	}
-	v, ok := res.Value.(*T)
-	if !ok {
-		return zero, errors.New("the log answered with another kind of result")
-	}
-	return *v, nil
-}
-
-// defaults are the cluster's subscription and tenant, which every name of this surface lies in.
+// defaults returns the cluster row, which names the default subscription and tenant.
 func (s *Service) defaults(v *state.View) (*gallery.Cluster, error) {
 	c := v.Cluster()
 	if c == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not founded yet"}
 	}
 	return c, nil
-}
-
-func precondition(c manage.Condition) command.Precondition {
-	return command.Precondition{ETag: c.IfMatch, Absent: c.OnlyNew}
 }
 
 func notFound(op, resource string) error {
@@ -127,5 +79,15 @@ func values[T any](in []*T) []T {
 	return out
 }
 
-// group is the resource group of this surface.
-const group = "default"
+// found copies a row, or reports that it does not exist.
+func found[T any](row *T, op, name string) (T, error) {
+	if row == nil {
+		var zero T
+		return zero, notFound(op, name)
+	}
+	return *row, nil
+}
+
+func errorf(kind gallery.Kind, format string, args ...any) error {
+	return &gallery.Error{Kind: kind, Message: fmt.Sprintf(format, args...)}
+}

@@ -2,78 +2,99 @@ package service
 
 import (
 	"context"
+	"time"
 
 	"github.com/google/uuid"
 
-	"loggia/api/manage"
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
-func (s *Service) snapshotRef(v *state.View, group, name string) (gallery.SnapshotRef, *gallery.Cluster, error) {
-	c, err := s.defaults(v)
-	if err != nil {
-		return gallery.SnapshotRef{}, nil, err
+func snapshot(v *state.View, row *gallery.Snapshot) resource.Snapshot {
+	out := resource.Snapshot{Snapshot: *row}
+	if d := v.Disk(row.Disk); d != nil {
+		out.Content = *d
 	}
-	g, err := gallery.ParseGroupName(group)
-	if err != nil {
-		return gallery.SnapshotRef{}, nil, err
-	}
-	n, err := gallery.ParseSnapshotName(name)
-	return gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: c.Subscription, Group: g}, Name: n}, c, err
+	return out
 }
 
-func snapshot(row *gallery.Snapshot) manage.Snapshot {
-	return manage.Snapshot{Snapshot: *row, ID: "/subscriptions/" + string(row.Ref.Subscription) + "/resourceGroups/" + string(row.Ref.Group) +
-		"/providers/Microsoft.Compute/snapshots/" + string(row.Ref.Name)}
-}
-
-// Snapshot implements manage.Service.
-func (s *Service) Snapshot(_ context.Context, group, name string) (manage.Snapshot, error) {
+// Snapshots lists the snapshots of a subscription.
+func (s *Service) Snapshots(_ context.Context, sub gallery.SubscriptionID) ([]resource.Snapshot, error) {
 	v := s.o.State()
-	ref, _, err := s.snapshotRef(v, group, name)
-	if err != nil {
-		return manage.Snapshot{}, err
+	var out []resource.Snapshot
+	for _, row := range v.SnapshotsOfSubscription(sub) {
+		out = append(out, snapshot(v, row))
 	}
+	return out, nil
+}
+
+// Snapshot returns one snapshot.
+func (s *Service) Snapshot(_ context.Context, ref gallery.SnapshotRef) (resource.Snapshot, error) {
+	v := s.o.State()
 	row := v.Snapshot(ref)
 	if row == nil {
-		return manage.Snapshot{}, notFound("get snapshot", group+"/"+name)
+		return resource.Snapshot{}, notFound("get snapshot", ref.String())
 	}
-	return snapshot(row), nil
+	return snapshot(v, row), nil
 }
 
-// PutSnapshot implements manage.Service: a snapshot of a disk that an upload made. A location that is not given is that of the disk.
-func (s *Service) PutSnapshot(ctx context.Context, group, name string, in gallery.Snapshot, c manage.Condition) (manage.Snapshot, error) {
-	v := s.o.State()
-	ref, cluster, err := s.snapshotRef(v, group, name)
+// UpdateSnapshot creates or changes a snapshot. Its location defaults to the region where its disk was uploaded.
+func (s *Service) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef, w resource.Write,
+	change resource.Change[gallery.Snapshot]) (resource.Snapshot, error) {
+	sub, err := s.Subscription(ctx, ref.Subscription)
 	if err != nil {
-		return manage.Snapshot{}, err
+		return resource.Snapshot{}, err
 	}
-	in.Ref, in.Tenant, in.UniqueID = ref, cluster.Tenant, uuid.NewString()
-	old := v.Snapshot(ref)
-	if old != nil {
-		in.Ref, in.UniqueID, in.Wire, in.SKU, in.Incremental = old.Ref, old.UniqueID, old.Wire, old.SKU, old.Incremental
-		in.Architecture, in.Import, in.Operation = old.Architecture, old.Import, old.Operation
+	row, err := update(ctx, s, target[gallery.Snapshot]{
+		subscription: ref.Subscription,
+		name:         ref.String(),
+		blank:        gallery.Snapshot{Ref: ref, Tenant: sub.Tenant, UniqueID: uuid.NewString()},
+		load:         func(v *state.View) *gallery.Snapshot { return v.Snapshot(ref) },
+		meta:         func(row *gallery.Snapshot) (uint64, gallery.RegionName) { return row.ETag, row.Location },
+		command: func(v *state.View, row, old *gallery.Snapshot, unchanged command.Precondition) (command.Command, error) {
+			if err := s.admitImport(ctx, ref.Subscription, row.Import); err != nil {
+				return nil, err
+			}
+			if row.Disk != "" && (old == nil || old.Disk != row.Disk) {
+				if err := s.admitDisk(ctx, w, row.Disk, "disk"); err != nil {
+					return nil, err
+				}
+			}
+			err := setLocation(ctx, &row.Location, snapshot(v, row).Content.Origin)
+			return &command.SnapshotPut{Snapshot: *row, If: unchanged}, err
+		},
+	}, w, change)
+	if err != nil {
+		return resource.Snapshot{}, err
 	}
-	if in.Location, err = s.snapshotPlace(ctx, v, in, old); err != nil {
-		return manage.Snapshot{}, err
+	return snapshot(s.o.State(), &row), nil
+}
+
+// DeleteSnapshot deletes a snapshot.
+func (s *Service) DeleteSnapshot(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
+	_, err := s.submit(ctx, w, &command.SnapshotDelete{Ref: ref, If: precondition(w)})
+	return err
+}
+
+// GrantAccess creates a SAS URL for the snapshot's disk and returns its path.
+func (s *Service) GrantAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
+	id := gallery.AccessID(uuid.NewString())
+	row, err := commit[gallery.Snapshot](ctx, s, w, &command.SnapshotGrant{Ref: ref, Access: id, Life: life})
+	if err != nil {
+		return "", err
 	}
-	if in.Disk != "" && (old == nil || old.Disk != in.Disk) {
-		if err := s.o.Disk(ctx, in.Disk); err != nil {
-			return manage.Snapshot{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "put snapshot", Field: "disk", Message: "no disk " + string(in.Disk)}
+	for _, a := range row.Access {
+		if a.ID == id {
+			return s.o.Link(row.Ref, a), nil
 		}
 	}
-	row, err := put[gallery.Snapshot](ctx, s, &command.SnapshotPut{Snapshot: in, If: precondition(c)})
-	if err != nil {
-		return manage.Snapshot{}, err
-	}
-	return snapshot(&row), nil
+	return "", notFound("grant access", string(id))
 }
 
-func (s *Service) snapshotPlace(ctx context.Context, v *state.View, in gallery.Snapshot, old *gallery.Snapshot) (gallery.RegionName, error) {
-	if d := v.Disk(in.Disk); d != nil && in.Location == "" && old == nil {
-		return d.Origin, nil
-	}
-	return location(ctx, in.Location, old != nil, func() gallery.RegionName { return old.Location })
+// RevokeAccess revokes all SAS URLs of the snapshot.
+func (s *Service) RevokeAccess(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
+	_, err := s.submit(ctx, w, &command.SnapshotRevoke{Ref: ref})
+	return err
 }

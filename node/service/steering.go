@@ -80,24 +80,20 @@ func (s *Service) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
 }
 
 // Pause implements manage.Service.
-func (s *Service) Pause(ctx context.Context, g, i, number string, regions []string) (v1.Steered, error) {
-	return s.steer(ctx, g, i, number, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
+func (s *Service) Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
+	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferPause{Version: ref, Regions: r}
 	})
 }
 
 // Resume implements manage.Service.
-func (s *Service) Resume(ctx context.Context, g, i, number string, regions []string) (v1.Steered, error) {
-	return s.steer(ctx, g, i, number, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
+func (s *Service) Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
+	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferResume{Version: ref, Regions: r}
 	})
 }
 
-func (s *Service) steer(ctx context.Context, g, i, number string, regions []string, of func(gallery.VersionRef, []gallery.RegionName) command.Command) (v1.Steered, error) {
-	ref, err := s.versionRef(s.o.State(), g, i, number)
-	if err != nil {
-		return v1.Steered{}, err
-	}
+func (s *Service) steer(ctx context.Context, ref gallery.VersionRef, regions []string, of func(gallery.VersionRef, []gallery.RegionName) command.Command) (v1.Steered, error) {
 	var names []gallery.RegionName
 	for _, text := range regions {
 		name, err := gallery.ParseRegionName(text)

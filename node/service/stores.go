@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -58,7 +59,7 @@ func (s *Service) SetDraining(ctx context.Context, region, name string, draining
 func (s *Service) RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error) {
 	v := s.o.State()
 	// A retry gets its first result, although the name is now free or belongs to the replacement.
-	if q := v.Request(CallerOf(ctx).RequestID); q != nil && command.Kind(q.Kind) == command.KindStoreRemove {
+	if q := v.Request(resource.CallerOf(ctx).RequestID); q != nil && command.Kind(q.Kind) == command.KindStoreRemove {
 		if first, err := command.DecodeResult(q.Result); err == nil {
 			if removed, ok := first.Value.(*command.RegionRemoved); ok {
 				out := v1.StoreRemoved{Replicas: removed.Replicas}

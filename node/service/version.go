@@ -1,278 +1,174 @@
 package service
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
-	"github.com/google/uuid"
-
-	"loggia/api/manage"
-	"loggia/api/v1"
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
-func (s *Service) versionRef(v *state.View, g, i, number string) (gallery.VersionRef, error) {
-	ref, err := s.imageRef(v, g, i)
+// Find looks up a version by its /v1 names, in the scope of the request. The number may be "latest" in the region.
+func (s *Service) Find(ctx context.Context, v *state.View, g, i, number string,
+	region gallery.RegionName) (*gallery.ImageVersion, error) {
+	sub, err := s.currentSubscription(ctx, v)
 	if err != nil {
-		return gallery.VersionRef{}, err
+		return nil, err
 	}
-	n, err := gallery.ParseVersion(number)
-	return gallery.VersionRef{ImageRef: ref, Version: n}, err
-}
-
-// Find returns a version of the view; number may be "latest" for a region.
-func (s *Service) Find(v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error) {
+	image, err := gallery.ParseImageRef(sub, g+"/"+i)
+	if err != nil {
+		return nil, err
+	}
 	if number == "latest" {
-		ref, err := s.imageRef(v, g, i)
-		if err != nil {
-			return nil, err
-		}
-		if v.Image(ref) == nil {
-			return nil, notFound("resolve latest", g+"/"+i)
-		}
-		if row := v.Latest(region, ref); row != nil {
-			return row, nil
-		}
-		return nil, gallery.NoLatest(ref, region)
+		return latest(v, image, region)
 	}
-	ref, err := s.versionRef(v, g, i, number)
-	if err != nil {
+	ref := gallery.VersionRef{ImageRef: image}
+	if ref.Version, err = gallery.ParseVersion(number); err != nil {
 		return nil, err
 	}
 	if row := v.Version(ref); row != nil {
 		return row, nil
 	}
-	return nil, notFound("get version", g+"/"+i+"/"+number)
+	return nil, notFound("get version", ref.String())
 }
 
-// whole adds to a version what its disks are and how it stands.
-func whole(v *state.View, row *gallery.ImageVersion) manage.Version {
-	out := manage.Version{ImageVersion: *row, State: row.Aggregated(v.VersionStatus(row))}
-	for _, d := range row.Disks {
-		if disk := v.Disk(d.Disk); disk != nil {
-			out.Disks = append(out.Disks, *disk)
-		} else {
-			out.Disks = append(out.Disks, gallery.Disk{ID: d.Disk})
-		}
+func latest(v *state.View, ref gallery.ImageRef, region gallery.RegionName) (*gallery.ImageVersion, error) {
+	if v.Image(ref) == nil {
+		return nil, notFound("resolve latest", ref.String())
 	}
+	if row := v.Latest(region, ref); row != nil {
+		return row, nil
+	}
+	return nil, gallery.NoLatest(ref, region)
+}
+
+// withStatus adds the disks and the replication status to a version.
+func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
+	out := resource.Version{ImageVersion: *row, Regions: v.VersionStatus(row)}
+	for _, d := range row.Disks {
+		out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
+	}
+	out.Provisioning = row.Provisioning(out.Regions, v.Operation(row.Operation))
 	return out
 }
 
-// Versions implements manage.Service.
-func (s *Service) Versions(_ context.Context, g, i string) ([]manage.Version, error) {
+// Versions lists the versions of a definition in numeric order. The function adds the status to one of them,
+// so that a page of a long list pays only for its own rows.
+func (s *Service) Versions(_ context.Context, ref gallery.ImageRef) (
+	[]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error) {
 	v := s.o.State()
-	ref, err := s.imageRef(v, g, i)
-	if err != nil {
-		return nil, err
-	}
-	if v.Image(ref) == nil {
-		return nil, notFound("list versions", g+"/"+i)
-	}
-	var out []manage.Version
-	for _, row := range v.Versions(ref) {
-		out = append(out, whole(v, row))
-	}
-	return out, nil
+	return v.Versions(ref), func(row *gallery.ImageVersion) resource.Version { return withStatus(v, row) }, nil
 }
 
-// Version implements manage.Service.
-func (s *Service) Version(ctx context.Context, g, i, number, region string) (manage.Version, error) {
+// Version returns one version.
+func (s *Service) Version(_ context.Context, ref gallery.VersionRef) (resource.Version, error) {
 	v := s.o.State()
-	r := CallerOf(ctx).Region
-	if region != "" {
-		var err error
-		if r, err = gallery.ParseRegionName(region); err != nil {
-			return manage.Version{}, err
-		}
-		if v.Region(r) == nil {
-			return manage.Version{}, notFound("resolve region", region)
-		}
+	row := v.Version(ref)
+	if row == nil {
+		return resource.Version{}, notFound("get version", ref.String())
 	}
-	row, err := s.Find(v, g, i, number, r)
-	if err != nil {
-		return manage.Version{}, err
-	}
-	return whole(v, row), nil
+	return withStatus(v, row), nil
 }
 
-// PutVersion implements manage.Service. Disks that are not given are kept; so are target regions.
-func (s *Service) PutVersion(ctx context.Context, g, i string, in gallery.ImageVersion, c manage.Condition) (manage.Version, error) {
+// Latest resolves "latest" in a region, by default the one that received the request.
+func (s *Service) Latest(ctx context.Context, ref gallery.ImageRef, region gallery.RegionName) (resource.Version, error) {
 	v := s.o.State()
-	ref, err := s.imageRef(v, g, i)
+	row, err := latest(v, ref, cmp.Or(region, resource.CallerOf(ctx).Region))
 	if err != nil {
-		return manage.Version{}, err
+		return resource.Version{}, err
 	}
-	in.Ref.ImageRef, in.ResourceGroup = ref, group
-	if err := s.imports(ctx, ref.Subscription, in.Imports); err != nil {
-		return manage.Version{}, err
-	}
-	old := v.Version(in.Ref)
-	if old != nil {
-		in.Ref, in.ResourceGroup = old.Ref, old.ResourceGroup
-		in.Operation, in.Sources, in.Wire = old.Operation, old.Sources, old.Wire
-		if len(in.Imports) == 0 {
-			in.Imports = old.Imports
-		}
-		if in.App == nil {
-			in.App = old.App
-		}
-		if len(in.Publishing.TargetRegions) == 0 {
-			in.Publishing.TargetRegions = old.Publishing.TargetRegions
-		}
-		if len(in.Disks) == 0 {
-			in.Disks = old.Disks
-		}
-	}
-	if err := s.mayUse(ctx, old, in.Disks); err != nil {
-		return manage.Version{}, err
-	}
-	if in.Location, err = location(ctx, in.Location, old != nil, func() gallery.RegionName { return old.Location }); err != nil {
-		return manage.Version{}, err
-	}
-	if len(in.Publishing.TargetRegions) == 0 {
-		in.Publishing.TargetRegions = []gallery.TargetRegion{{Region: in.Location}}
-	}
-	return s.putVersion(ctx, in, precondition(c))
+	return withStatus(v, row), nil
 }
 
-// imports completes what a node is to fetch, and checks the right to read from the storage accounts that are named: credentials of the operator stand
-// behind them.
-func (s *Service) imports(ctx context.Context, sub gallery.SubscriptionID, list []gallery.DiskImport) error {
-	for n := range list {
-		i := &list[n].Import
-		i.ID = gallery.ImportID(uuid.NewString())
-		if i.Account == "" {
-			continue
-		}
-		if strings.Contains(i.Account, "/") {
-			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "put version", Field: fmt.Sprintf("imports[%d].storageAccount", n), Message: "must be a name"}
-		}
-		named := i.Account
-		i.Account = "/subscriptions/" + string(sub) + "/resourceGroups/" + group + "/providers/Microsoft.Storage/storageAccounts/" + named
-		if err := s.o.Allowed(ctx, "Microsoft.Storage/storageAccounts/blobServices/containers/blobs/read", i.Account, named); err != nil {
-			return err
-		}
-	}
-	return nil
+// Notes describes the running transfers of a version.
+func (s *Service) Notes(ctx context.Context, v resource.Version) map[gallery.ReplicaKey]string {
+	return s.o.Notes(ctx, &v.ImageVersion)
 }
 
-// mayUse checks the right to every disk that the version does not have already.
-func (s *Service) mayUse(ctx context.Context, old *gallery.ImageVersion, disks []gallery.VersionDisk) error {
-	for n, d := range disks {
-		if old != nil && slices.ContainsFunc(old.Disks, func(o gallery.VersionDisk) bool { return o.Disk == d.Disk }) {
-			continue
-		}
-		err := s.o.Disk(ctx, d.Disk)
-		if errors.Is(err, gallery.ErrNotFound) {
-			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "put version", Field: fmt.Sprintf("disks[%d].disk", n), Message: fmt.Sprintf("no disk %s", d.Disk)}
-		}
-		if err != nil {
-			return err
-		}
+// UpdateVersion creates or changes a version. The target regions default to its location.
+// An import without an id is a new request to fetch a disk.
+func (s *Service) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write,
+	change resource.Change[gallery.ImageVersion]) (resource.Version, error) {
+	if c := s.o.State().Cluster(); w.AllowRemoval && c != nil && c.Version < allowRemovalSince {
+		return s.updateWithStoredAllowance(ctx, ref, w, change)
 	}
-	return nil
-}
-
-func (s *Service) putVersion(ctx context.Context, in gallery.ImageVersion, c command.Precondition) (manage.Version, error) {
-	if err := normalise(in.Publishing.TargetRegions); err != nil {
-		return manage.Version{}, err
-	}
-	row, err := put[gallery.ImageVersion](ctx, s, &command.VersionPut{Version: in, If: c})
+	row, err := update(ctx, s, target[gallery.ImageVersion]{
+		subscription: ref.Subscription,
+		name:         ref.String(),
+		blank:        gallery.ImageVersion{Ref: ref, ResourceGroup: groupOf(w)},
+		load:         func(v *state.View) *gallery.ImageVersion { return inGroup(v, ref.GalleryRef, w, v.Version(ref)) },
+		meta:         func(row *gallery.ImageVersion) (uint64, gallery.RegionName) { return row.ETag, row.Location },
+		command: func(v *state.View, row, old *gallery.ImageVersion, unchanged command.Precondition) (command.Command, error) {
+			if err := checkGroup(v, ref.GalleryRef, w); err != nil {
+				return nil, err
+			}
+			if err := s.admitVersionSources(ctx, w, row, old); err != nil {
+				return nil, err
+			}
+			if err := setRegions(ctx, row); err != nil {
+				return nil, err
+			}
+			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
+			if old != nil && slices.Equal(row.Disks, old.Disks) && slices.Equal(row.Imports, old.Imports) {
+				// An import can finish without changing the etag. Apply keeps the current value of what is omitted.
+				c.Version.Disks, c.Version.Imports = nil, nil
+			}
+			return c, nil
+		},
+	}, w, change)
 	if err != nil {
-		return manage.Version{}, err
+		return resource.Version{}, err
 	}
-	return whole(s.o.State(), &row), nil
+	return withStatus(s.o.State(), &row), nil
 }
 
-// normalise writes the regions' names as the state has them.
-func normalise(targets []gallery.TargetRegion) error {
-	for n := range targets {
-		name, err := gallery.ParseRegionName(string(targets[n].Region))
-		if err != nil {
-			return err
-		}
-		targets[n].Region = name
-	}
-	return nil
-}
+// allowRemovalSince is the cluster version that introduced command.VersionPut.AllowRemoval.
+const allowRemovalSince = 10
 
-// patchTries bounds how often a patch without If-Match is made anew because another write came between.
-const patchTries = 8
-
-// PatchVersion implements manage.Service.
-func (s *Service) PatchVersion(ctx context.Context, g, i, number string, p v1.VersionPatch, c manage.Condition) (manage.Version, error) {
-	for n := 1; ; n++ {
-		v := s.o.State()
-		ref, err := s.versionRef(v, g, i, number)
-		if err != nil {
-			return manage.Version{}, err
-		}
-		old := v.Version(ref)
-		if old == nil {
-			return manage.Version{}, notFound("update version", g+"/"+i+"/"+number)
-		}
-		cond := precondition(c)
-		if cond.ETag == 0 {
-			cond.ETag = old.ETag
-		}
-		out, err := s.putVersion(attempt(ctx, n), patched(*old, p), cond)
-		if c.IfMatch == 0 && n < patchTries && errors.Is(err, gallery.ErrPrecondition) {
-			continue
-		}
+// updateWithStoredAllowance implements Write.AllowRemoval for older cluster versions: it sets the flag of the
+// safety profile with the change, and clears it in a second write.
+func (s *Service) updateWithStoredAllowance(ctx context.Context, ref gallery.VersionRef, w resource.Write,
+	change resource.Change[gallery.ImageVersion]) (resource.Version, error) {
+	w.AllowRemoval = false
+	wasAllowed := false
+	out, err := s.UpdateVersion(ctx, ref, w, func(row *gallery.ImageVersion) error {
+		err := change(row)
+		wasAllowed = row.Safety.AllowDeletionOfReplicatedLocations
+		row.Safety.AllowDeletionOfReplicatedLocations = true
+		return err
+	})
+	if err != nil || wasAllowed || w.DryRun {
 		return out, err
 	}
+	ctx = withAttempt(ctx, updateAttempts) // a key that the first write cannot have used
+	return s.UpdateVersion(ctx, ref, resource.Write{MustExist: true}, func(row *gallery.ImageVersion) error {
+		row.Safety.AllowDeletionOfReplicatedLocations = false
+		return nil
+	})
 }
 
-// attempt makes the n-th try of a request another request: the refusal of the one before is remembered under its id.
-func attempt(ctx context.Context, n int) context.Context {
-	c := CallerOf(ctx)
-	if n == 1 || c.RequestID == "" {
-		return ctx
-	}
-	c.RequestID += "/" + strconv.Itoa(n)
-	return WithCaller(ctx, c)
-}
-
-func patched(v gallery.ImageVersion, p v1.VersionPatch) gallery.ImageVersion {
-	if p.TargetRegions != nil {
-		v.Publishing.TargetRegions = manage.Targets(*p.TargetRegions)
-	}
-	if p.ReplicaCount != nil {
-		v.Publishing.ReplicaCount = *p.ReplicaCount
-	}
-	if p.Priority != nil {
-		v.Publishing.Priority = gallery.Priority(*p.Priority)
-	}
-	if p.ExcludeFromLatest != nil {
-		v.Publishing.ExcludeFromLatest = *p.ExcludeFromLatest
-	}
-	if p.EndOfLife != nil {
-		v.Publishing.EndOfLife = *p.EndOfLife
-	}
-	if p.AllowDeletionOfReplicas != nil {
-		v.Safety.AllowDeletionOfReplicatedLocations = *p.AllowDeletionOfReplicas
-	}
-	if p.BlockDeletionBeforeEOL != nil {
-		v.Safety.BlockDeletionBeforeEndOfLife = *p.BlockDeletionBeforeEOL
-	}
-	if p.Tags != nil {
-		v.Tags = *p.Tags
-	}
-	return v
-}
-
-// DeleteVersion implements manage.Service.
-func (s *Service) DeleteVersion(ctx context.Context, g, i, number string, c manage.Condition) error {
-	ref, err := s.versionRef(s.o.State(), g, i, number)
-	if err != nil {
+// setRegions normalizes the location and the target regions and fills in their defaults.
+func setRegions(ctx context.Context, row *gallery.ImageVersion) error {
+	if err := setLocation(ctx, &row.Location, ""); err != nil {
 		return err
 	}
-	_, err = s.propose(ctx, &command.VersionDelete{Ref: ref, If: precondition(c)})
-	return err
+	if len(row.Publishing.TargetRegions) == 0 {
+		row.Publishing.TargetRegions = []gallery.TargetRegion{{Region: row.Location}}
+	}
+	for i, t := range row.Publishing.TargetRegions {
+		name, err := gallery.ParseRegionName(string(t.Region))
+		if err != nil {
+			return err
+		}
+		row.Publishing.TargetRegions[i].Region = name
+	}
+	return nil
+}
+
+// DeleteVersion deletes a version in all regions.
+func (s *Service) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
+	return s.deleteIn(ctx, ref.GalleryRef, w, &command.VersionDelete{Ref: ref, If: precondition(w)})
 }

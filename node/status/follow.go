@@ -26,7 +26,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 	}
 	var only *gallery.VersionRef
 	if key != "" {
-		if only, err = b.named(key, age); err != nil {
+		if only, err = b.named(ctx, key, age); err != nil {
 			return err
 		}
 	}
@@ -64,12 +64,12 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 }
 
 // named finds the version that a key names, which may be the latest one.
-func (b *Board) named(key string, age float64) (*gallery.VersionRef, error) {
+func (b *Board) named(ctx context.Context, key string, age float64) (*gallery.VersionRef, error) {
 	p := strings.Split(key, "/")
 	if len(p) != 3 {
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "version", Message: "must be gallery/image/version"}
 	}
-	row, err := b.find(b.o.State(), p[0], p[1], p[2], age)
+	row, err := b.find(ctx, b.o.State(), p[0], p[1], p[2], age)
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func (a aged) Settle(context.Context, string) (time.Duration, bool, error) {
 	return a.age, a.age > 0, nil
 }
 
-func (a aged) Find(*state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
+func (a aged) Find(context.Context, *state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
 	if a.row == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/api/peer"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -26,9 +27,9 @@ type Metadata interface {
 	Regions(ctx context.Context) ([]v1.Region, error)
 	Members(ctx context.Context) ([]v1.Member, error)
 	Limits(ctx context.Context) ([]v1.Limit, error)
-	Find(v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
+	Find(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 	Settle(ctx context.Context, consistency string) (time.Duration, bool, error)
-	Fresh(g string) error
+	Fresh(ref gallery.GalleryRef) error
 }
 
 // Options is what a Board needs.
@@ -112,11 +113,11 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 	if err != nil {
 		return v1.VersionStatus{}, err
 	}
-	if err := b.o.Metadata.Fresh(g); err != nil {
+	if err := b.o.Metadata.Fresh(resource.ScopeOf(ctx).Gallery(g)); err != nil {
 		return v1.VersionStatus{}, err
 	}
 	v := b.o.State()
-	row, err := b.find(v, g, i, number, age)
+	row, err := b.find(ctx, v, g, i, number, age)
 	if err != nil {
 		return v1.VersionStatus{}, err
 	}
@@ -135,8 +136,8 @@ func (b *Board) settle(ctx context.Context) (age float64, err error) {
 }
 
 // find returns a version. What an old state lacks may be there.
-func (b *Board) find(v *state.View, g, i, number string, age float64) (*gallery.ImageVersion, error) {
-	row, err := b.o.Metadata.Find(v, g, i, number, b.o.Region)
+func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, age float64) (*gallery.ImageVersion, error) {
+	row, err := b.o.Metadata.Find(ctx, v, g, i, number, b.o.Region)
 	if age > 0 && errors.Is(err, gallery.ErrNotFound) {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Resource: g + "/" + i + "/" + number,
 			Message: fmt.Sprintf("this node does not know it, finds no leader, and its state is %.0f s old", age)}

@@ -321,7 +321,7 @@ func TestSees(t *testing.T) {
 func TestNames(t *testing.T) {
 	r := people()
 	group := "/subscriptions/" + string(subA) + "/resourceGroups/"
-	n := Names{func() View { return r }}
+	n := Names{State: func() View { return r }}
 	for _, tc := range []struct{ got, want string }{
 		{n.Subscription(), "/subscriptions/" + string(subA)},
 		{n.Gallery("new"), group + "default/providers/Microsoft.Compute/galleries/new"},
@@ -335,7 +335,7 @@ func TestNames(t *testing.T) {
 }
 
 func TestWanted(t *testing.T) {
-	n := Names{func() View { return people() }}
+	n := Names{State: func() View { return people() }}
 	a, b := "/subscriptions/"+string(subA)+"/resourceGroups/rg", "/subscriptions/"+string(subB)+"/resourceGroups/rg"
 	const p = "/providers/Microsoft.Compute/"
 	for _, tc := range []struct {
@@ -371,7 +371,7 @@ func TestRightsOnWhatABodyNames(t *testing.T) {
 	r.versions = []*gallery.ImageVersion{{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: g, Image: "i"}, Version: gallery.Version{Major: 1}}, ResourceGroup: "default", Disks: []gallery.VersionDisk{{Disk: used}}}}
 	r.uploads = []*gallery.Upload{{ID: "u", Disk: loaded, Target: scope + "/providers/Microsoft.Compute/galleries/g/images/i/versions/2.0.0"}}
 	a := with(r)
-	rights := Rights{a, Names{func() View { return r }}}
+	rights := Rights{a, Names{State: func() View { return r }}}
 	p, _ := a.Verify(t.Context(), "x.y.alice")
 	q, _ := a.Verify(t.Context(), "x.y.bob")
 	mine, theirs := authn.With(t.Context(), p), authn.With(t.Context(), q)

@@ -66,14 +66,7 @@ func (a *Access) Sees(ctx context.Context, sub gallery.SubscriptionID) bool {
 	if p.Operator() || p.Tenant == tenant {
 		return true
 	}
-	all := assignments(v, p, tenant)
-	root := "/subscriptions/" + string(sub)
-	for i := range all {
-		if rbac.Covers(all[i].Scope, root) || rbac.Covers(root, all[i].Scope) {
-			return true
-		}
-	}
-	return false
+	return reaches(assignments(v, p, tenant), sub)
 }
 
 // Is says whether actor, as the log remembers who asked, is the caller.

@@ -1,17 +1,22 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"loggia/api/authz"
 	"loggia/api/azure/armid"
+	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
 
-// Names gives the ids of what the native routes name: they lie in the default subscription.
-type Names struct{ State func() View }
+// Names gives the ids of what the native routes name: they lie in the default subscription unless In chose another.
+type Names struct {
+	State func() View
+	scope resource.Scope
+}
 
 var _ authz.Names = Names{}
 
@@ -26,23 +31,23 @@ func GroupScope(id gallery.SubscriptionID, group string) string {
 // Subscription implements authz.Names.
 func (n Names) Subscription() string {
 	if c := n.State().Cluster(); c != nil {
-		return SubscriptionScope(c.Subscription)
+		return SubscriptionScope(cmp.Or(n.scope.Subscription, c.Subscription))
 	}
 	return "/subscriptions/none"
 }
 
-// Gallery implements authz.Names. A gallery lies in its group; one that does not exist would be made in the default one.
+// Gallery implements authz.Names. A gallery lies in its group; one that does not exist would be made in the scope's.
 func (n Names) Gallery(g string) string {
 	v := n.State()
 	c := v.Cluster()
 	if c == nil {
 		return "/subscriptions/none/galleries/" + g
 	}
-	group := gallery.DefaultGroup
-	if row := v.Gallery(gallery.GalleryRef{Subscription: c.Subscription, Gallery: gallery.GalleryName(g)}); row != nil {
+	sub, group := cmp.Or(n.scope.Subscription, c.Subscription), cmp.Or(string(n.scope.Group), gallery.DefaultGroup)
+	if row := v.Gallery(gallery.GalleryRef{Subscription: sub, Gallery: gallery.GalleryName(g)}); row != nil {
 		group = row.ResourceGroup
 	}
-	return GroupScope(c.Subscription, string(group)) + "/providers/Microsoft.Compute/galleries/" + g
+	return GroupScope(sub, group) + "/providers/Microsoft.Compute/galleries/" + g
 }
 
 // Image implements authz.Names.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"loggia/api/authz"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
 
@@ -35,6 +36,7 @@ func (r Rights) Allowed(ctx context.Context, action, scope, named string) error 
 
 // Read says whether the caller may read a version by its native names.
 func (r Rights) Read(ctx context.Context, g, i, v string) error {
+	r.scope = resource.ScopeOf(ctx)
 	return authz.Check(ctx, r.Access, authz.Target{Scope: r.Version(g, i, v), Action: actionReadVersion}, fmt.Sprintf("%s/%s/%s", g, i, v))
 }
 

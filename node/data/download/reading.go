@@ -28,7 +28,7 @@ type Options struct {
 	// Newest waits longer for the state of this moment, and fails where no leader can be reached.
 	Newest func(ctx context.Context) error
 	Depot  *stores.Depot
-	Find   func(v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
+	Find   func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 	Serve  serve.Options
 	Seeds  *Seeds // copies in the making
 	// All says whether who asks may read everything in a domain. Who may not gets no frame that holds a chunk which is not of the disk: another
@@ -165,7 +165,7 @@ func (r *Reader) open(ctx context.Context, d data.Version) (*replica, error) {
 
 // held is open in a state of some age.
 func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*replica, error) {
-	disk, err := r.find(d, age)
+	disk, err := r.find(ctx, d, age)
 	if err != nil {
 		return nil, err
 	}
@@ -173,9 +173,9 @@ func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*
 }
 
 // find resolves a disk of a version that this region holds.
-func (r *Reader) find(d data.Version, age time.Duration) (*gallery.Disk, error) {
+func (r *Reader) find(ctx context.Context, d data.Version, age time.Duration) (*gallery.Disk, error) {
 	v := r.o.State()
-	row, err := r.o.Find(v, d.Gallery, d.Image, d.Number, r.o.Region)
+	row, err := r.o.Find(ctx, v, d.Gallery, d.Image, d.Number, r.o.Region)
 	if err != nil {
 		return nil, err
 	}

@@ -100,7 +100,7 @@ func TestAnOldStateProvesNothing(t *testing.T) {
 				}
 				return gallery.ErrNoLeader
 			},
-			Find: func(*state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
+			Find: func(context.Context, *state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
 				if newest {
 					return nil, &gallery.Error{Kind: gallery.ErrClaimed} // another answer
 				}

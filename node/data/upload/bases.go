@@ -33,7 +33,7 @@ func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, targ
 		if err := u.o.Rights.Read(ctx, string(ref.Gallery), string(ref.Image), ref.Version.String()); err != nil {
 			return nil, err
 		}
-		row, err := u.o.Find(v, string(ref.Gallery), string(ref.Image), ref.Version.String(), u.o.Region)
+		row, err := u.o.Find(ctx, v, string(ref.Gallery), string(ref.Image), ref.Version.String(), u.o.Region)
 		if errors.Is(err, gallery.ErrNotFound) {
 			continue
 		}

@@ -44,7 +44,7 @@ type Options struct {
 	State   func() *state.View
 	Reports Reporter
 	Depot   *stores.Depot
-	Find    func(v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
+	Find    func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 	Pool    *buffer.Pool // packs
 	Scratch *buffer.Pool // frames being checked
 	Decoder frame.Decompressor

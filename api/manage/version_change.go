@@ -1,0 +1,89 @@
+package manage
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// replaceVersion applies a PUT. It resets omitted mutable fields, except the target regions and priorities.
+func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
+	v.Location = cmp.Or(gallery.RegionName(in.Location), v.Location)
+	v.Tags = in.Tags
+	v.Safety.AllowDeletionOfReplicatedLocations = in.AllowDeletionOfReplicas
+	v.Safety.BlockDeletionBeforeEndOfLife = in.BlockDeletionBeforeEOL
+
+	p := &v.Publishing
+	p.ReplicaCount, p.ExcludeFromLatest, p.EndOfLife = in.ReplicaCount, in.ExcludeFromLatest, time.Time{}
+	assign(&p.EndOfLife, in.EndOfLife)
+	p.StorageClass = cmp.Or(gallery.StorageClass(in.StorageClass), p.StorageClass)
+	p.Priority = cmp.Or(gallery.Priority(in.Priority), p.Priority)
+	mergeTargets(p, in.TargetRegions)
+	for i, t := range in.TargetRegions {
+		p.TargetRegions[i].ReplicaCount, p.TargetRegions[i].ExcludeFromLatest = t.ReplicaCount, t.ExcludeFromLatest
+	}
+
+	if a := in.App; a != nil {
+		v.App = cmp.Or(v.App, &gallery.AppVersion{})
+		v.App.Install, v.App.Remove, v.App.Update = a.Install, a.Remove, a.Update
+		v.App.PackageFile, v.App.ConfigFile = a.PackageFile, a.ConfigFile
+	}
+	return replaceSources(v, in)
+}
+
+func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
+	if len(in.Disks) > 0 {
+		v.Disks = each(in.Disks, func(d v1.Disk) gallery.VersionDisk {
+			return gallery.VersionDisk{LUN: d.LUN, Disk: gallery.DiskID(d.Disk)}
+		})
+	}
+	var imports []gallery.DiskImport
+	for n, i := range in.Imports {
+		if strings.Contains(i.Account, "/") {
+			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "put version",
+				Field: fmt.Sprintf("imports[%d].storageAccount", n), Message: "must be a name"}
+		}
+		if i.URI != "" { // responses omit the URI, so an entry without one is an echo
+			imports = append(imports, gallery.DiskImport{LUN: i.LUN, Import: gallery.Import{URI: i.URI, Account: i.Account}})
+		}
+	}
+	if len(imports) > 0 {
+		v.Imports = imports
+	}
+	return nil
+}
+
+func patchVersion(v *gallery.ImageVersion, p v1.VersionPatch) error {
+	if p.TargetRegions != nil {
+		mergeTargets(&v.Publishing, *p.TargetRegions)
+	}
+	assign(&v.Publishing.ReplicaCount, p.ReplicaCount)
+	assign(&v.Publishing.Priority, (*gallery.Priority)(p.Priority))
+	assign(&v.Publishing.ExcludeFromLatest, p.ExcludeFromLatest)
+	assign(&v.Publishing.EndOfLife, p.EndOfLife)
+	assign(&v.Safety.AllowDeletionOfReplicatedLocations, p.AllowDeletionOfReplicas)
+	assign(&v.Safety.BlockDeletionBeforeEndOfLife, p.BlockDeletionBeforeEOL)
+	assign(&v.Tags, p.Tags)
+	return nil
+}
+
+// mergeTargets replaces the list of target regions, unless the new one is empty. A region that stays keeps the
+// settings that its new entry omits.
+func mergeTargets(p *gallery.PublishingProfile, targets []v1.TargetRegion) {
+	if len(targets) == 0 {
+		return
+	}
+	p.TargetRegions = each(targets, func(in v1.TargetRegion) gallery.TargetRegion {
+		t := resource.StoredTarget(p, gallery.RegionName(in.Name))
+		t.ReplicaCount = cmp.Or(in.ReplicaCount, t.ReplicaCount)
+		t.StorageClass = cmp.Or(gallery.StorageClass(in.StorageClass), t.StorageClass)
+		t.ExcludeFromLatest = cmp.Or(in.ExcludeFromLatest, t.ExcludeFromLatest)
+		t.Priority = cmp.Or(gallery.Priority(in.Priority), t.Priority)
+		return t
+	})
+}

@@ -1,0 +1,52 @@
+package resource
+
+import (
+	"context"
+
+	"loggia/gallery"
+)
+
+// Caller identifies a request to the service layer.
+type Caller struct {
+	RequestID string             // idempotency key: a repeated request gets the first result
+	Principal string             // recorded as the author of writes
+	Region    gallery.RegionName // of the node that received the request
+}
+
+// Scope is where the short names of a /v1 request are looked up.
+type Scope struct {
+	Subscription gallery.SubscriptionID
+	Group        gallery.GroupName // empty if the request names none
+}
+
+// Gallery returns the reference of a gallery in the scope. It does not validate the name.
+func (s Scope) Gallery(name string) gallery.GalleryRef {
+	return gallery.GalleryRef{Subscription: s.Subscription, Gallery: gallery.GalleryName(name)}
+}
+
+type (
+	callerKey struct{}
+	scopeKey  struct{}
+)
+
+// WithCaller returns a context that carries the caller.
+func WithCaller(ctx context.Context, c Caller) context.Context {
+	return context.WithValue(ctx, callerKey{}, c)
+}
+
+// CallerOf returns the caller of a request.
+func CallerOf(ctx context.Context) Caller {
+	c, _ := ctx.Value(callerKey{}).(Caller)
+	return c
+}
+
+// WithScope returns a context that carries the scope in which the request was authorized.
+func WithScope(ctx context.Context, s Scope) context.Context {
+	return context.WithValue(ctx, scopeKey{}, s)
+}
+
+// ScopeOf returns the scope of a /v1 request.
+func ScopeOf(ctx context.Context) Scope {
+	s, _ := ctx.Value(scopeKey{}).(Scope)
+	return s
+}

@@ -1,0 +1,32 @@
+package resource
+
+import "loggia/gallery"
+
+// Version is a version with its disks and replication status.
+type Version struct {
+	gallery.ImageVersion
+	Contents     []gallery.Disk // in the order of Disks
+	Regions      []gallery.RegionStatus
+	Provisioning gallery.ProvisioningState
+}
+
+// Snapshot is a snapshot with its disk.
+type Snapshot struct {
+	gallery.Snapshot
+	Content gallery.Disk
+}
+
+// Operation is an operation with its progress.
+type Operation struct {
+	gallery.Operation
+	Regions []gallery.RegionStatus // of the version that it waits for
+	Note    string                 // what it waits for, in words
+	Result  []byte                 // JSON result of an action, once Succeeded
+}
+
+// Source is the content of a version or snapshot that the caller may build a new resource from.
+type Source struct {
+	Disks   []gallery.VersionDisk
+	Foreign bool // it belongs to another tenant, so the bytes must be copied
+	OSType  string
+}

@@ -1,0 +1,60 @@
+// Package resource holds the types that the API packages exchange with the service layer (node/service).
+package resource
+
+import "loggia/gallery"
+
+// Condition makes a write depend on the stored resource. The zero value always holds.
+type Condition struct {
+	ETag   uint64 // the resource has this etag; 0 for any
+	Exists bool
+	Absent bool
+}
+
+// Check tests the condition against the etag of the named resource, which is 0 if it does not exist.
+func (c Condition) Check(name string, etag uint64) error {
+	var message string
+	switch {
+	case c.Absent && etag != 0:
+		message = "it exists already"
+	case (c.Exists || c.ETag != 0) && etag == 0:
+		message = "it does not exist"
+	case c.ETag != 0 && c.ETag != etag:
+		message = "its etag has changed; read it again and repeat the change"
+	default:
+		return nil
+	}
+	return &gallery.Error{Kind: gallery.ErrPrecondition, Resource: name, Message: message}
+}
+
+// Write holds the options of an update or delete.
+type Write struct {
+	If Condition
+	// Group completes the reference to a gallery or to something in one. If empty, an existing gallery may be in
+	// any resource group and a new one is created in the default group.
+	Group gallery.GroupName
+	// MustExist makes an update of a missing resource fail with ErrNotFound instead of creating it.
+	MustExist bool
+	// Operation requests an ARM operation for the write. An update fills in its Kind and Location.
+	Operation *gallery.OperationStart
+	// DryRun validates the command and commits nothing. Rules that only apply enforces (such as quotas) are not checked.
+	DryRun bool
+	// AllowRemoval lets this one update of a version drop completed replicas.
+	AllowRemoval bool
+	// DisksFromSource states that all new disk ids come from a Source, so the caller's right to them is checked already.
+	DisksFromSource bool
+}
+
+// Change edits a private copy of a resource. A resource that does not exist yet has ETag 0.
+// It runs again if a concurrent write wins, and must not write anything itself.
+type Change[T any] func(*T) error
+
+// StoredTarget returns the profile's entry for a region, without defaults, or a blank entry for a new region.
+// A Change that rebuilds the list starts each entry from it, to preserve the fields that it does not know.
+func StoredTarget(p *gallery.PublishingProfile, region gallery.RegionName) gallery.TargetRegion {
+	for _, t := range p.TargetRegions {
+		if t.Region == gallery.NormalizeRegion(string(region)) {
+			return t
+		}
+	}
+	return gallery.TargetRegion{Region: region}
+}

@@ -1,0 +1,52 @@
+package service
+
+import (
+	"context"
+
+	"loggia/api/resource"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Images lists the image or application definitions of a gallery.
+func (s *Service) Images(_ context.Context, ref gallery.GalleryRef, kind gallery.ArtifactKind) ([]gallery.Image, error) {
+	v := s.o.State()
+	if kind == gallery.ArtifactApplication {
+		return values(v.Applications(ref)), nil
+	}
+	return values(v.Images(ref)), nil
+}
+
+// Image returns one image or application definition.
+func (s *Service) Image(_ context.Context, ref gallery.ImageRef) (gallery.Image, error) {
+	return found(s.o.State().Image(ref), "get image", ref.String())
+}
+
+// UpdateImage creates or changes a definition. Its location defaults to the gallery's.
+func (s *Service) UpdateImage(ctx context.Context, ref gallery.ImageRef, w resource.Write,
+	change resource.Change[gallery.Image]) (gallery.Image, error) {
+	return update(ctx, s, target[gallery.Image]{
+		subscription: ref.Subscription,
+		name:         ref.String(),
+		blank:        gallery.Image{Ref: ref, ResourceGroup: groupOf(w)},
+		load:         func(v *state.View) *gallery.Image { return inGroup(v, ref.GalleryRef, w, v.Image(ref)) },
+		meta:         func(i *gallery.Image) (uint64, gallery.RegionName) { return i.ETag, i.Location },
+		command: func(v *state.View, i, _ *gallery.Image, unchanged command.Precondition) (command.Command, error) {
+			if err := checkGroup(v, ref.GalleryRef, w); err != nil {
+				return nil, err
+			}
+			var home gallery.RegionName
+			if g := v.Gallery(ref.GalleryRef); g != nil {
+				home = g.Location
+			}
+			err := setLocation(ctx, &i.Location, home)
+			return &command.ImagePut{Image: *i, If: unchanged}, err
+		},
+	}, w, change)
+}
+
+// DeleteImage deletes a definition that has no versions.
+func (s *Service) DeleteImage(ctx context.Context, ref gallery.ImageRef, w resource.Write) error {
+	return s.deleteIn(ctx, ref.GalleryRef, w, &command.ImageDelete{Ref: ref, If: precondition(w)})
+}

@@ -1,0 +1,49 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"loggia/api/resource"
+	"loggia/fsm/command"
+)
+
+// submit commits a command in the caller's name. Every write of this package goes through it.
+func (s *Service) submit(ctx context.Context, w resource.Write, c command.Command) (command.Result, error) {
+	if w.DryRun {
+		return command.Result{}, c.Check()
+	}
+	who := resource.CallerOf(ctx)
+	header := command.Header{RequestID: who.RequestID, Principal: who.Principal, Time: s.o.Now(), Operation: w.Operation}
+	result, err := s.o.Log.Propose(ctx, header, c)
+	if err != nil {
+		return result, err
+	}
+	return result, result.Failure()
+}
+
+// commit submits a command whose result is a T.
+func commit[T any](ctx context.Context, s *Service, w resource.Write, c command.Command) (T, error) {
+	var zero T
+	result, err := s.submit(ctx, w, c)
+	if err != nil {
+		return zero, err
+	}
+	value, ok := result.Value.(*T)
+	if !ok {
+		return zero, fmt.Errorf("%s returned a %T instead of a %T", c.Kind(), result.Value, value)
+	}
+	return *value, nil
+}
+
+// propose is submit without options.
+func (s *Service) propose(ctx context.Context, c command.Command) (command.Result, error) {
+	return s.submit(ctx, resource.Write{}, c)
+}
+
+// put is commit without options.
+func put[T any](ctx context.Context, s *Service, c command.Command) (T, error) {
+	return commit[T](ctx, s, resource.Write{}, c)
+}
+
+func precondition(w resource.Write) command.Precondition { return command.Precondition(w.If) }

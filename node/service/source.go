@@ -1,0 +1,154 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"loggia/api/azure/armid"
+	"loggia/api/resource"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+const (
+	versionType  = "Microsoft.Compute/galleries/images/versions"
+	snapshotType = "Microsoft.Compute/snapshots"
+	accountType  = "Microsoft.Storage/storageAccounts"
+)
+
+// Source resolves the ARM id of an image version or snapshot that a resource in the subscription into is built from.
+// The caller must be allowed to read it. A source in a subscription that the caller cannot see is not found.
+func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text string) (resource.Source, error) {
+	id, err := armid.ParseID(text)
+	if err != nil {
+		return resource.Source{}, errorf(gallery.ErrInvalid, "The id '%.200s' is malformed.", text)
+	}
+	load := sourceTypes[id.Type()]
+	if load == nil || id.Collection() || id.Extension() || id.Group() == "" {
+		return resource.Source{}, errorf(gallery.ErrInvalid,
+			"The id '%s' names nothing that a disk can be made from: give a gallery image version or a snapshot.", text)
+	}
+	if err := s.checkLinked(ctx, id, id.Type()+"/read"); err != nil {
+		return resource.Source{}, err
+	}
+	v := s.o.State()
+	source, from, to := load(v, id), v.Subscription(id.Subscription()), v.Subscription(into)
+	switch {
+	case source == nil || from == nil || to == nil:
+		return resource.Source{}, sourceNotFound(id)
+	case len(source.Disks) == 0:
+		return resource.Source{}, errorf(gallery.ErrConflict,
+			"The source '%s' has no disks: its import is still running or has failed.", id)
+	}
+	source.Foreign = from.Tenant != to.Tenant
+	return *source, nil
+}
+
+// sourceTypes has a loader for each ARM type that can be a source. A loader returns nil if the resource is missing.
+var sourceTypes = map[string]func(*state.View, armid.ID) *resource.Source{
+	versionType:  versionSource,
+	snapshotType: snapshotSource,
+}
+
+func versionSource(v *state.View, id armid.ID) *resource.Source {
+	ref, err := gallery.ParseVersionRef(id.Subscription(), strings.Join(id.Names(), "/"))
+	if err != nil || ref.Kind != gallery.ArtifactImage {
+		return nil
+	}
+	row := v.Version(ref)
+	if row == nil || !strings.EqualFold(row.ResourceGroup, id.Group()) {
+		return nil
+	}
+	return &resource.Source{Disks: slices.Clone(row.Disks)}
+}
+
+func snapshotSource(v *state.View, id armid.ID) *resource.Source {
+	group := gallery.GroupRef{Subscription: id.Subscription(), Group: gallery.GroupName(id.Group())}
+	row := v.Snapshot(gallery.SnapshotRef{GroupRef: group, Name: gallery.SnapshotName(id.Name())})
+	if row == nil {
+		return nil
+	}
+	source := &resource.Source{OSType: row.OSType}
+	if row.Disk != "" {
+		source.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: row.Disk}}
+	}
+	return source
+}
+
+// CheckStorageAccount checks that the caller may import from the storage account with this ARM id.
+// Such imports use the operator's credentials.
+func (s *Service) CheckStorageAccount(ctx context.Context, text string) error {
+	id, err := armid.ParseID(text)
+	if err != nil || !strings.EqualFold(id.Type(), accountType) || id.Name() == "" {
+		return errorf(gallery.ErrInvalid, "'%.200s' is not the id of a storage account.", text)
+	}
+	return s.checkLinked(ctx, id, accountType+"/blobServices/containers/blobs/read")
+}
+
+// checkLinked checks an action on a resource that the request body refers to.
+func (s *Service) checkLinked(ctx context.Context, id armid.ID, action string) error {
+	if !s.o.Sees(ctx, id.Subscription()) {
+		return sourceNotFound(id)
+	}
+	err := s.o.Allowed(ctx, action, id.String(), id.String())
+	if errors.Is(err, gallery.ErrForbidden) {
+		return errorf(gallery.ErrForbidden,
+			"The client has permission to write the resource, but not to perform '%s' on the linked scope '%s'.", action, id)
+	}
+	return err
+}
+
+func sourceNotFound(id armid.ID) error {
+	return errorf(gallery.ErrNotFound, "The source '%s' could not be found.", id)
+}
+
+// admitVersionSources checks the caller's right to every import and disk that the version does not have yet.
+func (s *Service) admitVersionSources(ctx context.Context, w resource.Write, row, old *gallery.ImageVersion) error {
+	for i := range row.Imports {
+		if err := s.admitImport(ctx, row.Ref.Subscription, &row.Imports[i].Import); err != nil {
+			return err
+		}
+	}
+	for i, d := range row.Disks {
+		if old != nil && slices.ContainsFunc(old.Disks, func(o gallery.VersionDisk) bool { return o.Disk == d.Disk }) {
+			continue
+		}
+		if err := s.admitDisk(ctx, w, d.Disk, fmt.Sprintf("disks[%d].disk", i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// admitImport gives a new import its id and checks its storage account. A bare account name is in the default group.
+func (s *Service) admitImport(ctx context.Context, sub gallery.SubscriptionID, i *gallery.Import) error {
+	if i == nil || i.ID != "" {
+		return nil
+	}
+	i.ID = gallery.ImportID(uuid.NewString())
+	if i.Account == "" {
+		return nil
+	}
+	if !strings.Contains(i.Account, "/") {
+		group := gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}
+		i.Account = group.Scope() + "/providers/" + accountType + "/" + i.Account
+	}
+	return s.CheckStorageAccount(ctx, i.Account)
+}
+
+// admitDisk checks a disk id. A disk that the caller may not use is reported like a missing one.
+func (s *Service) admitDisk(ctx context.Context, w resource.Write, id gallery.DiskID, field string) error {
+	if w.DisksFromSource {
+		return nil
+	}
+	err := s.o.Disk(ctx, id)
+	if errors.Is(err, gallery.ErrNotFound) {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf("no disk %.80s", id)}
+	}
+	return err
+}
