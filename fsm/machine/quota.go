@@ -19,7 +19,7 @@ func checkQuota(e *entry, c command.Command) error {
 	case *command.VersionPut:
 		return e.versionQuota(c.Version.Ref, c.Version.Location)
 	case *command.SnapshotPut:
-		if ref := c.Snapshot.Ref; e.Snapshot(ref) == nil && len(e.Snapshots(ref.GroupRef)) >= gallery.MaxSnapshots {
+		if ref := c.Snapshot.Ref; e.Snapshot(ref) == nil && e.SnapshotsIn(ref.GroupRef) >= gallery.MaxSnapshots {
 			return fail(gallery.ErrQuota, ref.String(), "a resource group holds at most %d snapshots", gallery.MaxSnapshots)
 		}
 	case *command.GroupPut:

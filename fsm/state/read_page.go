@@ -42,3 +42,8 @@ func seek[T Row](v *View, t *table[T], prefix, after []byte) iter.Seq[*T] {
 		}
 	}
 }
+
+// SnapshotsAfter yields the snapshots of after's subscription that follow it. Without a group and a name it yields all.
+func (v *View) SnapshotsAfter(after gallery.SnapshotRef) iter.Seq[*gallery.Snapshot] {
+	return seek(v, snapshots, key(after.Subscription), snapshotKey(after))
+}

@@ -19,6 +19,7 @@ const (
 	tallyVersionTargets  = "v" // by disk
 	tallySnapshotTargets = "s" // by disk
 	tallyVersionHomes    = "h" // by subscription
+	tallySnapshots       = "g" // by resource group
 )
 
 // tally counts the rows that name each distinct target. It is immutable once inserted.
@@ -55,6 +56,7 @@ func (tx *Tx) tallyRow(row any, delta int) {
 			tx.addToTally(key(tallyVersionTargets, d.Disk), delta, targets...)
 		}
 	case *gallery.Snapshot:
+		tx.addToTally(append(key(tallySnapshots), groupKey(r.Ref.GroupRef)...), delta, gallery.TargetRegion{})
 		if r.Disk != "" {
 			tx.addToTally(key(tallySnapshotTargets, r.Disk), delta, r.Target())
 		}
@@ -103,6 +105,14 @@ func (v *View) VersionsIn(sub gallery.SubscriptionID, at gallery.RegionName) int
 		if c.target.Region == at {
 			return c.rows
 		}
+	}
+	return 0
+}
+
+// SnapshotsIn counts the snapshots of a resource group.
+func (v *View) SnapshotsIn(ref gallery.GroupRef) int {
+	if counts := v.tally(append(key(tallySnapshots), groupKey(ref)...)); len(counts) > 0 {
+		return counts[0].rows
 	}
 	return 0
 }

@@ -1,4 +1,4 @@
-// Command many publishes thousands of small versions, many at once, and says whether that stays as quick as it was.
+// Command many measures how the CPU time and memory of nodes grow with the number of versions.
 package main
 
 import (
@@ -6,189 +6,141 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-	"golang.org/x/sync/errgroup"
-
-	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/gallery"
+	"loggia/testing/bench/measure"
 	"loggia/testing/harness/clusterlab"
-	"loggia/transfer/buffer"
-	"loggia/transfer/publish"
-	"loggia/transfer/serve/servetest"
 )
 
-func main() {
-	b := bench{}
-	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
-	flag.StringVar(&b.work, "work", "", "folder for the stores (default: the one for temporary files)")
-	flag.IntVar(&b.versions, "versions", 3000, "so many")
-	flag.IntVar(&b.atOnce, "at-once", 16, "publishers")
-	regions := flag.String("regions", "a,b", "where each version is wanted")
-	clusterlab.Main("many", func(ctx context.Context) error {
-		flag.Parse()
-		b.regions = strings.Split(*regions, ",")
-		return b.run(ctx)
-	})
-}
-
+// The targets for 10 times the versions.
 const (
-	step   = 250 // versions to a line
-	images = 50
-	size   = 256 << 10 // guest bytes
+	maxCPURatio = 15
+	maxPeakMiB  = 256
 )
 
-type bench struct {
+type options struct {
 	loggia, work     string
 	versions, atOnce int
 	regions          []string
-
-	cluster *clusterlab.Cluster
-	client  *client.Client
-	pool    *buffer.Pool
-	dir     string
+	distinct         bool
 }
 
-func (b *bench) run(ctx context.Context) (err error) {
-	if b.loggia, err = filepath.Abs(b.loggia); err != nil {
+func main() {
+	var o options
+	flag.StringVar(&o.loggia, "loggia", "bin/loggia", "the binary")
+	flag.StringVar(&o.work, "work", "", "directory for the nodes (default: the temporary directory)")
+	flag.IntVar(&o.versions, "versions", 10000, "versions in the large run; the small run has a tenth")
+	flag.IntVar(&o.atOnce, "at-once", 16, "concurrent clients")
+	flag.BoolVar(&o.distinct, "distinct", false, "publish a new disk for each version instead of using one snapshot")
+	regions := flag.String("regions", "a,b", "target regions of each version")
+	clusterlab.Main("many", func(ctx context.Context) (err error) {
+		flag.Parse()
+		if o.versions < 10 || o.atOnce < 1 {
+			return errors.New("-versions must be at least 10 and -at-once at least 1")
+		}
+		o.regions = strings.Split(*regions, ",")
+		if o.loggia, err = filepath.Abs(o.loggia); err != nil {
+			return err
+		}
+		return compare(ctx, o)
+	})
+}
+
+var jobs = []struct {
+	name    string
+	run     func(*bench, context.Context) error
+	repeats bool // short and read-only: averaged, because the kernel counts CPU time in ticks
+}{
+	{"create and replicate", (*bench).create, false},
+	{"page through ARM /resources", (*bench).pageResources, true},
+	{"page through /v1/status", (*bench).pageStatus, true},
+	{"20 unpaged /v1/status at once", (*bench).fullStatus, false},
+	{"restart after kill -9", (*bench).restart, false},
+}
+
+type cost struct {
+	cpu  time.Duration // of all nodes
+	peak int64         // of the largest node since it started, in bytes
+}
+
+func compare(ctx context.Context, o options) error {
+	tenth := o
+	tenth.versions /= 10
+	small, err := run(ctx, tenth)
+	if err != nil {
 		return err
 	}
-	if b.dir, err = os.MkdirTemp(b.work, "loggia-many-"); err != nil {
+	large, err := run(ctx, o)
+	if err != nil {
 		return err
+	}
+	table := measure.Table{Head: []string{"job", fmt.Sprint("CPU at ", tenth.versions), fmt.Sprint("CPU at ", o.versions), "peak MiB"}}
+	var verdicts measure.Verdicts
+	var peak int64
+	for i, job := range jobs {
+		table.Row(job.name, small[i].cpu.Round(100*time.Microsecond).String(), large[i].cpu.Round(time.Millisecond).String(), large[i].peak>>20)
+		verdicts.AtMost(job.name, float64(large[i].cpu)/float64(small[i].cpu), maxCPURatio, "x")
+		peak = max(peak, large[i].peak)
+	}
+	verdicts.AtMost("peak memory of a node", float64(peak>>20), maxPeakMiB, "MiB")
+	return errors.Join(table.Print(os.Stdout), verdicts.Print(os.Stdout), verdicts.Err())
+}
+
+// run measures all jobs on a new cluster.
+func run(ctx context.Context, o options) (costs []cost, err error) {
+	b := &bench{options: o}
+	if b.dir, err = os.MkdirTemp(o.work, "loggia-many-"); err != nil {
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	if b.cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: b.loggia, Dir: b.dir, Regions: b.regions, LogLevel: "warn"}); err != nil {
-		return err
+	b.cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: o.loggia, Dir: b.dir, Regions: o.regions, LogLevel: "warn"})
+	if err != nil {
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, b.cluster.Close()) }()
-	if b.client, err = client.New(client.Options{Addresses: []string{b.cluster.Address(b.regions[0])}, Token: b.cluster.Token(), CACert: b.cluster.CACert()}); err != nil {
-		return err
+	if err := b.prepare(ctx); err != nil {
+		return nil, err
 	}
 	defer b.client.Close()
-	if err := b.prepare(ctx); err != nil {
-		return err
-	}
-	b.pool = buffer.New(1 << 30)
-	fmt.Println("VERSIONS  PER SECOND  MEDIAN  99 %  STATUS  COPIES BEHIND  PEAK MiB")
-	var rates []float64
-	for from := 0; from < b.versions; from += step {
-		rate, err := b.step(ctx, from)
+	for _, job := range jobs {
+		c, err := b.measure(func() error { return job.run(b, ctx) }, job.repeats)
 		if err != nil {
-			return err
+			return nil, fmt.Errorf("%d versions: %s: %w", o.versions, job.name, err)
 		}
-		rates = append(rates, rate)
+		costs = append(costs, c)
 	}
-	part := max(1, len(rates)/4)
-	fmt.Printf("the last quarter was published at %.2f times the rate of the first\n", mean(rates[len(rates)-part:])/mean(rates[:part]))
-	return nil
+	return costs, nil
 }
 
-func mean(all []float64) (sum float64) {
-	for _, x := range all {
-		sum += x
-	}
-	return sum / float64(len(all))
-}
-
-// prepare makes what is published into.
-func (b *bench) prepare(ctx context.Context) error {
-	if _, err := b.client.PutGallery(ctx, v1.Gallery{Name: "g", Location: b.regions[0]}, client.Precondition{}); err != nil {
-		return err
-	}
-	for i := range images {
-		image := v1.Image{Gallery: "g", Name: name(i), OSType: "Linux", OSState: "Generalized", HyperVGeneration: "V2", Architecture: "x64", Publisher: "p", Offer: "o", SKU: name(i)}
-		if _, err := b.client.PutImage(ctx, image, client.Precondition{}); err != nil {
-			return err
+func (b *bench) measure(job func() error, repeat bool) (cost, error) {
+	before := map[int]time.Duration{} // by process id, so a restarted node counts from 0
+	for _, region := range b.regions {
+		pid := b.cluster.Node(region).PID()
+		cpu, err := measure.CPU(pid)
+		if err != nil {
+			return cost{}, err
 		}
+		before[pid] = cpu
 	}
-	return nil
-}
-
-func name(i int) string    { return fmt.Sprint("i", i%images) }
-func version(i int) string { return fmt.Sprintf("1.0.%d", i/images) }
-
-// step publishes the next versions, tells how that went, and returns how many it were in a second.
-func (b *bench) step(ctx context.Context, from int) (float64, error) {
-	took, began := make([]time.Duration, step), time.Now()
-	g, inner := errgroup.WithContext(ctx)
-	g.SetLimit(b.atOnce)
-	for n := range step {
-		g.Go(func() error {
-			began := time.Now()
-			if err := b.publish(inner, from+n); err != nil {
-				return fmt.Errorf("version %d: %w", from+n, err)
+	for runs := time.Duration(1); ; runs++ {
+		if err := job(); err != nil {
+			return cost{}, err
+		}
+		var total cost
+		for _, region := range b.regions {
+			node := b.cluster.Node(region)
+			cpu, cpuErr := measure.CPU(node.PID())
+			peak, peakErr := node.PeakRSS()
+			if err := errors.Join(cpuErr, peakErr); err != nil {
+				return cost{}, err
 			}
-			took[n] = time.Since(began)
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return 0, err
-	}
-	rate := step / time.Since(began).Seconds()
-	slices.Sort(took)
-	began = time.Now()
-	if _, err := b.client.Status(ctx); err != nil {
-		return 0, err
-	}
-	status := time.Since(began)
-	behind, err := b.copied(ctx, from+step-1)
-	if err != nil {
-		return 0, err
-	}
-	var peak []int64
-	for _, r := range b.regions {
-		n, err := b.cluster.Node(r).PeakRSS()
-		if err != nil {
-			return 0, err
+			total = cost{total.cpu + cpu - before[node.PID()], max(total.peak, peak)}
 		}
-		peak = append(peak, n>>20)
-	}
-	fmt.Printf("%8d  %10.1f  %6s  %5s  %6s  %13s  %v\n", from+step, rate, short(took[step/2]), short(took[step*99/100]), short(status), short(behind), peak)
-	return rate, nil
-}
-
-func short(d time.Duration) string { return d.Round(time.Millisecond).String() }
-
-// publish makes a version of a new disk.
-func (b *bench) publish(ctx context.Context, n int) error {
-	d, id := servetest.NewDisk(rand.New(rand.NewPCG(uint64(n), 1)), size), uuid.NewString()
-	ask := func(_ context.Context, fresh bool) (v1.UploadRequest, error) {
-		if fresh {
-			id = uuid.NewString()
-		}
-		return v1.UploadRequest{ID: id, Size: d.Size()}, nil
-	}
-	u, _, err := b.client.PublishDisk(ctx, ask, d, publish.Options{Pool: b.pool, Workers: 1, TempDir: b.dir}, func(string) {})
-	if err != nil {
-		return err
-	}
-	v := v1.Version{Gallery: "g", Image: name(n), Name: version(n), Location: b.regions[0], Disks: []v1.Disk{{LUN: gallery.LUNOS, Disk: u.Disk}}}
-	for _, r := range b.regions {
-		v.TargetRegions = append(v.TargetRegions, v1.TargetRegion{Name: r})
-	}
-	_, err = b.client.PutVersion(ctx, v, client.Precondition{})
-	return err
-}
-
-// copied waits until the newest version is in all regions.
-func (b *bench) copied(ctx context.Context, n int) (time.Duration, error) {
-	for began := time.Now(); ; {
-		st, err := b.client.VersionStatus(ctx, "g", name(n), version(n))
-		if err != nil || st.State == "Completed" {
-			return time.Since(began), err
-		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			return 0, ctx.Err()
+		if !repeat || total.cpu >= time.Second {
+			return cost{total.cpu / runs, total.peak}, nil
 		}
 	}
 }
