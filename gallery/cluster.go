@@ -54,6 +54,9 @@ type Node struct {
 	Seat          Seat       `cbor:"6,keyasint"`
 	Version       string     `cbor:"7,keyasint,omitempty"` // of its binary
 	Joined        time.Time  `cbor:"8,keyasint,omitzero"`
+	// MaxClusterVersion is the newest cluster version that its binary supports. The version 9 release does not check
+	// the cluster version; this field, which it cannot decode, is what stops it in a newer cluster.
+	MaxClusterVersion uint32 `cbor:"9,keyasint,omitempty" json:"-" since:"10"`
 }
 
 // AccessToken lets its bearer in. Only the hash of its secret is kept.

@@ -56,7 +56,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		linked(n.peers.Linked))
 
 	board = status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
-		Metadata: svc, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready, Now: n.clock.Now})
+		Metadata: svc, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready,
+		HeldVersion: n.heldVersion, Now: n.clock.Now})
 	door := &member.JoinHandler{Propose: n.reports.Propose, Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
 		Identity: n.id, Now: time.Now, Log: n.log,
 		Admit: func(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
@@ -72,10 +73,12 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Keys: n.keyRotation(),
 		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
-	n.serve(peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers")))
+	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
+	n.serve(n.directory.Handler(peerOf, peers))
 
 	loops := map[string]func(context.Context) error{
 		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare, "upkeep": n.lead,
+		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
 	}
 	for name, loop := range r.loops() {
 		loops[name] = n.afterFounding(loop)
@@ -225,5 +228,5 @@ func (n *Node) newCluster() (gallery.Cluster, error) {
 		return gallery.Cluster{}, err
 	}
 	return gallery.Cluster{ID: n.id.Cluster, Tenant: gallery.TenantID(newUUID()), Subscription: gallery.SubscriptionID(newUUID()),
-		CACert: ca, CAKey: sealed, Generation: n.id.Generation, Version: command.CurrentVersion}, nil
+		CACert: ca, CAKey: sealed, Generation: n.id.Generation, Version: n.versionLimit()}, nil
 }

@@ -25,6 +25,7 @@ import (
 	"loggia/internal/steady"
 	"loggia/node/config"
 	"loggia/node/debug"
+	"loggia/node/discovery"
 	"loggia/node/member"
 	"loggia/node/raftclient"
 	"loggia/node/recovery"
@@ -54,14 +55,14 @@ type Node struct {
 	raft     *raftlog
 	gossip   *gossip.Gossip
 
-	moved   sync.Map // id of a node -> the address that it answered at last, where the state and rumour differ
-	peers   *peer.Client
-	reports *raftclient.Proposer
-	clock   *steady.Clock // of the log's times
-	reg     *prometheus.Registry
-	front   *router.Front
-	version string                   // of the binary
-	serving func() map[string]string // stores that are not in service, and why
+	directory *discovery.Directory
+	peers     *peer.Client
+	reports   *raftclient.Proposer
+	clock     *steady.Clock // of the log's times
+	reg       *prometheus.Registry
+	front     *router.Front
+	version   string                   // of the binary
+	serving   func() map[string]string // stores that are not in service, and why
 
 	caughtUp func() bool
 }
@@ -192,82 +193,10 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	}
 	n.life.after("port", func(context.Context) error { return n.port.Close() })
 	n.peers = peer.NewClient(n.dialPeer)
+	n.directory = n.newDirectory()
 	n.peers.Log(n.log.With("component", "sources"))
 	n.life.after("peer connections", func(context.Context) error { n.peers.Close(); return nil })
 	return nil
-}
-
-// dialPeer connects to a node where the state says that it is, or where it says so itself.
-func (n *Node) dialPeer(ctx context.Context, id gallery.NodeID) (net.Conn, error) {
-	addr, ok := n.address(string(id))
-	if !ok {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(id), Message: "its address is not known here"}
-	}
-	return n.dial(ctx, port.ProtoPeer, addr, string(id))
-}
-
-// dial connects to a node. Where it does not answer it may have moved: then it is where it says by rumour, and asked there first from then on. Whoever answers has to prove
-// that it is this node.
-func (n *Node) dial(ctx context.Context, proto, addr, id string) (net.Conn, error) {
-	rumour, heard := n.rumour(id)
-	if !heard || rumour == addr {
-		return n.port.Dial(ctx, proto, addr, id)
-	}
-	first, second := addr, rumour
-	if was, ok := n.moved.Load(id); ok && was == rumour {
-		first, second = rumour, addr
-	}
-	bounded, cancel := context.WithTimeout(ctx, 2*time.Second) // an address that swallows everything must leave time for the other one
-	c, failed := n.port.Dial(bounded, proto, first, id)
-	cancel()
-	if failed == nil {
-		return c, nil
-	}
-	c, err := n.port.Dial(ctx, proto, second, id)
-	if err != nil {
-		return nil, errors.Join(failed, err)
-	}
-	n.moved.Store(id, second)
-	return c, nil
-}
-
-// rumour is where a node says by gossip that it is.
-func (n *Node) rumour(id string) (string, bool) {
-	n.starting.RLock()
-	rumours := n.gossip
-	n.starting.RUnlock()
-	if rumours == nil {
-		return "", false
-	}
-	for _, m := range rumours.Members() {
-		if m.ID == id && m.Meta.Address != "" {
-			return m.Meta.Address, true
-		}
-	}
-	return "", false
-}
-
-// address finds a node: in the state, or by rumour, or in the raft configuration.
-func (n *Node) address(id string) (string, bool) {
-	if row := n.m.View().Node(gallery.NodeID(id)); row != nil {
-		return row.Address, true
-	}
-	if addr, ok := n.rumour(id); ok {
-		return addr, true
-	}
-	n.starting.RLock()
-	log := n.raft
-	n.starting.RUnlock()
-	if log != nil {
-		if all, err := log.servers(); err == nil {
-			for _, s := range all {
-				if s.ID == id {
-					return s.Address, true
-				}
-			}
-		}
-	}
-	return "", false
 }
 
 // openLog joins consensus. A node that founds its cluster is its first voter.
@@ -313,7 +242,9 @@ func (n *Node) openGossip(context.Context) error {
 		return err
 	}
 	g, err := gossip.Start(gossip.Options{Node: string(n.id.Node), Cluster: string(n.id.Cluster), Bind: n.opts.Gossip.Listen,
-		Advertise: n.opts.Gossip.Advertise, Key: keys[0], Meta: gossip.Meta{Region: n.opts.Region, Zone: n.opts.Zone, Address: n.opts.Advertise},
+		Advertise: n.opts.Gossip.Advertise, Key: keys[0], NameByAddress: n.clusterVersion() >= 10,
+		Meta: gossip.Meta{Region: n.opts.Region, Zone: n.opts.Zone, Address: n.opts.Advertise,
+			HoldVersion: uint32(n.opts.Cluster.HoldVersion)},
 		Output: logbridge.Writer(n.log.With("component", "gossip")), OnFatal: n.die, Transport: n.world.Gossip})
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 
 	"loggia/api/peer"
 	"loggia/cluster/consensus"
-	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/data/bandwidth"
@@ -57,7 +56,7 @@ func (p *peerService) Propose(ctx context.Context, from gallery.NodeID, data []b
 
 func (p *peerService) Term() uint64 { return p.n.raft.raft.CurrentTerm() }
 
-func (p *peerService) Understands() uint32 { return command.CurrentVersion }
+func (p *peerService) Understands() uint32 { return p.n.versionLimit() }
 
 func (p *peerService) ReadIndex(ctx context.Context) (uint64, error) { return p.n.raft.ReadIndex(ctx) }
 

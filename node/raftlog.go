@@ -212,10 +212,10 @@ func (n *Node) clusterVersion() uint32 {
 	return 0
 }
 
-// understands asks a member for the newest cluster version that its binary understands.
+// understands asks a member for the newest cluster version that it accepts.
 func (n *Node) understands(ctx context.Context, id gallery.NodeID) (uint32, error) {
 	if id == n.id.Node {
-		return command.CurrentVersion, nil
+		return n.versionLimit(), nil
 	}
 	return n.peers.Understands(ctx, id)
 }

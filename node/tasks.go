@@ -39,11 +39,10 @@ const mingleEvery = 10 * time.Second
 
 // mingle keeps this node in gossip: the log says where the others are.
 func (n *Node) mingle(ctx context.Context) error {
-	t := time.NewTicker(mingleEvery)
-	defer t.Stop()
 	for {
 		var addrs []string
-		for _, row := range n.m.View().Nodes("") {
+		v, watch := n.m.Watched()
+		for _, row := range v.Nodes("") {
 			if row.ID != n.id.Node && row.GossipAddress != "" && n.gossip.State(string(row.ID)) != "alive" {
 				addrs = append(addrs, row.GossipAddress)
 			}
@@ -55,8 +54,6 @@ func (n *Node) mingle(ctx context.Context) error {
 			}
 			cancel()
 		}
-		v, watch := n.m.Watched()
-		v.Nodes("")
 		bounded, cancel := context.WithTimeout(ctx, mingleEvery)
 		_ = watch.Wait(bounded) // a change or the time: both mean to look again
 		cancel()

@@ -58,6 +58,9 @@ func NewClient(dial Dial) *Client {
 	}}, past: newPast()}
 }
 
+// CloseIdleConnections drops pooled connections to nodes, which may lead to an address that a node has left.
+func (c *Client) CloseIdleConnections() { c.http.CloseIdleConnections() }
+
 // Close ends idle connections.
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()

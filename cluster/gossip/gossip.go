@@ -10,7 +10,6 @@ import (
 	"log"
 	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -22,6 +21,8 @@ type Meta struct {
 	Region  string `json:"r"`
 	Zone    string `json:"z,omitempty"`
 	Address string `json:"a"` // host:port of the node's TLS port
+
+	HoldVersion uint32 `json:"h,omitempty"` // cluster version that the node holds the cluster at; 0: none
 }
 
 // Options is what gossip needs.
@@ -35,6 +36,10 @@ type Options struct {
 	Output    io.Writer   // memberlist's log
 	OnFatal   func(error) // another node has this one's name: the process must end
 	Transport Transport   // nil: UDP and TCP
+
+	// NameByAddress adds the address to the member name. Otherwise a node that was killed and moved appears dead
+	// until memberlist releases its name. Releases before cluster version 10 do not recognize such names.
+	NameByAddress bool
 }
 
 // Transport carries packets and streams.
@@ -63,11 +68,19 @@ type Gossip struct {
 	keyring *memberlist.Keyring
 	meta    []byte
 	stop    func() error // once: memberlist panics when it is told twice
+	self    instance
+	fatal   func(error)
+	created chan struct{} // closed once list is set
 
 	// What the delegate was told. memberlist must not be called from its own callbacks, so
 	// they only write here.
 	mu   sync.Mutex
-	seen map[string]Member
+	seen map[string][]namedMember // by node ID: its live names, newest last, or else the last one that died
+}
+
+type namedMember struct {
+	Member
+	name string
 }
 
 // Start begins to gossip.
@@ -79,20 +92,34 @@ func Start(o Options) (*Gossip, error) {
 	if len(meta) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf("gossip: the node's description has %d bytes, at most %d are allowed", len(meta), memberlist.MetaMaxSize)
 	}
-	g := &Gossip{meta: meta, seen: map[string]Member{}}
+	bind, err := resolve(o.Bind)
+	if err != nil {
+		return nil, fmt.Errorf("gossip.listen: %w", err)
+	}
+	advertise, err := resolve(o.Advertise)
+	if err != nil {
+		return nil, fmt.Errorf("gossip.advertise: %w", err)
+	}
+	g := &Gossip{meta: meta, seen: map[string][]namedMember{}, fatal: o.OnFatal, created: make(chan struct{}),
+		self: instance{Node: o.Node, Name: o.Node, Address: advertise.String(), Started: time.Now()}}
+	defer close(g.created)
+	if o.NameByAddress {
+		g.self.Name += "@" + g.self.Address
+	}
 	conf := memberlist.DefaultWANConfig()
-	conf.Name, conf.Label, conf.SecretKey = o.Node, o.Cluster, o.Key
+	conf.Name, conf.Label, conf.SecretKey = g.self.Name, o.Cluster, o.Key
 	conf.DeadNodeReclaimTime = 60 * time.Second
-	conf.Delegate, conf.Events, conf.Conflict = g, g, conflict{o.Node, o.OnFatal}
+	conf.Delegate, conf.Events, conf.Conflict = g, g, g
 	conf.Logger = log.New(o.Output, "", 0)
 	if o.Transport != nil {
 		conf.Transport = o.Transport
 	}
-	if conf.BindAddr, conf.BindPort, err = split(o.Bind); err != nil {
-		return nil, err
+	conf.BindPort, conf.AdvertisePort = bind.Port, advertise.Port
+	if bind.IP != nil {
+		conf.BindAddr = bind.IP.String()
 	}
-	if conf.AdvertiseAddr, conf.AdvertisePort, err = split(o.Advertise); err != nil {
-		return nil, err
+	if advertise.IP != nil {
+		conf.AdvertiseAddr = advertise.IP.String()
 	}
 	if g.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("start gossip: %w", err)
@@ -108,14 +135,8 @@ func Start(o Options) (*Gossip, error) {
 // leaveTime is how long a leave may take to spread.
 const leaveTime = 2 * time.Second
 
-func split(addr string) (string, int, error) {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return "", 0, fmt.Errorf("gossip address: %w", err)
-	}
-	n, err := strconv.Atoi(port)
-	return host, n, err
-}
+// resolve looks up a host name, preferring IPv4. memberlist binds and advertises IP addresses only.
+func resolve(address string) (*net.TCPAddr, error) { return net.ResolveTCPAddr("tcp", address) }
 
 // Join contacts members at the addresses; one that answers is enough.
 func (g *Gossip) Join(ctx context.Context, addrs []string) error {
@@ -140,21 +161,24 @@ func (g *Gossip) Members() []Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	out := make([]Member, 0, len(g.seen))
-	for _, m := range g.seen {
-		out = append(out, m)
+	for _, names := range g.seen {
+		out = append(out, names[len(names)-1].Member)
 	}
 	slices.SortFunc(out, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 	return out
 }
 
 // State says what was heard of a node.
-func (g *Gossip) State(node string) Alive {
+func (g *Gossip) State(node string) Alive { return g.Member(node).State }
+
+// Member returns what gossip knows about a node. Its state is IsUnknown if that is nothing.
+func (g *Gossip) Member(node string) Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if m, ok := g.seen[node]; ok {
-		return m.State
+	if names := g.seen[node]; len(names) > 0 {
+		return names[len(names)-1].Member
 	}
-	return IsUnknown
+	return Member{ID: node, State: IsUnknown}
 }
 
 // Stop tells the others and ends.
@@ -165,11 +189,21 @@ func (g *Gossip) note(n *memberlist.Node, s Alive) {
 	_ = json.Unmarshal(n.Meta, &meta) // a node of another release may say more, or less
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.seen[n.Name] = Member{n.Name, meta, s}
+	id := nodeID(n.Name)
+	names := slices.DeleteFunc(g.seen[id], func(m namedMember) bool { return m.name == n.Name || m.State != IsAlive })
+	if s == IsAlive || len(names) == 0 {
+		names = append(names, namedMember{Member{id, meta, s}, n.Name})
+	}
+	g.seen[id] = names
 }
 
 // NotifyJoin implements memberlist.EventDelegate.
-func (g *Gossip) NotifyJoin(n *memberlist.Node) { g.note(n, IsAlive) }
+func (g *Gossip) NotifyJoin(n *memberlist.Node) {
+	g.note(n, IsAlive)
+	if n.Name != g.self.Name {
+		g.challenge(n.Name, n.Address())
+	}
+}
 
 // NotifyLeave implements memberlist.EventDelegate.
 func (g *Gossip) NotifyLeave(n *memberlist.Node) { g.note(n, IsDead) }
@@ -185,24 +219,8 @@ func (g *Gossip) NodeMeta(limit int) []byte {
 	return g.meta
 }
 
-// NotifyMsg, GetBroadcasts, LocalState and MergeRemoteState implement memberlist.Delegate: nothing
+// GetBroadcasts, LocalState and MergeRemoteState implement memberlist.Delegate: nothing
 // but membership is gossiped.
-func (g *Gossip) NotifyMsg([]byte)                  {}
 func (g *Gossip) GetBroadcasts(_, _ int) [][]byte   { return nil }
 func (g *Gossip) LocalState(bool) []byte            { return nil }
 func (g *Gossip) MergeRemoteState(_ []byte, _ bool) {}
-
-// conflict ends the process where another node has its name: joining would split the cluster. Conflicts of others are none of its business: a node that was killed and is
-// back at another address looks like one to everybody until its old self is thought dead.
-type conflict struct {
-	self  string
-	fatal func(error)
-}
-
-// NotifyConflict implements memberlist.ConflictDelegate.
-func (c conflict) NotifyConflict(existing, other *memberlist.Node) {
-	if existing.Name != c.self {
-		return
-	}
-	c.fatal(fmt.Errorf("gossip: two nodes are named %s: one at %s, one at %s", existing.Name, existing.Address(), other.Address()))
-}

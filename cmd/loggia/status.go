@@ -240,6 +240,7 @@ func statusTable(s v1.Status) table {
 	t.add("cluster", s.Cluster)
 	t.add("answered by", s.Node+" in "+s.Region)
 	t.add("leader", dash(s.Leader))
+	t.add("cluster version", clusterVersionText(s))
 	t.add("applied index", fmt.Sprint(s.Applied))
 	t.add("members", fmt.Sprint(len(s.Members)))
 	for _, r := range s.Regions {
@@ -264,4 +265,18 @@ func statusTable(s v1.Status) table {
 		}
 	}
 	return t
+}
+
+// clusterVersionText shows the cluster version and why it is not higher.
+func clusterVersionText(s v1.Status) string {
+	switch {
+	case s.ClusterVersion == 0: // an older server
+		return "-"
+	case len(s.VersionHeldBy) > 0:
+		return fmt.Sprintf("%d (held by %s)", s.ClusterVersion, strings.Join(s.VersionHeldBy, ", "))
+	case s.ClusterVersion < s.MaxClusterVersion:
+		return fmt.Sprintf("%d (rises to %d once every member is upgraded and reachable)",
+			s.ClusterVersion, s.MaxClusterVersion)
+	}
+	return fmt.Sprint(s.ClusterVersion)
 }

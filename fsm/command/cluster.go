@@ -2,6 +2,9 @@ package command
 
 import "loggia/gallery"
 
+// FirstReleasedVersion is the cluster version of the oldest release that this binary can share a cluster with.
+const FirstReleasedVersion = 9
+
 func clusterDefs() []Def {
 	return append([]Def{
 		def[ClusterInit, *ClusterInit, gallery.Cluster](KindClusterInit, "cluster.init"),

@@ -104,6 +104,8 @@ const (
 	KindDistancePut    Kind = 220
 	KindDistanceRemove Kind = 221
 
+	KindNodeReport Kind = 230
+
 	KindClusterSetKeys Kind = 240
 
 	KindStoreDrain     Kind = 250

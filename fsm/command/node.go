@@ -6,11 +6,11 @@ import (
 )
 
 func nodeDefs() []Def {
-	return []Def{
+	return append([]Def{
 		def[NodeJoin, *NodeJoin, gallery.Node](KindNodeJoin, "node.join"),
 		def[NodeUpdate, *NodeUpdate, gallery.Node](KindNodeUpdate, "node.update"),
 		def[NodeRemove, *NodeRemove, noValue](KindNodeRemove, "node.remove"),
-	}
+	}, from(10, def[NodeReport, *NodeReport, noValue](KindNodeReport, "node.report"))...)
 }
 
 // NodeJoin adds a node, and its region where that is new, and uses up one use of a join token whose region, seat and (if it names

@@ -35,6 +35,7 @@ var handlers = map[command.Kind]handler{
 	command.KindNodeJoin:              of(nodeJoin),
 	command.KindNodeUpdate:            of(nodeUpdate),
 	command.KindNodeRemove:            of(nodeRemove),
+	command.KindNodeReport:            of(nodeReport),
 	command.KindAccessTokenPut:        of(accessTokenPut),
 	command.KindAccessTokenDelete:     of(accessTokenDelete),
 	command.KindJoinTokenPut:          of(joinTokenPut),

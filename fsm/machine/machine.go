@@ -101,6 +101,9 @@ func (m *Machine) Apply(index, term uint64, data []byte) any {
 		return m.stop(index, fmt.Errorf("%w: %d after %d", errOrder, index, before.Index()))
 	}
 	e, err := command.Decode(data)
+	if err == nil {
+		err = checkSupported(versionSetBy(e.Body))
+	}
 	if err != nil {
 		return m.stop(index, err)
 	}
@@ -143,6 +146,11 @@ func (m *Machine) Restore(r io.Reader) error {
 	next, err := state.Read(r)
 	if err != nil {
 		return fmt.Errorf("restore state: %w", err)
+	}
+	if cluster := next.View().Cluster(); cluster != nil {
+		if err := checkSupported(cluster.Version); err != nil {
+			return err
+		}
 	}
 	m.mu.Lock()
 	old := m.state

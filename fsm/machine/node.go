@@ -59,6 +59,21 @@ func nodeUpdate(e *entry, c *command.NodeUpdate) (*gallery.Node, error) {
 	return &row, nil
 }
 
+func nodeReport(e *entry, c *command.NodeReport) (*none, error) {
+	old := e.Node(c.ID)
+	if old == nil {
+		return nil, notFound("node", c.ID)
+	}
+	row := *old
+	row.Address, row.GossipAddress = c.Address, c.GossipAddress
+	row.Version, row.MaxClusterVersion = c.Version, c.MaxClusterVersion
+	if err := row.Validate(); err != nil {
+		return nil, err
+	}
+	state.Put(e.Tx, &row)
+	return nil, nil
+}
+
 func nodeRemove(e *entry, c *command.NodeRemove) (*none, error) {
 	row := e.Node(c.ID)
 	if row == nil {

@@ -34,7 +34,7 @@ const (
 )
 
 // ErrSnapshot is wrapped by every refusal of a snapshot (M7).
-var ErrSnapshot = errors.New("damaged or foreign snapshot")
+var ErrSnapshot = errors.New("damaged or foreign snapshot, or one written by a newer release")
 
 type snapshotHeader struct {
 	Index  uint64       `cbor:"1,keyasint"`

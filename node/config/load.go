@@ -56,6 +56,12 @@ func Settings() []Setting {
 			o.Cluster.RTT, err = textinput.ParseDuration(v)
 			return err
 		}},
+		{"hold-version", "keep the cluster at this cluster version, to allow a rollback", func(o *Options, v string) (err error) {
+			if o.Cluster.HoldVersion, err = strconv.Atoi(v); err != nil {
+				return fmt.Errorf("%.64q: must be a cluster version, such as 9; `loggia status` shows it", v)
+			}
+			return nil
+		}},
 		{"store-path", "directory of a filesystem store named main", func(o *Options, v string) error {
 			o.Stores = append(o.Stores, Store{Name: "main", Kind: "filesystem", Path: v, Zone: o.Zone})
 			return nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"loggia/fsm/command"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/node/debug"
@@ -107,13 +108,17 @@ type Gossip struct {
 	Advertise string `yaml:"advertise"` // default Listen
 }
 
-// Cluster says how the node comes to its cluster. A node that has state already ignores Bootstrap and Join.
+// Cluster says how the node comes to its cluster. A node that has state already ignores Bootstrap,
+// and uses Join to find members whose addresses have changed.
 type Cluster struct {
 	Bootstrap bool          `yaml:"bootstrap"`  // make a new cluster of this one node
 	Join      []string      `yaml:"join"`       // host:port of nodes to join through
 	Token     string        `yaml:"token"`      // the join token, or
 	TokenFile string        `yaml:"token_file"` // a file that holds it
 	RTT       time.Duration `yaml:"rtt"`        // worst round trip between voters; timings follow it
+
+	// HoldVersion keeps the cluster version from rising above it, so that a rollback stays possible. 0: no hold.
+	HoldVersion int `yaml:"hold_version"`
 }
 
 // Store is one store of the node's region that this node can reach.
@@ -257,6 +262,10 @@ func (o *Options) Validate() error {
 	}
 	if o.Cluster.Token != "" && o.Cluster.TokenFile != "" {
 		bad("cluster", "token and token_file exclude each other")
+	}
+	if v := o.Cluster.HoldVersion; v != 0 && (v < command.FirstReleasedVersion || v > command.CurrentVersion) {
+		bad("cluster.hold_version", "%d: must be a cluster version from %d to %d, or 0 for no hold",
+			v, command.FirstReleasedVersion, command.CurrentVersion)
 	}
 	if o.Cluster.RTT <= 0 || o.Cluster.RTT > 2*time.Second {
 		bad("cluster.rtt", "%v: must be above 0 and at most 2s", o.Cluster.RTT)

@@ -52,7 +52,7 @@ func (p *Proposer) understood(h command.Header, c command.Command) error {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: c.Kind().String(),
-		Message: fmt.Sprintf("it needs cluster version %d and the cluster has %d: some member runs an older release, or is not reached", need, have)}
+		Message: fmt.Sprintf("it needs cluster version %d and the cluster has %d: some member runs an older release, is unreachable, or sets cluster.hold_version", need, have)}
 }
 
 // Propose puts a person's command into the log; this node must lead, and its clock gives the time. When it returns, the
@@ -121,6 +121,7 @@ func (p *Proposer) send(ctx context.Context, leader gallery.NodeID, data []byte)
 // reports are the kinds that a node may send of itself.
 var reports = map[command.Kind]bool{
 	command.KindStorePut: true, command.KindStoreSetState: true, command.KindRegionPut: true, command.KindNodeUpdate: true,
+	command.KindNodeReport:   true,
 	command.KindStoresServed: true, command.KindReplicaDamaged: true,
 	command.KindUploadOpen: true, command.KindUploadReopen: true, command.KindUploadRenew: true,
 	command.KindUploadAbandon: true, command.KindUploadComplete: true,

@@ -85,10 +85,12 @@ func (s *Survivor) Recover(p Plan) error {
 	return s.goOn(steps, self.Address)
 }
 
-// renewed are the commands that say that the log went on from an earlier state. Where no other node is left that may be of an older release, the cluster has this one's version before.
+// renewed are the commands that say that the log went on from an earlier state.
+// A sole node first raises the cluster to the version whose recovery rules it needs. Further raises are left to
+// the leader, which honors cluster.hold_version.
 func (s *Survivor) renewed(others bool) (steps []command.Command) {
-	if !others && s.m.View().Cluster().Version < command.CurrentVersion {
-		steps = append(steps, &command.ClusterSetVersion{Version: command.CurrentVersion})
+	if !others && s.m.View().Cluster().Version < command.FirstReleasedVersion {
+		steps = append(steps, &command.ClusterSetVersion{Version: command.FirstReleasedVersion})
 	}
 	return append(steps, &command.ClusterSetGeneration{Generation: s.generation()})
 }

@@ -39,9 +39,6 @@ func Restore(l member.Local, from io.Reader) (out Restored, err error) {
 	}
 	v := m.View()
 	c := v.Cluster()
-	if c.Version > command.CurrentVersion {
-		return out, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("the cluster has version %d, and this release of Loggia understands %d: install the release that its nodes had", c.Version, command.CurrentVersion)}
-	}
 	if v.Region(l.Node.Region) == nil {
 		return out, &gallery.Error{Kind: gallery.ErrInvalid, Field: "region", Message: fmt.Sprintf("the cluster has no region %q", l.Node.Region)}
 	}

@@ -13,6 +13,7 @@ import (
 	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -45,6 +46,8 @@ type Options struct {
 	Peers    Peers
 	Ready    func() error
 	Now      func() time.Time
+
+	HeldVersion func(gallery.NodeID) uint32 // a member's cluster.hold_version; 0 or a nil function: no hold
 }
 
 // Board implements the service of package api/status. It is safe for use by many goroutines.
@@ -91,6 +94,12 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 	out = v1.Status{Region: string(b.o.Region), Node: string(b.o.Self), Version: b.o.Version, Applied: v.Index(), StateAge: age}
 	if c := v.Cluster(); c != nil {
 		out.Cluster, out.Tenant, out.Subscription = string(c.ID), string(c.Tenant), string(c.Subscription)
+		out.ClusterVersion, out.MaxClusterVersion = c.Version, command.CurrentVersion
+		for _, n := range v.Nodes("") {
+			if b.o.HeldVersion != nil && b.o.HeldVersion(n.ID) == c.Version {
+				out.VersionHeldBy = append(out.VersionHeldBy, string(n.ID))
+			}
+		}
 	}
 	if l, ok := b.o.Leader(); ok {
 		out.Leader = string(l)

@@ -1,0 +1,102 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"loggia/cluster/gossip"
+	"loggia/cluster/port"
+	"loggia/gallery"
+	"loggia/node/discovery"
+)
+
+// dialTimeout limits a connection attempt to an address that may be out of date.
+func (n *Node) dialTimeout() time.Duration { return max(2*time.Second, 4*n.opts.Cluster.RTT) }
+
+func (n *Node) newDirectory() *discovery.Directory {
+	return discovery.New(discovery.Options{
+		Self: n.id.Node, Address: n.opts.Advertise, Seeds: n.opts.Cluster.Join, Timeout: 2 * n.dialTimeout(),
+		Members: func() []*gallery.Node { return n.m.View().Nodes("") },
+		Healthy: func(id gallery.NodeID) bool {
+			_, hasLeader := n.raft.Leader()
+			return hasLeader && n.gossip.State(string(id)) == gossip.IsAlive
+		},
+		Moved:      n.peers.CloseIdleConnections,
+		LookupHost: net.DefaultResolver.LookupHost,
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			return n.port.Dial(ctx, port.ProtoPeer, address, "")
+		},
+		Log: n.log.With("component", "discovery"),
+	})
+}
+
+// addresses lists where a node may be, the most likely address first.
+func (n *Node) addresses(id string) (candidates []string) {
+	add := func(address string) {
+		if address != "" && !slices.Contains(candidates, address) {
+			candidates = append(candidates, address)
+		}
+	}
+	announced, _ := n.directory.Address(gallery.NodeID(id))
+	add(announced)
+	if row := n.m.View().Node(gallery.NodeID(id)); row != nil {
+		add(row.Address)
+	}
+	n.starting.RLock()
+	members, log := n.gossip, n.raft
+	n.starting.RUnlock()
+	if members != nil {
+		add(members.Member(id).Meta.Address)
+	}
+	if log != nil && len(candidates) == 0 {
+		servers, _ := log.servers() // fails only during shutdown
+		for _, server := range servers {
+			if server.ID == id {
+				add(server.Address)
+			}
+		}
+	}
+	return candidates
+}
+
+// address returns the most likely address of a node.
+func (n *Node) address(id string) (string, bool) {
+	if candidates := n.addresses(id); len(candidates) > 0 {
+		return candidates[0], true
+	}
+	return "", false
+}
+
+func (n *Node) dialPeer(ctx context.Context, id gallery.NodeID) (net.Conn, error) {
+	address, ok := n.address(string(id))
+	if !ok {
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(id),
+			Message: "its address is not known here"}
+	}
+	return n.dial(ctx, port.ProtoPeer, address, string(id))
+}
+
+// dial connects to a node at address, or at another one known for it. The certificate proves which node it is.
+func (n *Node) dial(ctx context.Context, proto, address, id string) (net.Conn, error) {
+	fallbacks := slices.DeleteFunc(n.addresses(id), func(other string) bool { return other == address })
+	if len(fallbacks) == 0 {
+		return n.port.Dial(ctx, proto, address, id)
+	}
+	var errs []error
+	for _, candidate := range append([]string{address}, fallbacks...) {
+		attempt, cancel := context.WithTimeout(ctx, n.dialTimeout())
+		conn, err := n.port.Dial(attempt, proto, candidate, id)
+		cancel()
+		if err == nil {
+			if candidate != address {
+				n.directory.Record(gallery.NodeID(id), candidate)
+			}
+			return conn, nil
+		}
+		errs = append(errs, err)
+	}
+	return nil, errors.Join(errs...)
+}

@@ -1,0 +1,34 @@
+package node
+
+import (
+	"cmp"
+	"context"
+
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+// versionLimit is the highest cluster version that this node accepts a raise to.
+func (n *Node) versionLimit() uint32 {
+	return cmp.Or(uint32(n.opts.Cluster.HoldVersion), command.CurrentVersion)
+}
+
+// heldVersion returns a member's cluster.hold_version as gossip knows it; 0 means no hold.
+func (n *Node) heldVersion(id gallery.NodeID) uint32 {
+	return n.gossip.Member(string(id)).Meta.HoldVersion
+}
+
+// warnOfLateHold logs a warning if the cluster version is, or turns out to be, above this node's hold.
+func (n *Node) warnOfLateHold(ctx context.Context) error {
+	for {
+		view, watch := n.m.Watched()
+		if cluster := view.Cluster(); cluster != nil && cluster.Version > n.versionLimit() {
+			n.log.Warn("cluster.hold_version is below the cluster version, which cannot be lowered",
+				"hold_version", n.opts.Cluster.HoldVersion, "cluster_version", cluster.Version)
+			return nil
+		}
+		if watch.Wait(ctx) != nil {
+			return nil
+		}
+	}
+}

@@ -1,0 +1,155 @@
+// Package discovery lets nodes find each other when the addresses in the cluster state are out of date.
+//
+// Updating the state needs a leader, and electing one needs addresses. So nodes also exchange addresses
+// directly, over mutual TLS, starting from the configured seeds. An address is only a hint: every connection
+// verifies the node's certificate.
+package discovery
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net"
+	"sync"
+	"time"
+
+	"loggia/gallery"
+)
+
+// The interval between rounds doubles from minInterval to maxInterval.
+const (
+	minInterval = 500 * time.Millisecond
+	maxInterval = 10 * time.Second
+)
+
+// Options configures a Directory.
+type Options struct {
+	Self    gallery.NodeID
+	Address string   // the address this node advertises
+	Seeds   []string // host:port; a host name may resolve to several nodes
+	Timeout time.Duration
+
+	Members    func() []*gallery.Node    // from the cluster state
+	Healthy    func(gallery.NodeID) bool // false: keep looking for that node
+	Moved      func()                    // called when a node announces a different address
+	LookupHost func(ctx context.Context, host string) ([]string, error)
+	// Dial connects to whichever node of the cluster listens at the address.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
+	Log  *slog.Logger
+}
+
+// Directory holds the addresses that other nodes have announced to this one. It is safe for concurrent use.
+type Directory struct {
+	o Options
+
+	mu        sync.Mutex
+	announced map[gallery.NodeID]string
+}
+
+// New returns an empty directory; Run fills it.
+func New(o Options) *Directory { return &Directory{o: o, announced: map[gallery.NodeID]string{}} }
+
+// Address returns the address that a node announced last.
+func (d *Directory) Address(id gallery.NodeID) (string, bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	address, ok := d.announced[id]
+	return address, ok
+}
+
+func (d *Directory) all() map[gallery.NodeID]string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return maps.Clone(d.announced)
+}
+
+// Record notes an address that a node has announced or was reached at.
+func (d *Directory) Record(id gallery.NodeID, address string) {
+	if id == d.o.Self {
+		return
+	}
+	d.mu.Lock()
+	previous, known := d.announced[id]
+	d.announced[id] = address
+	d.mu.Unlock()
+	if known && previous != address {
+		d.o.Log.Info("node has a new address", "peer", id, "address", address)
+		d.o.Moved()
+	}
+}
+
+// Run contacts every member once, and again while it is unhealthy, until ctx ends.
+func (d *Directory) Run(ctx context.Context) error {
+	for interval := minInterval; ; interval = min(2*interval, maxInterval) {
+		d.search(ctx)
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// search tries the known addresses of missing members, the seeds, and the addresses that those nodes suggest.
+func (d *Directory) search(ctx context.Context) {
+	r := &round{Directory: d}
+	defer r.calls.Wait()
+	members := d.o.Members()
+	useSeeds := len(members) == 0
+	for _, member := range members {
+		address, known := d.Address(member.ID)
+		if member.ID == d.o.Self || known && d.o.Healthy(member.ID) {
+			continue
+		}
+		useSeeds = true
+		r.contact(ctx, member.Address)
+		if known {
+			r.contact(ctx, address)
+		}
+	}
+	if useSeeds || !d.o.Healthy(d.o.Self) {
+		for _, seed := range d.o.Seeds {
+			r.calls.Go(func() { r.contactSeed(ctx, seed) })
+		}
+	}
+}
+
+// round contacts addresses concurrently, each at most once.
+type round struct {
+	*Directory
+	calls sync.WaitGroup
+	tried sync.Map
+}
+
+func (r *round) contact(ctx context.Context, address string) {
+	if _, tried := r.tried.LoadOrStore(address, true); tried || address == r.o.Address {
+		return
+	}
+	r.calls.Go(func() {
+		reply, err := r.exchange(ctx, address)
+		if err != nil {
+			r.o.Log.Debug("address exchange failed", "address", address, "error", err)
+			return
+		}
+		r.Record(reply.Node, reply.Address)
+		// Second-hand addresses may be stale, so they are tried rather than recorded.
+		for id, suggested := range reply.Others {
+			if current, _ := r.Address(id); id != r.o.Self && suggested != current {
+				r.contact(ctx, suggested)
+			}
+		}
+	})
+}
+
+func (r *round) contactSeed(ctx context.Context, seed string) {
+	lookup, cancel := context.WithTimeout(ctx, r.o.Timeout)
+	defer cancel()
+	host, port, _ := net.SplitHostPort(seed) // validated with the configuration
+	ips, err := r.o.LookupHost(lookup, host)
+	if err != nil && ctx.Err() == nil {
+		r.o.Log.Warn("cannot resolve a cluster.join address", "address", seed, "error", err)
+	}
+	for _, ip := range ips {
+		r.contact(ctx, net.JoinHostPort(ip, port))
+	}
+}

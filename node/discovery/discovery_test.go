@@ -1,0 +1,52 @@
+package discovery
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"loggia/gallery"
+)
+
+// Node a knows only a DNS name, which resolves to a dead address, a itself, b and c. Only c knows where d is,
+// and its address for b is stale.
+func TestSearchFollowsSeedsAndSuggestions(t *testing.T) {
+	nodes, listeners := map[gallery.NodeID]*Directory{}, map[string]string{}
+	for _, id := range []gallery.NodeID{"a", "b", "c", "d"} {
+		d := New(Options{Self: id, Address: string(id) + ":1", Seeds: []string{"all:1"}, Timeout: time.Minute,
+			Members: func() []*gallery.Node { return []*gallery.Node{{ID: "d", Address: "old:1"}} },
+			Healthy: func(gallery.NodeID) bool { return false },
+			LookupHost: func(context.Context, string) ([]string, error) {
+				return []string{"dead", "a", "b", "c"}, nil
+			},
+			Dial: func(_ context.Context, address string) (net.Conn, error) {
+				if listeners[address] == "" {
+					return nil, errors.New("connection refused")
+				}
+				return net.Dial("tcp", listeners[address])
+			},
+			Log: slog.New(slog.DiscardHandler)})
+		server := httptest.NewServer(d.Handler(func(*http.Request) (gallery.NodeID, error) { return "a", nil }, nil))
+		defer server.Close()
+		nodes[id], listeners[d.o.Address] = d, server.Listener.Addr().String()
+	}
+	nodes["c"].Record("d", "d:1")
+	nodes["c"].Record("b", "stale:1")
+
+	nodes["a"].search(t.Context())
+	want := map[gallery.NodeID]string{"b": "b:1", "c": "c:1", "d": "d:1"}
+	if got := nodes["a"].all(); !maps.Equal(got, want) {
+		t.Errorf("a knows %v, want %v", got, want)
+	}
+	for id := range want {
+		if got, _ := nodes[id].Address("a"); got != "a:1" {
+			t.Errorf("%s has %q for a", id, got)
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/node/raftclient"
+)
+
+const reportInterval = time.Second
+
+// reportSelf returns a loop that keeps this node's addresses and build version current in the cluster state.
+func (n *Node) reportSelf(reads *raftclient.Reads) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for ctx.Err() == nil {
+			view, watch := n.m.Watched()
+			if n.pendingReport(view) == nil {
+				_ = watch.Wait(ctx) // fails only when ctx ends
+				continue
+			}
+			// Catch up first: a stale row would be reported needlessly, or with its old seat.
+			_, _, err := reads.Settle(ctx, "strong")
+			if report := n.pendingReport(n.m.View()); err == nil && report != nil {
+				if _, err := n.reports.Report(ctx, report); err != nil && ctx.Err() == nil {
+					n.log.Warn("reporting this node's address and version failed; retrying", "error", err)
+				}
+			}
+			select {
+			case <-time.After(reportInterval):
+			case <-ctx.Done():
+			}
+		}
+		return nil
+	}
+}
+
+// pendingReport returns the command that brings this node's row up to date, or nil.
+func (n *Node) pendingReport(view *state.View) command.Command {
+	cluster, stored := view.Cluster(), view.Node(n.id.Node)
+	if cluster == nil || stored == nil {
+		return nil
+	}
+	actual := *stored
+	actual.Address, actual.GossipAddress, actual.Version = n.opts.Advertise, n.opts.Gossip.Advertise, n.version
+	var report command.Command = &command.NodeUpdate{Node: actual}
+	if command.Allowed(command.KindNodeReport, cluster.Version) {
+		actual.MaxClusterVersion = command.CurrentVersion
+		report = &command.NodeReport{ID: actual.ID, Address: actual.Address, GossipAddress: actual.GossipAddress,
+			Version: actual.Version, MaxClusterVersion: actual.MaxClusterVersion}
+	}
+	if actual == *stored {
+		return nil
+	}
+	return report
+}
