@@ -190,12 +190,9 @@ func damaged(t *testing.T, s *servers, dir, big string) {
 		t.Fatalf("%d packs damaged: %v", files, err)
 	}
 	out := filepath.Join(dir, "damaged")
-	s.at("c").fails(t, 9, nil, "pull", "g/big/1.0.0", "-o", out)
-	if _, err := os.Stat(out); err == nil {
-		t.Error("a pull that failed left its output under its name")
-	}
-	s.at("b").ok(t, "pull", "g/big/1.0.0", "-o", out)
+	s.at("c").ok(t, "pull", "g/big/1.0.0", "-o", out) // the node reads the damaged chunks from another region
 	same(t, out, big)
+	s.at("c").ok(t, "wait", "g/big/1.0.0", "--through-failures", "--timeout", "60s")
 	// The same version in a new region comes from one that is whole, and is right.
 	s.ok(t, "publish", big, "g/spread/1.0.0", "--regions", "a,b")
 	s.at("b").ok(t, "pull", "g/spread/1.0.0", "-o", out+".spread")

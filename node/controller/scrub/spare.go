@@ -33,10 +33,10 @@ func only(v *state.View, k gallery.RepositoryKey) []collect.Disk {
 	return out
 }
 
-// elsewhere says whether a disk has another whole copy on a store that can be read.
+// elsewhere says whether a disk has another whole copy that is readable and not known to be damaged.
 func elsewhere(v *state.View, r *gallery.Replica) bool {
 	for _, other := range v.ReplicasOfDisk(r.Key.Disk) {
-		if other.Key != r.Key && other.Whole() && v.Readable(other) {
+		if other.Key != r.Key && other.Whole() && v.Readable(other) && other.Reason != gallery.ReasonDamaged {
 			return true
 		}
 	}
