@@ -37,7 +37,7 @@ func open(t *testing.T, o Options) *Store {
 
 // TestRealServers runs everything that needs a real server, on one of each kind.
 func TestRealServers(t *testing.T) {
-	for _, kind := range s3servers.Kinds() {
+	for _, kind := range s3servers.AllKinds() {
 		t.Run(string(kind), func(t *testing.T) {
 			srv := s3servers.Start(t, kind)
 			t.Run("Contract", func(t *testing.T) {
