@@ -104,6 +104,9 @@ func (c *Client) get(ctx context.Context, text string, from, to int64, match str
 		return nil, fmt.Errorf("fetch from %s: %w", req.URL.Host, refusal(err))
 	}
 	err = status(resp)
+	if from < 0 && resp.StatusCode == http.StatusPartialContent {
+		err = fmt.Errorf("%w: the server sent a part of the file when asked for all of it", ErrContent)
+	}
 	if coding := contentCoding(resp); err == nil && coding != "" && coding != "gzip" {
 		err = fmt.Errorf("%w: Content-Encoding %.40q is not supported, only gzip", ErrContent, coding)
 	}

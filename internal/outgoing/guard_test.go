@@ -99,10 +99,11 @@ func TestContent(t *testing.T) {
 			w.Header().Set("Content-Encoding", "gzip")
 			_, _ = w.Write(body)
 		}, ErrContent},
-		"empty": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusRequestedRangeNotSatisfiable) }, ErrContent},
+		"only ever a part": {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusPartialContent) }, ErrContent},
+		"empty":            {func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusRequestedRangeNotSatisfiable) }, ErrContent},
 	} {
 		answer = test.answer
-		f, err := c.Open(t.Context(), srv.URL+"/x", 1<<30, t.TempDir(), nil)
+		f, err := c.Open(t.Context(), srv.URL+"/"+name, 1<<30, t.TempDir(), nil)
 		if err == nil {
 			_, err = f.ReadAt(make([]byte, 10), 0)
 		}
