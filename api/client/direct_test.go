@@ -143,7 +143,9 @@ func TestHostileNode(t *testing.T) {
 			g.links.Ranges = g.links.Ranges[:1]
 		}, ranged.ErrOrigin},
 		"a user": {func(g *region) { g.links.Origin = "https://x@" + elsewhere.URL[7:] }, ranged.ErrOrigin},
-		"metadata": {func(g *region) { g.links.Origin, g.links.Insecure, g.links.CA = "http://169.254.169.254", true, "" },
+		"no store's address": {func(g *region) {
+			g.links.Origin, g.links.Insecure, g.links.CA = strings.Replace(elsewhere.URL, "127.0.0.1", "0.0.0.0", 1), true, ""
+		},
 			ranged.ErrOrigin},
 		"a range without end":  {func(g *region) { g.links.Ranges[0].Length = 1 << 40 }, errLinks},
 		"a negative range":     {func(g *region) { g.links.Ranges[0].Offset = -1 }, errLinks},

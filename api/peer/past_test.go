@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -236,7 +237,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 		}, left: 2},
 		"is not there":     {origin: "https://127.0.0.1:1", left: 4},
 		"is in the clear":  {origin: "http://127.0.0.1:1", left: 4},
-		"is this machine":  {origin: "https://169.254.169.254", left: 4},
+		"is this machine":  {origin: "https://0.0.0.0:PORT", left: 4},
 		"is not an origin": {origin: "https://user@127.0.0.1/path", left: 4},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -245,7 +246,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 				s.store = func(w http.ResponseWriter, r *http.Request) { c.store(s, w, r) }
 			}
 			if c.origin != "" {
-				s.origin = c.origin
+				s.origin = strings.Replace(c.origin, ":PORT", s.origin[strings.LastIndex(s.origin, ":"):], 1)
 			}
 			came, err := s.fetch(t.Context(), nil)
 			s.want(t, came, err, 1, []int{5, c.left}, []bool{true, false})

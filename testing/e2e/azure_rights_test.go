@@ -289,7 +289,7 @@ func TestApplications(t *testing.T) {
 
 	t.Run("links that lead nowhere", func(t *testing.T) {
 		for i, test := range []struct{ link, reason string }{
-			{packages.URL + "/none", "SourceMissing"}, {"https://169.254.169.254/latest/meta-data", "SourceForbidden"}, {"http://127.0.0.1:1/x", "SourceForbidden"},
+			{packages.URL + "/none", "SourceMissing"}, {strings.Replace(packages.URL, "127.0.0.1", "localhost", 1) + "/x", "SourceForbidden"}, {"http://127.0.0.1:1/x", "SourceForbidden"},
 		} {
 			a := a.on(t)
 			at := fmt.Sprintf("%s/applications/agent/versions/3.0.%d", gal, i)
