@@ -30,12 +30,12 @@ func (c *claims) claim(off, n, visible int64) error {
 	end := min(off+n, c.fileSize)
 	for i := (off + c.unit - 1) / c.unit; i < end/c.unit; i++ {
 		if c.owned[i>>6]&(1<<(i&63)) != 0 {
-			return refuse(ErrInconsistent, "offset %d: is in use for something else too", i*c.unit)
+			return refuse(ErrInconsistent, "offset %d: is used twice", i*c.unit)
 		}
 		c.owned[i>>6] |= 1 << (i & 63)
 	}
 	if c.total += end - off; c.total > c.fileSize {
-		return refuse(ErrInconsistent, "offset %d: overlaps with others: they claim more than the file's %d bytes", off, c.fileSize)
+		return refuse(ErrInconsistent, "offset %d: overlapping blocks need more than the file's %d bytes", off, c.fileSize)
 	}
 	return nil
 }

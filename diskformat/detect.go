@@ -24,8 +24,7 @@ func signatures() []signature {
 		{VHDX, 0, vhdxFileMagic},
 		{VMDK, 0, vmdkMagic},
 		{VMDK, 0, vmdkESXMagic},
-		{VMDK, 0, vmdkDescriptorMagic},
-		{"vdi", 0x40, "\x7f\x10\xda\xbe"},
+		{VDI, 0x40, vdiMagic},
 		{"qed", 0, "QED\x00"},
 		{"parallels", 0, "WithoutFreeSpace"},
 		{"parallels", 0, "WithouFreSpacExt"},
@@ -35,32 +34,32 @@ func signatures() []signature {
 
 // detect finds the format by signature and holds it against the declared one.
 func detect(r Source, declared Format) (Format, error) {
-	if declared != Auto && !readable(declared) {
+	if declared != Auto && !declared.Readable() {
 		return "", fmt.Errorf("%w: declared %q: must be %s", ErrFormat, string(declared), formatNames)
 	}
-	found, err := signed(r)
+	found, err := Detect(r)
 	if err != nil {
 		return "", err
 	}
 	switch {
 	case declared != Auto && declared != found:
 		return "", fmt.Errorf("%w: declared %s, detected %s", ErrFormat, declared, found)
-	case readable(found):
+	case found.Readable():
 		return found, nil
 	}
 	return "", fmt.Errorf("%w: detected %s: must be %s", ErrFormat, found, formatNames)
 }
 
-const formatNames = "raw, qcow2, vhd, vhdx or vmdk"
+const formatNames = "raw, qcow2, vhd, vhdx, vmdk or vdi"
 
-// readable says whether Open reads a format.
-func readable(f Format) bool {
-	return f == Raw || f == QCOW2 || f == VHD || f == VHDX || f == VMDK
+// Readable reports whether Open reads the format.
+func (f Format) Readable() bool {
+	return f == Raw || f == QCOW2 || f == VHD || f == VHDX || f == VMDK || f == VDI
 }
 
-// signed returns the format whose signature the file carries; one at the begin goes before one at
-// the end. A file without any is raw.
-func signed(r Source) (Format, error) {
+// Detect returns the format whose signature the file carries, which need not be Readable. A signature
+// at the start takes precedence over one at the end. A file without any is raw.
+func Detect(r Source) (Format, error) {
 	head := make([]byte, min(SectorSize, r.Size()))
 	if err := readFull(r, head, 0); err != nil {
 		return "", err
@@ -73,6 +72,9 @@ func signed(r Source) (Format, error) {
 		if s.offset >= 0 && bytes.HasPrefix(head[min(s.offset, int64(len(head))):], []byte(s.magic)) {
 			return s.format, nil
 		}
+	}
+	if IsVMDKDescriptor(head) {
+		return VMDK, nil
 	}
 	for _, s := range signatures() {
 		if s.offset < 0 && len(tail) == SectorSize && strings.HasPrefix(string(tail), s.magic) {

@@ -35,6 +35,7 @@ const (
 	VHD   Format = "vhd"
 	VHDX  Format = "vhdx"
 	VMDK  Format = "vmdk"
+	VDI   Format = "vdi"
 )
 
 // The reasons for refusing an image. Errors of Open and ReadAt wrap one of these or an I/O error.
@@ -42,10 +43,10 @@ var (
 	ErrEmpty        = errors.New("image is empty")
 	ErrNotRegular   = errors.New("image is not a regular file or block device")
 	ErrUnaligned    = errors.New("disk size is not a multiple of 512 bytes")
-	ErrFormat       = errors.New("image format")             // declared and detected format differ, or unknown
-	ErrTruncated    = errors.New("image is truncated")       // bytes that the image points to are missing
-	ErrInconsistent = errors.New("image is inconsistent")    // header or table fields that contradict each other
-	ErrExternal     = errors.New("image names another file") // backing file, data file, parent
+	ErrFormat       = errors.New("image format")                  // declared and detected format differ, or unknown
+	ErrTruncated    = errors.New("image is truncated")            // bytes that the image points to are missing
+	ErrInconsistent = errors.New("image is inconsistent")         // header or table fields that contradict each other
+	ErrExternal     = errors.New("image depends on another file") // backing file, data file, parent
 	ErrEncrypted    = errors.New("image is encrypted")
 	ErrUnsupported  = errors.New("image uses an unsupported feature")
 	ErrTooLarge     = errors.New("disk is too large")

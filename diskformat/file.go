@@ -53,7 +53,7 @@ func newFile(f *os.File) (*file, error) {
 	}
 	size, err := f.Seek(0, io.SeekEnd) // a block device's Stat gives no length
 	if err != nil {
-		return nil, fmt.Errorf("find length: %w", err)
+		return nil, fmt.Errorf("get file size: %w", err)
 	}
 	if size == 0 {
 		return nil, ErrEmpty

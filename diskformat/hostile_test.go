@@ -105,7 +105,6 @@ func TestQCOW2Header(t *testing.T) {
 		{"refcount on the L1 table", func(b image) image { return b.u64(48, tinyL1) }, ErrInconsistent, "refcount_table_offset"},
 		{"refcount clusters 0", func(b image) image { return b.u32(56, 0) }, ErrInconsistent, "refcount_table_clusters 0"},
 		{"refcount clusters huge", func(b image) image { return b.u32(56, 1<<32-1) }, ErrInconsistent, "refcount_table_clusters"},
-		{"snapshots", func(b image) image { return b.u32(60, 2) }, ErrUnsupported, "nb_snapshots 2"},
 		{"refcount_order", func(b image) image { return b.u32(96, 7) }, ErrInconsistent, "refcount_order 7"},
 		{"header_length small", func(b image) image { return b.u32(100, 96) }, ErrInconsistent, "header_length 96"},
 		{"header_length odd", func(b image) image { return b.u32(100, 107) }, ErrInconsistent, "header_length 107"},
@@ -115,7 +114,6 @@ func TestQCOW2Header(t *testing.T) {
 
 func TestQCOW2Features(t *testing.T) {
 	runHostile(t, func() image { return tinyQCOW2(t, compressedZstd) }, []hostile{
-		{"dirty", func(b image) image { return b.u64(72, 1|8) }, ErrInconsistent, "bit 0 (dirty)"},
 		{"corrupt", func(b image) image { return b.u64(72, 2|8) }, ErrInconsistent, "bit 1 (corrupt)"},
 		{"data file", func(b image) image { return b.u64(72, 4|8) }, ErrExternal, "bit 2 (external data file)"},
 		{"raw data file", func(b image) image { return b.u64(88, 2) }, ErrExternal, "bit 1 (raw external data)"},
@@ -150,11 +148,11 @@ func TestQCOW2Tables(t *testing.T) {
 		{"L1 high bits", func(b image) image { return b.u64(tinyL1, 1<<60|tinyL2) }, ErrInconsistent, "reserved bits"},
 		{"L2 beyond", func(b image) image { return b.u64(tinyL1, 1<<50) }, ErrTruncated, "L2 table at"},
 		{"L2 cut", func(b image) image { return b.u64(tinyL1, 0xa00).cut(100) }, ErrTruncated, "L2 table at 2560"},
-		{"L2 on the header", func(b image) image { return b.u64(tinyL1, 0).u64(tinyL2, 0).u64(tinyL1, tinyL1) }, ErrInconsistent, "offset 512: cluster is in use"},
-		{"two L1 entries, one L2", func(b image) image { return b.u64(24, 100*512).u32(36, 2).u64(tinyL1+8, tinyL2) }, ErrInconsistent, "entry 1: offset 1024: cluster is in use"},
-		{"cluster twice", func(b image) image { return second(b, entryCopied|tinyData) }, ErrInconsistent, "guest cluster 3: offset 2048: cluster is in use"},
-		{"cluster on L2", func(b image) image { return second(b, entryCopied|tinyL2) }, ErrInconsistent, "in use"},
-		{"cluster on refcounts", func(b image) image { return second(b, entryCopied|tinyRef) }, ErrInconsistent, "in use"},
+		{"L2 on the header", func(b image) image { return b.u64(tinyL1, 0).u64(tinyL2, 0).u64(tinyL1, tinyL1) }, ErrInconsistent, "offset 512: cluster is used twice"},
+		{"two L1 entries, one L2", func(b image) image { return b.u64(24, 100*512).u32(36, 2).u64(tinyL1+8, tinyL2) }, ErrInconsistent, "entry 1: offset 1024: cluster is used twice"},
+		{"cluster twice", func(b image) image { return second(b, entryCopied|tinyData) }, ErrInconsistent, "guest cluster 3: offset 2048: cluster is used twice"},
+		{"cluster on L2", func(b image) image { return second(b, entryCopied|tinyL2) }, ErrInconsistent, "used twice"},
+		{"cluster on refcounts", func(b image) image { return second(b, entryCopied|tinyRef) }, ErrInconsistent, "used twice"},
 		{"cluster beyond", func(b image) image { return second(b, entryCopied|1<<40) }, ErrTruncated, "guest cluster 3: offset 1099511627776"},
 		{"cluster cut", func(b image) image { return second(b, entryCopied|0xc00).extend(100) }, ErrTruncated, "512 bytes end beyond"},
 		{"reserved bits", func(b image) image { return second(b, tinyData|1<<3) }, ErrInconsistent, "reserved bits 0x8"},

@@ -33,6 +33,8 @@ const (
 	OutputQCOW2      Output = "qcow2"
 	OutputVHD        Output = "vhd" // fixed, as Azure takes it
 	OutputVHDDynamic Output = "vhd-dynamic"
+	OutputVHDX       Output = "vhdx"
+	OutputVMDK       Output = "vmdk" // stream-optimized; written by PackVMDK, it has no Layout
 )
 
 // NewLayout makes the layout of a disk of size bytes; nil is the layout of a raw disk. id and made are
@@ -47,8 +49,10 @@ func NewLayout(o Output, size int64, id [16]byte, made time.Time) (Layout, error
 		return newFixedLayout(size, id, made)
 	case OutputVHDDynamic:
 		return newVHDLayout(size, id, made)
+	case OutputVHDX:
+		return newVHDXLayout(size, id)
 	}
-	return nil, fmt.Errorf("%w: output %q: must be raw, qcow2, vhd or vhd-dynamic", ErrFormat, string(o))
+	return nil, fmt.Errorf("%w: output %q: must be raw, qcow2, vhd, vhd-dynamic or vhdx", ErrFormat, string(o))
 }
 
 // fixedLayout is a raw disk with a footer behind it.

@@ -76,7 +76,7 @@ func sparseDisk(rnd *rand.Rand, size int64) (disk []byte, data [][2]int64) {
 // TestLayouts holds what is written against qemu-img and against our own readers.
 func TestLayouts(t *testing.T) {
 	rnd, dir := seeded.Rand(t), t.TempDir()
-	for _, o := range []Output{OutputQCOW2, OutputVHD, OutputVHDDynamic} {
+	for _, o := range []Output{OutputQCOW2, OutputVHD, OutputVHDDynamic, OutputVHDX} {
 		for _, size := range []int64{512, 64 << 10, 9<<20 + 5*512, 40 << 20} {
 			t.Run(fmt.Sprint(o, size), func(t *testing.T) {
 				disk, data := sparseDisk(rnd, size)
@@ -101,6 +101,10 @@ func TestLayouts(t *testing.T) {
 func checkWritten(t testing.TB, o Output, raw, image string) {
 	t.Helper()
 	format := "vpc"
+	if o == OutputVHDX {
+		format = "vhdx"
+		qemuImg(t, "check", "-f", format, image)
+	}
 	if strings.HasPrefix(string(o), "qcow2") {
 		format = "qcow2"
 		if out := qemuImg(t, "check", "-f", "qcow2", image); !bytes.Contains(out, []byte("No errors were found")) {
@@ -118,7 +122,7 @@ func TestLargeLayouts(t *testing.T) {
 	for _, test := range []struct {
 		o    Output
 		size int64
-	}{{OutputQCOW2, 32 << 40}, {OutputVHDDynamic, vhdWriteMax}} {
+	}{{OutputQCOW2, 32 << 40}, {OutputVHDDynamic, vhdWriteMax}, {OutputVHDX, 2 << 40}} {
 		l, err := NewLayout(test.o, test.size, [16]byte{1}, layoutMade)
 		if err != nil {
 			t.Fatal(err)
@@ -149,7 +153,7 @@ func TestLargeLayouts(t *testing.T) {
 		if err == nil {
 			err = f.Truncate(size)
 		}
-		if err != nil || size > 16<<20 {
+		if err != nil || size > 24<<20 {
 			t.Fatalf("%s: %d bytes, %v", test.o, size, err)
 		}
 		if test.o == OutputQCOW2 {

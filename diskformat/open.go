@@ -21,6 +21,13 @@ type Options struct {
 	Zstd Decompressor
 }
 
+func (o Options) withDefaults() Options {
+	if o.MaxSize == 0 {
+		o.MaxSize = DefaultMaxSize
+	}
+	return o
+}
+
 // Decompressor unpacks one whole compressed frame at a time, for many goroutines at once.
 type Decompressor interface {
 	// Decompress appends the plain bytes of src to dst within dst's spare capacity and returns
@@ -66,9 +73,7 @@ func FromFile(f *os.File, o Options) (Disk, error) {
 
 // New is Open for bytes that are no file. Close of the Disk leaves r open.
 func New(r Source, o Options) (Disk, error) {
-	if o.MaxSize == 0 {
-		o.MaxSize = DefaultMaxSize
-	}
+	o = o.withDefaults()
 	if r.Size() <= 0 {
 		return nil, ErrEmpty
 	}
@@ -85,6 +90,8 @@ func New(r Source, o Options) (Disk, error) {
 		return openVHDX(r, o)
 	case VMDK:
 		return openVMDK(r, o)
+	case VDI:
+		return openVDI(r, o)
 	default:
 		return openRaw(r, o)
 	}
@@ -116,7 +123,7 @@ func readFull(src Source, p []byte, off int64) error {
 	case n == len(p):
 		return nil
 	case err == io.EOF || err == io.ErrUnexpectedEOF:
-		return refuse(ErrTruncated, "file offset %d: %d of %d bytes are there", off, n, len(p))
+		return refuse(ErrTruncated, "file offset %d: %d of %d bytes could be read", off, n, len(p))
 	case err == nil:
 		return fmt.Errorf("read image at %d: %w", off, io.ErrNoProgress)
 	default:

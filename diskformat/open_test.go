@@ -83,7 +83,6 @@ func TestDeclaredFormat(t *testing.T) {
 		{"vhdx as vhd", tinyVHDX(), VHD, ""},
 		{"vmdk", tinyVMDK(), VMDK, VMDK},
 		{"vmdk found", streamVMDK(t, tinyVMDKWant()), Auto, VMDK},
-		{"vdi declared", raw(0x40, "\x7f\x10\xda\xbe"), "vdi", ""},
 		{"vmdk as raw", raw(0, "KDMV"), Raw, ""},
 		{"vmdk text as raw", raw(0, "# Disk DescriptorFile\n"), Raw, ""},
 		{"vdi as raw", raw(0x40, "\x7f\x10\xda\xbe"), Raw, ""},

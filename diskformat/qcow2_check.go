@@ -6,7 +6,7 @@ import (
 )
 
 // check walks all tables once, so that an image that lies is refused before its first byte is
-// used. Without internal snapshots every cluster of the file has one owner; a second one is an
+// used. Snapshot tables are ignored. In the active tables every cluster has one owner; a second one is an
 // inconsistency, and what makes a small file of a large disk (all entries of a table point to the
 // same place). Its reads are bounded by the file, for no table is walked twice.
 func (q *qcow2) check() error {
@@ -57,7 +57,7 @@ func (c *qcow2Claims) claim(off, n int64) error {
 	first := off >> c.q.clusterBits
 	for i := first; i <= (off+n-1)>>c.q.clusterBits && i>>6 < int64(len(c.owned)); i++ {
 		if c.owned[i>>6]&(1<<(i&63)) != 0 {
-			return refuse(ErrInconsistent, "offset %d: cluster is in use for something else too", i<<c.q.clusterBits)
+			return refuse(ErrInconsistent, "offset %d: cluster is used twice", i<<c.q.clusterBits)
 		}
 		c.owned[i>>6] |= 1 << (i & 63)
 	}
@@ -117,10 +117,10 @@ func (c *qcow2Claims) checkPacked(cl cluster) error {
 		return refuse(ErrTruncated, "offset %d: %d compressed bytes end beyond the file's %d", cl.host, cl.stored, size)
 	}
 	if first := cl.host >> c.q.clusterBits; c.owned[first>>6]&(1<<(first&63)) != 0 {
-		return refuse(ErrInconsistent, "offset %d: cluster of compressed bytes is in use for something else too", cl.host)
+		return refuse(ErrInconsistent, "offset %d: cluster of compressed bytes is used twice", cl.host)
 	}
 	if c.packed += max(cl.stored-SectorSize+1, 1); c.packed > size {
-		return refuse(ErrInconsistent, "offset %d: compressed clusters overlap: they claim more than the file's %d bytes", cl.host, size)
+		return refuse(ErrInconsistent, "offset %d: compressed clusters overlap: they need more than the file's %d bytes", cl.host, size)
 	}
 	return nil
 }

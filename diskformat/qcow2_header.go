@@ -160,10 +160,9 @@ func checkIncompatible(features uint64, names map[int]string) error {
 		return refuse(ErrExternal, "incompatible_features: bit 2 (external data file)")
 	case features&qcow2Corrupt != 0:
 		return refuse(ErrInconsistent, "incompatible_features: bit 1 (corrupt): repair the image with qemu-img check -r all")
-	case features&qcow2Dirty != 0:
-		return refuse(ErrInconsistent, "incompatible_features: bit 0 (dirty): image was not closed; repair it with qemu-img check -r leaks")
 	}
-	unknown := features &^ (qcow2Compression | qcow2ExtendedL2)
+	// The dirty bit only says that lazy refcounts are stale, and reading does not use refcounts.
+	unknown := features &^ (qcow2Dirty | qcow2Compression | qcow2ExtendedL2)
 	if unknown == 0 {
 		return nil
 	}
@@ -201,16 +200,13 @@ func (h *qcow2Header) readCompression(features uint64, head []byte, o Options) e
 	return nil
 }
 
-// checkForeign refuses what names another file, is encrypted or has more than one state.
+// checkForeign refuses an image that has a backing file or is encrypted.
 func checkForeign(b []byte) error {
 	if off, n := be64(b, 8), be32(b, 16); off != 0 {
 		return refuse(ErrExternal, "backing_file_offset %d, backing_file_size %d: must be 0: flatten the image with qemu-img convert", off, n)
 	}
 	if m := be32(b, 32); m != 0 {
 		return refuse(ErrEncrypted, "crypt_method %d: must be 0", m)
-	}
-	if n := be32(b, 60); n != 0 {
-		return refuse(ErrUnsupported, "nb_snapshots %d: must be 0: flatten the image with qemu-img convert", n)
 	}
 	return nil
 }

@@ -1,13 +1,10 @@
 package diskformat
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // Compressor packs bytes for many goroutines at once.
@@ -17,9 +14,6 @@ type Compressor interface {
 	Compress(dst, src []byte) ([]byte, bool)
 }
 
-// packBatch is how many guest bytes are read and packed as one piece of work.
-const packBatch = 16 * writeCluster
-
 // PackQCOW2 writes a disk as a qcow2 with zstd clusters (compression type 1, which QEMU reads since
 // 5.1) into an empty file and returns its length. Clusters of zeros are left out, and those that do not
 // shrink are stored as they are. So many workers compress; memory is about 4 MiB for each. It ends soon
@@ -28,109 +22,18 @@ func PackQCOW2(ctx context.Context, w io.WriterAt, disk Disk, c Compressor, work
 	if err := checkSize("qcow2: size", disk.Size(), Options{MaxSize: DefaultMaxSize}); err != nil {
 		return 0, err
 	}
-	g, ctx := errgroup.WithContext(ctx)
-	work, ordered := make(chan *packedBatch), make(chan *packedBatch, 2*workers)
-	g.Go(func() error {
-		defer close(work)
-		defer close(ordered)
-		return readBatches(ctx, disk, work, ordered)
-	})
-	for range workers {
-		g.Go(func() error {
-			for b := range work {
-				b.err = b.pack(disk, c)
-				close(b.done)
-			}
-			return nil
-		})
-	}
-	var size int64
-	g.Go(func() (err error) {
-		size, err = writeBatches(ctx, w, disk.Size(), ordered)
-		return err
-	})
-	return size, g.Wait()
-}
-
-// packedBatch is some guest bytes of a disk on their way into a file.
-type packedBatch struct {
-	at, n    int64
-	clusters [][]byte // nil for zeros
-	packed   []bool   // by cluster; else it is as it is
-	err      error
-	done     chan struct{} // closed when the above is there
-}
-
-// readBatches cuts what may hold data into batches, in the disk's order, to workers and to the writer.
-func readBatches(ctx context.Context, disk Disk, work, ordered chan<- *packedBatch) error {
-	for at := int64(0); at < disk.Size(); {
-		start, end, err := disk.NextData(at)
-		if err != nil {
-			return err
-		}
-		start = max(at, start&^(writeCluster-1))
-		if at = min(roundUp(end, writeCluster), start+packBatch, disk.Size()); start >= at {
-			return nil
-		}
-		b := &packedBatch{at: start, n: at - start, done: make(chan struct{})}
-		for _, to := range []chan<- *packedBatch{ordered, work} {
-			select {
-			case to <- b:
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}
-	}
-	return nil
-}
-
-// pack reads the batch and compresses its clusters.
-func (b *packedBatch) pack(disk Disk, c Compressor) error {
-	plain := make([]byte, roundUp(b.n, writeCluster))
-	if _, err := disk.ReadAt(plain[:b.n], b.at); err != nil && err != io.EOF {
-		return err
-	}
-	zero := make([]byte, writeCluster)
-	for len(plain) > 0 {
-		var cluster []byte
-		packed := false
-		if plain := plain[:writeCluster]; !bytes.Equal(plain, zero) {
-			if cluster, packed = c.Compress(nil, plain); !packed || len(cluster) >= writeCluster {
-				cluster, packed = plain, false
-			}
-		}
-		b.clusters, b.packed = append(b.clusters, cluster), append(b.packed, packed)
-		plain = plain[writeCluster:]
-	}
-	return nil
-}
-
-// writeBatches writes the file from batches in the disk's order.
-func writeBatches(ctx context.Context, w io.WriterAt, size int64, ordered <-chan *packedBatch) (int64, error) {
-	p, err := newQCOW2Packer(w, size)
+	p, err := newQCOW2Packer(w, disk.Size())
 	if err != nil {
 		return 0, err
 	}
-	for b := range ordered {
-		select {
-		case <-b.done:
-		case <-ctx.Done():
-			return 0, ctx.Err()
+	compress := func(plain []byte) ([]byte, bool) {
+		if b, ok := c.Compress(nil, plain); ok && len(b) < writeCluster {
+			return b, true
 		}
-		if b.err != nil {
-			return 0, b.err
-		}
-		for i, cluster := range b.clusters {
-			if cluster == nil {
-				continue
-			}
-			if err := p.add(b.at>>writeBits+int64(i), cluster, b.packed[i]); err != nil {
-				return 0, fmt.Errorf("write qcow2: %w", err)
-			}
-		}
+		return plain, false
 	}
-	if err := ctx.Err(); err != nil {
-		return 0, err
+	if err := packClusters(ctx, disk, workers, compress, p.add); err != nil {
+		return 0, fmt.Errorf("write qcow2: %w", err)
 	}
 	return p.finish()
 }

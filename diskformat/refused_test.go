@@ -34,7 +34,6 @@ func TestQemuImgRefused(t *testing.T) {
 		{"split vmdk", []string{"create", "-f", "vmdk", "-o", "subformat=twoGbMaxExtentSparse", image, "1M"}, ErrExternal},
 		{"split flat vmdk", []string{"create", "-f", "vmdk", "-o", "subformat=twoGbMaxExtentFlat", image, "1M"}, ErrExternal},
 		{"vmdk with a parent", []string{"create", "-f", "vmdk", "-b", vmdk, "-F", "vmdk", image}, ErrExternal},
-		{"vdi", []string{"create", "-f", "vdi", image, "1M"}, ErrFormat},
 		{"qed", []string{"create", "-f", "qed", image, "1M"}, ErrFormat},
 		{"parallels", []string{"create", "-f", "parallels", image, "1M"}, ErrFormat},
 	} {
@@ -50,16 +49,6 @@ func TestQemuImgRefused(t *testing.T) {
 				}
 			}
 		})
-	}
-	qemuImg(t, "snapshot", "-c", "one", base)
-	if _, err := Open(base, Options{}); !errors.Is(err, ErrUnsupported) {
-		t.Errorf("snapshot: got %v, want %v", err, ErrUnsupported)
-	}
-	qemuImg(t, "snapshot", "-d", "one", base)
-	if d, err := Open(base, Options{}); err != nil {
-		t.Errorf("deleted snapshot: %v", err)
-	} else {
-		d.Close()
 	}
 }
 
@@ -83,13 +72,13 @@ func TestCutImages(t *testing.T) {
 	dir, rnd := t.TempDir(), seeded.Rand(t)
 	raw, image := filepath.Join(dir, "disk.raw"), filepath.Join(dir, "image")
 	want := writeRaw(t, rnd, raw, 4<<20)
-	for _, args := range []string{"-O qcow2", "-O qcow2 -c", "-O qcow2 -o extended_l2=on", "-O vpc -o force_size=on", "-O vpc -o subformat=fixed,force_size=on", "-O vhdx -o block_size=1M", "-O vmdk", "-O vmdk -o subformat=streamOptimized"} {
+	for _, args := range []string{"-O qcow2", "-O qcow2 -c", "-O qcow2 -o extended_l2=on", "-O vpc -o force_size=on", "-O vpc -o subformat=fixed,force_size=on", "-O vhdx -o block_size=1M", "-O vdi", "-O vmdk", "-O vmdk -o subformat=streamOptimized"} {
 		qemuImg(t, append(append([]string{"convert", "-f", "raw"}, strings.Fields(args)...), raw, image)...)
 		whole, err := os.ReadFile(image)
 		if err != nil {
 			t.Fatal(err)
 		}
-		format := map[string]Format{"qcow2": QCOW2, "vpc": VHD, "vhdx": VHDX, "vmdk": VMDK}[strings.Fields(args)[1]]
+		format := map[string]Format{"qcow2": QCOW2, "vpc": VHD, "vhdx": VHDX, "vmdk": VMDK, "vdi": VDI}[strings.Fields(args)[1]]
 		for range 100 {
 			n := 1 + rnd.IntN(len(whole)-1)
 			d, err := New(bytes.NewReader(whole[:n]), Options{Format: format})

@@ -61,7 +61,7 @@ func currentVHDXHeader(src Source) (vhdxHeader, error) {
 	case failed[1] != nil || failed[0] == nil && a > b:
 		return decodeVHDXHeader(raw[0])
 	case failed[0] == nil && a == b && !bytes.Equal(raw[0], raw[1]):
-		return vhdxHeader{}, refuse(ErrInconsistent, "sequence_number %d: two headers that differ have it", a)
+		return vhdxHeader{}, refuse(ErrInconsistent, "sequence_number %d: is the same in two different headers", a)
 	default:
 		return decodeVHDXHeader(raw[1])
 	}
@@ -90,7 +90,7 @@ func (h vhdxHeader) checkLog(src Source) error {
 		return nil
 	}
 	if h.log.length > vhdxMaxLog {
-		return refuse(ErrUnsupported, "length %d: must be at most %d where it has a name: attach the disk once, or convert it with qemu-img", h.log.length, vhdxMaxLog)
+		return refuse(ErrUnsupported, "length %d: must be at most %d for an active log: attach the disk once, or convert it with qemu-img", h.log.length, vhdxMaxLog)
 	}
 	if h.log.offset > src.Size()-h.log.length {
 		return refuse(ErrTruncated, "log offset %d: %d bytes end beyond the file's %d", h.log.offset, h.log.length, src.Size())

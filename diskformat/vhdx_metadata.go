@@ -52,7 +52,7 @@ func readVHDXMetadata(src Source, region vhdxRegion, o Options) (vhdxParameters,
 	}
 	for id := range vhdxLengths {
 		if items[id] == nil {
-			return vhdxParameters{}, refuse(ErrInconsistent, "item %x: must be there", id)
+			return vhdxParameters{}, refuse(ErrInconsistent, "item %x: is missing", id)
 		}
 	}
 	return decodeVHDXParameters(items, o)
@@ -67,7 +67,7 @@ func readVHDXItem(src Source, region vhdxRegion, e []byte, items map[vhdxGUID][]
 	want, known := vhdxLengths[id]
 	switch {
 	case id == vhdxParentLocator && !user:
-		return refuse(ErrExternal, "item %s (parent locator): must not be there: merge the disk into its parent", name)
+		return refuse(ErrExternal, "item %s (parent locator): is not allowed: merge the disk into its parent", name)
 	case (!known || user) && required:
 		return refuse(ErrUnsupported, "item %s: is required and unknown", name)
 	case !known || user:

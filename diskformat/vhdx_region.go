@@ -100,7 +100,7 @@ func decodeVHDXRegions(b []byte) (vhdxRegions, error) {
 		*place = r
 	}
 	if out.bat == (vhdxRegion{}) || out.metadata == (vhdxRegion{}) {
-		return out, refuse(ErrInconsistent, "regions of block allocation table and metadata: must be there")
+		return out, refuse(ErrInconsistent, "the block allocation table or metadata region is missing")
 	}
 	return out, nil
 }

@@ -96,7 +96,7 @@ func TestVHDXHeader(t *testing.T) {
 		{"log length", func(b image) image { return both(b, 68, 1000) }, ErrInconsistent, "log length 1000"},
 		{"log length huge", func(b image) image { return both(b, 68, 0xfff00000) }, ErrTruncated, "4293918720 bytes end beyond"},
 		{"named log huge", func(b image) image { return both(both(b, 68, 0xfff00000), 48, 1) }, ErrUnsupported, "vhdx log: length 4293918720: must be at most"},
-		{"log on the metadata", func(b image) image { return both64(b, 72, tinyMetadata) }, ErrInconsistent, "in use for something else"},
+		{"log on the metadata", func(b image) image { return both64(b, 72, tinyMetadata) }, ErrInconsistent, "used twice"},
 		{"log with an entry", func(b image) image {
 			b = both(b, 48, 7).put(tinyLog+8192, "loge").l32(tinyLog+8192+24, 1).l32(tinyLog+8192+32, 7)
 			return b
@@ -153,17 +153,17 @@ func TestVHDXTables(t *testing.T) {
 		{"regions' checksums", func(b image) image { return b.u8(tinyRegions1+9, 1).u8(tinyRegions2+9, 1) }, ErrInconsistent, "vhdx region table: checksum"},
 		{"regions differ", func(b image) image { return b.u8(tinyRegions1+100, 1).sums() }, ErrInconsistent, "two copies"},
 		{"region count", func(b image) image { return regions(b, 8, 2048) }, ErrInconsistent, "entry_count 2048"},
-		{"one region", func(b image) image { return regions(b, 8, 1) }, ErrInconsistent, "must be there"},
+		{"one region", func(b image) image { return regions(b, 8, 1) }, ErrInconsistent, "is missing"},
 		{"region twice", func(b image) image { return regions(regions(b, 48, le64(vhdxBAT[:], 0)), 56, le64(vhdxBAT[:], 8)) }, ErrInconsistent, "must occur once"},
 		{"unknown region", func(b image) image { return b.other(true) }, ErrUnsupported, "is required and unknown"},
 		{"region at 0", func(b image) image { return regions(b, 32, 0) }, ErrInconsistent, "offset 0"},
 		{"region beyond", func(b image) image { return regions(b, 32, 1<<62) }, ErrTruncated, "4611686018427387904"},
 		{"region negative", func(b image) image { return regions(b, 32, 1<<63) }, ErrInconsistent, "offset 9223372036854775808"},
 		{"region length", func(b image) image { return regions(b, 40, 5) }, ErrInconsistent, "length 5"},
-		{"table on the metadata", func(b image) image { return regions(b, 32, tinyMetadata) }, ErrInconsistent, "offset 2097152: is in use"},
+		{"table on the metadata", func(b image) image { return regions(b, 32, tinyMetadata) }, ErrInconsistent, "offset 2097152: is used twice"},
 		{"metadata signature", func(b image) image { return b.u8(tinyMetadata, 0) }, ErrInconsistent, "vhdx metadata: signature"},
 		{"metadata count", func(b image) image { return b.l16(tinyMetadata+10, 2048) }, ErrInconsistent, "entry_count 2048"},
-		{"metadata missing", func(b image) image { return b.l16(tinyMetadata+10, 4) }, ErrInconsistent, "must be there"},
+		{"metadata missing", func(b image) image { return b.l16(tinyMetadata+10, 4) }, ErrInconsistent, "is missing"},
 		{"metadata twice", func(b image) image { return b.l16(tinyMetadata+10, 6).item(5, vhdxDiskSize, 8, 8) }, ErrInconsistent, "must occur once"},
 		{"unknown item", func(b image) image { return b.l16(tinyMetadata+10, 6).item(5, vhdxGUID{9}, 0, 4) }, ErrUnsupported, "is required and unknown"},
 		{"parent locator", func(b image) image {

@@ -10,13 +10,16 @@ const (
 	vmdkDescriptorMagic = "# Disk DescriptorFile"
 	vmdkMaxDescriptor   = 64 << 10
 	vmdkNoParent        = "ffffffff"
+	byteOrderMark       = "\ufeff"
 )
+
+var errLoneExtent = refuse(ErrExternal, "this is one extent of a split disk: use its descriptor, the small .vmdk file")
 
 // readDescriptor reads the text in the file that says what kind of disk it is. Nothing that it names is opened.
 func (h *vmdkHeader) readDescriptor(src Source) error {
 	switch {
 	case h.descriptorAt == 0 || h.descriptor == 0:
-		return inVMDK("header", refuse(ErrExternal, "descriptor_offset 0: file is one extent of a disk of several: convert it with qemu-img"))
+		return inVMDK("header: descriptor_offset 0", errLoneExtent)
 	case h.descriptor > vmdkMaxDescriptor:
 		return inVMDK("header", refuse(ErrInconsistent, "descriptor_size %d bytes: must be at most %d", h.descriptor, vmdkMaxDescriptor))
 	case h.descriptorAt > src.Size()-h.descriptor:
@@ -25,6 +28,9 @@ func (h *vmdkHeader) readDescriptor(src Source) error {
 	b := make([]byte, h.descriptor)
 	if err := readFull(src, b, h.descriptorAt); err != nil {
 		return inVMDK("descriptor", err)
+	}
+	if b[0] == 0 {
+		return inVMDK("descriptor", errLoneExtent)
 	}
 	text, err := parseVMDKText(b)
 	if err == nil {
@@ -46,7 +52,7 @@ func checkVMDKText(src Source) error {
 	if err != nil {
 		return inVMDK("descriptor", err)
 	}
-	return inVMDK("descriptor", refuse(ErrExternal, "createType %q: disk is in other files: convert it with qemu-img", text.fields["createtype"]))
+	return inVMDK("descriptor", refuse(ErrExternal, "createType %q: the data is in separate extent files: put them in one archive with this descriptor, or convert the disk with qemu-img", text.fields["createtype"]))
 }
 
 // vmdkText is the part of a descriptor that says where the disk is.
@@ -61,10 +67,7 @@ func parseVMDKText(b []byte) (vmdkText, error) {
 		b = b[:i]
 	}
 	t := vmdkText{fields: map[string]string{}}
-	if !bytes.HasPrefix(b, []byte(vmdkDescriptorMagic)) {
-		return t, refuse(ErrInconsistent, "first line %.40q: must be %q", b, vmdkDescriptorMagic)
-	}
-	for line := range strings.Lines(string(b)) {
+	for line := range strings.Lines(strings.TrimPrefix(string(b), byteOrderMark)) {
 		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
@@ -91,19 +94,30 @@ func isVMDKExtent(line string) bool {
 	return access == "RW" || access == "RDONLY" || access == "NOACCESS"
 }
 
-// check refuses every disk that is not in this one file.
-func (t vmdkText) check(h *vmdkHeader) error {
+// checkStandalone refuses unknown versions, encrypted disks and disks that have a parent.
+func (t vmdkText) checkStandalone() error {
 	if v := t.fields["version"]; v != "1" && v != "2" && v != "3" {
 		return refuse(ErrUnsupported, "version %.40q: must be 1 to 3", v)
-	}
-	if kind := t.fields["createtype"]; !strings.EqualFold(kind, "monolithicSparse") && !strings.EqualFold(kind, "streamOptimized") {
-		return refuse(ErrExternal, "createType %.40q: must be monolithicSparse or streamOptimized: convert the disk with qemu-img", kind)
 	}
 	if v := t.fields["parentcid"]; !strings.EqualFold(v, vmdkNoParent) {
 		return refuse(ErrExternal, "parentCID %.40q: must be %s: merge the disk into its parent", v, vmdkNoParent)
 	}
 	if v, ok := t.fields["parentfilenamehint"]; ok {
-		return refuse(ErrExternal, "parentFileNameHint %.60q: must not be there: merge the disk into its parent", v)
+		return refuse(ErrExternal, "parentFileNameHint %.60q: is not allowed: merge the disk into its parent", v)
+	}
+	if t.fields["encryption.keysafe"] != "" || t.fields["encryptionkeys"] != "" {
+		return refuse(ErrEncrypted, "decrypt the disk in VMware first")
+	}
+	return nil
+}
+
+// check refuses every disk that is not in this one file.
+func (t vmdkText) check(h *vmdkHeader) error {
+	if err := t.checkStandalone(); err != nil {
+		return err
+	}
+	if kind := t.fields["createtype"]; !strings.EqualFold(kind, "monolithicSparse") && !strings.EqualFold(kind, "streamOptimized") {
+		return refuse(ErrExternal, "createType %.40q: must be monolithicSparse or streamOptimized: convert the disk with qemu-img", kind)
 	}
 	if n := len(t.extents); n != 1 {
 		return refuse(ErrExternal, "%d extents: must be 1", n)
@@ -125,7 +139,7 @@ func checkVMDKExtent(line string, h *vmdkHeader) error {
 	case fields[2] != "SPARSE":
 		return refuse(ErrExternal, "extent %.80q: type must be SPARSE: convert the disk with qemu-img", line)
 	case strings.ContainsAny(name, `/\`):
-		return refuse(ErrExternal, "extent %.80q: name must be of this file, without / and \\", line)
+		return refuse(ErrExternal, "extent %.80q: name must not contain a directory", line)
 	}
 	sectors, err := strconv.ParseInt(fields[1], 10, 64)
 	if err != nil || sectors > h.size/SectorSize || h.size/SectorSize-sectors >= h.grainSize/SectorSize {

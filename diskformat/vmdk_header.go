@@ -42,7 +42,7 @@ func (h *vmdkHeader) tableCount() int64 {
 	return (h.size + covered - 1) / covered
 }
 
-// readVMDKHeader reads and checks the header, or the footer in its place, and the descriptor.
+// readVMDKHeader reads and checks the header, or the footer in its place.
 func readVMDKHeader(src Source, o Options) (*vmdkHeader, error) {
 	b := make([]byte, min(SectorSize, src.Size()))
 	if err := readFull(src, b, 0); err != nil {
@@ -65,7 +65,7 @@ func readVMDKHeader(src Source, o Options) (*vmdkHeader, error) {
 			return nil, inVMDK("footer", err)
 		}
 	}
-	return h, h.readDescriptor(src)
+	return h, nil
 }
 
 // decodeVMDKHeader decodes and checks a header or footer of SectorSize bytes.
@@ -78,9 +78,9 @@ func decodeVMDKHeader(b []byte, o Options) (*vmdkHeader, error) {
 	case b[72] != 0:
 		return nil, refuse(ErrInconsistent, "unclean_shutdown %d: must be 0: shut the machine down, or repair the disk", b[72])
 	case flags&vmdkNewlines != 0 && string(b[73:77]) != "\n \r\n":
-		return nil, refuse(ErrInconsistent, "newline characters %q: must be %q: file was copied as a text", b[73:77], "\n \r\n")
+		return nil, refuse(ErrInconsistent, "newline characters %q: must be %q: file was transferred in text mode", b[73:77], "\n \r\n")
 	case h.packed != (flags&vmdkMarkers != 0):
-		return nil, refuse(ErrUnsupported, "flags %#x: compressed grains and markers must go together", flags)
+		return nil, refuse(ErrUnsupported, "flags %#x: compressed grains and markers must be used together", flags)
 	case h.packed && le16(b, 77) != 1:
 		return nil, refuse(ErrUnsupported, "compress_algorithm %d: must be 1 (deflate)", le16(b, 77))
 	case !h.packed && le16(b, 77) != 0:
@@ -159,7 +159,7 @@ func (h *vmdkHeader) readFooter(src Source, o Options) (*vmdkHeader, error) {
 		return nil, err
 	}
 	if le64(b, 56) == vmdkAtEnd {
-		return nil, refuse(ErrInconsistent, "gd_offset: must be known in the footer")
+		return nil, refuse(ErrInconsistent, "gd_offset: must be set in the footer")
 	}
 	if f.size != h.size || f.grainSize != h.grainSize || f.packed != h.packed || f.descriptorAt != h.descriptorAt || f.descriptor != h.descriptor {
 		return nil, refuse(ErrInconsistent, "capacity %d, grain_size %d: must be the header's %d, %d, and so must flags and descriptor", f.size, f.grainSize, h.size, h.grainSize)

@@ -1,0 +1,115 @@
+package diskformat
+
+import (
+	"bytes"
+	"context"
+	"io"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// packBatch is how many guest bytes are read and packed as one piece of work.
+const packBatch = 16 * writeCluster
+
+// compressFunc returns what to store for a cluster, and whether that is compressed.
+type compressFunc func(plain []byte) (stored []byte, compressed bool)
+
+// storeFunc writes the result of a compressFunc for the guest cluster with that index.
+type storeFunc func(index int64, stored []byte, compressed bool) error
+
+// packClusters compresses the non-zero clusters of a disk in parallel and stores them in disk order.
+func packClusters(ctx context.Context, disk Disk, workers int, compress compressFunc, store storeFunc) error {
+	workers = max(workers, 1)
+	g, ctx := errgroup.WithContext(ctx)
+	work, ordered := make(chan *packedBatch), make(chan *packedBatch, 2*workers)
+	g.Go(func() error {
+		defer close(work)
+		defer close(ordered)
+		return readBatches(ctx, disk, work, ordered)
+	})
+	for range workers {
+		g.Go(func() error {
+			for b := range work {
+				b.err = b.pack(disk, compress)
+				close(b.done)
+			}
+			return nil
+		})
+	}
+	g.Go(func() error { return writeBatches(ctx, ordered, store) })
+	return g.Wait()
+}
+
+// packedBatch is some guest bytes of a disk on their way into a file.
+type packedBatch struct {
+	at, n    int64
+	clusters [][]byte // nil for zeros
+	packed   []bool   // by cluster; else it is as it is
+	err      error
+	done     chan struct{} // closed when the above is there
+}
+
+// readBatches cuts what may hold data into batches, in the disk's order, to workers and to the writer.
+func readBatches(ctx context.Context, disk Disk, work, ordered chan<- *packedBatch) error {
+	for at := int64(0); at < disk.Size(); {
+		start, end, err := disk.NextData(at)
+		if err != nil {
+			return err
+		}
+		start = max(at, start&^(writeCluster-1))
+		if at = min(roundUp(end, writeCluster), start+packBatch, disk.Size()); start >= at {
+			return nil
+		}
+		b := &packedBatch{at: start, n: at - start, done: make(chan struct{})}
+		for _, to := range []chan<- *packedBatch{ordered, work} {
+			select {
+			case to <- b:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+	}
+	return nil
+}
+
+// pack reads the batch and compresses its clusters.
+func (b *packedBatch) pack(disk Disk, compress compressFunc) error {
+	plain := make([]byte, roundUp(b.n, writeCluster))
+	if _, err := disk.ReadAt(plain[:b.n], b.at); err != nil && err != io.EOF {
+		return err
+	}
+	zero := make([]byte, writeCluster)
+	for len(plain) > 0 {
+		var cluster []byte
+		packed := false
+		if plain := plain[:writeCluster]; !bytes.Equal(plain, zero) {
+			cluster, packed = compress(plain)
+		}
+		b.clusters, b.packed = append(b.clusters, cluster), append(b.packed, packed)
+		plain = plain[writeCluster:]
+	}
+	return nil
+}
+
+// writeBatches writes the file from batches in the disk's order.
+func writeBatches(ctx context.Context, ordered <-chan *packedBatch, store storeFunc) error {
+	for b := range ordered {
+		select {
+		case <-b.done:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if b.err != nil {
+			return b.err
+		}
+		for i, cluster := range b.clusters {
+			if cluster == nil {
+				continue
+			}
+			if err := store(b.at>>writeBits+int64(i), cluster, b.packed[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}
