@@ -21,6 +21,8 @@ type fetcher struct {
 	plain []byte // room for the next one
 	runs  []run
 
+	memory []byte // if set, chunks are placed here instead of in the output
+
 	hasher chunk.Hasher
 }
 
@@ -108,7 +110,7 @@ func (f *fetcher) place(stored []byte, refs []chunk.Ref) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrVerification, err)
 	}
-	if cap(b) > cap(f.plain) && &b[0] != &stored[len(stored)-len(b)] {
+	if cap(b) > cap(f.plain) && (len(b) > len(stored) || &b[0] != &stored[len(stored)-len(b)]) {
 		f.plain = b // it has grown to what it needs, at most frame.MaxPlain, and is not the source's
 	}
 	came, err := f.check(b, refs)
@@ -172,6 +174,12 @@ func (f *fetcher) plan(r run) {
 
 // keep writes the runs of plain, which hold the chunks that came, all verified.
 func (f *fetcher) keep(plain []byte, came []chunk.ID) error {
+	if f.memory != nil {
+		for _, r := range f.runs {
+			f.fetched.Add(int64(copy(f.memory[r.at:], plain[r.lo:r.hi])))
+		}
+		return nil
+	}
 	for _, r := range f.runs {
 		if err := f.out.write(plain[r.lo:r.hi], r.at); err != nil {
 			return err

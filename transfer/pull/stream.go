@@ -1,0 +1,174 @@
+package pull
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"golang.org/x/sync/errgroup"
+
+	"loggia/transfer/chunk"
+	"loggia/transfer/codec"
+	"loggia/transfer/manifest"
+)
+
+// windowSize is the number of data bytes that Stream fetches with one request.
+const windowSize = 16 << 20
+
+// window is consecutive entries of a disk. Its job places their chunks back to back in data.
+type window struct {
+	job     *job
+	extents []extent
+	size    int64
+	data    []byte
+	fetched chan struct{}
+}
+
+type extent struct{ at, length int64 }
+
+// Stream writes the raw disk to w in order, holes as zeros. It verifies every byte before writing it, and
+// buffers about 16 MiB for each request in flight. It cannot resume, and takes no Seed, Layout or Repack.
+func Stream(ctx context.Context, src Source, w io.Writer, o Options) (Progress, error) {
+	if o.Seed != nil || o.Layout != nil || o.Repack != nil {
+		return Progress{}, errors.New("pull: a stream takes no seed or output format")
+	}
+	if o.InFlight < 1 {
+		o.InFlight = 3
+	}
+	p := &puller{src: src, o: o}
+	err := p.stream(ctx, w)
+	return p.progress(), refuse(err)
+}
+
+func (p *puller) stream(ctx context.Context, w io.Writer) error {
+	nodes, err := p.spoolManifest(ctx)
+	if err != nil {
+		return err
+	}
+	defer nodes.close()
+	if p.dec, err = codec.NewDecoder(p.o.InFlight); err != nil {
+		return err
+	}
+	defer p.dec.Close()
+	g, ctx := errgroup.WithContext(ctx)
+	ordered := make(chan *window, p.o.InFlight-1)
+	g.Go(func() error {
+		err := p.planWindows(ctx, nodes, func(win *window) error {
+			select {
+			case ordered <- win:
+				g.Go(func() error { return p.fetchWindow(ctx, win) })
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		})
+		if err == nil { // after an error, the rest of the disk must not be written as a hole
+			close(ordered)
+		}
+		return err
+	})
+	g.Go(func() error { return p.writeWindows(ctx, w, ordered) })
+	return g.Wait()
+}
+
+// spoolManifest reads the whole manifest first, so that a slow consumer cannot make its request time out.
+func (p *puller) spoolManifest(ctx context.Context) (*spool, error) {
+	tree, err := p.src.Tree(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read manifest: %w", err)
+	}
+	defer tree.Close()
+	if p.root, err = manifest.Open(ctx, p.streamed(tree), p.o.Root); err != nil {
+		return nil, err
+	}
+	nodes, err := newSpool(p.o.TempDir, p.streamed(tree))
+	if err != nil {
+		return nil, err
+	}
+	if err = manifest.Walk(ctx, nodes, p.root, func(int64, *manifest.Leaf) error { return nil }); err == nil {
+		err = nodes.rewind()
+	}
+	if err != nil {
+		nodes.close()
+		return nil, err
+	}
+	return nodes, nil
+}
+
+func (p *puller) planWindows(ctx context.Context, nodes manifest.Getter, emit func(*window) error) error {
+	var win *window
+	err := manifest.Walk(ctx, nodes, p.root, func(span int64, leaf *manifest.Leaf) error {
+		end := span * p.root.Shape().Span
+		for _, e := range leaf.Entries {
+			length := int64(e.Length)
+			if end += length; e.Hole() {
+				continue
+			}
+			if win == nil {
+				win = &window{job: newJob(windowSize), fetched: make(chan struct{})}
+			}
+			win.job.add(span, chunk.Ref{ID: e.ID, Length: e.Length}, win.size)
+			win.extents = append(win.extents, extent{end - length, length})
+			if win.size += length; win.size >= windowSize {
+				if err := emit(win); err != nil {
+					return err
+				}
+				win = nil
+			}
+		}
+		return nil
+	})
+	if err != nil || win == nil {
+		return err
+	}
+	return emit(win)
+}
+
+func (p *puller) fetchWindow(ctx context.Context, win *window) error {
+	win.data = make([]byte, win.size)
+	f := &fetcher{puller: p, memory: win.data}
+	if err := f.fetch(ctx, win.job); err != nil {
+		return fmt.Errorf("fetch chunks of span %d: %w", win.job.want[0].Span, err)
+	}
+	close(win.fetched)
+	return nil
+}
+
+func (p *puller) writeWindows(ctx context.Context, w io.Writer, ordered <-chan *window) error {
+	for written := int64(0); ; p.report() {
+		var win *window
+		select {
+		case win = <-ordered:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if win == nil {
+			return writeZeros(ctx, w, p.root.Length-written)
+		}
+		select {
+		case <-win.fetched:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		data := win.data
+		for _, e := range win.extents {
+			if err := writeZeros(ctx, w, e.at-written); err != nil {
+				return err
+			}
+			if _, err := w.Write(data[:e.length]); err != nil {
+				return err
+			}
+			data, written = data[e.length:], e.at+e.length
+		}
+	}
+}
+
+func writeZeros(ctx context.Context, w io.Writer, n int64) error {
+	for ; n > 0 && ctx.Err() == nil; n -= int64(len(zeros)) {
+		if _, err := w.Write(zeros[:min(n, int64(len(zeros)))]); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
