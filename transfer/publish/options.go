@@ -69,6 +69,10 @@ type Progress struct {
 	DataBytes  int64 // of these, bytes that are no hole
 	SentStored int64 // stored bytes of frames that the node has accepted
 	Total      int64 // guest bytes of the disk
+
+	// Holes take no time, so these two predict the remaining time better than BytesRead and Total.
+	Allocated     int64 // guest bytes that the source does not report as holes
+	AllocatedRead int64 // of these, bytes done
 }
 
 // Result says what a disk is, and what it took to send it.

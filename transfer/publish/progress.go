@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"fmt"
 	"sync"
 )
 
@@ -16,9 +17,29 @@ func (m *meter) add(d Progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.now.BytesRead += d.BytesRead
+	m.now.AllocatedRead += d.AllocatedRead
 	m.now.DataBytes += d.DataBytes
 	m.now.SentStored += d.SentStored
 	if m.tell != nil {
 		m.tell(m.now)
 	}
+}
+
+// measureAllocation finds how many bytes of each span have to be read.
+func (r *run) measureAllocation() error {
+	r.allocated = map[int64]int64{}
+	for at, size := int64(0), r.src.Size(); at < size; {
+		start, end, err := r.src.NextData(at)
+		if err != nil {
+			return fmt.Errorf("find data at %d: %w", at, err)
+		}
+		at = max(at, start)
+		for end = min(max(end, at+1), size); at < end; {
+			n := min(end-at, r.shape.Span-at%r.shape.Span)
+			r.allocated[at/r.shape.Span] += n
+			r.meter.now.Allocated += n
+			at += n
+		}
+	}
+	return nil
 }

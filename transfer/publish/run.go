@@ -63,6 +63,8 @@ type run struct {
 	meter   meter
 	next    atomic.Int64 // next span to take
 
+	allocated map[int64]int64 // bytes by span; nil if no progress is reported
+
 	empty, full chan *batch
 
 	mu     sync.Mutex
@@ -86,6 +88,12 @@ func newRun(src Source, opts Options) (*run, error) {
 	}
 	if c, ok := src.(interface{ Check() error }); ok {
 		r.check = c.Check
+	}
+	if opts.Progress != nil {
+		if err := r.measureAllocation(); err != nil {
+			r.known.Close()
+			return nil, err
+		}
 	}
 	return r, nil
 }

@@ -97,16 +97,18 @@ func (w *worker) span(ctx context.Context, span int64) error {
 	early := !w.knows()
 	if !early {
 		if ref, ok := w.done[span]; ok {
-			w.meter.add(Progress{BytesRead: length, DataBytes: ref.Bytes})
+			w.meter.add(Progress{BytesRead: length, DataBytes: ref.Bytes, AllocatedRead: w.allocated[span]})
 			return nil
 		}
 	}
 	p := w.begin(span, early)
-	var told int64
+	var told, unreported int64
+	remaining := w.allocated[span]
 	err := w.cutter.Span(ctx, w.src, start, length, func(c chunk.Piece, data []byte) error {
+		unreported = min(unreported+int64(len(data)), remaining)
 		if end := c.Offset + int64(c.Length); end-told >= 4<<20 {
-			w.meter.add(Progress{BytesRead: end - told})
-			told = end
+			w.meter.add(Progress{BytesRead: end - told, AllocatedRead: unreported})
+			told, remaining, unreported = end, remaining-unreported, 0
 		}
 		if c.Hole {
 			p.leaf.AddHole(uint32(c.Length))
@@ -117,7 +119,7 @@ func (w *worker) span(ctx context.Context, span int64) error {
 	if err != nil {
 		return fmt.Errorf("span %d: %w", span, err)
 	}
-	w.meter.add(Progress{BytesRead: length - told, DataBytes: p.leaf.Sums().Bytes})
+	w.meter.add(Progress{BytesRead: length - told, DataBytes: p.leaf.Sums().Bytes, AllocatedRead: remaining})
 	if err := w.check(); err != nil {
 		return err
 	}
