@@ -18,6 +18,12 @@ test /usr/include/stdio.h libc6-dev
 test qemu-img qemu-utils
 test xz xz-utils
 test zstd zstd
+test bzip2 bzip2
+test lz4 lz4
+test zip zip
+test cpio cpio
+test sfdisk fdisk
+test mke2fs e2fsprogs
 test ip iproute2
 test nsenter util-linux
 clients az azure-cli

@@ -1,2 +1,6 @@
-// Package image opens disk images as guest bytes, also those that are compressed as a whole.
+// Package image finds the disks in a file as users download it: compressed, in an archive, or both.
+// It refuses files that are recognizably not a complete disk. See docs/image-formats.md.
+//
+// Each layer turns one random-access file into another. Compressed data is decompressed to an unlinked
+// sparse scratch file; tar members are read in place. Member names are never used as paths.
 package image

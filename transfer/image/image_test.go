@@ -147,10 +147,6 @@ func TestRefused(t *testing.T) {
 	raw := filepath.Join(dir, "raw")
 	writeDisk(t, raw, 1<<20)
 	gz := run(t, "gzip", "-c", raw)
-	twice := filepath.Join(dir, "twice")
-	if err := os.WriteFile(twice, gz, 0o600); err != nil {
-		t.Fatal(err)
-	}
 	damaged := bytes.Clone(gz)
 	damaged[len(damaged)/2]++
 	canceled, cancel := context.WithCancel(t.Context())
@@ -166,7 +162,6 @@ func TestRefused(t *testing.T) {
 		{"cut", t.Context(), gz[:len(gz)/2], Options{}, diskformat.ErrTruncated, "unpack gzip: compressed data is cut off"},
 		{"damaged", t.Context(), damaged, Options{}, diskformat.ErrInconsistent, "unpack gzip"},
 		{"garbage behind", t.Context(), append(bytes.Clone(gz), "garbage behind it"...), Options{}, diskformat.ErrInconsistent, "unpack gzip"},
-		{"twice", t.Context(), run(t, "xz", "-c", twice), Options{}, diskformat.ErrFormat, "unpack xz: it holds a file of gzip"},
 		{"larger file", t.Context(), gz, Options{MaxFile: 1<<20 - 1}, diskformat.ErrTooLarge, "it unpacks to more than 1048575 bytes"},
 		{"larger disk", t.Context(), gz, Options{MaxSize: 1<<20 - 512}, diskformat.ErrTooLarge, "in gzip: raw image: size 1048576"},
 		{"declared", t.Context(), gz, Options{Format: diskformat.QCOW2}, diskformat.ErrFormat, "in gzip: image format: declared qcow2, detected raw"},

@@ -5,123 +5,199 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 
 	"loggia/diskformat"
-	"loggia/transfer/codec"
-	"loggia/transfer/codec/stream"
+	"loggia/internal/checksum"
 )
 
-// Options say what is opened and how far it may go.
+// Options control how an image is read.
 type Options struct {
-	// Format of the image, also of one that is compressed. Auto takes the one that is detected.
+	// Format is the required format of the disk, after unpacking. Auto detects it.
 	Format diskformat.Format
-	// MaxSize of the guest's disk in bytes; 0 means diskformat.DefaultMaxSize.
+	// MaxSize limits the guest's disk, in bytes; 0 means diskformat.DefaultMaxSize.
 	MaxSize int64
-	// MaxFile bounds what a compressed file unpacks to, in bytes; 0 means what a disk of MaxSize may take.
+	// MaxFile limits an unpacked file, in bytes; 0 means what a disk of MaxSize may need.
 	MaxFile int64
-	// AsIs takes the file as it is, even if it begins like a compressed one.
+	// AsIs turns off unpacking and the checks for files that are not a complete disk. Disk formats are
+	// still decoded. With Member it applies to that member.
 	AsIs bool
-	// Zstd unpacks qcow2 clusters of that compression type.
+	// Member selects a file in an archive.
+	Member string
+	// Checksum is "sha256:HEX" or "sha512:HEX" of the input before unpacking, or empty.
+	Checksum string
+	// Name is the input's file name, if it is not opened by path. It never decides the format.
+	Name string
+	// Zstd decompresses qcow2 clusters of that compression type.
 	Zstd diskformat.Decompressor
-	// TempDir is where a compressed file is unpacked to, in a file that has no name; "" is the system's.
+	// TempDir is the directory for scratch files; "" is the system's.
 	TempDir string
-	// Room is how many bytes that may take there; 0: as many as there are. Zeros take none.
+	// Room limits the scratch space in bytes; 0 means no limit. Zeros need none.
 	Room int64
-	// Progress is told of unpacking, in bytes of the compressed file.
+	// Progress reports the bytes read for checksums and unpacking. total grows with each further pass,
+	// and is 0 while a stream is read.
 	Progress func(done, total int64)
 }
 
-// ErrNoRoom is returned where a file unpacks to more than Options.Room.
-var ErrNoRoom = errors.New("no room to unpack")
+var (
+	// ErrNoRoom is returned when unpacking needs more than Options.Room.
+	ErrNoRoom = errors.New("not enough scratch space to unpack the image")
+	// ErrChecksum is returned when a file does not match Options.Checksum or an OVA's manifest.
+	ErrChecksum = errors.New("checksum mismatch")
+)
 
-// Open opens the image at path, a regular file or a block device. One that xz, gzip or zstd compressed
-// is found by its signature and unpacked to a sparse file first, since nearly all formats are read at
-// random. Errors are those of diskformat: what is wrong with the compressed file, too, is one of its
-// kinds, or ErrNoRoom. ctx ends the unpacking.
-func Open(ctx context.Context, path string, o Options) (diskformat.Disk, error) {
-	src, err := diskformat.OpenSource(path)
-	if err != nil {
-		return nil, fmt.Errorf("open image %s: %w", path, err)
-	}
-	kind, err := detect(src, o)
-	if err != nil || kind == stream.None {
-		err = errors.Join(err, src.Close())
-		if err != nil {
-			return nil, fmt.Errorf("open image %s: %w", path, err)
-		}
-		return diskformat.Open(path, o.plain())
-	}
-	defer src.Close()
-	d, err := unpack(ctx, src, kind, o)
-	if err != nil {
-		return nil, fmt.Errorf("open image %s: %w", path, err)
-	}
-	return d, nil
+// Image is the disks found in one input.
+type Image struct {
+	// Disks has one entry, except for an OVA: then the OS disk is followed by the data disks.
+	Disks []Disk
+	// Warnings are for the user.
+	Warnings []string
+	// Unpacked reports whether the input was compressed or an archive.
+	Unpacked bool
+	// Guards watch the local files that were opened: the input, then any VMDK extents.
+	Guards []*diskformat.Guard
+
+	files []io.Closer
 }
 
-// New is Open for bytes that are no file. Close of the Disk leaves src open.
-func New(ctx context.Context, src diskformat.Source, o Options) (diskformat.Disk, error) {
-	kind, err := detect(src, o)
-	if err != nil {
-		return nil, err
-	}
-	if kind == stream.None {
-		return diskformat.New(src, o.plain())
-	}
-	return unpack(ctx, src, kind, o)
+// Disk is one disk of an Image. It is readable until the Image is closed.
+type Disk struct {
+	diskformat.Disk
+	Member string // its name in the archive, if any
 }
 
-func (o Options) plain() diskformat.Options {
-	return diskformat.Options{Format: o.Format, MaxSize: o.MaxSize, Zstd: o.Zstd}
-}
-
-// detect says how a file is compressed.
-func detect(src diskformat.Source, o Options) (stream.Kind, error) {
-	if o.AsIs || src.Size() <= 0 {
-		return stream.None, nil
+// Close closes all files and frees the scratch space. Further calls do nothing.
+func (img *Image) Close() (err error) {
+	for _, f := range img.files {
+		err = errors.Join(err, f.Close())
 	}
-	head := make([]byte, min(stream.HeadSize, src.Size()))
-	if _, err := src.ReadAt(head, 0); err != nil && err != io.EOF {
-		return stream.None, fmt.Errorf("read image: %w", err)
-	}
-	return stream.Detect(head), nil
-}
-
-// unpack opens the image in a compressed file.
-func unpack(ctx context.Context, src diskformat.Source, kind stream.Kind, o Options) (diskformat.Disk, error) {
-	f, err := spool(ctx, src, kind, o)
-	if err != nil {
-		return nil, fmt.Errorf("unpack %s: %w", kind, refuse(err))
-	}
-	d, err := diskformat.FromFile(f, o.plain())
-	if err != nil {
-		return nil, fmt.Errorf("in %s: %w", kind, err)
-	}
-	return d, nil
-}
-
-// refuse gives what is wrong with a compressed file the kind that an image would have.
-func refuse(err error) error {
-	for _, x := range []struct{ is, kind error }{
-		{codec.ErrCorrupt, diskformat.ErrInconsistent}, {codec.ErrTruncated, diskformat.ErrTruncated},
-		{codec.ErrMemory, diskformat.ErrUnsupported}, {codec.ErrFeature, diskformat.ErrUnsupported},
-	} {
-		if errors.Is(err, x.is) {
-			return fmt.Errorf("%w: %w", err, x.kind)
-		}
-	}
+	img.files = nil
 	return err
 }
 
-// temporary makes a file that goes with the process.
-func temporary(dir string) (*os.File, error) {
-	f, err := os.CreateTemp(dir, ".loggia-unpacked-*")
+// RequireSingle returns an error that lists the disks if there is more than one.
+func (img *Image) RequireSingle() error {
+	if len(img.Disks) == 1 {
+		return nil
+	}
+	var names []string
+	for _, d := range img.Disks {
+		names = append(names, d.Member)
+	}
+	return errSeveralDisks(names)
+}
+
+// Load reads the image at path, a regular file or a block device. It is the only function that opens
+// other local files: the extents next to a VMDK descriptor. Invalid input gives one of diskformat's
+// errors or ErrChecksum. Canceling ctx stops unpacking.
+func Load(ctx context.Context, path string, o Options) (*Image, error) {
+	img, err := load(ctx, o, func(l *loader) (file, error) {
+		src, err := l.openLocal(path)
+		sibling := func(name string) (diskformat.Source, error) { return l.openExtent(path, name) }
+		return file{Source: src, name: filepath.Base(path), sibling: sibling}, err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("open image %s: %w", path, err)
+	}
+	return img, nil
+}
+
+// LoadSource is Load for any random-access input. Closing the Image leaves src open.
+func LoadSource(ctx context.Context, src diskformat.Source, o Options) (*Image, error) {
+	return load(ctx, o, func(*loader) (file, error) { return file{Source: src, name: o.Name}, nil })
+}
+
+// LoadStream is Load for a pipe. It copies r to a scratch file first.
+func LoadStream(ctx context.Context, r io.Reader, o Options) (*Image, error) {
+	return load(ctx, o, func(l *loader) (file, error) {
+		s, err := l.spool(l.track(ctx, r, 0))
+		if err != nil {
+			return file{}, err
+		}
+		return file{Source: s.source(), name: o.Name, scratch: s}, nil
+	})
+}
+
+// Open is Load for an image with one disk. It discards warnings.
+func Open(ctx context.Context, path string, o Options) (diskformat.Disk, error) {
+	return single(Load(ctx, path, o))
+}
+
+// New is LoadSource for an image with one disk. It discards warnings.
+func New(ctx context.Context, src diskformat.Source, o Options) (diskformat.Disk, error) {
+	return single(LoadSource(ctx, src, o))
+}
+
+func single(img *Image, err error) (diskformat.Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(err, f.Close())
+	if err := img.RequireSingle(); err != nil {
+		return nil, errors.Join(err, img.Close())
 	}
-	return f, nil
+	return owningDisk{img.Disks[0].Disk, img}, nil
+}
+
+type owningDisk struct {
+	diskformat.Disk
+	image *Image
+}
+
+func (d owningDisk) Close() error { return d.image.Close() }
+
+func load(ctx context.Context, o Options, open func(*loader) (file, error)) (_ *Image, err error) {
+	var want checksum.Sum
+	if o.Checksum != "" {
+		if want, err = checksum.Parse(o.Checksum); err != nil {
+			return nil, refuse(diskformat.ErrFormat, "checksum %v", err)
+		}
+	}
+	l := newLoader(o)
+	f, err := open(l)
+	if err == nil && o.Checksum != "" {
+		err = l.verify(ctx, f.Source, want)
+	}
+	if err == nil {
+		f.wanted, l.budget = o.Member, expansionLimit(f.Size())
+		err = l.add(ctx, f)
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.image.Close())
+	}
+	return &l.image, nil
+}
+
+func (l *loader) openLocal(path string) (diskformat.Source, error) {
+	guard, err := diskformat.Watch(path)
+	if err != nil {
+		return nil, errors.Unwrap(err) // the caller adds the path
+	}
+	src, err := diskformat.OpenSource(path)
+	if err != nil {
+		return nil, err
+	}
+	l.image.Guards, l.image.files = append(l.image.Guards, guard), append(l.image.files, src)
+	return src, nil
+}
+
+// openExtent opens a regular file next to a descriptor. A symbolic link or a device could make a
+// downloaded descriptor publish unrelated data.
+func (l *loader) openExtent(descriptor, name string) (diskformat.Source, error) {
+	descriptor, err := filepath.EvalSymlinks(descriptor)
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(filepath.Dir(descriptor), name)
+	info, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, refuse(diskformat.ErrExternal, "not found next to the descriptor")
+	case err != nil:
+		return nil, refuse(diskformat.ErrExternal, "%v", errors.Unwrap(err)) // without the unquoted name
+	case !info.Mode().IsRegular():
+		return nil, refuse(diskformat.ErrExternal, "must be a regular file, not a link or device")
+	}
+	return l.openLocal(path)
 }

@@ -2,105 +2,131 @@ package image
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"syscall"
 
 	"loggia/diskformat"
-	"loggia/transfer/codec/stream"
 )
 
 const (
 	// holeBlock is the unit in which zeros are left out of the file: the unit of holes of disks.
 	holeBlock = 64 << 10
-	// batch is how much is unpacked between two looks at the context, and written at once.
+	// batch is how many bytes are written at once.
 	batch = 16 * holeBlock
 )
 
 var zeros [holeBlock]byte
 
-// maxFile bounds the file that an image of at most so large a disk unpacks to: tables, bitmaps and
-// preallocated blocks come to less than this.
-func maxFile(disk int64) int64 { return disk + disk/16 + 512<<20 }
+// An input may expand to expansionFloor plus expansionRatio times its size. One layer of xz, gzip, lz4
+// or zstd stays below the ratio even for an empty disk (zstd reaches 32,768).
+const (
+	expansionFloor = 1 << 30
+	expansionRatio = 40_000
+)
 
-// spool unpacks a whole file.
-func spool(ctx context.Context, src diskformat.Source, kind stream.Kind, o Options) (*os.File, error) {
-	f, err := temporary(o.TempDir)
+func expansionLimit(size int64) int64 {
+	return expansionFloor + min(size, math.MaxInt64/2/expansionRatio)*expansionRatio
+}
+
+// spend counts n bytes of work against the expansion limit.
+func (l *loader) spend(n int64) error {
+	if n > l.budget {
+		return refuse(diskformat.ErrTooLarge, "the file expands to more than %d times its size, like an archive bomb; "+
+			"if you trust it, unpack it first", expansionRatio)
+	}
+	l.budget -= n
+	return nil
+}
+
+func (l *loader) checkUnpackedSize(size int64) error {
+	if size > l.o.MaxFile {
+		return fmt.Errorf("it unpacks to more than %d bytes: %w", l.o.MaxFile, diskformat.ErrTooLarge)
+	}
+	return nil
+}
+
+// scratch is an unlinked sparse file.
+type scratch struct {
+	file      *os.File
+	size      int64
+	allocated int64
+}
+
+func (s *scratch) source() diskformat.Source { return diskformat.FileSource(s.file, s.size) }
+
+// release frees the space of a scratch file that is no longer read. Image.Close frees it otherwise.
+func (l *loader) release(s *scratch) {
+	if s.file.Truncate(0) == nil {
+		l.scratchUsed -= s.allocated
+	}
+}
+
+// spool copies r to a new scratch file.
+func (l *loader) spool(r io.Reader) (*scratch, error) {
+	f, err := os.CreateTemp(l.o.TempDir, ".loggia-unpacked-*")
 	if err != nil {
+		return nil, fmt.Errorf("create scratch file: %w", err)
+	}
+	l.image.files = append(l.image.files, f)
+	if err := os.Remove(f.Name()); err != nil {
 		return nil, err
 	}
-	if o.MaxSize == 0 {
-		o.MaxSize = diskformat.DefaultMaxSize
+	s, buf := &scratch{file: f}, make([]byte, batch)
+	for {
+		n, readErr := fill(r, buf)
+		if readErr != nil && readErr != io.EOF {
+			return nil, readErr
+		}
+		if err := l.appendTo(s, buf[:n]); err != nil {
+			return nil, scratchError(err)
+		}
+		if readErr == io.EOF {
+			return s, scratchError(f.Truncate(s.size))
+		}
 	}
-	if o.MaxFile == 0 {
-		o.MaxFile = maxFile(o.MaxSize)
-	}
-	s := &spooler{file: f, limit: o.MaxFile, room: o.Room, src: src, told: o.Progress}
-	if err := s.fill(ctx, kind); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
 }
 
-// spooler writes what is unpacked, but for its zeros.
-type spooler struct {
-	src   diskformat.Source
-	file  *os.File
-	size  int64 // of the file, <= limit
-	limit int64
-	taken int64 // bytes that are no hole, <= room
-	room  int64 // 0: without bound
-	told  func(done, total int64)
+func scratchError(err error) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return fmt.Errorf("%w: %w", ErrNoRoom, err)
+	}
+	return err
 }
 
-func (s *spooler) fill(ctx context.Context, kind stream.Kind) error {
-	r, err := stream.NewReader(kind, io.NewSectionReader(s.src, 0, s.src.Size()))
-	if err != nil {
+// fill is like io.ReadFull, but returns r's own error, so a clean end differs from a truncated stream.
+func fill(r io.Reader, buf []byte) (n int, err error) {
+	for n < len(buf) && err == nil {
+		var got int
+		got, err = r.Read(buf[n:])
+		n += got
+	}
+	return n, err
+}
+
+// appendTo appends b to s and leaves holes for its zeros.
+func (l *loader) appendTo(s *scratch, b []byte) error {
+	if err := l.checkUnpackedSize(s.size + int64(len(b))); err != nil {
 		return err
 	}
-	defer r.Close()
-	buf := make([]byte, batch)
-	for {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		n, err := io.ReadFull(r, buf)
-		if err := s.add(buf[:n]); err != nil {
-			return err
-		}
-		if s.told != nil {
-			s.told(r.Packed(), s.src.Size())
-		}
-		switch err {
-		case nil:
-		case io.EOF, io.ErrUnexpectedEOF: // of ReadFull itself: a file that was cut off has an error that wraps one
-			return s.end()
-		default:
-			return err
-		}
+	if err := l.spend(int64(len(b))); err != nil {
+		return err
 	}
-}
-
-// add writes the runs of b that are no zeros.
-func (s *spooler) add(b []byte) error {
-	if int64(len(b)) > s.limit-s.size {
-		return fmt.Errorf("it unpacks to more than %d bytes: %w", s.limit, diskformat.ErrTooLarge)
-	}
-	at := s.size
-	s.size += int64(len(b))
 	for len(b) > 0 {
 		n, hole := nextRun(b)
 		if !hole {
-			if s.taken += int64(n); s.room > 0 && s.taken > s.room {
-				return fmt.Errorf("%w: more than %d bytes", ErrNoRoom, s.room)
+			s.allocated += int64(n)
+			if l.scratchUsed += int64(n); l.o.Room > 0 && l.scratchUsed > l.o.Room {
+				return fmt.Errorf("%w: it needs more than %d bytes", ErrNoRoom, l.o.Room)
 			}
-			if _, err := s.file.WriteAt(b[:n], at); err != nil {
+			if _, err := s.file.WriteAt(b[:n], s.size); err != nil {
 				return err
 			}
 		}
-		b, at = b[n:], at+int64(n)
+		b, s.size = b[n:], s.size+int64(n)
 	}
 	return nil
 }
@@ -118,19 +144,4 @@ func nextRun(b []byte) (n int, hole bool) {
 func isHole(b []byte) bool {
 	b = b[:min(len(b), holeBlock)]
 	return bytes.Equal(b, zeros[:len(b)])
-}
-
-// end gives the file its length, and refuses what is compressed twice.
-func (s *spooler) end() error {
-	if err := s.file.Truncate(s.size); err != nil {
-		return err
-	}
-	head := make([]byte, min(stream.HeadSize, s.size))
-	if _, err := s.file.ReadAt(head, 0); err != nil && err != io.EOF {
-		return err
-	}
-	if inner := stream.Detect(head); inner != stream.None {
-		return fmt.Errorf("it holds a file of %s: must be a disk image: %w", inner, diskformat.ErrFormat)
-	}
-	return nil
 }

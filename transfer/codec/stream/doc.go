@@ -1,2 +1,2 @@
-// Package stream undoes the compression of whole files: xz, gzip and zstd.
+// Package stream decompresses whole files: xz, gzip, zstd, bzip2 and lz4.
 package stream

@@ -2,12 +2,13 @@ package stream
 
 import (
 	"bytes"
+	"compress/bzip2"
 	"errors"
 	"fmt"
 	"io"
 
-	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+	"github.com/pierrec/lz4/v4"
 
 	"loggia/transfer/codec"
 	"loggia/transfer/codec/xz"
@@ -18,10 +19,12 @@ type Kind string
 
 // The kinds. None is a file that is not compressed, as far as its begin tells.
 const (
-	None Kind = ""
-	XZ   Kind = "xz"
-	Gzip Kind = "gzip"
-	Zstd Kind = "zstd"
+	None  Kind = ""
+	XZ    Kind = "xz"
+	Gzip  Kind = "gzip"
+	Zstd  Kind = "zstd"
+	Bzip2 Kind = "bzip2"
+	LZ4   Kind = "lz4"
 )
 
 // HeadSize is how many bytes of a file's begin Detect wants to see.
@@ -45,12 +48,17 @@ func Detect(head []byte) Kind {
 		return Zstd
 	case len(head) >= 12 && head[0]&0xf0 == 0x50 && string(head[1:4]) == "\x2a\x4d\x18": // a skippable frame, as parallel tools write
 		return Zstd
+	case len(head) >= 10 && string(head[:3]) == "BZh" && (string(head[4:10]) == "1AY&SY" || string(head[4:10]) == "\x17rE8P\x90"):
+		return Bzip2 // a block or the end of the stream follows the header
+	case bytes.HasPrefix(head, []byte("\x04\x22\x4d\x18")), bytes.HasPrefix(head, []byte("\x02\x21\x4c\x18")):
+		return LZ4 // the frame format or the legacy format
 	}
 	return None
 }
 
-// Reader unpacks a file: all members, streams or frames that it holds, to its very end. What follows
-// them and is none is an error. Errors are codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature,
+// Reader unpacks a file: all members, streams or frames that it holds, to its very end. Trailing data is an
+// error, except for padding and firmware trailers after gzip.
+// Errors are codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature,
 // codec.ErrTruncated, or wrap one of the file's reader. It is for one goroutine; Close gives its memory back and leaves the file open.
 type Reader struct {
 	r     io.Reader
@@ -67,7 +75,11 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 	case XZ:
 		out.r = xz.NewReader(src, maxDict)
 	case Gzip:
-		out.r, err = gzip.NewReader(src)
+		out.r, err = newGzipReader(src)
+	case Bzip2:
+		out.r = bzip2.NewReader(src)
+	case LZ4:
+		out.r = lz4.NewReader(src)
 	case Zstd:
 		var dec *zstd.Decoder
 		dec, err = zstd.NewReader(src, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
@@ -111,9 +123,9 @@ func (r *Reader) refuse(err error) error {
 	case errors.Is(err, io.ErrUnexpectedEOF) || err == io.EOF: // EOF: in the first header
 		return codec.ErrTruncated
 	case errors.Is(err, zstd.ErrWindowSizeExceeded):
-		return fmt.Errorf("%w: zstd: window must be at most %d bytes", codec.ErrMemory, maxWindow)
+		return fmt.Errorf("%w: zstd: window must be at most %d bytes; decompress it with zstd -d --long=31", codec.ErrMemory, maxWindow)
 	case errors.Is(err, zstd.ErrUnknownDictionary):
-		return fmt.Errorf("%w: zstd: a dictionary", codec.ErrFeature)
+		return fmt.Errorf("%w: zstd: the file needs an external dictionary", codec.ErrFeature)
 	}
 	return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 }

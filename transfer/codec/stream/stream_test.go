@@ -20,7 +20,7 @@ func pack(t testing.TB, kind Kind, plain []byte, args ...string) []byte {
 	cmd.Stdin = bytes.NewReader(plain)
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %s (install xz-utils, gzip and zstd): %v", kind, strings.Join(args, " "), err)
+		t.Fatalf("%s %s (scripts/setup.sh installs it): %v", kind, strings.Join(args, " "), err)
 	}
 	return out
 }
@@ -55,6 +55,7 @@ func TestTools(t *testing.T) {
 		options string
 	}{
 		{XZ, "-0"}, {XZ, "-9"}, {XZ, "--block-size=100KiB -T2"},
+		{Bzip2, "-1"}, {Bzip2, "-9"}, {LZ4, "-1"}, {LZ4, "-l"}, {LZ4, "-B4 -BD -BX"}, {LZ4, "--no-frame-crc"},
 		{Gzip, "-1"}, {Gzip, "-9"}, {Gzip, "--rsyncable"},
 		{Zstd, "-1"}, {Zstd, "-19"}, {Zstd, "--no-check"}, {Zstd, "--long=27"}, {Zstd, "-T2 -B512K"}, {Zstd, "--ultra -22"}, {Zstd, "--no-content-size"},
 	} {
@@ -70,7 +71,7 @@ func TestTools(t *testing.T) {
 
 func TestMembers(t *testing.T) {
 	skippable := []byte("\x50\x2a\x4d\x18\x04\x00\x00\x00skip")
-	for _, kind := range []Kind{XZ, Gzip, Zstd} {
+	for _, kind := range []Kind{XZ, Gzip, Zstd, Bzip2, LZ4} {
 		one, two := pack(t, kind, []byte("one ")), pack(t, kind, []byte("two"))
 		both := append(bytes.Clone(one), two...)
 		if got, err := unpack(kind, both); err != nil || string(got) != "one two" {
@@ -78,7 +79,7 @@ func TestMembers(t *testing.T) {
 		}
 		for _, tail := range []string{"garbage that follows", strings.Repeat("\x00", 510), "x"} {
 			if _, err := unpack(kind, append(bytes.Clone(both), tail...)); !refused(err) {
-				if kind != XZ || tail[0] != 0 { // zeros are what may follow an xz stream, in fours
+				if kind != XZ && kind != Gzip || tail[0] != 0 { // these may be padded with zeros
 					t.Errorf("%s: %q behind: %v", kind, tail[:1], err)
 				}
 			}
@@ -126,7 +127,7 @@ func TestSourceFails(t *testing.T) {
 }
 
 func testSourceFails(t *testing.T, broken error) {
-	for _, kind := range []Kind{XZ, Gzip, Zstd} {
+	for _, kind := range []Kind{XZ, Gzip, Zstd, Bzip2, LZ4} {
 		packed := pack(t, kind, text(100_000))
 		r, err := NewReader(kind, io.MultiReader(bytes.NewReader(packed[:len(packed)/2]), iotest.ErrReader(broken)))
 		if err == nil {
@@ -165,13 +166,15 @@ func fuzz(f *testing.F, kind Kind) {
 	})
 }
 
-func FuzzXZ(f *testing.F)   { fuzz(f, XZ) }
-func FuzzGzip(f *testing.F) { fuzz(f, Gzip) }
-func FuzzZstd(f *testing.F) { fuzz(f, Zstd) }
+func FuzzXZ(f *testing.F)    { fuzz(f, XZ) }
+func FuzzGzip(f *testing.F)  { fuzz(f, Gzip) }
+func FuzzBzip2(f *testing.F) { fuzz(f, Bzip2) }
+func FuzzLZ4(f *testing.F)   { fuzz(f, LZ4) }
+func FuzzZstd(f *testing.F)  { fuzz(f, Zstd) }
 
 func BenchmarkReader(b *testing.B) {
 	plain := text(16 << 20)
-	for _, kind := range []Kind{XZ, Gzip, Zstd} {
+	for _, kind := range []Kind{XZ, Gzip, Zstd, Bzip2, LZ4} {
 		packed := pack(b, kind, plain, "-3")
 		b.Run(string(kind), func(b *testing.B) {
 			b.SetBytes(int64(len(plain)))

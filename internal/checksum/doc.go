@@ -1,0 +1,2 @@
+// Package checksum parses the checksums that users give for downloads.
+package checksum

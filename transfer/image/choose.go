@@ -1,0 +1,120 @@
+package image
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"loggia/diskformat"
+	"loggia/transfer/codec/stream"
+)
+
+// metadataExtensions are those of binary files that accompany disks. Text is recognized by content.
+var metadataExtensions = []string{".nvram", ".fd", ".sig", ".gpg", ".cert", ".ds_store", ".vmcx", ".vmrs", ".vmgs", ".vmem"}
+
+// identifyArchive recognizes an archive that holds no disk by the name of one member. Such archives
+// can contain files that look like disks, for example boot/grub/boot.img.
+func identifyArchive(name string) (foreign, bool) {
+	_, belowTop, _ := strings.Cut(name, "/")
+	for _, name := range []string{name, belowTop} {
+		switch name {
+		case "etc/os-release", "etc/passwd", "usr/lib/os-release", "bin/sh", "sbin/init":
+			return foreign{"a root filesystem archive", buildDisk}, true
+		case "oci-layout", "layer.tar":
+			return foreign{"a container image", buildDisk}, true
+		case "ova.xml":
+			return foreign{"a Xen XVA export", "export the disk as a VHD with xe vdi-export"}, true
+		}
+	}
+	return foreign{}, false
+}
+
+// choose returns the members to read as disks. If wanted may be in a nested archive, it is returned too.
+func (l *loader) choose(ctx context.Context, a *archive, wanted string) (_ []*member, stillWanted string, _ error) {
+	if m := a.files[cleanName(wanted)]; m != nil && wanted != "" {
+		return []*member{m}, "", nil
+	}
+	if descriptors := a.withExtension(".ovf"); len(descriptors) == 1 && wanted == "" {
+		if disks, err := l.ovfDisks(a, descriptors[0]); err != nil || len(disks) > 0 {
+			return disks, "", descriptors[0].wrap(err)
+		}
+	}
+	disks, err := a.candidates(ctx)
+	files := cmp.Or(quoteList(memberNames(a.list())), "none")
+	switch {
+	case err != nil:
+		return nil, "", err
+	case len(disks) == 1 && (wanted == "" || isArchiveName(disks[0].name)):
+		return disks, wanted, nil
+	case wanted != "":
+		return nil, "", refuse(diskformat.ErrFormat, "--member %q: not in the archive; its files: %s", wanted, files)
+	case len(disks) == 0:
+		return nil, "", refuse(diskformat.ErrFormat, "the archive holds no disk image; name one with --member, "+
+			"or build a disk from the files with virt-make-fs; its files: %s", files)
+	}
+	return nil, "", errSeveralDisks(memberNames(disks))
+}
+
+func isArchiveName(name string) bool {
+	return slices.Contains([]string{".ova", ".tar", ".tgz", ".txz", ".zip", ".box"}, diskExtension(name))
+}
+
+// candidates returns the members that are disks by content or name. If there are none, it returns
+// those that could be. The extents of a VMDK do not count.
+func (a *archive) candidates(ctx context.Context) ([]*member, error) {
+	var disks, possible []*member
+	extents := map[*member]bool{}
+	for _, m := range a.list() {
+		if slices.Contains(metadataExtensions, strings.ToLower(path.Ext(m.name))) {
+			continue
+		}
+		head, err := m.head(headSize)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return nil, m.wrap(err)
+		}
+		if diskformat.IsVMDKDescriptor(head) && len(disks) < maxDisks {
+			if err := a.markExtents(m, extents); err != nil {
+				return nil, m.wrap(err)
+			}
+		}
+		format, err := diskformat.Detect(bytes.NewReader(head))
+		if err != nil {
+			return nil, m.wrap(err)
+		}
+		_, structured := findStructure(head)
+		_, isForeign := identify(head)
+		extension := diskExtension(m.name)
+		switch {
+		case format != diskformat.Raw, structured,
+			slices.Contains(formatExtensions, extension), slices.Contains(rawExtensions, extension):
+			disks = append(disks, m)
+		case isArchive(head), stream.Detect(head) != stream.None, !isForeign && m.size%diskformat.SectorSize == 0:
+			possible = append(possible, m)
+		}
+	}
+	if len(disks) == 0 {
+		return possible, nil
+	}
+	return slices.DeleteFunc(disks, func(m *member) bool { return extents[m] }), nil
+}
+
+// markExtents marks the files that a VMDK descriptor names.
+func (a *archive) markExtents(m *member, extents map[*member]bool) error {
+	text, err := m.text()
+	if err != nil {
+		return err
+	}
+	descriptor, err := diskformat.ParseVMDKDescriptor(bytes.NewReader(text))
+	if err != nil {
+		return err
+	}
+	for _, name := range descriptor.Files() {
+		if extent, err := a.sibling(m, name); err == nil { // a missing one is reported if this disk is opened
+			extents[extent] = true
+		}
+	}
+	return nil
+}

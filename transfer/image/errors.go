@@ -1,0 +1,55 @@
+package image
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"loggia/diskformat"
+	"loggia/transfer/codec"
+)
+
+const asIsHint = "use --as-is to take the bytes as a raw disk anyway"
+
+// refusal is a complete message that matches one of diskformat's errors.
+type refusal struct {
+	kind    error
+	message string
+}
+
+func (r *refusal) Error() string { return r.message }
+func (r *refusal) Unwrap() error { return r.kind }
+
+func refuse(kind error, format string, args ...any) error {
+	return &refusal{kind, fmt.Sprintf(format, args...)}
+}
+
+func errSeveralDisks(names []string) error {
+	return refuse(diskformat.ErrFormat, "the archive holds %d disks; choose one with --member: %s", len(names), quoteList(names))
+}
+
+// quoteList formats untrusted names for a message.
+func quoteList(names []string) string {
+	const limit = 20
+	var quoted []string
+	for _, name := range names[:min(len(names), limit)] {
+		quoted = append(quoted, fmt.Sprintf("%.200q", name))
+	}
+	if len(names) > limit {
+		quoted = append(quoted, fmt.Sprintf("and %d more", len(names)-limit))
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// codecError makes a decompression error match the corresponding error of diskformat.
+func codecError(err error) error {
+	for _, x := range []struct{ is, kind error }{
+		{codec.ErrCorrupt, diskformat.ErrInconsistent}, {codec.ErrTruncated, diskformat.ErrTruncated},
+		{codec.ErrMemory, diskformat.ErrUnsupported}, {codec.ErrFeature, diskformat.ErrUnsupported},
+	} {
+		if errors.Is(err, x.is) {
+			return fmt.Errorf("%w: %w", err, x.kind)
+		}
+	}
+	return err
+}
