@@ -67,7 +67,7 @@ func (h *handler) refuse(w http.ResponseWriter, r *http.Request, err error) {
 
 // Refuse answers an error as Resource Manager does. What is internal is logged and not told.
 func Refuse(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) {
-	f := toFault(err)
+	f := toFault(err).Shortened()
 	if f.Code == fault.InternalServerError && r.Context().Err() == nil {
 		log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 	}
@@ -113,6 +113,9 @@ func toFault(err error) *fault.Fault {
 	var large *http.MaxBytesError
 	if errors.As(err, &large) { // of a node that would have passed it on
 		return fault.New(fault.RequestTooLarge, "The body is larger than %d bytes.", maxBody)
+	}
+	if gallery.TooLarge(err) {
+		return fault.New(fault.RequestTooLarge, "%s", told(err))
 	}
 	kind := gallery.KindOf(err)
 	code, known := codes[kind]

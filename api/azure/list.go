@@ -3,11 +3,14 @@ package azure
 import (
 	"encoding/base64"
 	"fmt"
+	"iter"
 	"net/url"
 	"slices"
 	"strings"
 
 	"loggia/api/azure/fault"
+	"loggia/api/resource"
+	"loggia/gallery"
 )
 
 // pageSize is the number of resources in one page of a list.
@@ -33,12 +36,19 @@ func paged[T any](r *request, all []T, key func(T) string, render func(T) (any, 
 		}
 		all = all[i:]
 	}
-	out := page{Value: make([]any, 0, min(len(all), pageSize))}
-	for i, x := range all {
-		if i == pageSize {
-			out.NextLink = r.nextLink(key(all[i-1]))
+	return firstPage(r, slices.Values(all), key, render)
+}
+
+// firstPage answers with the first page of rest, which starts after the request's skip token.
+func firstPage[T any](r *request, rest iter.Seq[T], key func(T) string, render func(T) (any, error)) (answer, error) {
+	out := page{Value: []any{}}
+	var last T
+	for x := range rest {
+		if len(out.Value) == pageSize {
+			out.NextLink = r.nextLink(key(last))
 			break
 		}
+		last = x
 		v, err := render(x)
 		if err != nil {
 			return answer{}, err
@@ -60,7 +70,7 @@ func skipToken(q url.Values) (string, error) {
 	}
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(text) > maxToken {
-		return "", fault.At(fault.InvalidParameter, skipParam, "The skip token is not one that a list gave.")
+		return "", badSkipToken()
 	}
 	return string(b), nil
 }
@@ -73,15 +83,32 @@ func (r *request) nextLink(after string) string {
 	return r.base() + u.String()
 }
 
-// pagedByOrder pages a list whose order is that of its making; the next link counts.
-func pagedByOrder[T any](r *request, all []T, render func(T) (any, error)) (answer, error) {
-	type counted struct {
-		n string
-		x T
+func badSkipToken() error {
+	return fault.At(fault.InvalidParameter, skipParam, "The skip token is not one that a list gave.")
+}
+
+func versionCursor(v *gallery.ImageVersion) string {
+	n := v.Ref.Version
+	return fmt.Sprintf("%010d.%010d.%010d", n.Major, n.Minor, n.Patch)
+}
+
+func parseVersionCursor(cursor string) (*gallery.Version, error) {
+	if cursor == "" {
+		return nil, nil
 	}
-	rows := make([]counted, len(all))
-	for i, x := range all {
-		rows[i] = counted{fmt.Sprintf("%010d", i), x}
+	var n gallery.Version
+	if _, err := fmt.Sscanf(cursor, "%d.%d.%d", &n.Major, &n.Minor, &n.Patch); err != nil {
+		return nil, badSkipToken()
 	}
-	return paged(r, rows, func(c counted) string { return c.n }, func(c counted) (any, error) { return render(c.x) })
+	return &n, nil
+}
+
+// snapshotCursor sorts by group and then by name. A slash between them would put the group "a-b" before "a".
+func snapshotCursor(s resource.Snapshot) string {
+	return string(s.Ref.Group.Fold()) + " " + string(s.Ref.Name.Fold())
+}
+
+func parseSnapshotCursor(sub gallery.SubscriptionID, cursor string) gallery.SnapshotRef {
+	group, name, _ := strings.Cut(strings.Replace(cursor, "/", " ", 1), " ") // nodes of the first release use a slash
+	return gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.GroupName(group)}, Name: gallery.SnapshotName(name)}
 }

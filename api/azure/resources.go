@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"slices"
 	"strings"
 
 	"loggia/gallery"
@@ -21,50 +22,102 @@ func (g generic) show() map[string]any {
 	return out
 }
 
-// everything gathers the resources of a subscription, ordered by id.
-func (h *handler) everything(r *request) ([]generic, error) {
-	ctx := r.Context()
-	galleries, err := h.o.Service.Galleries(ctx, r.sub())
-	if err != nil {
-		return nil, err
-	}
-	var out []generic
-	for _, g := range galleries {
-		out = append(out, generic{galleryID(&g), string(g.Ref.Gallery), "Microsoft.Compute/galleries", g.ResourceGroup, g.Location, g.Tags})
-		for _, a := range []artifact{applicationArtifact, imageArtifact} {
-			below, err := h.artifactsOf(r, g, a)
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, below...)
-		}
-	}
-	snapshots, err := h.o.Service.Snapshots(ctx, r.sub())
-	for _, s := range snapshots {
-		out = append(out, generic{idOfSnapshot(s.Ref), string(s.Ref.Name), "Microsoft.Compute/snapshots", string(s.Ref.Group), s.Location, s.Tags})
-	}
-	return out, err
+// resourceLister collects one page of a subscription's resources. Each resource has a sort key made of its parent's key and
+// its own name, so the walk skips whole galleries and definitions before the cursor.
+type resourceLister struct {
+	h     *handler
+	r     *request
+	after string // the last key of the previous page
+	keep  func(generic) bool
+	page  []keyedResource
 }
 
-func (h *handler) artifactsOf(r *request, g gallery.Gallery, a artifact) ([]generic, error) {
-	images, err := h.o.Service.Images(r.Context(), g.Ref, a.kind)
-	if err != nil {
-		return nil, err
+type keyedResource struct {
+	generic
+	key string
+}
+
+// The top-level keys. Each part of a key ends with a space, which sorts before all characters of names.
+const (
+	galleriesKey = "galleries "
+	snapshotsKey = "snapshots "
+)
+
+// full reports whether there is a page and one more resource, which shows that another page follows.
+func (l *resourceLister) full() bool { return len(l.page) > pageSize }
+
+// reaches reports whether the page may include the resource with this key or its children.
+func (l *resourceLister) reaches(key string) bool {
+	return !l.full() && (key > l.after || strings.HasPrefix(l.after, key))
+}
+
+// cursorIn returns the cursor relative to a parent, or "" if it is not among that parent's children.
+func (l *resourceLister) cursorIn(parent string) string {
+	if rest, ok := strings.CutPrefix(l.after, parent); ok {
+		return rest
 	}
-	var out []generic
-	for _, i := range images {
-		kind := "Microsoft.Compute/" + a.typ
-		out = append(out, generic{idOfImage(i.Ref, g.ResourceGroup), string(g.Ref.Gallery) + "/" + string(i.Ref.Image), kind, g.ResourceGroup, i.Location, i.Tags})
-		versions, _, err := h.o.Service.Versions(r.Context(), i.Ref)
-		if err != nil {
-			return nil, err
+	return ""
+}
+
+func (l *resourceLister) add(key string, g generic) {
+	if key > l.after && l.keep(g) {
+		l.page = append(l.page, keyedResource{g, key})
+	}
+}
+
+func (l *resourceLister) galleries() error {
+	galleries, err := l.h.o.Service.Galleries(l.r.Context(), l.r.sub())
+	for _, g := range galleries {
+		key := galleriesKey + string(g.Ref.Gallery.Fold()) + " "
+		l.add(key, generic{galleryID(&g), string(g.Ref.Gallery), "Microsoft.Compute/galleries", g.ResourceGroup, g.Location, g.Tags})
+		for _, a := range []artifact{applicationArtifact, imageArtifact} {
+			if err := l.definitions(key+a.typ+" ", g, a); err != nil {
+				return err
+			}
 		}
-		for _, v := range versions {
-			out = append(out, generic{idOfVersion(v.Ref, g.ResourceGroup), string(g.Ref.Gallery) + "/" + string(i.Ref.Image) + "/" + v.Ref.Version.String(),
+		if l.full() {
+			break
+		}
+	}
+	return err
+}
+
+func (l *resourceLister) definitions(parent string, g gallery.Gallery, a artifact) error {
+	if !l.reaches(parent) {
+		return nil
+	}
+	images, err := l.h.o.Service.Images(l.r.Context(), g.Ref, a.kind)
+	for _, i := range images {
+		key := parent + string(i.Ref.Image.Fold()) + " "
+		if !l.reaches(key) {
+			continue
+		}
+		name, kind := string(g.Ref.Gallery)+"/"+string(i.Ref.Image), "Microsoft.Compute/"+a.typ
+		l.add(key, generic{idOfImage(i.Ref, g.ResourceGroup), name, kind, g.ResourceGroup, i.Location, i.Tags})
+		after, err := parseVersionCursor(l.cursorIn(key))
+		if err != nil {
+			return err
+		}
+		versions, _ := l.h.o.Service.VersionsAfter(l.r.Context(), i.Ref, after)
+		for v := range versions {
+			if l.full() {
+				break
+			}
+			l.add(key+versionCursor(v), generic{idOfVersion(v.Ref, g.ResourceGroup), name + "/" + v.Ref.Version.String(),
 				kind + "/versions", g.ResourceGroup, v.Location, v.Tags})
 		}
 	}
-	return out, nil
+	return err
+}
+
+func (l *resourceLister) snapshots() {
+	for s := range l.h.o.Service.SnapshotsAfter(l.r.Context(), parseSnapshotCursor(l.r.sub(), l.cursorIn(snapshotsKey))) {
+		if l.full() {
+			break
+		}
+		l.add(snapshotsKey+snapshotCursor(s),
+			generic{idOfSnapshot(s.Ref), string(s.Ref.Name), "Microsoft.Compute/snapshots", string(s.Ref.Group), s.Location, s.Tags})
+	}
 }
 
 func (h *handler) listResources(r *request) (answer, error) {
@@ -78,15 +131,18 @@ func (h *handler) listResources(r *request) (answer, error) {
 			return answer{}, err
 		}
 	}
-	all, err := h.everything(r)
-	if err != nil {
+	after, err := skipToken(r.URL.Query())
+	if err != nil || after != "" && !strings.Contains(after, " ") {
+		return answer{}, badSkipToken()
+	}
+	l := resourceLister{h: h, r: r, after: after, keep: func(g generic) bool {
+		return (!inGroup || strings.EqualFold(g.group, group)) &&
+			f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags})
+	}}
+	if err := l.galleries(); err != nil {
 		return answer{}, err
 	}
-	kept := all[:0]
-	for i, g := range all {
-		if (!inGroup || strings.EqualFold(g.group, group)) && f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags}) {
-			kept = append(kept, all[i])
-		}
-	}
-	return pagedByOrder(r, kept, func(g generic) (any, error) { return g.show(), nil })
+	l.snapshots()
+	return firstPage(r, slices.Values(l.page), func(x keyedResource) string { return x.key },
+		func(x keyedResource) (any, error) { return x.show(), nil })
 }

@@ -2,7 +2,7 @@ package azure
 
 import (
 	"context"
-	"encoding/json"
+	"iter"
 	"net/http"
 	"strings"
 	"time"
@@ -10,12 +10,11 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
-	"loggia/api/respond"
 	"loggia/gallery"
 )
 
 type snapshotService interface {
-	Snapshots(context.Context, gallery.SubscriptionID) ([]resource.Snapshot, error)
+	SnapshotsAfter(context.Context, gallery.SnapshotRef) iter.Seq[resource.Snapshot]
 	Snapshot(context.Context, gallery.SnapshotRef) (resource.Snapshot, error)
 	UpdateSnapshot(context.Context, gallery.SnapshotRef, resource.Write, resource.Change[gallery.Snapshot]) (resource.Snapshot, error)
 	DeleteSnapshot(context.Context, gallery.SnapshotRef, resource.Write) error
@@ -142,17 +141,18 @@ func (h *handler) listSnapshots(r *request) (answer, error) {
 			return answer{}, err
 		}
 	}
-	all, err := h.o.Service.Snapshots(r.Context(), r.sub())
+	token, err := skipToken(r.URL.Query())
 	if err != nil {
 		return answer{}, err
 	}
-	kept := all[:0:0]
-	for _, s := range all {
-		if !inGroup || strings.EqualFold(string(s.Ref.Group), group) {
-			kept = append(kept, s)
+	kept := func(yield func(resource.Snapshot) bool) {
+		for s := range h.o.Service.SnapshotsAfter(r.Context(), parseSnapshotCursor(r.sub(), token)) {
+			if (!inGroup || strings.EqualFold(string(s.Ref.Group), group)) && !yield(s) {
+				return
+			}
 		}
 	}
-	return paged(r, kept, func(s resource.Snapshot) string { return strings.ToLower(s.Ref.String()) },
+	return firstPage(r, kept, snapshotCursor,
 		func(s resource.Snapshot) (any, error) {
 			return r.render(schema.Snapshot, showSnapshot(s)), nil
 		})
@@ -170,8 +170,8 @@ func (h *handler) beginAccess(r *request) (answer, error) {
 		Access   string `json:"access"`
 		Duration int64  `json:"durationInSeconds"`
 	}
-	if err := json.NewDecoder(respond.Body(r.w, r.Request, maxBody)).Decode(&in); err != nil {
-		return answer{}, fault.New(fault.InvalidRequestContent, "The body must be JSON with access and durationInSeconds.")
+	if err := decodeBody(r, &in); err != nil {
+		return answer{}, err
 	}
 	if !strings.EqualFold(in.Access, "Read") {
 		return answer{}, fault.At(fault.InvalidParameter, "access", "Only the access Read can be granted.")

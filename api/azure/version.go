@@ -3,6 +3,7 @@ package azure
 import (
 	"context"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,8 +15,8 @@ import (
 )
 
 type versionService interface {
-	// Versions lists in numeric order; the function adds the status to one row.
-	Versions(context.Context, gallery.ImageRef) ([]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error)
+	// VersionsAfter lists in numeric order, from the start for nil; the function adds the status to one row.
+	VersionsAfter(context.Context, gallery.ImageRef, *gallery.Version) (iter.Seq[*gallery.ImageVersion], func(*gallery.ImageVersion) resource.Version)
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
@@ -295,14 +296,16 @@ func (h *handler) listVersions(a artifact) func(*request) (answer, error) {
 		if err := h.inImage(a)(r); err != nil {
 			return answer{}, err
 		}
-		all, whole, err := h.o.Service.Versions(r.Context(), r.imageRef(a))
+		token, err := skipToken(r.URL.Query())
 		if err != nil {
 			return answer{}, err
 		}
-		return paged(r, all, func(v *gallery.ImageVersion) string {
-			n := v.Ref.Version
-			return fmt.Sprintf("%010d.%010d.%010d", n.Major, n.Minor, n.Patch)
-		}, func(v *gallery.ImageVersion) (any, error) {
+		after, err := parseVersionCursor(token)
+		if err != nil {
+			return answer{}, err
+		}
+		rest, whole := h.o.Service.VersionsAfter(r.Context(), r.imageRef(a), after)
+		return firstPage(r, rest, versionCursor, func(v *gallery.ImageVersion) (any, error) {
 			return r.render(a.version, showVersion(whole(v))), nil
 		})
 	}

@@ -45,6 +45,9 @@ func Decode(w http.ResponseWriter, r *http.Request, v any) error {
 		return bad(err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		if errors.As(err, new(*http.MaxBytesError)) {
+			return bad(err)
+		}
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "must hold one JSON value"}
 	}
 	return nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"loggia/internal/printable"
 )
 
 // ErrWrite says that a grant needs a write: the leader answers it.
@@ -78,7 +80,7 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 		w.Header().Set("WWW-Authenticate", `Basic realm="loggia"`)
 	}
 	unkept(w, e.Status, refusal{Error: e.Code, Codes: []int{e.Number}, Timestamp: stamp, TraceID: trace, CorrelationID: correlation,
-		Description: fmt.Sprintf("AADSTS%d: %s Trace ID: %s Correlation ID: %s Timestamp: %s", e.Number, e.Description, trace, correlation, stamp)})
+		Description: fmt.Sprintf("AADSTS%d: %s Trace ID: %s Correlation ID: %s Timestamp: %s", e.Number, printable.Shorten(e.Description), trace, correlation, stamp)})
 }
 
 // ErrUnverifiedEmail refuses a login that identifies the user by an unverified email address.

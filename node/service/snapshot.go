@@ -20,16 +20,6 @@ func snapshot(v *state.View, row *gallery.Snapshot) resource.Snapshot {
 	return out
 }
 
-// Snapshots lists the snapshots of a subscription.
-func (s *Service) Snapshots(_ context.Context, sub gallery.SubscriptionID) ([]resource.Snapshot, error) {
-	v := s.o.State()
-	var out []resource.Snapshot
-	for _, row := range v.SnapshotsOfSubscription(sub) {
-		out = append(out, snapshot(v, row))
-	}
-	return out, nil
-}
-
 // Snapshot returns one snapshot.
 func (s *Service) Snapshot(_ context.Context, ref gallery.SnapshotRef) (resource.Snapshot, error) {
 	v := s.o.State()
