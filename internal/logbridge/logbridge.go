@@ -32,7 +32,7 @@ func (w lines) Write(b []byte) (int, error) {
 	for line := range bytes.Lines(b) {
 		text, level := split(strings.TrimSpace(string(line)))
 		if text != "" {
-			w.l.Log(context.Background(), level, text)
+			w.l.Log(context.Background(), severity(level, text), text)
 		}
 	}
 	return len(b), nil
@@ -70,7 +70,7 @@ func (h *hc) Log(level hclog.Level, msg string, args ...any) {
 	if !ok || !h.l.Enabled(context.Background(), to) {
 		return
 	}
-	h.l.Log(context.Background(), to, msg, clean(args)...)
+	h.l.Log(context.Background(), severity(to, fmt.Sprint(msg, args)), msg, clean(args)...)
 }
 
 // clean makes slog attributes of hclog's pairs.
