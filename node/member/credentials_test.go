@@ -1,0 +1,87 @@
+package member
+
+import (
+	"crypto/x509"
+	"log/slog"
+	"os"
+	"testing"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/cluster/pki"
+	"loggia/gallery"
+)
+
+func bootstrapped(t *testing.T) *Credentials {
+	t.Helper()
+	dir := Dir(t.TempDir())
+	id, err := Found(Local{Dir: dir, Now: time.Now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return reopen(t, &Credentials{dir: dir, id: id})
+}
+
+func reopen(t *testing.T, c *Credentials) *Credentials {
+	t.Helper()
+	c, err := OpenCredentials(c.dir, c.id, time.Now, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestCrashDuringRenewalLeavesAMatchingPair(t *testing.T) {
+	c := bootstrapped(t)
+	oldCert := c.current.Load().cert
+	if err := c.Update(nil, []string{"new.example"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(c.dir.path(certFile), oldCert, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if leaf := reopen(t, c).Current().Cert.Leaf; leaf == nil || leaf.VerifyHostname("new.example") != nil {
+		t.Error("the new certificate was not loaded")
+	}
+}
+
+func TestRenewalAfterTwoThirds(t *testing.T) {
+	for days, want := range map[int]bool{-1: true, 0: false, 59: false, 61: true, 400: true} {
+		c := bootstrapped(t)
+		before := c.Current().Cert.Leaf
+		c.now = func() time.Time { return time.Now().AddDate(0, 0, days) }
+		if err := c.Update(nil, nil); err != nil || before.Equal(c.Current().Cert.Leaf) == want {
+			t.Errorf("day %d: want renewal %v; error %v", days, want, err)
+		}
+	}
+}
+
+func TestOldCAIsTrustedUntilRetired(t *testing.T) {
+	c := bootstrapped(t)
+	oldChain := []*x509.Certificate{c.Current().Cert.Leaf}
+	trustsOld := func(keys gallery.ClusterKeys) bool {
+		if err := c.Update(&gallery.Cluster{Generation: 1, Keys: &keys}, nil); err != nil {
+			t.Fatal(err)
+		}
+		c = reopen(t, c)
+		current := c.Current()
+		_, err := pki.VerifyAny(oldChain, append(current.OtherCAs, current.CA), current.Cluster,
+			x509.ExtKeyUsageClientAuth, time.Now())
+		return err == nil
+	}
+	rotation, original := Rotation{Identity: c.id, Now: time.Now}, c.Keyring().ClusterKeys
+	keys := original
+	for _, step := range []string{v1.RotatePrepare, v1.RotateActivate, v1.RotateRetire} {
+		var err error
+		if keys.CA, err = advance(keys.CA, step, rotation.prepareCA); err != nil {
+			t.Fatal(err)
+		}
+		keys.Serial++
+		if got := trustsOld(keys); got != (step != v1.RotateRetire) {
+			t.Errorf("after %s: trusts the old CA = %v", step, got)
+		}
+	}
+	if trustsOld(original) {
+		t.Error("replaying the log brought the retired CA back")
+	}
+}
