@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,8 +35,11 @@ type cluster struct {
 	nodes   []*machine
 	regions map[string]*region
 	token   string
-	ca      string   // file that outlives the nodes' folders
-	lost    []string // versions whose last copy was on a lost store
+	ca      string // file that outlives the nodes' folders
+
+	addressMu sync.Mutex // guards changes of machine.ip against clients that read it
+	moves     int
+	lost      []string // versions whose last copy was on a lost store
 }
 
 // region is what outlives its nodes.
@@ -183,6 +187,8 @@ func (c *cluster) tell() {
 func (c *cluster) client(region string) *client.Client {
 	host := c.regions[region].person
 	var at []string
+	c.addressMu.Lock()
+	defer c.addressMu.Unlock()
 	for _, m := range c.nodes {
 		if m.region == region {
 			at = append(at, "https://"+m.ip+":"+apiPort)

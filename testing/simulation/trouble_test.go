@@ -26,6 +26,9 @@ var mishaps = []mishap{
 	{"is killed", func(c *cluster, m *machine, _ int) { c.kill(m) }, func(c *cluster, m *machine, _ int) { c.start(m) }},
 	{"is stopped", func(c *cluster, m *machine, _ int) { c.stop(m) }, func(c *cluster, m *machine, _ int) { c.start(m) }},
 	{"loses its store", loseStore, removeLostStore},
+	{"restarts without quorum", restartWithoutQuorum, restoreQuorum},
+	{"changes its address", changeAddress, func(c *cluster, m *machine, _ int) { c.start(m); c.waitForAddresses() }},
+	{"and all others change their addresses", changeAllAddresses, startWithOneSeed},
 	{"has a store that fails", func(c *cluster, m *machine, n int) {
 		c.regions[m.region].store.Add(faults.Rule{Err: badDays[n%len(badDays)], Late: n >= 50})
 	}, mendStore},
