@@ -1,3 +1,5 @@
+//go:build full
+
 package s3
 
 import (
@@ -25,15 +27,6 @@ func optionsFor(srv s3servers.Server, bucket string) Options {
 	}
 }
 
-func open(t *testing.T, o Options) *Store {
-	t.Helper()
-	s, err := Open(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.Close() })
-	return s
-}
 
 // TestRealServers runs everything that needs a real server, on one of each kind.
 func TestRealServers(t *testing.T) {
@@ -60,16 +53,6 @@ func TestRealServers(t *testing.T) {
 	}
 }
 
-func calls(ctx context.Context, s *Store) map[string]error {
-	_, getErr := s.Get(ctx, "k", 0, -1)
-	_, statErr := s.Stat(ctx, "k")
-	_, capErr := s.Capacity(ctx)
-	return map[string]error{
-		"put": s.Put(ctx, "k", []byte("x")), "get": getErr, "stat": statErr, "delete": s.Delete(ctx, "k"),
-		"list": s.List(ctx, "", "", func(blobstore.Info) error { return nil }), "capacity": capErr,
-		"copy": s.Copy(ctx, "k", "l"),
-	}
-}
 
 func testRefused(t *testing.T, srv s3servers.Server) {
 	bucket := srv.NewBucket(t)

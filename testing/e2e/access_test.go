@@ -2,8 +2,10 @@ package e2e
 
 import (
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -68,10 +70,11 @@ func TestAccess(t *testing.T) {
 	t.Run("a wrong CA", func(t *testing.T) {
 		dir := t.TempDir()
 		other := filepath.Join(dir, "other.pem")
-		make := exec.Command("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=other",
-			"-keyout", filepath.Join(dir, "key"), "-out", other)
-		if out, err := make.CombinedOutput(); err != nil {
-			t.Fatalf("openssl: %v\n%s", err, out)
+		unrelated := httptest.NewTLSServer(nil) // only for its self-signed certificate
+		unrelated.Close()
+		cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: unrelated.Certificate().Raw})
+		if err := os.WriteFile(other, cert, 0o600); err != nil {
+			t.Fatal(err)
 		}
 		c.with("LOGGIA_CACERT="+other).fails(t, 8, []string{"certificate", "unknown authority"}, "gallery", "list")
 		c.with("LOGGIA_CACERT=").fails(t, 8, []string{"certificate", "unknown authority"}, "gallery", "list")

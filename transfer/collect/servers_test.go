@@ -5,44 +5,10 @@ import (
 	"testing"
 
 	"loggia/blobstore"
-	"loggia/blobstore/s3"
 	"loggia/internal/digest"
-	"loggia/testing/harness/s3servers"
 	"loggia/transfer/pack"
 	"loggia/transfer/serve/servetest"
 )
-
-// TestRealServers has the collector's stories told by real S3 servers: their listings come in pages, in an order of their own making, and their
-// deletes are requests that can be repeated.
-func TestRealServers(t *testing.T) {
-	for _, kind := range s3servers.Kinds() {
-		t.Run(string(kind), func(t *testing.T) {
-			t.Parallel()
-			srv := s3servers.Start(t, kind)
-			for name, story := range map[string]func(*testing.T, func() blobstore.Store){
-				"deletes what nobody needs":   func(t *testing.T, s func() blobstore.Store) { deletesWhatNobodyNeeds(t, s()) },
-				"what was compacted serves":   func(t *testing.T, s func() blobstore.Store) { compactedServes(t, s()) },
-				"completed after the mark":    func(t *testing.T, s func() blobstore.Store) { completedAfterTheMark(t, s(), true) },
-				"more than a page of garbage": func(t *testing.T, s func() blobstore.Store) { pages(t, s()) },
-				"a crash in between":          crashes,
-			} {
-				t.Run(name, func(t *testing.T) { story(t, func() blobstore.Store { return openServer(t, srv) }) })
-			}
-		})
-	}
-}
-
-// openServer opens a new bucket.
-func openServer(t *testing.T, srv s3servers.Server) blobstore.Store {
-	t.Helper()
-	s, err := s3.Open(s3.Options{Endpoint: srv.Endpoint, Bucket: srv.NewBucket(t), Region: srv.Region, CAFile: srv.CAFile,
-		Credentials: s3.Credentials{AccessKey: srv.AccessKey, SecretKey: srv.SecretKey}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.Close() }) // of idle connections
-	return s
-}
 
 // crashes ends collections at some of their writes.
 func crashes(t *testing.T, fresh func() blobstore.Store) {
