@@ -138,6 +138,9 @@ func (g *Guard) scoped(rule *Rule, r *http.Request) (Names, *http.Request, error
 		return g.names, r, nil
 	}
 	query := r.URL.Query()
+	if !strings.HasPrefix(rule.Pattern, "/v1/galleries") && rule.Pattern != "/v1/acl/assignments" {
+		query.Del(v1.ResourceGroupParam) // other routes have the group in their path or body, or need none
+	}
 	names, scope, err := g.names.In(r.Context(), query.Get(v1.SubscriptionParam), query.Get(v1.ResourceGroupParam))
 	return names, r.WithContext(resource.WithScope(r.Context(), scope)), err
 }

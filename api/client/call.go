@@ -17,6 +17,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/azure/fault"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -33,6 +34,7 @@ type call struct {
 	header       map[string]string // further headers
 	out          any               // JSON answer, or nil
 	pin          bool              // only the node in use, no other
+	arm          *ARMResponse      // set for an ARM call, and filled from its response
 }
 
 // leaderless is how long a write is sent again while the cluster has no leader. The request id makes
@@ -75,7 +77,10 @@ func (c *Client) once(ctx context.Context, k call) error {
 		return err
 	}
 	defer resp.Body.Close()
-	if k.out == nil {
+	if k.arm != nil {
+		*k.arm = armResponse(resp)
+	}
+	if k.out == nil || k.arm != nil && resp.ContentLength == 0 {
 		_, err := io.Copy(io.Discard, io.LimitReader(resp.Body, maxAnswer))
 		return err
 	}
@@ -159,6 +164,10 @@ func answer(k call, resp *http.Response) (*http.Response, error) {
 	var e v1.ErrorBody
 	b, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") && json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
+		var arm struct{ Error fault.Fault }
+		if k.arm != nil && json.Unmarshal(b, &arm) == nil {
+			return nil, armError{&arm.Error, resp.StatusCode}
+		}
 		return nil, v1.ToGallery(e.Error)
 	}
 	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Message: "unexpected answer " + resp.Status}

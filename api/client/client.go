@@ -6,12 +6,15 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"loggia/api/v1"
 	"loggia/internal/bulk"
 	"loggia/internal/textinput"
 )
@@ -22,6 +25,10 @@ type Options struct {
 	Token     string   // bearer token
 	CACert    string   // file with the cluster's CA in PEM; empty: the system's
 	Agent     string   // User-Agent
+	// Subscription is the name or id of the subscription in which names are looked up. Default: the caller's own.
+	Subscription string
+	// ResourceGroup restricts galleries to one resource group, and is where new ones are created. Optional.
+	ResourceGroup string
 	// Dial makes connections to nodes; nil: as the machine does, through its proxy where it has one.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 }
@@ -33,6 +40,8 @@ type Client struct {
 	agent   string
 	http    *http.Client
 	current atomic.Int64 // index in bases of the node that answered last
+
+	subscription, resourceGroup string
 }
 
 // New returns a client; it connects at the first call.
@@ -40,7 +49,7 @@ func New(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, errors.New("address: none given; set LOGGIA_ADDRESS or --address")
 	}
-	c := &Client{token: o.Token, agent: o.Agent}
+	c := &Client{token: o.Token, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
 	for _, a := range o.Addresses {
 		u, err := url.Parse(a)
 		if err != nil || u.Scheme != "https" || u.Host == "" || (u.Path != "" && u.Path != "/") {
@@ -106,7 +115,7 @@ func (c *Client) base(n int64) *url.URL { return c.bases[uint64(n)%uint64(len(c.
 func (c *Client) request(ctx context.Context, base *url.URL, method, path string, query url.Values) (*http.Request, error) {
 	u := *base
 	u.Path = path
-	u.RawQuery = query.Encode()
+	u.RawQuery = c.scoped(path, query).Encode()
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), nil)
 	if err != nil {
 		return nil, err
@@ -118,4 +127,20 @@ func (c *Client) request(ctx context.Context, base *url.URL, method, path string
 		req.Header.Set("User-Agent", c.agent)
 	}
 	return req, nil
+}
+
+// scoped adds the client's subscription and resource group to the query of a /v1 request.
+func (c *Client) scoped(path string, query url.Values) url.Values {
+	if !strings.HasPrefix(path, "/v1/") {
+		return query
+	}
+	out := url.Values{}
+	if c.subscription != "" {
+		out.Set(v1.SubscriptionParam, c.subscription)
+	}
+	if c.resourceGroup != "" {
+		out.Set(v1.ResourceGroupParam, c.resourceGroup)
+	}
+	maps.Copy(out, query)
+	return out
 }

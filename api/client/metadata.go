@@ -50,6 +50,13 @@ func (c *Client) PutGallery(ctx context.Context, g v1.Gallery, p Precondition) (
 	return store[v1.Gallery](ctx, c, escape("v1", "galleries", g.Name), g, p)
 }
 
+// PatchGallery changes the fields that the patch holds.
+func (c *Client) PatchGallery(ctx context.Context, g string, change v1.GalleryPatch, p Precondition) (v1.Gallery, error) {
+	var out v1.Gallery
+	err := c.do(ctx, call{method: patch, path: escape("v1", "galleries", g), in: change, out: &out, header: p.header()})
+	return out, err
+}
+
 // DeleteGallery removes an empty gallery.
 func (c *Client) DeleteGallery(ctx context.Context, g string, p Precondition) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "galleries", g), header: p.header()})
@@ -68,6 +75,13 @@ func (c *Client) Image(ctx context.Context, g, i string) (v1.Image, error) {
 // PutImage creates or replaces an image definition.
 func (c *Client) PutImage(ctx context.Context, i v1.Image, p Precondition) (v1.Image, error) {
 	return store[v1.Image](ctx, c, escape("v1", "galleries", i.Gallery, "images", i.Name), i, p)
+}
+
+// PatchImage changes the fields that the patch holds.
+func (c *Client) PatchImage(ctx context.Context, g, i string, change v1.ImagePatch, p Precondition) (v1.Image, error) {
+	var out v1.Image
+	err := c.do(ctx, call{method: patch, path: escape("v1", "galleries", g, "images", i), in: change, out: &out, header: p.header()})
+	return out, err
 }
 
 // DeleteImage removes an image definition that has no versions.

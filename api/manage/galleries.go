@@ -57,6 +57,7 @@ func replaceGallery(g *gallery.Gallery, in v1.Gallery) error {
 
 func patchGallery(g *gallery.Gallery, p v1.GalleryPatch) error {
 	assign(&g.Description, p.Description)
+	assign(&g.Location, (*gallery.RegionName)(p.Location))
 	assign(&g.Tags, p.Tags)
 	if p.MaxStale != nil {
 		g.MaxStale = time.Duration(*p.MaxStale * float64(time.Second))

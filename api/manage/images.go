@@ -73,5 +73,13 @@ func patchImage(i *gallery.Image, p v1.ImagePatch) error {
 	assign(&i.Description, p.Description)
 	assign(&i.EndOfLife, p.EndOfLife)
 	assign(&i.Tags, p.Tags)
+	assign(&i.Location, (*gallery.RegionName)(p.Location))
+	assign(&i.OSType, p.OSType)
+	assign(&i.OSState, p.OSState)
+	assign(&i.Identifier.Publisher, p.Publisher)
+	assign(&i.Identifier.Offer, p.Offer)
+	assign(&i.Identifier.SKU, p.SKU)
+	assign(&i.HyperVGeneration, p.HyperVGeneration)
+	assign(&i.Architecture, p.Architecture)
 	return nil
 }

@@ -12,7 +12,8 @@ const (
 type GalleryPatch struct {
 	Description *string            `json:"description,omitempty"`
 	MaxStale    *float64           `json:"maxStaleSeconds,omitempty"`
-	Tags        *map[string]string `json:"tags,omitempty"` // replaces all tags
+	Tags        *map[string]string `json:"tags,omitempty"`     // replaces all tags
+	Location    *string            `json:"location,omitempty"` // immutable: must equal the stored value
 }
 
 // ImagePatch changes the fields of a definition that are present and keeps the others.
@@ -20,4 +21,14 @@ type ImagePatch struct {
 	Description *string            `json:"description,omitempty"`
 	EndOfLife   *time.Time         `json:"endOfLifeDate,omitempty"` // the zero time removes the date
 	Tags        *map[string]string `json:"tags,omitempty"`          // replaces all tags
+
+	// These are immutable: if present, they must equal the stored values.
+	Location         *string `json:"location,omitempty"`
+	OSType           *string `json:"osType,omitempty"`
+	OSState          *string `json:"osState,omitempty"`
+	Publisher        *string `json:"publisher,omitempty"`
+	Offer            *string `json:"offer,omitempty"`
+	SKU              *string `json:"sku,omitempty"`
+	HyperVGeneration *string `json:"hyperVGeneration,omitempty"`
+	Architecture     *string `json:"architecture,omitempty"`
 }

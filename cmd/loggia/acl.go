@@ -102,7 +102,7 @@ func principalKind(s string) (string, error) {
 }
 
 func (c *cli) principalCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "principal", Short: "Users, groups and service principals", Long: "Users, groups and service principals. PRINCIPAL is an object id, a client id or a user name."}
+	cmd := &cobra.Command{Use: "principal", Short: "Users, groups and service principals", Long: "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id."}
 	var kind string
 	list := &cobra.Command{Use: "list", Short: "List principals", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		k, err := principalKind(kind)
@@ -156,7 +156,7 @@ value in its group claim.`,
 	f.StringVar(&r.UserName, "user-name", "", "of a user: such as a mail address")
 	f.StringVar(&r.Issuer, "issuer", "", "outside issuer of a user or group")
 	f.StringVar(&r.Subject, "subject", "", "who that is there")
-	f.StringVar(&r.Tenant, "tenant", "", "tenant (default: your own)")
+	f.StringVar(&r.Tenant, "tenant", "", "tenant name or id (default: your own)")
 	f.StringVar(&ttl, "ttl", "", "how long the secret is good (default: a year)")
 	f.BoolVar(&secret, "secret", true, "make a client secret")
 	return cmd
@@ -299,7 +299,7 @@ func (c *cli) roleCommand() *cobra.Command {
 		}
 		return c.print(a, assignmentTable(a))
 	})}
-	assign.Flags().StringVar(&scope, "scope", "", "a resource's id, or / for everything (default: the default subscription)")
+	assign.Flags().StringVar(&scope, "scope", "", "a resource's id, or / for everything (default: the selected subscription or resource group)")
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the roles that can be assigned", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Roles(cmd.Context())
@@ -364,7 +364,7 @@ func (c *cli) issuerCommand() *cobra.Command {
 	f.StringVar(&i.GroupClaim, "group-claim", "", "claim with the user's groups")
 	f.StringVar(&i.GroupPrefix, "group-prefix", "", "only groups that begin so count; it is cut off")
 	f.BoolVar(&i.AutoCreate, "auto-create", false, "make a user at the first login")
-	f.StringVar(&i.Tenant, "tenant", "", "tenant (default: your own)")
+	f.StringVar(&i.Tenant, "tenant", "", "tenant name or id (default: your own)")
 	cmd.AddCommand(add,
 		&cobra.Command{Use: "list", Short: "List the issuers", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Issuers(cmd.Context())

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -27,7 +28,7 @@ func (c *cli) appCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "app", Short: "VM applications",
 		Long: `VM applications: packages with their default configuration, published, replicated and verified like images. Other
 commands name an application GALLERY/@APP/VERSION: loggia status, wait, version.`}
-	cmd.AddCommand(c.appCreate(), c.appPublish(), c.appPull(),
+	cmd.AddCommand(c.appCreate(), c.definitionUpdate("app", appName), c.appPublish(), c.appPull(),
 		&cobra.Command{Use: "delete GALLERY/APP", Short: "Delete an application that has no versions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := appName(args[0], 2)
 			if err != nil {
@@ -56,7 +57,10 @@ func (c *cli) appCreate() *cobra.Command {
 		if i.Tags, err = tags(tag); err != nil {
 			return err
 		}
-		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{})
+		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
+		if errors.Is(err, gallery.ErrPrecondition) {
+			return c.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
+		}
 		if err != nil {
 			return err
 		}

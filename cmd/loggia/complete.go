@@ -22,6 +22,7 @@ func (c *cli) complete(root *cobra.Command) {
 		"gallery show": {path(1)}, "gallery delete": {path(1)}, "image list": {path(1)}, "image show": {path(2)}, "image delete": {path(2)},
 		"version list": {path(2)}, "version show": {path(3)}, "version update": {path(3)}, "version delete": {path(3)},
 		"publish": {nil, path(2)}, "import": {nothing, path(2)}, "verify": {nil, path(3)}, "pull": {path(3)}, "status": {path(3)}, "wait": {path(3)},
+		"gallery update": {path(1)}, "image update": {path(2)},
 		"region show": {knownRegions}, "region remove": {knownRegions},
 	} {
 		cmd, _, err := root.Find(strings.Fields(path))

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/gallery"
 )
 
 func (c *cli) galleryCommand() *cobra.Command {
@@ -26,7 +28,7 @@ func (c *cli) galleryCommand() *cobra.Command {
 			}
 			return c.print(g, galleryTable(g))
 		})},
-		c.galleryCreate(),
+		c.galleryCreate(), c.galleryUpdate(),
 		&cobra.Command{Use: "delete GALLERY", Short: "Delete an empty gallery", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.DeleteGallery(cmd.Context(), args[0], client.Precondition{})
 		})},
@@ -45,7 +47,10 @@ func (c *cli) galleryCreate() *cobra.Command {
 		if g.Tags, err = tags(tag); err != nil {
 			return err
 		}
-		made, err := cl.PutGallery(cmd.Context(), g, client.Precondition{OnlyNew: onlyNew})
+		made, err := cl.PutGallery(cmd.Context(), g, client.Precondition{OnlyNew: true})
+		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
+			return c.patchGallery(cmd, cl, g.Name, updateFlags{tags: tag}, stale)
+		}
 		if err != nil {
 			return err
 		}

@@ -11,9 +11,8 @@ import (
 
 // place is the node that was asked, as far as the caller may know.
 type place struct {
-	region       string
-	subscription string
-	regions      []v1.Region // empty: the caller may not see them
+	region  string
+	regions []v1.Region // empty: the caller may not see them
 }
 
 // here asks where a write would land. It refuses, before a byte is sent, where the cluster has no leader; who may not see
@@ -22,7 +21,7 @@ func here(ctx context.Context, cl *client.Client, op string) (place, error) {
 	s, err := cl.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
 	if errors.Is(err, gallery.ErrForbidden) {
 		me, err := cl.Me(ctx)
-		return place{region: me.Region, subscription: me.Subscription}, err
+		return place{region: me.Region}, err
 	}
 	if err != nil {
 		return place{}, err
@@ -30,5 +29,5 @@ func here(ctx context.Context, cl *client.Client, op string) (place, error) {
 	if s.Leader == "" {
 		return place{}, &gallery.Error{Kind: gallery.ErrNoLeader, Op: op, Message: "the cluster has no leader now; nothing was sent"}
 	}
-	return place{s.Region, s.Subscription, s.Regions}, nil
+	return place{s.Region, s.Regions}, nil
 }

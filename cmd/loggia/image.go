@@ -2,12 +2,14 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/gallery"
 )
 
 func (c *cli) imageCommand() *cobra.Command {
@@ -31,7 +33,7 @@ func (c *cli) imageCommand() *cobra.Command {
 			}
 			return c.print(i, imageTable(i))
 		})},
-		c.imageCreate(),
+		c.imageCreate(), c.definitionUpdate("image", names),
 		&cobra.Command{Use: "delete GALLERY/IMAGE", Short: "Delete an image definition that has no versions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := names(args[0], 2)
 			if err != nil {
@@ -57,7 +59,10 @@ func (c *cli) imageCreate() *cobra.Command {
 			return err
 		}
 		identify(&i)
-		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: onlyNew})
+		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
+		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
+			return c.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
+		}
 		if err != nil {
 			return err
 		}

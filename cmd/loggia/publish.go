@@ -109,19 +109,17 @@ func (c *cli) publishAll(ctx context.Context, cl *client.Client, v *v1.Version, 
 		}
 		return v1.UploadRequest{Kind: kind, Base: o.base, Target: target}, nil
 	}
-	for _, s := range sources {
-		disk, err := c.send(ctx, cl, sending{name: "publish " + lun(s.lun), source: s, key: n, fresh: o.fresh, sha256: o.sha256, request: request})
-		if err != nil {
-			return err
-		}
-		v.Disks = append(v.Disks, v1.Disk{LUN: s.lun, Disk: disk})
+	asked := *v // before prepare fills in the defaults
+	made, err := c.createVersion(ctx, cl, v, sources, o, request)
+	if errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition) {
+		made, err = alreadyPublished(ctx, cl, asked, sources)
+		target = made.ID
 	}
-	made, err := cl.PutVersion(ctx, *v, client.Precondition{OnlyNew: true})
 	if err != nil {
 		return err
 	}
 	for _, s := range sources {
-		if err := forgetUpload(s, n); err != nil {
+		if err := forgetUpload(s, []string{target}); err != nil {
 			return err
 		}
 	}
@@ -129,8 +127,25 @@ func (c *cli) publishAll(ctx context.Context, cl *client.Client, v *v1.Version, 
 	return c.afterwards(ctx, cl, made, g)
 }
 
+// createVersion uploads the disks and creates the version from them.
+func (c *cli) createVersion(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, o *publishOptions,
+	request func(context.Context) (v1.UploadRequest, error)) (v1.Version, error) {
+	for _, s := range sources {
+		disk, err := c.send(ctx, cl, sending{name: "publish " + lun(s.lun), source: s, fresh: o.fresh, sha256: o.sha256, request: request})
+		if err != nil {
+			return v1.Version{}, err
+		}
+		v.Disks = append(v.Disks, v1.Disk{LUN: s.lun, Disk: disk})
+	}
+	return cl.PutVersion(ctx, *v, client.Precondition{OnlyNew: true})
+}
+
 // versionID is the id of a version in Azure's terms: the right to write it is what an upload for it needs.
 func versionID(ctx context.Context, cl *client.Client, v v1.Version) (string, error) {
+	// A publisher may have a role on the definition only. Older servers return an id for the gallery only.
+	if i, err := cl.Image(ctx, v.Gallery, v.Image); err == nil && i.ID != "" {
+		return i.ID + "/versions/" + v.Name, nil
+	}
 	g, err := cl.Gallery(ctx, v.Gallery)
 	if err != nil {
 		return "", err
@@ -203,6 +218,9 @@ func (c *cli) prepareWith(ctx context.Context, cl *client.Client, v *v1.Version,
 	if err := checkTargets(v, at.regions); err != nil {
 		return err
 	}
+	if err := resolveBases(ctx, cl, o.base); err != nil {
+		return err
+	}
 	if err := checkRules(*v, sources, o, definition); err != nil {
 		return err
 	}
@@ -214,7 +232,7 @@ func (c *cli) prepareWith(ctx context.Context, cl *client.Client, v *v1.Version,
 	}
 	_, err = cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
 	if err == nil {
-		return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: v.Gallery + "/" + v.Image + "/" + v.Name, Message: "exists already; versions never change their disks"}
+		return versionExists(*v, "exists already")
 	}
 	if !errors.Is(err, gallery.ErrNotFound) {
 		return err

@@ -19,6 +19,7 @@ type cli struct {
 	token    string
 	cacert   string
 	profile  string
+	scope    scope
 }
 
 func newRoot(out, errOut io.Writer) *cobra.Command {
@@ -32,20 +33,25 @@ them anywhere, verified.
 Exit codes: 0 ok, 1 failed, 2 usage or invalid input, 3 not found, 4 denied, 5 conflict,
 6 some regions failed, 7 no leader, 8 unreachable, 9 verification failed, 130 interrupted.
 
-Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_CACERT, LOGGIA_OUTPUT.`,
+Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_CACERT, LOGGIA_OUTPUT,
+LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in place of GALLERY[/IMAGE[/VERSION]].`,
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
 	root.SetOut(out)
 	root.SetErr(errOut)
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Name() == cobra.ShellCompRequestCmd { // a shell asks; no other command pays for it
 			c.complete(root)
+		}
+		if err := c.scope.resolveIDs(cmd, args); err != nil {
+			return err
 		}
 		return c.checkFormat(cmd)
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+	c.scope.addFlags(root)
 	f := root.PersistentFlags()
 	f.StringVarP(&c.format, "output", "o", env("LOGGIA_OUTPUT", "table"), "table, json or yaml (for pull: the file)")
 	f.StringSliceVar(&c.address, "address", textinput.List(env("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
@@ -54,7 +60,7 @@ Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_
 	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "file with the cluster's CA (LOGGIA_CACERT)")
 	root.AddCommand(
 		c.serverCommand(), c.configCommand(), c.devCommand(),
-		c.regionCommand(), c.storeCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
+		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
 		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
 		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(),
@@ -105,7 +111,8 @@ func (c *cli) client() (*client.Client, error) {
 }
 
 func (c *cli) clientWith(token string) (*client.Client, error) {
-	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + version})
+	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + version,
+		Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup})
 	if err != nil {
 		return nil, usageError{err}
 	}

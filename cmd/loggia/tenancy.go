@@ -1,10 +1,14 @@
 package main
 
 import (
+	"context"
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/gallery"
 )
 
 func (c *cli) tenantCommand() *cobra.Command {
@@ -44,9 +48,12 @@ func (c *cli) subscriptionCommand() *cobra.Command {
 		}
 		return c.print(x, table{head: heads, rows: [][]string{{x.ID, x.Tenant, x.Name, mark(x.Default)}}})
 	})}
-	create.Flags().StringVar(&s.Tenant, "tenant", "", "its tenant (default: the default one)")
+	create.Flags().StringVar(&s.Tenant, "tenant", "", "its tenant, by name or id (default: the default one)")
 	cmd.AddCommand(create, &cobra.Command{Use: "list", Short: "List the subscriptions", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		l, err := cl.Subscriptions(cmd.Context())
+		if errors.Is(err, gallery.ErrForbidden) {
+			l.Value, err = visibleSubscriptions(cmd.Context(), cl)
+		}
 		if err != nil {
 			return err
 		}
@@ -57,6 +64,17 @@ func (c *cli) subscriptionCommand() *cobra.Command {
 		return c.print(l.Value, t)
 	})})
 	return cmd
+}
+
+// visibleSubscriptions lists the caller's subscriptions. It needs no cluster-wide role.
+func visibleSubscriptions(ctx context.Context, cl *client.Client) ([]v1.Subscription, error) {
+	all, err := client.ARMList[struct{ SubscriptionID, TenantID, DisplayName string }](ctx, cl,
+		client.ARMRequest{Path: "/subscriptions", APIVersion: resourcesAPIVersion})
+	out := []v1.Subscription{}
+	for _, s := range all {
+		out = append(out, v1.Subscription{ID: s.SubscriptionID, Tenant: s.TenantID, Name: s.DisplayName})
+	}
+	return out, err
 }
 
 // mark shows what is true.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,6 @@ az sig image-version create --os-snapshot NAME, or --os-snapshot of any Azure cl
 moment, the same command goes on where it was.`}
 	f := cmd.Flags()
 	f.StringVar(&s.Name, "name", "", "name of the snapshot")
-	f.StringVarP(&s.ResourceGroup, "resource-group", "g", gallery.DefaultGroup, "resource group")
 	f.StringVar(&s.Location, "location", "", "region (default: of the node that is asked)")
 	f.StringVar(&s.OSType, "os-type", "Linux", "Linux or Windows")
 	f.StringVar(&s.Generation, "hyper-v-generation", "V2", "V1 or V2")
@@ -59,10 +59,14 @@ func (c *cli) uploadSnapshot(ctx context.Context, cl *client.Client, file string
 	if s.Location == "" {
 		s.Location = at.region
 	}
-	key := []string{"snapshot", s.ResourceGroup, s.Name}
+	s.ResourceGroup = cmp.Or(c.scope.resourceGroup, gallery.DefaultGroup)
+	group, err := c.scope.groupID(ctx, cl)
+	if err != nil {
+		return err
+	}
 	src := source{lun: gallery.LUNOS, path: file, disk: disk}
-	target := "/subscriptions/" + at.subscription + "/resourceGroups/" + s.ResourceGroup + "/providers/Microsoft.Compute/snapshots/" + s.Name
-	if s.Disk, err = c.send(ctx, cl, sending{name: "upload", source: src, key: key, fresh: fresh, request: func(context.Context) (v1.UploadRequest, error) {
+	target := group + "/providers/Microsoft.Compute/snapshots/" + s.Name
+	if s.Disk, err = c.send(ctx, cl, sending{name: "upload", source: src, fresh: fresh, request: func(context.Context) (v1.UploadRequest, error) {
 		return v1.UploadRequest{Target: target}, nil
 	}}); err != nil {
 		return err
@@ -71,7 +75,7 @@ func (c *cli) uploadSnapshot(ctx context.Context, cl *client.Client, file string
 	if err != nil {
 		return err
 	}
-	if err := forgetUpload(src, key); err != nil {
+	if err := forgetUpload(src, []string{target}); err != nil {
 		return err
 	}
 	return c.print(made, snapshotTable(made))
@@ -86,7 +90,6 @@ func snapshotTable(s v1.Snapshot) table {
 type sending struct {
 	name   string // what is shown before its progress
 	source source
-	key    []string // what the upload is for: an interrupted one is found by it
 	fresh  bool
 	sha256 bool
 	// request makes what is needed for the upload and returns it without its id and size. The disk is read meanwhile, and nothing of it is sent before.
@@ -105,7 +108,7 @@ func (c *cli) send(ctx context.Context, cl *client.Client, s sending) (string, e
 			return r, err
 		}
 		r.Size = s.source.disk.Size()
-		r.ID, err = uploadID(s.source, s.key, s.fresh || fresh)
+		r.ID, err = uploadID(s.source, []string{r.Target}, s.fresh || fresh)
 		return r, err
 	}
 	b := newBoard(c.err)

@@ -50,15 +50,15 @@ func (c *cli) versionShow() *cobra.Command {
 func (c *cli) versionUpdate() *cobra.Command {
 	var regions, tag []string
 	var exclude, allow, block bool
-	var eol, ifMatch, priority, wait string
+	var ifMatch, priority, wait string
 	cmd := &cobra.Command{Use: "update GALLERY/IMAGE/VERSION", Short: "Change target regions, replica counts, flags, end of life, tags", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
-	f.StringSliceVar(&regions, "regions", nil, "the whole new list: REGION[=COUNT[=CLASS]],...")
+	f.StringSliceVar(&regions, "regions", nil, "the whole new list: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
 	f.BoolVar(&exclude, "exclude-from-latest", false, "latest never means this version")
-	f.BoolVar(&allow, "allow-removal", false, "regions that hold replicas may be dropped")
+	f.BoolVar(&allow, "allow-removal", false, "let this command delete completed replicas (=false clears a permission stored in the version)")
 	f.BoolVar(&block, "block-deletion-before-end-of-life", false, "it cannot be deleted before its end of life")
 	f.StringVar(&priority, "priority", "", "of its copies: high, normal or low")
-	f.StringVar(&eol, "end-of-life", "", "RFC 3339 date and time, or a date")
+	f.String("end-of-life", "", "a date, an RFC 3339 time, or none")
 	f.StringSliceVar(&tag, "tag", nil, "the whole new set: KEY=VALUE")
 	f.StringVar(&ifMatch, "if-match", "", "only if the version still has this etag (else exit 5)")
 	f.StringVar(&wait, "wait", "none", "until it is where it is wanted then: local, N, all or none")
@@ -96,29 +96,22 @@ func (c *cli) versionUpdate() *cobra.Command {
 		if f.Changed("priority") {
 			p.Priority = &priority
 		}
-		if f.Changed("allow-removal") {
+		p.AllowRemoval = allow
+		if f.Changed("allow-removal") && !allow {
 			p.AllowDeletionOfReplicas = &allow
 		}
 		if f.Changed("block-deletion-before-end-of-life") {
 			p.BlockDeletionBeforeEOL = &block
 		}
-		if f.Changed("tag") {
-			t, err := tags(tag)
-			if err != nil {
-				return err
-			}
-			p.Tags = &t
+		if p.Tags, err = changedTags(cmd, tag); err != nil {
+			return err
 		}
-		if eol != "" {
-			t, err := date(eol)
-			if err != nil {
-				return err
-			}
-			p.EndOfLife = &t
+		if p.EndOfLife, err = changedEndOfLife(cmd); err != nil {
+			return err
 		}
 		v, err := cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
 		if err != nil {
-			return err
+			return explainRemoval(err)
 		}
 		return c.afterwards(cmd.Context(), cl, v, g)
 	})

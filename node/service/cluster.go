@@ -101,16 +101,20 @@ func (s *Service) Members(context.Context) ([]v1.Member, error) {
 
 // RemoveMember implements manage.Service. The leader's upkeep takes the node out of the raft
 // configuration. The last voter stays: without it nobody could write any more.
-func (s *Service) RemoveMember(ctx context.Context, id string) error {
+func (s *Service) RemoveMember(ctx context.Context, name string) error {
+	id, err := findNode(s.o.State(), name)
+	if err != nil {
+		return err
+	}
 	servers, err := s.o.Cluster.Servers()
 	if err != nil {
 		return err
 	}
 	v := s.o.State()
-	if !slices.ContainsFunc(servers, func(srv Server) bool { return srv.Voter && string(srv.ID) != id && v.Node(srv.ID) != nil }) {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: id, Message: "no other node votes; let others join or promote them first: with three of them two get a vote"}
+	if !slices.ContainsFunc(servers, func(srv Server) bool { return srv.Voter && srv.ID != id && v.Node(srv.ID) != nil }) {
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: name, Message: "no other node votes; let others join or promote them first: with three of them two get a vote"}
 	}
-	_, err = s.propose(ctx, &command.NodeRemove{ID: gallery.NodeID(id)})
+	_, err = s.propose(ctx, &command.NodeRemove{ID: id})
 	return err
 }
 
@@ -139,14 +143,18 @@ func (s *Service) TransferLeadership(ctx context.Context) error {
 }
 
 // Promote implements manage.Service: the seat is the request, the leader's upkeep carries it out.
-func (s *Service) Promote(ctx context.Context, id string) error {
-	row := s.o.State().Node(gallery.NodeID(id))
+func (s *Service) Promote(ctx context.Context, name string) error {
+	id, err := findNode(s.o.State(), name)
+	if err != nil {
+		return err
+	}
+	row := s.o.State().Node(id)
 	if row == nil {
-		return notFound("promote", id)
+		return notFound("promote", name)
 	}
 	n := *row
 	n.Seat = gallery.SeatVoter
-	_, err := s.propose(ctx, &command.NodeUpdate{Node: n})
+	_, err = s.propose(ctx, &command.NodeUpdate{Node: n})
 	return err
 }
 

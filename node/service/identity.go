@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,44 +55,13 @@ func (s *Service) tenant(ctx context.Context, asked string) (gallery.TenantID, e
 	if asked == "" || asked == string(own) {
 		return own, nil
 	}
-	if !p.Operator() || v.Tenant(gallery.TenantID(asked)) == nil {
-		return "", notFound("find tenant", asked)
-	}
-	return gallery.TenantID(asked), nil
+	return findTenant(v, asked, func(t gallery.TenantID) bool { return visible(ctx, t) })
 }
 
 // visible says whether the caller deals with a tenant: the operator with all.
 func visible(ctx context.Context, t gallery.TenantID) bool {
 	p, ok := authn.From(ctx)
 	return ok && (p.Operator() || p.Tenant == t)
-}
-
-// principal finds one by its object id, client id or user name, a group also by its name. A name that several have names
-// none: people choose their names at outside issuers, and must not be taken for a group that somebody means.
-func (s *Service) principal(ctx context.Context, v *state.View, name string) (*gallery.Principal, error) {
-	tenant, err := s.tenant(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	id := strings.ToLower(name)
-	if p := v.Principal(gallery.PrincipalID(id)); p != nil && visible(ctx, p.Tenant) {
-		return p, nil
-	}
-	found := slices.DeleteFunc(v.Principals(tenant), func(p *gallery.Principal) bool {
-		return p.Kind != gallery.KindGroup || !strings.EqualFold(p.Name, name)
-	})
-	for _, p := range []*gallery.Principal{v.PrincipalByApp(gallery.AppID(id)), v.UserByName(tenant, name)} {
-		if p != nil && visible(ctx, p.Tenant) {
-			found = append(found, p)
-		}
-	}
-	switch len(found) {
-	case 1:
-		return found[0], nil
-	case 0:
-		return nil, notFound("find principal", name)
-	}
-	return nil, &gallery.Error{Kind: gallery.ErrConflict, Op: "find principal", Resource: name, Message: fmt.Sprintf("%d principals have this name; use an object id", len(found))}
 }
 
 func shown(v *state.View, p *gallery.Principal) v1.Principal {
@@ -315,7 +285,7 @@ func (s *Service) setMember(ctx context.Context, name, group string, member bool
 	if err != nil {
 		return v1.Principal{}, err
 	}
-	g, err := s.principal(ctx, v, group)
+	g, err := s.principal(ctx, v, group, p.Tenant)
 	if err != nil {
 		return v1.Principal{}, err
 	}
@@ -513,14 +483,18 @@ func (s *Service) Assignments(ctx context.Context, principal string) ([]v1.Assig
 	return out, nil
 }
 
-// scope reads a scope and says whose it is; none is the default subscription.
-func (s *Service) scope(v *state.View, text string) (string, gallery.TenantID, error) {
+// scope reads a scope and says whose it is; none is the request's subscription or resource group.
+func (s *Service) scope(ctx context.Context, v *state.View, text string) (string, gallery.TenantID, error) {
 	c, err := s.defaults(v)
 	if err != nil {
 		return "", "", err
 	}
 	if text == "" {
-		text = "/subscriptions/" + string(c.Subscription)
+		selected := resource.ScopeOf(ctx)
+		text = cmp.Or(selected.Subscription, c.Subscription).Scope()
+		if selected.Group != "" {
+			text = gallery.GroupRef(selected).Scope()
+		}
 	}
 	id, err := armid.ParseID(text)
 	if err != nil || rbac.ValidateScope(id.String()) != nil {
@@ -539,14 +513,14 @@ func (s *Service) scope(v *state.View, text string) (string, gallery.TenantID, e
 // Assign implements manage.Identity.
 func (s *Service) Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assignment, error) {
 	v := s.o.State()
-	scope, tenant, err := s.scope(v, r.Scope)
+	scope, tenant, err := s.scope(ctx, v, r.Scope)
 	if err != nil {
 		return v1.Assignment{}, err
 	}
 	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, scope); err != nil {
 		return v1.Assignment{}, err
 	}
-	p, err := s.principal(ctx, v, r.Principal)
+	p, err := s.principal(ctx, v, r.Principal, tenant)
 	if err != nil {
 		return v1.Assignment{}, err
 	}

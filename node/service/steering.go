@@ -38,8 +38,13 @@ func limitsOf(v *state.View, r gallery.RegionName) []v1.Limit {
 	return limits(v, func(k gallery.LimitKey) bool { return k.From == r || k.To == r || in(k.FromNode) || in(k.ToNode) })
 }
 
-func limitKey(r v1.LimitRequest) (gallery.LimitKey, error) {
-	k := gallery.LimitKey{FromNode: gallery.NodeID(r.FromNode), ToNode: gallery.NodeID(r.ToNode)}
+func limitKey(v *state.View, r v1.LimitRequest) (k gallery.LimitKey, err error) {
+	if k.FromNode, err = findNode(v, r.FromNode); err != nil {
+		return k, err
+	}
+	if k.ToNode, err = findNode(v, r.ToNode); err != nil {
+		return k, err
+	}
 	for _, x := range []struct {
 		text string
 		name *gallery.RegionName
@@ -47,7 +52,6 @@ func limitKey(r v1.LimitRequest) (gallery.LimitKey, error) {
 		if x.text == "" {
 			continue
 		}
-		var err error
 		if *x.name, err = gallery.ParseRegionName(x.text); err != nil {
 			return k, err
 		}
@@ -57,7 +61,7 @@ func limitKey(r v1.LimitRequest) (gallery.LimitKey, error) {
 
 // PutLimit implements manage.Service.
 func (s *Service) PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, error) {
-	k, err := limitKey(r)
+	k, err := limitKey(s.o.State(), r)
 	if err != nil {
 		return v1.Limit{}, err
 	}
@@ -71,7 +75,7 @@ func (s *Service) PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, er
 
 // RemoveLimit implements manage.Service.
 func (s *Service) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
-	k, err := limitKey(r)
+	k, err := limitKey(s.o.State(), r)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/google/uuid"
@@ -49,17 +50,19 @@ func (s *Service) Subscriptions(context.Context) ([]v1.Subscription, error) {
 
 // CreateSubscription implements manage.Identity. A tenant that is not given is the default one, an id that is not given is made.
 func (s *Service) CreateSubscription(ctx context.Context, x v1.Subscription) (v1.Subscription, error) {
-	if x.Tenant == "" {
-		c, err := s.defaults(s.o.State())
-		if err != nil {
-			return x, err
-		}
-		x.Tenant = string(c.Tenant)
+	v := s.o.State()
+	c, err := s.defaults(v)
+	if err != nil {
+		return x, err
+	}
+	tenant, err := findTenant(v, cmp.Or(x.Tenant, string(c.Tenant)), func(gallery.TenantID) bool { return true })
+	if err != nil {
+		return x, err
 	}
 	if x.ID == "" {
 		x.ID = uuid.NewString()
 	}
-	row, err := put[gallery.Subscription](ctx, s, &command.SubscriptionPut{Subscription: gallery.Subscription{ID: gallery.SubscriptionID(x.ID), Tenant: gallery.TenantID(x.Tenant), Name: x.Name},
+	row, err := put[gallery.Subscription](ctx, s, &command.SubscriptionPut{Subscription: gallery.Subscription{ID: gallery.SubscriptionID(x.ID), Tenant: tenant, Name: x.Name},
 		If: command.Precondition{Absent: true}})
 	return v1.Subscription{ID: string(row.ID), Tenant: string(row.Tenant), Name: row.Name, Created: row.Created}, err
 }

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/transfer/buffer"
+	"loggia/transfer/publish"
+)
+
+// errVersionExists marks the conflict of a publish whose version exists.
+var errVersionExists = errors.New("the disks of a version cannot change; use a new version number")
+
+func versionExists(v v1.Version, message string) error {
+	return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
+		Message: message, Err: errVersionExists}
+}
+
+// alreadyPublished returns the existing version if it is what this publish would have created, so that repeating an
+// interrupted publish succeeds. It reads the local disks and uploads nothing.
+func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, sources []source) (v1.Version, error) {
+	have, err := cl.Version(ctx, want.Gallery, want.Image, want.Name, "")
+	if err != nil {
+		return have, err
+	}
+	otherContent := versionExists(want, "exists already with different content")
+	sameShape := func(d v1.Disk, s source) bool { return d.LUN == s.lun && d.Size == s.disk.Size() }
+	if !slices.EqualFunc(have.Disks, sources, sameShape) || !reflect.DeepEqual(have.App, want.App) {
+		return have, otherContent
+	}
+	for i, s := range sources {
+		local, err := publish.Root(ctx, s.disk, publish.Options{Pool: buffer.New(clientBuffers), TempDir: os.TempDir()})
+		if err != nil {
+			return have, fmt.Errorf("%s: %w", s.path, err)
+		}
+		if local.Root.String() != have.Disks[i].Root {
+			return have, otherContent
+		}
+	}
+	if flag := unmetFlag(want, have); flag != "" {
+		return have, &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: want.Gallery + "/" + want.Image + "/" + want.Name,
+			Message: "exists already with the same content, but " + flag + " differs; see loggia version update"}
+	}
+	return have, nil
+}
+
+// unmetFlag names a flag of the publish that the existing version does not satisfy, or returns "".
+func unmetFlag(want, have v1.Version) string {
+	for _, w := range want.TargetRegions {
+		if !slices.ContainsFunc(have.TargetRegions, func(h v1.TargetRegion) bool {
+			return h.Name == string(gallery.NormalizeRegion(w.Name)) &&
+				(w.ReplicaCount == 0 || w.ReplicaCount == cmp.Or(h.ReplicaCount, have.ReplicaCount, 1)) &&
+				(w.StorageClass == "" || w.StorageClass == cmp.Or(h.StorageClass, have.StorageClass, string(gallery.StandardLRS)))
+		}) {
+			return "--regions"
+		}
+	}
+	for key, value := range want.Tags {
+		if stored, ok := have.Tags[key]; !ok || stored != value {
+			return "--tag"
+		}
+	}
+	switch {
+	case want.Location != "" && string(gallery.NormalizeRegion(want.Location)) != have.Location:
+		return "--location"
+	case want.ExcludeFromLatest && !have.ExcludeFromLatest:
+		return "--exclude-from-latest"
+	case want.Priority != "" && want.Priority != cmp.Or(have.Priority, "normal"):
+		return "--priority"
+	}
+	return ""
+}

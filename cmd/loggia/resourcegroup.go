@@ -1,0 +1,120 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+const resourcesAPIVersion = "2021-04-01"
+
+// resourceGroup is a resource group as ARM returns it.
+type resourceGroup struct {
+	ID       string            `json:"id,omitempty"`
+	Name     string            `json:"name,omitempty"`
+	Location string            `json:"location,omitempty"`
+	Tags     map[string]string `json:"tags,omitempty"`
+}
+
+func (c *cli) resourceGroupCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "resource-group", Short: "Manage resource groups", Example: "  loggia resource-group list"}
+	cmd.AddCommand(c.resourceGroupList(), c.resourceGroupCreate(), c.resourceGroupDelete())
+	return cmd
+}
+
+func (c *cli) resourceGroupList() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List the resource groups of a subscription", Args: cobra.NoArgs,
+		Example: "  loggia resource-group list --subscription staging"}
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		sub, err := cl.SubscriptionID(cmd.Context())
+		if err != nil {
+			return err
+		}
+		groups, err := client.ARMList[resourceGroup](cmd.Context(), cl,
+			client.ARMRequest{Path: sub.Scope() + "/resourceGroups", APIVersion: resourcesAPIVersion})
+		if err != nil {
+			return err
+		}
+		return c.print(groups, resourceGroupTable(groups...))
+	})
+	return cmd
+}
+
+func (c *cli) resourceGroupCreate() *cobra.Command {
+	cmd := &cobra.Command{Use: "create GROUP", Short: "Create a resource group, or change the given settings of one",
+		Args: cobra.ExactArgs(1), Example: "  loggia resource-group create images --tag team=platform"}
+	var group resourceGroup
+	cmd.Flags().StringVar(&group.Location, "location", "", "region (default: the region of the node)")
+	tag := cmd.Flags().StringSlice("tag", nil, "KEY=VALUE; replaces all tags")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		ctx := cmd.Context()
+		id, err := resourceGroupID(ctx, cl, args[0])
+		if err != nil {
+			return err
+		}
+		if group.Tags, err = tags(*tag); err != nil {
+			return err
+		}
+		me, err := cl.Me(ctx)
+		if err != nil {
+			return err
+		}
+		var made resourceGroup
+		request := client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: resourcesAPIVersion,
+			Body: resourceGroup{Location: cmp.Or(group.Location, me.Region), Tags: group.Tags},
+			If:   client.Precondition{OnlyNew: true}}
+		if _, err = cl.ARM(ctx, request, &made); errors.Is(err, gallery.ErrPrecondition) {
+			request.Method, request.Body, request.If = http.MethodPatch, group, client.Precondition{}
+			_, err = cl.ARM(ctx, request, &made)
+		}
+		if err != nil {
+			return err
+		}
+		return c.print(made, resourceGroupTable(made))
+	})
+	return cmd
+}
+
+func (c *cli) resourceGroupDelete() *cobra.Command {
+	cmd := &cobra.Command{Use: "delete GROUP", Short: "Delete a resource group", Args: cobra.ExactArgs(1),
+		Example: "  loggia resource-group delete scratch --recursive"}
+	recursive := cmd.Flags().Bool("recursive", false, "also delete all galleries, versions and snapshots in it")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		ctx := cmd.Context()
+		id, err := resourceGroupID(ctx, cl, args[0])
+		if err != nil {
+			return err
+		}
+		if !*recursive {
+			var page v1.List[struct{ Name string }]
+			if _, err := cl.ARM(ctx, client.ARMRequest{Path: id + "/resources", APIVersion: resourcesAPIVersion}, &page); err != nil {
+				return err
+			}
+			if len(page.Value) > 0 {
+				return &gallery.Error{Kind: gallery.ErrInUse, Resource: args[0], Message: fmt.Sprintf(
+					"the resource group contains %q; use --recursive to delete everything in it", page.Value[0].Name)}
+			}
+		}
+		started, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodDelete, Path: id, APIVersion: resourcesAPIVersion}, nil)
+		if err != nil {
+			return err
+		}
+		return cl.WaitARM(ctx, started)
+	})
+	return cmd
+}
+
+func resourceGroupTable(groups ...resourceGroup) table {
+	t := table{head: []string{"GROUP", "LOCATION", "ID"}}
+	for _, g := range groups {
+		t.add(g.Name, g.Location, g.ID)
+	}
+	return t
+}

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/azure/armid"
+	"loggia/api/client"
+	"loggia/gallery"
+)
+
+// scope selects where the names in a command's arguments are looked up.
+type scope struct {
+	subscription  string // name or id; empty for the caller's own
+	resourceGroup string
+}
+
+func (s *scope) addFlags(root *cobra.Command) {
+	f := root.PersistentFlags()
+	f.StringVar(&s.subscription, "subscription", env("LOGGIA_SUBSCRIPTION", ""),
+		"subscription of galleries and snapshots, by name or id (LOGGIA_SUBSCRIPTION; default: your own)")
+	f.StringVarP(&s.resourceGroup, "resource-group", "g", env("LOGGIA_RESOURCE_GROUP", ""),
+		`resource group of galleries and snapshots (LOGGIA_RESOURCE_GROUP; new ones go to "default")`)
+}
+
+// resolveIDs replaces ARM resource ids in args by short names and takes the scope from them.
+// It looks at the arguments that the command's usage line calls GALLERY or GALLERY/....
+func (s *scope) resolveIDs(cmd *cobra.Command, args []string) error {
+	placeholders := strings.Fields(cmd.Use)[1:]
+	for i, arg := range args[:min(len(args), len(placeholders))] {
+		if !strings.Contains(placeholders[i], "GALLERY") || !isResourceID(arg) {
+			continue
+		}
+		name, of, err := parseResourceID(arg)
+		if err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("subscription") && !strings.EqualFold(s.subscription, of.subscription) ||
+			cmd.Flags().Changed("resource-group") && !strings.EqualFold(s.resourceGroup, of.resourceGroup) {
+			return usageError{fmt.Errorf("%q includes its subscription and resource group; omit --subscription and --resource-group", arg)}
+		}
+		if form := strings.Trim(placeholders[i], "[]"); !strings.Contains(form, "[") &&
+			strings.Count(form, "/") != strings.Count(name, "/") {
+			return usageError{fmt.Errorf("%q is the id of %s, but the command takes %s", arg, name, form)}
+		}
+		args[i], *s = name, of
+	}
+	return nil
+}
+
+func isResourceID(arg string) bool { return strings.HasPrefix(strings.ToLower(arg), "/subscriptions/") }
+
+// parseResourceID splits the ARM id of a gallery, definition or version into its short name and its scope.
+func parseResourceID(arg string) (string, scope, error) {
+	id, err := armid.ParseID(arg)
+	if err == nil && !id.Collection() && !id.Extension() && id.Group() != "" {
+		parts, of := slices.Clone(id.Names()), scope{string(id.Subscription()), id.Group()}
+		switch strings.TrimPrefix(id.Type(), "Microsoft.Compute/") {
+		case "galleries", "galleries/images", "galleries/images/versions":
+			return strings.Join(parts, "/"), of, nil
+		case "galleries/applications", "galleries/applications/versions":
+			parts[1] = "@" + parts[1]
+			return strings.Join(parts, "/"), of, nil
+		}
+	}
+	return "", scope{}, usageError{fmt.Errorf("%.300q: a resource id must have the form /subscriptions/ID/resourceGroups/GROUP"+
+		"/providers/Microsoft.Compute/galleries/GALLERY[/images/IMAGE[/versions/VERSION]]", arg)}
+}
+
+// groupID returns the ARM id of the selected resource group. Commands that call ARM build their paths on it.
+func (s *scope) groupID(ctx context.Context, cl *client.Client) (string, error) {
+	return resourceGroupID(ctx, cl, cmp.Or(s.resourceGroup, gallery.DefaultGroup))
+}
+
+func resourceGroupID(ctx context.Context, cl *client.Client, name string) (string, error) {
+	group, err := gallery.ParseGroupName(name)
+	if err != nil {
+		return "", fmt.Errorf("resource group %.100q: %w", name, err)
+	}
+	sub, err := cl.SubscriptionID(ctx)
+	return gallery.GroupRef{Subscription: sub, Group: group}.Scope(), err
+}
+
+// resolveBases replaces ARM ids among the values of --base by short names.
+func resolveBases(ctx context.Context, cl *client.Client, bases []string) error {
+	for i, base := range bases {
+		if !isResourceID(base) {
+			continue
+		}
+		name, of, err := parseResourceID(base)
+		if err != nil {
+			return fmt.Errorf("--base: %w", err)
+		}
+		sub, err := cl.SubscriptionID(ctx)
+		if err != nil {
+			return err
+		}
+		if of.subscription != string(sub) {
+			return usageError{fmt.Errorf("--base: %q must be in the subscription of the new version, %s", base, sub)}
+		}
+		bases[i] = name
+	}
+	return nil
+}
