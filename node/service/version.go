@@ -47,11 +47,12 @@ func latest(v *state.View, ref gallery.ImageRef, region gallery.RegionName) (*ga
 
 // withStatus adds the disks and the replication status to a version.
 func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
-	out := resource.Version{ImageVersion: *row, Regions: v.VersionStatus(row)}
+	out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row)}
 	for _, d := range row.Disks {
 		out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
 	}
-	out.Provisioning = row.Provisioning(out.Regions, v.Operation(row.Operation))
+	// A store outage shows in the replication status but does not undo provisioning.
+	out.Provisioning = row.Provisioning(v.VersionStatus(row), v.Operation(row.Operation))
 	return out
 }
 

@@ -232,7 +232,7 @@ func (b *Board) Notes(ctx context.Context, row *gallery.ImageVersion) map[galler
 	v := b.o.State()
 	live := b.live(ctx, v)
 	out := map[gallery.ReplicaKey]string{}
-	for _, r := range v.VersionStatus(row) {
+	for _, r := range v.ObservedStatus(row) {
 		for _, p := range r.Replicas {
 			if !p.Whole() {
 				out[p.Key] = note(b.replica(v, p, 0, live))
