@@ -58,6 +58,8 @@ type Import struct {
 	// machine's.
 	Reason  Reason `cbor:"16,keyasint,omitempty"`
 	Message string `cbor:"17,keyasint,omitempty"`
+
+	Options ImportOptions `cbor:"18,keyasint,omitzero" since:"10"`
 }
 
 // Failed says whether the import was given up.
@@ -165,6 +167,7 @@ func (s *Snapshot) Validate() error {
 
 func (f *faults) importOf(at string, i *Import) {
 	f.id(at+".import", string(i.ID))
+	f.importOptions(at, i)
 	f.unless((i.URI == "") != (i.Source == ""), at, "exactly one source: a URI or a disk")
 	f.text(at+".sourceUri", i.URI, MaxText)
 	f.text(at+".storageAccountId", i.Account, MaxScope)

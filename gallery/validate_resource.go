@@ -172,7 +172,8 @@ func (f *faults) disks(disks []VersionDisk, imports []DiskImport) {
 		f.unless((i == 0 || imports[i-1].LUN < d.LUN) && luns[d.LUN] == 1, field+".lun", "luns are unique and in order")
 		f.importOf(field+".source", &d.Import)
 		f.oneOf(field+".hostCaching", d.HostCaching, "", CachingNone, CachingReadOnly, CachingReadWrite)
-		f.unless(!slices.ContainsFunc(imports[:i], func(x DiskImport) bool { return x.Same(&d.Import) }), field, "sources are unique across disks")
+		sameDisk := func(x DiskImport) bool { return x.Same(&d.Import) && x.Options.Member == d.Options.Member }
+		f.unless(!slices.ContainsFunc(imports[:i], sameDisk), field, "sources are unique across disks")
 	}
 	f.unless(luns[LUNOS] == 1, "properties.storageProfile.osDiskImage", "exactly one OS disk (lun -1)")
 }

@@ -93,8 +93,9 @@ const (
 	KindSnapshotGrant    Kind = 194
 	KindSnapshotRevoke   Kind = 195
 
-	KindVersionImported     Kind = 200
-	KindVersionImportFailed Kind = 201
+	KindVersionImported      Kind = 200
+	KindVersionImportFailed  Kind = 201
+	KindVersionImportedDisks Kind = 275
 
 	KindLimitPut       Kind = 210
 	KindLimitRemove    Kind = 211

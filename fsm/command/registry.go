@@ -22,7 +22,7 @@ type Def struct {
 // defs is filled by constant expressions only and never changes.
 var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(),
 	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), upkeepDefs(),
-	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), steeringDefs(), distanceDefs())
+	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), steeringDefs(), distanceDefs())
 
 func join(families ...[]Def) map[Kind]Def {
 	all := make(map[Kind]Def)

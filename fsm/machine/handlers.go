@@ -97,6 +97,7 @@ var handlers = map[command.Kind]handler{
 	command.KindSnapshotGrant:         of(snapshotGrant),
 	command.KindSnapshotRevoke:        of(snapshotRevoke),
 	command.KindVersionImported:       of(versionImported),
+	command.KindVersionImportedDisks:  of(versionImportedDisks),
 	command.KindVersionImportFailed:   of(versionImportFailed),
 	command.KindLimitPut:              of(limitPut),
 	command.KindLimitRemove:           of(limitRemove),

@@ -299,6 +299,10 @@ func (e *entry) importOf(ref gallery.VersionRef, id gallery.ImportID) (*gallery.
 }
 
 func versionImported(e *entry, c *command.VersionImported) (*gallery.ImageVersion, error) {
+	return versionImportedDisks(e, &command.VersionImportedDisks{Ref: c.Ref, Import: c.Import, Uploads: []gallery.UploadID{c.Upload}})
+}
+
+func versionImportedDisks(e *entry, c *command.VersionImportedDisks) (*gallery.ImageVersion, error) {
 	v, i, err := e.importOf(c.Ref, c.Import)
 	if err != nil {
 		return nil, err
@@ -307,20 +311,29 @@ func versionImported(e *entry, c *command.VersionImported) (*gallery.ImageVersio
 	if g == nil {
 		return nil, notFound("gallery", v.Ref.GalleryRef)
 	}
-	d, err := e.imported(c.Upload, g.Domain(), v.Location, v.Ref.Content())
-	if err != nil {
-		return nil, err
+	if len(c.Uploads) > 1 && !v.ImportsAllDisks() {
+		return nil, fail(gallery.ErrConflict, c.Ref.String(), "an import with several disks must be the version's only source")
 	}
-	if slices.ContainsFunc(v.Disks, func(x gallery.VersionDisk) bool { return x.Disk == d.ID }) {
-		return nil, fail(gallery.ErrConflict, c.Ref.String(), "it has disk %s already", d.ID)
-	}
-	row, lun := *v, v.Imports[i]
-	disk := gallery.VersionDisk{LUN: lun.LUN, Disk: d.ID, HostCaching: lun.HostCaching}
-	if err := e.fillDisk(row.Ref, &disk, g.Domain()); err != nil {
-		return nil, named(err, c.Ref.String())
+	row := *v
+	row.Disks = slices.Clone(v.Disks)
+	for n, upload := range c.Uploads {
+		d, err := e.imported(upload, g.Domain(), v.Location, v.Ref.Content())
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(row.Disks, func(x gallery.VersionDisk) bool { return x.Disk == d.ID }) {
+			return nil, fail(gallery.ErrConflict, c.Ref.String(), "it has disk %s already", d.ID)
+		}
+		disk := gallery.VersionDisk{LUN: n - 1, Disk: d.ID}
+		if n == 0 {
+			disk.LUN, disk.HostCaching = v.Imports[i].LUN, v.Imports[i].HostCaching
+		}
+		if err := e.fillDisk(row.Ref, &disk, g.Domain()); err != nil {
+			return nil, named(err, c.Ref.String())
+		}
+		row.Disks = append(row.Disks, disk)
 	}
 	row.Imports = slices.Delete(slices.Clone(v.Imports), i, i+1)
-	row.Disks = append(slices.Clone(v.Disks), disk)
 	slices.SortFunc(row.Disks, func(a, b gallery.VersionDisk) int { return a.LUN - b.LUN })
 	e.putVersion(&row)
 	return &row, nil

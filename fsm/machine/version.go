@@ -143,6 +143,8 @@ func (e *entry) changedVersion(row, old *gallery.ImageVersion) error {
 	for i := range row.Imports {
 		if was := &old.Imports[i]; again(&was.Import, &row.Imports[i].Import) {
 			row.Imports[i].Import = *fresh(&row.Imports[i].Import)
+		} else if row.Imports[i].Options != was.Options { // both are empty before cluster version 10
+			return fail(gallery.ErrConflict, "", "the import is running with other options; wait for it to end, or delete the version")
 		} else {
 			row.Imports[i] = *was
 		}

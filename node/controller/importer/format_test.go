@@ -59,11 +59,12 @@ func TestFormats(t *testing.T) {
 			return nil, nil, err
 		}
 		t.Cleanup(func() { f.Close() })
-		d, err := l.disk(t.Context(), &job{imp: imp, content: gallery.ContentDisk, patience: &backoff.Patience{}}, f)
+		img, err := l.loadImage(t.Context(), &job{imp: imp, content: gallery.ContentDisk, patience: &backoff.Patience{}}, f)
 		if err != nil {
 			return nil, nil, err
 		}
-		defer d.Close()
+		defer img.Close()
+		d := img.Disks[0]
 		b := make([]byte, d.Size())
 		_, err = d.ReadAt(b, 0)
 		return d, b, err

@@ -15,6 +15,7 @@ import (
 	"loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/diskformat"
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/outgoing"
@@ -28,7 +29,7 @@ import (
 // unless the source changed.
 var uploads = uuid.MustParse("0d5b6a3c-3c3b-4a53-8f1b-6a4d8b1f3f5e")
 
-// once tries to make the disk; j.upload has it then.
+// once makes one attempt to upload the disks, and sets j.uploads.
 func (l *Loop) once(ctx context.Context, j *job) error {
 	// The right to read the source and to write the row was checked when the row was written; what is left is the node's own work.
 	ctx = authn.With(ctx, authn.Principal{Name: "import"})
@@ -38,16 +39,38 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 	}
 	defer file.Close()
 	id := l.uploadOf(string(j.imp.ID) + identity)
-	j.upload = id // another one than before where the source changed: that goes when its time is over, or is gone on with when the source is as it was
+	j.uploads = []gallery.UploadID{id} // a changed source gets new uploads; the old ones expire
 	if row := l.o.State().Upload(id); row != nil && row.State == gallery.UploadCompleted {
 		return nil
 	}
-	disk, err := l.disk(ctx, j, file)
+	img, err := l.loadImage(ctx, j, file)
 	if err != nil {
 		return err
 	}
-	defer disk.Close()
-	return l.publish(ctx, j, v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target}, disk)
+	defer img.Close()
+	for _, warning := range img.Warnings {
+		l.o.Log.Warn("import warning", "for", j.target, "warning", warning)
+	}
+	j.uploads = nil
+	for n, disk := range img.Disks {
+		if len(img.Disks) > 1 { // other IDs, so that the shortcut above cannot drop data disks
+			id = l.uploadOf(fmt.Sprintf("%s%s disk %d", j.imp.ID, identity, n))
+		}
+		j.uploads = append(j.uploads, id)
+		request := v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target}
+		if err := l.publish(ctx, j, request, disk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// completion is the report of a finished import.
+func (j *job) completion() command.Command {
+	if len(j.uploads) > 1 {
+		return j.completeDisks(j.uploads)
+	}
+	return j.complete(j.uploads[0])
 }
 
 // uploadOf is the id of the upload for what a name stands for. Somebody may have abandoned one.
@@ -92,20 +115,6 @@ func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 	}
 	slices.Sort(regions)
 	return nil, fmt.Errorf("%w: it is in %s and not in %s; replicate it to there first", errNoCopy, strings.Join(slices.Compact(regions), ", "), l.o.Region)
-}
-
-// disk is the guest bytes of a file: of a stored disk and of a blob they are its bytes as they are. A
-// compressed image is unpacked beside, where it may take half of what is free.
-func (l *Loop) disk(ctx context.Context, j *job, f File) (diskformat.Disk, error) {
-	if j.content == gallery.ContentBlob || j.imp.Source != "" {
-		return diskformat.Blob(f)
-	}
-	room, err := outgoing.Room(l.o.TempDir)
-	if err != nil {
-		return nil, err
-	}
-	return image.New(ctx, f, image.Options{MaxFile: l.o.MaxSize, Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
-		Progress: func(done, _ int64) { j.moved(&j.unpacked, done) }})
 }
 
 func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk) error {
@@ -171,7 +180,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		{diskformat.ErrFormat, gallery.ReasonSourceInvalid, true}, {diskformat.ErrTruncated, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrInconsistent, gallery.ReasonSourceInvalid, true}, {diskformat.ErrExternal, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrEncrypted, gallery.ReasonSourceInvalid, true}, {diskformat.ErrUnsupported, gallery.ReasonSourceInvalid, true},
-		{diskformat.ErrTooLarge, gallery.ReasonSourceInvalid, true},
+		{diskformat.ErrTooLarge, gallery.ReasonSourceInvalid, true}, {image.ErrChecksum, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrLimit, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrVerification, gallery.ReasonVerification, false}, {outgoing.ErrNoRoom, gallery.ReasonStoreFull, false}, {image.ErrNoRoom, gallery.ReasonStoreFull, false},
 		{blobstore.ErrUnavailable, gallery.ReasonUnreachable, false}, {gallery.ErrUnavailable, gallery.ReasonStoreUnavailable, false},

@@ -92,10 +92,12 @@ type job struct {
 	complete func(gallery.UploadID) command.Command
 	fail     func(gallery.Reason, string) command.Command
 	patience *backoff.Patience
+	// completeDisks replaces complete for a file with several disks. It is nil if only one is allowed.
+	completeDisks func([]gallery.UploadID) command.Command
 
 	// Of the tries so far.
-	upload           gallery.UploadID // of the last one
-	copied, unpacked int64            // bytes, of the one that came furthest
+	uploads          []gallery.UploadID // of the last one
+	copied, unpacked int64              // bytes, of the one that came furthest
 }
 
 // moved notes how far a try came with what is to be done before anything is published. What always fails at the same place does not get on.
@@ -192,7 +194,13 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 			if i.Failed() {
 				continue
 			}
-			out = append(out, job{imp: i.Import, target: target, content: row.Ref.Content(),
+			var completeDisks func([]gallery.UploadID) command.Command
+			if c := v.Cluster(); c != nil && command.Allowed(command.KindVersionImportedDisks, c.Version) && row.ImportsAllDisks() {
+				completeDisks = func(uploads []gallery.UploadID) command.Command {
+					return &command.VersionImportedDisks{Ref: row.Ref, Import: i.ID, Uploads: uploads}
+				}
+			}
+			out = append(out, job{imp: i.Import, target: target, content: row.Ref.Content(), completeDisks: completeDisks,
 				complete: func(u gallery.UploadID) command.Command {
 					return &command.VersionImported{Ref: row.Ref, Import: i.ID, Upload: u}
 				},
@@ -217,7 +225,8 @@ func (l *Loop) do(ctx context.Context, j job) {
 			whole = err == nil
 		}
 		if err == nil {
-			err = l.report(ctx, j.complete(j.upload))
+			err = l.report(ctx, j.completion())
+			whole = !errors.Is(err, gallery.ErrNotFound) // one disk's upload may have expired during the next
 		}
 		switch {
 		case err == nil:

@@ -1,0 +1,47 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+
+	"loggia/diskformat"
+	"loggia/gallery"
+	"loggia/internal/outgoing"
+	"loggia/transfer/image"
+)
+
+// loadImage finds the disks in a file. Stored disks and application packages are taken byte for byte.
+// Unpacking may use half of the free space.
+func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, error) {
+	o := j.imp.Options
+	if j.content == gallery.ContentBlob || j.imp.Source != "" {
+		if o.Checksum != "" || o.Member != "" {
+			return nil, fmt.Errorf("%w: checksum and member apply only to disk images", diskformat.ErrFormat)
+		}
+		blob, err := diskformat.Blob(f)
+		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
+	}
+	room, err := outgoing.Room(l.o.TempDir)
+	if err != nil {
+		return nil, err
+	}
+	name := ""
+	if u, err := url.Parse(j.imp.URI); err == nil {
+		name = path.Base(u.Path)
+	}
+	img, err := image.LoadSource(ctx, f, image.Options{
+		Name: name, Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs,
+		MaxFile: l.o.MaxSize, Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
+		Progress: func(done, _ int64) { j.moved(&j.unpacked, done) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := img.RequireSingle(); err != nil && j.completeDisks == nil {
+		return nil, errors.Join(err, img.Close())
+	}
+	return img, nil
+}
