@@ -89,11 +89,19 @@ func (p *Process) setUpGarage(ctx context.Context) error {
 		{"layout", "assign", "--zone", "test", "--capacity", "10G", id},
 		{"layout", "apply", "--version", "1"},
 		{"key", "import", "--yes", p.AccessKey, p.SecretKey},
-		{"key", "allow", "--create-bucket", p.AccessKey},
 	} {
 		if _, err := p.GarageCLI(ctx, args...); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// makeGarageBucket uses the CLI, because administrative commands cannot name a bucket that was created through S3.
+func (p *Process) makeGarageBucket(ctx context.Context, name string) error {
+	_, createErr := p.GarageCLI(ctx, "bucket", "create", name) // it may exist
+	if _, err := p.GarageCLI(ctx, "bucket", "allow", "--read", "--write", "--key", p.AccessKey, name); err != nil {
+		return errors.Join(createErr, err)
 	}
 	return nil
 }

@@ -51,6 +51,9 @@ func (s Server) NewBucket(t testing.TB) string {
 
 // MakeBucket makes a bucket; one that is there already is no error.
 func (p *Process) MakeBucket(ctx context.Context, name string) error {
+	if p.Kind == Garage {
+		return p.makeGarageBucket(ctx, name)
+	}
 	client, err := p.S3()
 	if err != nil {
 		return err
