@@ -106,8 +106,13 @@ func checkMembership(o config.Options) error {
 		return errors.New("cluster: the node has no state yet: give bootstrap, or join with a token")
 	}
 	token, err := o.JoinToken()
-	if err == nil {
-		_, err = membership.Parse(token)
+	if err != nil {
+		return err
 	}
+	if token == "" {
+		return errors.New(`cluster: the join token is empty; create one with "loggia members join-token" ` +
+			"and put it in cluster.token or cluster.token_file")
+	}
+	_, err = membership.Parse(token)
 	return err
 }

@@ -142,10 +142,13 @@ func (o *Options) read(file string) error {
 	if len(b) > maxFile {
 		return fmt.Errorf("configuration %s: larger than %d bytes", file, maxFile)
 	}
-	d := yaml.NewDecoder(bytes.NewReader(textinput.Normalize(b)))
+	b = textinput.Normalize(b)
+	d := yaml.NewDecoder(bytes.NewReader(b))
 	var document yaml.Node
 	if err = d.Decode(&document); err == nil {
 		err = o.decode(&document)
+	} else {
+		err = explainSyntaxError(err, string(b))
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("configuration %s: %w", file, err)

@@ -33,6 +33,22 @@ func (o *Options) decode(document *yaml.Node) error {
 	return document.Decode(o)
 }
 
+// explainSyntaxError points at the usual causes of a YAML error, which come from pasting and are hard to see.
+func explainSyntaxError(err error, text string) error {
+	for i, line := range strings.Split(text, "\n") {
+		line, _, _ = strings.Cut(strings.TrimLeft(line, " "), "#")
+		switch {
+		case strings.HasPrefix(line, "\t"):
+			return fmt.Errorf("%w; line %d is indented with a tab: use spaces", err, i+1)
+		case strings.Contains(line, "\u00a0"):
+			return fmt.Errorf("%w; line %d has a no-break space: use a plain space", err, i+1)
+		case strings.HasPrefix(line, "```"):
+			return fmt.Errorf("%w; line %d is a Markdown fence: remove it", err, i+1)
+		}
+	}
+	return err
+}
+
 // schemaChecker compares a YAML tree with the Go types that it will be decoded into.
 type schemaChecker struct {
 	visited map[typedNode]bool // aliases can repeat a node or form a cycle

@@ -42,6 +42,8 @@ func TestErrorsNameKeyAndFix(t *testing.T) {
 		"log: {<<: {colorful: true}}":  "valid keys are format, level",
 		"checks: {period: 30}":         `checks.period: "30": must be 0 or a duration with a unit`,
 		"memory: {limit: lots}":        `memory.limit: "lots": must be a size`,
+		"log:\n\tlevel: info":          "line 4 is indented with a tab",
+		"zone:\u00a0a\nlog: {}":        "line 3 has a no-break space",
 		"hosts: a.example":             "hosts: must be a list",
 	} {
 		if _, err := Load(write(t, minimalFile+line), none, nil); err == nil || !strings.Contains(err.Error(), want) {
