@@ -27,7 +27,7 @@ type reloadable struct {
 	mu        sync.Mutex // serializes changes
 	options   atomic.Pointer[config.Options]
 	apiCert   atomic.Pointer[member.APICertificate] // nil unless tls.cert_file is set
-	keySerial atomic.Uint64                         // of the cluster keys that TLS and gossip both use
+	installed atomic.Pointer[member.Keyring]        // the cluster keys that TLS and gossip both use
 }
 
 // renewAtStart replaces an expired or outdated certificate without waiting for a leader, which the node could
@@ -90,7 +90,8 @@ func (n *Node) installKeys(cluster *gallery.Cluster, hosts []string) error {
 	if err := n.gossip.SetKeys(keys); err != nil {
 		return err
 	}
-	n.reloaded.keySerial.Store(n.cred.Keyring().Serial)
+	keyring := n.cred.Keyring()
+	n.reloaded.installed.Store(&keyring)
 	return nil
 }
 
@@ -131,7 +132,11 @@ func (n *Node) hasHost(host string) bool {
 }
 
 func (n *Node) installedKeys() peer.InstalledKeys {
-	return peer.InstalledKeys{Serial: n.reloaded.keySerial.Load(), CertificateExpires: n.cred.Current().Cert.Leaf.NotAfter}
+	keys := peer.InstalledKeys{CertificateExpires: n.cred.Current().Cert.Leaf.NotAfter}
+	if keyring := n.reloaded.installed.Load(); keyring != nil {
+		keys.Generation, keys.Serial = keyring.Generation, keyring.Serial
+	}
+	return keys
 }
 
 // InstalledKeys implements peer.Service.

@@ -10,7 +10,8 @@ import (
 
 // InstalledKeys says which of the cluster's keys a node has stored and put to use.
 type InstalledKeys struct {
-	Serial             uint64    `json:"serial"` // of gallery.ClusterKeys
+	Generation         uint64    `json:"generation"` // of the cluster; a recovery can reuse a serial
+	Serial             uint64    `json:"serial"`     // of gallery.ClusterKeys
 	CertificateExpires time.Time `json:"certificateExpires"`
 }
 

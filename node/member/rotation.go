@@ -177,17 +177,17 @@ func (r *Rotation) prepareGossipKey(set gallery.KeySet) (gallery.KeySet, error) 
 func (r *Rotation) pollNodes(ctx context.Context, view *state.View) []v1.NodeKeys {
 	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
-	nodes, serial := view.Nodes(""), view.Cluster().CurrentKeys().Serial
+	nodes, wanted := view.Nodes(""), keyringOf(view.Cluster())
 	reports := make([]v1.NodeKeys, len(nodes))
 	var polls sync.WaitGroup
 	for i, node := range nodes {
-		polls.Go(func() { reports[i] = r.pollNode(ctx, node, serial) })
+		polls.Go(func() { reports[i] = r.pollNode(ctx, node, wanted) })
 	}
 	polls.Wait()
 	return reports
 }
 
-func (r *Rotation) pollNode(ctx context.Context, node *gallery.Node, serial uint64) v1.NodeKeys {
+func (r *Rotation) pollNode(ctx context.Context, node *gallery.Node, wanted Keyring) v1.NodeKeys {
 	report := v1.NodeKeys{ID: string(node.ID), Region: string(node.Region)}
 	for {
 		installed, err := r.Installed(ctx, node.ID)
@@ -195,7 +195,8 @@ func (r *Rotation) pollNode(ctx context.Context, node *gallery.Node, serial uint
 			report.Error = err.Error()
 			return report
 		}
-		report.Current, report.CertificateExpires = installed.Serial >= serial, installed.CertificateExpires
+		report.Current = installed.Generation == wanted.Generation && installed.Serial >= wanted.Serial
+		report.CertificateExpires = installed.CertificateExpires
 		if report.Current {
 			return report
 		}
