@@ -188,4 +188,3 @@ func TestErrnos(t *testing.T) {
 		}
 	}
 }
-

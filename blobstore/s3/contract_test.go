@@ -27,7 +27,6 @@ func optionsFor(srv s3servers.Server, bucket string) Options {
 	}
 }
 
-
 // TestRealServers runs everything that needs a real server, on one of each kind.
 func TestRealServers(t *testing.T) {
 	for _, kind := range s3servers.AllKinds() {
@@ -52,7 +51,6 @@ func TestRealServers(t *testing.T) {
 		})
 	}
 }
-
 
 func testRefused(t *testing.T, srv s3servers.Server) {
 	bucket := srv.NewBucket(t)

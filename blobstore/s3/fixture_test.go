@@ -4,7 +4,6 @@ import (
 	"context"
 	"testing"
 
-
 	"loggia/blobstore"
 )
 

@@ -47,7 +47,6 @@ func tmpfs(t *testing.T, dir, size string) {
 	})
 }
 
-
 // replicaReason waits until a region's replica of a version has failed for a reason.
 func replicaReason(t *testing.T, s *servers, seenFrom, version, region, want string) {
 	t.Helper()

@@ -103,7 +103,6 @@ func TestInput(t *testing.T) {
 	})
 }
 
-
 // files publishes what is no sound disk image.
 func files(t *testing.T, c *cluster, dir, good string) {
 	file := func(name string, b []byte) string {
