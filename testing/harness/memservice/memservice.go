@@ -1,0 +1,167 @@
+// Package memservice runs the real service layer, access checks and state machine in memory, without Raft or stores.
+package memservice
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"loggia/api/authn"
+	"loggia/api/azure"
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/machine"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node/auth/access"
+	"loggia/node/service"
+)
+
+// The default tenant and subscription.
+const (
+	Tenant       = gallery.TenantID("aaaaaaaa-0000-4000-8000-000000000001")
+	Subscription = gallery.SubscriptionID("bbbbbbbb-0000-4000-8000-000000000001")
+)
+
+// Cluster has the regions north and south, each with one node, a standard store and a premium store.
+type Cluster struct {
+	*service.Service
+	Machine  *machine.Machine
+	Rights   access.Rights
+	ARM      *azure.Registry
+	Operator context.Context // a request of the operator, received in north
+
+	t      testing.TB
+	stores map[gallery.RegionName]gallery.StoreID // the standard ones
+	mu     sync.Mutex
+	index  uint64
+}
+
+// New returns a cluster at the current cluster version.
+func New(t testing.TB) *Cluster { return NewAt(t, command.CurrentVersion) }
+
+// NewAt returns a cluster at the given cluster version.
+func NewAt(t testing.TB, version uint32) *Cluster {
+	c := &Cluster{t: t, Machine: machine.New(), stores: map[gallery.RegionName]gallery.StoreID{}}
+	c.Operator = c.requestOf(authn.Principal{Name: "operator"})
+	view := func() access.View { return c.Machine.View() }
+	c.Rights = access.Rights{Names: access.Names{State: view},
+		Access: access.New(access.Options{State: view, Now: time.Now, Log: slog.New(slog.DiscardHandler)})}
+	c.Service = service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now,
+		Allowed: c.Rights.Allowed, Disk: c.Rights.Disk, Sees: c.Rights.Sees,
+		Age:    func() time.Duration { return 0 },
+		Settle: func(context.Context, string) (time.Duration, bool, error) { return 0, false, nil },
+		Notes:  func(context.Context, *gallery.ImageVersion) map[gallery.ReplicaKey]string { return nil },
+	})
+	c.ARM = azure.NewRegistry(azure.Options{Service: c.Service, Access: c.Rights.Access, Now: time.Now})
+	c.Apply(&command.ClusterInit{Cluster: gallery.Cluster{
+		ID: newID[gallery.ClusterID](), Tenant: Tenant, Subscription: Subscription, Version: version}})
+	c.addRegion("north")
+	c.addRegion("south")
+	return c
+}
+
+func newID[T ~string]() T { return T(uuid.NewString()) }
+
+func (c *Cluster) addRegion(name gallery.RegionName) {
+	join := &command.NodeJoin{Hash: digest.Of([]byte(name)), Node: gallery.Node{
+		ID: newID[gallery.NodeID](), Region: name, Address: string(name) + "-1.example:7443", Seat: gallery.SeatVoter}}
+	if len(c.stores) > 0 {
+		join.Token = newID[gallery.TokenID]()
+		c.Apply(&command.JoinTokenPut{Token: gallery.JoinToken{
+			ID: join.Token, Hash: join.Hash, Region: name, Seat: gallery.SeatVoter, Expires: time.Now().Add(time.Hour), Uses: 1}})
+	}
+	c.Apply(join)
+	store := gallery.Store{ID: newID[gallery.StoreID](), Region: name, Name: "main", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}
+	c.stores[name] = store.ID
+	c.Apply(&command.StorePut{Store: store})
+	store.ID, store.Name, store.Class = newID[gallery.StoreID](), "fast", gallery.ClassPremium
+	c.Apply(&command.StorePut{Store: store})
+}
+
+// Propose implements service.Log.
+func (c *Cluster) Propose(_ context.Context, h command.Header, body command.Command) (command.Result, error) {
+	entry, err := command.Encode(h, body)
+	if err != nil {
+		return command.Result{}, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if row := c.Machine.View().Cluster(); row != nil && command.Needs(h, body) > row.Version {
+		return command.Result{}, fmt.Errorf("%s needs cluster version %d", body.Kind(), command.Needs(h, body))
+	}
+	c.index++
+	return c.Machine.Apply(c.index, 1, entry).(command.Result), nil
+}
+
+// Apply applies a command that must succeed and returns its result.
+func (c *Cluster) Apply(body command.Command) any {
+	c.t.Helper()
+	result, err := c.Propose(c.Operator, command.Header{Time: time.Now()}, body)
+	c.Must(nil, errors.Join(err, result.Failure()))
+	return result.Value
+}
+
+// Must ends the test if a call failed.
+func (c *Cluster) Must(_ any, err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// UploadDisk records a disk of the default tenant with a completed replica in the region.
+func (c *Cluster) UploadDisk(region gallery.RegionName) gallery.DiskID {
+	c.t.Helper()
+	upload, disk := newID[gallery.UploadID](), newID[gallery.DiskID]()
+	granted := c.Apply(&command.UploadOpen{ID: upload, Domain: gallery.DomainOf(Tenant), Region: region, Store: c.stores[region],
+		Node: c.Machine.View().Nodes(region)[0].ID, Content: gallery.ContentDisk, Size: 1 << 20, Lease: time.Minute, Life: time.Hour,
+	}).(*command.UploadGranted)
+	epoch, root := granted.Upload.Claim.Epoch, digest.Of([]byte(disk))
+	c.Apply(&command.UploadComplete{ID: upload, Epoch: epoch, RepositoryEpoch: granted.RepositoryEpoch, Disk: disk, Root: root,
+		Table: root, Data: 4096, Stored: 1000, Add: []gallery.Segment{{Epoch: epoch, ID: root, Size: 100, Chunks: 3}}})
+	return disk
+}
+
+// AddImage creates the gallery g and its image definition i in the default resource group.
+func (c *Cluster) AddImage() gallery.Image {
+	c.t.Helper()
+	ref := gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: Subscription, Gallery: "g"}, Image: "i"}
+	c.Must(c.UpdateGallery(c.Operator, ref.GalleryRef, resource.Write{}, func(*gallery.Gallery) error { return nil }))
+	image, err := c.UpdateImage(c.Operator, ref, resource.Write{}, func(i *gallery.Image) error {
+		i.OSType, i.OSState, i.HyperVGeneration, i.Architecture = "Linux", "Generalized", "V2", "x64"
+		i.Identifier = gallery.Identifier{Publisher: "p", Offer: "o", SKU: "s"}
+		return nil
+	})
+	c.Must(nil, err)
+	return image
+}
+
+// AddTenant creates a tenant and a subscription, both with the given name.
+func (c *Cluster) AddTenant(name string) gallery.SubscriptionID {
+	c.t.Helper()
+	c.Must(c.CreateTenant(c.Operator, v1.Tenant{Name: name}))
+	sub, err := c.CreateSubscription(c.Operator, v1.Subscription{Name: name, Tenant: name})
+	c.Must(nil, err)
+	return gallery.SubscriptionID(sub.ID)
+}
+
+// As returns a request of a new service principal with one role. An empty tenant is the default one.
+func (c *Cluster) As(tenant, role, scope string) context.Context {
+	c.t.Helper()
+	p, err := c.CreatePrincipal(c.Operator, v1.PrincipalRequest{Kind: "ServicePrincipal", Name: role, Tenant: tenant})
+	c.Must(nil, err)
+	c.Must(c.Assign(c.Operator, v1.AssignmentRequest{Principal: p.ID, Role: role, Scope: scope}))
+	return c.requestOf(authn.Principal{ID: gallery.PrincipalID(p.ID), Tenant: gallery.TenantID(p.Tenant), Name: p.Name})
+}
+
+func (c *Cluster) requestOf(p authn.Principal) context.Context {
+	return resource.WithCaller(authn.With(c.t.Context(), p), resource.Caller{Principal: p.Actor(), Region: "north"})
+}
