@@ -39,9 +39,9 @@
 //	POST   /v1/raft/transfer                           hands leadership over
 //	POST   /v1/raft/promote                            PromoteRequest
 //	GET    /v1/galleries                               List[Gallery]
-//	GET|PUT|DELETE /v1/galleries/{g}                   Gallery
+//	GET|PUT|PATCH|DELETE /v1/galleries/{g}             Gallery
 //	GET    /v1/galleries/{g}/images                    List[Image]
-//	GET|PUT|DELETE /v1/galleries/{g}/images/{i}        Image
+//	GET|PUT|PATCH|DELETE /v1/galleries/{g}/images/{i}  Image
 //	GET    /v1/galleries/{g}/images/{i}/versions       List[Version]
 //	GET|PUT|PATCH|DELETE .../versions/{v}              Version; {v} may be "latest" in a GET, with ?region=
 //	GET    .../versions/{v}/status                     VersionStatus

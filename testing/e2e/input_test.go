@@ -87,7 +87,7 @@ func TestInput(t *testing.T) {
 
 	t.Run("unchangeable", func(t *testing.T) {
 		c.fails(t, 5, []string{"osType"}, "image", "create", "g/i", "--os-type", "Windows")
-		c.fails(t, 5, []string{"exists already"}, "publish", good, "g/i/1.0.0")
+		c.fails(t, 5, []string{"exists already"}, "publish", good, "g/i/1.0.0", "--data-disk", "0="+good)
 		c.fails(t, 5, nil, "gallery", "create", "g", "--only-new")
 	})
 

@@ -150,7 +150,7 @@ func retarget(t *testing.T, c *cluster, file string) {
 		t.Error(diff)
 	}
 	before := read[v1.Version](t, c.user, "version", "show", "g/moves/1.0.0")
-	c.fails(t, 5, []string{"allowDeletionOfReplicatedLocations"}, "version", "update", "g/moves/1.0.0", "--regions", "a")
+	c.fails(t, 5, []string{"--allow-removal"}, "version", "update", "g/moves/1.0.0", "--regions", "a")
 	if diff := cmp.Diff(before, read[v1.Version](t, c.user, "version", "show", "g/moves/1.0.0")); diff != "" {
 		t.Errorf("the refused update changed the version: %s", diff)
 	}
