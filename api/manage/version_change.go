@@ -49,7 +49,9 @@ func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
 				Field: fmt.Sprintf("imports[%d].storageAccount", n), Message: "must be a name"}
 		}
 		if i.URI != "" { // responses omit the URI, so an entry without one is an echo
-			imports = append(imports, gallery.DiskImport{LUN: i.LUN, Import: gallery.Import{URI: i.URI, Account: i.Account}})
+			source := gallery.Import{URI: i.URI, Account: i.Account,
+				Options: gallery.ImportOptions{Checksum: i.Checksum, Member: i.Member, AsIs: i.AsIs}}
+			imports = append(imports, gallery.DiskImport{LUN: i.LUN, Import: source})
 		}
 	}
 	if len(imports) > 0 {

@@ -101,11 +101,14 @@ type Disk struct {
 
 // Import is a disk of a version that is fetched by a node. In a PUT it says from where, which no answer does: a URL may hold a signature.
 type Import struct {
-	LUN     int    `json:"lun"`
-	URI     string `json:"uri,omitempty"`
-	Account string `json:"storageAccount,omitempty"` // name of the one among imports.accounts that the URI belongs to
-	Reason  string `json:"reason,omitempty"`         // why it failed; write the version again to have it tried again
-	Message string `json:"message,omitempty"`
+	LUN      int    `json:"lun"`
+	URI      string `json:"uri,omitempty"`
+	Account  string `json:"storageAccount,omitempty"` // name of the one among imports.accounts that the URI belongs to
+	Checksum string `json:"checksum,omitempty"`       // sha256:HEX or sha512:HEX of the file as downloaded
+	Member   string `json:"member,omitempty"`         // the disk's name in an archive
+	AsIs     bool   `json:"asIs,omitempty"`           // do not unpack the file or check that it is a disk
+	Reason   string `json:"reason,omitempty"`         // why it failed; write the version again to have it tried again
+	Message  string `json:"message,omitempty"`
 }
 
 // TargetRegion is a region where a version is wanted.

@@ -140,7 +140,7 @@ func openBlob(path string) (openDisk, error) {
 	if err != nil {
 		return openDisk{}, err
 	}
-	return openDisk{d, guard}, nil
+	return openDisk{Disk: d, guard: guard}, nil
 }
 
 func (c *cli) appPull() *cobra.Command {
@@ -148,7 +148,7 @@ func (c *cli) appPull() *cobra.Command {
 	var config bool
 	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION", Short: "Write the package of a version to a file, verified; VERSION may be latest", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
-	f.StringVarP(&out, "output", "o", "", "file to write")
+	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output")
 	f.BoolVar(&config, "config", false, "the default configuration instead of the package")
 	f.StringVar(&region, "region", "", "region for which latest is resolved (default: of the node that answers)")
 	_ = cmd.MarkFlagRequired("output")

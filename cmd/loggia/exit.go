@@ -7,6 +7,7 @@ import (
 
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/transfer/image"
 	"loggia/transfer/pull"
 )
 
@@ -66,6 +67,7 @@ var exitTable = []struct {
 	{diskformat.ErrUnsupported, exitUsage},
 	{diskformat.ErrTooLarge, exitUsage},
 	{diskformat.ErrChanged, exitUsage},
+	{image.ErrChecksum, exitUsage},
 	{pull.ErrOutput, exitUsage},
 	{fs.ErrNotExist, exitUnreachable},
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,7 @@ takes, and wait until it is where it is wanted. Its configuration must allow the
 are named by the URL of their storage account there, and by --account.
 
 Interrupting the wait stops nothing. The same command waits on, or has an import that failed tried again.`}
+	o.image.addForImport(cmd)
 	f := cmd.Flags()
 	f.StringVar(&account, "account", "", "the storage account that the URL belongs to: a name among imports.accounts")
 	f.StringSliceVar(&o.regions, "regions", nil, "REGION[=COUNT[=CLASS]],... (default: the home region)")
@@ -37,7 +39,9 @@ Interrupting the wait stops nothing. The same command waits on, or has an import
 		if u, err := url.Parse(args[0]); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 			return usageError{errors.New("URL: must be http or https, without a user; a bucket has that of its storage account (--account)")}
 		}
-		return c.fetch(cmd.Context(), cl, v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account}, n, o)
+		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
+			Checksum: o.image.checksum, Member: o.image.member, AsIs: o.image.asIs}
+		return c.fetch(cmd.Context(), cl, from, n, o)
 	})
 	return cmd
 }
@@ -67,4 +71,14 @@ func (c *cli) fetch(ctx context.Context, cl *client.Client, from v1.Import, n []
 		return err
 	}
 	return c.afterwards(ctx, cl, made, g)
+}
+
+// importFailure is invalid input if the source is at fault, and a failed region after an outage.
+func importFailure(version string, s v1.VersionStatus) error {
+	err := fmt.Errorf("%s could not be imported: %s: %s", version, s.Reason, s.LastError)
+	switch gallery.Reason(s.Reason) {
+	case gallery.ReasonSourceInvalid, gallery.ReasonSourceMissing, gallery.ReasonSourceForbidden:
+		return usageError{err}
+	}
+	return fmt.Errorf("%w (%w)", err, errSomeFailed)
 }

@@ -131,6 +131,9 @@ func (n bar) percent() int {
 
 // text is a bar as one plain line.
 func (n bar) text() string {
+	if n.total == 0 && n.done > 0 { // a stream of unknown length
+		return fmt.Sprintf("%-12s %s%s", n.name, size(n.done), n.tail())
+	}
 	s := fmt.Sprintf("%-12s %3d%%  %s of %s", printable.Line(n.name), n.percent(), size(n.done), size(n.total))
 	return s + n.tail()
 }
@@ -151,6 +154,9 @@ func (n bar) tail() string {
 
 // graphic is a bar as one line of a terminal of that width.
 func (n bar) graphic(width int) string {
+	if n.total == 0 && n.done > 0 {
+		return n.text()
+	}
 	head := fmt.Sprintf("%-12s ", printable.Line(n.name))
 	tail := fmt.Sprintf(" %3d%%  %s of %s%s", n.percent(), size(n.done), size(n.total), n.tail())
 	room := max(10, min(40, width-1-len(head)-len(tail)-2)) // the last column stays free: some terminals wrap there

@@ -35,12 +35,14 @@ type publishOptions struct {
 func (c *cli) publishCommand() *cobra.Command {
 	var o publishOptions
 	cmd := &cobra.Command{Use: "publish FILE GALLERY/IMAGE/VERSION", Short: "Publish a disk image as a version", Args: cobra.ExactArgs(2),
-		Long: `Publish a disk image (raw, qcow2, VHD, VHDX, VMDK; also compressed by xz, gzip or zstd) as a version of
-an image, and wait until it is where it is wanted. Only what the named base versions do not hold is sent. Gallery and image definition are made
-where they are missing (Linux, Generalized, V2, x64: make them first for anything else).
+		Long: `Publish a disk image as a version and wait until it is replicated. Only data that the base versions lack
+is sent. A missing gallery or image definition is created (Linux, Generalized, V2, x64); create it first
+for other settings.
 
-Interrupted at any moment, the same command goes on where it was. The wait may be interrupted, too:
-replication does not depend on it.`}
+` + imageFormatsHelp + ` Use - to read standard input.
+An OVA with several disks becomes an OS disk and data disks.
+
+Run the same command again to resume an interrupted publish. Interrupting the wait does not stop replication.`}
 	f := cmd.Flags()
 	f.StringSliceVar(&o.regions, "regions", nil, "REGION[=COUNT[=CLASS]],... (default: the region of the node that is asked)")
 	f.StringSliceVar(&o.disks, "data-disk", nil, "LUN=FILE, may be repeated")
@@ -172,24 +174,40 @@ func (c *cli) intent(n []string, o publishOptions) (v1.Version, error) {
 }
 
 func (c *cli) openSources(ctx context.Context, file string, o publishOptions) ([]source, error) {
-	list := []source{{lun: gallery.LUNOS, path: file}}
+	var extra []source
 	for _, item := range o.disks {
 		lun, path, ok := strings.Cut(item, "=")
 		k, err := strconv.Atoi(lun)
 		if !ok || err != nil || k < 0 || k > gallery.MaxLUN {
 			return nil, usageError{fmt.Errorf("--data-disk: %q: must be LUN=FILE, LUN 0 to %d", item, gallery.MaxLUN)}
 		}
-		list = append(list, source{lun: k, path: path})
+		extra = append(extra, source{lun: k, path: path})
 	}
-	for i := range list {
-		d, err := c.openImage(ctx, list[i].path, o.image)
+	disks, err := c.openDisks(ctx, file, o.image)
+	if err != nil {
+		return nil, err
+	}
+	list := []source{{lun: gallery.LUNOS, path: file, disk: disks[0]}}
+	if disks[0].member != "" {
+		fmt.Fprintf(c.err, "%s: %q is the OS disk\n", file, disks[0].member)
+	}
+	for n, d := range disks[1:] {
+		fmt.Fprintf(c.err, "%s: %q is the data disk at LUN %d\n", file, d.member, n)
+		list = append(list, source{lun: n, path: file, disk: d})
+	}
+	for _, s := range extra {
+		if s.lun < len(disks)-1 {
+			err = usageError{fmt.Errorf("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.lun, file, len(disks)-1)}
+		} else {
+			s.disk, err = c.openImage(ctx, s.path, imageFlags{format: o.image.format, asIs: o.image.asIs}, "")
+		}
 		if err != nil {
-			for _, s := range list[:i] {
-				s.disk.Close()
+			for _, opened := range list {
+				opened.disk.Close()
 			}
 			return nil, err
 		}
-		list[i].disk = d
+		list = append(list, s)
 	}
 	// A version has its disks in the order of their LUNs, however they were named.
 	slices.SortStableFunc(list, func(a, b source) int { return cmp.Compare(a.lun, b.lun) })

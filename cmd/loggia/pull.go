@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -25,18 +24,22 @@ func (c *cli) pullCommand() *cobra.Command {
 	var out, seed, disk, region, links string
 	var noSync bool
 	var as outputFlags
+	var seedFlags imageFlags
 	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Write a disk of a version to a file or device, verified; VERSION may be latest", Args: cobra.ExactArgs(1),
-		Long: `Write a disk of a version to a sparse file, or over a block device, and verify every byte of it.
-What --seed (an older image of any format) already holds is not fetched; it may be the output itself, file or device. Interrupted, the
-same command goes on where it was. Where the region's store can be reached from here by https the bytes come from there, by links that the
-node gives and that run out within minutes; what the store does not give comes through the node. A qcow2 or VHD is written as its bytes arrive; one with --compress from a
-raw file beside it, which needs room for both.`}
+		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
+Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
+output itself. Run the same command again to resume an interrupted pull.
+
+Data comes directly from the region's object store if it is reachable over HTTPS, otherwise through the
+node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`}
 	f := cmd.Flags()
-	f.StringVarP(&out, "output", "o", "", "file or block device to write")
+	f.StringVarP(&out, "output", "o", "", "file or block device to write, or - for standard output")
 	f.StringVar(&seed, "seed", "", "older image that may hold some of the content, also the output itself")
 	f.StringVar(&links, "links", linksAuto, "fetch from the region's store by short-lived links: auto (where it can be reached), always or never")
 	f.Lookup("links").NoOptDefVal = linksAlways
 	f.BoolVar(&noSync, "no-sync", false, "do not wait until the disk has the file: a power cut or a fault of the disk soon after may damage it unnoticed")
+	f.StringVar(&seedFlags.member, "member", "", "name of the disk in a --seed archive that holds several")
+	f.BoolVar(&seedFlags.asIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	as.add(cmd)
 	f.StringVar(&disk, "disk", "os", "os, or the LUN of a data disk")
 	f.StringVar(&region, "region", "", "region for which latest is resolved (default: of the node that answers)")
@@ -51,14 +54,18 @@ raw file beside it, which needs room for both.`}
 		if links != linksAuto && links != linksAlways && links != linksNever {
 			return usageError{fmt.Errorf("--links %q: must be auto, always or never", links)}
 		}
-		if err := as.check(out); err != nil {
+		if seed == "" && seedFlags != (imageFlags{}) {
+			return usageError{errors.New("--member and --as-is apply to --seed, which is not set")}
+		}
+		if err := as.resolve(out, cmd.Flags().Changed("format"), c.err); err != nil {
 			return err
 		}
 		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
 		if err != nil {
 			return err
 		}
-		return c.pull(cmd.Context(), cl, v, pulling{disk: disk, out: out, seed: seed, links: links, noSync: noSync, as: as})
+		return c.pull(cmd.Context(), cl, v, pulling{disk: disk, out: out, seed: seed, seedFlags: seedFlags,
+			links: links, noSync: noSync, as: as})
 	})
 	return cmd
 }
@@ -99,11 +106,13 @@ type pulling struct {
 	links  string // when past the node; "" is auto
 	noSync bool
 	as     outputFlags
+
+	seedFlags imageFlags
 }
 
 // roomFor is the folder for what a pull cannot keep in memory: the output's, and the system's for a device, which lies among other devices.
 func roomFor(out string) string {
-	if st, err := os.Stat(out); err == nil && st.Mode()&fs.ModeDevice != 0 {
+	if isDevice(out) {
 		return os.TempDir()
 	}
 	return filepath.Dir(out)
@@ -120,13 +129,20 @@ func (c *cli) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulli
 	}
 	var older *openDisk
 	if q.seed != "" {
-		s, err := c.openImage(ctx, q.seed, imageFlags{})
+		if isDevice(q.seed) { // it may hold anything, such as a stale partition table
+			q.seedFlags.asIs = true
+		}
+		s, err := c.openImage(ctx, q.seed, q.seedFlags, q.disk)
 		if err != nil {
 			return fmt.Errorf("--seed: %w", err)
 		}
 		defer s.Close()
+		if err := q.as.checkOverwrite(q.out, q.seed, s); err != nil {
+			return err
+		}
 		older = &s
 	}
+	q.as.warnAboutSize(d.Size, c.err)
 	b := newBoard(c.err)
 	started := time.Now()
 	nodes := known.NewRecorder()
@@ -136,7 +152,7 @@ func (c *cli) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulli
 		b.set(shown)
 	}}
 	if older != nil {
-		opts.Seed, opts.Known = older, knownChunks(older.guard.Stamp())
+		opts.Seed, opts.Known = older, knownChunks(older.cacheKey())
 	}
 	q.as.apply(&opts, v, root)
 	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)
@@ -145,7 +161,11 @@ func (c *cli) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulli
 		defer direct.Close()
 		opts.Direct = direct
 	}
-	p, err := pull.Run(ctx, src, opts)
+	run := pull.Run
+	if q.out == stdio {
+		run = c.pullToStdout
+	}
+	p, err := run(ctx, src, opts)
 	b.close()
 	if errors.Is(err, pull.ErrVerification) {
 		err = &gallery.Error{Kind: gallery.ErrVerification, Op: "pull", Err: err}
@@ -153,7 +173,9 @@ func (c *cli) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulli
 	if err != nil {
 		return err
 	}
-	rememberFile(ctx, nodes, q.out, root)
+	if q.out != stdio {
+		rememberFile(ctx, nodes, q.out, root)
+	}
 	took, wire := time.Since(started), size(p.Wire)+" on the wire"
 	if direct != nil && (p.Direct > 0 || q.links == linksAlways) {
 		wire += ": " + size(p.Direct) + " by links, " + size(p.Wire-p.Direct) + " through the node"
@@ -191,7 +213,7 @@ copies concerned are made whole again from others.`}
 				return c.checkRegion(cmd.Context(), cl, region, check)
 			})(cmd, args)
 		}
-		d, err := c.openImage(cmd.Context(), args[0], flags)
+		d, err := c.openImage(cmd.Context(), args[0], flags, disk)
 		if err != nil {
 			return err
 		}

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,43 +21,118 @@ import (
 	"loggia/transfer/pull"
 )
 
-// outputFlags says how a disk is written down.
+const (
+	formatAuto   = "auto"
+	azureVHDUnit = 1 << 20 // Azure takes only VHDs whose disk size is a multiple of this
+)
+
+var outputFormats = []string{"raw", "qcow2", "vhd", "vhd-dynamic", "vhdx", "vmdk", formatAuto}
+
+// outputFlags say how a disk is written.
 type outputFlags struct {
 	format   string
 	compress bool
+	roundUp  bool
+	implicit bool // the format is raw only because nothing named another
 }
 
 func (o *outputFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&o.format, "format", string(diskformat.OutputRaw), "raw, qcow2, vhd (fixed, as Azure takes it) or vhd-dynamic")
-	cmd.Flags().BoolVar(&o.compress, "compress", false, "compress the clusters of a qcow2 (zstd, for QEMU 5.1 and later)")
+	f := cmd.Flags()
+	f.StringVar(&o.format, "format", string(diskformat.OutputRaw),
+		"raw, qcow2, vhd (fixed, for Azure), vhd-dynamic, vhdx, vmdk (stream-optimized), or auto to follow the file extension")
+	f.BoolVar(&o.compress, "compress", false, "compress the clusters of a qcow2 (zstd, for QEMU 5.1 and later)")
+	f.BoolVar(&o.roundUp, "round-up", false, "pad a VHD with zeros to a whole number of MiB, as Azure requires")
 }
 
-// check refuses what does not go together, before anything is asked for.
-func (o *outputFlags) check(out string) error {
-	switch f := diskformat.Output(o.format); f {
-	case diskformat.OutputRaw, diskformat.OutputQCOW2, diskformat.OutputVHD, diskformat.OutputVHDDynamic:
-		if o.compress && f != diskformat.OutputQCOW2 {
-			return usageError{fmt.Errorf("--compress: must go with --format qcow2, not with %s", f)}
-		}
-		if st, err := os.Stat(out); err == nil && st.Mode()&fs.ModeDevice != 0 && f != diskformat.OutputRaw {
-			return usageError{fmt.Errorf("--format %s: must be raw for the device %s", f, out)}
-		}
-		return nil
+func (o *outputFlags) is(formats ...diskformat.Output) bool {
+	return slices.Contains(formats, diskformat.Output(o.format))
+}
+
+// resolve checks the flags and replaces "auto". given says whether --format was on the command line.
+func (o *outputFlags) resolve(out string, given bool, warnings io.Writer) error {
+	extension := strings.TrimPrefix(strings.ToLower(filepath.Ext(out)), ".")
+	named := diskformat.Format(extension).Readable()
+	o.implicit = !given
+	switch {
+	case o.format == formatAuto && named:
+		o.format = extension
+	case o.format == formatAuto:
+		o.format, o.implicit = string(diskformat.OutputRaw), true
 	}
-	return usageError{fmt.Errorf("--format %q: must be raw, qcow2, vhd or vhd-dynamic", o.format)}
+	switch {
+	case !slices.Contains(outputFormats, o.format):
+		return usageError{fmt.Errorf("--format %q: must be one of %s", o.format, strings.Join(outputFormats, ", "))}
+	case o.compress && !o.is(diskformat.OutputQCOW2):
+		return usageError{fmt.Errorf("--compress: requires --format qcow2, not %s", o.format)}
+	case o.roundUp && !o.is(diskformat.OutputVHD, diskformat.OutputVHDDynamic):
+		return usageError{fmt.Errorf("--round-up: requires --format vhd or vhd-dynamic, not %s", o.format)}
+	case isDevice(out) && !o.is(diskformat.OutputRaw):
+		return usageError{fmt.Errorf("--format %s: must be raw for the device %s", o.format, out)}
+	case !given && named && extension != o.format:
+		fmt.Fprintf(warnings, "warning: %s will be a raw disk despite its name; use --format auto to follow the extension\n", out)
+	}
+	return nil
 }
 
-// apply says to a pull how the disk of a version is written.
+func isDevice(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&fs.ModeDevice != 0
+}
+
+// checkOverwrite refuses to replace a seed in another format with a raw disk, unless that was requested.
+func (o *outputFlags) checkOverwrite(out, seedPath string, seed openDisk) error {
+	outInfo, outErr := os.Stat(out)
+	seedInfo, seedErr := os.Stat(seedPath)
+	switch {
+	case !o.implicit || outErr != nil || seedErr != nil || !os.SameFile(outInfo, seedInfo):
+	case seed.image.Unpacked:
+		return usageError{fmt.Errorf("%s is compressed or an archive; choose another output, or --format raw to replace it", out)}
+	case seed.Format() != diskformat.Raw:
+		return usageError{fmt.Errorf("%s is a %s image and would become raw; choose the output format with --format", out, seed.Format())}
+	}
+	return nil
+}
+
+func (o *outputFlags) warnAboutSize(size int64, warnings io.Writer) {
+	if o.is(diskformat.OutputVHD, diskformat.OutputVHDDynamic) && !o.roundUp && size%azureVHDUnit != 0 {
+		fmt.Fprintf(warnings, "warning: Azure rejects this VHD because %d bytes is not a whole number of MiB; use --round-up\n", size)
+	}
+}
+
+// apply sets the output format of a pull.
 func (o *outputFlags) apply(opts *pull.Options, v v1.Version, root digest.Digest) {
-	switch f := diskformat.Output(o.format); {
-	case f == diskformat.OutputRaw:
+	layout := func(size int64) (diskformat.Layout, error) {
+		return diskformat.NewLayout(diskformat.Output(o.format), size, [16]byte(root[:16]), v.Published)
+	}
+	switch {
+	case o.is(diskformat.OutputRaw):
+	case o.is(diskformat.OutputVMDK):
+		opts.Repack = packVMDK
 	case o.compress:
 		opts.Repack = packQCOW2
-	default:
+	case o.roundUp:
 		opts.Layout = func(size int64) (diskformat.Layout, error) {
-			return diskformat.NewLayout(f, size, [16]byte(root[:16]), v.Published)
+			l, err := layout((size + azureVHDUnit - 1) / azureVHDUnit * azureVHDUnit)
+			return roundedLayout{l}, err
 		}
+	default:
+		opts.Layout = layout
 	}
+}
+
+// roundedLayout has its own name, so that it never resumes from a partial file with a footer in the padding.
+type roundedLayout struct{ diskformat.Layout }
+
+func (l roundedLayout) Name() string { return l.Layout.Name() + "-rounded" }
+
+// packVMDK writes the raw disk at a path as a stream-optimized VMDK.
+func packVMDK(ctx context.Context, from string, to *os.File) error {
+	disk, err := diskformat.OpenBlob(from)
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	return diskformat.PackVMDK(ctx, to, disk, min(runtime.GOMAXPROCS(0), 8))
 }
 
 // packQCOW2 writes the raw disk at a path as a compressed qcow2.

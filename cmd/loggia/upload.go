@@ -23,10 +23,12 @@ func (c *cli) uploadCommand() *cobra.Command {
 	var tag []string
 	var fresh bool
 	cmd := &cobra.Command{Use: "upload FILE --name NAME", Short: "Upload a disk image as a snapshot", Args: cobra.ExactArgs(1),
-		Long: `Upload a disk image (raw, qcow2, VHD, VHDX, VMDK; also compressed by xz, gzip or zstd) as a snapshot of a
-resource group, from which versions are made:
-az sig image-version create --os-snapshot NAME, or --os-snapshot of any Azure client. Interrupted at any
-moment, the same command goes on where it was.`}
+		Long: `Upload a disk image as a snapshot in a resource group. Azure clients can create versions from it, for
+example with az sig image-version create --os-snapshot NAME.
+
+` + imageFormatsHelp + ` Use - to read standard input.
+
+Run the same command again to resume an interrupted upload.`}
 	f := cmd.Flags()
 	f.StringVar(&s.Name, "name", "", "name of the snapshot")
 	f.StringVar(&s.Location, "location", "", "region (default: of the node that is asked)")
@@ -47,7 +49,7 @@ moment, the same command goes on where it was.`}
 }
 
 func (c *cli) uploadSnapshot(ctx context.Context, cl *client.Client, file string, flags imageFlags, fresh bool, s v1.Snapshot) error {
-	disk, err := c.openImage(ctx, file, flags)
+	disk, err := c.openImage(ctx, file, flags, "")
 	if err != nil {
 		return err
 	}
@@ -115,7 +117,7 @@ func (c *cli) send(ctx context.Context, cl *client.Client, s sending) (string, e
 	started := time.Now()
 	nodes := known.NewRecorder()
 	opts := publish.Options{Pool: buffer.New(clientBuffers), SHA256: s.sha256, Early: earlySpans, Nodes: nodes.Put, Progress: func(p publish.Progress) {
-		shown := bar{name: s.name, done: p.BytesRead, total: p.Total, note: size(p.SentStored) + " sent"}
+		shown := bar{name: s.name, done: p.AllocatedRead, total: p.Allocated, note: size(p.SentStored) + " sent"}
 		shown.pace(time.Since(started))
 		b.set(shown)
 	}}
@@ -128,7 +130,7 @@ func (c *cli) send(ctx context.Context, cl *client.Client, s sending) (string, e
 		return "", fmt.Errorf("%s %s: %w", s.name, s.source.path, err)
 	}
 	if !res.Root.IsZero() { // else an earlier call had done it all
-		remember(ctx, nodes, s.source.disk.guard.Stamp(), res.Root)
+		remember(ctx, nodes, s.source.disk.cacheKey(), res.Root)
 	}
 	fmt.Fprintf(c.err, "%s: %s of data, sent %s in %s\n", s.source.path, size(res.Data), size(res.SentStored), time.Since(started).Round(100*time.Millisecond))
 	return u.Disk, nil

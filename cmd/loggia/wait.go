@@ -142,7 +142,7 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 		}
 		last = *e.Version
 		if last.Reason != "" { // nobody tries any more
-			return fmt.Errorf("%s could not be imported: %s: %s (%w)", e.Key, last.Reason, last.LastError, errSomeFailed)
+			return importFailure(e.Key, last)
 		}
 		b.regions(last, age)
 		done, failed := g.reached(last, v.Location)
