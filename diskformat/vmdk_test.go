@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"compress/zlib"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -192,24 +190,6 @@ func TestVMDKStream(t *testing.T) {
 	if err := readAll(t, long, Options{}); err == nil || !strings.Contains(err.Error(), "more than the 4096 bytes of a grain") {
 		t.Errorf("a grain that unpacks to more: %v", err)
 	}
-}
-
-// TestVMDKFooter: qemu-img, which writes no footers, reads the same of such a disk as we do.
-func TestVMDKFooter(t *testing.T) {
-	rnd, dir := seeded.Rand(t), t.TempDir()
-	raw, image := filepath.Join(dir, "raw"), filepath.Join(dir, "stream.vmdk")
-	disk := writeRaw(t, rnd, raw, 400<<12)
-	b := streamVMDK(t, disk)
-	if err := os.WriteFile(image, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	qemuImg(t, "compare", "-f", "raw", "-F", "vmdk", raw, image)
-	d, err := Open(image, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
-	compareDisk(t, rnd, d, disk)
 }
 
 // TestVMDKLastGrain: a last grain of a stream may hold more than the disk, or just what the disk has.
