@@ -44,6 +44,9 @@ func (c *cli) statusCommand() *cobra.Command {
 			c.aged(s.StateAge)
 			return c.print(s, replicaTable(s))
 		}
+		if cmd.Flags().Changed("subscription") || cmd.Flags().Changed("resource-group") {
+			return usageError{errors.New("--subscription and --resource-group need a version argument; the cluster status covers all subscriptions")}
+		}
 		if watch {
 			return c.follow(cmd.Context(), cl, "")
 		}
