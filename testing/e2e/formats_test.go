@@ -70,9 +70,12 @@ func TestFormats(t *testing.T) {
 		if err := os.Truncate(cut, 100_000); err != nil {
 			t.Fatal(err)
 		}
-		c.fails(t, 2, []string{"unpack gzip: compressed data is cut off"}, "publish", cut, "g/i/3.0.0")
+		c.fails(t, 2, []string{"unpack gzip: compressed data is truncated"}, "publish", cut, "g/i/3.0.0")
 		flat := convert(t, raw, "vmdk", filepath.Join(dir, "flat.vmdk"), "-o", "subformat=monolithicFlat")
-		c.fails(t, 2, []string{"vmdk descriptor: createType \"monolithicFlat\""}, "publish", flat, "g/i/3.0.0")
+		if err := os.Remove(filepath.Join(dir, "flat-flat.vmdk")); err != nil {
+			t.Fatal(err)
+		}
+		c.fails(t, 2, []string{"not found next to the descriptor"}, "publish", flat, "g/i/3.0.0")
 	})
 }
 

@@ -49,10 +49,10 @@ func TestImport(t *testing.T) {
 	pulled("g/i/2.0.0")
 
 	s.fails(t, 5, []string{"exists already"}, "import", web.URL+"/disk.qcow2", "g/i/1.0.0")
-	s.fails(t, 6, []string{"SourceForbidden"}, "import", "https://vault.example/images/disk.qcow2", "g/i/3.0.0")
+	s.fails(t, 2, []string{"SourceForbidden"}, "import", "https://vault.example/images/disk.qcow2", "g/i/3.0.0")
 	s.fails(t, 2, []string{"--account"}, "import", "s3://images/disk.qcow2", "g/i/4.0.0")
 	later := web.URL + "/later.raw"
-	s.fails(t, 6, []string{"SourceMissing"}, "import", later, "g/i/5.0.0")
+	s.fails(t, 2, []string{"SourceMissing"}, "import", later, "g/i/5.0.0")
 	if err := os.Link(want, filepath.Join(dir, "later.raw")); err != nil {
 		t.Fatal(err)
 	}

@@ -161,7 +161,7 @@ func TestRefused(t *testing.T) {
 		want error
 		text string
 	}{
-		{"cut", t.Context(), gz[:len(gz)/2], Options{}, diskformat.ErrTruncated, "unpack gzip: compressed data is cut off"},
+		{"cut", t.Context(), gz[:len(gz)/2], Options{}, diskformat.ErrTruncated, "unpack gzip: compressed data is truncated"},
 		{"damaged", t.Context(), damaged, Options{}, diskformat.ErrInconsistent, "unpack gzip"},
 		{"garbage behind", t.Context(), append(bytes.Clone(gz), "garbage behind it"...), Options{}, diskformat.ErrInconsistent, "unpack gzip"},
 		{"larger file", t.Context(), gz, Options{MaxFile: 1<<20 - 1}, diskformat.ErrTooLarge, "it unpacks to more than 1048575 bytes"},
