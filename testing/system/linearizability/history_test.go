@@ -20,6 +20,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"loggia/api/v1"
+	"loggia/internal/backoff"
 	"loggia/testing/harness/clusterlab"
 )
 
@@ -108,10 +109,12 @@ func record(t *testing.T, c *clusterlab.Cluster, seed uint64) []operation {
 }
 
 func leader(t *testing.T, c *clusterlab.Cluster) string {
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for backoff.Sleep(ctx, 100*time.Millisecond) == nil {
 		for _, region := range regions {
 			var s v1.Status
-			if c.Get(t.Context(), region, "/v1/status", &s) == nil && s.Leader == s.Node {
+			if c.Get(ctx, region, "/v1/status", &s) == nil && s.Leader == s.Node {
 				return region
 			}
 		}
