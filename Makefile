@@ -7,7 +7,7 @@ VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 # All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
 export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
 export CGO_ENABLED := 0
-ALL_TAGS := full,clients,devices
+ALL_TAGS := full,clients,devices,realimages
 
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
 # -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
@@ -165,6 +165,7 @@ $(APIDIFF):
 	@mv $(LOGGIA_TOOLS)/apidiff $@
 
 fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FUZZSEED: a date)
+	@scripts/setup.sh test
 	@$(GO) run ./scripts/fuzz -time $(FUZZTIME) -total $(FUZZTOTAL) -seed "$(FUZZSEED)"
 
 clean: ## remove what was built here

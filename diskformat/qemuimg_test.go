@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -289,39 +288,5 @@ func comparePlaces(t *testing.T, d Disk, places []int64, block int64) {
 		}
 		sameBytes(t, start, got, want)
 		off = end
-	}
-}
-
-// TestRealImages compares images of one real disk in the directory LOGGIA_IMAGES, where it is set.
-func TestRealImages(t *testing.T) {
-	dir := os.Getenv("LOGGIA_IMAGES")
-	if dir == "" {
-		t.Log("LOGGIA_IMAGES names no directory with v1.raw, v1.qcow2, v1c.qcow2 and v1.vhd")
-		return
-	}
-	z := newZstd(t)
-	for _, name := range []string{"v1.qcow2", "v1c.qcow2", "v1.vhd"} {
-		want, err := Open(filepath.Join(dir, "v1.raw"), Options{Format: Raw})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer want.Close()
-		got, err := Open(filepath.Join(dir, name), Options{Zstd: z})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer got.Close()
-		if got.Size() != want.Size() {
-			t.Fatalf("%s: size %d, want %d", name, got.Size(), want.Size())
-		}
-		a, b := make([]byte, 1<<20), make([]byte, 1<<20)
-		for off := int64(0); off < want.Size(); off += int64(len(a)) {
-			n, errA := got.ReadAt(a, off)
-			m, errB := want.ReadAt(b, off)
-			if n != m || n == 0 || errA != errB {
-				t.Fatalf("%s: at %d: %d bytes, %v; want %d, %v", name, off, n, errA, m, errB)
-			}
-			sameBytes(t, off, a[:n], b[:n])
-		}
 	}
 }

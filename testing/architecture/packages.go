@@ -26,7 +26,7 @@ type pkg struct {
 
 // list returns the packages of the module that stands in or above dir.
 func list(dir string) (map[string]pkg, error) {
-	cmd := exec.Command("go", "list", "-e", "-tags=full,clients,devices",
+	cmd := exec.Command("go", "list", "-e", "-tags=full,clients,devices,realimages",
 		"-json=ImportPath,Dir,Doc,Imports,GoFiles,TestGoFiles,XTestGoFiles", module+"...")
 	cmd.Dir = dir
 	out, err := cmd.Output()
