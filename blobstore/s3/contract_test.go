@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,11 +33,14 @@ func TestRealServers(t *testing.T) {
 	for _, kind := range s3servers.AllKinds() {
 		t.Run(string(kind), func(t *testing.T) {
 			srv := s3servers.Start(t, kind)
-			t.Run("Contract", func(t *testing.T) {
-				storetest.Run(t, func(t *testing.T) blobstore.Store { return open(t, optionsFor(srv, srv.NewBucket(t))) })
-			})
+			suite := storetest.Deviations{IgnoresConditions: kind == s3servers.Garage, RealFolders: kind == s3servers.SeaweedFS}
+			if slices.Contains(s3servers.Kinds(), kind) { // the slower servers run the suite once
+				t.Run("Contract", func(t *testing.T) {
+					suite.Run(t, func(t *testing.T) blobstore.Store { return open(t, optionsFor(srv, srv.NewBucket(t))) })
+				})
+			}
 			t.Run("ContractWithPrefixAndChecksum", func(t *testing.T) {
-				storetest.Run(t, func(t *testing.T) blobstore.Store {
+				suite.Run(t, func(t *testing.T) blobstore.Store {
 					o := optionsFor(srv, srv.NewBucket(t))
 					o.Prefix, o.Checksum = "some/where", blobstore.ChecksumSHA256
 					return open(t, o)
@@ -89,6 +93,9 @@ func testWrongCA(t *testing.T, srv s3servers.Server) {
 
 func testNoBucket(t *testing.T, srv s3servers.Server) {
 	for op, err := range calls(t.Context(), open(t, optionsFor(srv, "no-such-bucket"))) {
+		if srv.Kind == s3servers.SeaweedFS && op != "get" && op != "stat" && op != "capacity" {
+			continue // an administrator's put creates the bucket, and the other calls come after it
+		}
 		if !errors.Is(err, ErrNoBucket) || !errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrNotFound) {
 			t.Errorf("%s: got %v, want ErrNoBucket", op, err)
 		}
@@ -132,6 +139,9 @@ func testChecksums(t *testing.T, srv s3servers.Server) {
 	s := open(t, optionsFor(srv, srv.NewBucket(t)))
 	data := []byte("some bytes")
 	for _, kind := range blobstore.Checksums() {
+		if srv.Kind == s3servers.SeaweedFS && kind != blobstore.ChecksumMD5 {
+			continue // it ignores the others, as the probe detects
+		}
 		key := "sum-" + string(kind)
 		if err := s.PutChecksum(t.Context(), key, data, kind, kind.Sum(data)); err != nil {
 			t.Errorf("%s, right: %v", kind, err)

@@ -155,7 +155,7 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	}
 	noOwner := false
 	o := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, FetchOwner: &noOwner}
-	if after != "" {
+	if after != "" && after >= prefix { // Garage lists nothing if start-after sorts before the prefix
 		o.StartAfter = s.prefix + after
 	}
 	last := after

@@ -94,17 +94,21 @@ func nothingElse(t *testing.T, l blobstore.Linker) {
 			r.URL.RawQuery = strings.Replace(r.URL.RawQuery, "Expires=60", "Expires=3600", 1)
 		},
 	} {
-		if status := follow(t, made, change); status/100 == 2 {
+		resp := follow(t, made, change)
+		if name == "two and first" && resp.Header.Get("Content-Range") == "bytes 100-149/3145728" {
+			continue // Garage ignores the second header and sends only the signed range
+		}
+		if status := resp.StatusCode; status/100 == 2 {
 			t.Errorf("%s: status %d", name, status)
 		}
 	}
-	if status := follow(t, made, func(*http.Request) {}); status != http.StatusPartialContent {
+	if status := follow(t, made, func(*http.Request) {}).StatusCode; status != http.StatusPartialContent {
 		t.Errorf("as it is: status %d", status)
 	}
 }
 
 // follow sends the right request of nothingElse, changed.
-func follow(t *testing.T, l blobstore.Link, change func(*http.Request)) int {
+func follow(t *testing.T, l blobstore.Link, change func(*http.Request)) *http.Response {
 	t.Helper()
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(l.CA)
@@ -120,14 +124,14 @@ func follow(t *testing.T, l blobstore.Link, change func(*http.Request)) int {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = resp.Body.Close() // only the status is of interest
-	return resp.StatusCode
+	_ = resp.Body.Close() // only the header is of interest
+	return resp
 }
 
 func runsOut(t *testing.T, l blobstore.Linker) {
 	made := link(t, l, "a/linked", 100, 50, time.Second)
 	deadline := time.Now().Add(patience)
-	for follow(t, made, func(*http.Request) {}) == http.StatusPartialContent {
+	for follow(t, made, func(*http.Request) {}).StatusCode == http.StatusPartialContent {
 		if time.Now().After(deadline) {
 			t.Fatal("a link of one second does not run out")
 		}

@@ -16,6 +16,12 @@ var treacherous = []string{
 	"a-b", "a-b-c", "a.b", "a/a", "a/b-c", "a/b.c", "a/b/c", "a/b/d", "a/b0", "a0", "aa", "b/0/x", "b/00/x", "b/1/x",
 }
 
+func (d Deviations) listKeys() []string {
+	return slices.DeleteFunc(slices.Clone(treacherous), func(key string) bool {
+		return d.RealFolders && strings.ContainsAny(key, "-.")
+	})
+}
+
 func fill(t *testing.T, s blobstore.Store, keys []string) {
 	t.Helper()
 	for _, i := range seeded.Rand(t).Perm(len(keys)) {
@@ -23,34 +29,34 @@ func fill(t *testing.T, s blobstore.Store, keys []string) {
 	}
 }
 
-func testListOrder(t *testing.T, s blobstore.Store) {
+func (d Deviations) testListOrder(t *testing.T, s blobstore.Store) {
 	if got := list(t, s, "", ""); len(got) != 0 {
 		t.Fatalf("an empty store lists %q", got)
 	}
-	fill(t, s, treacherous)
-	if got := list(t, s, "", ""); !slices.Equal(got, treacherous) {
-		t.Errorf("list:\n got %q\nwant %q", got, treacherous)
+	fill(t, s, d.listKeys())
+	if got := list(t, s, "", ""); !slices.Equal(got, d.listKeys()) {
+		t.Errorf("list:\n got %q\nwant %q", got, d.listKeys())
 	}
 	sizes := map[string]int64{}
 	err := s.List(within(t), "", "", func(i blobstore.Info) error {
 		sizes[i.Key] = i.Size
 		return nil
 	})
-	for i, key := range treacherous {
+	for i, key := range d.listKeys() {
 		if sizes[key] != int64(i) {
 			t.Errorf("list shows %d bytes for %s, want %d (%v)", sizes[key], key, i, err)
 		}
 	}
 }
 
-func testListPrefixAfter(t *testing.T, s blobstore.Store) {
-	fill(t, s, treacherous)
+func (d Deviations) testListPrefixAfter(t *testing.T, s blobstore.Store) {
+	fill(t, s, d.listKeys())
 	prefixes := []string{"", "a", "a/", "a/b", "a/b/", "a/b/c", "a/b/cc", "b", "b/0", "b/0/", "c", "a-", "A", "a//"}
 	afters := []string{"", "a", "a-b", "a-b-b", "a.", "a/", "a/b", "a/b/", "a/b/c", "a/b/d", "a/b0", "b", "b/0/x", "b/1/x", "zz"}
 	for _, prefix := range prefixes {
 		for _, after := range afters {
 			want := []string{}
-			for _, key := range treacherous {
+			for _, key := range d.listKeys() {
 				if key > after && strings.HasPrefix(key, prefix) {
 					want = append(want, key)
 				}
@@ -88,8 +94,8 @@ func after(keys []string, prefix, after string) []string {
 	return found
 }
 
-func testListStops(t *testing.T, s blobstore.Store) {
-	fill(t, s, treacherous)
+func (d Deviations) testListStops(t *testing.T, s blobstore.Store) {
+	fill(t, s, d.listKeys())
 	stop := errors.New("stop")
 	var seen []string
 	err := s.List(within(t), "", "", func(i blobstore.Info) error {
@@ -102,8 +108,8 @@ func testListStops(t *testing.T, s blobstore.Store) {
 	if err != stop { // as it is: callers compare
 		t.Errorf("got error %v, want the function's own", err)
 	}
-	if !slices.Equal(seen, treacherous[:5]) {
-		t.Errorf("saw %q, want %q", seen, treacherous[:5])
+	if !slices.Equal(seen, d.listKeys()[:5]) {
+		t.Errorf("saw %q, want %q", seen, d.listKeys()[:5])
 	}
 	// Deleting what is listed, while it is listed, is what the collector does.
 	err = s.List(within(t), "", "", func(i blobstore.Info) error { return s.Delete(within(t), i.Key) })

@@ -91,9 +91,12 @@ func testRangesOutside(t *testing.T, s blobstore.Store) {
 	}
 }
 
-func testNotFound(t *testing.T, s blobstore.Store) {
+func (d Deviations) testNotFound(t *testing.T, s blobstore.Store) {
 	put(t, s, "here/object", content("x", 10))
 	for _, key := range []string{"absent", "here", "here/absent", "not/here/at/all"} {
+		if key == "here" && d.RealFolders {
+			continue
+		}
 		for _, r := range [][2]int64{{0, -1}, {0, 10}, {5, -1}, {0, 0}} {
 			_, err := read(within(t), s, key, r[0], r[1])
 			wantError(t, "get "+key, err, blobstore.ErrNotFound)

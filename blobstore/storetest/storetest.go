@@ -16,26 +16,47 @@ import (
 
 // Run holds the store that open returns to the contract. open is called once per part and gives
 // an empty store each time; it registers its own clean-up.
-func Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
+func Run(t *testing.T, open func(t *testing.T) blobstore.Store) { Deviations{}.Run(t, open) }
+
+// Deviations are known differences of a server that Loggia tolerates.
+type Deviations struct {
+	// IgnoresConditions: a conditional put overwrites. The probe detects this.
+	IgnoresConditions bool
+	// RealFolders: a folder can be read like an object, and "a/b" is listed before "a-b". No key of Loggia is
+	// a folder's name, or such a name followed by '-' or '.'.
+	RealFolders bool
+}
+
+// Run is like the function Run, but allows for the deviations.
+func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
+	putIfAbsent := testPutIfAbsent
+	if d.IgnoresConditions {
+		putIfAbsent = func(t *testing.T, s blobstore.Store) {
+			put(t, s, "taken", nil)
+			if stored, err := s.(blobstore.ConditionalPutter).PutIfAbsent(within(t), "taken", nil); !stored {
+				t.Errorf("IgnoresConditions is set, but the put was refused: %v", err)
+			}
+		}
+	}
 	for _, part := range []struct {
 		name string
 		run  func(*testing.T, blobstore.Store)
 	}{
 		{"PutGet", testPutGet},
 		{"Overwrite", testOverwrite},
-		{"PutIfAbsent", testPutIfAbsent},
+		{"PutIfAbsent", putIfAbsent},
 		{"Ranges", testRanges},
 		{"RangesOutside", testRangesOutside},
-		{"NotFound", testNotFound},
+		{"NotFound", d.testNotFound},
 		{"InvalidKeys", testInvalidKeys},
 		{"Sizes", testSizes},
 		{"PutKeepsNoReference", testNoReference},
 		{"Stat", testStat},
 		{"Delete", testDelete},
-		{"ListOrder", testListOrder},
-		{"ListPrefixAfter", testListPrefixAfter},
+		{"ListOrder", d.testListOrder},
+		{"ListPrefixAfter", d.testListPrefixAfter},
 		{"ListMany", testListMany},
-		{"ListStops", testListStops},
+		{"ListStops", d.testListStops},
 		{"Copy", testCopy},
 		{"Links", testLinks},
 		{"Canceled", testCanceled},
