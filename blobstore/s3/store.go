@@ -155,7 +155,8 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	}
 	noOwner := false
 	o := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, FetchOwner: &noOwner}
-	if after != "" && after >= prefix { // Garage lists nothing if start-after sorts before the prefix
+	// Garage and SeaweedFS omit keys unless start-after lies inside the listed folder. Other cases are filtered here.
+	if after != "" && strings.HasPrefix(after, prefix) && (prefix == "" || strings.HasSuffix(prefix, "/")) {
 		o.StartAfter = s.prefix + after
 	}
 	last := after
@@ -166,6 +167,9 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 		key, ours := strings.CutPrefix(object.Key, s.prefix)
 		if !ours || blobstore.CheckKey(key) != nil {
 			continue // foreign
+		}
+		if o.StartAfter == "" && key <= after {
+			continue
 		}
 		if key <= last || !strings.HasPrefix(key, prefix) {
 			return wrap(ctx, "list", prefix, fmt.Errorf("%w: list out of order: %q after %q", blobstore.ErrDamaged, key, last))

@@ -53,6 +53,9 @@ func (d Deviations) testListPrefixAfter(t *testing.T, s blobstore.Store) {
 	fill(t, s, d.listKeys())
 	prefixes := []string{"", "a", "a/", "a/b", "a/b/", "a/b/c", "a/b/cc", "b", "b/0", "b/0/", "c", "a-", "A", "a//"}
 	afters := []string{"", "a", "a-b", "a-b-b", "a.", "a/", "a/b", "a/b/", "a/b/c", "a/b/d", "a/b0", "b", "b/0/x", "b/1/x", "zz"}
+	if d.RealFolders {
+		afters = append(d.listKeys(), "", "a/", "a/b/", "zz")
+	}
 	for _, prefix := range prefixes {
 		for _, after := range afters {
 			want := []string{}
