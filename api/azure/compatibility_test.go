@@ -18,18 +18,18 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", galleryPath, "`$select=Permissions`, `$expand=SharingProfile/Groups`"},
 	{"PUT", galleryPath, ""},
 	{"PATCH", galleryPath, ""},
-	{"DELETE", galleryPath, "done when it is answered"},
+	{"DELETE", galleryPath, "synchronous"},
 	{"POST", galleryPath + "/share", ""},
 	{"GET", galleryPath + "/images", ""},
 	{"GET", galleryPath + "/images/{image}", ""},
 	{"PUT", galleryPath + "/images/{image}", ""},
 	{"PATCH", galleryPath + "/images/{image}", ""},
-	{"DELETE", galleryPath + "/images/{image}", "done when it is answered"},
+	{"DELETE", galleryPath + "/images/{image}", "synchronous"},
 	{"GET", galleryPath + "/images/{image}/versions", "numeric order"},
-	{"GET", galleryPath + "/images/{image}/versions/{version}", "`$expand=ReplicationStatus` tells every replica"},
-	{"PUT", galleryPath + "/images/{image}/versions/{version}", "the operation succeeds when every region is Completed, never before"},
+	{"GET", galleryPath + "/images/{image}/versions/{version}", "`$expand=ReplicationStatus` reports each replica"},
+	{"PUT", galleryPath + "/images/{image}/versions/{version}", "the operation succeeds only after every region is Completed"},
 	{"PATCH", galleryPath + "/images/{image}/versions/{version}", ""},
-	{"DELETE", galleryPath + "/images/{image}/versions/{version}", "unreadable at once, everywhere that the leader reaches"},
+	{"DELETE", galleryPath + "/images/{image}/versions/{version}", "takes effect immediately in every region connected to the leader"},
 	{"GET", galleryPath + "/applications", ""},
 	{"GET", galleryPath + "/applications/{image}", ""},
 	{"PUT", galleryPath + "/applications/{image}", ""},
@@ -40,7 +40,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"PUT", galleryPath + "/applications/{image}/versions/{version}", "packages are fetched once, and replicated like disks"},
 	{"PATCH", galleryPath + "/applications/{image}/versions/{version}", ""},
 	{"DELETE", galleryPath + "/applications/{image}/versions/{version}", ""},
-	{"GET", subPath + "/providers/Microsoft.Compute/locations/{location}/capsOperations/{operation}", "any node answers; `percentComplete`, `details` and the regions as they are"},
+	{"GET", subPath + "/providers/Microsoft.Compute/locations/{location}/capsOperations/{operation}", "served by any node, with current `percentComplete`, `details` and region states"},
 	{"GET", galleryPath + "/softDeletedArtifactTypes/{type}/artifacts/{name}/versions", ""},
 	{"PUT", galleryPath + "/inVMAccessControlProfiles/{profile}", ""},
 	{"PUT", galleryPath + "/scripts/{name}", ""},
@@ -50,10 +50,10 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", subPath + "/providers/Microsoft.Compute/snapshots", ""},
 	{"GET", groupPath + "/providers/Microsoft.Compute/snapshots", ""},
 	{"GET", snapshotPath, ""},
-	{"PUT", snapshotPath, "Import and Copy; bytes are uploaded with `loggia upload`"},
+	{"PUT", snapshotPath, "Import and Copy; upload local files with `loggia upload`"},
 	{"PATCH", snapshotPath, ""},
 	{"DELETE", snapshotPath, ""},
-	{"POST", snapshotPath + "/beginGetAccess", "a link to a fixed VHD, raw with `format=raw`; answered at once"},
+	{"POST", snapshotPath + "/beginGetAccess", "synchronous; returns a SAS URL for a fixed VHD (add `format=raw` for a raw image)"},
 	{"POST", snapshotPath + "/endGetAccess", ""},
 	{"GET", authority + "/roleAssignments", "`atScope()`, `principalId eq`, `assignedTo()`"},
 	{"GET", authority + "/roleAssignments/{id}", ""},
@@ -79,13 +79,13 @@ var azureOperations = []struct{ method, path, note string }{
 	{"PUT", tagsPath, ""},
 	{"PATCH", tagsPath, "Merge, Replace, Delete"},
 	{"DELETE", tagsPath, ""},
-	{"GET", "/subscriptions", "those in which the caller has a right"},
+	{"GET", "/subscriptions", "only subscriptions in which the caller has a role"},
 	{"GET", subPath, ""},
 	{"GET", subPath + "/locations", ""},
 	{"GET", "/tenants", ""},
 	{"GET", subPath + "/providers", ""},
 	{"GET", subPath + "/providers/{namespace}", ""},
-	{"POST", subPath + "/providers/{namespace}/register", "everything is registered"},
+	{"POST", subPath + "/providers/{namespace}/register", "all providers are always registered"},
 }
 
 // operationsTable writes the operations part of the page of compatibility.
@@ -95,7 +95,7 @@ func operationsTable(t *testing.T) string {
 		served[r.method+" "+r.path] = true
 	}
 	var b strings.Builder
-	b.WriteString("## Operations\n\n| operation | here | note |\n|---|---|---|\n")
+	b.WriteString("## Operations\n\n| operation | support | note |\n|---|---|---|\n")
 	for _, op := range azureOperations {
 		here := "not yet"
 		if served[op.method+" "+op.path] {
@@ -112,10 +112,10 @@ func operationsTable(t *testing.T) string {
 
 const preface = `# Azure compatibility
 
-What Azure's clients find here. This page is written by a test from the tables that serve them; it fails when the page is not what they say
-(` + "`LOGGIA_GOLDEN=new go test ./api/azure`" + ` writes it anew).
+This page lists the Azure operations and fields that Loggia supports. It is generated from the route and schema tables
+(` + "`LOGGIA_GOLDEN=new go test ./api/azure`" + ` regenerates it).
 
-*Same* means: the answers that the stock clients expect, tested with them (` + "`make test-clients`" + `). *Not yet* is answered 404.
+*Same* means that Loggia returns the responses that unmodified Azure clients expect (` + "`make test-clients`" + `). Operations marked *not yet* return 404.
 
 `
 
@@ -129,7 +129,7 @@ func TestCompatibilityPage(t *testing.T) {
 	}
 	got, err := os.ReadFile(file)
 	if err != nil || string(got) != want {
-		t.Errorf("docs/azure-compatibility.md is not what the tables say (%v); LOGGIA_GOLDEN=new go test ./api/azure writes it anew", err)
+		t.Errorf("docs/azure-compatibility.md is out of date (%v); LOGGIA_GOLDEN=new go test ./api/azure regenerates it", err)
 	}
 }
 

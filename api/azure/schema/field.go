@@ -102,5 +102,5 @@ func (f field) but(note string) field  { f.note = note; return f }
 
 const notYet = "not yet"
 
-// echoed is what is stored and answered, and has no effect here yet.
-func (f field) echoed() field { return f.but(notYet + ": stored and answered") }
+// echoed is what is stored and returned, but has no effect, and has no effect here yet.
+func (f field) echoed() field { return f.but(notYet + ": stored and returned, but has no effect") }

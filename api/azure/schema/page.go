@@ -13,9 +13,9 @@ var modeWords = map[mode]string{updatable: "updatable", immutable: "immutable", 
 // Page is the table of fields for people: what is the same here, what differs and how, what is not yet there.
 func Page() string {
 	var b strings.Builder
-	b.WriteString("\n## Fields\n\n*Kept* means that a PUT without it keeps it. Whatever an api-version does not know is kept by its writes.\n")
+	b.WriteString("\n## Fields\n\n*Kept* means that a PUT that omits the field preserves its value. A write also preserves fields newer than its api-version.\n")
 	for _, k := range pageOrder {
-		fmt.Fprintf(&b, "\n### %s\n\n| field | since | | here |\n|---|---|---|---|\n", k)
+		fmt.Fprintf(&b, "\n### %s\n\n| field | since | access | support |\n|---|---|---|---|\n", k)
 		lines(&b, kinds[k], "")
 	}
 	return b.String()

@@ -22,7 +22,7 @@ var kinds = map[Kind][]field{
 		txt("description").upTo(4096),
 		opaque("identifier").shown(),
 		members("sharingProfile",
-			oneOf("permissions", "Private", "Groups", "Community").fixed().or("Private").but("not yet: stored and answered; sharing comes later"),
+			oneOf("permissions", "Private", "Groups", "Community").fixed().or("Private").but("not yet: stored and returned, but has no effect"),
 			opaque("groups").shown(),
 			members("communityGalleryInfo", txt("publisherUri").upTo(2048), txt("publisherContact").upTo(254), txt("eula").upTo(4096), txt("publicNamePrefix").upTo(16),
 				boolean("communityGalleryEnabled").shown(), opaque("publicNames").shown()).from("2021-07-01").kept().echoed(),
@@ -53,7 +53,7 @@ var kinds = map[Kind][]field{
 		opaque("replicationStatus").shown(),
 		members("publishingProfile", append(publishing(100), oneOf("storageAccountStrategy", "DefaultStandard_LRS", "PreferStandard_ZRS").fixed().from("2025-03-03").echoed())...).kept(),
 		members("storageProfile",
-			members("source", txt("id").fixed().upTo(2048), txt("virtualMachineId").fixed().from("2023-07-03").upTo(2048).but("refused: there are no virtual machines here"),
+			members("source", txt("id").fixed().upTo(2048), txt("virtualMachineId").fixed().from("2023-07-03").upTo(2048).but("rejected: Loggia does not manage virtual machines"),
 				txt("communityGalleryImageId").fixed().from("2022-03-03").upTo(2048).but("refused: "+notYet)).fixed(),
 			members("osDiskImage", disk()...),
 			elements("dataDiskImages", "lun", 64, append(disk(), integer("lun", 0, 63).fixed().needed())...).kept(),
@@ -61,7 +61,7 @@ var kinds = map[Kind][]field{
 		members("safetyProfile", boolean("allowDeletionOfReplicatedLocations").or(false), boolean("blockDeletionBeforeEndOfLife").from("2024-03-03").or(false),
 			boolean("reportedForPolicyViolation").shown(), opaque("policyViolations").shown()).from("2022-03-03").kept(),
 		members("securityProfile", opaque("uefiSettings"), opaque("secretsProvisioningSettings").from("2025-12-03")).from("2023-07-03").kept().echoed(),
-		boolean("restore").from("2024-03-03").but(notYet+": soft deletion comes later"),
+		boolean("restore").from("2024-03-03").but(notYet+": soft delete is not implemented"),
 		opaque("validationsProfile").shown().from("2024-03-03"),
 		opaque("imageMetadataProfiles").from("2025-12-03").echoed(),
 	),
@@ -86,7 +86,7 @@ var kinds = map[Kind][]field{
 	),
 	Snapshot: resource([]field{members("sku", txt("name").upTo(64), txt("tier").shown()), txt("managedBy").shown(), opaque("extendedLocation").echoed()},
 		txt("provisioningState").shown(),
-		members("creationData", oneOf("createOption", "Import", "Copy", "Upload", "CopyStart").fixed().needed().but("Import and Copy; Upload is what `loggia upload` makes, CopyStart is refused"), txt("sourceUri").fixed().upTo(2048), txt("storageAccountId").fixed().upTo(2048),
+		members("creationData", oneOf("createOption", "Import", "Copy", "Upload", "CopyStart").fixed().needed().but("Import and Copy; use `loggia upload` for Upload; CopyStart is rejected"), txt("sourceUri").fixed().upTo(2048), txt("storageAccountId").fixed().upTo(2048),
 			txt("sourceResourceId").fixed().upTo(2048), long("uploadSizeBytes").fixed(), txt("sourceUniqueId").shown(), opaque("imageReference").fixed().echoed(),
 			opaque("galleryImageReference").fixed().echoed()).fixed().needed().kept(),
 		oneOf("osType", "Linux", "Windows").kept(), oneOf("hyperVGeneration", "V1", "V2").fixed(),
@@ -108,7 +108,7 @@ func publishing(replicas int) []field {
 		elements("targetRegions", "name", 100,
 			txt("name").needed().upTo(80),
 			integer("regionalReplicaCount", 1, replicas),
-			storageClass().fixed().but("immutable for each region; PremiumV2_LRS is refused"),
+			storageClass().fixed().but("immutable for each region; PremiumV2_LRS is rejected"),
 			boolean("excludeFromLatest").from("2022-03-03").also("regionalExcludeFromLatest"),
 			opaque("encryption").fixed().from("2019-12-01").echoed(),
 			opaque("additionalReplicaSets").from("2024-03-03").echoed(),
@@ -124,7 +124,7 @@ func publishing(replicas int) []field {
 }
 
 func storageClass() field {
-	return oneOf("storageAccountType", "Standard_LRS", "Standard_ZRS", "Premium_LRS", "PremiumV2_LRS").but("PremiumV2_LRS is refused: no store has this class")
+	return oneOf("storageAccountType", "Standard_LRS", "Standard_ZRS", "Premium_LRS", "PremiumV2_LRS").but("PremiumV2_LRS is rejected: no store has this class")
 }
 
 func disk() []field {
