@@ -17,7 +17,7 @@ import (
 func (c *cli) collectCommand() *cobra.Command {
 	var r v1.CollectRequest
 	var leave bool
-	cmd := &cobra.Command{Use: "collect", Short: "Have a region's garbage collected and its packs compacted now", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"}, Short: "Have a region's garbage collected and its packs compacted now", Args: cobra.NoArgs,
 		Long: `Have the repositories of a region's stores collected now, and wait for the end: what no version needs is
 condemned, and deleted when the grace time is over (collection.grace in the configuration of the region's nodes).
 A little of it may stay in packs that are mostly needed; with --purge none does.

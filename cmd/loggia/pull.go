@@ -192,7 +192,8 @@ func (c *cli) verifyCommand() *cobra.Command {
 	var flags imageFlags
 	var disk, region string
 	var check v1.CheckRequest
-	cmd := &cobra.Command{Use: "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION", Short: "Hold a local image against a version, or a region's stores against the cluster's state", Args: cobra.MaximumNArgs(2),
+	cmd := &cobra.Command{Use: "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION", Aliases: []string{"scrub"},
+		Short: "Hold a local image against a version, or a region's stores against the cluster's state", Args: cobra.MaximumNArgs(2),
 		Long: `With a file: compute its identity and hold it against a version's.
 
 With --region: check the region's stores. Every manifest is walked, every pack is read, and every object is named that is lost, damaged

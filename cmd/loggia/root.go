@@ -65,6 +65,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
 		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(),
 	)
+	addHelp(root)
 	wrapArgs(root)
 	visitFlags(root, acceptDays)
 	c.profiled(root)
