@@ -115,7 +115,7 @@ func TestListsAndUntrustedText(t *testing.T) {
 		key := strings.Repeat("k", 200_000)
 		for _, path := range []string{"/v1/galleries/g", id + "?api-version=" + armVersion} {
 			for body, want := range map[string]int{
-				`{"` + key + `":1}`:                             http.StatusBadRequest,
+				`{"` + key + `":1,"location":1}`:                http.StatusBadRequest,
 				`{"location":"a","tags":{"` + key + `":"v"}}`:   http.StatusBadRequest,
 				`{"location":"` + strings.Repeat(key, 6) + `"}`: http.StatusRequestEntityTooLarge,
 				`{"location":"a"}` + strings.Repeat(" ", 1<<20): http.StatusRequestEntityTooLarge,
