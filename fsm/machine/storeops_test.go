@@ -122,3 +122,14 @@ func TestRepairStaysQueuedUntilALaterScrubEnds(t *testing.T) {
 	finish(claim(), "not repaired", root(9))
 	finish(claim(), "")
 }
+
+func TestLatestIncludesAVersionUnderRepair(t *testing.T) {
+	r := newRig(t)
+	r.found("a", "b")
+	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a", "b")})
+	r.replicate(1, key(disk(1), "b", 1), 2)
+	r.do(&command.ReplicaMarkLost{Replica: key(disk(1), "a", 1), Reason: gallery.ReasonDamaged})
+	if r.m.View().Latest("a", versionRef(1).ImageRef) == nil {
+		t.Error("the version is no longer latest")
+	}
+}

@@ -127,7 +127,7 @@ func (v *View) VersionsOfRegion(name gallery.RegionName) []*gallery.ImageVersion
 func (v *View) Latest(region gallery.RegionName, ref gallery.ImageRef) *gallery.ImageVersion {
 	for r := range v.iterate(versions.name, "id", imageKey(ref), true) {
 		version := r.(*gallery.ImageVersion)
-		if _, target := version.Publishing.Target(region); target && gallery.InLatest(version, v.VersionStatus(version), region) {
+		if _, target := version.Publishing.Target(region); target && gallery.InLatest(version, v.pullStatus(version), region) {
 			return version
 		}
 	}

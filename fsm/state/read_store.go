@@ -93,3 +93,20 @@ func (v *View) CheckNoLastCopies(s *gallery.Store) error {
 	return &gallery.Error{Kind: gallery.ErrInUse, Resource: s.Path(), Message: "no other store has a readable copy of " +
 		text + "; restore the store, delete these, or add --force to accept the data loss"}
 }
+
+// pullStatus is VersionStatus in which a replica under repair counts as complete, because reads of it fall back to
+// another replica. Otherwise "latest" would resolve to an older version during a repair.
+func (v *View) pullStatus(version *gallery.ImageVersion) []gallery.RegionStatus {
+	var rows []gallery.Replica
+	for _, d := range version.Disks {
+		all := v.ReplicasOfDisk(d.Disk)
+		for _, r := range all {
+			row := *r
+			if r.Remains() && slices.ContainsFunc(all, (*gallery.Replica).Whole) {
+				row.State = gallery.ReplicaCompleted
+			}
+			rows = append(rows, row)
+		}
+	}
+	return version.Status(rows)
+}
