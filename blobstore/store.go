@@ -81,10 +81,10 @@ var (
 	ErrRange       = errors.New("range outside the object")
 	ErrTooLarge    = errors.New("object too large")
 	ErrFull        = errors.New("store is full")
-	ErrThrottled   = errors.New("store asks to slow down")
-	ErrForbidden   = errors.New("store refuses access")
+	ErrThrottled   = errors.New("store is throttling requests")
+	ErrForbidden   = errors.New("store denied access")
 	ErrUnavailable = errors.New("store is unavailable")
-	ErrDamaged     = errors.New("store returned damaged bytes")
+	ErrDamaged     = errors.New("store returned corrupt data")
 )
 
 // Permanent says whether repeating the same call cannot help before somebody changes something.

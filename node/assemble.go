@@ -159,7 +159,7 @@ func (n *Node) found(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		n.log.Debug("the cluster is not founded yet", "error", err)
+		n.log.Debug("the cluster is not bootstrapped yet", "error", err)
 		wait()
 	}
 	return n.afterFounding(func(ctx context.Context) error {
@@ -173,7 +173,7 @@ func (n *Node) found(ctx context.Context) error {
 			if err == nil {
 				break
 			}
-			n.log.Warn("the node's identity was not written; it is tried again", "error", err)
+			n.log.Warn("failed to save the node identity; retrying", "error", err)
 			wait()
 		}
 		return nil

@@ -21,30 +21,30 @@ type gauges struct {
 }
 
 var (
-	descLeading  = desc("leader", "Whether this node leads (1) or not (0).")
-	descCurrent  = desc("caught_up", "Whether the state has been current since the start.")
-	descApplied  = desc("applied_index", "Log index of the last command applied.")
+	descLeading  = desc("leader", "1 if this node is the Raft leader, else 0.")
+	descCurrent  = desc("caught_up", "1 once this node has caught up with the cluster after startup.")
+	descApplied  = desc("applied_index", "Raft index of the last applied command.")
 	descReplicas = desc("replicas", "Replicas of this node's region by state.", "state")
-	descStore    = desc("store_free_bytes", "Free bytes of this region's stores, where they can tell.", "store", "state")
-	descUploads  = desc("uploads_open", "Publishes that this node is taking in.")
-	descBytes    = desc("transfer_left_bytes", "Stored bytes still to come of transfers under way.", "source")
-	descRate     = desc("transfer_bytes_per_second", "Rate of transfers under way.", "source")
+	descStore    = desc("store_free_bytes", "Free bytes in each store of this region that reports its capacity.", "store", "state")
+	descUploads  = desc("uploads_open", "Uploads open on this node.")
+	descBytes    = desc("transfer_left_bytes", "Compressed bytes remaining in active replications.", "source")
+	descRate     = desc("transfer_bytes_per_second", "Throughput of active replications.", "source")
 )
 
 var (
-	descStored  = desc("collection_stored_bytes", "Bytes listed by the newest collection of each of this region's stores.", "store")
-	descLive    = desc("collection_live_bytes", "Stored bytes of live chunks found by it.", "store")
-	descGarbage = desc("collection_condemned_bytes", "Bytes condemned and not deleted yet.", "store")
-	descHeld    = desc("collection_stopped", "Repositories whose newest collection stopped without a delete, by reason.", "store", "reason")
-	descOff     = desc("collection_off", "Whether the collection of garbage is turned off (1).")
+	descStored  = desc("collection_stored_bytes", "Bytes in the store at the last garbage collection.", "store")
+	descLive    = desc("collection_live_bytes", "Referenced bytes in the store at the last garbage collection.", "store")
+	descGarbage = desc("collection_condemned_bytes", "Bytes marked for deletion and not yet deleted.", "store")
+	descHeld    = desc("collection_stopped", "Repositories whose last garbage collection aborted, by reason.", "store", "reason")
+	descOff     = desc("collection_off", "1 if garbage collection is disabled, else 0.")
 )
 
 var (
-	descFound     = desc("check_findings", "What the newest turns of this region's own checks found in each of its stores, by kind.", "store", "kind")
-	descChecked   = desc("check_last_timestamp_seconds", "When the newest turn over the repository that is furthest behind ended; 0: never.", "store")
-	descRead      = desc("check_round_timestamp_seconds", "When every pack of a store had been read since the round before; 0: never.", "store")
-	descRepairs   = desc("check_repairs", "Copies that this region's own checks have had made whole again.", "store")
-	descUnsettled = desc("check_failed", "Repositories whose newest turn failed, or left something that it could not repair.", "store")
+	descFound     = desc("check_findings", "Problems found by the latest scrub passes, by kind.", "store", "kind")
+	descChecked   = desc("check_last_timestamp_seconds", "End of the last scrub pass on the least recently scrubbed repository (0: never).", "store")
+	descRead      = desc("check_round_timestamp_seconds", "End of the last full scrub cycle of the store (0: never).", "store")
+	descRepairs   = desc("check_repairs", "Replicas repaired by scrubs in this region.", "store")
+	descUnsettled = desc("check_failed", "Repositories whose last scrub pass failed or left damage unrepaired.", "store")
 )
 
 // checks tells how the region's own checks stand.
@@ -120,7 +120,7 @@ func (g *gauges) collections(v *state.View, tell func(*prometheus.Desc, float64,
 // linked counts what comes from other regions' stores.
 func linked(bytes func() int64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_frames_linked_bytes_total",
-		Help: "Bytes of frames that this node read from other regions' stores by links, past their nodes."}, func() float64 { return float64(bytes()) })
+		Help: "Bytes that this node read directly from other regions' stores with presigned URLs."}, func() float64 { return float64(bytes()) })
 }
 
 func desc(name, help string, labels ...string) *prometheus.Desc {

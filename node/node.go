@@ -176,7 +176,7 @@ func (n *Node) openDebug(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.log.Warn("profiles of this process are open to whoever reaches this address", "address", n.opts.Debug.Listen)
+	n.log.Warn("the debug listener serves profiles without authentication", "address", n.opts.Debug.Listen)
 	n.life.after("debug", func(context.Context) error { return door.Close() })
 	return nil
 }
@@ -211,7 +211,7 @@ func (n *Node) openLog(ctx context.Context) error {
 		OnFatal: n.die, Addresses: n.address, Begin: n.setClock, Began: n.id.Began,
 	})
 	if err != nil {
-		return fmt.Errorf("open the log: %w", err)
+		return fmt.Errorf("open the Raft log: %w", err)
 	}
 	n.life.after("log", raft.Close)
 	n.starting.Lock()
@@ -230,9 +230,9 @@ func (n *Node) setClock(ctx context.Context, voters []string) {
 	switch {
 	case v.Right || ctx.Err() != nil:
 	case len(v.Ahead) == 0:
-		n.log.Warn("no other voter told its time: the log's goes on from its last entry")
+		n.log.Warn("no other voter reported its time; cluster time continues from the last Raft entry")
 	default:
-		n.log.Warn("this machine's clock is not that of most voters: the log does not go by it", "ahead", v.Ahead, "voters", len(voters)+1)
+		n.log.Warn("clock skew: this machine disagrees with most voters, so its clock is not used for cluster time", "ahead", v.Ahead, "voters", len(voters)+1)
 	}
 }
 
@@ -259,7 +259,7 @@ func (n *Node) openGossip(context.Context) error {
 // die says that the node must not go on (C1, C3, M4): whoever runs it ends the process.
 func (n *Node) die(err error) {
 	n.halt.set(err)
-	n.log.Error("the node must stop", "error", err)
+	n.log.Error("fatal error; stopping the node", "error", err)
 	select {
 	case n.fatal <- err:
 	default:
@@ -278,7 +278,7 @@ func (n *Node) Stop() error {
 	if n.raft.IsLeader() {
 		ctx, cancel := context.WithTimeout(context.Background(), handOver)
 		if err := n.raft.raft.TransferLeadership(ctx); err != nil {
-			n.log.Info("leadership was not handed over", "error", err)
+			n.log.Info("leadership transfer failed", "error", err)
 		}
 		cancel()
 	}
@@ -300,9 +300,9 @@ func (n *Node) Ready() error {
 	v := n.m.View()
 	switch {
 	case v.Cluster() == nil:
-		return errors.New("the cluster is not founded yet, or this node has not heard of it")
+		return errors.New("the cluster is not bootstrapped yet, or this node has not reached it")
 	case v.Node(n.id.Node) == nil:
-		return errors.New("this node is no member yet")
+		return errors.New("this node is not a member yet")
 	}
 	if _, ok := n.raft.Leader(); !ok {
 		return errors.New("no leader is known")
@@ -326,7 +326,7 @@ func (n *Node) serve(peers http.Handler) {
 		go func() {
 			defer close(done)
 			if err := s.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-				n.log.Error("HTTP server ended", "server", name, "error", err)
+				n.log.Error("HTTP server stopped", "server", name, "error", err)
 			}
 		}()
 		n.life.after(name, func(ctx context.Context) error {
@@ -349,7 +349,7 @@ func (n *Node) serve(peers http.Handler) {
 func peerOf(r *http.Request) (gallery.NodeID, error) {
 	id, ok := port.PeerFrom(r.Context())
 	if !ok {
-		return "", &gallery.Error{Kind: gallery.ErrForbidden, Message: "not over the peer port"}
+		return "", &gallery.Error{Kind: gallery.ErrForbidden, Message: "not a peer connection"}
 	}
 	return gallery.NodeID(id), nil
 }
@@ -362,7 +362,7 @@ func (n *Node) background(loops map[string]func(context.Context) error) {
 		g.Go(func() error {
 			err := loop(ctx)
 			if err != nil && ctx.Err() == nil {
-				n.log.Error("a part of the node ended", "part", name, "error", err)
+				n.log.Error("a node component stopped", "part", name, "error", err)
 			}
 			return nil
 		})

@@ -32,17 +32,17 @@ func (r *raftlog) Propose(ctx context.Context, data []byte) (command.Result, err
 	v, _, err := r.raft.Propose(ctx, data)
 	switch {
 	case errors.Is(err, consensus.ErrNotLeader):
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node does not lead", Err: err}
+		return command.Result{}, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node is not the leader", Err: err}
 	case errors.Is(err, consensus.ErrUnknownOutcome):
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnknownOutcome, Message: "leadership was lost meanwhile; the write may or may not take effect", Err: err}
+		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnknownOutcome, Message: "leadership was lost; the write may or may not take effect", Err: err}
 	case errors.Is(err, consensus.ErrTooLarge):
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: "the command is too large for the log", Err: err}
+		return command.Result{}, &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: "the command is too large for the Raft log", Err: err}
 	case err != nil:
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the log did not take the write", Err: err}
+		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the Raft log rejected the write", Err: err}
 	}
 	res, ok := v.(command.Result)
 	if !ok {
-		return res, fmt.Errorf("the machine answered with a %T", v)
+		return res, fmt.Errorf("unexpected state machine result %T", v)
 	}
 	return res, nil
 }
@@ -66,7 +66,7 @@ func (r *raftlog) WaitLeader(ctx context.Context) (gallery.NodeID, error) {
 }
 
 // errLeaderGone ends calls to a leader that another has replaced: an answer may never come.
-var errLeaderGone = errors.New("the leader was replaced meanwhile")
+var errLeaderGone = errors.New("the leader changed")
 
 // While returns a context that ends, too, when this node no longer takes leader for the leader.
 func (r *raftlog) While(ctx context.Context, leader gallery.NodeID) (context.Context, context.CancelFunc) {
@@ -102,7 +102,7 @@ func (r *raftlog) Applied() uint64 {
 // Settle waits until this node, which leads, has applied what its predecessors acknowledged.
 func (r *raftlog) Settle(ctx context.Context) error {
 	if err := r.raft.Settle(ctx); err != nil {
-		return &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node has just begun to lead, or leads no more", Err: err}
+		return &gallery.Error{Kind: gallery.ErrNoLeader, Message: "leadership is changing; try again", Err: err}
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (r *raftlog) ReadIndex(ctx context.Context) (uint64, error) {
 		return r.peers.Term(ctx, gallery.NodeID(id))
 	})
 	if errors.Is(err, consensus.ErrNotLeader) {
-		return 0, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node does not lead", Err: err}
+		return 0, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node is not the leader", Err: err}
 	}
 	return i, err
 }

@@ -66,7 +66,9 @@ func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc 
 	r.depot = stores.NewDepot(stores.DepotOptions{Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
 	n.life.after("stores", func(context.Context) error { return r.depot.Close() })
 	r.serving = serve.Options{Pool: r.mem.reads, Decoder: r.mem.dec, Encoder: r.mem.enc,
-		Damaged: func(err error) { n.log.Error("stored bytes are damaged or lost", "component", "reading", "error", err) }}
+		Damaged: func(err error) {
+			n.log.Error("stored data is corrupt or missing", "component", "reading", "error", err)
+		}}
 	r.damage = stores.NewDamageQueue(n.m.View, n.reports, n.clock.Now, r.log("stores"))
 	r.between()
 	r.doors(rights)

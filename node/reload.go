@@ -96,14 +96,14 @@ func checkMembership(o config.Options) error {
 	id, err := member.Dir(o.Data).Load()
 	switch {
 	case err == nil && string(id.Region) != o.Region:
-		return fmt.Errorf("region: %q: this directory is a node of region %s; a node never changes its region",
+		return fmt.Errorf("region: %q: this data directory belongs to region %s; use an empty directory to change regions",
 			o.Region, id.Region)
 	case !errors.Is(err, member.ErrNone):
 		return err
 	case o.Cluster.Bootstrap:
 		return nil
 	case len(o.Cluster.Join) == 0:
-		return errors.New("cluster: the node has no state yet: give bootstrap, or join with a token")
+		return errors.New("cluster: the node has no state yet: set cluster.bootstrap, or cluster.join with a token")
 	}
 	token, err := o.JoinToken()
 	if err != nil {

@@ -29,7 +29,7 @@ func (n *Node) firstToken(propose func(command.Command) error) error {
 	}
 	err := propose(&command.AccessTokenPut{Token: gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin", Principal: "admin"}})
 	if err == nil {
-		n.log.Info("cluster founded", "cluster", n.id.Cluster, "token", n.dir.TokenFile())
+		n.log.Info("cluster bootstrapped", "cluster", n.id.Cluster, "token", n.dir.TokenFile())
 	}
 	return err
 }
@@ -50,7 +50,7 @@ func (n *Node) mingle(ctx context.Context) error {
 		if len(addrs) > 0 {
 			bounded, cancel := context.WithTimeout(ctx, mingleEvery)
 			if err := n.gossip.Join(bounded, addrs); err != nil && ctx.Err() == nil {
-				n.log.Debug("gossip was not joined", "error", err)
+				n.log.Debug("failed to join gossip", "error", err)
 			}
 			cancel()
 		}
@@ -85,7 +85,7 @@ func (n *Node) keepWarm(ctx context.Context) error {
 					bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
 					defer cancel()
 					if _, err := n.peers.Term(bounded, id); err != nil {
-						n.log.Debug("voter does not answer", "peer", id, "error", err)
+						n.log.Debug("voter is not responding", "peer", id, "error", err)
 					}
 				})
 			}

@@ -117,7 +117,7 @@ func (g *Guard) rule(method, pattern string) *Rule {
 			return r
 		}
 	}
-	panic(fmt.Sprintf("the route %s %s is not in the table of package authz: it must not start", method, pattern))
+	panic(fmt.Sprintf("route %s %s is missing from the authz table", method, pattern))
 }
 
 // Unused lists rules that no route has: what stands in the table is served.
@@ -168,7 +168,8 @@ func Check(ctx context.Context, a Access, t Target, named string) error {
 	}
 	p, _ := authn.From(ctx)
 	return &gallery.Error{Kind: gallery.ErrForbidden, Resource: named, Message: fmt.Sprintf(
-		"the client %q with object id %q is not authorized to perform %s here; somebody with a role that grants it can assign one", p.Client(), p.ID, t.Action)}
+		"the client %q with object id %q is not authorized to "+
+			"perform %s at this scope; ask an owner to assign a role that allows it", p.Client(), p.ID, t.Action)}
 }
 
 // split reads gallery/image/version; what is missing is empty.

@@ -9,6 +9,7 @@ import (
 
 	"loggia/api/azure/fault"
 	"loggia/gallery"
+	"loggia/internal/wording"
 )
 
 // answer is what a route says. A nil body has no content.
@@ -123,7 +124,7 @@ func toFault(err error) *fault.Fault {
 		code, known = codes[kind.Parent()]
 	}
 	if !known {
-		return fault.New(fault.InternalServerError, "The node failed to answer; its log says why.")
+		return fault.New(fault.InternalServerError, "Internal error. See the server log for details.")
 	}
 	return &fault.Fault{Code: code, Message: told(err), Target: fieldOf(err)}
 }
@@ -134,7 +135,7 @@ func told(err error) string {
 	if !errors.As(err, &g) {
 		return err.Error()
 	}
-	text := g.Message
+	text := wording.Plain(g.Message)
 	if text == "" {
 		text = string(g.Kind)
 	}

@@ -26,7 +26,7 @@ type term struct {
 // `substringof('x',name)`, `atScope()`, `assignedTo('id')`.
 func parseFilter(text string) (filter, error) {
 	bad := func(why string) (filter, error) {
-		return nil, fault.At(fault.InvalidFilter, "$filter", "The filter cannot be read: %s.", why)
+		return nil, fault.At(fault.InvalidFilter, "$filter", "The filter is invalid: %s.", why)
 	}
 	if len(text) > maxFilter {
 		return bad("it is too long")
@@ -35,11 +35,11 @@ func parseFilter(text string) (filter, error) {
 	var out filter
 	for s.skip(); s.rest != ""; s.skip() {
 		if len(out) > 0 && !strings.EqualFold(s.word(), "and") {
-			return bad("terms are joined by 'and'")
+			return bad("terms must be joined by 'and'")
 		}
 		t, ok := s.term()
 		if !ok || len(out) == maxTerms {
-			return bad("a term compares one name with one quoted text, at most " + "16 of them")
+			return bad("use at most 16 terms, each comparing one name with one quoted string")
 		}
 		out = append(out, t)
 	}

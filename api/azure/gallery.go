@@ -82,13 +82,13 @@ func (h *handler) getGallery(r *request) (answer, error) {
 	q := r.URL.Query()
 	for expand := range strings.SplitSeq(q.Get("$expand"), ",") {
 		if e := strings.TrimSpace(expand); e != "" && !strings.EqualFold(e, "SharingProfile/Groups") {
-			return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported; SharingProfile/Groups is.", e)
+			return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported. Use SharingProfile/Groups.", e)
 		}
 	}
 	tree := r.render(schema.Gallery, s)
 	if sel := q.Get("$select"); sel != "" {
 		if !strings.EqualFold(sel, "Permissions") {
-			return answer{}, fault.At(fault.InvalidParameter, "$select", "$select=%s is not supported; Permissions is.", sel)
+			return answer{}, fault.At(fault.InvalidParameter, "$select", "$select=%s is not supported. Use Permissions.", sel)
 		}
 		tree = permissionsOnly(s.tree)
 	}

@@ -70,7 +70,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	authn.Require(h.o.Verifier, h.o.Caller(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.authorized(w, r, req, route)
 	})), func(w http.ResponseWriter, r *http.Request, err error) {
-		w.Header().Set("WWW-Authenticate", `Bearer authorization_uri="`+h.o.Challenge(h.o.Base(r))+`", error="invalid_token", error_description="the token is missing, malformed, expired or not ours"`)
+		w.Header().Set("WWW-Authenticate", `Bearer authorization_uri="`+h.o.Challenge(h.o.Base(r))+`", error="invalid_token", error_description="the token is missing, malformed, expired or from another issuer"`)
 		if r.Header.Get("Authorization") == "" {
 			err = fault.New(fault.AuthenticationFailed, "Authentication failed. The 'Authorization' header is missing.")
 		}
@@ -82,19 +82,19 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *handler) prepare(req *request) (*route, error) {
 	id, err := armid.Parse(req.URL.EscapedPath())
 	if errors.Is(err, gallery.ErrNotFound) {
-		return nil, fault.New(fault.NotFound, "Nothing is served at the path %s.", req.URL.Path)
+		return nil, fault.New(fault.NotFound, "No API exists at the path %s.", req.URL.Path)
 	}
 	if err != nil {
 		return nil, err
 	}
 	m := h.router.find(id)
 	if m.routes == nil {
-		return nil, fault.New(fault.NotFound, "Nothing is served at the path %s.", req.URL.Path)
+		return nil, fault.New(fault.NotFound, "No API exists at the path %s.", req.URL.Path)
 	}
 	route := m.routes[req.Method]
 	if route == nil {
 		req.w.Header().Set("Allow", m.methods())
-		return nil, fault.New(fault.MethodNotAllowed, "The path does not answer to %s, only to %s.", req.Method, m.methods())
+		return nil, fault.New(fault.MethodNotAllowed, "The method %s is not allowed for this path. Use %s.", req.Method, m.methods())
 	}
 	req.match, req.id = m, id
 	if req.version, err = apiVersion(req.URL.Query()); err != nil {

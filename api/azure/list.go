@@ -84,7 +84,7 @@ func (r *request) nextLink(after string) string {
 }
 
 func badSkipToken() error {
-	return fault.At(fault.InvalidParameter, skipParam, "The skip token is not one that a list gave.")
+	return fault.At(fault.InvalidParameter, skipParam, "The skip token is invalid. Use the nextLink of the previous page.")
 }
 
 func versionCursor(v *gallery.ImageVersion) string {

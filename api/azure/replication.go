@@ -70,17 +70,17 @@ func detailsOf(s gallery.RegionStatus, notes map[gallery.ReplicaKey]string, now 
 				text += ": " + rep.LastError
 			}
 			if rep.NextRetry.After(now) {
-				text += ", next try in " + seconds(rep.NextRetry.Sub(now)) + " s"
+				text += ", retrying in " + seconds(rep.NextRetry.Sub(now)) + " s"
 			}
 			parts = append(parts, text)
 		case rep.State == gallery.ReplicaReplicating:
 			parts = append(parts, fmt.Sprintf("replica %d: %d of %d bytes", rep.Key.Slot, rep.Progress.Have+rep.Progress.Sent, rep.Progress.Total))
 		default:
-			parts = append(parts, fmt.Sprintf("replica %d waits for a node of the region", rep.Key.Slot))
+			parts = append(parts, fmt.Sprintf("replica %d is waiting for a node in the region", rep.Key.Slot))
 		}
 	}
 	if s.State == gallery.ReplicaCompleted {
 		return ""
 	}
-	return strings.Join(append([]string{fmt.Sprintf("%d of %d replicas are whole", done, len(s.Replicas))}, parts...), "; ")
+	return strings.Join(append([]string{fmt.Sprintf("%d of %d replicas are complete", done, len(s.Replicas))}, parts...), "; ")
 }

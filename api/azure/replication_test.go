@@ -20,7 +20,7 @@ func TestDetailsSayWhatIsDone(t *testing.T) {
 	plain := detailsOf(s, nil, now)
 	live := detailsOf(s, map[gallery.ReplicaKey]string{key(3): "copying: 40 of 100 bytes, 5 B/s from a, 12s left (at the rate of the last 10 s)"}, now)
 	for text, want := range map[string][]string{
-		plain: {"1 of 3 replicas are whole", "replica 2: paused since 2026-01-02T03:04:05", "by ops", "replica 3: 4 of 100 bytes"},
+		plain: {"1 of 3 replicas are complete", "replica 2: paused since 2026-01-02T03:04:05", "by ops", "replica 3: 4 of 100 bytes"},
 		live:  {"paused since", "replica 3: copying: 40 of 100 bytes, 5 B/s from a", "(at the rate of the last 10 s)"},
 	} {
 		for _, w := range want {

@@ -87,12 +87,12 @@ func parseETags(v string) ([]uint64, error) {
 	for part := range strings.SplitSeq(v, ",") {
 		part = strings.TrimSpace(part)
 		if len(tags) == maxETags {
-			return nil, fault.At(fault.InvalidParameter, "If-Match", "At most %d entity tags are read.", maxETags)
+			return nil, fault.At(fault.InvalidParameter, "If-Match", "At most %d entity tags are allowed.", maxETags)
 		}
 		quoted, weak := strings.CutPrefix(part, "W/")
 		text, isQuoted := unquote(quoted)
 		if !isQuoted && strings.ContainsAny(part, `" `) || part == "" {
-			return nil, fault.At(fault.InvalidParameter, "If-Match", "An entity tag is a quoted text, as in \"12\".")
+			return nil, fault.At(fault.InvalidParameter, "If-Match", "An entity tag must be a quoted string, such as \"12\".")
 		}
 		n, err := strconv.ParseUint(text, 10, 64)
 		if err != nil || weak {
@@ -114,11 +114,11 @@ func unquote(s string) (string, bool) {
 func (c condition) check(etag uint64) error {
 	switch {
 	case c.absent && etag != 0:
-		return fault.New(fault.PreconditionFailed, "The resource exists already, and If-None-Match is *.")
+		return fault.New(fault.PreconditionFailed, "The resource already exists, and If-None-Match is *.")
 	case c.any && etag == 0:
 		return fault.New(fault.PreconditionFailed, "The resource does not exist, and If-Match is *.")
 	case len(c.matches) > 0 && (etag == 0 || !slices.Contains(c.matches, etag)):
-		return fault.New(fault.PreconditionFailed, "The resource's etag is not among those of If-Match: somebody else has written it.")
+		return fault.New(fault.PreconditionFailed, "The resource was modified and its etag does not match If-Match. Read it again and retry.")
 	}
 	return nil
 }

@@ -115,7 +115,7 @@ func (k kind) decode(r *request) (schema.Tree, error) {
 		if errors.As(err, &large) {
 			return nil, fault.New(fault.RequestTooLarge, "The body is larger than %d bytes.", maxBody)
 		}
-		return nil, fault.New(fault.InvalidRequestContent, "The body could not be read to its end.")
+		return nil, fault.New(fault.InvalidRequestContent, "The request body is incomplete.")
 	}
 	return schema.Decode(k.schema, r.version, body)
 }

@@ -152,7 +152,7 @@ func decodeBody(r *request, v any) error {
 	if err := json.Unmarshal(body, v); err != nil {
 		var wrong *json.UnmarshalTypeError
 		if errors.As(err, &wrong) {
-			return fault.At(fault.InvalidRequestContent, wrong.Field, "The member must be of the type %s.", wrong.Type)
+			return fault.At(fault.InvalidRequestContent, wrong.Field, "The property must be of type %s.", wrong.Type)
 		}
 		return fault.New(fault.InvalidRequestContent, "The body must be one JSON object.")
 	}
@@ -173,7 +173,7 @@ func (h *handler) putRole(r *request) (answer, error) {
 	}
 	id := strings.ToLower(r.vars["id"])
 	if !gallery.ValidID(id) {
-		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role definition is a UUID.")
+		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role definition must be a UUID.")
 	}
 	d := gallery.RoleDefinition{ID: gallery.RoleID(id), Tenant: h.tenantOf(r), Name: in.Properties.Name, Description: in.Properties.Description}
 	for _, s := range in.Properties.Scopes {
@@ -336,7 +336,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 	}
 	id, p := strings.ToLower(r.vars["id"]), in.Properties
 	if !gallery.ValidID(id) {
-		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role assignment is a UUID.")
+		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role assignment must be a UUID.")
 	}
 	role := gallery.RoleID(strings.ToLower(p.Role[strings.LastIndexByte(p.Role, '/')+1:]))
 	all, _, err := h.roles(r)

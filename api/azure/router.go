@@ -45,7 +45,7 @@ func newRouter(table []route) *router {
 	for i := range table {
 		at := &table[i]
 		if (at.action == "") == !at.open || at.do == nil {
-			panic(fmt.Sprintf("route %s %s: an action or open, and something to do", at.method, at.path))
+			panic(fmt.Sprintf("route %s %s needs a handler, and an action unless it is open", at.method, at.path))
 		}
 		root, path := r.absolute, at.path
 		if rest, ok := strings.CutPrefix(path, scopeSegment); ok {

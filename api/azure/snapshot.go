@@ -99,7 +99,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 		s.OSType = orDefault(s.OSType, src.OSType)
 		return nil
 	case "Upload":
-		return fault.At(fault.InvalidParameter, creationPath+".createOption", "Bytes are uploaded with 'loggia upload', which makes the snapshot.")
+		return fault.At(fault.InvalidParameter, creationPath+".createOption", "Use 'loggia upload' to create a snapshot from a local file.")
 	}
 	return fault.At(fault.InvalidParameter, creationPath+".createOption", "The create option must be Import (with sourceUri) or Copy (with sourceResourceId).")
 }
@@ -174,7 +174,7 @@ func (h *handler) beginAccess(r *request) (answer, error) {
 		return answer{}, err
 	}
 	if !strings.EqualFold(in.Access, "Read") {
-		return answer{}, fault.At(fault.InvalidParameter, "access", "Only the access Read can be granted.")
+		return answer{}, fault.At(fault.InvalidParameter, "access", "Only Read access can be granted.")
 	}
 	life := time.Duration(in.Duration) * time.Second
 	if in.Duration < int64(minAccess/time.Second) || in.Duration > int64(maxAccess/time.Second) {
@@ -185,7 +185,7 @@ func (h *handler) beginAccess(r *request) (answer, error) {
 		return answer{}, err
 	}
 	if s.Disk == "" {
-		return answer{}, fault.New(fault.Conflict, "The snapshot has no bytes yet: it is still being made, or that failed.")
+		return answer{}, fault.New(fault.Conflict, "The snapshot has no data: its creation is in progress or has failed.")
 	}
 	w := resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}
 	path, err := h.o.Service.GrantAccess(r.Context(), r.snapshotRef(), life, w)

@@ -29,7 +29,7 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 	}
 	for _, name := range []string{"virtualMachineId", "communityGalleryImageId"} {
 		if text(storage, "source."+name) != "" {
-			return fault.At(fault.InvalidParameter, storagePath+".source."+name, "This kind of source is not supported here; name a gallery image version or snapshots.")
+			return fault.At(fault.InvalidParameter, storagePath+".source."+name, "This source type is not supported. Use a gallery image version or snapshots.")
 		}
 	}
 	if os, ok := storage["osDiskImage"].(map[string]any); ok {
@@ -107,7 +107,7 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 			return err
 		}
 		if len(src.Disks) != 1 {
-			return fault.At(fault.InvalidParameter, at+".id", "The source has %d disks; name it as storageProfile.source.id, or name a snapshot.", len(src.Disks))
+			return fault.At(fault.InvalidParameter, at+".id", "The source has %d disks. Set it as storageProfile.source.id, or use a snapshot.", len(src.Disks))
 		}
 		if src.Foreign {
 			v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{Source: src.Disks[0].Disk, Resource: id}})
@@ -126,7 +126,7 @@ func (h *handler) packageSources(tree schema.Tree, v *gallery.ImageVersion) erro
 		link := text(tree, at)
 		if link == "" {
 			if lun == 0 {
-				return fault.At(fault.InvalidParameter, at, "The link to the package is required.")
+				return fault.At(fault.InvalidParameter, at, "The package URL is required.")
 			}
 			continue
 		}

@@ -148,5 +148,5 @@ func (h *handler) getProvider(r *request) (answer, error) {
 			return ok(v), err
 		}
 	}
-	return answer{}, fault.New(fault.NotFound, "The resource provider namespace '%s' is not served here.", r.vars["namespace"])
+	return answer{}, fault.New(fault.NotFound, "The resource provider namespace '%s' is not supported.", r.vars["namespace"])
 }

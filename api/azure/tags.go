@@ -20,7 +20,7 @@ func (h *handler) tagged(r *request) (kind, *request, error) {
 	if k := other.kind(); k != nil {
 		return *k, &other, nil
 	}
-	return kind{}, nil, fault.New(fault.InvalidParameter, "The scope '%s' has no tags here.", r.scope)
+	return kind{}, nil, fault.New(fault.InvalidParameter, "The scope '%s' does not support tags.", r.scope)
 }
 
 func showTags(scope string, m map[string]string) map[string]any {

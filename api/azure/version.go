@@ -121,7 +121,7 @@ func (r *request) publishing(tree schema.Tree, home gallery.RegionName, stored g
 			return out, fault.At(fault.LocationNotAvailable, fmt.Sprintf("%s[%d].name", targetsPath, i), "%s", err.(*fault.Fault).Message)
 		}
 		if slices.ContainsFunc(out.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == name }) {
-			return out, fault.At(fault.InvalidParameter, targetsPath, "The region '%s' is named twice.", name)
+			return out, fault.At(fault.InvalidParameter, targetsPath, "The region '%s' is listed more than once.", name)
 		}
 		target := resource.StoredTarget(&stored, name)
 		target.ReplicaCount = int(integer(t, "regionalReplicaCount"))
@@ -280,7 +280,7 @@ func (h *handler) getVersion(a artifact) func(*request) (answer, error) {
 			case "replicationstatus":
 				status = true
 			default:
-				return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported; ReplicationStatus, UefiSettings and ValidationProfile are.", e)
+				return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported. Use ReplicationStatus, UefiSettings or ValidationProfile.", e)
 			}
 		}
 		out := r.render(a.version, s)

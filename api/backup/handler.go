@@ -28,9 +28,9 @@ func Handler(s Service, guard *authz.Guard, log *slog.Logger) http.Handler {
 		switch {
 		case err == nil:
 			who, _ := authn.From(r.Context())
-			log.Info("a backup was given out, and with it the secrets of the cluster", "principal", who.Actor())
+			log.Info("backup downloaded; it contains the cluster's secrets", "principal", who.Actor())
 		case out.begun: // only a connection that breaks off says that this is not all
-			log.Warn("a backup was not sent to its end", "error", err)
+			log.Warn("backup download was interrupted", "error", err)
 			panic(http.ErrAbortHandler)
 		default:
 			respond.Error(log, w, r, err)

@@ -170,7 +170,7 @@ func answer(k call, resp *http.Response) (*http.Response, error) {
 		}
 		return nil, v1.ToGallery(e.Error)
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Message: "unexpected answer " + resp.Status}
+	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Message: "unexpected response " + resp.Status}
 }
 
 // escape joins path segments, each escaped.

@@ -28,7 +28,7 @@ func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn
 	for s.Scan() {
 		var e v1.CheckEvent
 		if err := json.Unmarshal(s.Bytes(), &e); err != nil {
-			return fmt.Errorf("line of the check: %w", err)
+			return fmt.Errorf("read scrub result: %w", err)
 		}
 		if e.Type == "failed" {
 			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: region, Message: e.Message}

@@ -66,7 +66,7 @@ func New(o Options) (*Client, error) {
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("CA certificate %s: holds no certificate", o.CACert)
+			return nil, fmt.Errorf("CA certificate %s: contains no certificate", o.CACert)
 		}
 	}
 	t := transport(conf)

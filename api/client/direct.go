@@ -49,7 +49,7 @@ const (
 )
 
 // errNoLinks: the region's store is a directory, or one that does not keep to what a link says.
-var errNoLinks = errors.New("the region's store gives no links")
+var errNoLinks = errors.New("the region's store does not offer presigned URLs")
 
 // Trouble says why something came through the node that could have come by a link; nil where nothing failed.
 func (d *Direct) Trouble() error {

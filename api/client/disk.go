@@ -99,8 +99,8 @@ func broken(err error) bool {
 
 // errRead marks failures of a connection in the middle of an answer; errLacks a region that lacks something of a disk.
 var (
-	errRead  = errors.New("connection broke")
-	errLacks = errors.New("a region lacks chunks")
+	errRead  = errors.New("connection lost")
+	errLacks = errors.New("chunks are missing in the region")
 )
 
 // tree reads the manifest's nodes, and after a break passes over those it has given already.
@@ -153,7 +153,7 @@ func (t *tree) Next() ([]byte, error) {
 		return nil, err
 	}
 	if rec.Kind != wire.KindNode {
-		return nil, fmt.Errorf("a %s record in a tree", rec.Kind)
+		return nil, fmt.Errorf("unexpected %s record in a manifest stream", rec.Kind)
 	}
 	t.given++
 	return rec.Data, nil
@@ -223,9 +223,9 @@ func (d *Disk) fetch(ctx context.Context, node int64, body []byte, checked bool,
 				return err
 			}
 		case wire.KindMissing:
-			return &gallery.Error{Kind: gallery.ErrVerification, Op: "pull", Message: fmt.Sprintf("the region lacks %d chunks that its manifest names", len(rec.IDs)), Err: errLacks}
+			return &gallery.Error{Kind: gallery.ErrVerification, Op: "pull", Message: fmt.Sprintf("the region is missing %d chunks of this disk; run loggia scrub --region REGION --repair", len(rec.IDs)), Err: errLacks}
 		default:
-			return fmt.Errorf("a %s record among frames", rec.Kind)
+			return fmt.Errorf("unexpected %s record in a frame stream", rec.Kind)
 		}
 	}
 }

@@ -170,7 +170,7 @@ func (c *Client) Exchange(ctx context.Context, idToken string) (token string, ex
 		Description string `json:"error_description"`
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&out); err != nil {
-		return "", time.Time{}, fmt.Errorf("log in: answer %s: %w", resp.Status, err)
+		return "", time.Time{}, fmt.Errorf("log in: response %s: %w", resp.Status, err)
 	}
 	switch {
 	case resp.StatusCode == http.StatusOK && out.Token != "":
@@ -180,7 +180,7 @@ func (c *Client) Exchange(ctx context.Context, idToken string) (token string, ex
 	case out.Error != "":
 		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "log in", Message: out.Description}
 	}
-	return "", time.Time{}, errors.New("log in: unexpected answer " + resp.Status)
+	return "", time.Time{}, errors.New("log in: unexpected response " + resp.Status)
 }
 
 // Tenants lists the tenants.

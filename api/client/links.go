@@ -24,7 +24,7 @@ const (
 )
 
 // errLinks: the answer is none that a node gives.
-var errLinks = errors.New("links that no node gives")
+var errLinks = errors.New("invalid presigned URL response")
 
 // links asks the node in use, once: what has no link comes another way.
 func (d *Direct) links(ctx context.Context, want []pull.Want) (v1.Links, error) {
@@ -50,7 +50,7 @@ func readLinks(r io.Reader) (l v1.Links, err error) {
 		return l, fmt.Errorf("%w: more than %d bytes", errLinks, maxLinks)
 	}
 	if err := json.Unmarshal(b, &l); err != nil {
-		return l, fmt.Errorf("%w: no JSON of links", errLinks) // without the text, which may hold one
+		return l, fmt.Errorf("%w: malformed JSON", errLinks) // without the text, which may hold one
 	}
 	if l.Origin == "" && len(l.Ranges) == 0 && l.Seconds == 0 {
 		return l, errNoLinks

@@ -37,9 +37,9 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 			p.patience.Moved()
 		}
 		if p.patience.Over(time.Now()) {
-			return p.upload, res, fmt.Errorf("no node of the region has taken the upload for %v; run the same command again to go on: %w", patience, err)
+			return p.upload, res, fmt.Errorf("no node in the region accepted the upload within %v; run the same command again to resume: %w", patience, err)
 		}
-		tell(fmt.Sprintf("upload interrupted, going on: %v", err))
+		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
 		o.Early = 0 // not for a node that may not come back
 		if attempt > 0 {
 			c.Next()
@@ -63,7 +63,7 @@ type publishing struct {
 }
 
 // errCompleted: an earlier call had done it all.
-var errCompleted = errors.New("the upload is completed")
+var errCompleted = errors.New("the upload is already complete")
 
 // once takes the upload to the node in use, sends what is missing and commits.
 func (p *publishing) once(ctx context.Context, src publish.Source, o publish.Options) (publish.Result, error) {
@@ -126,7 +126,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 			return err
 		}
 		if over(p.upload) {
-			return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: p.request.ID, Message: "somebody ended the upload meanwhile"}
+			return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: p.request.ID, Message: "the upload was closed by another client"}
 		}
 	}
 	if p.upload.State == "Completed" {

@@ -65,7 +65,7 @@ func (h *handler) take(w http.ResponseWriter, r *http.Request) {
 	var in v1.UploadRequest
 	err := respond.Decode(w, r, &in)
 	if err == nil && in.ID != r.PathValue("id") {
-		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must be the id of the path"}
+		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must match the id in the path"}
 	}
 	var u v1.Upload
 	if err == nil {
@@ -167,7 +167,7 @@ func (h *handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire
 		respond.Error(h.log, w, r, err)
 	default:
 		kind := gallery.KindOf(err)
-		h.log.Warn("stream broke off", "path", r.URL.Path, "error", err)
+		h.log.Warn("stream interrupted", "path", r.URL.Path, "error", err)
 		_ = out.Error(string(kind), err.Error())
 	}
 }
@@ -217,7 +217,7 @@ func asked(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
 	}
 	asks, err := readAsks(respond.Body(w, r, maxAsks))
 	if err != nil {
-		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "list of wanted chunks", Err: err}
+		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "list of requested chunks", Err: err}
 	}
 	return v, asks, err
 }
@@ -271,7 +271,7 @@ func readAsks(body io.Reader) ([]Ask, error) {
 			last := &asks[len(asks)-1]
 			last.IDs = append(last.IDs, rec.IDs...)
 		default:
-			return nil, fmt.Errorf("a %s record where a span or its chunks are due", rec.Kind)
+			return nil, fmt.Errorf("unexpected %s record; expected a span or its chunks", rec.Kind)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func Handler(s *Signer, d Disks, now func() time.Time, log *slog.Logger) http.Ha
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
-			http.Error(w, "only GET and HEAD", http.StatusMethodNotAllowed)
+			http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
 			return
 		}
 		ref, access, err := s.Read(strings.TrimPrefix(r.URL.Path, Path), now())
@@ -68,7 +68,7 @@ func serve(w http.ResponseWriter, r *http.Request, f File, log *slog.Logger) {
 	http.ServeContent(w, r, "", f.Made, body)
 	if body.err != nil && r.Context().Err() == nil {
 		// The length was promised: ending the connection is how the other side learns that this is not all.
-		log.Error("a disk could not be read for a link", "name", f.Name, "error", body.err)
+		log.Error("failed to read a disk for a SAS URL", "name", f.Name, "error", body.err)
 		panic(http.ErrAbortHandler)
 	}
 }

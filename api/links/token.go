@@ -21,7 +21,7 @@ const Path = "/v1/links/"
 const maxToken = 1 << 10
 
 // errLink is the one answer to every link that is not good: why is nobody's business (S2).
-var errLink = errors.New("the link is not valid, or is no longer")
+var errLink = errors.New("the URL is invalid, expired or revoked")
 
 // Signer makes and reads the tokens of links. Every node of a cluster has the same key.
 type Signer struct{ key []byte }

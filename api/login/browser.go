@@ -23,7 +23,7 @@ const browserTime = 10 * time.Minute
 // the loopback address (RFC 8252, section 7.3), which listens for one answer.
 func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error) {
 	if s.conf.Endpoint.AuthURL == "" {
-		return "", errors.New("the issuer offers no login in a browser; use --device")
+		return "", errors.New("the OIDC provider does not support browser login; use --device")
 	}
 	redirect := url.URL{Scheme: "http", Host: "127.0.0.1", Path: callbackPath}
 	if s.redirect != nil {
@@ -63,7 +63,7 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 		}
 		token, err := idToken(conf.Exchange(ctx, a.code, oauth2.VerifierOption(verifier)))
 		if err == nil && subtle.ConstantTimeCompare([]byte(nonceOf(token)), []byte(nonce)) != 1 {
-			return "", errors.New("the ID token is not of this login: its nonce differs")
+			return "", errors.New("the ID token's nonce does not match this login")
 		}
 		return token, err
 	case <-ctx.Done():
@@ -106,7 +106,7 @@ func (c *callback) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	a := answer{code: q.Get("code")}
 	if e := q.Get("error"); e != "" || a.code == "" {
-		a.err = fmt.Errorf("the issuer refused the login: %s %s", clean(e), clean(q.Get("error_description")))
+		a.err = fmt.Errorf("the OIDC provider refused the login: %s %s", clean(e), clean(q.Get("error_description")))
 	}
 	select {
 	case c.answer <- a:

@@ -17,7 +17,7 @@ type Prompt struct {
 // until the person has agreed, refused, or taken too long.
 func (s *Session) Device(ctx context.Context, show func(Prompt)) (string, error) {
 	if s.conf.Endpoint.DeviceAuthURL == "" {
-		return "", errors.New("the issuer offers no device login; use --browser")
+		return "", errors.New("the OIDC provider does not support device login; use --browser")
 	}
 	ctx = s.with(ctx)
 	verifier := oauth2.GenerateVerifier()
@@ -26,7 +26,7 @@ func (s *Session) Device(ctx context.Context, show func(Prompt)) (string, error)
 		return "", told(err)
 	}
 	if !safe(s.issuer.URL, d.VerificationURI) || d.VerificationURI == "" {
-		return "", errors.New("the issuer names a page for the code that is no https URL")
+		return "", errors.New("the OIDC provider's verification page is not an https URL")
 	}
 	show(Prompt{URL: d.VerificationURI, Code: clean(d.UserCode)})
 	return idToken(s.conf.DeviceAccessToken(ctx, d, oauth2.VerifierOption(verifier)))

@@ -61,11 +61,11 @@ func Begin(ctx context.Context, i Issuer) (*Session, error) {
 		return nil, err
 	}
 	if d.Issuer != i.URL {
-		return nil, fmt.Errorf("issuer %s: its document names another issuer, %q", i.URL, d.Issuer)
+		return nil, fmt.Errorf("issuer %s: the discovery document names another issuer, %q", i.URL, d.Issuer)
 	}
 	for _, u := range []string{d.Authorization, d.Token, d.Device} {
 		if !safe(i.URL, u) {
-			return nil, fmt.Errorf("issuer %s: its document names an endpoint that is no https URL", i.URL)
+			return nil, fmt.Errorf("issuer %s: the discovery document has an endpoint that is not an https URL", i.URL)
 		}
 	}
 	s.conf = oauth2.Config{ClientID: i.ClientID, ClientSecret: i.ClientSecret, Scopes: []string{"openid", "profile", "email"},
@@ -119,14 +119,14 @@ func (s *Session) get(ctx context.Context, u string, out any) error {
 	}
 	resp, err := s.http.Do(req)
 	if err != nil {
-		return fmt.Errorf("ask the issuer: %w", err)
+		return fmt.Errorf("query the OIDC provider: %w", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("ask the issuer: %s: %s", u, resp.Status)
+		return fmt.Errorf("query the OIDC provider: %s: %s", u, resp.Status)
 	}
 	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
-		return fmt.Errorf("ask the issuer: %s: %w", u, err)
+		return fmt.Errorf("query the OIDC provider: %s: %w", u, err)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func idToken(t *oauth2.Token, err error) (string, error) {
 	}
 	text, _ := t.Extra("id_token").(string)
 	if text == "" {
-		return "", errors.New("the issuer gave no ID token; its client must be allowed the scope openid")
+		return "", errors.New("the OIDC provider returned no ID token; allow the scope openid for its client")
 	}
 	return text, nil
 }
@@ -152,9 +152,9 @@ func idToken(t *oauth2.Token, err error) (string, error) {
 func told(err error) error {
 	var r *oauth2.RetrieveError
 	if errors.As(err, &r) && r.ErrorCode != "" {
-		return fmt.Errorf("the issuer refused the login: %s %s", clean(r.ErrorCode), clean(r.ErrorDescription))
+		return fmt.Errorf("the OIDC provider refused the login: %s %s", clean(r.ErrorCode), clean(r.ErrorDescription))
 	}
-	return fmt.Errorf("log in at the issuer: %w", err)
+	return fmt.Errorf("log in with the OIDC provider: %w", err)
 }
 
 // nonceOf reads the nonce of an ID token that the cluster is going to check.

@@ -88,7 +88,7 @@ func (c *Client) request(ctx context.Context, method string, node gallery.NodeID
 	if err == nil && json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
 		return nil, v1.ToGallery(e.Error)
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(node), Message: "unexpected answer " + resp.Status}
+	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(node), Message: "unexpected response " + resp.Status}
 }
 
 // maxJSON bounds a JSON answer, in bytes.
@@ -101,7 +101,7 @@ func (c *Client) json(ctx context.Context, method string, node gallery.NodeID, p
 	}
 	defer resp.Body.Close()
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxJSON)).Decode(out); err != nil {
-		return fmt.Errorf("answer of node %s: %w", node, err)
+		return fmt.Errorf("response of node %s: %w", node, err)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (c *Client) Time(ctx context.Context, node gallery.NodeID) (time.Time, erro
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(io.Discard, io.LimitReader(resp.Body, maxJSON)); err != nil { // the connection is needed again
-		return time.Time{}, fmt.Errorf("answer of node %s: %w", node, err)
+		return time.Time{}, fmt.Errorf("response of node %s: %w", node, err)
 	}
 	return http.ParseTime(resp.Header.Get("Date"))
 }
@@ -208,7 +208,7 @@ func (c *Client) Shares(ctx context.Context, node gallery.NodeID, own Shares) (S
 	}
 	defer resp.Body.Close()
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxJSON)).Decode(&out); err != nil {
-		return out, fmt.Errorf("answer of node %s: %w", node, err)
+		return out, fmt.Errorf("response of node %s: %w", node, err)
 	}
 	return out, nil
 }

@@ -22,7 +22,7 @@ const (
 )
 
 // errLimited: a limit came while ranges were read. What is under it goes through the nodes, who hold to it.
-var errLimited = errors.New("the way is limited now")
+var errLimited = errors.New("a bandwidth limit now applies to this transfer")
 
 // following is the ranges of an answer while they are read.
 type following struct {
@@ -142,7 +142,7 @@ func (f *following) through(ctx context.Context, x *wire.Range, room []byte, mos
 		frames := cut(x.Frames[:n], in[:got])
 		if len(frames) > 0 {
 			if err := f.fn(frames); errors.Is(err, replicate.ErrLied) {
-				return nil, fmt.Errorf("read from its store: %w", err)
+				return nil, fmt.Errorf("direct read from the source store: %w", err)
 			} else if err != nil {
 				return err, nil
 			}

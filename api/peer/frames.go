@@ -141,7 +141,7 @@ func (a *asking) read(body io.Reader) (missing []chunk.ID, err error) {
 		case rec.Kind == wire.KindRange && a.store.Origin != "" && len(a.ranges) < maxRanges:
 			a.ranges = append(a.ranges, rec.Range)
 		default:
-			return missing, fmt.Errorf("a %s record among frames", rec.Kind)
+			return missing, fmt.Errorf("unexpected %s record in a frame stream", rec.Kind)
 		}
 	}
 }

@@ -177,7 +177,7 @@ func readWant(body io.Reader) ([]chunk.ID, error) {
 			return nil, err
 		}
 		if rec.Kind != wire.KindChunks {
-			return nil, fmt.Errorf("a %s record in a list of wanted chunks", rec.Kind)
+			return nil, fmt.Errorf("unexpected %s record in a chunk request", rec.Kind)
 		}
 		if want = append(want, rec.IDs...); len(want) > MaxWant {
 			return nil, fmt.Errorf("more than %d chunks", MaxWant)

@@ -113,6 +113,6 @@ func (p *past) end(n gallery.NodeID, all bool, failed error) {
 	}
 	if w.strikes++; !w.proven || w.strikes >= maxStrikes {
 		*w = ways{until: time.Now().Add(respite)}
-		p.log.Info("a store of another region is not read from here; its node sends", "peer", n, "for", respite, "why", failed)
+		p.log.Info("cannot read directly from the source region's store; reading through its node", "peer", n, "for", respite, "why", failed)
 	}
 }

@@ -15,7 +15,7 @@ func (c Condition) Check(name string, etag uint64) error {
 	var message string
 	switch {
 	case c.Absent && etag != 0:
-		message = "it exists already"
+		message = "it already exists"
 	case (c.Exists || c.ETag != 0) && etag == 0:
 		message = "it does not exist"
 	case c.ETag != 0 && c.ETag != etag:

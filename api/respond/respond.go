@@ -48,7 +48,7 @@ func Decode(w http.ResponseWriter, r *http.Request, v any) error {
 		if errors.As(err, new(*http.MaxBytesError)) {
 			return bad(err)
 		}
-		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "must hold one JSON value"}
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "must contain one JSON value"}
 	}
 	return nil
 }
@@ -67,7 +67,7 @@ func bad(err error) error {
 	case errors.As(err, &large):
 		e.Kind, e.Message = gallery.ErrLimit, "larger than 1 MiB"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		e.Message = "must hold one JSON value"
+		e.Message = "must contain one JSON value"
 	}
 	return e
 }

@@ -30,11 +30,11 @@ func (e *Error) Error() string { return e.Code + ": " + e.Description }
 
 // The refusals. Whoever is unknown, disabled or has the wrong secret hears the same.
 var (
-	ErrClient       = &Error{Code: "invalid_client", Number: 7000215, Description: "The client is not known here, or its secret or assertion is wrong or has expired.", Status: http.StatusUnauthorized}
+	ErrClient       = &Error{Code: "invalid_client", Number: 7000215, Description: "The client is unknown, or its secret or assertion is invalid or expired.", Status: http.StatusUnauthorized}
 	ErrUnavailable  = &Error{Code: "temporarily_unavailable", Number: 90033, Description: "The token cannot be issued at the moment; try again.", Status: http.StatusServiceUnavailable, RetryAfter: time.Second}
 	ErrGrantType    = &Error{Code: "unsupported_grant_type", Number: 70003, Description: "The grant_type must be client_credentials or urn:ietf:params:oauth:grant-type:token-exchange.", Status: http.StatusBadRequest}
-	ErrSubjectToken = &Error{Code: "invalid_grant", Number: 50027, Description: "The subject_token is not a good ID token of an issuer that is trusted here.", Status: http.StatusBadRequest}
-	ErrNoUser       = &Error{Code: "invalid_grant", Number: 50034, Description: "The user does not exist here or is disabled.", Status: http.StatusBadRequest}
+	ErrSubjectToken = &Error{Code: "invalid_grant", Number: 50027, Description: "The subject_token is not a valid ID token from a trusted issuer.", Status: http.StatusBadRequest}
+	ErrNoUser       = &Error{Code: "invalid_grant", Number: 50034, Description: "The user does not exist or is disabled.", Status: http.StatusBadRequest}
 )
 
 // Invalid refuses a request whose form is wrong; it names the parameter and the rule.
@@ -62,7 +62,7 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 	var e *Error
 	if !errors.As(err, &e) {
 		if r.Context().Err() == nil {
-			log.Warn("a token was not issued", "error", err)
+			log.Warn("failed to issue a token", "error", err)
 		}
 		e = ErrUnavailable
 	}

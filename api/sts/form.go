@@ -114,13 +114,13 @@ func (g *Grant) basic(authorization string) error {
 		return Invalid("Authorization", "must be Basic with client_id:client_secret")
 	}
 	if id, err = url.QueryUnescape(id); err != nil {
-		return Invalid("Authorization", "must hold a form-encoded client_id")
+		return Invalid("Authorization", "must contain a form-encoded client_id")
 	}
 	if secret, err = url.QueryUnescape(secret); err != nil {
-		return Invalid("Authorization", "must hold a form-encoded client_secret")
+		return Invalid("Authorization", "must contain a form-encoded client_secret")
 	}
 	if g.Client != "" && g.Client != id || g.Secret != "" || g.Assertion != "" {
-		return Invalid("Authorization", "must be the only way in which the client authenticates")
+		return Invalid("Authorization", "must not be combined with another client authentication method")
 	}
 	g.Client, g.Secret = id, secret
 	return nil
@@ -129,13 +129,13 @@ func (g *Grant) basic(authorization string) error {
 func (g *Grant) clientForm(v url.Values) error {
 	switch {
 	case g.Secret != "" && g.Assertion != "":
-		return Invalid(paramAssertion, "must not come beside client_secret")
+		return Invalid(paramAssertion, "must not be combined with client_secret")
 	case g.Assertion != "" && v.Get(paramAssertionType) != assertionType:
 		return Invalid(paramAssertionType, "must be %s", assertionType)
 	case g.Assertion == "" && g.Client == "":
 		return Invalid(paramClient, "is missing")
 	case g.Assertion == "" && g.Secret == "":
-		return Invalid(paramSecret, "is missing, and so is client_assertion")
+		return Invalid(paramSecret, "is required unless client_assertion is set")
 	}
 	return nil
 }

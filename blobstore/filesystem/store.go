@@ -95,7 +95,7 @@ func (s *Store) mounted() error {
 		return fmt.Errorf("%w: %s: %w", blobstore.ErrUnavailable, s.objects, err)
 	}
 	if now.Dev != s.root.Dev || now.Ino != s.root.Ino {
-		return fmt.Errorf("%w: %s is another directory than at the start", blobstore.ErrUnavailable, s.objects)
+		return fmt.Errorf("%w: directory %s was replaced or unmounted after startup", blobstore.ErrUnavailable, s.objects)
 	}
 	return nil
 }

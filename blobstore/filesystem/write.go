@@ -38,7 +38,7 @@ func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (bool,
 	return err == nil, named("put if absent", key, err)
 }
 
-var errTaken = errors.New("key is taken")
+var errTaken = errors.New("key already exists")
 
 // link is os.Rename that replaces nothing.
 func link(tmp, path string) error {
@@ -162,7 +162,7 @@ func (s *Store) publish(tmp, path string, name func(tmp, path string) error) err
 		}
 		return s.syncDir(dir)
 	}
-	return fmt.Errorf("%w: directories vanish while they are written to", blobstore.ErrUnavailable)
+	return fmt.Errorf("%w: a directory was removed during the write", blobstore.ErrUnavailable)
 }
 
 // syncDir makes a name in dir durable. A directory that vanished took the name with it, by a

@@ -19,7 +19,7 @@ type Options struct {
 // Validate reports numbers below 0.
 func (o Options) Validate() error {
 	if o.Requests < 0 || o.Upload < 0 || o.Download < 0 {
-		return errors.New("limit: a bound below 0")
+		return errors.New("limit: limits must not be negative")
 	}
 	return nil
 }

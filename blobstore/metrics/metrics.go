@@ -32,16 +32,16 @@ func New(r prometheus.Registerer) (*Metrics, error) {
 		}, []string{"store", "direction"}),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "loggia_store_request_seconds",
-			Help:    "Time of requests to object stores, bodies included.",
+			Help:    "Latency of object store requests, including the body transfer.",
 			Buckets: prometheus.ExponentialBuckets(0.002, 2.5, 12), // 2 ms to 48 s
 		}, []string{"store", "op"}),
 		inFlight: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "loggia_store_requests_in_flight",
-			Help: "Requests to object stores under way.",
+			Help: "Object store requests in flight.",
 		}, []string{"store"}),
 		retries: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "loggia_store_retries_total",
-			Help: "Requests to object stores that failed and are repeated, by kind of failure.",
+			Help: "Retried object store requests, by kind of failure.",
 		}, []string{"store", "op", "kind"}),
 		windows: newWindows(),
 	}

@@ -16,7 +16,7 @@ type windows struct {
 
 func newWindows() *windows {
 	return &windows{of: make(map[string]func() (int, int)), desc: prometheus.NewDesc("loggia_store_window_requests",
-		"Requests that an object store may have in flight now, as its answers allow.", []string{"store", "kind"}, nil)}
+		"Current adaptive limit on concurrent requests to an object store.", []string{"store", "kind"}, nil)}
 }
 
 // Window shows what of returns as the store's; a later call for the same store takes its place.

@@ -46,21 +46,21 @@ const (
 )
 
 // ErrUnfit says that a store cannot be used. Its message names every reason.
-var ErrUnfit = errors.New("store is unfit")
+var ErrUnfit = errors.New("store failed the compatibility check")
 
 // check returns an error wrapping ErrUnfit when the store lacks what nobody can do without.
 func (a Abilities) check() error {
 	if a.skew() > SkewRefuse { // nothing else was tried
-		return fmt.Errorf("%w: its clock is %v away from ours, more than %v", ErrUnfit, a.skew(), SkewRefuse)
+		return fmt.Errorf("%w: clock skew is %v, the limit is %v; synchronize the clocks", ErrUnfit, a.skew(), SkewRefuse)
 	}
 	var reasons []string
 	for _, c := range []struct {
 		ok     bool
 		reason string
 	}{
-		{a.ReadAfterWrite, "an object that was put cannot be read back"},
-		{a.Range, "ranges of an object cannot be read"},
-		{a.Overwrite, "the same bytes cannot be put twice"},
+		{a.ReadAfterWrite, "a written object cannot be read back"},
+		{a.Range, "range reads do not work"},
+		{a.Overwrite, "an object cannot be overwritten with identical data"},
 		{a.Delete, "objects cannot be deleted"},
 		{len(a.ExpiryRules) == 0, "lifecycle rules would delete or archive image data: " + strings.Join(a.ExpiryRules, ", ") +
 			" (remove them or limit them to another prefix)"},

@@ -35,7 +35,7 @@ type Options struct {
 // Validate reports numbers below 0.
 func (o Options) Validate() error {
 	if o.Floor < 0 || o.Interval < 0 {
-		return errors.New("reserve: a floor or interval below 0")
+		return errors.New("reserve: the floor and interval must not be negative")
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func (s *Store) Check(ctx context.Context) State {
 // look asks for the capacity, and does not wait for longer than ctx: a file system over a network may keep who asks for as long as its server is away. There is one
 // such question at a time.
 func (s *Store) look(ctx context.Context) (blobstore.Capacity, error) {
-	silent := fmt.Errorf("%w: no answer within %v", blobstore.ErrUnavailable, s.o.Interval)
+	silent := fmt.Errorf("%w: no response within %v", blobstore.ErrUnavailable, s.o.Interval)
 	select {
 	case s.looking <- struct{}{}:
 	case <-ctx.Done():
@@ -228,9 +228,9 @@ func (s *Store) Reserve(n int64) (release func(), err error) {
 func (s *Store) refuseLocked(n int64) error {
 	switch {
 	case s.refused:
-		return fmt.Errorf("%w: it said so itself", blobstore.ErrFull)
+		return fmt.Errorf("%w: the store rejected a write", blobstore.ErrFull)
 	case s.capacity.Known && n > s.roomLocked():
-		return fmt.Errorf("%w: %d bytes free, %d of them kept", blobstore.ErrFull, max(0, s.freeLocked()), s.o.Floor)
+		return fmt.Errorf("%w: %d bytes free, %d reserved", blobstore.ErrFull, max(0, s.freeLocked()), s.o.Floor)
 	}
 	return nil
 }

@@ -157,7 +157,7 @@ func (r *reader) recover(err error) error {
 	_ = r.body.Close() // broken already
 	r.body = nil
 	if err := r.open(); err != nil {
-		return fmt.Errorf("read on at %d: %w", r.off, err)
+		return fmt.Errorf("resume read at %d: %w", r.off, err)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ type upload struct {
 // passed is how much of a body goes to the connection at once, in bytes: within the stall timeout that much must move.
 const passed = 128 << 10
 
-var errReleased = errors.New("upload was given up")
+var errReleased = errors.New("upload was aborted")
 
 func (u *upload) Read(p []byte) (int, error) {
 	return u.pass(len(p), func(b []byte) (int, error) { return copy(p, b), nil })

@@ -78,7 +78,7 @@ func (c Credentials) Validate() error {
 	case static && (c.AccessKey == "" || c.SecretKey == ""):
 		return errors.New("s3: credentials: both the access key and the secret key are needed")
 	case env && (c.AccessKeyEnv == "" || c.SecretKeyEnv == ""):
-		return errors.New("s3: credentials: both the access key's and the secret key's variable are needed")
+		return errors.New("s3: credentials: set both access_key_env and secret_key_env")
 	}
 	return nil
 }

@@ -21,10 +21,10 @@ var ErrNoBucket = errors.New("bucket does not exist")
 
 // ErrCertificate says that the service's certificate was not accepted; it comes with
 // blobstore.ErrUnavailable.
-var ErrCertificate = errors.New("certificate of the service is not accepted")
+var ErrCertificate = errors.New("the S3 server's certificate is not trusted")
 
 // errStalled ends a request in which no byte moves.
-var errStalled = errors.New("no byte moved for too long")
+var errStalled = errors.New("transfer stalled and timed out")
 
 // wrap gives a failure its kind. The cause's text is kept and its chain is cut where the kind is
 // our finding: the timeouts of net and net/http call themselves context.DeadlineExceeded, which
@@ -56,13 +56,13 @@ func classify(err error) error {
 	)
 	switch {
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%w: %w: signed by an unknown authority (set the CA file): %v", blobstore.ErrUnavailable, ErrCertificate, err)
+		return fmt.Errorf("%w: %w: signed by an unknown authority (set the CA file with s3.ca_file): %v", blobstore.ErrUnavailable, ErrCertificate, err)
 	case errors.As(err, &hostname), errors.As(err, &invalid), errors.As(err, &verify):
 		return fmt.Errorf("%w: %w: %v", blobstore.ErrUnavailable, ErrCertificate, err)
 	}
 	var syntax *xml.SyntaxError
 	if errors.As(err, &syntax) {
-		return fmt.Errorf("%w: answer is cut or garbled: %v", blobstore.ErrUnavailable, err)
+		return fmt.Errorf("%w: truncated or malformed response: %v", blobstore.ErrUnavailable, err)
 	}
 	return fmt.Errorf("%w: %v", blobstore.ErrUnavailable, err)
 }

@@ -74,7 +74,7 @@ func (s *Store) get(ctx context.Context, key string, off, n int64) (io.ReadClose
 func answered(h http.Header, ranged bool, off, n int64) (int64, error) {
 	length, err := strconv.ParseInt(h.Get("Content-Length"), 10, 64)
 	if err != nil || length < 0 {
-		return 0, fmt.Errorf("%w: answer without a length", blobstore.ErrDamaged)
+		return 0, fmt.Errorf("%w: response has no Content-Length", blobstore.ErrDamaged)
 	}
 	if !ranged {
 		return length, nil
@@ -87,7 +87,7 @@ func answered(h http.Header, ranged bool, off, n int64) (int64, error) {
 		case off > length || n > length-off:
 			return 0, fmt.Errorf("%w: %d bytes at %d of %d", blobstore.ErrRange, n, off, length)
 		}
-		return 0, fmt.Errorf("%w: the service ignores ranges", blobstore.ErrDamaged)
+		return 0, fmt.Errorf("%w: the server ignores Range headers", blobstore.ErrDamaged)
 	}
 	first, last, total, err := parseContentRange(text)
 	if err != nil {
@@ -101,7 +101,7 @@ func answered(h http.Header, ranged bool, off, n int64) (int64, error) {
 		want = total - off
 	}
 	if first != off || last-first+1 != want || length != want {
-		return 0, fmt.Errorf("%w: asked for %d bytes at %d, answered %q with %d", blobstore.ErrDamaged, n, off, text, length)
+		return 0, fmt.Errorf("%w: requested %d bytes at %d, got range %q with %d", blobstore.ErrDamaged, n, off, text, length)
 	}
 	return want, nil
 }

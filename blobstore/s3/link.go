@@ -20,7 +20,7 @@ func (s *Store) Link(ctx context.Context, key string, off, n int64, life time.Du
 		return blobstore.Link{}, fmt.Errorf("s3 link %s: %w: %d bytes at %d", key, blobstore.ErrRange, n, off)
 	}
 	if life < time.Second || life > blobstore.MaxLinkLife {
-		return blobstore.Link{}, fmt.Errorf("s3 link %s: a life of %v is not 1 s to %v", key, life, blobstore.MaxLinkLife)
+		return blobstore.Link{}, fmt.Errorf("s3 presign %s: lifetime %v must be from 1s to %v", key, life, blobstore.MaxLinkLife)
 	}
 	signed := http.Header{"Range": {fmt.Sprintf("bytes=%d-%d", off, off+n-1)}}
 	u, err := s.core.PresignHeader(ctx, http.MethodGet, s.o.Bucket, s.prefix+key, life, nil, signed)

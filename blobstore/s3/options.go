@@ -107,7 +107,7 @@ func (o Options) Validate() error {
 		bad("endpoint: %w", err)
 	}
 	if !bucketName.MatchString(o.Bucket) {
-		bad("bucket: %q is no bucket name (3 to 63 of a-z 0-9 . -)", o.Bucket)
+		bad("bucket: %q: must be 3 to 63 characters of a-z 0-9 . -", o.Bucket)
 	}
 	if o.Prefix != "" {
 		if err := blobstore.CheckKey(o.Prefix); err != nil {
@@ -120,18 +120,18 @@ func (o Options) Validate() error {
 	switch o.PathStyle {
 	case StyleAuto, StylePath, StyleVirtual:
 	default:
-		bad("path style: %q is none of auto, path, virtual", o.PathStyle)
+		bad("path style: %q: must be auto, path or virtual", o.PathStyle)
 	}
 	switch o.Checksum {
 	case "", blobstore.ChecksumNone, blobstore.ChecksumCRC32C, blobstore.ChecksumSHA256, blobstore.ChecksumMD5:
 	default:
-		bad("checksum: %q is not known", o.Checksum)
+		bad("checksum: %q is unknown", o.Checksum)
 	}
 	if o.MaxRetries < 1 || o.MaxRetries > 3 {
-		bad("max retries: %d is not 1 to 3", o.MaxRetries)
+		bad("max retries: %d: must be 1 to 3", o.MaxRetries)
 	}
 	if o.ConnectTimeout < 0 || o.StallTimeout < 0 || o.AnswerTimeout < 0 || o.MaxIdleConns < 0 || o.Quota < 0 {
-		bad("a timeout, idle connections or quota below 0")
+		bad("timeouts, idle connections and quota must not be negative")
 	}
 	return errors.Join(append(errs, o.Credentials.Validate(), o.Credentials.validateRole(o.Insecure))...)
 }
@@ -151,9 +151,9 @@ func (o Options) checkEndpoint() error {
 	case u.Hostname() == "":
 		return errors.New("no host")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "" || strings.Trim(u.Path, "/") != "":
-		return errors.New("only scheme, host and port, please")
+		return errors.New("must contain only a scheme, host and port")
 	case u.Scheme == "http" && o.CAFile != "":
-		return errors.New("a CA without TLS")
+		return errors.New("a CA file requires an https endpoint")
 	}
 	return nil
 }
@@ -209,7 +209,7 @@ func (o Options) roots() (*x509.CertPool, []byte, error) {
 	}
 	ca, pool := certificates(textinput.Normalize(file)), x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(ca) {
-		return nil, nil, fmt.Errorf("s3: CA file %s holds no certificate", o.CAFile)
+		return nil, nil, fmt.Errorf("s3: CA file %s contains no certificate", o.CAFile)
 	}
 	return pool, ca, nil
 }

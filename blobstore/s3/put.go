@@ -64,7 +64,7 @@ func rejected(err error) bool {
 }
 
 // errTaken is how a condition that failed comes out of put.
-var errTaken = errors.New("key is taken")
+var errTaken = errors.New("key already exists")
 
 // put sends one request, or a few where folders come and go. sum is asked for only when the call is allowed at all.
 func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobstore.Checksum, sum func() []byte, o minio.PutObjectOptions) error {
@@ -104,7 +104,7 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 	}
 	s.usage.written.Add(int64(len(data)))
 	if want := o.UserMetadata[crc32cHeader]; want != "" && info.ChecksumCRC32C != "" && info.ChecksumCRC32C != want {
-		return wrap(ctx, op, key, fmt.Errorf("%w: service computed CRC-32C %s, we %s", blobstore.ErrDamaged, info.ChecksumCRC32C, want))
+		return wrap(ctx, op, key, fmt.Errorf("%w: the server computed CRC-32C %s, expected %s", blobstore.ErrDamaged, info.ChecksumCRC32C, want))
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func addChecksum(o *minio.PutObjectOptions, kind blobstore.Checksum, sum []byte)
 func (s *Store) compareSize(ctx context.Context, op, key string, want int64) error {
 	info, err := s.Stat(ctx, key)
 	if errors.Is(err, blobstore.ErrNotFound) {
-		return wrap(ctx, op, key, fmt.Errorf("%w: not there after it was accepted", blobstore.ErrUnavailable))
+		return wrap(ctx, op, key, fmt.Errorf("%w: the object is missing after a successful write", blobstore.ErrUnavailable))
 	}
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 		return wrap(ctx, "copy", to, err)
 	}
 	if info.ETag == "" {
-		return wrap(ctx, "copy", to, fmt.Errorf("%w: answer names no copy", blobstore.ErrUnavailable))
+		return wrap(ctx, "copy", to, fmt.Errorf("%w: response has no copy result", blobstore.ErrUnavailable))
 	}
 	s.usage.written.Add(src.Size)
 	return s.compareSize(ctx, "copy", to, src.Size)

@@ -90,7 +90,7 @@ func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 		return blobstore.Info{}, wrap(ctx, "stat", key, s.deniedOrMissing(ctx, key, s.notFound(ctx, err)))
 	}
 	if o.Size < 0 {
-		return blobstore.Info{}, wrap(ctx, "stat", key, fmt.Errorf("%w: answer without a length", blobstore.ErrUnavailable))
+		return blobstore.Info{}, wrap(ctx, "stat", key, fmt.Errorf("%w: response has no Content-Length", blobstore.ErrUnavailable))
 	}
 	return blobstore.Info{Key: key, Size: o.Size, Modified: o.LastModified}, nil
 }
@@ -234,7 +234,7 @@ func (s *Store) Time(ctx context.Context) (time.Time, error) {
 	_ = resp.Body.Close() // HEAD has none
 	t, err := http.ParseTime(resp.Header.Get("Date"))
 	if err != nil {
-		return time.Time{}, wrap(ctx, "time", "", fmt.Errorf("%w: answer without a date", blobstore.ErrUnavailable))
+		return time.Time{}, wrap(ctx, "time", "", fmt.Errorf("%w: response without a date", blobstore.ErrUnavailable))
 	}
 	return t, nil
 }

@@ -34,10 +34,10 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 		err = cerr
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read answer: %w", err)
+		return nil, fmt.Errorf("read response: %w", err)
 	}
 	if len(doc) > maxDocument {
-		return nil, fmt.Errorf("answer is longer than %d bytes", maxDocument)
+		return nil, fmt.Errorf("response is longer than %d bytes", maxDocument)
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(doc))
 	root, err := rootElement(doc)
@@ -45,11 +45,11 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 	case capture && root != "Error":
 		*lifecycle = doc
 	case err != nil:
-		return nil, fmt.Errorf("answer is no document: %w", err)
+		return nil, fmt.Errorf("response is not valid XML: %w", err)
 	case root == "Error":
-		resp.StatusCode, resp.Status = http.StatusInternalServerError, "500 error document in an answer of 200"
+		resp.StatusCode, resp.Status = http.StatusInternalServerError, "500 error document in a 200 response"
 	case root != want:
-		return nil, fmt.Errorf("answer is a document %q, not %q", root, want)
+		return nil, fmt.Errorf("response has XML root %q, expected %q", root, want)
 	}
 	return resp, nil
 }
@@ -64,13 +64,14 @@ func absent(resp *http.Response) (*http.Response, error) {
 		err = cerr
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read answer: %w", err)
+		return nil, fmt.Errorf("read response: %w", err)
 	}
 	if len(doc) == 0 {
 		return nil, errEmptyNotFound
 	}
 	if root, err := rootElement(doc); err != nil || root != "Error" {
-		return nil, fmt.Errorf("answer %s is not the service's", resp.Status)
+		return nil, fmt.Errorf("response %s is not an S3 error document; check that "+
+			"s3.endpoint points to the S3 API, and check any proxy in front of it", resp.Status)
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(doc))
 	return resp, nil

@@ -79,7 +79,7 @@ func (t *streamTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress
 	}
 }
 
-var errSilent = errors.New("no answer")
+var errSilent = errors.New("no response")
 
 // patience is how long a node may take to accept leadership: a round trip, and two more where it
 // takes a new connection.

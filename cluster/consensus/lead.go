@@ -60,9 +60,9 @@ func (n *Node) scope(ctx context.Context, since leadership, duties func(context.
 	if err == nil || ctx.Err() != nil || !n.IsLeader() {
 		return false
 	}
-	n.o.Logger.Error("the leader's duties failed; leadership is handed over", "error", err)
+	n.o.Logger.Error("leader tasks failed; transferring leadership", "error", err)
 	if err := n.TransferLeadership(ctx); err != nil {
-		n.o.Logger.Warn("leadership was not handed over", "error", err)
+		n.o.Logger.Warn("leadership transfer failed", "error", err)
 	}
 	return n.rest(ctx)
 }

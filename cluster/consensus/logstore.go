@@ -13,9 +13,9 @@ import (
 
 // The reasons for not trusting what a log store gives.
 var (
-	ErrDamaged = errors.New("log entry is damaged")
-	ErrGap     = errors.New("log has a gap")
-	ErrHung    = errors.New("no answer from the disk")
+	ErrDamaged = errors.New("corrupt Raft log entry")
+	ErrGap     = errors.New("gap in the Raft log")
+	ErrHung    = errors.New("disk I/O timed out")
 )
 
 // hangTime is how long a write may take before the node ends itself, so that another can lead (C3).
@@ -84,7 +84,7 @@ func (c *checked) StoreLog(l *raft.Log) error { return c.StoreLogs([]*raft.Log{l
 func (c *checked) StoreLogs(logs []*raft.Log) error {
 	last, err := c.logs.LastIndex()
 	if err != nil {
-		return c.stop(fmt.Errorf("read the log's end: %w", err))
+		return c.stop(fmt.Errorf("read last Raft index: %w", err))
 	}
 	with := make([]*raft.Log, len(logs))
 	for i, l := range logs {
@@ -96,21 +96,21 @@ func (c *checked) StoreLogs(logs []*raft.Log) error {
 		e.Extensions = binary.BigEndian.AppendUint32(append([]byte(nil), l.Extensions...), sum(l))
 		with[i] = &e
 	}
-	return c.write("write the log", func() error { return c.logs.StoreLogs(with) })
+	return c.write("write the Raft log", func() error { return c.logs.StoreLogs(with) })
 }
 
 // DeleteRange implements raft.LogStore.
 func (c *checked) DeleteRange(from, to uint64) error {
-	return c.write("shorten the log", func() error { return c.logs.DeleteRange(from, to) })
+	return c.write("truncate the Raft log", func() error { return c.logs.DeleteRange(from, to) })
 }
 
 // Set implements raft.StableStore, as do all that follow.
 func (c *checked) Set(key, val []byte) error {
-	return c.write("write raft's state", func() error { return c.stable.Set(key, val) })
+	return c.write("write Raft state", func() error { return c.stable.Set(key, val) })
 }
 
 func (c *checked) SetUint64(key []byte, val uint64) error {
-	return c.write("write raft's state", func() error { return c.stable.SetUint64(key, val) })
+	return c.write("write Raft state", func() error { return c.stable.SetUint64(key, val) })
 }
 
 func (c *checked) Get(key []byte) ([]byte, error)       { return c.stable.Get(key) }

@@ -65,7 +65,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	if has, err := raft.HasExistingState(st, st, st.snapshots); o.Began && (err != nil || !has) {
-		return nil, errors.Join(fmt.Errorf("%w: %s is empty, and it was not", ErrState, o.Dir), err, st.close())
+		return nil, errors.Join(fmt.Errorf("%w: %s is unexpectedly empty", ErrState, o.Dir), err, st.close())
 	}
 	machine := &durableFSM{fsm: &fsm{m: o.Machine, fatal: o.OnFatal}, stores: st}
 	resumed, err := machine.replay()
@@ -156,7 +156,7 @@ func (n *Node) tell(leader string) {
 		n.o.Logger.Info("no leader is known", "term", n.raft.CurrentTerm())
 		return
 	}
-	n.o.Logger.Info("a node leads", "leader", leader, "term", n.raft.CurrentTerm())
+	n.o.Logger.Info("leader elected", "leader", leader, "term", n.raft.CurrentTerm())
 }
 
 // begin runs f, for whose end Close waits; false: the node is closing.
@@ -233,7 +233,7 @@ func (n *Node) Close(ctx context.Context) error {
 	if n.IsLeader() {
 		bounded, cancel := context.WithTimeout(ctx, transferTime)
 		if err := n.TransferLeadership(bounded); err != nil {
-			n.o.Logger.Info("leadership was not handed over", "error", err)
+			n.o.Logger.Info("leadership transfer failed", "error", err)
 		}
 		cancel()
 	}
@@ -248,7 +248,7 @@ func (n *Node) Close(ctx context.Context) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("close the log: %w", ctx.Err())
+		return fmt.Errorf("close the Raft log: %w", ctx.Err())
 	}
 }
 

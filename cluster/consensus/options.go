@@ -57,7 +57,7 @@ var (
 	ErrNotLeader      = errors.New("not the leader")
 	ErrUnknownOutcome = errors.New("outcome unknown")
 	ErrTooLarge       = errors.New("command too large")
-	ErrClosed         = errors.New("log is closed")
+	ErrClosed         = errors.New("the Raft log is closed")
 )
 
 // MaxCommand bounds a command, in bytes: appends are limited by count, not by bytes, and must

@@ -30,7 +30,7 @@ func (n *Node) Propose(ctx context.Context, data []byte) (result any, index uint
 		return nil, 0, outcome(err)
 	}
 	if isFatal(f.Response()) {
-		return nil, 0, fmt.Errorf("%w: the machine has stopped", ErrUnknownOutcome)
+		return nil, 0, fmt.Errorf("%w: the state machine has stopped", ErrUnknownOutcome)
 	}
 	return f.Response(), f.Index(), nil
 }

@@ -106,7 +106,7 @@ func (n *Node) confirm(ctx context.Context, ask Ask) (uint64, error) {
 		return 0, err
 	}
 	if !n.leads(term) {
-		return 0, fmt.Errorf("%w: leadership moved meanwhile", ErrNotLeader)
+		return 0, fmt.Errorf("%w: leadership changed", ErrNotLeader)
 	}
 	return n.lastCommand(commit), nil
 }
@@ -138,7 +138,7 @@ func (n *Node) settled(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("%w: %w", ErrNotLeader, f.err)
 	}
 	if !n.leads(term) { // the barrier may be a later term's
-		return 0, fmt.Errorf("%w: leadership moved meanwhile", ErrNotLeader)
+		return 0, fmt.Errorf("%w: leadership changed", ErrNotLeader)
 	}
 	return term, nil
 }
@@ -222,11 +222,11 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 	need, pending := voters/2+1, voters-yes
 	for yes < need {
 		if pending == 0 {
-			return fmt.Errorf("%w: %d of %d voters confirm term %d", ErrNotLeader, yes, voters, term)
+			return fmt.Errorf("%w: no quorum: %d of %d voters confirmed term %d", ErrNotLeader, yes, voters, term)
 		}
 		changed := n.Changed()
 		if !n.leads(term) {
-			return fmt.Errorf("%w: leadership moved meanwhile", ErrNotLeader)
+			return fmt.Errorf("%w: leadership changed", ErrNotLeader)
 		}
 		select {
 		case ok := <-answers:
@@ -236,7 +236,7 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 			}
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("%w: voters did not confirm the term in time", ErrNotLeader)
+			return fmt.Errorf("%w: timed out waiting for a quorum", ErrNotLeader)
 		}
 	}
 	return nil

@@ -62,7 +62,7 @@ func Refound(o Options) (*Recovery, error) {
 		return nil, err
 	}
 	if has, err := raft.HasExistingState(st, st, st.snapshots); err != nil || has {
-		return nil, errors.Join(fmt.Errorf("%s holds the log of a node already", o.Dir), err, st.close())
+		return nil, errors.Join(fmt.Errorf("%s already contains a Raft log", o.Dir), err, st.close())
 	}
 	r := &Recovery{o: o, stores: st, fsm: &fsm{m: o.Machine, fatal: o.OnFatal}}
 	r.end.Index, r.end.Term = o.Machine.Applied()
@@ -79,7 +79,7 @@ func (r *Recovery) replay() error {
 	r.end, r.servers = Position{meta.Index, meta.Term}, meta.Configuration
 	last, err := r.stores.LastIndex()
 	if err != nil {
-		return fmt.Errorf("read the log's end: %w", err)
+		return fmt.Errorf("read last Raft index: %w", err)
 	}
 	for i := r.end.Index + 1; i <= last; i++ {
 		var l raft.Log
@@ -150,7 +150,7 @@ func (r *Recovery) Commit(address string) error {
 	_, nowhere := raft.NewInmemTransport("") // only encodes an address, for versions of raft before 1.0
 	sink, err := r.stores.snapshots.Create(raft.SnapshotVersionMax, r.next.Index, r.next.Term, alone, r.next.Index, nowhere)
 	if err != nil {
-		return fmt.Errorf("make a snapshot: %w", err)
+		return fmt.Errorf("create a snapshot: %w", err)
 	}
 	if err := state.Persist(sink); err != nil {
 		return fmt.Errorf("write the snapshot: %w", err)

@@ -38,11 +38,11 @@ func openStores(o Options) (*stores, error) {
 		return &stores{checked: c, snapshots: raft.NewInmemSnapshotStore(), close: func() error { return nil }}, nil
 	}
 	if err := private(o.Dir); err != nil {
-		return nil, fmt.Errorf("make the log's directory: %w", err)
+		return nil, fmt.Errorf("create the Raft directory: %w", err)
 	}
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(o.Dir, "log.db"), BoltOptions: &bbolt.Options{Timeout: lockTime}})
 	if err != nil {
-		return nil, fmt.Errorf("open log (is another process using it?): %w", err)
+		return nil, fmt.Errorf("open Raft log (is another process using it?): %w", err)
 	}
 	c.logs, c.stable = bolt, bolt
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, logbridge.HC(o.Logger))
@@ -69,8 +69,8 @@ func private(dir string) error {
 }
 
 // ErrState is returned by Open where log and snapshots don't make a whole state.
-var ErrState = errors.New("this node cannot go on with the log and snapshots that it has: " +
-	"remove it from the cluster with `loggia members remove` and let it join anew with an empty directory")
+var ErrState = errors.New("this node's Raft log and snapshots are unusable: remove the node " +
+	"with `loggia members remove`, then join it again with an empty data directory")
 
 // examine holds log and snapshots against each other. raft passes a damaged snapshot over in silence and
 // panics where an entry is missing or damaged; here both are errors that say what to do.
@@ -81,11 +81,11 @@ func examine(c *checked, s raft.SnapshotStore) error {
 	}
 	first, err := c.logs.FirstIndex()
 	if err != nil {
-		return fmt.Errorf("read the log's start: %w", err)
+		return fmt.Errorf("read first Raft index: %w", err)
 	}
 	last, err := c.logs.LastIndex()
 	if err != nil {
-		return fmt.Errorf("read the log's end: %w", err)
+		return fmt.Errorf("read last Raft index: %w", err)
 	}
 	switch {
 	case last == 0:

@@ -117,7 +117,7 @@ func (s *stream) Dial(a raft.ServerAddress, timeout time.Duration) (net.Conn, er
 func (s *stream) connect(ctx context.Context, a raft.ServerAddress) (net.Conn, error) {
 	id, addr, ok := strings.Cut(string(a), "@")
 	if !ok {
-		return nil, fmt.Errorf("raft address %q names no node", a)
+		return nil, fmt.Errorf("raft address %q has no node id", a)
 	}
 	return s.dial(ctx, addr, id)
 }
@@ -142,5 +142,5 @@ func (p provider) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 			return join(string(id), addr), nil
 		}
 	}
-	return "", fmt.Errorf("address of node %s is not known", id)
+	return "", fmt.Errorf("address of node %s is unknown", id)
 }

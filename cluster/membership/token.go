@@ -37,7 +37,7 @@ var encoding = base64.RawURLEncoding.Strict()
 func (t Token) Format() (string, error) {
 	id, err := hex.DecodeString(strings.ReplaceAll(t.ID, "-", ""))
 	if err != nil || len(id) != idSize {
-		return "", fmt.Errorf("%w: id %q is no UUID", ErrToken, t.ID)
+		return "", fmt.Errorf("%w: id %q is not a UUID", ErrToken, t.ID)
 	}
 	b := append(append(bytes.Clone(t.CA[:]), id...), t.Secret[:]...)
 	sum := sha256.Sum256(b)
@@ -51,15 +51,15 @@ func Parse(s string) (Token, error) {
 		return Token{}, fmt.Errorf("%w: does not begin with %q", ErrToken, prefix)
 	}
 	if len(rest) != encoding.EncodedLen(size) {
-		return Token{}, fmt.Errorf("%w: has %d characters, want %d: was it cut?", ErrToken, len(s), len(prefix)+encoding.EncodedLen(size))
+		return Token{}, fmt.Errorf("%w: has %d characters, expected %d; copy the whole token", ErrToken, len(s), len(prefix)+encoding.EncodedLen(size))
 	}
 	b, err := encoding.DecodeString(rest)
 	if err != nil || len(b) != size { // the decoder passes over line ends
-		return Token{}, fmt.Errorf("%w: is no base64url", ErrToken)
+		return Token{}, fmt.Errorf("%w: is not valid base64url", ErrToken)
 	}
 	body, sum := b[:size-sumSize], sha256.Sum256(b[:size-sumSize])
 	if !bytes.Equal(b[size-sumSize:], sum[:sumSize]) {
-		return Token{}, fmt.Errorf("%w: checksum is wrong: was it mistyped?", ErrToken)
+		return Token{}, fmt.Errorf("%w: checksum mismatch; copy the token again", ErrToken)
 	}
 	id := hex.EncodeToString(body[digest.Size : digest.Size+idSize])
 	t := Token{CA: digest.Digest(body[:digest.Size]), ID: id[:8] + "-" + id[8:12] + "-" + id[12:16] + "-" + id[16:20] + "-" + id[20:]}

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrUntrusted is returned where the other side is not of the token's cluster.
-var ErrUntrusted = errors.New("not the cluster that the join token names")
+var ErrUntrusted = errors.New("the server does not belong to the join token's cluster")
 
 // pinPrefix starts an ALPN entry that is never negotiated. It tells the server which CA the join token pins,
 // because the server may have several certificates.

@@ -35,7 +35,7 @@ type CA struct {
 func NewCA(cluster string, now time.Time) (*CA, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make CA key: %w", err)
+		return nil, fmt.Errorf("create CA key: %w", err)
 	}
 	// The subject is unique, because some trust stores keep one CA per subject and a rotation needs two.
 	number := serial()
@@ -47,11 +47,11 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("make CA certificate: %w", err)
+		return nil, fmt.Errorf("create CA certificate: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("make CA certificate: %w", err)
+		return nil, fmt.Errorf("create CA certificate: %w", err)
 	}
 	return &CA{cert, key}, nil
 }
@@ -112,7 +112,7 @@ func (c *CA) Issue(csrPEM []byte, n Node, hosts []string, now time.Time) ([]byte
 func NewKey() (keyPEM, csrPEM []byte, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make node key: %w", err)
+		return nil, nil, fmt.Errorf("create node key: %w", err)
 	}
 	return request(key)
 }
@@ -134,7 +134,7 @@ func request(key *ecdsa.PrivateKey) (keyPEM, csrPEM []byte, err error) {
 	}
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("make certificate request: %w", err)
+		return nil, nil, fmt.Errorf("create certificate request: %w", err)
 	}
 	return encode("PRIVATE KEY", der), encode("CERTIFICATE REQUEST", csr), nil
 }

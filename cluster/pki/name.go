@@ -29,7 +29,7 @@ func NodeOf(cert *x509.Certificate) (Node, error) {
 			return Node{Cluster: u.Host, ID: id}, nil
 		}
 	}
-	return Node{}, fmt.Errorf("%w: names no node", ErrPeer)
+	return Node{}, fmt.Errorf("%w: has no node id", ErrPeer)
 }
 
 // Verify holds a chain (leaf first) against the authority and returns the node it speaks for.
@@ -41,7 +41,7 @@ func Verify(chain []*x509.Certificate, ca *x509.Certificate, cluster string, usa
 // VerifyAny is like Verify, but accepts a certificate from any of the authorities.
 func VerifyAny(chain, authorities []*x509.Certificate, cluster string, usage x509.ExtKeyUsage, now time.Time) (Node, error) {
 	if len(chain) == 0 {
-		return Node{}, fmt.Errorf("%w: none was shown", ErrPeer)
+		return Node{}, fmt.Errorf("%w: none was presented", ErrPeer)
 	}
 	roots := x509.NewCertPool()
 	for _, ca := range authorities {
@@ -54,7 +54,7 @@ func VerifyAny(chain, authorities []*x509.Certificate, cluster string, usage x50
 	}
 	n, err := NodeOf(chain[0])
 	if err == nil && n.Cluster != cluster {
-		err = fmt.Errorf("%w: is of cluster %s, want %s", ErrPeer, n.Cluster, cluster)
+		err = fmt.Errorf("%w: belongs to cluster %s, expected %s", ErrPeer, n.Cluster, cluster)
 	}
 	return n, err
 }

@@ -70,7 +70,7 @@ func open(secret []byte, purpose string, sealed, bound []byte) ([]byte, error) {
 	}
 	plain, err := aead.Open(nil, sealed[:aead.NonceSize()], sealed[aead.NonceSize():], bound)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the secret does not open it", ErrSeal)
+		return nil, fmt.Errorf("%w: cannot be decrypted with the cluster secret", ErrSeal)
 	}
 	return plain, nil
 }

@@ -16,25 +16,25 @@ import (
 )
 
 func (c *cli) aclCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "acl", Short: "Who may do what: principals, groups, roles, issuers"}
+	cmd := &cobra.Command{Use: "acl", Short: "Manage principals, groups, roles and OIDC providers"}
 	cmd.AddCommand(c.bootstrapCommand(), c.principalCommand(), c.groupCommand(), c.roleCommand(), c.issuerCommand(), c.keysCommand(), c.tenantCommand(), c.subscriptionCommand())
 	return cmd
 }
 
 func (c *cli) keysCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "keys", Short: "The keys that sign access tokens"}
-	cmd.AddCommand(&cobra.Command{Use: "replace", Short: "Replace all signing keys at once, as after a theft", Args: cobra.NoArgs,
-		Long: `Make a new signing key and drop all others at once: every token that was issued ends, and everybody
-logs in again. Keys turn by themselves every 30 days without that.`,
+	cmd := &cobra.Command{Use: "keys", Short: "Manage the keys that sign access tokens"}
+	cmd.AddCommand(&cobra.Command{Use: "replace", Short: "Replace all signing keys, for example after a compromise", Args: cobra.NoArgs,
+		Long: `Create a new signing key and delete all others. All tokens signed with the old keys become invalid, so
+users must log in again. Keys also rotate automatically every 30 days.`,
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error { return cl.ReplaceKeys(cmd.Context()) })})
 	return cmd
 }
 
 func (c *cli) bootstrapCommand() *cobra.Command {
 	r := v1.BootstrapRequest{}
-	cmd := &cobra.Command{Use: "bootstrap", Short: "Make the first service principal and give it everything, once", Args: cobra.NoArgs,
-		Long: `Make the first service principal of the cluster and make it Owner of everything. This can be done
-once. Its secret is shown now and never again: as shell assignments, or with -o json as one object.
+	cmd := &cobra.Command{Use: "bootstrap", Short: "Create the first service principal with the Owner role", Args: cobra.NoArgs,
+		Long: `Create the cluster's first service principal and make it Owner at the root scope. This works only once.
+The secret is printed only now, as shell assignments or, with -o json, as an object.
 
     eval "$(loggia acl bootstrap)"
     az login --service-principal -u "$LOGGIA_CLIENT_ID" -p "$LOGGIA_CLIENT_SECRET" --tenant adfs`,
@@ -102,7 +102,7 @@ func principalKind(s string) (string, error) {
 }
 
 func (c *cli) principalCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "principal", Short: "Users, groups and service principals", Long: "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id."}
+	cmd := &cobra.Command{Use: "principal", Short: "Manage users, groups and service principals", Long: "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id."}
 	var kind string
 	list := &cobra.Command{Use: "list", Short: "List principals", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		k, err := principalKind(kind)
@@ -117,7 +117,7 @@ func (c *cli) principalCommand() *cobra.Command {
 	})}
 	list.Flags().StringVar(&kind, "kind", "", "service, user or group")
 	cmd.AddCommand(c.createPrincipalCommand(), list, c.showPrincipalCommand(),
-		c.switchCommand("disable", "Refuse a principal: its tokens end", true), c.switchCommand("enable", "Let a principal in again", false),
+		c.switchCommand("disable", "Disable a principal and reject its tokens", true), c.switchCommand("enable", "Enable a disabled principal", false),
 		&cobra.Command{Use: "delete PRINCIPAL", Short: "Delete a principal and its role assignments", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.DeletePrincipal(cmd.Context(), args[0])
 		})}, c.secretCommand(), c.keyCommand())
@@ -128,10 +128,9 @@ func (c *cli) createPrincipalCommand() *cobra.Command {
 	var r v1.PrincipalRequest
 	var kind, ttl string
 	var secret bool
-	cmd := &cobra.Command{Use: "create NAME", Short: "Make a service principal, a user or a group", Args: cobra.ExactArgs(1),
-		Long: `Make a principal. A service principal gets a client secret, which is shown now and never again. Users
-and groups are vouched for by an outside issuer: --subject is the user's subject there, or the group's
-value in its group claim.`,
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create a service principal, a user or a group", Args: cobra.ExactArgs(1),
+		Long: `Create a principal. A service principal gets a client secret, which is shown only once. Users and groups
+come from an external OIDC provider: --subject is the user's subject, or the group's value in the group claim.`,
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			k, err := principalKind(kind)
 			if err != nil {
@@ -147,18 +146,18 @@ value in its group claim.`,
 			}
 			text := clientsecret.New()
 			if _, err := cl.AddSecret(cmd.Context(), p.ID, v1.SecretRequest{Name: "first", TTL: ttl, Secret: text}); err != nil {
-				return fmt.Errorf("the principal %s was made, but has no secret: %w", p.ID, err)
+				return fmt.Errorf("principal %s was created, but adding its secret failed (retry with loggia acl principal secret add): %w", p.ID, err)
 			}
 			return c.printSecret(p, text)
 		})}
 	f := cmd.Flags()
 	f.StringVar(&kind, "kind", "service", "service, user or group")
-	f.StringVar(&r.UserName, "user-name", "", "of a user: such as a mail address")
-	f.StringVar(&r.Issuer, "issuer", "", "outside issuer of a user or group")
-	f.StringVar(&r.Subject, "subject", "", "who that is there")
+	f.StringVar(&r.UserName, "user-name", "", "login name of a user, such as an email address")
+	f.StringVar(&r.Issuer, "issuer", "", "OIDC provider of a user or group")
+	f.StringVar(&r.Subject, "subject", "", "subject or group value at the OIDC provider")
 	f.StringVar(&r.Tenant, "tenant", "", "tenant name or id (default: your own)")
-	f.StringVar(&ttl, "ttl", "", "how long the secret is good (default: a year)")
-	f.BoolVar(&secret, "secret", true, "make a client secret")
+	f.StringVar(&ttl, "ttl", "", "lifetime of the secret (default: 1 year)")
+	f.BoolVar(&secret, "secret", true, "create a client secret")
 	return cmd
 }
 
@@ -205,9 +204,9 @@ func (c *cli) switchCommand(use, short string, off bool) *cobra.Command {
 }
 
 func (c *cli) secretCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "secret", Short: "Client secrets of a service principal"}
+	cmd := &cobra.Command{Use: "secret", Short: "Manage a service principal's client secrets"}
 	var r v1.SecretRequest
-	add := &cobra.Command{Use: "add PRINCIPAL", Short: "Make a client secret and show it once", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	add := &cobra.Command{Use: "add PRINCIPAL", Short: "Create a client secret and show it once", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		r.Secret = clientsecret.New()
 		s, err := cl.AddSecret(cmd.Context(), args[0], r)
 		if err != nil {
@@ -216,8 +215,8 @@ func (c *cli) secretCommand() *cobra.Command {
 		s.Secret = r.Secret
 		return c.print(s, table{rows: [][]string{{s.Secret}}})
 	})}
-	add.Flags().StringVar(&r.Name, "name", "", "what it is for")
-	add.Flags().StringVar(&r.TTL, "ttl", "", "how long it is good (default: a year)")
+	add.Flags().StringVar(&r.Name, "name", "", "label for the secret")
+	add.Flags().StringVar(&r.TTL, "ttl", "", "lifetime of the secret (default: 1 year)")
 	cmd.AddCommand(add, &cobra.Command{Use: "remove PRINCIPAL SECRET-ID", Short: "Remove a client secret", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return cl.RemoveSecret(cmd.Context(), args[0], args[1])
 	})})
@@ -228,15 +227,15 @@ func (c *cli) secretCommand() *cobra.Command {
 const maxKeyFile = 16 << 10
 
 func (c *cli) keyCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "key", Short: "Public keys with which a service principal signs assertions"}
+	cmd := &cobra.Command{Use: "key", Short: "Manage the public keys that verify a service principal's assertions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "add PRINCIPAL KEY-ID FILE", Short: "Add a public key: a file with a JWK", Args: cobra.ExactArgs(3), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "add PRINCIPAL KEY-ID FILE", Short: "Add a public key from a JWK file", Args: cobra.ExactArgs(3), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			b, err := readSmall(args[2], maxKeyFile)
 			if err != nil {
 				return err
 			}
 			if !json.Valid(b) {
-				return usageError{fmt.Errorf("%s: must hold a JWK", args[2])}
+				return usageError{fmt.Errorf("%s: must contain a JWK", args[2])}
 			}
 			p, err := cl.PutKey(cmd.Context(), args[0], args[1], v1.KeyRequest{JWK: b})
 			if err != nil {
@@ -265,23 +264,23 @@ func readSmall(path string, limit int64) ([]byte, error) {
 }
 
 func (c *cli) groupCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "group", Short: "Membership in groups"}
+	cmd := &cobra.Command{Use: "group", Short: "Manage group membership"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "add GROUP PRINCIPAL", Short: "Make a principal a member of a group", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "add GROUP PRINCIPAL", Short: "Add a principal to a group", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			p, err := cl.Join(cmd.Context(), args[1], args[0])
 			if err != nil {
 				return err
 			}
 			return c.print(p, principalTable(p))
 		})},
-		&cobra.Command{Use: "remove GROUP PRINCIPAL", Short: "Take a principal out of a group", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "remove GROUP PRINCIPAL", Short: "Remove a principal from a group", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.Leave(cmd.Context(), args[1], args[0])
 		})})
 	return cmd
 }
 
 func (c *cli) roleCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "role", Short: "Roles and who has them"}
+	cmd := &cobra.Command{Use: "role", Short: "Manage role assignments"}
 	var principal string
 	assignments := &cobra.Command{Use: "assignments", Short: "List role assignments", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		l, err := cl.Assignments(cmd.Context(), principal)
@@ -290,9 +289,9 @@ func (c *cli) roleCommand() *cobra.Command {
 		}
 		return c.print(l.Value, assignmentTable(l.Value...))
 	})}
-	assignments.Flags().StringVar(&principal, "principal", "", "only those of this principal")
+	assignments.Flags().StringVar(&principal, "principal", "", "list only this principal's assignments")
 	var scope string
-	assign := &cobra.Command{Use: "assign ROLE PRINCIPAL", Short: "Give a principal a role at a scope and below", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	assign := &cobra.Command{Use: "assign ROLE PRINCIPAL", Short: "Assign a role to a principal at a scope", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		a, err := cl.Assign(cmd.Context(), v1.AssignmentRequest{Role: args[0], Principal: args[1], Scope: scope})
 		if err != nil {
 			return err
@@ -312,7 +311,7 @@ func (c *cli) roleCommand() *cobra.Command {
 			}
 			return c.print(l.Value, t)
 		})}, assignments, assign,
-		&cobra.Command{Use: "unassign ASSIGNMENT-ID", Short: "Take a role away", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "unassign ASSIGNMENT-ID", Short: "Remove a role assignment", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.Unassign(cmd.Context(), args[0])
 		})})
 	return cmd
@@ -327,7 +326,7 @@ func assignmentTable(list ...v1.Assignment) table {
 }
 
 func issuerTable(list ...v1.Issuer) table {
-	t := table{head: []string{"ID", "NAME", "URL", "CLIENT ID", "GROUP CLAIM", "MAKES USERS"}}
+	t := table{head: []string{"ID", "NAME", "URL", "CLIENT ID", "GROUP CLAIM", "AUTO-CREATE"}}
 	for _, i := range list {
 		t.add(i.ID, i.Name, i.URL, i.ClientID, dash(i.GroupClaim), yes(i.AutoCreate))
 	}
@@ -335,10 +334,10 @@ func issuerTable(list ...v1.Issuer) table {
 }
 
 func (c *cli) issuerCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "issuer", Short: "Outside OpenID Connect issuers that people log in at"}
+	cmd := &cobra.Command{Use: "issuer", Short: "Manage external OpenID Connect (OIDC) providers"}
 	var i v1.Issuer
 	var ca string
-	add := &cobra.Command{Use: "add NAME", Short: "Trust an issuer", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	add := &cobra.Command{Use: "add NAME", Short: "Add a trusted OIDC provider", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		i.Name = args[0]
 		if ca != "" {
 			b, err := readSmall(ca, maxKeyFile)
@@ -354,26 +353,26 @@ func (c *cli) issuerCommand() *cobra.Command {
 		return c.print(made, issuerTable(made))
 	})}
 	f := add.Flags()
-	f.StringVar(&i.URL, "url", "", "its address, exactly as its tokens name it")
-	f.StringVar(&i.ClientID, "client-id", "", "the client that was registered there for this cluster")
+	f.StringVar(&i.URL, "url", "", "issuer URL, exactly as in the iss claim")
+	f.StringVar(&i.ClientID, "client-id", "", "client id registered for this cluster at the provider")
 	f.StringVar(&i.ClientSecret, "client-secret", "",
 		"secret of a desktop or device client, as Google requires; NOT confidential: anyone who reaches the cluster can read it")
-	f.StringVar(&ca, "issuer-ca", "", "file with its CA (default: the system's)")
-	f.StringVar(&i.UserClaim, "user-claim", "", "claim that names the user for ever (default: sub)")
-	f.StringVar(&i.NameClaim, "name-claim", "", "claim with the name for people (default: name)")
+	f.StringVar(&ca, "issuer-ca", "", "CA certificate file of the provider (default: system CAs)")
+	f.StringVar(&i.UserClaim, "user-claim", "", "claim with the user's permanent id (default: sub)")
+	f.StringVar(&i.NameClaim, "name-claim", "", "claim with the display name (default: name)")
 	f.StringVar(&i.GroupClaim, "group-claim", "", "claim with the user's groups")
-	f.StringVar(&i.GroupPrefix, "group-prefix", "", "only groups that begin so count; it is cut off")
-	f.BoolVar(&i.AutoCreate, "auto-create", false, "make a user at the first login")
+	f.StringVar(&i.GroupPrefix, "group-prefix", "", "use only groups with this prefix, and strip it")
+	f.BoolVar(&i.AutoCreate, "auto-create", false, "create users at their first login")
 	f.StringVar(&i.Tenant, "tenant", "", "tenant name or id (default: your own)")
 	cmd.AddCommand(add,
-		&cobra.Command{Use: "list", Short: "List the issuers", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		&cobra.Command{Use: "list", Short: "List OIDC providers", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Issuers(cmd.Context())
 			if err != nil {
 				return err
 			}
 			return c.print(l.Value, issuerTable(l.Value...))
 		})},
-		&cobra.Command{Use: "remove NAME", Short: "Trust an issuer no more", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "remove NAME", Short: "Remove an OIDC provider", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.DeleteIssuer(cmd.Context(), args[0])
 		})})
 	return cmd

@@ -25,9 +25,9 @@ func appName(arg string, n int) ([]string, error) {
 }
 
 func (c *cli) appCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "app", Short: "VM applications",
-		Long: `VM applications: packages with their default configuration, published, replicated and verified like images. Other
-commands name an application GALLERY/@APP/VERSION: loggia status, wait, version.`}
+	cmd := &cobra.Command{Use: "app", Short: "Manage VM applications",
+		Long: `A VM application is a package with an optional default configuration. It is published, replicated and
+verified like an image. In status, wait and version commands, refer to it as GALLERY/@APP/VERSION.`}
 	cmd.AddCommand(c.appCreate(), c.definitionUpdate("app", appName), c.appPublish(), c.appPull(),
 		&cobra.Command{Use: "delete GALLERY/APP", Short: "Delete an application that has no versions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := appName(args[0], 2)
@@ -80,22 +80,22 @@ type appOptions struct {
 func (c *cli) appPublish() *cobra.Command {
 	var o appOptions
 	cmd := &cobra.Command{Use: "publish PACKAGE GALLERY/APP/VERSION", Short: "Publish a package as a version of an application", Args: cobra.ExactArgs(2),
-		Long: `Publish a package (any file), and perhaps a default configuration, as a version of an application, and wait
-until it is where it is wanted. Gallery and application are made where they are missing. Interrupted, the same command goes on where it was.`}
+		Long: `Publish a package (any file) and an optional default configuration as an application version, and wait
+for replication. A missing gallery or application is created. Run the same command again to resume.`}
 	f := cmd.Flags()
 	f.StringVar(&o.config, "config", "", "file with the default configuration")
-	f.StringVar(&o.app.Install, "install", "", "command that installs it")
-	f.StringVar(&o.app.Remove, "remove", "", "command that removes it")
-	f.StringVar(&o.app.Update, "update", "", "command that updates it (default: remove, then install)")
-	f.StringVar(&o.app.PackageFile, "package-file-name", "", "name that the package gets on the machine")
-	f.StringVar(&o.app.ConfigFile, "config-file-name", "", "name that the configuration gets on the machine")
-	f.StringVar(&o.osType, "os-type", "Linux", "Linux or Windows, for an application that is made")
-	f.StringSliceVar(&o.regions, "regions", nil, "REGION[=COUNT[=CLASS]],... (default: the region of the node that is asked)")
-	f.StringVar(&o.wait, "wait", "all", "local, N, all or none")
-	f.StringVar(&o.location, "location", "", "home region (default: the region of the node that is asked)")
+	f.StringVar(&o.app.Install, "install", "", "command that installs the application")
+	f.StringVar(&o.app.Remove, "remove", "", "command that removes the application")
+	f.StringVar(&o.app.Update, "update", "", "command that updates the application (default: remove, then install)")
+	f.StringVar(&o.app.PackageFile, "package-file-name", "", "file name of the package on the VM")
+	f.StringVar(&o.app.ConfigFile, "config-file-name", "", "file name of the configuration on the VM")
+	f.StringVar(&o.osType, "os-type", "Linux", "Linux or Windows, if the application has to be created")
+	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the connected node's region)")
+	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
 	f.StringSliceVar(&o.tag, "tag", nil, "KEY=VALUE")
-	f.BoolVar(&o.exclude, "exclude-from-latest", false, "latest never means this version")
-	f.BoolVar(&o.fresh, "fresh", false, "forget an interrupted publish of the same file and begin anew")
+	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	f.BoolVar(&o.fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
 	_ = cmd.MarkFlagRequired("install")
 	_ = cmd.MarkFlagRequired("remove")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -146,11 +146,11 @@ func openBlob(path string) (openDisk, error) {
 func (c *cli) appPull() *cobra.Command {
 	var out, region string
 	var config bool
-	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION", Short: "Write the package of a version to a file, verified; VERSION may be latest", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION", Short: "Download and verify an application package; VERSION may be latest", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output")
-	f.BoolVar(&config, "config", false, "the default configuration instead of the package")
-	f.StringVar(&region, "region", "", "region for which latest is resolved (default: of the node that answers)")
+	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
+	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
 	_ = cmd.MarkFlagRequired("output")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[0], 3)

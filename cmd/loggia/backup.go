@@ -17,12 +17,12 @@ import (
 )
 
 func (c *cli) backupCommand() *cobra.Command {
-	return &cobra.Command{Use: "backup FILE", Short: "Write all that the cluster needs to go on without its nodes", Args: cobra.ExactArgs(1),
-		Long: `Write the cluster's state to a file: galleries, images, versions and where their copies lie, rights, tokens. The
-images themselves stay in the regions' stores. "loggia operator restore" makes a cluster of both when all nodes are lost.
+	return &cobra.Command{Use: "backup FILE", Short: "Back up the cluster state to a file", Args: cobra.ExactArgs(1),
+		Long: `Back up the cluster state: galleries, images, versions, replica locations, roles and tokens. Image data
+stays in the stores. If all nodes are lost, "loggia operator restore" rebuilds the cluster from both.
 
-The file holds the cluster's secrets, too: whoever has it can be the cluster. Keep it like a node's data folder.
-It is read back before it gets its name; a file that was there is replaced.`,
+The file contains the cluster's secrets. Protect it like a node's data directory.
+The backup is verified before it replaces an existing file.`,
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			m := machine.New()
 			err := atomicfile.WriteFunc(args[0], 0o600, func(w io.Writer) error {
@@ -43,11 +43,11 @@ It is read back before it gets its name; a file that was there is replaced.`,
 }
 
 func (c *cli) restoreCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "restore FILE", Short: "Make the first node of a cluster whose nodes are all lost, from a backup", Args: cobra.ExactArgs(1),
-		Long: `Make a new node that goes on with the state of a backup, alone. It takes the options of "loggia server", its data
-folder must be empty, and its region must be one of the cluster's. Start it then, and let others join with tokens.
+	cmd := &cobra.Command{Use: "restore FILE", Short: "Restore a cluster from a backup after losing all nodes", Args: cobra.ExactArgs(1),
+		Long: `Create a single-node cluster from a backup. This command takes the options of "loggia server". The data
+directory must be empty and the region must exist in the backup. Then start the node and join others to it.
 
-Do this only when no node of the cluster is left: else there are two clusters. Where one is left, see
+Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
 "loggia operator recover".`}
 	options := serverOptions(cmd)
 	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
@@ -69,7 +69,7 @@ Do this only when no node of the cluster is left: else there are two clusters. W
 		if err := c.print(r, t); err != nil {
 			return err
 		}
-		fmt.Fprintln(c.err, "done: start the node. Garbage is collected again after: loggia operator collect on")
+		fmt.Fprintln(c.err, "done: start the node. Garbage collection is off until you run: loggia operator collect on")
 		return nil
 	}
 	return cmd

@@ -10,9 +10,9 @@ import (
 )
 
 func (c *cli) regionCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "region", Short: "Regions and their stores"}
+	cmd := &cobra.Command{Use: "region", Short: "Manage regions"}
 	var lost bool
-	del := &cobra.Command{Use: "remove REGION", Short: "Remove a region that is no target and holds no only copy", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	del := &cobra.Command{Use: "remove REGION", Short: "Remove a region that no version targets or depends on", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		r, err := cl.RemoveRegion(cmd.Context(), args[0], lost)
 		if err != nil {
 			return err
@@ -23,7 +23,7 @@ func (c *cli) regionCommand() *cobra.Command {
 		}
 		return c.print(r, t)
 	})}
-	del.Flags().BoolVar(&lost, "lost", false, "the region is gone for good: remove it, list the versions that had their only copy there")
+	del.Flags().BoolVar(&lost, "lost", false, "remove a permanently lost region, and list the versions that had their only replica there")
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the regions", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Regions(cmd.Context())
@@ -89,7 +89,7 @@ func regionTable(list ...v1.Region) table {
 }
 
 func (c *cli) membersCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "members", Short: "The nodes of the cluster", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		l, err := cl.Members(cmd.Context())
 		if err != nil {
 			return err
@@ -100,7 +100,7 @@ func (c *cli) membersCommand() *cobra.Command {
 		}
 		return c.print(l.Value, t)
 	})}
-	cmd.AddCommand(&cobra.Command{Use: "remove NODE", Short: "Remove a node for good; its id never comes back", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	cmd.AddCommand(&cobra.Command{Use: "remove NODE", Short: "Remove a node permanently; its id cannot be reused", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return cl.RemoveMember(cmd.Context(), args[0])
 	})}, c.joinTokenCommand())
 	return cmd
@@ -108,7 +108,7 @@ func (c *cli) membersCommand() *cobra.Command {
 
 func (c *cli) joinTokenCommand() *cobra.Command {
 	var r v1.JoinTokenRequest
-	cmd := &cobra.Command{Use: "join-token", Short: "Make a token with which one node may join", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+	cmd := &cobra.Command{Use: "join-token", Short: "Create a single-use token for joining a node", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		tok, err := cl.JoinToken(cmd.Context(), r)
 		if err != nil {
 			return err
@@ -118,8 +118,8 @@ func (c *cli) joinTokenCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region of the node")
 	f.StringVar(&r.Zone, "zone", "", "zone of the node")
-	f.StringVar(&r.Seat, "seat", "standby", "voter or standby")
-	f.StringVar(&r.TTL, "ttl", "24h", "how long the token may be used")
+	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter or standby (non-voter)")
+	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token")
 	return cmd
 }
 
@@ -131,9 +131,9 @@ func yes(b bool) string {
 }
 
 func (c *cli) tokenCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "token", Short: "Access tokens"}
+	cmd := &cobra.Command{Use: "token", Short: "Manage access tokens"}
 	var r v1.TokenRequest
-	create := &cobra.Command{Use: "create NAME", Short: "Make an access token and show its secret once", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	create := &cobra.Command{Use: "create NAME", Short: "Create an access token and show its secret once", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		r.Name = args[0]
 		t, err := cl.CreateToken(cmd.Context(), r)
 		if err != nil {
@@ -141,7 +141,7 @@ func (c *cli) tokenCommand() *cobra.Command {
 		}
 		return c.print(t, table{rows: [][]string{{t.Secret}}})
 	})}
-	create.Flags().StringVar(&r.Principal, "principal", "", "whose rights it has (default: your own)")
+	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you)")
 	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 720h (default: does not expire)")
 	cmd.AddCommand(create,
 		&cobra.Command{Use: "list", Short: "List the access tokens", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -163,10 +163,10 @@ func (c *cli) tokenCommand() *cobra.Command {
 }
 
 func (c *cli) operatorCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "operator", Short: "What only an operator does"}
-	raft := &cobra.Command{Use: "raft", Short: "The consensus group"}
+	cmd := &cobra.Command{Use: "operator", Short: "Maintain the cluster: backup, recovery, garbage collection, keys, Raft"}
+	raft := &cobra.Command{Use: "raft", Short: "Inspect and manage Raft"}
 	raft.AddCommand(
-		&cobra.Command{Use: "list-peers", Short: "List the servers of the raft configuration", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		&cobra.Command{Use: "list-peers", Short: "List the Raft peers", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.RaftPeers(cmd.Context())
 			if err != nil {
 				return err
@@ -177,10 +177,10 @@ func (c *cli) operatorCommand() *cobra.Command {
 			}
 			return c.print(l.Value, t)
 		})},
-		&cobra.Command{Use: "transfer-leader", Short: "Hand leadership over", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		&cobra.Command{Use: "transfer-leader", Short: "Transfer leadership to another voter", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			return cl.TransferLeadership(cmd.Context())
 		})},
-		&cobra.Command{Use: "promote NODE", Short: "Give a standby a voter's seat", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "promote NODE", Short: "Promote a standby (non-voter) to voter", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.Promote(cmd.Context(), args[0])
 		})},
 	)

@@ -17,22 +17,23 @@ import (
 func (c *cli) collectCommand() *cobra.Command {
 	var r v1.CollectRequest
 	var leave bool
-	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"}, Short: "Have a region's garbage collected and its packs compacted now", Args: cobra.NoArgs,
-		Long: `Have the repositories of a region's stores collected now, and wait for the end: what no version needs is
-condemned, and deleted when the grace time is over (collection.grace in the configuration of the region's nodes).
-A little of it may stay in packs that are mostly needed; with --purge none does.
-Fails where a run stops without a delete; "loggia operator collect status" says why, as it does at any time.`}
+	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"}, Short: "Run garbage collection and compaction in a region", Args: cobra.NoArgs,
+		Long: `Run garbage collection (GC) on a region's stores and wait for it. Unreferenced data is marked for deletion
+and deleted after the grace period (collection.grace). Packs that are mostly in use may keep some
+unreferenced data unless you pass --purge.
+
+The command fails if a run aborts. "loggia operator gc status" shows the reason.`}
 	f := cmd.Flags()
-	f.StringVar(&r.Region, "region", "", "the region")
-	f.StringVar(&r.Store, "store", "", "one of its stores (default: all)")
-	f.BoolVar(&r.DryRun, "dry-run", false, "count only")
-	f.BoolVar(&r.Accept, "accept-unexplained", false, "let garbage go that no delete, ended claim or compaction explains")
-	f.BoolVar(&r.Purge, "purge", false, "let all go that no version needs, however little it is of its pack: slower, and writes more")
-	f.BoolVar(&leave, "no-wait", false, "return when the request is committed")
+	f.StringVar(&r.Region, "region", "", "region to run garbage collection in")
+	f.StringVar(&r.Store, "store", "", "only this store (default: all)")
+	f.BoolVar(&r.DryRun, "dry-run", false, "report the amount of garbage without deleting it")
+	f.BoolVar(&r.Accept, "accept-unexplained", false, "also delete garbage that no deletion, expired claim or compaction accounts for")
+	f.BoolVar(&r.Purge, "purge", false, "repack every pack that contains unreferenced data (slower, more writes)")
+	f.BoolVar(&leave, "no-wait", false, "start the run without waiting for it")
 	_ = cmd.MarkFlagRequired("region")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		if r.DryRun && r.Purge {
-			return usageError{errors.New("--purge: cannot be counted: leave --dry-run out")}
+			return usageError{errors.New("--purge cannot be combined with --dry-run")}
 		}
 		asked, err := cl.Collect(cmd.Context(), r)
 		if err != nil {
@@ -47,22 +48,22 @@ Fails where a run stops without a delete; "loggia operator collect status" says 
 		}
 		return err
 	})
-	cmd.AddCommand(c.collectStatusCommand(), c.collectSwitch("on", "Turn the collection of garbage on, in all regions: after a recovery it is off", false),
-		c.collectSwitch("off", "Turn the collection of garbage off, in all regions", true))
+	cmd.AddCommand(c.collectStatusCommand(), c.collectSwitch("on", "Enable garbage collection in all regions (recovery disables it)", false),
+		c.collectSwitch("off", "Disable garbage collection in all regions", true))
 	return cmd
 }
 
 func (c *cli) collectStatusCommand() *cobra.Command {
 	var region, store string
-	cmd := &cobra.Command{Use: "status", Short: "Show how the collection of garbage stands in each repository", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+	cmd := &cobra.Command{Use: "status", Short: "Show the garbage collection status of each repository", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		all, err := cl.Collections(cmd.Context(), region, store)
 		if err != nil {
 			return err
 		}
 		return c.print(all, collectionTable(all))
 	})}
-	cmd.Flags().StringVar(&region, "region", "", "the region (default: all)")
-	cmd.Flags().StringVar(&store, "store", "", "one of its stores (default: all)")
+	cmd.Flags().StringVar(&region, "region", "", "only this region (default: all)")
+	cmd.Flags().StringVar(&store, "store", "", "only this store (default: all)")
 	return cmd
 }
 
@@ -84,7 +85,7 @@ func (c *cli) collected(ctx context.Context, cl *client.Client, r v1.CollectRequ
 			return v1.Collections{}, err
 		}
 		if all.Off && !r.DryRun {
-			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect", Message: "collection is off; turn it on with: loggia operator collect on"}
+			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect", Message: "garbage collection is off; turn it on with: loggia operator collect on"}
 		}
 		open := slices.ContainsFunc(all.Value, func(x v1.Collection) bool {
 			return x.Asked >= asked.Request && (x.Answered < asked.Request || x.State == "Waiting")
@@ -94,7 +95,7 @@ func (c *cli) collected(ctx context.Context, cl *client.Client, r v1.CollectRequ
 		}
 		if !told && slices.ContainsFunc(all.Value, func(x v1.Collection) bool { return x.State == "Waiting" }) {
 			told = true
-			fmt.Fprintln(c.err, "condemned; waiting for the grace time")
+			fmt.Fprintln(c.err, "garbage marked for deletion; waiting for the grace period")
 		}
 		select {
 		case <-time.After(lookEvery):
@@ -109,7 +110,7 @@ func stopped(all v1.Collections) error {
 	var errs []error
 	for _, x := range all.Value {
 		if x.State == string(gallery.CollectionStopped) {
-			errs = append(errs, fmt.Errorf("%s/%s slot %d: stopped without a delete: %s: %s", x.Region, x.Store, x.Slot, x.Reason, x.Message))
+			errs = append(errs, fmt.Errorf("%s/%s slot %d: aborted, nothing deleted: %s: %s", x.Region, x.Store, x.Slot, x.Reason, x.Message))
 		}
 	}
 	return errors.Join(errs...)
@@ -120,13 +121,13 @@ func collectionTable(all v1.Collections) table {
 	for _, x := range all.Value {
 		state, why := x.State, "-"
 		if x.Collecting != "" {
-			state += " (at work)"
+			state += " (running)"
 		}
 		if x.Reason != "" {
 			why = x.Reason + ": " + x.Message
 		}
 		if x.Held {
-			why = "waits for an operator: " + why
+			why = "needs operator action: " + why
 		}
 		last := "-"
 		if !x.Ended.IsZero() {
@@ -136,7 +137,7 @@ func collectionTable(all v1.Collections) table {
 			size(x.GarbageBytes), size(x.Compacted), why)
 	}
 	if all.Off {
-		t.add("", "", "", "", "collection is off", "", "", "", "", "", "", "turn it on: loggia operator collect on")
+		t.add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator collect on")
 	}
 	return t
 }

@@ -36,20 +36,19 @@ type devOptions struct {
 
 func (c *cli) devCommand() *cobra.Command {
 	o := devOptions{}
-	cmd := &cobra.Command{Use: "dev", Short: "Run a whole cluster in this process, with nothing else to install", Args: cobra.NoArgs,
-		Long: `Run a cluster of several regions in one process, each with its own directory, ports and filesystem
-store: real nodes with TLS, on loopback. Everything is kept in --data; run again with the same
-directory it goes on. Without --data it lives in a temporary directory and is gone at the end.`}
+	cmd := &cobra.Command{Use: "dev", Short: "Run a local multi-region cluster for development", Args: cobra.NoArgs,
+		Long: `Run several regions in one process on loopback. Each has a real node with TLS and a filesystem store.
+State is kept in --data and reused on the next run. Without --data, it is deleted on exit.`}
 	f := cmd.Flags()
-	f.StringVar(&o.regions, "regions", "3", "a number, or names: west,east")
-	f.StringVar(&o.data, "data", "", "directory to keep everything in")
-	f.StringVar(&o.envFile, "env-file", "", "write shell assignments for clients here once every region is ready")
-	f.IntVar(&o.port, "port", 7443, "port of the first region; each region takes two; 0: any that are free")
-	f.StringVar(&o.level, "log-level", "warn", "debug, info, warn or error")
-	f.DurationVar(&o.period, "collection-period", config.Defaults().Collection.Period, "time between two collections of garbage")
-	f.DurationVar(&o.grace, "collection-grace", config.Defaults().Collection.Grace, "time between condemning garbage and deleting it")
-	f.DurationVar(&o.checks, "checks-period", config.Defaults().Checks.Period, "time within which a region reads every pack by itself; 0: never")
-	f.DurationVar(&o.quick, "checks-quick", config.Defaults().Checks.Quick, "time between two looks at existence and length of everything stored")
+	f.StringVar(&o.regions, "regions", "3", "number of regions, or their names: west,east")
+	f.StringVar(&o.data, "data", "", "data directory (default: a temporary directory)")
+	f.StringVar(&o.envFile, "env-file", "", "write the client environment variables to this file when all regions are ready")
+	f.IntVar(&o.port, "port", 7443, "first port; each region uses two (0: pick free ports)")
+	f.StringVar(&o.level, "log-level", "warn", "log level: debug, info, warn or error")
+	f.DurationVar(&o.period, "collection-period", config.Defaults().Collection.Period, "interval between garbage collection runs")
+	f.DurationVar(&o.grace, "collection-grace", config.Defaults().Collection.Grace, "grace period between marking garbage and deleting it")
+	f.DurationVar(&o.checks, "checks-period", config.Defaults().Checks.Period, "period in which the scrub verifies every pack (0: never)")
+	f.DurationVar(&o.quick, "checks-quick", config.Defaults().Checks.Quick, "interval between scrub passes, which check that every object exists with the right size")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return c.dev(cmd.Context(), o) }
 	return cmd
 }
@@ -200,7 +199,7 @@ func firstToken(ctx context.Context, n *node.Node) (string, error) {
 			return strings.TrimSpace(string(b)), nil
 		}
 		if err := pause(ctx); err != nil {
-			return "", fmt.Errorf("the cluster was not founded: %w", errors.Join(n.Ready(), err))
+			return "", fmt.Errorf("cluster bootstrap failed: %w", errors.Join(n.Ready(), err))
 		}
 	}
 }

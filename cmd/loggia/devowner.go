@@ -55,7 +55,7 @@ func devOwner(ctx context.Context, dir string, first *node.Node, token string) (
 			return v1.Bootstrap{}, nil // somebody bootstrapped this cluster by hand
 		}
 		if e := pause(ctx); e != nil {
-			return b, fmt.Errorf("make the owner: %w", err)
+			return b, fmt.Errorf("create the owner: %w", err)
 		}
 	}
 }

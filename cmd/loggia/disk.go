@@ -36,7 +36,7 @@ func uploadFile(s source, n []string) (string, error) {
 	}
 	dir, err := folder("XDG_STATE_HOME", ".local", "state")
 	if err != nil {
-		return "", fmt.Errorf("place for the publish's state: %w", err)
+		return "", fmt.Errorf("directory for resume state: %w", err)
 	}
 	path, err := filepath.Abs(s.path)
 	if err != nil {

@@ -11,16 +11,16 @@ import (
 )
 
 func (c *cli) distanceCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "distance", Short: "How far regions are from each other",
-		Long: `Say how far two regions are from each other, in any measure that you keep to: milliseconds, hops, money for
-a gigabyte. A copy is then made from near regions first, until it has measured that others are faster. A
-region of which nothing is said counts as farther than all of which something is.`}
+	cmd := &cobra.Command{Use: "distance", Short: "Manage link costs between regions",
+		Long: `Set the link cost (distance) between regions in any consistent unit, such as latency, hops or price.
+Replication prefers low-cost sources until it measures that others are faster. A pair without a
+configured cost ranks last.`}
 	cmd.AddCommand(
-		&cobra.Command{Use: "set REGION REGION N", Short: "Set the distance of two regions, the same both ways", Args: cobra.ExactArgs(3), Example: "  loggia region distance set west east 40",
+		&cobra.Command{Use: "set REGION REGION N", Short: "Set the link cost between two regions, in both directions", Args: cobra.ExactArgs(3), Example: "  loggia region distance set west east 40",
 			RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				n, err := strconv.ParseUint(args[2], 10, 32)
 				if err != nil {
-					return usageError{fmt.Errorf("%q: a distance is a whole number from 1 on", args[2])}
+					return usageError{fmt.Errorf("%q: the distance must be a positive integer", args[2])}
 				}
 				d, err := cl.PutDistance(cmd.Context(), v1.DistanceRequest{A: args[0], B: args[1], Distance: uint32(n)})
 				if err != nil {
@@ -28,10 +28,10 @@ region of which nothing is said counts as farther than all of which something is
 				}
 				return c.print(d, distanceTable(d))
 			})},
-		&cobra.Command{Use: "remove REGION REGION", Short: "Take back the distance of two regions", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "remove REGION REGION", Short: "Remove the link cost between two regions", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.RemoveDistance(cmd.Context(), args[0], args[1])
 		})},
-		&cobra.Command{Use: "list", Short: "List the distances", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		&cobra.Command{Use: "list", Short: "List link costs", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Distances(cmd.Context())
 			if err != nil {
 				return err

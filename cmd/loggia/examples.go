@@ -10,10 +10,10 @@ loggia acl principal show ci
 loggia acl principal disable ci
 loggia acl principal enable ci
 loggia acl principal delete ci
-loggia acl secret add ci --name pipeline --ttl 90d
-loggia acl secret remove ci "$SECRET_ID"
-loggia acl key add ci key1 public.jwk
-loggia acl key remove ci key1
+loggia acl principal secret add ci --name pipeline --ttl 90d
+loggia acl principal secret remove ci "$SECRET_ID"
+loggia acl principal key add ci key1 public.jwk
+loggia acl principal key remove ci key1
 loggia acl group add publishers alice
 loggia acl group remove publishers alice
 loggia acl role assign Reader ci --scope "/subscriptions/$SUBSCRIPTION_ID"

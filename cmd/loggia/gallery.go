@@ -12,7 +12,7 @@ import (
 )
 
 func (c *cli) galleryCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "gallery", Short: "Galleries"}
+	cmd := &cobra.Command{Use: "gallery", Short: "Manage galleries"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the galleries", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Galleries(cmd.Context())
@@ -57,9 +57,9 @@ func (c *cli) galleryCreate() *cobra.Command {
 		return c.print(made, galleryTable(made))
 	})}
 	f := cmd.Flags()
-	f.StringVar(&g.Location, "location", "", "home region (default: the region of the node that answers)")
-	f.StringVar(&g.Description, "description", "", "for people")
-	f.DurationVar(&stale, "max-stale", 0, "refuse reads in a region that has heard of no leader for longer (default: a cut-off region answers from what it has)")
+	f.StringVar(&g.Location, "location", "", "home region (default: the connected node's region)")
+	f.StringVar(&g.Description, "description", "", "free-text description")
+	f.DurationVar(&stale, "max-stale", 0, "reject reads in a region that has had no leader contact for this long (default: serve stale reads)")
 	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&onlyNew, "only-new", false, "fail if it exists (exit 5)")
 	return cmd

@@ -27,7 +27,7 @@ func here(ctx context.Context, cl *client.Client, op string) (place, error) {
 		return place{}, err
 	}
 	if s.Leader == "" {
-		return place{}, &gallery.Error{Kind: gallery.ErrNoLeader, Op: op, Message: "the cluster has no leader now; nothing was sent"}
+		return place{}, &gallery.Error{Kind: gallery.ErrNoLeader, Op: op, Message: "the cluster has no leader, so nothing was sent; check that a quorum of voters is running"}
 	}
 	return place{s.Region, s.Regions}, nil
 }

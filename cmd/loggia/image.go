@@ -13,7 +13,7 @@ import (
 )
 
 func (c *cli) imageCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "image", Short: "Image definitions"}
+	cmd := &cobra.Command{Use: "image", Short: "Manage image definitions"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "list GALLERY", Short: "List the image definitions of a gallery", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			l, err := cl.Images(cmd.Context(), args[0])
@@ -73,11 +73,11 @@ func (c *cli) imageCreate() *cobra.Command {
 	f.StringVar(&i.OSType, "os-type", "Linux", "Linux or Windows")
 	f.StringVar(&i.OSState, "os-state", "Generalized", "Generalized or Specialized")
 	f.StringVar(&i.Publisher, "publisher", "", "publisher (default: the gallery's name)")
-	f.StringVar(&i.Offer, "offer", "", "offer (default: the image's name, its first 64 letters)")
-	f.StringVar(&i.SKU, "sku", "", "sku (default: the rest of that name, or default); publisher, offer and sku together are unique in a gallery")
-	f.StringVar(&i.HyperVGeneration, "generation", "V2", "V1 or V2")
+	f.StringVar(&i.Offer, "offer", "", "offer (default: the first 64 characters of the image name)")
+	f.StringVar(&i.SKU, "sku", "", "SKU (default: the rest of the image name, or \"default\"); publisher, offer and SKU must be unique in a gallery")
+	f.StringVar(&i.HyperVGeneration, "generation", "V2", "Hyper-V generation: V1 or V2")
 	f.StringVar(&i.Architecture, "architecture", "x64", "x64 or Arm64")
-	f.StringVar(&i.Description, "description", "", "for people")
+	f.StringVar(&i.Description, "description", "", "free-text description")
 	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&onlyNew, "only-new", false, "fail if it exists (exit 5)")
 	return cmd

@@ -16,28 +16,28 @@ import (
 func (c *cli) importCommand() *cobra.Command {
 	var o publishOptions
 	var account string
-	cmd := &cobra.Command{Use: "import URL GALLERY/IMAGE/VERSION", Short: "Have a node fetch a disk image as a version", Args: cobra.ExactArgs(2),
-		Long: `Have a node of the version's home region fetch a disk image by http or https, in every format that publish
-takes, and wait until it is where it is wanted. Its configuration must allow the URL (imports). Images in buckets of S3
-are named by the URL of their storage account there, and by --account.
+	cmd := &cobra.Command{Use: "import URL GALLERY/IMAGE/VERSION", Short: "Import a disk image from a URL as a version", Args: cobra.ExactArgs(2),
+		Long: `Download a disk image over HTTP(S) on a node in the version's home region, and wait for replication.
+All formats of publish are supported. The node's imports configuration must allow the URL. For an image in
+an S3 bucket, use the URL of its storage account and --account.
 
-Interrupting the wait stops nothing. The same command waits on, or has an import that failed tried again.`}
+Interrupting the wait does not stop the import. Run the same command again to keep waiting or to retry.`}
 	o.image.addForImport(cmd)
 	f := cmd.Flags()
-	f.StringVar(&account, "account", "", "the storage account that the URL belongs to: a name among imports.accounts")
-	f.StringSliceVar(&o.regions, "regions", nil, "REGION[=COUNT[=CLASS]],... (default: the home region)")
-	f.StringVar(&o.wait, "wait", "all", "local, N, all or none")
-	f.StringVar(&o.location, "location", "", "home region, whose node fetches (default: the region of the node that is asked)")
+	f.StringVar(&account, "account", "", "storage account of the URL, as named in imports.accounts")
+	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the home region)")
+	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	f.StringVar(&o.location, "location", "", "home region, which downloads the image (default: the connected node's region)")
 	f.StringSliceVar(&o.tag, "tag", nil, "KEY=VALUE")
-	f.BoolVar(&o.exclude, "exclude-from-latest", false, "latest never means this version")
-	f.StringVar(&o.priority, "priority", "", "of its copies: high, normal or low (default: normal)")
+	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
 			return err
 		}
 		if u, err := url.Parse(args[0]); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
-			return usageError{errors.New("URL: must be http or https, without a user; a bucket has that of its storage account (--account)")}
+			return usageError{errors.New("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")}
 		}
 		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
 			Checksum: o.image.checksum, Member: o.image.member, AsIs: o.image.asIs}

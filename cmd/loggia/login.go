@@ -30,15 +30,15 @@ type loginOptions struct {
 
 func (c *cli) loginCommand() *cobra.Command {
 	var o loginOptions
-	cmd := &cobra.Command{Use: "login", Short: "Log in at the organisation's issuer", Args: cobra.NoArgs,
-		Long: `Log in at an OpenID Connect issuer that the cluster trusts, with a code to type on any device, or
-with --browser on this machine. The token is kept in a file of yours (mode 0600) and used by every command
-while neither LOGGIA_TOKEN nor --token is given, until it expires or you log out.`}
+	cmd := &cobra.Command{Use: "login", Short: "Log in with your organization's OIDC provider", Args: cobra.NoArgs,
+		Long: `Log in with an OpenID Connect provider that the cluster trusts, using a device code or --browser.
+The token is saved in a private file (mode 0600) until it expires or you log out.
+LOGGIA_TOKEN and --token take precedence over it.`}
 	f := cmd.Flags()
-	f.StringVar(&o.issuer, "issuer", "", "name of the issuer, where there are several")
-	f.BoolVar(&o.device, "device", false, "with a code to type on any device (default)")
-	f.BoolVar(&o.browser, "browser", false, "with a browser on this machine")
-	f.StringSliceVar(&o.scopes, "scope", nil, "further scopes to ask for, such as one for groups")
+	f.StringVar(&o.issuer, "issuer", "", "name of the OIDC provider, if there are several")
+	f.BoolVar(&o.device, "device", false, "log in by entering a code on any device (default)")
+	f.BoolVar(&o.browser, "browser", false, "log in with a browser on this machine")
+	f.StringSliceVar(&o.scopes, "scope", nil, "additional OAuth scopes, such as groups")
 	f.StringVar(&o.redirectURL, "redirect-url", "",
 		"redirect URL registered at the issuer, for --browser (default: http://127.0.0.1/callback on a free port)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -46,7 +46,7 @@ while neither LOGGIA_TOKEN nor --token is given, until it expires or you log out
 			return usageError{errors.New("--redirect-url needs --browser")}
 		}
 		if o.device && o.browser {
-			return usageError{errors.New("--device and --browser exclude each other")}
+			return usageError{errors.New("--device and --browser cannot be used together")}
 		}
 		cl, err := c.clientWith("")
 		if err != nil {
@@ -109,7 +109,7 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 	case 1:
 		return l.Value[0], nil
 	case 0:
-		return v1.LoginIssuer{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "log in", Resource: name, Message: "the cluster trusts no such issuer"}
+		return v1.LoginIssuer{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "log in", Resource: name, Message: "no matching OIDC provider; an administrator can add one with loggia acl issuer add"}
 	}
 	var names []string
 	for _, i := range l.Value {
@@ -119,13 +119,13 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 }
 
 func (c *cli) logoutCommand() *cobra.Command {
-	return &cobra.Command{Use: "logout", Short: "Forget the login", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
+	return &cobra.Command{Use: "logout", Short: "Delete the saved login", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
 		return saveLogin(nodeURLs(c.address), "", time.Time{})
 	}}
 }
 
 func (c *cli) whoamiCommand() *cobra.Command {
-	return &cobra.Command{Use: "whoami", Short: "Show who the token stands for", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+	return &cobra.Command{Use: "whoami", Short: "Show the current principal", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		me, err := cl.Me(cmd.Context())
 		if err != nil {
 			return err
@@ -154,7 +154,7 @@ const maxLogins = 32
 func loginsFile() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return "", fmt.Errorf("where logins are kept: %w", err)
+		return "", fmt.Errorf("locate saved logins: %w", err)
 	}
 	return filepath.Join(dir, "loggia", "logins.json"), nil
 }
@@ -173,7 +173,7 @@ func readLogins() (logins, string, error) {
 		return all, path, err
 	}
 	if st.Mode().Perm()&0o077 != 0 {
-		return all, path, fmt.Errorf("%s: others may read it (mode %v); log out and in again after you have set mode 0600", path, st.Mode().Perm())
+		return all, path, fmt.Errorf("%s: readable by other users (mode %v); set mode 0600, then log out and in again", path, st.Mode().Perm())
 	}
 	b, err := readSmall(path, 1<<20)
 	if err != nil {

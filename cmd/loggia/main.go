@@ -22,9 +22,9 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
-	err := newRoot(os.Stdout, os.Stderr).ExecuteContext(ctx)
+	cmd, err := newRoot(os.Stdout, os.Stderr).ExecuteContextC(ctx)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "loggia: "+errorText(err))
+		fmt.Fprintln(os.Stderr, "loggia: "+explain(cmd, err))
 	}
 	os.Exit(exitCode(err))
 }

@@ -28,7 +28,7 @@ func keepRoom(ctx context.Context, limit int64, log *slog.Logger) {
 		debug.SetMemoryLimit(max(limit, want))
 		if is := want > limit; is != more {
 			more = is
-			log.Warn("whether memory.limit is enough for what the node holds has changed", "enough", !more, "MiB", max(limit, want)>>20)
+			log.Warn("effective memory limit changed to fit the cluster state; see memory.limit", "enough", !more, "MiB", max(limit, want)>>20)
 		}
 	}
 }

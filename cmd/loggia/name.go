@@ -17,7 +17,7 @@ func names(arg string, n int) ([]string, error) {
 	}
 	for _, s := range p {
 		if s == "" {
-			return nil, usageError{fmt.Errorf("%q: must be %s, no part empty", arg, form)}
+			return nil, usageError{fmt.Errorf("%q: must be %s with no empty part", arg, form)}
 		}
 	}
 	return p, nil

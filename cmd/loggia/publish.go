@@ -44,17 +44,17 @@ An OVA with several disks becomes an OS disk and data disks.
 
 Run the same command again to resume an interrupted publish. Interrupting the wait does not stop replication.`}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.regions, "regions", nil, "REGION[=COUNT[=CLASS]],... (default: the region of the node that is asked)")
-	f.StringSliceVar(&o.disks, "data-disk", nil, "LUN=FILE, may be repeated")
+	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the connected node's region)")
+	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
 	o.image.add(cmd)
-	f.StringSliceVar(&o.base, "base", nil, "versions whose chunks need not be sent, \"\" for none (default: the newest of the image)")
-	f.StringVar(&o.wait, "wait", "all", "local, N, all or none")
-	f.StringVar(&o.location, "location", "", "home region (default: the region of the node that is asked)")
+	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's newest version)")
+	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
 	f.StringSliceVar(&o.tag, "tag", nil, "KEY=VALUE")
-	f.BoolVar(&o.sha256, "sha256", false, "also compute and keep the flat SHA-256 of each disk (serial, slower)")
-	f.BoolVar(&o.exclude, "exclude-from-latest", false, "latest never means this version")
-	f.StringVar(&o.priority, "priority", "", "of its copies: high, normal or low (default: normal)")
-	f.BoolVar(&o.fresh, "fresh", false, "forget an interrupted publish of the same file and begin anew")
+	f.BoolVar(&o.sha256, "sha256", false, "also compute and store the SHA-256 of each raw disk (slower)")
+	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
+	f.BoolVar(&o.fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
@@ -272,12 +272,12 @@ func checkTargets(v *v1.Version, regions []v1.Region) error {
 			return err
 		}
 		if len(known) > 0 && !slices.Contains(known, string(name)) {
-			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: field, Message: fmt.Sprintf("%q is no region of this cluster (%s)", t.Name, strings.Join(known, ", "))}
+			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: field, Message: fmt.Sprintf("%q is not a region of this cluster (%s)", t.Name, strings.Join(known, ", "))}
 		}
 		home = home || name == gallery.NormalizeRegion(v.Location)
 	}
 	if !home {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: "targetRegions", Message: fmt.Sprintf("must contain the version's own location %q", v.Location)}
+		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: "targetRegions", Message: fmt.Sprintf("must include the version's home region %q", v.Location)}
 	}
 	return nil
 }

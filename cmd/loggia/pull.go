@@ -25,7 +25,7 @@ func (c *cli) pullCommand() *cobra.Command {
 	var noSync bool
 	var as outputFlags
 	var seedFlags imageFlags
-	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Write a disk of a version to a file or device, verified; VERSION may be latest", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Download and verify a disk; VERSION may be latest", Args: cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
 output itself. Run the same command again to resume an interrupted pull.
@@ -34,22 +34,22 @@ Data comes directly from the region's object store if it is reachable over HTTPS
 node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`}
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file or block device to write, or - for standard output")
-	f.StringVar(&seed, "seed", "", "older image that may hold some of the content, also the output itself")
-	f.StringVar(&links, "links", linksAuto, "fetch from the region's store by short-lived links: auto (where it can be reached), always or never")
+	f.StringVar(&seed, "seed", "", "older local image to reuse data from; may be the output file")
+	f.StringVar(&links, "links", linksAuto, "read directly from the object store with presigned URLs: auto (if reachable), always or never")
 	f.Lookup("links").NoOptDefVal = linksAlways
-	f.BoolVar(&noSync, "no-sync", false, "do not wait until the disk has the file: a power cut or a fault of the disk soon after may damage it unnoticed")
+	f.BoolVar(&noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
 	f.StringVar(&seedFlags.member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&seedFlags.asIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	as.add(cmd)
-	f.StringVar(&disk, "disk", "os", "os, or the LUN of a data disk")
-	f.StringVar(&region, "region", "", "region for which latest is resolved (default: of the node that answers)")
+	f.StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
+	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
 			return err
 		}
 		if out == "" {
-			return usageError{errors.New("--output: name the file to write")}
+			return usageError{errors.New("--output is required: the file to write")}
 		}
 		if links != linksAuto && links != linksAlways && links != linksNever {
 			return usageError{fmt.Errorf("--links %q: must be auto, always or never", links)}
@@ -178,12 +178,12 @@ func (c *cli) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulli
 	}
 	took, wire := time.Since(started), size(p.Wire)+" on the wire"
 	if direct != nil && (p.Direct > 0 || q.links == linksAlways) {
-		wire += ": " + size(p.Direct) + " by links, " + size(p.Wire-p.Direct) + " through the node"
+		wire += ": " + size(p.Direct) + " directly from the store, " + size(p.Wire-p.Direct) + " through the node"
 	}
-	fmt.Fprintf(c.err, "%s: %s of data verified in %s: %s fetched (%s), %s at hand, %s resumed\n", q.out, size(p.Total),
+	fmt.Fprintf(c.err, "%s: %s of data verified in %s: %s fetched (%s), %s reused, %s resumed\n", q.out, size(p.Total),
 		took.Round(10*time.Millisecond), size(p.Fetched), wire, size(p.Seeded), size(p.Resumed))
 	if direct != nil && direct.Trouble() != nil {
-		fmt.Fprintf(c.err, "links: %v; the node gave what they did not\n", direct.Trouble())
+		fmt.Fprintf(c.err, "direct read failed: %v; the rest came through the node\n", direct.Trouble())
 	}
 	return nil
 }
@@ -193,22 +193,22 @@ func (c *cli) verifyCommand() *cobra.Command {
 	var disk, region string
 	var check v1.CheckRequest
 	cmd := &cobra.Command{Use: "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION", Aliases: []string{"scrub"},
-		Short: "Hold a local image against a version, or a region's stores against the cluster's state", Args: cobra.MaximumNArgs(2),
-		Long: `With a file: compute its identity and hold it against a version's.
+		Short: "Verify a local image against a version, or scrub a region's stores", Args: cobra.MaximumNArgs(2),
+		Long: `With a file, compute its content digest and compare it with the version's.
 
-With --region: check the region's stores. Every manifest is walked, every pack is read, and every object is named that is lost, damaged
-or orphaned. Ends with 9 where something is lost, damaged or unknown; what is orphaned goes with the next collection. With --repair the
-copies concerned are made whole again from others.`}
-	cmd.Flags().StringVar(&region, "region", "", "check the stores of this region")
-	cmd.Flags().StringVar(&check.Store, "store", "", "with --region: one of its stores (default: all)")
-	cmd.Flags().BoolVar(&check.Quick, "quick", false, "with --region: look at existence and lengths only")
-	cmd.Flags().BoolVar(&check.Repair, "repair", false, "with --region: make copies whole again from others")
+With --region, scrub the region's stores: read every manifest and pack, and report lost, damaged and
+orphaned objects. The exit code is 9 if an object is lost, damaged or unknown. Garbage collection removes
+orphans. --repair rebuilds the affected replicas from healthy ones.`}
+	cmd.Flags().StringVar(&region, "region", "", "scrub the stores of this region")
+	cmd.Flags().StringVar(&check.Store, "store", "", "with --region: only this store (default: all)")
+	cmd.Flags().BoolVar(&check.Quick, "quick", false, "with --region: check only that objects exist with the right size")
+	cmd.Flags().BoolVar(&check.Repair, "repair", false, "with --region: repair damaged replicas from healthy ones")
 	flags.add(cmd)
-	cmd.Flags().StringVar(&disk, "disk", "os", "os, or the LUN of a data disk")
+	cmd.Flags().StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case region != "" && len(args) > 0, region == "" && (len(args) == 0 || check != v1.CheckRequest{}):
-			return usageError{errors.New("name a file, or --region with its options")}
+			return usageError{errors.New("specify either a file to verify or --region to scrub")}
 		case region != "":
 			return c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				return c.checkRegion(cmd.Context(), cl, region, check)
@@ -252,7 +252,7 @@ func (c *cli) compare(ctx context.Context, cl *client.Client, args []string, nam
 	}
 	if d.Root != res.Root.String() {
 		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: args[0],
-			Message: fmt.Sprintf("root %s is not that of %s (%s)", res.Root, args[1], d.Root)}
+			Message: fmt.Sprintf("content digest %s does not match %s (%s)", res.Root, args[1], d.Root)}
 	}
 	return c.print(map[string]any{"root": d.Root, "equal": true}, table{rows: [][]string{{"equal", d.Root, args[0]}}})
 }

@@ -15,22 +15,21 @@ func (c *cli) recoverCommand() *cobra.Command {
 	var data string
 	var lost []string
 	var sure bool
-	cmd := &cobra.Command{Use: "recover", Short: "Let one node go on alone after most nodes that vote were lost for good", Args: cobra.NoArgs,
-		Long: `After most of the nodes that vote were lost for good nothing can be changed any more. This makes one that is
-left the beginning of the cluster that goes on, with all that it had heard of. The others that are left
-follow it when it runs. Those that are lost are removed: never start them again with their data folders, or
-there are two clusters.
+	cmd := &cobra.Command{Use: "recover", Short: "Recover the cluster from one node after a permanent loss of quorum", Args: cobra.NoArgs,
+		Long: `A cluster without a quorum cannot accept writes. This command restarts it from one surviving node's state.
+Other survivors follow that node once it runs. Lost nodes are removed: never start them again with their
+old data directories, or you will have two clusters (split brain).
 
-Run it on the node's machine, as the user that the node runs as, while the node is stopped. Without --yes it
-changes nothing and says what it would do, and which entry of the log is the node's last: of the nodes that are
-left, recover the one with the highest term and, in that, the latest entry. What only the lost ones had is lost.`}
+Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
+the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
+Writes that reached only the lost nodes are lost.`}
 	f := cmd.Flags()
-	f.StringVar(&data, "data", env("LOGGIA_SERVER_DATA", ""), "the node's data folder (LOGGIA_SERVER_DATA)")
-	f.StringSliceVar(&lost, "lost", nil, "nodes that are gone for good: their ids, or the names of regions that are gone with all their nodes")
-	f.BoolVar(&sure, "yes", false, "do it")
+	f.StringVar(&data, "data", env("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
+	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
+	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
-			return usageError{errors.New("--data: name the node's data folder")}
+			return usageError{errors.New("--data is required: the node's data directory")}
 		}
 		s, err := recovery.Open(member.Dir(data), slog.New(slog.DiscardHandler))
 		if err != nil {
@@ -62,9 +61,9 @@ func (c *cli) recovered(p recovery.Plan, done bool) error {
 	}
 	fmt.Fprintf(c.err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, when(p.Written))
 	if !done {
-		fmt.Fprintln(c.err, "nothing was changed; to do it, add --yes")
+		fmt.Fprintln(c.err, "nothing was changed; add --yes to apply this plan")
 		return nil
 	}
-	fmt.Fprintln(c.err, "done: start the node. Garbage is collected again after: loggia operator collect on")
+	fmt.Fprintln(c.err, "done: start the node. Garbage collection is off until you run: loggia operator collect on")
 	return nil
 }

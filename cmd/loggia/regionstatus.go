@@ -17,13 +17,13 @@ func collectionText(c *v1.RegionCollection) string {
 		out = append(out, "last "+when(c.Ended), size(c.Freed)+" freed")
 	}
 	if c.Waiting > 0 {
-		out = append(out, size(c.Waiting)+" condemned, until the grace time is over")
+		out = append(out, size(c.Waiting)+" marked for deletion after the grace period")
 	}
 	if len(c.Stopped) > 0 {
-		out = append(out, "STOPPED without a delete: "+strings.Join(c.Stopped, "; "))
+		out = append(out, "ABORTED, nothing deleted: "+strings.Join(c.Stopped, "; "))
 	}
 	if len(c.Running) > 0 {
-		out = append(out, "runs at "+strings.Join(c.Running, ", "))
+		out = append(out, "running on "+strings.Join(c.Running, ", "))
 	}
 	return strings.Join(out, ", ")
 }
@@ -37,12 +37,12 @@ func checkText(c *v1.RegionCheck) string {
 	if !c.Ended.IsZero() {
 		out = append(out, "last "+when(c.Ended), findings(c))
 		if c.Repaired > 0 {
-			out = append(out, fmt.Sprintf("%d copies made whole again", c.Repaired))
+			out = append(out, fmt.Sprintf("%d replicas repaired", c.Repaired))
 		}
 		if c.Whole.IsZero() {
-			out = append(out, fmt.Sprintf("first round at %.0f%%", c.Percent))
+			out = append(out, fmt.Sprintf("first full scrub at %.0f%%", c.Percent))
 		} else {
-			out = append(out, fmt.Sprintf("everything read by %s, next round at %.0f%%", when(c.Whole), c.Percent))
+			out = append(out, fmt.Sprintf("last full scrub %s, next at %.0f%%", when(c.Whole), c.Percent))
 		}
 	}
 	if c.Failed > 0 {
@@ -52,7 +52,7 @@ func checkText(c *v1.RegionCheck) string {
 		out = append(out, c.Message)
 	}
 	if len(c.Running) > 0 {
-		out = append(out, "runs at "+strings.Join(c.Running, ", "))
+		out = append(out, "running on "+strings.Join(c.Running, ", "))
 	}
 	return strings.Join(out, ", ")
 }

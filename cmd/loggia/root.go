@@ -26,7 +26,7 @@ func newRoot(out, errOut io.Writer) *cobra.Command {
 	c := &cli{out: out, err: errOut}
 	root := &cobra.Command{
 		Use:   "loggia",
-		Short: "A compute gallery that you run yourself",
+		Short: "A self-hosted compute gallery",
 		Long: `loggia publishes VM images in one region, copies to others only what they lack, and pulls
 them anywhere, verified.
 
@@ -53,11 +53,11 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	c.scope.addFlags(root)
 	f := root.PersistentFlags()
-	f.StringVarP(&c.format, "output", "o", env("LOGGIA_OUTPUT", "table"), "table, json or yaml (for pull: the file)")
+	f.StringVarP(&c.format, "output", "o", env("LOGGIA_OUTPUT", "table"), "output format: table, json or yaml (for pull: the output file)")
 	f.StringSliceVar(&c.address, "address", textinput.List(env("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
 	f.StringVar(&c.token, "token", "", "access token (LOGGIA_TOKEN)")
-	f.StringVar(&c.profile, "profile", "", "directory for profiles of this command: CPU, heap, waiting")
-	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "file with the cluster's CA (LOGGIA_CACERT)")
+	f.StringVar(&c.profile, "profile", "", "write CPU, heap and blocking profiles to this directory")
+	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
 	root.AddCommand(
 		c.serverCommand(), c.configCommand(), c.devCommand(),
 		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),

@@ -36,7 +36,7 @@ SIGHUP reloads the log level, host names, certificates and store credentials.`}
 func serverOptions(cmd *cobra.Command) func() (config.Options, error) {
 	var file string
 	f := cmd.Flags()
-	f.StringVar(&file, "config", env("LOGGIA_SERVER_CONFIG", ""), "YAML file (LOGGIA_SERVER_CONFIG)")
+	f.StringVar(&file, "config", env("LOGGIA_SERVER_CONFIG", ""), "YAML configuration file (LOGGIA_SERVER_CONFIG)")
 	for _, s := range config.Settings() {
 		f.String(s.Flag, "", s.Help+" ("+s.Env()+")")
 	}
@@ -75,11 +75,11 @@ func serve(ctx context.Context, load func() (config.Options, error), out io.Writ
 		case <-hangup:
 			reload(n, load, &level, log)
 		case <-ctx.Done():
-			log.Info("stopping: leadership and claims are handed over first")
+			log.Info("stopping: transferring leadership and releasing claims")
 			return n.Stop()
 		case err := <-n.Fatal():
 			// What the node has on disk may no longer be what it says: nothing more is written.
-			return fmt.Errorf("the node stopped itself: %w", err)
+			return fmt.Errorf("the node stopped after a fatal error: %w", err)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func (c *cli) statusCommand() *cobra.Command {
 
 // ageText says of a state of so many seconds that it may be old.
 func ageText(age float64) string {
-	return fmt.Sprintf("the node that answers finds no leader: its state is %s old", time.Duration(age*float64(time.Second)).Round(time.Second))
+	return fmt.Sprintf("the connected node has no leader; its state is %s old", time.Duration(age*float64(time.Second)).Round(time.Second))
 }
 
 // aged tells a person that an answer may be old.
@@ -241,7 +241,7 @@ func lun(n int) string {
 func statusTable(s v1.Status) table {
 	t := table{}
 	t.add("cluster", s.Cluster)
-	t.add("answered by", s.Node+" in "+s.Region)
+	t.add("served by", s.Node+" in "+s.Region)
 	t.add("leader", dash(s.Leader))
 	t.add("cluster version", clusterVersionText(s))
 	t.add("applied index", fmt.Sprint(s.Applied))
@@ -252,10 +252,10 @@ func statusTable(s v1.Status) table {
 	}
 	for _, r := range s.Regions {
 		if text := collectionText(r.Collection); text != "" {
-			t.add("collection in "+r.Name, text)
+			t.add("garbage collection in "+r.Name, text)
 		}
 		if text := checkText(r.Check); text != "" {
-			t.add("check of "+r.Name, text)
+			t.add("scrub of "+r.Name, text)
 		}
 	}
 	for _, l := range s.Limits {

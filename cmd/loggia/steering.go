@@ -12,16 +12,15 @@ import (
 )
 
 func (c *cli) limitCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "limit", Short: "Limits of the traffic between regions",
-		Long: `Limit what goes from region to region: a pair (--from a --to b), all that leaves a region (--from a) or a
-node (--from-node ID), or all that arrives (--to b, --to-node ID). What clients publish and pull is not
-limited. A change takes effect within a second, also on copies under way.
+	cmd := &cobra.Command{Use: "limit", Short: "Manage bandwidth limits between regions",
+		Long: `Limit replication bandwidth for a pair of regions (--from a --to b), for outbound traffic (--from a,
+--from-node ID) or for inbound traffic (--to b, --to-node ID). Publish and pull are not limited.
+Changes apply within a second, also to running transfers.
 
-A rate is digits and a unit: kbit/s, Mbit/s, Gbit/s, kB/s, MB/s, GB/s, KiB/s, MiB/s, GiB/s. It means bytes
-as a network interface counts them. 0 is no limit: pause versions to stop their copies ("loggia pause"),
-remove the limit to lift it.`}
+A rate is a number and a unit: kbit/s, Mbit/s, Gbit/s, kB/s, MB/s, GB/s, KiB/s, MiB/s or GiB/s. It includes
+protocol overhead. A rate of 0 is invalid: use "loggia pause" to stop replication, or remove the limit.`}
 	cmd.AddCommand(c.limitSet(), c.limitRemove(),
-		&cobra.Command{Use: "list", Short: "List the limits", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		&cobra.Command{Use: "list", Short: "List bandwidth limits", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Limits(cmd.Context())
 			if err != nil {
 				return err
@@ -33,15 +32,15 @@ remove the limit to lift it.`}
 
 // limitFlags name what a limit is for.
 func limitFlags(f *pflag.FlagSet, r *v1.LimitRequest) {
-	f.StringVar(&r.From, "from", "", "region that the bytes leave")
-	f.StringVar(&r.To, "to", "", "region where the bytes arrive")
-	f.StringVar(&r.FromNode, "from-node", "", "node that the bytes leave")
-	f.StringVar(&r.ToNode, "to-node", "", "node where the bytes arrive")
+	f.StringVar(&r.From, "from", "", "source region")
+	f.StringVar(&r.To, "to", "", "destination region")
+	f.StringVar(&r.FromNode, "from-node", "", "source node")
+	f.StringVar(&r.ToNode, "to-node", "", "destination node")
 }
 
 func (c *cli) limitSet() *cobra.Command {
 	var r v1.LimitRequest
-	cmd := &cobra.Command{Use: "set RATE", Short: "Set a limit, or change it while copies run", Args: cobra.ExactArgs(1), Example: "  loggia limit set 100Mbit/s --from west --to east",
+	cmd := &cobra.Command{Use: "set RATE", Short: "Set or change a bandwidth limit", Args: cobra.ExactArgs(1), Example: "  loggia limit set 100Mbit/s --from west --to east",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			r.Rate = args[0]
 			l, err := cl.PutLimit(cmd.Context(), r)
@@ -56,7 +55,7 @@ func (c *cli) limitSet() *cobra.Command {
 
 func (c *cli) limitRemove() *cobra.Command {
 	var r v1.LimitRequest
-	cmd := &cobra.Command{Use: "remove", Short: "Lift a limit", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+	cmd := &cobra.Command{Use: "remove", Short: "Remove a bandwidth limit", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		return cl.RemoveLimit(cmd.Context(), r)
 	})}
 	limitFlags(cmd.Flags(), &r)
@@ -85,11 +84,11 @@ func limitSide(region, node string) string {
 type steerer func(cl *client.Client, ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error)
 
 func (c *cli) pauseCommand() *cobra.Command {
-	return c.steerCommand("pause", "Let the copies of a version rest; what is there is kept", (*client.Client).Pause)
+	return c.steerCommand("pause", "Pause a version's replication and keep its progress", (*client.Client).Pause)
 }
 
 func (c *cli) resumeCommand() *cobra.Command {
-	return c.steerCommand("resume", "Go on with the copies of a version", (*client.Client).Resume)
+	return c.steerCommand("resume", "Resume a version's replication", (*client.Client).Resume)
 }
 
 func (c *cli) steerCommand(verb, short string, do steerer) *cobra.Command {

@@ -12,7 +12,7 @@ import (
 )
 
 func (c *cli) tenantCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "tenant", Short: "Tenants: organisations that share nothing but what they give each other"}
+	cmd := &cobra.Command{Use: "tenant", Short: "Manage tenants (isolated organizations)"}
 	heads := []string{"ID", "NAME", "DEFAULT"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the tenants", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -26,7 +26,7 @@ func (c *cli) tenantCommand() *cobra.Command {
 			}
 			return c.print(l.Value, t)
 		})},
-		&cobra.Command{Use: "create NAME", Short: "Make a tenant", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{Use: "create NAME", Short: "Create a tenant", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			x, err := cl.CreateTenant(cmd.Context(), v1.Tenant{Name: args[0]})
 			if err != nil {
 				return err
@@ -37,10 +37,10 @@ func (c *cli) tenantCommand() *cobra.Command {
 }
 
 func (c *cli) subscriptionCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "subscription", Short: "Subscriptions, which hold the resource groups of a tenant"}
+	cmd := &cobra.Command{Use: "subscription", Short: "Manage subscriptions, which contain a tenant's resource groups"}
 	heads := []string{"ID", "TENANT", "NAME", "DEFAULT"}
 	s := v1.Subscription{}
-	create := &cobra.Command{Use: "create NAME", Short: "Make a subscription", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	create := &cobra.Command{Use: "create NAME", Short: "Create a subscription", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		s.Name = args[0]
 		x, err := cl.CreateSubscription(cmd.Context(), s)
 		if err != nil {

@@ -31,12 +31,12 @@ example with az sig image-version create --os-snapshot NAME.
 Run the same command again to resume an interrupted upload.`}
 	f := cmd.Flags()
 	f.StringVar(&s.Name, "name", "", "name of the snapshot")
-	f.StringVar(&s.Location, "location", "", "region (default: of the node that is asked)")
+	f.StringVar(&s.Location, "location", "", "region (default: the connected node's region)")
 	f.StringVar(&s.OSType, "os-type", "Linux", "Linux or Windows")
-	f.StringVar(&s.Generation, "hyper-v-generation", "V2", "V1 or V2")
+	f.StringVar(&s.Generation, "hyper-v-generation", "V2", "Hyper-V generation: V1 or V2")
 	flags.add(cmd)
 	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
-	f.BoolVar(&fresh, "fresh", false, "forget an interrupted upload of the same file and begin anew")
+	f.BoolVar(&fresh, "fresh", false, "start from scratch instead of resuming an interrupted upload")
 	_ = cmd.MarkFlagRequired("name")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		var err error

@@ -12,7 +12,7 @@ import (
 )
 
 func (c *cli) versionCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "version", Short: "Image versions"}
+	cmd := &cobra.Command{Use: "version", Short: "Manage image versions"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "list GALLERY/IMAGE", Short: "List the versions of an image", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := names(args[0], 2)
@@ -43,7 +43,7 @@ func (c *cli) versionShow() *cobra.Command {
 		}
 		return c.print(v, versionTable(v))
 	})}
-	cmd.Flags().StringVar(&region, "region", "", "region for which latest is resolved")
+	cmd.Flags().StringVar(&region, "region", "", "region in which to resolve latest")
 	return cmd
 }
 
@@ -54,14 +54,14 @@ func (c *cli) versionUpdate() *cobra.Command {
 	cmd := &cobra.Command{Use: "update GALLERY/IMAGE/VERSION", Short: "Change target regions, replica counts, flags, end of life, tags", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
 	f.StringSliceVar(&regions, "regions", nil, "the whole new list: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
-	f.BoolVar(&exclude, "exclude-from-latest", false, "latest never means this version")
+	f.BoolVar(&exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.BoolVar(&allow, "allow-removal", false, "let this command delete completed replicas (=false clears a permission stored in the version)")
-	f.BoolVar(&block, "block-deletion-before-end-of-life", false, "it cannot be deleted before its end of life")
-	f.StringVar(&priority, "priority", "", "of its copies: high, normal or low")
+	f.BoolVar(&block, "block-deletion-before-end-of-life", false, "block deletion until the end-of-life date")
+	f.StringVar(&priority, "priority", "", "replication priority: high, normal or low")
 	f.String("end-of-life", "", "a date, an RFC 3339 time, or none")
-	f.StringSliceVar(&tag, "tag", nil, "the whole new set: KEY=VALUE")
-	f.StringVar(&ifMatch, "if-match", "", "only if the version still has this etag (else exit 5)")
-	f.StringVar(&wait, "wait", "none", "until it is where it is wanted then: local, N, all or none")
+	f.StringSliceVar(&tag, "tag", nil, "replace all tags: KEY=VALUE")
+	f.StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
+	f.StringVar(&wait, "wait", "none", "regions to wait for: local, a number, all or none")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
@@ -120,14 +120,14 @@ func (c *cli) versionUpdate() *cobra.Command {
 
 func (c *cli) versionDelete() *cobra.Command {
 	var ifMatch string
-	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION", Short: "Delete a version: unreadable everywhere at once", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION", Short: "Delete a version from all regions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
 			return err
 		}
 		return cl.DeleteVersion(cmd.Context(), n[0], n[1], n[2], client.Precondition{IfMatch: ifMatch})
 	})}
-	cmd.Flags().StringVar(&ifMatch, "if-match", "", "only if the version still has this etag (else exit 5)")
+	cmd.Flags().StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
 	return cmd
 }
 

@@ -69,7 +69,7 @@ func (g goal) reached(s v1.VersionStatus, home string) (done bool, failed []stri
 // check refuses a number that the version's target regions can never reach.
 func (g goal) check(v v1.Version) error {
 	if n := len(v.TargetRegions); g.n > n {
-		return usageError{fmt.Errorf("%d regions: %s/%s/%s is wanted in %d", g.n, v.Gallery, v.Image, v.Name, n)}
+		return usageError{fmt.Errorf("cannot wait for %d regions: %s/%s/%s targets only %d", g.n, v.Gallery, v.Image, v.Name, n)}
 	}
 	return nil
 }
@@ -78,15 +78,15 @@ func (c *cli) waitCommand() *cobra.Command {
 	var target string
 	var timeout time.Duration
 	var patient bool
-	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION", Short: "Wait until a version is where it is wanted", Args: cobra.ExactArgs(1),
-		Long: `Wait until a version is where it is wanted, showing progress.
+	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION", Short: "Wait until a version is replicated", Args: cobra.ExactArgs(1),
+		Long: `Wait until a version is replicated, showing progress.
 
-Ends with 6 as soon as a region has failed and the rest is done; the regions go on trying all the
-same. With --through-failures it waits on. Interrupting the wait stops nothing.`}
+The exit code is 6 if a region has failed and all others are done. Failed regions keep retrying, and
+--through-failures waits for them. Interrupting the wait does not stop replication.`}
 	f := cmd.Flags()
 	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")
 	f.DurationVar(&timeout, "timeout", 0, "give up after this long (exit 6)")
-	f.BoolVar(&patient, "through-failures", false, "a failed region is waited for, too: it is retried for ever")
+	f.BoolVar(&patient, "through-failures", false, "keep waiting while failed regions retry")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
@@ -99,7 +99,7 @@ same. With --through-failures it waits on. Interrupting the wait stops nothing.`
 		ctx := cmd.Context()
 		if timeout > 0 {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w: not done within %v", errSomeFailed, timeout))
+			ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w: timed out after %v", errSomeFailed, timeout))
 			defer cancel()
 		}
 		v, err := cl.Version(ctx, n[0], n[1], n[2], "")
@@ -133,7 +133,7 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 	var age float64
 	err := c.stream(ctx, cl, v.Gallery+"/"+v.Image+"/"+v.Name, func(e v1.Event) error {
 		if e.Type == "deleted" {
-			return fmt.Errorf("%s was deleted meanwhile: %w", e.Key, errSomeFailed)
+			return fmt.Errorf("%s was deleted during the wait: %w", e.Key, errSomeFailed)
 		}
 		if e.Version == nil { // hello
 			age = e.StateAge
@@ -150,7 +150,7 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 			return errReached
 		}
 		if len(failed) > 0 && !patient && settled(last) {
-			return fmt.Errorf("%w: %v; they go on trying (loggia status %s)", errSomeFailed, failed, e.Key)
+			return fmt.Errorf("%w: %v; replication keeps retrying (see loggia status %s)", errSomeFailed, failed, e.Key)
 		}
 		return nil
 	})

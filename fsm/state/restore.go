@@ -30,7 +30,7 @@ func Read(r io.Reader) (*State, error) {
 	}
 	if !bytes.Equal(flat(tx.meta.Sum[:]), flat(h.Sum)) || !tx.meta.Time.Equal(h.Time) {
 		tx.Abort()
-		return nil, fmt.Errorf("%w: the rows do not give the state's hash", ErrSnapshot)
+		return nil, fmt.Errorf("%w: state hash mismatch", ErrSnapshot)
 	}
 	if err := tx.Commit(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
@@ -126,7 +126,7 @@ func (in *snapshotReader) rows(tx *Tx, h *snapshotHeader) error {
 		return fmt.Errorf("trailing digest: %w", err)
 	}
 	if got != want {
-		return errors.New("the trailing digest is another")
+		return errors.New("trailing digest mismatch")
 	}
 	if _, err := in.r.ReadByte(); !errors.Is(err, io.EOF) {
 		return errors.New("bytes after the end")

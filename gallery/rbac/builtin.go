@@ -16,12 +16,12 @@ const (
 var builtIns = []Role{
 	{
 		ID: Owner, Name: "Owner",
-		Description: "Everything, the giving of access to others included.",
+		Description: "Full access, including assigning roles.",
 		Permissions: []Permission{{Actions: []string{"*"}}},
 	},
 	{
 		ID: Contributor, Name: "Contributor",
-		Description: "Everything but giving access to others and sharing galleries.",
+		Description: "Full access, except assigning roles and sharing galleries.",
 		Permissions: []Permission{{
 			Actions: []string{"*"},
 			NotActions: []string{
@@ -47,22 +47,22 @@ var builtIns = []Role{
 	},
 	{
 		ID: Reader, Name: "Reader",
-		Description: "Sees everything and changes nothing.",
+		Description: "Read-only access to all resources.",
 		Permissions: []Permission{{Actions: []string{"*/read"}}},
 	},
 	{
 		ID: UserAccessAdministrator, Name: "User Access Administrator",
-		Description: "Sees everything and gives access to others.",
+		Description: "Reads all resources and manages access to them.",
 		Permissions: []Permission{{Actions: []string{"*/read", "Microsoft.Authorization/*", "Microsoft.Support/*"}}},
 	},
 	{
 		ID: GallerySharingAdmin, Name: "Compute Gallery Sharing Admin",
-		Description: "Shares galleries with other subscriptions and tenants, or with everybody; sees nothing.",
+		Description: "Shares galleries with subscriptions, tenants or the public. Grants no read access.",
 		Permissions: []Permission{{Actions: []string{"Microsoft.Compute/galleries/share/action"}}},
 	},
 	{
 		ID: GalleryPublisher, Name: "Compute Gallery Artifacts Publisher",
-		Description: "Makes and changes galleries and what is in them; does not share them.",
+		Description: "Creates and updates galleries and their contents. Cannot share them.",
 		Permissions: []Permission{{
 			Actions: []string{
 				"Microsoft.Compute/galleries/*",

@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-var errLonger = errors.New("body is longer than was said")
+var errLonger = errors.New("body exceeds its declared length")
 
 // conn is a TLS connection. To net/http it is none, so that it is asked to read bodies.
 type conn struct{ *tls.Conn }

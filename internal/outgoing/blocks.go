@@ -103,7 +103,7 @@ func (f *Blocks) outOfOrder() bool {
 func (f *Blocks) copy() {
 	room, err := Room(f.dir)
 	if err == nil && f.size > room {
-		err = fmt.Errorf("%w: it is read out of order and has %d bytes, and half of what is free is %d", ErrNoRoom, f.size, room)
+		err = fmt.Errorf("%w: the format needs a temporary file of %d bytes, and the limit (half the free space) is %d", ErrNoRoom, f.size, room)
 	}
 	if err == nil {
 		f.spool, err = spoolIn(f.dir)

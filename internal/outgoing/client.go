@@ -89,7 +89,7 @@ func (c *Client) get(ctx context.Context, text string, from, to int64, match str
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, text, nil)
 	if err != nil {
-		return nil, fmt.Errorf("%w: no request can be made of it", ErrInvalid)
+		return nil, fmt.Errorf("%w: cannot build a request", ErrInvalid)
 	}
 	if from >= 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to))
@@ -117,7 +117,7 @@ func (c *Client) get(ctx context.Context, text string, from, to int64, match str
 	return resp, nil
 }
 
-var errStatus = errors.New("unexpected answer")
+var errStatus = errors.New("unexpected response")
 
 func status(resp *http.Response) error {
 	switch code := resp.StatusCode; {
@@ -134,7 +134,7 @@ func status(resp *http.Response) error {
 	case code == http.StatusRequestTimeout || code == http.StatusTooEarly || code == http.StatusTooManyRequests:
 		return fmt.Errorf("%w %d", errStatus, code) // later it may be another
 	case code/100 == 4:
-		return fmt.Errorf("%w: it answers %d", ErrRefused, code)
+		return fmt.Errorf("%w: HTTP status %d", ErrRefused, code)
 	default:
 		return fmt.Errorf("%w %d", errStatus, code)
 	}

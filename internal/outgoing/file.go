@@ -107,7 +107,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)
 		return err
 	}
 	if resp.ContentLength > room {
-		return fmt.Errorf("%w: %d bytes, and half of what is free is %d", ErrNoRoom, resp.ContentLength, room)
+		return fmt.Errorf("%w: %d bytes needed, and the limit (half the free space) is %d", ErrNoRoom, resp.ContentLength, room)
 	}
 	if f.spool, err = spoolIn(dir); err != nil {
 		return err
@@ -127,7 +127,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, io.ErrUnexpectedEOF)
 	}
 	if f.size > room {
-		return fmt.Errorf("%w: more than half of what is free, %d bytes", ErrNoRoom, room)
+		return fmt.Errorf("%w: exceeds half the free space, %d bytes", ErrNoRoom, room)
 	}
 	return tooLarge(f.size, max)
 }
@@ -144,7 +144,7 @@ func Room(dir string) (int64, error) {
 // slowest is how long a server may take for each blockSize of a body: who is slower holds a place that others wait for.
 const slowest = 10 * time.Minute
 
-var errSlow = fmt.Errorf("less than %d MiB came within %v", blockSize>>20, slowest)
+var errSlow = fmt.Errorf("download stalled: less than %d MiB received in %v", blockSize>>20, slowest)
 
 // alive ends a body in which nothing moves for too long, or next to nothing.
 type alive struct {
@@ -222,7 +222,7 @@ func (f *File) fetch(b []byte, from int64) error {
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusPartialContent || resp.Header.Get("ETag") != f.etag || contentCoding(resp) != "" ||
 		resp.Header.Get("Content-Range") != fmt.Sprintf("bytes %d-%d/%d", from, to, f.size) {
-		return fmt.Errorf("read from %s: %w: other bytes were sent than were asked for", resp.Request.URL.Host, ErrChanged)
+		return fmt.Errorf("read from %s: %w: the server returned the wrong range", resp.Request.URL.Host, ErrChanged)
 	}
 	if _, err := io.ReadFull(&alive{r: resp.Body}, b); err != nil {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, refusal(err))

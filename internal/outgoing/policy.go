@@ -12,14 +12,14 @@ import (
 
 // The reasons for not fetching. Errors wrap one of these, or a network error that may pass.
 var (
-	ErrForbidden = errors.New("the address is not allowed")   // by the operator's rules
-	ErrInvalid   = errors.New("the URL is malformed")         //
-	ErrMissing   = errors.New("the source does not exist")    // 404, 410
-	ErrRefused   = errors.New("the source refuses access")    // 401, 403
-	ErrChanged   = errors.New("the source changed meanwhile") //
-	ErrTooLarge  = errors.New("the source is too large")      //
-	ErrNoRoom    = errors.New("no room for a copy")           // may pass
-	ErrContent   = errors.New("the source cannot be used")    // empty, or in an unsupported encoding
+	ErrForbidden = errors.New("the address is not allowed")             // by the operator's rules
+	ErrInvalid   = errors.New("the URL is malformed")                   //
+	ErrMissing   = errors.New("the source does not exist")              // 404, 410
+	ErrRefused   = errors.New("the source denied access")               // 401, 403
+	ErrChanged   = errors.New("the source changed during the download") //
+	ErrTooLarge  = errors.New("the source is too large")                //
+	ErrNoRoom    = errors.New("not enough space for a temporary file")  // may pass
+	ErrContent   = errors.New("the source cannot be used")              // empty, or in an unsupported encoding
 )
 
 // Permanent says whether trying again cannot help before somebody changes something.
@@ -72,7 +72,7 @@ func (p Policy) rules() (*rules, error) {
 		}
 		host, below := strings.CutPrefix(strings.ToLower(strings.TrimSuffix(u.Hostname(), ".")), "*.")
 		if host == "" || strings.Contains(host, "*") {
-			return nil, fmt.Errorf("allow[%d]: %q: a * stands only before a domain, as in https://*.example.org", i, text)
+			return nil, fmt.Errorf("allow[%d]: %q: * is allowed only before a domain, as in https://*.example.org", i, text)
 		}
 		out.origins = append(out.origins, origin{u.Scheme, host, portOf(u), below})
 	}
@@ -108,11 +108,11 @@ func parse(text string, limit int) (*url.URL, error) {
 	case u.Scheme != "https" && u.Scheme != "http":
 		return nil, fmt.Errorf("%w: the scheme must be http or https", ErrInvalid)
 	case u.User != nil:
-		return nil, fmt.Errorf("%w: it must hold no user information", ErrInvalid)
+		return nil, fmt.Errorf("%w: it must not contain credentials", ErrInvalid)
 	case u.Fragment != "":
 		return nil, fmt.Errorf("%w: it must have no fragment", ErrInvalid)
 	case strings.ContainsAny(u.Host, " \t\r\n\\"):
-		return nil, fmt.Errorf("%w: the host holds characters that no host has", ErrInvalid)
+		return nil, fmt.Errorf("%w: the host contains invalid characters", ErrInvalid)
 	}
 	return u, nil
 }
@@ -128,7 +128,7 @@ func (r *rules) allows(u *url.URL) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: %s://%s is not among the origins that imports.allow lists", ErrForbidden, u.Scheme, u.Host)
+	return fmt.Errorf("%w: %s://%s is not listed in imports.allow", ErrForbidden, u.Scheme, u.Host)
 }
 
 // special are networks that are not the open internet, beside those that netip knows of.
@@ -158,7 +158,7 @@ func (r *rules) dials(address string) error {
 		open = open && !n.Contains(ip)
 	}
 	if !open {
-		return fmt.Errorf("%w: %s is no address of the open internet, and imports.networks does not list it", ErrForbidden, ip)
+		return fmt.Errorf("%w: %s is not a public address and is not listed in imports.networks", ErrForbidden, ip)
 	}
 	return nil
 }

@@ -32,11 +32,11 @@ type Options struct {
 // The reasons for refusing an origin or an answer. Errors of a Client never repeat a link.
 var (
 	// ErrOrigin: links of that origin are not followed.
-	ErrOrigin = errors.New("origin of links is refused")
+	ErrOrigin = errors.New("presigned URL origin is not allowed")
 	// ErrRefused: the store answers something else than the range.
-	ErrRefused = errors.New("the store refuses the link")
+	ErrRefused = errors.New("the store rejected the presigned URL")
 	// ErrAnswer: the answer is not the bytes asked for: too few, too many, others.
-	ErrAnswer = errors.New("the store answers other bytes than asked for")
+	ErrAnswer = errors.New("the store returned the wrong range")
 )
 
 const (
@@ -57,7 +57,7 @@ type Client struct {
 func New(o Options) (*Client, error) {
 	u, err := url.Parse(o.Origin)
 	if err != nil || u.Host == "" || u.Path != "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || len(o.Origin) > 512 {
-		return nil, fmt.Errorf("%w: not scheme, host and port", ErrOrigin)
+		return nil, fmt.Errorf("%w: must be scheme, host and port", ErrOrigin)
 	}
 	if u.Scheme != "https" && (u.Scheme != "http" || !o.Insecure) {
 		return nil, fmt.Errorf("%w: %s is not https", ErrOrigin, u.Scheme)
@@ -66,7 +66,7 @@ func New(o Options) (*Client, error) {
 	if len(o.CA) > 0 {
 		conf.RootCAs = x509.NewCertPool()
 		if len(o.CA) > maxCA || !conf.RootCAs.AppendCertsFromPEM(o.CA) {
-			return nil, fmt.Errorf("%w: its CA is no certificate", ErrOrigin)
+			return nil, fmt.Errorf("%w: invalid CA certificate", ErrOrigin)
 		}
 	}
 	c := &Client{origin: u, agent: o.Agent, stall: cmp.Or(o.Stall, stall)}
@@ -110,7 +110,7 @@ func allowed(_, address string, _ syscall.RawConn) error {
 	}
 	ip := a.Addr().Unmap()
 	if ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.IsUnspecified() {
-		return fmt.Errorf("%w: %s is no store's address", ErrOrigin, ip)
+		return fmt.Errorf("%w: %s is not a valid store address", ErrOrigin, ip)
 	}
 	return nil
 }
@@ -118,11 +118,11 @@ func allowed(_, address string, _ syscall.RawConn) error {
 // request builds the GET of n bytes from off.
 func (c *Client) request(ctx context.Context, path string, off, n int64) (*http.Request, error) {
 	if !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") || len(path) > MaxPath {
-		return nil, fmt.Errorf("%w: a link without a path, or of more than %d bytes", ErrOrigin, MaxPath)
+		return nil, fmt.Errorf("%w: the URL path is empty or longer than %d bytes", ErrOrigin, MaxPath)
 	}
 	rest, err := url.ParseRequestURI(path)
 	if err != nil || rest.Host != "" || rest.Scheme != "" {
-		return nil, fmt.Errorf("%w: a link that is no path", ErrOrigin) // without the link, which err repeats
+		return nil, fmt.Errorf("%w: invalid URL path", ErrOrigin) // without the link, which err repeats
 	}
 	rest.Scheme, rest.Host = c.origin.Scheme, c.origin.Host
 	req := (&http.Request{Method: http.MethodGet, URL: rest, Host: c.origin.Host, Header: http.Header{}}).WithContext(ctx)

@@ -44,7 +44,7 @@ func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadClo
 func nameless(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
-		return fmt.Errorf("follow link: %w", u.Err)
+		return fmt.Errorf("fetch presigned URL: %w", u.Err)
 	}
 	return err
 }
@@ -66,7 +66,7 @@ func answered(resp *http.Response, off, n int64) error {
 }
 
 // errStalled ends a body of which no byte comes.
-var errStalled = errors.New("no byte moved for too long")
+var errStalled = errors.New("transfer stalled and timed out")
 
 // body counts what is due and watches that it comes. It is for one goroutine.
 type body struct {

@@ -35,24 +35,24 @@ func Settings() []Setting {
 		return func(o *Options, v string) error { *f(o) = v; return nil }
 	}
 	return []Setting{
-		{"data", "directory of the node's own state", text(func(o *Options) *string { return &o.Data })},
+		{"data", "data directory of the node", text(func(o *Options) *string { return &o.Data })},
 		{"region", "the node's region", text(func(o *Options) *string { return &o.Region })},
 		{"zone", "failure domain inside the region", text(func(o *Options) *string { return &o.Zone })},
-		{"listen", "host:port of the one TLS port", text(func(o *Options) *string { return &o.Listen })},
-		{"advertise", "host:port where others reach this node", text(func(o *Options) *string { return &o.Advertise })},
-		{"host", "further name or IP for the node's certificate, comma separated", func(o *Options, v string) error { o.Hosts = textinput.List(v); return nil }},
+		{"listen", "host:port for API and cluster traffic (TLS)", text(func(o *Options) *string { return &o.Listen })},
+		{"advertise", "host:port advertised to other nodes", text(func(o *Options) *string { return &o.Advertise })},
+		{"host", "additional names or IPs for the node's certificate, comma separated", func(o *Options, v string) error { o.Hosts = textinput.List(v); return nil }},
 		{"tls-cert-file", "your own certificate chain for API clients, PEM", text(func(o *Options) *string { return &o.TLS.CertFile })},
 		{"tls-key-file", "key of --tls-cert-file, PEM", text(func(o *Options) *string { return &o.TLS.KeyFile })},
-		{"gossip-listen", "host:port of gossip", text(func(o *Options) *string { return &o.Gossip.Listen })},
-		{"gossip-advertise", "host:port where others reach gossip", text(func(o *Options) *string { return &o.Gossip.Advertise })},
-		{"bootstrap", "make a new cluster of this one node (true or false)", func(o *Options, v string) (err error) {
+		{"gossip-listen", "host:port for gossip", text(func(o *Options) *string { return &o.Gossip.Listen })},
+		{"gossip-advertise", "gossip host:port advertised to other nodes", text(func(o *Options) *string { return &o.Gossip.Advertise })},
+		{"bootstrap", "bootstrap a new cluster with this node (true or false)", func(o *Options, v string) (err error) {
 			o.Cluster.Bootstrap, err = strconv.ParseBool(v)
 			return err
 		}},
 		{"join", "host:port of nodes to join through, comma separated", func(o *Options, v string) error { o.Cluster.Join = textinput.List(v); return nil }},
 		{"token", "the join token", text(func(o *Options) *string { return &o.Cluster.Token })},
-		{"token-file", "file that holds the join token", text(func(o *Options) *string { return &o.Cluster.TokenFile })},
-		{"rtt", "worst round trip between voters", func(o *Options, v string) (err error) {
+		{"token-file", "file that contains the join token", text(func(o *Options) *string { return &o.Cluster.TokenFile })},
+		{"rtt", "highest round-trip latency between voters", func(o *Options, v string) (err error) {
 			o.Cluster.RTT, err = textinput.ParseDuration(v)
 			return err
 		}},
@@ -70,30 +70,30 @@ func Settings() []Setting {
 			o.Memory.Limit, err = ParseBytes(v)
 			return err
 		}},
-		{"memory-buffers", "buffers that feed all transfers", func(o *Options, v string) (err error) {
+		{"memory-buffers", "size of the buffer pool shared by all transfers", func(o *Options, v string) (err error) {
 			o.Memory.Buffers, err = ParseBytes(v)
 			return err
 		}},
-		{"api-url", "origin under which clients reach the cluster", text(func(o *Options) *string { return &o.API.URL })},
-		{"collection-period", "time between two collections of a repository's garbage", func(o *Options, v string) (err error) {
+		{"api-url", "public URL of the cluster", text(func(o *Options) *string { return &o.API.URL })},
+		{"collection-period", "interval between garbage collection runs", func(o *Options, v string) (err error) {
 			o.Collection.Period, err = textinput.ParseDuration(v)
 			return err
 		}},
-		{"collection-grace", "time between condemning garbage and deleting it", func(o *Options, v string) (err error) {
+		{"collection-grace", "grace period between marking garbage and deleting it", func(o *Options, v string) (err error) {
 			o.Collection.Grace, err = textinput.ParseDuration(v)
 			return err
 		}},
-		{"checks-period", "time within which a region reads every pack by itself; 0: never", func(o *Options, v string) (err error) {
+		{"checks-period", "period in which the scrub verifies every pack (0: never)", func(o *Options, v string) (err error) {
 			o.Checks.Period, err = textinput.ParseDuration(v)
 			return err
 		}},
-		{"checks-quick", "time between two looks at existence and length of everything stored", func(o *Options, v string) (err error) {
+		{"checks-quick", "interval between scrub passes, which check that every object exists with the right size", func(o *Options, v string) (err error) {
 			o.Checks.Quick, err = textinput.ParseDuration(v)
 			return err
 		}},
-		{"log-level", "debug, info, warn or error", text(func(o *Options) *string { return &o.Log.Level })},
-		{"log-format", "text or json", text(func(o *Options) *string { return &o.Log.Format })},
-		{"debug-listen", "unix:/PATH or loopback IP:PORT for profiles", text(func(o *Options) *string { return &o.Debug.Listen })},
+		{"log-level", "log level: debug, info, warn or error", text(func(o *Options) *string { return &o.Log.Level })},
+		{"log-format", "log format: text or json", text(func(o *Options) *string { return &o.Log.Format })},
+		{"debug-listen", "pprof listener: unix:/PATH or a loopback IP:PORT", text(func(o *Options) *string { return &o.Debug.Listen })},
 	}
 }
 
@@ -154,7 +154,7 @@ func (o *Options) read(file string) error {
 		return fmt.Errorf("configuration %s: %w", file, err)
 	}
 	if err := d.Decode(new(Options)); !errors.Is(err, io.EOF) {
-		return fmt.Errorf("configuration %s: holds more than one document", file)
+		return fmt.Errorf("configuration %s: contains more than one document", file)
 	}
 	return nil
 }

@@ -235,7 +235,7 @@ func (o *Options) Validate() error {
 		errs = append(errs, fmt.Errorf("%s: %s", field, fmt.Sprintf(format, a...)))
 	}
 	if o.Data == "" {
-		bad("data", "must name a directory")
+		bad("data", "a directory is required")
 	}
 	if !regionName.MatchString(o.Region) {
 		bad("region", "%q: must be 1 to 40 of a-z, 0-9 and -, beginning with a letter", o.Region)
@@ -244,7 +244,7 @@ func (o *Options) Validate() error {
 		if host, port, err := net.SplitHostPort(v); err != nil || port == "" {
 			bad(field, "%q: must be host:port", v)
 		} else if strings.HasSuffix(field, "advertise") && (host == "" || host == "0.0.0.0" || host == "::") {
-			bad(field, "%q: must be an address that others can reach; set it beside a listen on all addresses", v)
+			bad(field, "%q: must be an address that other nodes can reach; set it when listening on all addresses", v)
 		}
 	}
 	address("listen", o.Listen)
@@ -255,13 +255,13 @@ func (o *Options) Validate() error {
 		address(fmt.Sprintf("cluster.join[%d]", i), j)
 	}
 	if o.Cluster.Bootstrap && len(o.Cluster.Join) > 0 {
-		bad("cluster", "bootstrap and join exclude each other")
+		bad("cluster", "bootstrap and join cannot be used together")
 	}
 	if (o.TLS.CertFile == "") != (o.TLS.KeyFile == "") {
 		bad("tls", "cert_file and key_file must be set together")
 	}
 	if o.Cluster.Token != "" && o.Cluster.TokenFile != "" {
-		bad("cluster", "token and token_file exclude each other")
+		bad("cluster", "token and token_file cannot be used together")
 	}
 	if v := o.Cluster.HoldVersion; v != 0 && (v < command.FirstReleasedVersion || v > command.CurrentVersion) {
 		bad("cluster.hold_version", "%d: must be a cluster version from %d to %d, or 0 for no hold",
@@ -297,10 +297,10 @@ func (o *Options) Validate() error {
 		bad("issuers", "%v", err)
 	}
 	if c := o.Collection; c.Period < time.Second || c.Grace < 0 || c.Requests < 0 || c.Bytes < 0 {
-		bad("collection", "period must be at least 1s, and nothing below 0")
+		bad("collection", "period must be at least 1s, and no value may be negative")
 	}
 	if c := o.Checks; c.Period != 0 && (c.Quick < time.Second || c.Period < c.Quick) || c.Requests < 0 || c.Bytes < 0 {
-		bad("checks", "quick must be at least 1s, period 0 or at least quick, and nothing below 0")
+		bad("checks", "quick must be at least 1s, period must be 0 or at least quick, and no value may be negative")
 	}
 	names := map[string]bool{}
 	for i := range o.Stores {
@@ -331,7 +331,7 @@ func (i *Imports) validate(bad func(string, string, ...any)) {
 			bad(field+".url", "%q: must be a prefix of URLs such as https://images.example.org/golden/", a.URL)
 		}
 		if a.S3 != nil && (a.S3.Endpoint == "" || a.S3.Bucket == "") {
-			bad(field+".s3", "must name endpoint and bucket")
+			bad(field+".s3", "endpoint and bucket are required")
 		}
 	}
 }
@@ -353,16 +353,16 @@ func (s *Store) validate(field string, bad func(string, string, ...any)) {
 		}
 	case "s3":
 		if s.S3.Endpoint == "" {
-			bad(field+".s3.endpoint", "must name the store, such as https://s3.example.org")
+			bad(field+".s3.endpoint", "an endpoint is required, such as https://s3.example.org")
 		}
 		if s.S3.Bucket == "" {
-			bad(field+".s3.bucket", "must name a bucket")
+			bad(field+".s3.bucket", "a bucket is required")
 		}
 		if s.S3.Quota > 0 && s.S3.Quota <= s.Reserve {
 			bad(field+".s3.quota", "%d bytes: must be more than reserve (%d bytes)", s.S3.Quota, s.Reserve)
 		}
 		if s.S3.AccessKey != "" && s.S3.CredentialsFile != "" {
-			bad(field+".s3", "access_key and credentials_file exclude each other")
+			bad(field+".s3", "access_key and credentials_file cannot be used together")
 		}
 	default:
 		bad(field+".kind", "%q: must be filesystem or s3", s.Kind)

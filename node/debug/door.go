@@ -49,7 +49,7 @@ func Open(ctx context.Context, address string) (*Door, error) {
 	}
 	l, err := listen(ctx, address)
 	if err != nil {
-		return nil, fmt.Errorf("debug door: %w", err)
+		return nil, fmt.Errorf("debug listener: %w", err)
 	}
 	runtime.SetBlockProfileRate(blockRate)
 	runtime.SetMutexProfileFraction(mutexFraction)

@@ -42,7 +42,7 @@ const (
 type Dir string
 
 // ErrNone is returned where the directory holds no node yet.
-var ErrNone = errors.New("no node here yet")
+var ErrNone = errors.New("the data directory is not initialized")
 
 // Load reads the node's identity.
 func (d Dir) Load() (Identity, error) {

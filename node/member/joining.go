@@ -138,7 +138,7 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 			}
 		}
 		err := errors.Join(errs...)
-		l.Log.Warn("no node has let this one in yet; trying again", "error", err)
+		l.Log.Warn("failed to join the cluster; retrying", "error", err)
 		select {
 		case <-time.After(time.Second):
 		case <-ctx.Done():
@@ -179,7 +179,7 @@ func ask(ctx context.Context, client *http.Client, addr string, body []byte) (Jo
 		if json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
 			return out, v1.ToGallery(e.Error)
 		}
-		return out, fmt.Errorf("unexpected answer %s", resp.Status)
+		return out, fmt.Errorf("unexpected response %s", resp.Status)
 	}
 	return out, json.Unmarshal(b, &out)
 }
@@ -239,7 +239,8 @@ func (d *JoinHandler) take(r *http.Request, in JoinRequest) (_ JoinResponse, err
 		return JoinResponse{}, err
 	}
 	if v := d.Version(); in.Knows < v { // it would stop at the first entry that it does not understand
-		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join", Message: fmt.Sprintf("the cluster has version %d, and this release of Loggia understands %d: install the release of the other nodes", v, in.Knows)}
+		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join", Message: fmt.Sprintf("the cluster has version %d, but this release of Loggia "+
+			"supports only %d: install the same release as the other nodes", v, in.Knows)}
 	}
 	ca, err := keyringOf(d.Cluster()).authority(d.Identity.Secret)
 	if err != nil {

@@ -51,7 +51,7 @@ func (m *mark) unanswered(op string, leader gallery.NodeID, err error) error {
 		return err
 	}
 	return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: op, Resource: string(leader),
-		Message: "the leader did not answer; the write may or may not have taken effect", Err: err}
+		Message: "the leader did not respond; the write may or may not have taken effect", Err: err}
 }
 
 // answered says whether the leader itself refused: its word carries no operation and no cause of this side.

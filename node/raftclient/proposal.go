@@ -141,10 +141,10 @@ func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte)
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Op: "accept report", Err: err}
 	}
 	if !reports[e.Kind] {
-		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from), Message: e.Kind.String() + " is no report of a node"}
+		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from), Message: e.Kind.String() + " is not a node report"}
 	}
 	if e.Operation != nil {
-		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from), Message: "a report starts no operation"}
+		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from), Message: "a node report cannot start an operation"}
 	}
 	if err := p.understood(e.Header, e.Body); err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func As[T any](res command.Result, err error) (T, error) {
 	}
 	v, ok := res.Value.(*T)
 	if !ok {
-		return zero, errors.New("the log answered with another kind of result")
+		return zero, errors.New("unexpected result type from the Raft log")
 	}
 	return *v, nil
 }

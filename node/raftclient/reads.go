@@ -67,7 +67,7 @@ func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Durati
 		ctx, cancel := context.WithTimeout(ctx, strict)
 		defer cancel()
 		if err := r.settle(ctx); err != nil {
-			return 0, false, &gallery.Error{Kind: gallery.ErrNoLeader, Op: "strong read", Message: "no leader could confirm the state in time", Err: err}
+			return 0, false, &gallery.Error{Kind: gallery.ErrNoLeader, Op: "strong read", Message: "timed out waiting for a leader; check that a quorum of voters is running", Err: err}
 		}
 		return 0, false, nil
 	case "", "default":

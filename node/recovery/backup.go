@@ -28,7 +28,7 @@ const (
 )
 
 // ErrFormat is wrapped by every refusal of a backup, but for those of its state (state.ErrSnapshot).
-var ErrFormat = errors.New("damaged backup, or none")
+var ErrFormat = errors.New("invalid or damaged backup")
 
 // Secrets are what the nodes of a cluster know and its state does not say.
 type Secrets struct {
@@ -62,7 +62,7 @@ func ReadBackup(r io.Reader, m *machine.Machine) (Secrets, error) {
 		return s, err
 	}
 	if c := m.View().Cluster(); c == nil || c.ID != s.Cluster {
-		return s, fmt.Errorf("%w: the state is not that of cluster %s", ErrFormat, s.Cluster)
+		return s, fmt.Errorf("%w: the state does not belong to cluster %s", ErrFormat, s.Cluster)
 	}
 	return s, nil
 }
@@ -73,7 +73,7 @@ func readSecrets(r io.Reader) (s Secrets, err error) {
 		return s, short(err)
 	}
 	if !bytes.HasPrefix(head, []byte(magic)) {
-		return s, fmt.Errorf("%w: it does not begin like one", ErrFormat)
+		return s, fmt.Errorf("%w: the backup header is missing", ErrFormat)
 	}
 	if v := binary.BigEndian.Uint16(head[len(magic):]); v != version {
 		return s, fmt.Errorf("%w: it has version %d, and this release reads %d", ErrFormat, v, version)
@@ -101,7 +101,7 @@ func readSecrets(r io.Reader) (s Secrets, err error) {
 // short tells a file that ends too soon from one that cannot be read.
 func short(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it ends too soon", ErrFormat)
+		return fmt.Errorf("%w: the file is truncated", ErrFormat)
 	}
 	return err
 }

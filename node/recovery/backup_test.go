@@ -69,12 +69,12 @@ func TestRefused(t *testing.T) {
 		want error
 		says string
 	}{
-		"nothing":              {nil, ErrFormat, "ends too soon"},
-		"something else":       {[]byte("a file that is no backup at all"), ErrFormat, "does not begin like one"},
+		"nothing":              {nil, ErrFormat, "is truncated"},
+		"something else":       {[]byte("a file that is no backup at all"), ErrFormat, "header is missing"},
 		"a newer version":      {edit(func(b []byte) []byte { b[9]++; return b }), ErrFormat, "version 2"},
 		"more secrets":         {edit(func(b []byte) []byte { binary.BigEndian.PutUint32(b[10:], 1<<30); return b }), ErrFormat, "at most"},
 		"a flipped bit":        {edit(func(b []byte) []byte { b[20] ^= 1; return b }), ErrFormat, "damaged"},
-		"half of the secrets":  {whole[:40], ErrFormat, "ends too soon"},
+		"half of the secrets":  {whole[:40], ErrFormat, "is truncated"},
 		"no state":             {whole[:bytes.Index(whole, []byte("loggiafs"))], state.ErrSnapshot, ""},
 		"half of the state":    {whole[:len(whole)-10], state.ErrSnapshot, ""},
 		"of another cluster":   {written(t, Secrets{Cluster: "another"}), ErrFormat, "another"},

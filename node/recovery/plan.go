@@ -44,7 +44,7 @@ const (
 func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost []string) (Plan, error) {
 	me, cluster := v.Node(self), v.Cluster()
 	if cluster == nil || me == nil {
-		return Plan{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: string(self), Message: "this node is no member of its cluster"}
+		return Plan{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: string(self), Message: "this node is not a member of its cluster"}
 	}
 	votes := map[gallery.NodeID]bool{}
 	for _, s := range servers {
@@ -58,7 +58,7 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 		known[string(n.ID)], known[string(n.Region)] = true, true
 		switch gone := slices.Contains(lost, string(n.ID)) || slices.Contains(lost, string(n.Region)); {
 		case gone && n.ID == self:
-			return Plan{}, invalid("this node, of region %s, is the one to be recovered: give the ids of others in its region", n.Region)
+			return Plan{}, invalid("cannot mark region %s as lost because this node is in it: pass the ids of the lost nodes to --lost", n.Region)
 		case gone:
 			m.Fate = Removed
 		case n.ID == self:
@@ -71,11 +71,11 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 	}
 	for _, l := range lost {
 		if !known[l] {
-			return Plan{}, invalid("%q: no node has this id, and no region this name", l)
+			return Plan{}, invalid("%q: not a known node id or region name", l)
 		}
 	}
 	if all := voters(servers); 2*left > all {
-		return p, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("%d of %d nodes that vote are not said to be lost: they elect a leader by themselves once they run. Voters: %s",
+		return p, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("%d of %d voters are not listed in --lost and still form a quorum: start them instead of recovering. Voters: %s",
 			left, all, strings.Join(p.voters(), ", "))}
 	}
 	return p, nil

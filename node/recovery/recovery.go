@@ -49,7 +49,7 @@ func owned(dir string) error {
 		return &os.PathError{Op: "stat", Path: dir, Err: err}
 	}
 	if me := os.Geteuid(); int(st.Uid) != me {
-		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: dir, Message: fmt.Sprintf("it belongs to user %d, whom the node runs as, and you are user %d: run this as that user", st.Uid, me)}
+		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: dir, Message: fmt.Sprintf("it is owned by user %d, but you are user %d: run this command as the owner", st.Uid, me)}
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func (s *Survivor) apply(c command.Command) error {
 	}
 	res, ok := v.(command.Result)
 	if !ok {
-		return errors.New("the machine gave no result")
+		return errors.New("the state machine returned no result")
 	}
 	return res.Failure()
 }

@@ -76,7 +76,7 @@ func empty(dir string) error {
 	}
 	for _, f := range all {
 		if f.Name() != "lost+found" { // of a disk of its own
-			return &gallery.Error{Kind: gallery.ErrConflict, Resource: dir, Message: f.Name() + " is there already; give the node an empty folder"}
+			return &gallery.Error{Kind: gallery.ErrConflict, Resource: dir, Message: f.Name() + " already exists; use an empty data directory"}
 		}
 	}
 	return err

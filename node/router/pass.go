@@ -25,11 +25,11 @@ func (f *Front) pass(w http.ResponseWriter, r *http.Request, body []byte, next h
 	for {
 		leader, err := f.o.Leader.WaitLeader(ctx)
 		if err != nil {
-			return t.refusal("the cluster has no leader that this node can reach", err)
+			return t.refusal("the cluster has no leader that this node can reach (a quorum of voters must be running)", err)
 		}
 		if leader == f.o.Self {
 			if err := f.o.Leader.Settle(ctx); err != nil {
-				return t.refusal("this node has just begun to lead, or leads no more", err)
+				return t.refusal("leadership is changing; try again", err)
 			}
 			r.Body = io.NopCloser(bytes.NewReader(body))
 			next.ServeHTTP(w, r)

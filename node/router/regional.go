@@ -34,7 +34,7 @@ func (f *Front) regional(refuse refusal) func(next http.Handler) http.Handler {
 func (f *Front) passTo(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
 	nodes := f.o.Nodes(region)
 	if len(nodes) == 0 {
-		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "ask region", Resource: string(region), Message: "it has no nodes"}
+		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "forward to region", Resource: string(region), Message: "it has no nodes"}
 	}
 	var last error
 	for _, n := range nodes {

@@ -258,7 +258,7 @@ func unread(err error) error {
 	if errors.As(err, &large) {
 		return &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: "larger than 1 MiB", Err: err}
 	}
-	return &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "it could not be read to its end"}
+	return &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "the request body is incomplete"}
 }
 
 // relay waits until this node's state holds the write, so that the person reads it here, and answers.
@@ -267,7 +267,7 @@ func (f *Front) relay(w http.ResponseWriter, r *http.Request, resp *http.Respons
 		ctx, cancel := context.WithTimeout(r.Context(), patience)
 		defer cancel()
 		if err := f.o.Leader.WaitApplied(ctx, i); err != nil {
-			f.o.Log.Warn("this node's state lags behind a write that it passed on", "index", i, "error", err)
+			f.o.Log.Warn("this node has not yet applied a write that it forwarded", "index", i, "error", err)
 		}
 	}
 	for name, v := range resp.Header {

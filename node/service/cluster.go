@@ -112,7 +112,7 @@ func (s *Service) RemoveMember(ctx context.Context, name string) error {
 	}
 	v := s.o.State()
 	if !slices.ContainsFunc(servers, func(srv Server) bool { return srv.Voter && srv.ID != id && v.Node(srv.ID) != nil }) {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: name, Message: "no other node votes; let others join or promote them first: with three of them two get a vote"}
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: name, Message: "this is the only voter; first promote another node (loggia operator raft promote) or join more nodes"}
 	}
 	_, err = s.propose(ctx, &command.NodeRemove{ID: id})
 	return err

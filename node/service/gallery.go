@@ -68,7 +68,7 @@ func checkGroup(v *state.View, ref gallery.GalleryRef, w resource.Write) error {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf(
-		"The gallery name '%s' is unique in a subscription, and resource group '%s' has it.", g.Ref.Gallery, g.ResourceGroup)}
+		"The gallery name '%s' must be unique in the subscription and is already used in resource group '%s'.", g.Ref.Gallery, g.ResourceGroup)}
 }
 
 // inGroup hides a row from a write that names another resource group than its gallery's.

@@ -129,7 +129,7 @@ func (s *Service) CreatePrincipal(ctx context.Context, r v1.PrincipalRequest) (v
 		p.AppID = gallery.AppID(uuid.NewString())
 	}
 	if (r.Issuer == "") != (r.Subject == "") {
-		return v1.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "subject", Message: "issuer and subject go together"}
+		return v1.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "subject", Message: "issuer and subject must be set together"}
 	}
 	if r.Issuer != "" {
 		i, err := s.issuer(ctx, r.Issuer)
@@ -158,7 +158,7 @@ func (s *Service) PatchPrincipal(ctx context.Context, name string, r v1.Principa
 	case err != nil:
 		return v1.Principal{}, err
 	case r.Name != nil && r.Disabled != nil:
-		return v1.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "name", Message: "change name and disabled one after the other"}
+		return v1.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "name", Message: "change name and disabled in separate requests"}
 	case r.Disabled != nil:
 		return s.putPrincipal(ctx, &command.PrincipalSetDisabled{ID: p.ID, Disabled: *r.Disabled})
 	case r.Name != nil:
@@ -192,7 +192,7 @@ func (s *Service) secret(text, name, ttl string) (string, gallery.Secret, error)
 		return "", gallery.Secret{}, err
 	}
 	if life > maxSecretLife {
-		return "", gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: "must be at most ten years"}
+		return "", gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: "must be at most 10 years"}
 	}
 	expires := s.o.Now().Add(life)
 	if text == "" {
@@ -219,7 +219,7 @@ func (s *Service) AddSecret(ctx context.Context, name string, r v1.SecretRequest
 	}
 	kept := made.SecretByHash(row.Hash, s.o.Now())
 	if kept == nil {
-		return v1.Secret{}, &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: "add secret", Message: "another request had the same id"}
+		return v1.Secret{}, &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: "add secret", Message: "the request id was already used for another request"}
 	}
 	out := shownSecret(kept)
 	out.Secret = text
@@ -529,7 +529,7 @@ func (s *Service) Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assign
 		return v1.Assignment{}, err
 	}
 	if !what.AssignableAt(scope) {
-		return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf("the role %s cannot be assigned there", what.Name)}
+		return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name)}
 	}
 	made, err := put[gallery.RoleAssignment](ctx, s, &command.AssignmentPut{If: command.Precondition{Absent: true},
 		Assignment: gallery.RoleAssignment{ID: gallery.AssignmentID(uuid.NewString()), Tenant: tenant, Scope: scope, Principal: p.ID, PrincipalKind: p.Kind, Role: gallery.RoleID(what.ID)}})
@@ -558,5 +558,5 @@ func (s *Service) Unassign(ctx context.Context, id string) error {
 		_, err := s.propose(ctx, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID})
 		return err
 	}
-	return notFound("take role away", id)
+	return notFound("remove role assignment", id)
 }

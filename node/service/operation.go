@@ -31,7 +31,7 @@ func (s *Service) Operation(_ context.Context, sub gallery.SubscriptionID, id ga
 // waiting says what an operation waits for.
 func waiting(v *gallery.ImageVersion, regions []gallery.RegionStatus) string {
 	if len(v.Imports) > 0 {
-		return "bytes are being fetched from their source"
+		return "downloading from the source"
 	}
 	text := ""
 	for _, r := range regions {

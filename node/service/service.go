@@ -62,7 +62,7 @@ func (s *Service) Fresh(ref gallery.GalleryRef) error {
 func (s *Service) defaults(v *state.View) (*gallery.Cluster, error) {
 	c := v.Cluster()
 	if c == nil {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not founded yet"}
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
 	}
 	return c, nil
 }

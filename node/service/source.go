@@ -31,7 +31,7 @@ func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text 
 	load := sourceTypes[id.Type()]
 	if load == nil || id.Collection() || id.Extension() || id.Group() == "" {
 		return resource.Source{}, errorf(gallery.ErrInvalid,
-			"The id '%s' names nothing that a disk can be made from: give a gallery image version or a snapshot.", text)
+			"The id '%s' is not a valid disk source. Use a gallery image version or a snapshot.", text)
 	}
 	if err := s.checkLinked(ctx, id, id.Type()+"/read"); err != nil {
 		return resource.Source{}, err

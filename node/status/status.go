@@ -149,7 +149,7 @@ func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, ag
 	row, err := b.o.Metadata.Find(ctx, v, g, i, number, b.o.Region)
 	if age > 0 && errors.Is(err, gallery.ErrNotFound) {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Resource: g + "/" + i + "/" + number,
-			Message: fmt.Sprintf("this node does not know it, finds no leader, and its state is %.0f s old", age)}
+			Message: fmt.Sprintf("not found on this node, which has no leader; its state is %.0f s old", age)}
 	}
 	return row, err
 }

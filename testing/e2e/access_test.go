@@ -33,7 +33,7 @@ func TestAccess(t *testing.T) {
 			{"loggia-token." + id + ".short", "malformed"},
 			{own + "A", "malformed"},
 			{strings.Repeat("A", 9000), "malformed"},
-			{other, "not known"},
+			{other, "unknown or revoked"},
 		} {
 			r := token(bad.token).run(t, "gallery", "list")
 			r.failed(4, bad.says)
@@ -63,7 +63,7 @@ func TestAccess(t *testing.T) {
 			t.Errorf("the list of tokens must hold the id and no secret: %s", list)
 		}
 		c.ok(t, "token", "delete", made.ID)
-		token(made.Secret).fails(t, 4, []string{"not known"}, "gallery", "list")
+		token(made.Secret).fails(t, 4, []string{"unknown or revoked"}, "gallery", "list")
 		c.fails(t, 3, nil, "token", "delete", made.ID)
 	})
 
@@ -82,7 +82,7 @@ func TestAccess(t *testing.T) {
 		if err := os.WriteFile(other, []byte("no certificate"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c.with("LOGGIA_CACERT="+other).fails(t, 2, []string{"holds no certificate"}, "gallery", "list")
+		c.with("LOGGIA_CACERT="+other).fails(t, 2, []string{"contains no certificate"}, "gallery", "list")
 	})
 
 	t.Run("a wrong address", func(t *testing.T) {

@@ -127,7 +127,7 @@ func TestRegionsCheckThemselves(t *testing.T) {
 		}
 	}
 	eventually(t, "the only copy to be told of", func() error {
-		if x := region("b"); x.Damaged != 1 || !strings.Contains(x.Message, "no other whole one") {
+		if x := region("b"); x.Damaged != 1 || !strings.Contains(x.Message, "no healthy source") {
 			return fmt.Errorf("%+v", x)
 		}
 		return nil

@@ -241,7 +241,7 @@ func TestLoginsAreKeptPrivate(t *testing.T) {
 		}
 	}
 	write(0o644, `{}`)
-	u.fails(t, 1, []string{"others may read it"}, "whoami")
+	u.fails(t, 1, []string{"readable by other users"}, "whoami")
 	write(0o600, `{"logins":[{"addresses":["https://127.0.0.1:1"],"token":"x","expires":"2020-01-01T00:00:00Z"}]}`)
 	u.fails(t, 4, []string{"your login expired", "loggia login"}, "whoami")
 	write(0o600, `nonsense`)

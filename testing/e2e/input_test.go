@@ -35,7 +35,7 @@ func TestInput(t *testing.T) {
 			{"gallery create new -o xml", "--output"},
 			{"publish FILE new/i/2.0.0 -o xml", "--output"},
 			{"publish FILE g/i", "GALLERY/IMAGE/VERSION"},
-			{"publish FILE g//1.0.0", "no part empty"},
+			{"publish FILE g//1.0.0", "no empty part"},
 			{"publish FILE new/i/1.0", "version"},
 			{"publish FILE new/i/1.0.x", "version"},
 			{"publish FILE new/i/01.0.0", "version"},
@@ -87,7 +87,7 @@ func TestInput(t *testing.T) {
 
 	t.Run("unchangeable", func(t *testing.T) {
 		c.fails(t, 5, []string{"osType"}, "image", "create", "g/i", "--os-type", "Windows")
-		c.fails(t, 5, []string{"exists already"}, "publish", good, "g/i/1.0.0", "--data-disk", "0="+good)
+		c.fails(t, 5, []string{"already exists"}, "publish", good, "g/i/1.0.0", "--data-disk", "0="+good)
 		c.fails(t, 5, nil, "gallery", "create", "g", "--only-new")
 	})
 

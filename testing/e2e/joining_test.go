@@ -48,12 +48,12 @@ func TestJoining(t *testing.T) {
 		refused(server("b", "--join", target, "--token", used), "used")
 		refused(server("c", "--join", target, "--token", token()), "region")
 		good := token()
-		refused(server("b", "--join", target, "--token", good[:len(good)-3]), "was it cut")
+		refused(server("b", "--join", target, "--token", good[:len(good)-3]), "copy the whole token")
 		refused(server("b", "--join", target, "--token", good[:60]+flip(good[60])+good[61:]), "mistyped")
 		refused(server("b", "--join", target, "--token", "nonsense"), "does not begin")
 		short := token("--ttl", "1ns")
 		refused(server("b", "--join", target, "--token", short), "expired")
-		refused(server("b"), "bootstrap, or join")
+		refused(server("b"), "cluster.bootstrap, or cluster.join")
 	})
 
 	t.Run("a join that a stranger repeats", func(t *testing.T) {
@@ -80,7 +80,7 @@ func TestJoining(t *testing.T) {
 	t.Run("a token of another cluster", func(t *testing.T) {
 		other := federate(t, []string{"b"}, nil)
 		foreign := other.ok(t, "members", "join-token", "--region", "b")
-		refused(server("b", "--join", target, "--token", foreign), "not the cluster that the join token names")
+		refused(server("b", "--join", target, "--token", foreign), "does not belong to the join token's cluster")
 	})
 
 	t.Run("members", func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestJoining(t *testing.T) {
 		if err := os.WriteFile(moved, []byte(strings.Replace(string(b), "region: a", "region: z", 1)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		refused(start(t, filepath.Join(s.dir, "moved", "log"), "server", "--config", moved), "a node never changes its region")
+		refused(start(t, filepath.Join(s.dir, "moved", "log"), "server", "--config", moved), "use an empty directory to change regions")
 	})
 }
 

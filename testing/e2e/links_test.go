@@ -17,7 +17,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-var mostByLinks = regexp.MustCompile(`MiB by links, [0-9.]+ (B|KiB) through the node`)
+var mostByLinks = regexp.MustCompile(`MiB directly from the store, [0-9.]+ (B|KiB) through the node`)
 
 // bucket is the configuration of a store on a server of its own, that gives links to whom is said.
 func bucket(t *testing.T, kind s3servers.Kind, links string) string {
@@ -96,7 +96,7 @@ func TestCopyByLinks(t *testing.T) {
 
 var linkedBytes = regexp.MustCompile(`(?m)^loggia_frames_linked_bytes_total ([0-9.e+]+)$`)
 
-// TestPullByLinks pulls from real S3 servers past the node. A directory gives no links, and then everything comes through the node.
+// TestPullByLinks pulls from real S3 servers past the node. A directory does not offer presigned URLs, and then everything comes through the node.
 func TestPullByLinks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -122,7 +122,7 @@ func TestPullByLinks(t *testing.T) {
 	for _, region := range []string{"b", "c"} {
 		for version, want := range map[string]string{"g/i/1.0.0": one, "g/i/2.0.0": two} {
 			// A frame that lies alone in its pack, and is short, has no link.
-			if said := pull(t, region, version, want, "--links"); !mostByLinks.MatchString(said) || strings.Contains(said, "links:") {
+			if said := pull(t, region, version, want, "--links"); !mostByLinks.MatchString(said) || strings.Contains(said, "direct read failed:") {
 				t.Errorf("region %s, %s: %s", region, version, said)
 			}
 		}
@@ -130,22 +130,22 @@ func TestPullByLinks(t *testing.T) {
 		// On a very busy machine one pull in sixteen still took nothing by links, for a reason that is not known: one time of five is asked for.
 		said := ""
 		for range 5 {
-			if said = pull(t, region, "g/i/3.0.0", large); strings.Contains(said, "by links") {
+			if said = pull(t, region, "g/i/3.0.0", large); strings.Contains(said, "directly from the store") {
 				break
 			}
 		}
-		if !strings.Contains(said, "by links") {
+		if !strings.Contains(said, "directly from the store") {
 			t.Errorf("region %s, where nobody forbade links: %s", region, said)
 		}
-		if said := pull(t, region, "g/i/2.0.0", two, "--links=never"); strings.Contains(said, "links") {
+		if said := pull(t, region, "g/i/2.0.0", two, "--links=never"); strings.Contains(said, "direct") {
 			t.Errorf("region %s, without links: %s", region, said)
 		}
 		pull(t, region, "g/i/2.0.0", "", "--format", "qcow2")
 	}
-	if said := pull(t, "a", "g/i/1.0.0", one, "--links"); !strings.Contains(said, "0 B by links") || !strings.Contains(said, "gives no links") {
+	if said := pull(t, "a", "g/i/1.0.0", one, "--links"); !strings.Contains(said, "0 B directly from the store") || !strings.Contains(said, "does not offer presigned URLs") {
 		t.Errorf("region a: %s", said)
 	}
-	if said := pull(t, "a", "g/i/1.0.0", one); strings.Contains(said, "links") {
+	if said := pull(t, "a", "g/i/1.0.0", one); strings.Contains(said, "direct") {
 		t.Errorf("region a, where nobody asked for links: %s", said)
 	}
 	t.Run("who may not", func(t *testing.T) {

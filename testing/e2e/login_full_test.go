@@ -22,7 +22,7 @@ func TestLogin(t *testing.T) {
 	person := func(t *testing.T) user {
 		return user{environment(t.TempDir(), "LOGGIA_ADDRESS="+c.address("b"), "LOGGIA_CACERT="+c.vars["LOGGIA_CACERT"])}
 	}
-	person(t).fails(t, 3, []string{"no such issuer"}, "login")
+	person(t).fails(t, 3, []string{"no matching OIDC provider"}, "login")
 	c.ok(t, "acl", "issuer", "add", "corp", "--url", p.url, "--client-id", "loggia-cli", "--issuer-ca", p.ca, "--group-claim", "groups", "--auto-create")
 	c.ok(t, "acl", "principal", "create", "builders", "--kind", "group", "--issuer", "corp", "--subject", "builders")
 	c.ok(t, "acl", "role", "assign", "Contributor", "builders")

@@ -49,7 +49,7 @@ func TestLoss(t *testing.T) {
 		if st["b"] != "Completed" || st["c"] != "Completed" || st["a"] == "Completed" {
 			t.Errorf("states are %v", st)
 		}
-		s.at("b").fails(t, 6, []string{"not done within"}, "wait", "g/i/2.0.0", "--timeout", "1s")
+		s.at("b").fails(t, 6, []string{"timed out after"}, "wait", "g/i/2.0.0", "--timeout", "1s")
 	})
 	t.Run("another address is used", func(t *testing.T) {
 		s.with("LOGGIA_ADDRESS="+s.address("a")+","+s.address("c")).ok(t, "version", "show", "g/i/2.0.0")

@@ -51,12 +51,12 @@ func TestRecovery(t *testing.T) {
 	t.Run("what is refused", func(t *testing.T) {
 		d.fails(t, 1, []string{"another process"}, recover("d", "--lost", "a,b,c", "--yes")...) // it runs
 		s.daemons["d"].stop(t)
-		d.fails(t, 5, []string{"3 of 5", "elect a leader"}, recover("d", "--lost", "a,b", "--yes")...)
+		d.fails(t, 5, []string{"3 of 5", "still form a quorum"}, recover("d", "--lost", "a,b", "--yes")...)
 		d.fails(t, 5, []string{"5 of 5"}, recover("d", "--yes")...)
 		d.fails(t, 2, []string{"lost", `"x"`}, recover("d", "--lost", "a,b,c,x", "--yes")...)
-		d.fails(t, 2, []string{"lost", "the one to be recovered"}, recover("d", "--lost", "a,b,d", "--yes")...)
+		d.fails(t, 2, []string{"lost", "this node is in it"}, recover("d", "--lost", "a,b,d", "--yes")...)
 		d.fails(t, 2, []string{"--data"}, "operator", "recover", "--lost", "a,b,c")
-		d.fails(t, 1, []string{"no node here"}, "operator", "recover", "--data", dir, "--lost", "a,b,c")
+		d.fails(t, 1, []string{"not initialized"}, "operator", "recover", "--data", dir, "--lost", "a,b,c")
 	})
 	if r := d.run(t, recover("d", "--lost", "a,b,c")...); r.code != 0 || strings.Count(r.out, "removed") != 3 || !strings.Contains(r.err, "nothing was changed") {
 		t.Errorf("exit %d\n%s%s", r.code, r.out, r.err)
@@ -138,7 +138,7 @@ func TestRestore(t *testing.T) {
 		}
 	})
 	restore := func(from, conf string) []string { return []string{"operator", "restore", from, "--config", conf} }
-	s.fails(t, 5, []string{"is there already", "empty folder"}, restore(file, s.conf["a"])...)
+	s.fails(t, 5, []string{"already exists", "empty data directory"}, restore(file, s.conf["a"])...)
 
 	ca := s.lose(t, "a")
 	t.Run("what is refused", func(t *testing.T) {

@@ -33,7 +33,7 @@ func TestSteering(t *testing.T) {
 	}
 
 	for _, zero := range []string{"0Mbit/s", "0B/s", "0.000000GB/s"} {
-		s.fails(t, 2, []string{"rate", "0 is no limit", "pause", "remove"}, "limit", "set", zero, "--from", "a", "--to", "b")
+		s.fails(t, 2, []string{"rate", "must be above 0", "pause", "remove"}, "limit", "set", zero, "--from", "a", "--to", "b")
 	}
 	s.fails(t, 2, []string{"rate", "such as 100Mbit/s"}, "limit", "set", "100", "--from", "a")
 	s.fails(t, 2, []string{"from"}, "limit", "set", "1MB/s")
@@ -90,7 +90,7 @@ func TestSteering(t *testing.T) {
 		t.Errorf("the paused copy says that it has nothing: %+v", rest)
 	}
 	s.fails(t, 3, nil, "pause", "g/i/9.9.9")
-	s.fails(t, 2, []string{"regions", "no target"}, "pause", version, "--region", "c")
+	s.fails(t, 2, []string{"regions", "not a target region"}, "pause", version, "--region", "c")
 	s.ok(t, "resume", version)
 	eventually(t, "the copy to go on with what it had", func() error {
 		if p := copyOf(); p.Paused != nil || p.Have < 3*mib {

@@ -73,7 +73,7 @@ func TestStory(t *testing.T) {
 		seeded := filepath.Join(dir, "seeded")
 		for _, p := range []struct{ version, seed, want string }{{"g/i/1.0.1", one, two}, {"g/i/1.0.0", seeded, one}} { // the second takes from what it replaces
 			r := c.at("c").run(t, "pull", p.version, "--seed", p.seed, "-o", seeded)
-			if r.code != 0 || strings.Contains(r.err, " 0 B at hand") || !strings.Contains(r.err, "at hand") {
+			if r.code != 0 || strings.Contains(r.err, " 0 B reused") || !strings.Contains(r.err, "reused") {
 				t.Errorf("pull %s with the seed %s: exit %d: %s", p.version, p.seed, r.code, r.err)
 			}
 			same(t, seeded, p.want)
@@ -87,7 +87,7 @@ func TestStory(t *testing.T) {
 		}
 		c.ok(t, "verify", one, "g/i/1.0.0")
 		c.ok(t, "verify", data, "g/i/1.0.0", "--disk", "3")
-		c.fails(t, 9, []string{"is not that of g/i/1.0.0"}, "verify", two, "g/i/1.0.0")
+		c.fails(t, 9, []string{"does not match g/i/1.0.0"}, "verify", two, "g/i/1.0.0")
 	})
 
 	t.Run("wait", func(t *testing.T) {

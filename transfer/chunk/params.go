@@ -34,9 +34,9 @@ func (p Params) Validate() error {
 	case p.Min < window || p.Min > p.Average || p.Average > p.Max || p.Max > MaxChunk:
 		return fmt.Errorf("%w: want %d <= min %d <= average %d <= max %d <= %d", ErrParams, window, p.Min, p.Average, p.Max, MaxChunk)
 	case p.HoleBlock < 4096 || p.HoleBlock > 1<<20 || bits.OnesCount32(p.HoleBlock) != 1:
-		return fmt.Errorf("%w: hole block %d is no power of two from 4 KiB to 1 MiB", ErrParams, p.HoleBlock)
+		return fmt.Errorf("%w: hole block %d is not a power of two from 4 KiB to 1 MiB", ErrParams, p.HoleBlock)
 	case p.Span < 1<<20 || p.Span > 1<<30 || bits.OnesCount64(p.Span) != 1:
-		return fmt.Errorf("%w: span %d is no power of two from 1 MiB to 1 GiB", ErrParams, p.Span)
+		return fmt.Errorf("%w: span %d is not a power of two from 1 MiB to 1 GiB", ErrParams, p.Span)
 	}
 	return nil
 }

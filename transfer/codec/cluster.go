@@ -28,7 +28,7 @@ func frameLength(src []byte) (int, error) {
 	at := h.HeaderSize
 	for last := false; !last; {
 		if len(src)-at < 3 {
-			return 0, fmt.Errorf("%w: zstd frame is cut off", ErrCorrupt)
+			return 0, fmt.Errorf("%w: zstd frame is truncated", ErrCorrupt)
 		}
 		b := uint32(src[at]) | uint32(src[at+1])<<8 | uint32(src[at+2])<<16
 		last = b&1 != 0
@@ -43,7 +43,7 @@ func frameLength(src []byte) (int, error) {
 		at += 4
 	}
 	if at > len(src) {
-		return 0, fmt.Errorf("%w: zstd frame is cut off", ErrCorrupt)
+		return 0, fmt.Errorf("%w: zstd frame is truncated", ErrCorrupt)
 	}
 	return at, nil
 }

@@ -10,13 +10,13 @@ import (
 // The reasons why nothing was unpacked.
 var (
 	// ErrOutput: the input unpacks to more bytes than the caller allows.
-	ErrOutput = errors.New("unpacked output exceeds its limit")
+	ErrOutput = errors.New("decompressed output exceeds its limit")
 	// ErrCorrupt: the input is not what a compressor writes.
 	ErrCorrupt = errors.New("corrupt compressed data")
 	// ErrTruncated: the input ends before its end.
 	ErrTruncated = errors.New("compressed data is truncated")
 	// ErrMemory: unpacking needs more memory than the caller allows.
-	ErrMemory = errors.New("unpacking needs too much memory")
+	ErrMemory = errors.New("decompression needs too much memory")
 	// ErrFeature: the input may be right, but uses what is not undone here.
 	ErrFeature = errors.New("unsupported feature of compressed data")
 )
@@ -37,7 +37,7 @@ func NewDecoder(workers int) (*Decoder, error) {
 		zstd.WithDecodeAllCapLimit(true),
 		zstd.WithDecoderLowmem(true))
 	if err != nil {
-		return nil, fmt.Errorf("make zstd decoder: %w", err)
+		return nil, fmt.Errorf("create zstd decoder: %w", err)
 	}
 	return &Decoder{dec: dec}, nil
 }

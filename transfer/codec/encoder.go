@@ -34,7 +34,7 @@ func NewEncoder(workers, longest int) (*Encoder, error) {
 		zstd.WithEncoderCRC(false), // the frame's id covers every byte
 		zstd.WithLowerEncoderMem(true))
 	if err != nil {
-		return nil, fmt.Errorf("make zstd encoder: %w", err)
+		return nil, fmt.Errorf("create zstd encoder: %w", err)
 	}
 	return &Encoder{enc: enc}, nil
 }

@@ -98,7 +98,7 @@ func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repositor
 		err = v.Packs(a.pack)
 	}
 	if err == nil && a.found < m.required {
-		err = stop(ErrUnreadable, "%d chunks of live disks are in no live segment", m.required-a.found)
+		err = stop(ErrUnreadable, "%d referenced chunks are missing from the index", m.required-a.found)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("assign chunks: %w", joined(err, a.close()))

@@ -145,7 +145,7 @@ func (c *compactor) take(f *pack.Frame, mine []bool, stored []byte) error {
 			continue
 		}
 		if digest.Of(b) != ref.ID {
-			return fmt.Errorf("%w: chunk %s has other bytes", repository.ErrDamaged, ref.ID.Short())
+			return fmt.Errorf("%w: chunk %s does not match its digest", repository.ErrDamaged, ref.ID.Short())
 		}
 		if len(c.plain) > 0 && len(c.plain)+len(b) > frame.DefaultTarget {
 			if err := c.seal(); err != nil {

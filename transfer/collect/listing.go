@@ -36,14 +36,14 @@ func (r *Run) list(ctx context.Context) error {
 	}
 	reached, err := r.Reached(ctx)
 	if err != nil {
-		return fmt.Errorf("ask how far the log is: %w", err)
+		return fmt.Errorf("read the Raft index: %w", err)
 	}
 	if l.youngest > reached {
-		return stop(ErrForeign, "there are keys of epoch %d; the log has reached %d", l.youngest, reached)
+		return stop(ErrForeign, "the store has keys of epoch %d, but the Raft log is only at %d", l.youngest, reached)
 	}
 	missing := r.now.livePacks - l.seen
 	if missing > fewMissing && float64(l.seen) < listedShare*float64(r.now.livePacks) {
-		return stop(ErrListing, "it lacks %d of %d live packs", missing, r.now.livePacks)
+		return stop(ErrListing, "%d of %d referenced packs are missing", missing, r.now.livePacks)
 	}
 	if missing > 0 {
 		return l.ask(ctx)
@@ -124,7 +124,7 @@ func (l *listing) ask(ctx context.Context) error {
 		info, err := l.Repository.Store.Stat(ctx, key)
 		switch {
 		case errors.Is(err, blobstore.ErrNotFound):
-			return stop(ErrLost, "%s is not there", key)
+			return stop(ErrLost, "%s is missing", key)
 		case err != nil:
 			return err
 		case info.Size != p.Size:

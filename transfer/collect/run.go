@@ -170,7 +170,8 @@ const unaccountedShare = 0.05
 func (r *Run) account() error {
 	r.report.Unaccounted = int64(r.now.unexplained)
 	if !r.Accept && float64(r.report.Unaccounted) > unaccountedShare*float64(r.report.Packs) {
-		return stop(ErrUnaccounted, "%d of %d packs: no delete, ended claim or compaction explains that they are garbage", r.report.Unaccounted, r.report.Packs)
+		return stop(ErrUnaccounted, "%d of %d packs are unreferenced, but no deletion, expired claim "+
+			"or compaction explains it; if this is expected, use --accept-unexplained", r.report.Unaccounted, r.report.Packs)
 	}
 	return nil
 }
@@ -196,7 +197,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 		return out, err
 	}
 	if err := r.twins(ctx); err != nil {
-		return out, fmt.Errorf("read what dead packs have, too: %w", err)
+		return out, fmt.Errorf("verify chunks duplicated in unreferenced packs: %w", err)
 	}
 	if r.now.bounded() {
 		out.Began = 0
@@ -232,7 +233,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	}
 	keys := r.keys(dead, superseded, r.forgotten)
 	if out.List, err = r.Writer.PutCondemned(ctx, NewList(keys).Encode()); err != nil {
-		return out, fmt.Errorf("write list of condemned keys: %w", err)
+		return out, fmt.Errorf("write deletion list: %w", err)
 	}
 	return out, nil
 }

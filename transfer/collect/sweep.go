@@ -91,7 +91,7 @@ func ReadList(ctx context.Context, r *repository.Repository, claim uint64, id di
 	case errors.Is(err, blobstore.ErrNotFound), errors.Is(err, blobstore.ErrDamaged):
 		return List{}, fmt.Errorf("%w: %w", ErrNoList, err)
 	case err != nil:
-		return List{}, fmt.Errorf("read list of condemned keys: %w", err)
+		return List{}, fmt.Errorf("read deletion list: %w", err)
 	}
 	if got := digest.Of(b); got != id {
 		return List{}, fmt.Errorf("%w: %s has digest %s", ErrNoList, key, got.Short())

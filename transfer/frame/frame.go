@@ -109,7 +109,7 @@ func unpack(dst []byte, h Header, body []byte, dec Decompressor) ([]byte, error)
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if len(plain) != end {
-		return nil, fmt.Errorf("%w: unpacks to %d bytes, header says %d", ErrCorrupt, len(plain)-start, h.Plain)
+		return nil, fmt.Errorf("%w: decompresses to %d bytes, header says %d", ErrCorrupt, len(plain)-start, h.Plain)
 	}
 	return plain[:end:end], nil
 }

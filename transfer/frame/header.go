@@ -101,7 +101,7 @@ func ParseHeader(stored []byte) (Header, error) {
 	h.KeyID, h.Plain, h.Stored = le.Uint32(stored[8:]), le.Uint32(stored[12:]), le.Uint32(stored[16:])
 	rest := stored[fixedSize:]
 	if len(rest) < transforms+nonce {
-		return Header{}, fmt.Errorf("%w: header is cut off", ErrCorrupt)
+		return Header{}, fmt.Errorf("%w: header is truncated", ErrCorrupt)
 	}
 	for _, t := range rest[:transforms] {
 		h.Transforms = append(h.Transforms, Transform(t))
@@ -113,7 +113,7 @@ func ParseHeader(stored []byte) (Header, error) {
 // check holds the fields against each other.
 func (h *Header) check() error {
 	if h.Plain > MaxPlain {
-		return fmt.Errorf("%w: unpacks to %d bytes", ErrLimit, h.Plain)
+		return fmt.Errorf("%w: decompresses to %d bytes", ErrLimit, h.Plain)
 	}
 	if h.Plain == 0 || int64(h.Stored) <= int64(h.Size()) {
 		return fmt.Errorf("%w: %d bytes stored, %d plain", ErrCorrupt, h.Stored, h.Plain)

@@ -87,7 +87,7 @@ func checksum(b []byte) uint32 {
 func decodeHeader(b []byte, size int64) (header, error) {
 	le := binary.LittleEndian
 	if string(b[:4]) != magic {
-		return header{}, damaged("no segment")
+		return header{}, damaged("not an index segment")
 	}
 	if b[4] != Version {
 		return header{}, fmt.Errorf("%w %d", ErrVersion, b[4])

@@ -125,7 +125,7 @@ func (b *intakeBatch) keep(ctx context.Context, f arrived, ids []chunk.ID) error
 		return err
 	}
 	if err := b.s.repo.add(ctx, b.lane, f.stored, ids[0], uint32(len(f.plain)), f.refs); err != nil {
-		return fmt.Errorf("keep frame: %w", err)
+		return fmt.Errorf("store frame: %w", err)
 	}
 	return b.s.kept(f.refs, int64(len(f.stored)))
 }

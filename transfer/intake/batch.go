@@ -83,7 +83,7 @@ func (b *intakeBatch) lend(ctx context.Context, n int) error {
 	b.release()
 	buf, err := b.s.Scratch.Get(ctx, n)
 	if err != nil {
-		return fmt.Errorf("memory to take a batch in: %w", err)
+		return fmt.Errorf("allocate batch buffer: %w", err)
 	}
 	b.buf = buf
 	b.use(buf.Bytes())
@@ -116,6 +116,6 @@ func (b *intakeBatch) take(ctx context.Context, rec wire.Record) error {
 	case wire.KindLeaf:
 		return b.s.leaf(ctx, rec.Span, rec.Data)
 	default:
-		return fmt.Errorf("%w: it holds a %s record", ErrBatch, rec.Kind)
+		return fmt.Errorf("%w: it contains a %s record", ErrBatch, rec.Kind)
 	}
 }

@@ -50,7 +50,7 @@ func (s *Session) checkpoint(ctx context.Context) error {
 		for _, f := range spans { // once more next time
 			s.fresh[f.leaf.Span] = struct{}{}
 		}
-		return fmt.Errorf("make checkpoint: %w", err)
+		return fmt.Errorf("create checkpoint: %w", err)
 	}
 	s.listed = max(s.listed, accepted)
 	return nil

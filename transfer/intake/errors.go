@@ -12,7 +12,7 @@ import (
 // record held is not kept; records before it in the same batch may be, and hurt nobody.
 var (
 	// ErrFrame: a frame does not unpack to the chunks that it is said to hold.
-	ErrFrame = errors.New("frame does not hold what it says")
+	ErrFrame = errors.New("frame content does not match its header")
 	// ErrLeaf: the bytes are no manifest leaf of that span, or it gives a chunk a wrong length.
 	ErrLeaf = errors.New("invalid manifest leaf")
 	// ErrBatch: the batch is longer than MaxBatch or holds a record that does not belong in one.
@@ -50,7 +50,7 @@ type RootError struct{ Want, Got digest.Digest }
 
 // Error names both roots.
 func (e *RootError) Error() string {
-	return fmt.Sprintf("%v: the client says %s, what it sent makes %s", ErrRoot, e.Want, e.Got)
+	return fmt.Sprintf("%v: the client declared %s, but the uploaded data has %s", ErrRoot, e.Want, e.Got)
 }
 
 // Is makes the error an ErrRoot.

@@ -175,7 +175,7 @@ func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, n
 	}
 	for _, n := range append(parts, node, tableNode) {
 		if err := s.repo.addNode(ctx, digest.Of(n), n); err != nil {
-			return fmt.Errorf("keep leaf of span %d: %w", span, err)
+			return fmt.Errorf("store leaf of span %d: %w", span, err)
 		}
 	}
 	s.mu.Lock()

@@ -55,7 +55,7 @@ func parse(b []byte) (*Manifest, error) {
 	}
 	b, ok := bytes.CutPrefix(b, []byte(magic))
 	if !ok {
-		return nil, fmt.Errorf("%w: it does not begin like one", ErrDamaged)
+		return nil, fmt.Errorf("%w: the backup header is missing", ErrDamaged)
 	}
 	m := &Manifest{nodes: make(map[chunk.ID][]byte)}
 	for len(b) >= recordHead {
@@ -71,7 +71,7 @@ func parse(b []byte) (*Manifest, error) {
 		m.nodes[id] = b[:n:n]
 		b = b[n:]
 	}
-	return nil, fmt.Errorf("%w: it ends early", ErrDamaged)
+	return nil, fmt.Errorf("%w: it is truncated", ErrDamaged)
 }
 
 // Chunks calls fn for every chunk and its guest offset, in order of address; every node is checked against the root.

@@ -156,9 +156,9 @@ func (l *Leaf) check(p chunk.Params, length int64) error {
 		case e.Hole() && hole:
 			return invalid("two holes in a row at %d", at)
 		case e.Hole() && (at%int64(p.HoleBlock) != 0 || end%int64(p.HoleBlock) != 0 && end != length):
-			return invalid("hole from %d to %d is no multiple of %d", at, end, p.HoleBlock)
+			return invalid("hole from %d to %d is not a multiple of %d", at, end, p.HoleBlock)
 		case !e.Hole() && e.Length > p.Max:
-			return invalid("chunk of %d bytes, the greatest is %d", e.Length, p.Max)
+			return invalid("chunk of %d bytes exceeds the maximum of %d", e.Length, p.Max)
 		}
 		hole = e.Hole()
 		data = data || !hole

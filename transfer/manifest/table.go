@@ -140,7 +140,7 @@ func (t *TableLeaf) check(n Numbered) error {
 			return err
 		}
 		if next == len(covered) || !covered[next] {
-			return invalid("frame %s is of no use or out of order", f.ID.Short())
+			return invalid("frame %s is unused or out of order", f.ID.Short())
 		}
 		for next < len(covered) && covered[next] {
 			next++

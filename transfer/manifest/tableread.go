@@ -122,7 +122,7 @@ func (t *TableLeaf) checkCoded(n Numbered, node []byte) error {
 	}
 	again, _, err := t.encode(n)
 	if err == nil && string(again) != string(node) {
-		err = invalid("table leaf is not in its one encoding")
+		err = invalid("table leaf is not canonically encoded")
 	}
 	return err
 }

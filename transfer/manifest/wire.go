@@ -39,7 +39,7 @@ func (d *decoder) header(magic string) {
 
 func (d *decoder) take(n int) []byte {
 	if d.err != nil || len(d.b) < n {
-		d.fail("node ends early")
+		d.fail("node is truncated")
 		return nil
 	}
 	out := d.b[:n]

@@ -112,7 +112,7 @@ func (f *Frame) check() error {
 	case f.Plain == 0 || len(f.Chunks) == 0:
 		return fmt.Errorf("%w: frame %s is empty", ErrCorrupt, f.ID.Short())
 	case f.Plain > MaxPlain:
-		return fmt.Errorf("%w: frame %s unpacks to %d bytes", ErrLimit, f.ID.Short(), f.Plain)
+		return fmt.Errorf("%w: frame %s decompresses to %d bytes", ErrLimit, f.ID.Short(), f.Plain)
 	case f.ID.IsZero():
 		return fmt.Errorf("%w: frame without id", ErrCorrupt)
 	}

@@ -37,7 +37,7 @@ func (o Options) need(send bool) int {
 func (r *run) memory(ctx context.Context) (mem *arena, release func(), err error) {
 	b, err := r.opts.Pool.Get(ctx, r.opts.need(r.remote != nil))
 	if err != nil {
-		return nil, nil, fmt.Errorf("memory to publish with: %w", err)
+		return nil, nil, fmt.Errorf("allocate publish buffers: %w", err)
 	}
 	return &arena{free: b.Bytes()}, b.Release, nil
 }

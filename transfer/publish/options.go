@@ -118,7 +118,7 @@ func (o Options) withDefaults() (Options, error) {
 	case o.Workers < 1 || o.InFlight < 1:
 		return o, fmt.Errorf("publish with %d workers and %d batches in flight", o.Workers, o.InFlight)
 	case o.Frame > frame.MaxPlain:
-		return o, fmt.Errorf("publish with frames of %d bytes, the most is %d", o.Frame, frame.MaxPlain)
+		return o, fmt.Errorf("publish with frames of %d bytes, the maximum is %d", o.Frame, frame.MaxPlain)
 	case o.Batch > MaxBatch || o.Batch < o.leastBatch():
 		return o, fmt.Errorf("publish with batches of %d bytes, want %d to %d", o.Batch, o.leastBatch(), MaxBatch)
 	}

@@ -101,10 +101,10 @@ func newRun(src Source, opts Options) (*run, error) {
 // learn asks the node what need not be sent.
 func (r *run) learn(ctx context.Context) error {
 	if err := r.remote.Known(ctx, func(id chunk.ID) error { return r.known.Add(id, 0) }); err != nil {
-		return fmt.Errorf("learn known chunks: %w", err)
+		return fmt.Errorf("list known chunks: %w", err)
 	}
 	if err := r.remote.Spans(ctx, r.finished); err != nil {
-		return fmt.Errorf("learn finished spans: %w", err)
+		return fmt.Errorf("list finished spans: %w", err)
 	}
 	close(r.learned)
 	return nil

@@ -10,7 +10,7 @@ import (
 )
 
 // errUseless ends a request whose answer is not what was asked for.
-var errUseless = errors.New("the source sends what was not asked for")
+var errUseless = errors.New("the source sent unexpected data")
 
 // fetcher holds one request and one frame's plain bytes.
 type fetcher struct {
@@ -140,7 +140,7 @@ func (f *fetcher) check(plain []byte, refs []chunk.Ref) (came []chunk.ID, err er
 		hi := lo + int(ref.Length)
 		if c := f.wants(ref.ID); c != nil {
 			if ref.Length != c.length {
-				return came, fmt.Errorf("%w: chunk %s is not what was asked for", ErrVerification, ref.ID.Short())
+				return came, fmt.Errorf("%w: chunk %s does not match its digest", ErrVerification, ref.ID.Short())
 			}
 			f.plan(run{lo, hi, c.first})
 			for _, at := range c.others {
@@ -155,7 +155,7 @@ func (f *fetcher) check(plain []byte, refs []chunk.Ref) (came []chunk.ID, err er
 	}
 	for i, id := range f.hasher.IDs() {
 		if id != came[i] {
-			return came, fmt.Errorf("%w: chunk %s is not what was asked for", ErrVerification, came[i].Short())
+			return came, fmt.Errorf("%w: chunk %s does not match its digest", ErrVerification, came[i].Short())
 		}
 	}
 	return came, nil

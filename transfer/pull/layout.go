@@ -8,7 +8,7 @@ import (
 )
 
 // errInPlace: a device is written in place, and only with the guest's bytes as they are.
-var errInPlace = fmt.Errorf("%w: a device takes the disk as it is, in no other format", ErrOutput)
+var errInPlace = fmt.Errorf("%w: a block device supports only the raw format", ErrOutput)
 
 // errBoth is a fault of this program.
 var errBoth = errors.New("a pull has a layout or repacks, not both")

@@ -46,7 +46,7 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 		}
 		return openDevice(name, size)
 	case err == nil && !st.Mode().IsRegular():
-		return nil, fmt.Errorf("output %s: %w: no regular file or block device", name, ErrOutput)
+		return nil, fmt.Errorf("output %s: %w: not a regular file or block device", name, ErrOutput)
 	case err == nil:
 		o.mode = st.Mode().Perm()
 		if o.name, err = filepath.EvalSymlinks(name); err != nil {
@@ -87,7 +87,7 @@ func pointed(name string) (string, error) {
 		}
 		name = to
 	}
-	return "", fmt.Errorf("%s: %w: too many links", name, ErrOutput)
+	return "", fmt.Errorf("%s: %w: too many symbolic links", name, ErrOutput)
 }
 
 // usualMode is the mode that a new file gets in a folder: what the umask and the folder's own rules leave.
@@ -110,7 +110,7 @@ const ownMode = 0o600
 // openPartial opens the unfinished file, which one pull at a time may write: until it has its name it is locked.
 func (o *output) openPartial(size int64) error {
 	if st, err := os.Lstat(o.partial); err == nil && !st.Mode().IsRegular() {
-		return fmt.Errorf("unfinished output %s is no regular file", o.partial)
+		return fmt.Errorf("unfinished output %s is not a regular file", o.partial)
 	}
 	f, err := openOwn(o.partial)
 	if err != nil {
@@ -152,7 +152,7 @@ func openOwn(name string) (*os.File, error) {
 }
 
 // errNoLocks: the file system knows none.
-var errNoLocks = errors.New("no locks")
+var errNoLocks = errors.New("file locking is not supported")
 
 // locked locks a file that was opened by that name until it is closed, if nobody else has it and it still has the name.
 func locked(f *os.File, name string) (fs.FileInfo, error) {

@@ -94,7 +94,7 @@ func (s streamed) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	b, err := s.Next()
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("%w: the manifest ends early", ErrVerification)
+		return nil, fmt.Errorf("%w: the manifest is truncated", ErrVerification)
 	case err == nil && s.tell != nil && digest.Of(b) == id: // what is another node ends the walk
 		err = s.tell(ctx, id, b)
 	}
@@ -105,7 +105,7 @@ func (s streamed) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 // matter once everything has come.
 func (s streamed) end() error {
 	if _, err := s.Next(); err == nil {
-		return fmt.Errorf("%w: nodes behind the end of the manifest", ErrVerification)
+		return fmt.Errorf("%w: extra nodes after the end of the manifest", ErrVerification)
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ type SeedSource interface {
 var ErrVerification = errors.New("verification failed")
 
 // ErrOutput is returned where Out is nothing that a disk can be written to.
-var ErrOutput = errors.New("not a place for the disk")
+var ErrOutput = errors.New("unusable output")
 
 // Run pulls the disk. It may be called again after any interruption: it goes on from the
 // unfinished file beside Out, every byte of which it checks. Memory does not grow with the disk.

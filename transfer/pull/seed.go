@@ -89,7 +89,7 @@ func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.S
 			return p.fromSeed(piece.ID, data, first)
 		})
 		if err != nil {
-			return fmt.Errorf("take from seed: %w", err)
+			return fmt.Errorf("read from seed: %w", err)
 		}
 		p.report()
 	}

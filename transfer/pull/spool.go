@@ -26,7 +26,7 @@ type spool struct {
 func newSpool(dir string, stream streamed) (*spool, error) {
 	f, err := os.CreateTemp(dir, ".manifest-*")
 	if err != nil {
-		return nil, fmt.Errorf("keep manifest: %w", err)
+		return nil, fmt.Errorf("cache manifest: %w", err)
 	}
 	if err := os.Remove(f.Name()); err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -49,7 +49,7 @@ func (s *spool) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	binary.LittleEndian.PutUint32(n[:], uint32(len(b)))
 	s.w.Write(n[:]) // its error comes with the next
 	if _, err := s.w.Write(b); err != nil {
-		return nil, fmt.Errorf("keep manifest: %w", err)
+		return nil, fmt.Errorf("cache manifest: %w", err)
 	}
 	return b, nil
 }
@@ -57,17 +57,17 @@ func (s *spool) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 func (s *spool) again() ([]byte, error) {
 	var n [4]byte
 	if _, err := io.ReadFull(s.r, n[:]); err != nil {
-		return nil, fmt.Errorf("manifest that was kept: %w", err)
+		return nil, fmt.Errorf("cached manifest: %w", err)
 	}
 	size := int(binary.LittleEndian.Uint32(n[:]))
 	if size > manifest.MaxNode {
-		return nil, fmt.Errorf("manifest that was kept: %w: node of %d bytes", ErrVerification, size)
+		return nil, fmt.Errorf("cached manifest: %w: node of %d bytes", ErrVerification, size)
 	}
 	if cap(s.buf) < size {
 		s.buf = make([]byte, size)
 	}
 	if _, err := io.ReadFull(s.r, s.buf[:size]); err != nil {
-		return nil, fmt.Errorf("manifest that was kept: %w", err)
+		return nil, fmt.Errorf("cached manifest: %w", err)
 	}
 	return s.buf[:size], nil
 }
@@ -78,10 +78,10 @@ func (s *spool) rewind() error {
 		return err
 	}
 	if err := s.w.Flush(); err != nil {
-		return fmt.Errorf("keep manifest: %w", err)
+		return fmt.Errorf("cache manifest: %w", err)
 	}
 	if _, err := s.file.Seek(0, io.SeekStart); err != nil {
-		return fmt.Errorf("keep manifest: %w", err)
+		return fmt.Errorf("cache manifest: %w", err)
 	}
 	s.r = bufio.NewReaderSize(s.file, 64<<10)
 	return nil

@@ -15,7 +15,7 @@ import (
 // defaultStall is how long a source may send nothing.
 const defaultStall = time.Minute
 
-var errStalled = errors.New("source sends nothing")
+var errStalled = errors.New("source stalled")
 
 // delivery is what is done with the frames of one answer.
 type delivery struct {
@@ -58,7 +58,7 @@ func (r *run) ask(ctx context.Context, s *place, ids []chunk.ID, limit int64, d 
 			s.speed.first(now.Sub(began), now)
 		}
 		if all > limit {
-			return fmt.Errorf("%w: more than the %d bytes that the answer may have", ErrLied, limit)
+			return fmt.Errorf("%w: response exceeds %d bytes", ErrLied, limit)
 		}
 		err := r.accept(watched, s, frames, d)
 		if err != nil && !errors.Is(err, ErrLied) {

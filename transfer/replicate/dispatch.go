@@ -225,7 +225,7 @@ func (d *dispatcher) stuck() error {
 		}
 	}
 	if !whole && (!member || d.r.quiet() > 3*d.patience()) {
-		return d.r.places.none("all were dropped")
+		return d.r.places.none("all sources failed")
 	}
 	now := d.r.places.now()
 	for _, p := range d.open {

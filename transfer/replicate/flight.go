@@ -19,9 +19,9 @@ const (
 
 // The reasons for which a flight is called back. None is the source's fault alone.
 var (
-	errSlow  = errors.New("others were faster")
+	errSlow  = errors.New("other sources were faster")
 	errTwice = errors.New("another request to the source was faster")
-	errGone  = errors.New("the source is gone")
+	errGone  = errors.New("the source is no longer available")
 )
 
 // flight is one request to one source.

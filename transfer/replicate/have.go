@@ -40,7 +40,7 @@ const (
 const haveMagic = "LgHv"
 
 // ErrHave: bytes are no announcement.
-var ErrHave = errors.New("not an announcement of pieces")
+var ErrHave = errors.New("invalid piece announcement")
 
 // Encode returns the bytes of docs/formats/pieces.md.
 func (h Have) Encode() []byte {

@@ -46,7 +46,7 @@ func Peek(ctx context.Context, o Options) (*Peeked, error) {
 }
 
 // errPeeked is Peeked's for what it does not have.
-var errPeeked = errors.New("nothing is there before a copy begins")
+var errPeeked = errors.New("replication has not started")
 
 // Missing implements Target.
 func (*Peeked) Missing(ids []chunk.ID) ([]chunk.ID, error) { return ids, nil }

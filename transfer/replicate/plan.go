@@ -67,7 +67,7 @@ const planMemory = 4 << 20
 func newPlan(dir string) (*plan, error) {
 	f, err := os.CreateTemp(dir, "plan-*")
 	if err != nil {
-		return nil, fmt.Errorf("plan of a copy: %w", err)
+		return nil, fmt.Errorf("plan replication: %w", err)
 	}
 	if err := os.Remove(f.Name()); err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -96,7 +96,7 @@ func (p *plan) add(at Piece, jobs []job) (*piece, error) {
 	}
 	p.buf = b
 	if _, err := p.file.WriteAt(b, p.at); err != nil {
-		return nil, fmt.Errorf("plan of a copy: %w", err)
+		return nil, fmt.Errorf("plan replication: %w", err)
 	}
 	p.at += int64(len(b))
 	return out, nil
@@ -155,7 +155,7 @@ func (p *plan) read(at *piece) ([]job, error) {
 	for range at.jobs {
 		j, err := readJob(r)
 		if err != nil {
-			return nil, fmt.Errorf("plan of a copy: %w", err)
+			return nil, fmt.Errorf("plan replication: %w", err)
 		}
 		jobs = append(jobs, j)
 	}

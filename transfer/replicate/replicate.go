@@ -89,7 +89,7 @@ func begin(ctx context.Context, target Target, o Options) (r *run, end func(), e
 	}
 	mem, err := o.Pool.Get(ctx, unpackRoom)
 	if err != nil {
-		return nil, nil, fmt.Errorf("memory to unpack in: %w", err)
+		return nil, nil, fmt.Errorf("allocate decompression buffer: %w", err)
 	}
 	r = newRun(target, o)
 	r.unpacking <- mem.Bytes()
@@ -121,7 +121,7 @@ func (r *run) copy(ctx context.Context, p *plan) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		if err := r.survey(ctx, p, found); err != nil {
-			return fmt.Errorf("compare trees: %w", err)
+			return fmt.Errorf("compare manifests: %w", err)
 		}
 		close(found)
 		return nil

@@ -81,7 +81,7 @@ func (b *Busy) Error() string { return fmt.Sprintf("busy for %s", b.After) }
 // The reasons for giving up. The copy can be begun again and goes on from what was kept.
 var (
 	// ErrNoSource: no source holds a chunk that is needed.
-	ErrNoSource = errors.New("no source holds what is needed")
+	ErrNoSource = errors.New("no source has the required data")
 	// ErrLied: a source sent bytes that are not what they claim to be.
-	ErrLied = errors.New("source sent wrong bytes")
+	ErrLied = errors.New("source sent corrupt data")
 )

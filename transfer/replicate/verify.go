@@ -48,7 +48,7 @@ func (r *run) admit(ctx context.Context, s *place, id chunk.ID, f Arrived, d del
 	}
 	return d.takes.keep(refs, len(stored), func(lane uint64) error {
 		if err := r.target.Add(ctx, d.kind, lane, stored, id, head.Plain, refs); err != nil {
-			return fmt.Errorf("keep a frame: %w", err)
+			return fmt.Errorf("store frame: %w", err)
 		}
 		return nil
 	})

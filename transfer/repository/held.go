@@ -103,7 +103,7 @@ func (w *Writer) readPending(loc index.Location, buf []byte) (stored []byte, dur
 			return nil, durable.Holding(refs), nil
 		}
 	}
-	return nil, durable, fmt.Errorf("%w: frame %s is no longer on its way", ErrMissing, loc.FrameID.Short())
+	return nil, durable, fmt.Errorf("%w: frame %s is no longer buffered", ErrMissing, loc.FrameID.Short())
 }
 
 // ReadFrames is Repository.ReadFrames for locations of LookupAll. Frames that are in no pack yet come first, one by
@@ -135,7 +135,7 @@ func (w *Writer) readAllPending(ctx context.Context, pending []index.Location, m
 	}
 	buf, err := w.repo.Pool.Get(ctx, most)
 	if err != nil {
-		return nil, fmt.Errorf("memory to read frames: %w", err)
+		return nil, fmt.Errorf("allocate memory to read frames: %w", err)
 	}
 	defer buf.Release()
 	for _, loc := range pending {

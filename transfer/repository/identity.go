@@ -114,7 +114,7 @@ func putFirst(ctx context.Context, s blobstore.Store, key string, data []byte) e
 	case err != nil:
 		return err
 	case !stored:
-		return fmt.Errorf("%w: it got another identity in this moment", ErrIdentity)
+		return fmt.Errorf("%w: its identity was changed concurrently", ErrIdentity)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func CheckIdentity(ctx context.Context, s blobstore.Store, want Identity) error 
 }
 
 func identityError(have, want Identity) error {
-	return fmt.Errorf("%w: it says %+v, want %+v", ErrIdentity, have, want)
+	return fmt.Errorf("%w: found %+v, expected %+v", ErrIdentity, have, want)
 }
 
 var errTooLong = errors.New("object is too long")

@@ -15,7 +15,7 @@ import (
 func (r *Repository) Link(ctx context.Context, loc index.Location, n int64, life time.Duration) (blobstore.Link, error) {
 	l, ok := blobstore.LinkerOf(r.Store)
 	if !ok {
-		return blobstore.Link{}, fmt.Errorf("link to pack: %w", errors.ErrUnsupported)
+		return blobstore.Link{}, fmt.Errorf("presign pack URL: %w", errors.ErrUnsupported)
 	}
 	return l.Link(ctx, r.packKey(loc), loc.FrameOffset, n, life)
 }

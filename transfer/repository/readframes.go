@@ -45,7 +45,7 @@ func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o Re
 	n := max(1, min(readAhead, len(spans), int(share)/most))
 	mem, err := r.Pool.Get(ctx, n*most+o.Room)
 	if err != nil {
-		return fmt.Errorf("memory to read frames: %w", err)
+		return fmt.Errorf("allocate memory to read frames: %w", err)
 	}
 	return r.readSpans(ctx, spans, mem, n, most, func(loc index.Location, stored, room []byte) error {
 		if o.Unchecked == nil || !o.Unchecked(loc) {

@@ -26,7 +26,7 @@ var (
 	// blobstore.ErrNotFound is in the error too).
 	ErrMissing = errors.New("chunk is missing")
 	// ErrDamaged: stored bytes are not what their digest says.
-	ErrDamaged = errors.New("stored bytes are damaged")
+	ErrDamaged = errors.New("stored data is damaged")
 )
 
 // Unreadable says whether an error of reading a tree is about its content, which is not there or not what it should be, and not about the store.
@@ -81,7 +81,7 @@ func New(o Options) (*Repository, error) {
 		return nil, err
 	}
 	if err := os.MkdirAll(o.Cache, 0o700); err != nil {
-		return nil, fmt.Errorf("make index cache: %w", err)
+		return nil, fmt.Errorf("create index cache: %w", err)
 	}
 	return &Repository{Options: o, local: &local{writers: make(map[string]bool), sound: make(map[digest.Digest]bool)}}, nil
 }
@@ -163,7 +163,7 @@ func readError(key string, err error) error {
 func (r *Repository) plainFrame(ctx context.Context, loc index.Location) ([]byte, error) {
 	buf, err := r.Pool.Get(ctx, int(loc.FrameStored))
 	if err != nil {
-		return nil, fmt.Errorf("memory to read a frame: %w", err)
+		return nil, fmt.Errorf("allocate memory to read a frame: %w", err)
 	}
 	defer buf.Release()
 	stored, err := r.ReadFrame(ctx, loc, buf.Bytes())
@@ -189,7 +189,7 @@ func cut(plain []byte, id chunk.ID, offset, length uint32) ([]byte, error) {
 	}
 	b := plain[offset : offset+length : offset+length]
 	if digest.Of(b) != id {
-		return nil, fmt.Errorf("%w: chunk %s has other bytes", ErrDamaged, id.Short())
+		return nil, fmt.Errorf("%w: chunk %s does not match its digest", ErrDamaged, id.Short())
 	}
 	return b, nil
 }
@@ -200,7 +200,7 @@ func (r *Repository) writerDir() (string, error) {
 	defer r.local.mu.Unlock()
 	dir, err := os.MkdirTemp(r.Cache, writerPrefix)
 	if err != nil {
-		return "", fmt.Errorf("make directory of local segments: %w", err)
+		return "", fmt.Errorf("create directory of local segments: %w", err)
 	}
 	r.local.writers[filepath.Base(dir)] = true
 	return dir, nil

@@ -240,7 +240,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
 		}
-		return fmt.Errorf("memory for a pack: %w", err)
+		return fmt.Errorf("allocate memory for a pack: %w", err)
 	}
 	p := &openPack{stream: s, buf: buf, builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom), last: time.Now(), done: make(chan struct{})}
 	w.mu.Lock()

@@ -157,7 +157,7 @@ func (w *Writer) publish(ctx context.Context, replaced []ownSegment) error {
 func (w *Writer) uploadSegment(ctx context.Context, ref SegmentRef, s *index.Segment) error {
 	buf, err := w.opts.Pool.Get(ctx, int(ref.Size))
 	if err != nil {
-		return fmt.Errorf("memory for an index segment: %w", err)
+		return fmt.Errorf("allocate memory for an index segment: %w", err)
 	}
 	defer buf.Release()
 	if _, err := s.ReadAt(buf.Bytes(), 0); err != nil {

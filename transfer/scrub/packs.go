@@ -138,7 +138,7 @@ func (c *check) inspect(ctx context.Context, p index.Pack, v uint64) (*Finding, 
 			return &Finding{Kind: Lost, Key: key, Size: p.Size}, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("look at %s: %w", key, err)
+			return nil, fmt.Errorf("stat %s: %w", key, err)
 		}
 		size = info.Size
 	}
@@ -197,9 +197,9 @@ func whole(b []byte, p index.Pack, dec frame.Decompressor) error {
 	case err != nil:
 		return err
 	case dir == nil:
-		return fmt.Errorf("%w: it lacks %d bytes", pack.ErrCorrupt, need)
+		return fmt.Errorf("%w: %d bytes are missing", pack.ErrCorrupt, need)
 	case dir.ID() != p.ID || dir.Kind != p.Kind:
-		return fmt.Errorf("%w: its directory has another id", pack.ErrMismatch)
+		return fmt.Errorf("%w: pack directory id mismatch", pack.ErrMismatch)
 	}
 	var h chunk.Hasher
 	for _, f := range dir.Frames {

@@ -46,7 +46,7 @@ func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error
 		}
 	}
 	if len(c.recorded[root]) == 0 {
-		return &Finding{Kind: Lost, Key: c.Repository.Keys.Prefix() + "v/*/" + root.String(), Detail: "no version record names it"}, nil
+		return &Finding{Kind: Lost, Key: c.Repository.Keys.Prefix() + "v/*/" + root.String(), Detail: "no version record refers to it"}, nil
 	}
 	if !c.reads(root) {
 		return nil, nil
@@ -55,7 +55,7 @@ func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error
 	for _, epoch := range slices.Backward(c.recorded[root]) { // the newest first
 		v, err := c.Repository.Version(ctx, epoch, root)
 		if err == nil && !c.named[content{v.Root, v.Table}] {
-			err = fmt.Errorf("%w: it names the table %s, which the log does not", repository.ErrDamaged, v.Table.Short())
+			err = fmt.Errorf("%w: it refers to table %s, which is not in the cluster state", repository.ErrDamaged, v.Table.Short())
 		}
 		if err == nil {
 			return nil, nil
@@ -102,7 +102,7 @@ func (c *check) condemned(ctx context.Context) error {
 		c.list = list
 		return nil
 	}
-	f := Finding{Kind: Damaged, Key: c.Repository.Keys.Condemned(c.List.Claim, c.List.ID), Detail: "a collection that waits needs it: " + err.Error()}
+	f := Finding{Kind: Damaged, Key: c.Repository.Keys.Condemned(c.List.Claim, c.List.ID), Detail: "needed by a pending garbage collection: " + err.Error()}
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound):
 		f.Kind = Lost

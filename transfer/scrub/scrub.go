@@ -174,7 +174,7 @@ func (c *check) object(ctx context.Context, key string, size int64, id digest.Di
 	case errors.Is(err, blobstore.ErrNotFound):
 		return &Finding{Kind: Lost, Key: key, Size: size}, nil
 	case err != nil:
-		return nil, fmt.Errorf("look at %s: %w", key, err)
+		return nil, fmt.Errorf("stat %s: %w", key, err)
 	case info.Size != size:
 		return &Finding{Kind: Damaged, Key: key, Size: info.Size, Detail: fmt.Sprintf("%d bytes, want %d", info.Size, size)}, nil
 	case !c.reads(id):
@@ -182,7 +182,7 @@ func (c *check) object(ctx context.Context, key string, size int64, id digest.Di
 	}
 	b, f, err := c.read(ctx, key, size)
 	if f == nil && err == nil && digest.Of(b) != id {
-		f = &Finding{Kind: Damaged, Key: key, Size: size, Detail: "other bytes than its name says"}
+		f = &Finding{Kind: Damaged, Key: key, Size: size, Detail: "content does not match its digest"}
 	}
 	return f, err
 }
@@ -222,7 +222,7 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 		if faults++; faults > 1 {
 			return nil // one for each disk: its packs are named singly
 		}
-		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: "its tree cannot be read whole: " + err.Error()})
+		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: "its manifest is not fully readable: " + err.Error()})
 	}}
 	root, err := manifest.Reach(ctx, trees{c.view, c}, d.Root, visit)
 	if err == nil && !d.Table.IsZero() {
@@ -234,7 +234,7 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 		}
 	}
 	if missing > 0 {
-		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: fmt.Sprintf("%d chunks are in no live segment, such as %s", missing, example)})
+		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: fmt.Sprintf("%d chunks are missing from the index, such as %s", missing, example)})
 	}
 	return nil
 }

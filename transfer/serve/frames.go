@@ -54,10 +54,10 @@ type FrameWriter interface {
 func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameWriter) (missing []chunk.ID, err error) {
 	pieces, absent, err := locate(v, want)
 	if err != nil {
-		return nil, fmt.Errorf("look wanted chunks up: %w", err)
+		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	if err := o.decide(pieces); err != nil {
-		return nil, fmt.Errorf("look wanted chunks up: %w", err)
+		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	s := &sender{Options: o, view: v, out: w}
 	left, err := s.sendTogether(ctx, pieces)

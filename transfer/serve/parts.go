@@ -25,7 +25,7 @@ func (s *sender) sendParts(ctx context.Context, pieces []*piece) (lost []chunk.I
 	n := s.need(pieces)
 	mem, err := s.Pool.Get(ctx, n.total())
 	if err != nil {
-		return nil, fmt.Errorf("memory to frame chunks: %w", err)
+		return nil, fmt.Errorf("allocate memory to frame chunks: %w", err)
 	}
 	defer mem.Release()
 	f := n.framer(s, mem.Bytes())

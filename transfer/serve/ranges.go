@@ -31,13 +31,13 @@ type Range struct {
 func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error) {
 	pieces, _, err := locate(v, want)
 	if err != nil {
-		return nil, fmt.Errorf("look wanted chunks up: %w", err)
+		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	o := Options{Whole: func(refs []chunk.Ref) bool {
 		return !slices.ContainsFunc(refs, func(r chunk.Ref) bool { return !may(r.ID) })
 	}}
 	if err := o.decide(pieces); err != nil {
-		return nil, fmt.Errorf("look wanted chunks up: %w", err)
+		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	var ranges []Range
 	for _, p := range pieces {

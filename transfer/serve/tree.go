@@ -43,7 +43,7 @@ func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, wan
 	}
 	mem, err := o.Pool.Get(ctx, frame.DefaultTarget+frame.Bound(frame.DefaultTarget))
 	if err != nil {
-		return want, fmt.Errorf("memory for the beginning of a disk: %w", err)
+		return want, fmt.Errorf("allocate memory for the beginning of a disk: %w", err)
 	}
 	defer mem.Release()
 	plain, room := mem.Bytes()[:0:frame.DefaultTarget], mem.Bytes()[frame.DefaultTarget:]

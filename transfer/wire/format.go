@@ -144,7 +144,7 @@ type RemoteError struct {
 
 // Error returns the text and the code.
 func (e *RemoteError) Error() string {
-	return fmt.Sprintf("the other side ended the stream: %s (%s)", e.Text, e.Code)
+	return fmt.Sprintf("the peer ended the stream: %s (%s)", e.Text, e.Code)
 }
 
 // FrameSize is the length of a frame's record in a stream.

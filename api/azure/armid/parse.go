@@ -20,14 +20,14 @@ const (
 // Errors are *gallery.Error: ErrInvalid for what no id can be, ErrNotFound for a path that begins with no known word.
 func Parse(rawPath string) (ID, error) {
 	if len(rawPath) > 3*MaxLength {
-		return ID{}, invalid(fmt.Sprintf("at most %d bytes", MaxLength))
+		return ID{}, invalid(fmt.Sprintf("must be at most %d bytes", MaxLength))
 	}
 	if encodedSlash(rawPath) {
-		return ID{}, invalid("no encoded slash in a name")
+		return ID{}, invalid("names must not contain an encoded slash")
 	}
 	plain, err := url.PathUnescape(rawPath)
 	if err != nil {
-		return ID{}, invalid("percent signs are followed by two hexadecimal digits")
+		return ID{}, invalid("a percent sign must be followed by two hexadecimal digits")
 	}
 	return ParseID(plain)
 }
@@ -41,10 +41,10 @@ func encodedSlash(rawPath string) bool {
 // ParseID reads an id as it stands in a body: nothing in it is encoded. Its errors are those of Parse.
 func ParseID(id string) (ID, error) {
 	if len(id) > MaxLength {
-		return ID{}, invalid(fmt.Sprintf("at most %d bytes", MaxLength))
+		return ID{}, invalid(fmt.Sprintf("must be at most %d bytes", MaxLength))
 	}
 	if id == "" || id[0] != '/' {
-		return ID{}, invalid("begins with a slash")
+		return ID{}, invalid("must begin with a slash")
 	}
 	parts, err := split(id)
 	if err != nil {
@@ -64,7 +64,7 @@ func split(id string) ([]string, error) {
 			continue
 		}
 		if len(parts) == MaxDepth {
-			return nil, invalid(fmt.Sprintf("at most %d segments", MaxDepth))
+			return nil, invalid(fmt.Sprintf("must have at most %d segments", MaxDepth))
 		}
 		if !validSegment(s) {
 			return nil, invalid(ruleSegment)
@@ -95,7 +95,7 @@ func canonicalize(parts []string) error {
 	}
 	root, ok := roots[fold(parts[0])]
 	if !ok {
-		return &gallery.Error{Kind: gallery.ErrNotFound, Field: "id", Message: "begins with subscriptions, providers or tenants"}
+		return &gallery.Error{Kind: gallery.ErrNotFound, Field: "id", Message: "must begin with subscriptions, providers or tenants"}
 	}
 	parts[0] = root
 	for i := 2; i < len(parts); i += 2 {
@@ -103,7 +103,7 @@ func canonicalize(parts []string) error {
 	}
 	for i := 0; i < len(parts)-1; i += 2 {
 		if beginsBlock(parts[i:]) && parts[i+2] == segProviders {
-			return invalid("a type follows each provider's namespace")
+			return invalid("a resource type must follow each provider namespace")
 		}
 		name := spellName(parts[i], parts[i+1])
 		if !validSegment(name) {
@@ -114,7 +114,7 @@ func canonicalize(parts []string) error {
 	return nil
 }
 
-const ruleSegment = "segments of printable ASCII without % \\ ? # * and blanks at their ends, none of them . or .."
+const ruleSegment = "segments must be printable ASCII without % \\ ? # * or surrounding spaces, and must not be . or .."
 
 func invalid(rule string) error {
 	return &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: rule}

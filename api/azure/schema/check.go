@@ -42,7 +42,7 @@ func complete(d *decoder, fields []field, t Tree, at string) {
 		where := at + "." + f.name
 		switch {
 		case v == nil && f.required:
-			d.bad(fault.InvalidParameter, where, "The member is required.")
+			d.bad(fault.InvalidParameter, where, "The property is required.")
 		case v == nil && f.def != nil:
 			t[f.name] = f.def
 		case f.shape == object && v != nil:
@@ -80,7 +80,7 @@ func secured(v Version, p Tree) {
 func oneStorage(d *decoder, p Tree, k Kind) {
 	profile, _ := p["publishingProfile"].(Tree)
 	if profile["storageAccountType"] != nil && profile["storageAccountStrategy"] != nil {
-		d.bad(fault.InvalidParameter, string(k)+".properties.publishingProfile.storageAccountStrategy", "Either storageAccountType or storageAccountStrategy is given, not both.")
+		d.bad(fault.InvalidParameter, string(k)+".properties.publishingProfile.storageAccountStrategy", "Specify either storageAccountType or storageAccountStrategy, not both.")
 	}
 }
 
@@ -90,7 +90,7 @@ func oneSource(d *decoder, t Tree) {
 	p, _ := t["properties"].(Tree)
 	s, _ := p["storageProfile"].(Tree)
 	if s == nil {
-		d.bad(fault.InvalidParameter, at, "The member is required.")
+		d.bad(fault.InvalidParameter, at, "The property is required.")
 		return
 	}
 	whole, _ := s["source"].(Tree)
@@ -111,11 +111,11 @@ func oneSource(d *decoder, t Tree) {
 	}
 	switch {
 	case given > 1:
-		d.bad(fault.InvalidParameter, at+".source", "Exactly one source is named, not %d.", given)
+		d.bad(fault.InvalidParameter, at+".source", "Specify exactly one source, not %d.", given)
 	case given == 1 && disks > 0:
-		d.bad(fault.InvalidParameter, at, "Either the source of the whole version is named or those of its disks, not both.")
+		d.bad(fault.InvalidParameter, at, "Specify either a source for the version or sources for its disks, not both.")
 	case given == 0 && !sourced(os):
-		d.bad(fault.InvalidParameter, at, "A source is required: of the whole version, or of the OS disk.")
+		d.bad(fault.InvalidParameter, at, "Specify a source for the version or for its OS disk.")
 	}
 }
 
@@ -178,7 +178,7 @@ func (c *comparison) elements(f *field, old, now any, at string) {
 	was, _ := old.([]any)
 	is, _ := now.([]any)
 	if f.name == "dataDiskImages" && len(was) != len(is) {
-		c.bad(fault.PropertyChangeNotAllowed, at, "Changing property 'storageProfile.dataDiskImages' is not allowed: disks are neither added nor removed.")
+		c.bad(fault.PropertyChangeNotAllowed, at, "Changing property 'storageProfile.dataDiskImages' is not allowed: disks cannot be added or removed.")
 		return
 	}
 	for i, x := range is {
@@ -186,7 +186,7 @@ func (c *comparison) elements(f *field, old, now any, at string) {
 		if before, ok := find(f, was, e).(map[string]any); ok {
 			c.members(f.of, before, e, fmt.Sprintf("%s[%d]", at, i))
 		} else if f.name == "dataDiskImages" {
-			c.bad(fault.PropertyChangeNotAllowed, fmt.Sprintf("%s[%d]", at, i), "Changing property 'storageProfile.dataDiskImages' is not allowed: disks are neither added nor removed.")
+			c.bad(fault.PropertyChangeNotAllowed, fmt.Sprintf("%s[%d]", at, i), "Changing property 'storageProfile.dataDiskImages' is not allowed: disks cannot be added or removed.")
 		}
 	}
 }

@@ -60,7 +60,7 @@ func parse(body []byte) (Tree, error) {
 		return nil, malformed("it is not JSON")
 	}
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformed("it holds more than one value")
+		return nil, malformed("it contains more than one value")
 	}
 	t, ok := v.(map[string]any)
 	if !ok {
@@ -132,7 +132,7 @@ func (d *decoder) value(f *field, v any, at string) (any, bool) {
 		if m, ok := v.(map[string]any); ok {
 			return d.members(f.of, m, at), true
 		}
-		d.bad(fault.InvalidRequestContent, at, "The member must be an object.")
+		d.bad(fault.InvalidRequestContent, at, "The property must be an object.")
 	case list:
 		return d.list(f, v, at)
 	case texts:
@@ -148,7 +148,7 @@ func (d *decoder) value(f *field, v any, at string) (any, bool) {
 func (d *decoder) text(f *field, v any, at string) (any, bool) {
 	s, ok := v.(string)
 	if !ok {
-		d.bad(fault.InvalidRequestContent, at, "The member must be a text.")
+		d.bad(fault.InvalidRequestContent, at, "The property must be a string.")
 		return nil, false
 	}
 	limit := f.max
@@ -156,7 +156,7 @@ func (d *decoder) text(f *field, v any, at string) (any, bool) {
 		limit = maxText
 	}
 	if len(s) > limit {
-		d.bad(fault.InvalidParameter, at, "The text has %d bytes, at most %d are allowed.", len(s), limit)
+		d.bad(fault.InvalidParameter, at, "The string has %d bytes; the limit is %d.", len(s), limit)
 		return nil, false
 	}
 	return s, true
@@ -171,7 +171,7 @@ func (d *decoder) flag(v any, at string) (any, bool) {
 			return b, true
 		}
 	}
-	d.bad(fault.InvalidRequestContent, at, "The member must be true or false.")
+	d.bad(fault.InvalidRequestContent, at, "The property must be true or false.")
 	return nil, false
 }
 
@@ -185,7 +185,7 @@ func (d *decoder) number(f *field, v any, at string) (any, bool) {
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil {
-		d.bad(fault.InvalidRequestContent, at, "The member must be a whole number.")
+		d.bad(fault.InvalidRequestContent, at, "The property must be a whole number.")
 		return nil, false
 	}
 	low, high := int64(f.min), int64(f.max)
@@ -193,7 +193,7 @@ func (d *decoder) number(f *field, v any, at string) (any, bool) {
 		low, high = 0, math.MaxInt64
 	}
 	if n < low || n > high {
-		d.bad(fault.InvalidParameter, at, "The number is %d, %d to %d are allowed.", n, low, high)
+		d.bad(fault.InvalidParameter, at, "The value %d is out of range. It must be from %d to %d.", n, low, high)
 		return nil, false
 	}
 	return n, true
@@ -212,14 +212,14 @@ func (d *decoder) date(v any, at string) (any, bool) {
 			return t.UTC().Format(DateForm), true
 		}
 	}
-	d.bad(fault.InvalidRequestContent, at, "The member must be a date, such as 2030-01-01T00:00:00Z.")
+	d.bad(fault.InvalidRequestContent, at, "The property must be a date, such as 2030-01-01T00:00:00Z.")
 	return nil, false
 }
 
 func (d *decoder) choice(f *field, v any, at string) (any, bool) {
 	s, ok := v.(string)
 	if !ok {
-		d.bad(fault.InvalidRequestContent, at, "The member must be a text.")
+		d.bad(fault.InvalidRequestContent, at, "The property must be a string.")
 		return nil, false
 	}
 	for _, canonical := range f.values {
@@ -227,14 +227,14 @@ func (d *decoder) choice(f *field, v any, at string) (any, bool) {
 			return canonical, true
 		}
 	}
-	d.bad(fault.InvalidParameter, at, "The value '%.64s' is none of: %s.", s, strings.Join(f.values, ", "))
+	d.bad(fault.InvalidParameter, at, "The value '%.64s' is invalid. Use one of: %s.", s, strings.Join(f.values, ", "))
 	return nil, false
 }
 
 func (d *decoder) list(f *field, v any, at string) (any, bool) {
 	in, ok := v.([]any)
 	if !ok {
-		d.bad(fault.InvalidRequestContent, at, "The member must be an array.")
+		d.bad(fault.InvalidRequestContent, at, "The property must be an array.")
 		return nil, false
 	}
 	if len(in) > f.max {
@@ -254,7 +254,7 @@ func (d *decoder) list(f *field, v any, at string) (any, bool) {
 		d.required(f.of, e, where)
 		if id := identity(f, e); id != "" {
 			if seen[id] {
-				d.bad(fault.InvalidParameter, at, "The element with the %s '%v' is there twice.", f.key, e[f.key])
+				d.bad(fault.InvalidParameter, at, "More than one element has the %s '%v'.", f.key, e[f.key])
 			}
 			seen[id] = true
 		}
@@ -276,7 +276,7 @@ func identity(f *field, e Tree) string {
 func (d *decoder) required(fields []field, t Tree, at string) {
 	for i := range fields {
 		if f := &fields[i]; f.required && t[f.name] == nil {
-			d.bad(fault.InvalidParameter, at+"."+f.name, "The member is required.")
+			d.bad(fault.InvalidParameter, at+"."+f.name, "The property is required.")
 		}
 	}
 }
@@ -284,12 +284,12 @@ func (d *decoder) required(fields []field, t Tree, at string) {
 func (d *decoder) texts(f *field, v any, at string) (any, bool) {
 	in, ok := v.([]any)
 	if !ok || len(in) > f.max {
-		d.bad(fault.InvalidRequestContent, at, "The member must be an array of at most %d texts.", f.max)
+		d.bad(fault.InvalidRequestContent, at, "The property must be an array of at most %d strings.", f.max)
 		return nil, false
 	}
 	for i, x := range in {
 		if s, ok := x.(string); !ok || len(s) > maxTagText {
-			d.bad(fault.InvalidRequestContent, fmt.Sprintf("%s[%d]", at, i), "The element must be a text of at most %d bytes.", maxTagText)
+			d.bad(fault.InvalidRequestContent, fmt.Sprintf("%s[%d]", at, i), "The element must be a string of at most %d bytes.", maxTagText)
 			return nil, false
 		}
 	}
@@ -299,7 +299,7 @@ func (d *decoder) texts(f *field, v any, at string) (any, bool) {
 func (d *decoder) tags(v any, at string) (any, bool) {
 	in, ok := v.(map[string]any)
 	if !ok {
-		d.bad(fault.InvalidRequestContent, at, "The member must be an object of texts.")
+		d.bad(fault.InvalidRequestContent, at, "The property must be an object with string values.")
 		return nil, false
 	}
 	out := Tree{}
@@ -310,14 +310,14 @@ func (d *decoder) tags(v any, at string) (any, bool) {
 		s, ok := x.(string)
 		switch {
 		case !ok:
-			d.bad(fault.InvalidRequestContent, at+"."+name, "The value must be a text.")
+			d.bad(fault.InvalidRequestContent, at+"."+name, "The value must be a string.")
 		case name == "" || len(name) > maxTag || len(s) > maxTagText:
-			d.bad(fault.InvalidParameter, at, "The name has 1 to %d bytes and the value at most %d.", maxTag, maxTagText)
+			d.bad(fault.InvalidParameter, at, "The name must have 1 to %d bytes and the value at most %d.", maxTag, maxTagText)
 		}
 		out[name] = s
 	}
 	if len(in) > maxTags {
-		d.bad(fault.InvalidParameter, at, "At most %d are allowed, there are %d.", maxTags, len(in))
+		d.bad(fault.InvalidParameter, at, "At most %d entries are allowed, got %d.", maxTags, len(in))
 	}
 	return out, true
 }
@@ -325,7 +325,7 @@ func (d *decoder) tags(v any, at string) (any, bool) {
 func (d *decoder) opaque(v any, at string) (any, bool) {
 	b, err := json.Marshal(v)
 	if err != nil || len(b) > maxOpaque {
-		d.bad(fault.InvalidParameter, at, "The member has %d bytes, at most %d are allowed.", len(b), maxOpaque)
+		d.bad(fault.InvalidParameter, at, "The property has %d bytes, at most %d are allowed.", len(b), maxOpaque)
 		return nil, false
 	}
 	return plain(v), true

@@ -17,7 +17,7 @@ func (a *Access) Check(ctx context.Context, action, scope string) error {
 	p, ok := authn.From(ctx)
 	switch {
 	case !ok:
-		return refused("nobody asks")
+		return refused("the request is not authenticated")
 	case p.Operator():
 		return a.still(a.o.State(), p)
 	}
@@ -36,7 +36,7 @@ func (a *Access) Check(ctx context.Context, action, scope string) error {
 // still says whether what the caller showed when its request began is good at this moment: an answer may take long.
 func (a *Access) still(v View, p authn.Principal) error {
 	if p.Token != "" && v.AccessToken(p.Token) == nil {
-		return refused("the access token is not known here")
+		return refused("the access token is unknown or revoked")
 	}
 	if !p.Until.IsZero() && a.o.Now().After(p.Until.Add(tokens.Skew)) {
 		return expired("the access token has expired")

@@ -87,7 +87,7 @@ func (n Names) Wanted(target string) (authz.Target, gallery.TenantID, error) {
 	v := n.State()
 	c := v.Cluster()
 	if c == nil {
-		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not founded yet"}
+		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
 	}
 	if target == "" {
 		return authz.Target{Scope: GroupScope(c.Subscription, string(gallery.DefaultGroup)), Action: anyWrite}, c.Tenant, nil

@@ -100,7 +100,7 @@ func (a *Access) static(v View, token string) (authn.Principal, error) {
 	row := v.AccessTokenByHash(hash)
 	switch {
 	case row == nil || string(row.ID) != id:
-		return authn.Principal{}, refused("the access token is not known here")
+		return authn.Principal{}, refused("the access token is unknown or revoked")
 	case row.Expired(a.o.Now()):
 		return authn.Principal{}, expired("the access token expired at " + row.Expires.Format(time.RFC3339))
 	case row.Owner == "":

@@ -57,14 +57,14 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	case !c.Audience.has(g.Audiences...):
 		return refused("aud must be the token endpoint or the issuer")
 	case c.ID == "" || len(c.ID) > maxJTI:
-		return refused("jti must be there and have at most %d bytes", maxJTI)
+		return refused("jti is required and must have at most %d bytes", maxJTI)
 	}
 	if err := c.timely(now); err != nil {
 		return err
 	}
 	until := c.Expires.time().Add(Skew)
 	if until.After(now.Add(assertionLife + 2*Skew)) {
-		return refused("exp is further ahead than %s", assertionLife)
+		return refused("exp is more than %s in the future", assertionLife)
 	}
 	switch first, full := s.used.first(id+"\x00"+c.ID, until, now); {
 	case full:
@@ -119,7 +119,7 @@ func CheckKey(jwk []byte) error {
 		return bad("must be a JWK")
 	}
 	if !k.IsPublic() {
-		return bad("must be the public key alone")
+		return bad("must contain only the public key")
 	}
 	if r, ok := k.Key.(*rsa.PublicKey); ok && (r.N.BitLen() < keyBits || r.N.BitLen() > 4*keyBits) {
 		return bad("an RSA key must have 2048 to 8192 bits")

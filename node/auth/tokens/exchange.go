@@ -67,7 +67,7 @@ func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, 
 	}
 	issuer := issuerOf(v, g)
 	if issuer == nil {
-		return refuse(refused("no issuer that is configured here"))
+		return refuse(refused("the issuer is not configured"))
 	}
 	var asked error
 	payload, err := open(g.SubjectToken, outsideAlgorithms, func(kid string, _ jose.SignatureAlgorithm) []any {
@@ -76,7 +76,7 @@ func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, 
 		return keys
 	})
 	if asked != nil {
-		s.o.Logger.Warn("an outside issuer's keys cannot be had", "issuer", issuer.Name, "error", asked)
+		s.o.Logger.Warn("failed to fetch the OIDC provider's keys", "issuer", issuer.Name, "error", asked)
 		return outsider{}, sts.ErrUnavailable
 	}
 	if err != nil {
@@ -138,11 +138,11 @@ func forUs(c *claims, payload []byte, i *gallery.Issuer) error {
 	}
 	switch {
 	case c.Issuer != i.URL:
-		return refused("it is of another issuer")
+		return refused("issuer mismatch")
 	case !c.Audience.has(i.ClientID):
-		return refused("it is for somebody else")
+		return refused("audience mismatch")
 	case len(c.Audience) > 1 && more.Party != i.ClientID, more.Party != "" && more.Party != i.ClientID:
-		return refused("it was given to another client")
+		return refused("it was issued to another client")
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func describe(i *gallery.Issuer, payload []byte) (outsider, error) {
 	out := outsider{issuer: i}
 	out.subject, _ = claim(all, or(i.UserClaim, "sub")).(string)
 	if out.subject == "" || len(out.subject) > maxSubject {
-		return out, refused("the claim that names the user must be a text of 1 to %d bytes", maxSubject)
+		return out, refused("the user claim must be a string of 1 to %d bytes", maxSubject)
 	}
 	if emailUnverified(all) {
 		out.unverified = i.UserClaim == "email"

@@ -57,14 +57,14 @@ func open(token string, algs []jose.SignatureAlgorithm, keys keysOf) ([]byte, er
 		return nil, refused("longer than %d bytes", maxToken)
 	}
 	if strings.Count(token, ".") != 2 {
-		return nil, refused("not three parts")
+		return nil, refused("a JWT must have three parts")
 	}
 	jws, err := jose.ParseSignedCompact(token, algs)
 	if err != nil {
-		return nil, refused("no signed token of a known algorithm")
+		return nil, refused("not signed with a supported algorithm")
 	}
 	if len(jws.Signatures) != 1 {
-		return nil, refused("not one signature")
+		return nil, refused("must have exactly one signature")
 	}
 	h := jws.Signatures[0].Protected
 	if err := header(h); err != nil {
@@ -89,11 +89,11 @@ func verified(jws *jose.JSONWebSignature, keys []any) ([]byte, error) {
 			return payload, nil
 		}
 	}
-	return nil, refused("the signature is wrong")
+	return nil, refused("invalid signature")
 }
 
 // errUnknownKey says that a token names a key that is not known.
-var errUnknownKey = refused("signed with a key that is not known")
+var errUnknownKey = refused("signed with an unknown key")
 
 func header(h jose.Header) error {
 	if h.JSONWebKey != nil {
@@ -123,11 +123,11 @@ func read(payload []byte) (claims, error) {
 func (c *claims) timely(now time.Time) error {
 	switch {
 	case c.Expires == nil:
-		return refused("it never expires")
+		return refused("it has no exp claim")
 	case !now.Before(c.Expires.time().Add(Skew)):
 		return errExpired
 	case c.NotBefore != nil && now.Add(Skew).Before(c.NotBefore.time()):
-		return refused("it is not good yet")
+		return refused("it is not valid yet")
 	case c.Issued != nil && now.Add(Skew).Before(c.Issued.time()):
 		return refused("it was issued in the future")
 	}

@@ -31,7 +31,7 @@ const (
 func NewSigningKey(secret []byte, from time.Time) (gallery.SigningKey, error) {
 	private, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {
-		return gallery.SigningKey{}, fmt.Errorf("make a signing key: %w", err)
+		return gallery.SigningKey{}, fmt.Errorf("create a signing key: %w", err)
 	}
 	id := uuid.NewString()
 	public, err := json.Marshal(jose.JSONWebKey{Key: private.Public(), KeyID: id, Algorithm: string(jose.RS256), Use: "sig"})

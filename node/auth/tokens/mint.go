@@ -87,7 +87,7 @@ func (s *Service) mint(v View, p *gallery.Principal, groups []gallery.PrincipalI
 }
 
 // errNoKey passes: the leader makes a key as soon as there is none.
-var errNoKey = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "issue token", Message: "the cluster has no signing key yet; its leader is about to make one"}
+var errNoKey = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "issue token", Message: "the cluster has no signing key yet; try again shortly"}
 
 func sign(b any, key any, kid string) (string, error) {
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: key, KeyID: kid}}, (&jose.SignerOptions{}).WithType("JWT"))
@@ -118,7 +118,7 @@ type Bearer struct {
 func (s *Service) Verify(v View, token string) (Bearer, error) {
 	cluster := v.Cluster()
 	if cluster == nil {
-		return Bearer{}, unauthenticated("the access token is not known here")
+		return Bearer{}, unauthenticated("the access token is unknown or revoked")
 	}
 	payload, c, err := s.verify(v, token, IssuerOf(cluster.ID), AudienceOf(cluster.ID))
 	if err != nil {
@@ -167,9 +167,9 @@ func (s *Service) verify(v View, token, issuer, aud string) ([]byte, claims, err
 	}
 	switch {
 	case got.Issuer != issuer:
-		return nil, got, refused("it is of another issuer")
+		return nil, got, refused("issuer mismatch")
 	case !got.Audience.is(aud):
-		return nil, got, refused("it is for somebody else")
+		return nil, got, refused("audience mismatch")
 	}
 	return payload, got, got.timely(s.o.Now())
 }

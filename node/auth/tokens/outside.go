@@ -118,7 +118,7 @@ func (s *keySet) silent() error {
 	return nil
 }
 
-var errSilent = errors.New("the issuer did not answer a moment ago")
+var errSilent = errors.New("the OIDC provider was recently unreachable; try again shortly")
 
 func (s *keySet) answered(keys []jose.JSONWebKey, err error, now time.Time) {
 	s.mu.Lock()
@@ -144,7 +144,7 @@ func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]
 		return nil, err
 	}
 	if doc.Issuer != i.URL {
-		return nil, fmt.Errorf("issuer %s: its document names another issuer", i.Name)
+		return nil, fmt.Errorf("issuer %s: the discovery document names another issuer", i.Name)
 	}
 	if !sameSafety(i.URL, doc.Keys) {
 		return nil, fmt.Errorf("issuer %s: its jwks_uri must be an https URL", i.Name)
@@ -198,31 +198,31 @@ func outsideClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error
 	}, nil
 }
 
-var errRedirect = errors.New("the issuer redirects, which is not followed")
+var errRedirect = errors.New("the OIDC provider sent a redirect; configure its final URL")
 
 func fetch(ctx context.Context, cl *http.Client, u string, out any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u, nil)
 	if err != nil {
-		return fmt.Errorf("ask the issuer: %w", err)
+		return fmt.Errorf("query the OIDC provider: %w", err)
 	}
 	req.Header.Set("Accept", "application/json")
 	resp, err := cl.Do(req)
 	if err != nil {
-		return fmt.Errorf("ask the issuer: %w", err)
+		return fmt.Errorf("query the OIDC provider: %w", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("ask the issuer: %s: %s", u, resp.Status)
+		return fmt.Errorf("query the OIDC provider: %s: %s", u, resp.Status)
 	}
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxDocument+1))
 	if err != nil {
-		return fmt.Errorf("ask the issuer: %s: %w", u, err)
+		return fmt.Errorf("query the OIDC provider: %s: %w", u, err)
 	}
 	if len(b) > maxDocument {
-		return fmt.Errorf("ask the issuer: %s: more than %d bytes", u, maxDocument)
+		return fmt.Errorf("query the OIDC provider: %s: more than %d bytes", u, maxDocument)
 	}
 	if err := json.Unmarshal(b, out); err != nil {
-		return fmt.Errorf("ask the issuer: %s: %w", u, err)
+		return fmt.Errorf("query the OIDC provider: %s: %w", u, err)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func (r *Rotator) Run(ctx context.Context) error {
 		wait := rotateEvery
 		if c := v.Cluster(); c != nil && command.Needs(command.Header{}, &command.SigningKeyPut{}) <= c.Version {
 			if err := r.step(ctx, v.SigningKeys()); err != nil && ctx.Err() == nil {
-				r.Log.Warn("the signing keys were not seen to; it is tried again", "error", err)
+				r.Log.Warn("signing key rotation failed; retrying", "error", err)
 				wait = time.Second
 			}
 		}
@@ -48,13 +48,13 @@ func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {
 		if err := r.Propose(ctx, &command.SigningKeyPut{Key: k}); err != nil {
 			return err
 		}
-		r.Log.Info("a new key will sign access tokens", "key", k.ID, "from", from)
+		r.Log.Info("created a new token signing key", "key", k.ID, "from", from)
 	}
 	for _, id := range drop {
 		if err := r.Propose(ctx, &command.SigningKeyDelete{ID: id}); err != nil {
 			return err
 		}
-		r.Log.Info("a key that signs no more was dropped", "key", id)
+		r.Log.Info("deleted a retired signing key", "key", id)
 	}
 	return nil
 }

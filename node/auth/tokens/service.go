@@ -60,7 +60,7 @@ func New(o Options) *Service {
 func (s *Service) Names() (sts.Names, error) {
 	c := s.o.State().Cluster()
 	if c == nil {
-		return sts.Names{}, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not founded yet"}
+		return sts.Names{}, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
 	}
 	return sts.Names{Cluster: c.ID, Tenant: c.Tenant, Issuer: IssuerOf(c.ID), Audience: AudienceOf(c.ID)}, nil
 }

@@ -57,7 +57,7 @@ func (j *job) run(ctx context.Context) error {
 		return errors.Join(err, j.release(nil))
 	}
 	if report.Reason != "" {
-		j.log.Warn("collection stopped; nothing was deleted", "reason", report.Reason, "error", err)
+		j.log.Warn("garbage collection aborted; nothing was deleted", "reason", report.Reason, "error", err)
 		err = nil // the report says when the next one is due
 	}
 	return errors.Join(err, j.release(report))
@@ -112,7 +112,7 @@ func (j *job) damaged(ctx context.Context, packs []index.Pack) {
 	}
 	next.Damaged = slices.Clone(next.Damaged)
 	for _, p := range packs {
-		j.log.Error("a pack is damaged, or gone; garbage that has what it holds stays until that is repaired", "key", j.repo.Keys.Pack(p.Kind, p.Epoch, p.ID))
+		j.log.Error("a pack is corrupt or missing; keeping unreferenced copies of its data until it is repaired", "key", j.repo.Keys.Pack(p.Kind, p.Epoch, p.ID))
 		if !slices.Contains(next.Damaged, p.ID) && len(next.Damaged) < gallery.MaxDamaged {
 			next.Damaged = append(next.Damaged, p.ID)
 			next.Found.Damaged++
@@ -123,7 +123,7 @@ func (j *job) damaged(ctx context.Context, packs []index.Pack) {
 	}
 	next.More = true
 	if _, err := j.o.Reports.Report(ctx, &command.RepositoryChecked{Repository: j.key, Claim: j.epoch, Turn: next}); err != nil {
-		j.log.Warn("the region's check finds the damage later", "error", err)
+		j.log.Warn("leaving the damage to the next scrub", "error", err)
 	}
 }
 
@@ -204,7 +204,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 	return false, errBusy
 }
 
-var errBusy = errors.New("copies were completed faster than they could be looked at")
+var errBusy = errors.New("garbage collection aborted: new replicas kept completing during the mark phase")
 
 func (j *job) identity(ctx context.Context) error {
 	return Identity(ctx, j.o.State(), j.key.Store, j.repo.Store)
@@ -215,7 +215,7 @@ func (j *job) identity(ctx context.Context) error {
 func Identity(ctx context.Context, v *state.View, id gallery.StoreID, in blobstore.Store) error {
 	c, s := v.Cluster(), v.Store(id)
 	if c == nil || s == nil {
-		return fmt.Errorf("%w: the store is not known", collect.ErrForeign)
+		return fmt.Errorf("%w: the store is unknown", collect.ErrForeign)
 	}
 	want := repository.Identity{Cluster: string(c.ID), Generation: c.Generation, Region: string(s.Region), Store: string(s.ID)}
 	err := repository.CheckIdentity(ctx, in, want)
@@ -236,7 +236,7 @@ func (j *job) reached(ctx context.Context) (uint64, error) {
 func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	_, err := j.o.Reports.Report(ctx, &command.RepositorySweep{Repository: j.key, Claim: j.epoch, Epoch: c.Epoch, Grace: j.o.Grace})
 	if errors.Is(err, gallery.ErrUnavailable) {
-		j.log.Debug("what is condemned may not be deleted yet", "error", err)
+		j.log.Debug("marked objects cannot be deleted yet", "error", err)
 		return schedule.ErrLater
 	}
 	if err != nil {
@@ -248,7 +248,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	live := stores.Refs(j.o.State().Repository(j.key).Segments)
 	n, err := collect.Sweep(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live})
 	if errors.Is(err, collect.ErrNoList) {
-		j.log.Warn("condemned objects are left to the next collection", "error", err)
+		j.log.Warn("leaving marked objects to the next garbage collection", "error", err)
 		err = nil
 	}
 	var kept error
@@ -257,7 +257,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	}
 	if err != nil {
 		if ctx.Err() == nil {
-			j.log.Error("condemned objects were not all deleted; it is tried again", "deleted", n, "error", err)
+			j.log.Error("failed to delete some marked objects; retrying", "deleted", n, "error", err)
 		}
 		return err
 	}
@@ -265,12 +265,12 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		return err
 	}
 	if kept != nil {
-		j.log.Error("objects that nobody needs are left to the next collection", "deleted", n, "error", kept)
+		j.log.Error("leaving unreferenced objects to the next garbage collection", "deleted", n, "error", kept)
 		j.kept = j.keptReport(kept)
 	}
-	j.log.Info("condemned objects deleted", "objects", n)
+	j.log.Info("garbage collection deleted marked objects", "objects", n)
 	if err := collect.DropList(ctx, j.repo, c.Claim, c.List); err != nil {
-		j.log.Info("the list of condemned keys is left to the next run", "error", err)
+		j.log.Info("leaving the deletion list to the next garbage collection", "error", err)
 	}
 	return j.repo.Prune(live)
 }

@@ -54,7 +54,7 @@ func NewWeb(c config.Imports, home func() gallery.SubscriptionID) (*Web, error) 
 			o.CA = x509.NewCertPool()
 		}
 		if !o.CA.AppendCertsFromPEM(textinput.Normalize(pem)) {
-			return nil, errors.New("imports.ca_file: it holds no certificate")
+			return nil, errors.New("imports.ca_file: it contains no certificate")
 		}
 	}
 	for name, a := range c.Accounts {
@@ -111,7 +111,7 @@ func (w *Web) Open(ctx context.Context, i *gallery.Import, dir string, told func
 	name := strings.ToLower(i.Account[strings.LastIndexByte(i.Account, '/')+1:])
 	a, ok := w.accounts[name]
 	if !ok || !w.owns(i.Account, a) {
-		return nil, unsupported(fmt.Sprintf("the storage account %q is not among imports.accounts", name))
+		return nil, unsupported(fmt.Sprintf("the storage account %q is not listed in imports.accounts", name))
 	}
 	key, ok := strings.CutPrefix(i.URI, a.prefix)
 	if !ok {
@@ -147,7 +147,7 @@ func keyOf(rest string) (string, error) {
 	for plain := key; ; { // a server that unescapes more than once must not find more
 		for part := range strings.FieldsFuncSeq(plain, func(r rune) bool { return strings.ContainsRune(`/\#;?`, r) }) {
 			if part == "." || part == ".." {
-				return "", fmt.Errorf("%w: the path must not hold . or .. as a part", outgoing.ErrInvalid)
+				return "", fmt.Errorf("%w: the path must not contain . or .. segments", outgoing.ErrInvalid)
 			}
 		}
 		next, err := url.PathUnescape(plain)

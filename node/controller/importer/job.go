@@ -98,7 +98,7 @@ func (l *Loop) open(ctx context.Context, j *job) (_ File, identity string, err e
 }
 
 // errNoCopy: the source is a disk of which this region has no copy, nor will have one.
-var errNoCopy = errors.New("the source has no copy here")
+var errNoCopy = errors.New("the source has no replica in this region")
 
 // stored opens a disk of another domain. One that is on its way into this region may be read later.
 func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
@@ -114,7 +114,7 @@ func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 		regions = append(regions, string(r.Key.Region))
 	}
 	slices.Sort(regions)
-	return nil, fmt.Errorf("%w: it is in %s and not in %s; replicate it to there first", errNoCopy, strings.Join(slices.Compact(regions), ", "), l.o.Region)
+	return nil, fmt.Errorf("%w: it is in %s but not in %s; replicate it there first", errNoCopy, strings.Join(slices.Compact(regions), ", "), l.o.Region)
 }
 
 func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk) error {

@@ -240,13 +240,13 @@ func (l *Loop) do(ctx context.Context, j job) {
 		}
 		reason, final := reasonOf(err)
 		if final || j.patience.Over(l.o.Now()) {
-			log.Warn("import given up", "reason", reason, "error", err)
+			log.Warn("import failed permanently", "reason", reason, "error", err)
 			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(err.Error()))); err != nil && ctx.Err() == nil {
-				log.Warn("its end was not reported; it will be tried again", "error", err)
+				log.Warn("failed to report the import result; retrying", "error", err)
 			}
 			return
 		}
-		log.Info("import failed; it is tried again", "error", err)
+		log.Info("import failed; retrying", "error", err)
 		if backoff.Sleep(ctx, waits.Next()) != nil {
 			return
 		}

@@ -55,7 +55,7 @@ func (l *Leader) version(ctx context.Context) error {
 	for _, n := range v.Nodes("") {
 		has, err := l.o.Understands(ctx, n.ID)
 		if err != nil {
-			l.o.Logger.Debug("the cluster version stays", "asked", n.ID, "error", err)
+			l.o.Logger.Debug("cluster version not raised", "asked", n.ID, "error", err)
 			return nil
 		}
 		lowest = min(lowest, has)
@@ -63,6 +63,6 @@ func (l *Leader) version(ctx context.Context) error {
 	if lowest <= c.Version {
 		return nil
 	}
-	l.o.Logger.Info("every member understands a newer cluster version", "version", lowest)
+	l.o.Logger.Info("all members support a newer cluster version", "version", lowest)
 	return l.propose(ctx, &command.ClusterSetVersion{Version: lowest})
 }

@@ -17,7 +17,7 @@ func (l *Leader) seats(ctx context.Context) error {
 	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		step, err := l.seat(ctx, v)
 		if err != nil && ctx.Err() == nil {
-			l.o.Logger.Warn("changing the raft configuration failed; it is tried again", "error", err)
+			l.o.Logger.Warn("changing the raft configuration failed; retrying", "error", err)
 		}
 		wait := time.Minute
 		if step || err != nil {
@@ -47,9 +47,9 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 		case s.ID == l.o.Self: // below
 		case s.Voter && !l.lives(ctx, have, s.ID, ""):
 			kept = true
-			l.o.Logger.Warn("a node that was removed keeps its vote: without it those that answer would be no majority", "node", s.ID)
+			l.o.Logger.Warn("deferring removal of a voter: the remaining reachable voters would not form a quorum", "node", s.ID)
 		default:
-			l.o.Logger.Info("node leaves the raft configuration", "node", s.ID)
+			l.o.Logger.Info("removing node from the Raft configuration", "node", s.ID)
 			return true, l.o.Raft.Remove(ctx, s.ID)
 		}
 	}
@@ -58,21 +58,21 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 		return false, nil
 	}
 	if v.Node(l.o.Self) == nil && !kept && voters > 0 { // else a removed one might lead next, or nobody: then another one gets a vote first
-		l.o.Logger.Info("this node was removed, and hands leadership over")
+		l.o.Logger.Info("this node was removed; transferring leadership")
 		return true, l.o.Raft.Transfer(ctx) // whoever leads then takes it out of the configuration
 	}
 	for _, n := range nodes {
 		if _, in := have[n.ID]; !in {
-			l.o.Logger.Info("node joins as standby", "node", n.ID, "region", n.Region)
+			l.o.Logger.Info("adding node as a non-voter", "node", n.ID, "region", n.Region)
 			return true, l.o.Raft.AddStandby(ctx, n.ID, n.Address)
 		}
 	}
 	for _, n := range next(nodes, have, voters) {
 		if !l.lives(ctx, have, "", n.ID) {
-			l.o.Logger.Warn("a node gets its vote later: with it those that answer would be no majority", "node", n.ID, "region", n.Region)
+			l.o.Logger.Warn("deferring promotion to voter: the reachable voters would not form a quorum", "node", n.ID, "region", n.Region)
 			continue
 		}
-		l.o.Logger.Info("standby becomes voter", "node", n.ID, "region", n.Region)
+		l.o.Logger.Info("promoting node to voter", "node", n.ID, "region", n.Region)
 		return true, l.o.Raft.AddVoter(ctx, n.ID, n.Address)
 	}
 	return false, nil

@@ -85,7 +85,7 @@ func (l *Leader) every(ctx context.Context, d time.Duration, duty func(context.C
 			return nil
 		}
 		if err := duty(ctx); err != nil && ctx.Err() == nil {
-			l.o.Logger.Warn("upkeep failed; it is tried again", "error", err)
+			l.o.Logger.Warn("leader task failed; retrying", "error", err)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func (l *Leader) unreachable(ctx context.Context) error {
 				continue
 			}
 			if err := l.propose(ctx, &command.ReplicaFail{Replica: r.Key, Final: true, Reason: gallery.ReasonUnreachable,
-				Error: "no node of the region has taken the replica up"}); err != nil {
+				Error: "no node in the region has started this replication"}); err != nil {
 				return err
 			}
 		}

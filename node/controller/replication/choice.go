@@ -16,10 +16,10 @@ import (
 
 // The reasons for which a copy rests without a failure. What came is kept: the next claim adopts it.
 var (
-	errPaused    = errors.New("the copy was paused")
-	errUnwanted  = errors.New("no version wants the copy any more")
+	errPaused    = errors.New("replication was paused")
+	errUnwanted  = errors.New("the replica is no longer needed")
 	errRelocated = errors.New("the replica was placed on another store")
-	errPreempted = errors.New("a more urgent copy needs the place")
+	errPreempted = errors.New("preempted by a higher-priority replication")
 )
 
 // deference is how long a node leaves a replica to another one of its region that has less to do.

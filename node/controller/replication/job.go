@@ -25,8 +25,8 @@ import (
 // errSuperseded ends a job whose claim another has taken; errMoved one whose repository a collector has changed: what it found there
 // may be condemned.
 var (
-	errSuperseded = errors.New("the claim is no longer ours")
-	errMoved      = errors.New("the repository's epoch has moved")
+	errSuperseded = errors.New("this node lost the claim")
+	errMoved      = errors.New("the repository epoch changed")
 )
 
 // job makes one replica, under one claim.
@@ -97,15 +97,15 @@ func (j *job) run(ctx context.Context) {
 	case err == nil:
 		log.Info("replica completed", "took", j.l.o.Now().Sub(started).Round(time.Millisecond), "sent", j.last.Sent, "source", j.source)
 	case errors.Is(context.Cause(ctx), errUnwanted):
-		log.Info("replica left", "why", errUnwanted)
+		log.Info("replication stopped", "why", errUnwanted)
 	case errors.Is(err, gallery.ErrStaleClaim), errors.Is(context.Cause(ctx), errSuperseded):
-		log.Info("replica left to another node")
+		log.Info("replication left to another node")
 	case errors.Is(err, gallery.ErrStaleRepository), errors.Is(context.Cause(ctx), errMoved):
-		log.Info("repository moved meanwhile; looking again")
+		log.Info("repository changed during replication; rechecking")
 		j.release()
 	case ctx.Err() != nil:
 		j.release()
-		log.Info("replica rests", "why", context.Cause(ctx))
+		log.Info("replication suspended", "why", context.Cause(ctx))
 	default:
 		j.fail(ctx, err)
 		log.Warn("replica failed", "attempt", granted.Replica.Attempts, "error", err)
@@ -124,7 +124,7 @@ func (j *job) peek(ctx context.Context, disk *gallery.Disk, sources []replicate.
 	go func() {
 		p, err := replicate.Peek(ctx, replicate.Options{Disk: identity(disk), Sources: sources, Speeds: o.Speeds, Pool: o.Scratch, Decoder: o.Decoder})
 		if err != nil && ctx.Err() == nil {
-			o.Log.Debug("the trees could not be looked at before the claim", "disk", disk.ID, "error", err)
+			o.Log.Debug("failed to compare manifests before claiming the replica", "disk", disk.ID, "error", err)
 		}
 		done <- p
 	}()
@@ -220,7 +220,7 @@ func (j *job) keep(ctx context.Context, w *repository.Writer) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepFor)
 	defer cancel()
 	if err := w.Flush(ctx); err != nil {
-		j.l.o.Log.Warn("a copy that rests lost what it had not stored yet", "replica", j.row.Key, "error", err)
+		j.l.o.Log.Warn("suspended replication discarded unsaved data", "replica", j.row.Key, "error", err)
 	}
 }
 
@@ -306,7 +306,7 @@ func (j *job) release() {
 		c.Progress = gallery.Progress{} // some members do not know the field yet
 	}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil {
-		j.l.o.Log.Info("claim was not given back; it runs out by itself", "error", err)
+		j.l.o.Log.Info("failed to release the claim; it will expire", "error", err)
 	}
 }
 
@@ -320,9 +320,9 @@ func (j *job) noSource(ctx context.Context) {
 		return
 	}
 	c := &command.ReplicaFail{Replica: j.row.Key, Final: true, Reason: j.reason(replicate.ErrNoSource),
-		Error: "no region that can be asked holds a whole copy", NextRetry: j.l.o.Now().Add(lookEvery)}
+		Error: "no reachable region has a complete replica", NextRetry: j.l.o.Now().Add(lookEvery)}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
-		j.l.o.Log.Warn("failure was not reported", "error", err)
+		j.l.o.Log.Warn("could not report the replication failure", "error", err)
 		pause(ctx, time.Second)
 	}
 }
@@ -331,7 +331,7 @@ func (j *job) fail(ctx context.Context, err error) {
 	c := &command.ReplicaFail{Replica: j.row.Key, Epoch: j.epoch(), Reason: j.reason(err), Error: gallery.ErrorText(err.Error()),
 		NextRetry: retry(j.l.o.Now(), j.row.Attempts), Progress: j.last}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
-		j.l.o.Log.Warn("failure was not reported", "error", err)
+		j.l.o.Log.Warn("could not report the replication failure", "error", err)
 		pause(ctx, time.Second)
 	}
 }

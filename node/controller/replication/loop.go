@@ -161,14 +161,14 @@ func (l *Loop) beat(ctx context.Context) {
 // checkpoint would renew them for ever, and no other node could take them up.
 func (l *Loop) leave(ctx context.Context) {
 	if err := l.o.Return(ctx, l.o.State()); err != nil {
-		l.o.Log.Info("a claim was not given back; it is tried again", "error", err)
+		l.o.Log.Info("failed to release a claim; retrying", "error", err)
 	}
 	for _, r := range l.o.State().ReplicasOfNode(l.o.Self) {
 		if l.busy(r.Key) {
 			continue
 		}
 		if _, err := l.o.Reports.Report(ctx, &command.ReplicaRelease{Replica: r.Key, Epoch: r.Claim.Epoch}); err != nil {
-			l.o.Log.Info("claim was not given back; it is tried again", "replica", r.Key, "error", err)
+			l.o.Log.Info("failed to release the claim; retrying", "replica", r.Key, "error", err)
 		}
 	}
 }

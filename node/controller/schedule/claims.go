@@ -108,7 +108,7 @@ func (c *Claims) hold(ctx context.Context, k gallery.RepositoryKey, now bool) er
 			return nil
 		}
 		c.mu.Unlock()
-		taken := &gallery.Error{Kind: gallery.ErrClaimed, Op: "claim the repository", Resource: string(k.Store), Message: "this node is at it already"}
+		taken := &gallery.Error{Kind: gallery.ErrClaimed, Op: "claim the repository", Resource: string(k.Store), Message: "this node is already working on it"}
 		if now {
 			return taken
 		}

@@ -84,7 +84,7 @@ func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey) {
 	case errors.Is(err, ErrLater):
 		p = pause{until: l.o.Now().Add(l.o.Pause)}
 	default:
-		log.Warn("a turn failed; it is tried again", "error", err)
+		log.Warn("scheduled run failed; retrying", "error", err)
 		p.failures++
 		p.until = l.o.Now().Add(min(lastRetry, firstRetry<<min(p.failures, 20)))
 	}

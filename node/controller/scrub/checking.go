@@ -74,7 +74,7 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: region, Message: "no node of the region can be reached"}
 	}
 	if !c.busy.CompareAndSwap(false, true) {
-		return &gallery.Error{Kind: gallery.ErrConflict, Op: "verify", Resource: region, Message: "this node is checking its stores already"}
+		return &gallery.Error{Kind: gallery.ErrConflict, Op: "verify", Resource: region, Message: "a scrub is already running on this node"}
 	}
 	defer c.busy.Store(false)
 	if err := c.o.Settle(ctx); err != nil {
@@ -87,7 +87,7 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 		}
 		found++
 		if !c.o.Depot.Has(s.ID) {
-			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: s.Name, Message: "this node does not have the store in service"}
+			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: s.Name, Message: "the store is not in service on this node"}
 		}
 		if err := c.store(ctx, s, r, emit); err != nil {
 			return err
@@ -131,7 +131,7 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 		if ours = c.prefixes(s.ID); within(ours, i.Key) { // of a publish that has begun meanwhile
 			return nil
 		}
-		return emit(v1.CheckEvent{Type: "finding", Store: s.Name, Finding: &v1.CheckFinding{Kind: string(scrub.Unknown), Key: i.Key, Size: i.Size, Detail: "in no repository of this store"}})
+		return emit(v1.CheckEvent{Type: "finding", Store: s.Name, Finding: &v1.CheckFinding{Kind: string(scrub.Unknown), Key: i.Key, Size: i.Size, Detail: "does not belong to any repository in this store"}})
 	})
 }
 

@@ -105,7 +105,7 @@ func (j *job) take(ctx context.Context) (*gallery.Repository, error) {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			return nil, &gallery.Error{Kind: gallery.ErrClaimed, Op: "repair", Resource: string(j.key.Store), Message: "node " + string(claim.Node) + " checks or collects it; try again"}
+			return nil, &gallery.Error{Kind: gallery.ErrClaimed, Op: "repair", Resource: string(j.key.Store), Message: "node " + string(claim.Node) + " is running a scrub or garbage collection on it; try again later"}
 		}
 	}
 }
@@ -128,7 +128,7 @@ func condemned(r *gallery.Repository) *scrub.List {
 // found passes a finding on, unless the state says by now that it is none: the check looks at a state that gets older.
 func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 	if f.Bad() && moved(v.Repository(j.key), j.o.State().Repository(j.key)) {
-		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify", Message: "a collection has changed the repository meanwhile; check again"}
+		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify", Message: "garbage collection changed the repository during the scrub; run the scrub again"}
 	}
 	object, err := j.repo.Keys.Parse(f.Key)
 	if err == nil && object.Kind == 'g' {
@@ -139,7 +139,7 @@ func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 	count(&j.counts, f.Kind)
 	if f.Bad() && f.Kind != scrub.Unknown {
 		j.broken = true
-		j.o.Log.Error("stored content is not as it should be", "kind", f.Kind, "key", f.Key, "replica", f.Disk, "detail", f.Detail)
+		j.o.Log.Error("scrub found a problem in stored data", "kind", f.Kind, "key", f.Key, "replica", f.Disk, "detail", f.Detail)
 		if f.Pack != nil && len(j.packs) < maxRepairs {
 			j.packs[*f.Pack] = true
 		}

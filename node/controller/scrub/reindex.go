@@ -48,7 +48,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	if err := j.compact(ctx, &command.RepositoryCompact{Claim: claim, Sure: true}); err != nil {
 		return err
 	}
-	j.o.Log.Info("the index is what lies in the store again", "store", j.key.Store, "slot", j.key.Slot, "packs gone", len(j.packs), "packs found", found)
+	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot, "packs gone", len(j.packs), "packs found", found)
 	if j.o.Period > 0 || len(j.packs) == 0 { // the check that follows sees to the copies
 		return nil
 	}

@@ -159,19 +159,19 @@ func (j *job) lost(ctx context.Context, d collect.Disk, why string) error {
 		if r.Key.String() != d.Name {
 			continue
 		}
-		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged, Error: gallery.ErrorText("a check found it incomplete: " + why),
+		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged, Error: gallery.ErrorText("a scrub found it incomplete: " + why),
 			Spare: j.spare && j.o.Claims.Version() >= sparingSince}
 		_, err := j.o.Reports.Report(ctx, c)
 		if errors.Is(err, gallery.ErrNotAllowed) {
-			j.o.Log.Warn("copy is left as it is: it has no other whole one any more", "replica", d.Name, "why", why)
+			j.o.Log.Warn("cannot repair replica: no other complete replica exists", "replica", d.Name, "why", why)
 			return nil
 		}
 		if err != nil && !errors.Is(err, gallery.ErrConflict) && !errors.Is(err, gallery.ErrNotFound) {
 			return err
 		}
-		j.o.Log.Warn("copy is made whole again", "replica", d.Name, "why", why)
+		j.o.Log.Warn("repairing replica", "replica", d.Name, "why", why)
 		j.repaired++
-		return j.emit(v1.CheckEvent{Type: "repaired", Message: d.Name + " is made whole again from another copy"})
+		return j.emit(v1.CheckEvent{Type: "repaired", Message: d.Name + " is being repaired from another replica"})
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func (j *job) giveUp(ctx context.Context, v *repository.View) error {
 			return err
 		}
 		if bad || !known {
-			why[d] = "what it needs is lost or damaged"
+			why[d] = "its data is lost or damaged"
 		}
 	}
 	return j.markAll(ctx, why)
@@ -90,7 +90,7 @@ func (j *job) leave(ctx context.Context, v *repository.View, lost bool) error {
 			}
 			if reads && !known && (lost || len(j.packs) > 0) {
 				return &gallery.Error{Kind: gallery.ErrVerification, Op: "repair", Resource: string(j.key.Store),
-					Message: fmt.Sprintf("the only whole copy %s needs what is lost or damaged; nothing was changed", d.Name)}
+					Message: fmt.Sprintf("the only complete replica %s has lost or damaged data; nothing was changed", d.Name)}
 			}
 		}
 	}

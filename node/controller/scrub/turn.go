@@ -31,8 +31,8 @@ const (
 )
 
 var (
-	errEnough = errors.New("the turn is over")
-	errYield  = errors.New("something else wants the repository")
+	errEnough = errors.New("the scrub pass has ended")
+	errYield  = errors.New("another task needs the repository")
 )
 
 // due says when a repository's next turn is, if there is one for this node.
@@ -261,9 +261,9 @@ func (t *turn) end(ctx context.Context, failed error) error {
 		"unindexed", r.Found.Unindexed, "unknown", r.Found.Unknown, "repaired", r.Repaired, "round", fmt.Sprintf("%.1f%%", 100*float64(t.reached)/scrub.End), "took", t.o.Now().Sub(t.began).Round(time.Millisecond))
 	switch {
 	case failed != nil:
-		t.log.Error("the check, or its repair, failed; it is tried again", "error", failed)
+		t.log.Error("scrub or repair failed; retrying", "error", failed)
 	case r.Message != "":
-		t.log.Error("what is lost or damaged was not repaired", "why", r.Message)
+		t.log.Error("lost or damaged data was not repaired", "why", r.Message)
 	}
 	return t.tell(ctx, r, wrapped)
 }
@@ -315,7 +315,7 @@ func (t *turn) report(failed error) gallery.Check {
 	case t.helpless != nil:
 		out.Message = t.helpless.Error()
 	case len(t.kept) > 0:
-		out.Message = "a copy that has no other whole one needs what is bad: publish it once more, or let it go by verify --repair"
+		out.Message = "a damaged replica has no healthy source: publish the image again, or discard the replica with verify --repair"
 	}
 	out.Message = gallery.ErrorText(out.Message)
 	return out

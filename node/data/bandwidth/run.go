@@ -74,7 +74,7 @@ func (s *Steering) ask(ctx context.Context, id gallery.NodeID) {
 	asked := s.o.Now()
 	said, err := s.o.Peers.Shares(ctx, id, s.question(id))
 	if err != nil {
-		s.o.Log.Debug("a node of the region does not say what limits it uses", "peer", id, "error", err)
+		s.o.Log.Debug("a node in the region did not report its bandwidth use", "peer", id, "error", err)
 		return
 	}
 	s.answered(id, said, asked)

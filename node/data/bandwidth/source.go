@@ -119,7 +119,7 @@ func (s *Steering) tell(ctx context.Context) {
 	for id, n := range news {
 		work.Go(func() {
 			if _, err := s.o.Peers.Shares(ctx, id, peer.Shares{Sharers: &n}); err != nil {
-				s.o.Log.Debug("a source does not hear its part of a limit", "peer", id, "error", err)
+				s.o.Log.Debug("failed to send a source its bandwidth share", "peer", id, "error", err)
 				s.forget(id)
 			}
 		})

@@ -78,11 +78,11 @@ func (l Links) Open(ctx context.Context, ref gallery.SnapshotRef, access gallery
 	}
 	s := l.Reader.o.State().Snapshot(ref)
 	if s == nil || s.Disk == "" || !s.Granted(access, l.Now()) {
-		return links.File{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "open link", Message: "the link is not valid, or is no longer"}
+		return links.File{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "open SAS URL", Message: "the URL is invalid, expired or revoked"}
 	}
 	disk, err := l.Reader.Disk(ctx, s.Disk)
 	if kind := gallery.KindOf(err); kind == gallery.ErrNotFound {
-		return links.File{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open link", Resource: string(s.Ref.Name), Message: "this region has no copy; ask region " + string(s.Location)}
+		return links.File{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open SAS URL", Resource: string(s.Ref.Name), Message: "this region has no replica; use region " + string(s.Location)}
 	}
 	if err != nil {
 		return links.File{}, err

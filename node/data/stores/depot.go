@@ -96,7 +96,7 @@ func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
 	}
 	s, ok := d.stores[k.Store]
 	if !ok {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open repository", Resource: string(k.Store), Message: "this node does not have the store"}
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open repository", Resource: string(k.Store), Message: "the store is not configured on this node"}
 	}
 	keys, err := repository.NewKeys(string(k.Domain), k.Slot)
 	if err != nil {

@@ -55,7 +55,7 @@ func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store
 // former returns the id that a store had before it lost its identity object; "": it is new. The log knows which segments each store has, and no two have the same.
 func (k *Keeper) former(ctx context.Context, c config.Store, s blobstore.Store) (gallery.StoreID, error) {
 	if err := k.o.Settle(ctx); err != nil {
-		return "", fmt.Errorf("whether the store is new: %w", err)
+		return "", fmt.Errorf("check whether the store is new: %w", err)
 	}
 	v := k.o.State()
 	for _, row := range v.Stores(k.o.Region) {
@@ -69,7 +69,7 @@ func (k *Keeper) former(ctx context.Context, c config.Store, s blobstore.Store) 
 			}
 			switch _, err := s.Stat(ctx, keys.Segment(r.Segments[0].Epoch, r.Segments[0].ID)); {
 			case err == nil:
-				k.o.Log.Warn("a store had lost its identity, which is written anew", "store", c.Name, "id", row.ID, "key", repository.IdentityKey)
+				k.o.Log.Warn("the store's identity file was missing; rewriting it", "store", c.Name, "id", row.ID, "key", repository.IdentityKey)
 				return row.ID, nil
 			case !errors.Is(err, blobstore.ErrNotFound):
 				return "", err

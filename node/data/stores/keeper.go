@@ -129,7 +129,7 @@ type store struct {
 func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 	cluster := k.o.State().Cluster()
 	if cluster == nil {
-		return nil, errors.New("the cluster is not founded yet")
+		return nil, errors.New("the cluster is not bootstrapped yet")
 	}
 	bare, err := k.dial(c, "")
 	if err != nil {
@@ -144,7 +144,7 @@ func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 		return nil, err
 	}
 	if found.SkewAlarm {
-		k.o.Log.Warn("the store's clock is off", "store", c.Name, "milliseconds", found.SkewMillis)
+		k.o.Log.Warn("clock skew detected on the store", "store", c.Name, "milliseconds", found.SkewMillis)
 	}
 	if bare, err = k.dial(c, found.Checksum); err != nil {
 		return nil, err
@@ -211,7 +211,7 @@ func (k *Keeper) renew(ctx context.Context, c config.Store, s *store) {
 			if _, err := k.identify(ctx, c, s.store, now); err == nil {
 				s.generation = now.Generation
 			} else {
-				k.o.Log.Warn("the store's identity was not renewed; it is tried again", "store", c.Name, "error", err)
+				k.o.Log.Warn("failed to refresh the store's identity file; retrying", "store", c.Name, "error", err)
 				again = time.After(lastPause)
 			}
 		}
@@ -243,7 +243,7 @@ func (k *Keeper) tell(ctx context.Context, s *store) {
 			continue
 		}
 		if _, err := k.o.Reports.Report(ctx, &command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: room}); err != nil {
-			k.o.Log.Warn("state of the store was not told", "id", s.id, "state", st, "error", err)
+			k.o.Log.Warn("failed to report the store's state", "id", s.id, "state", st, "error", err)
 			continue
 		}
 		told = st

@@ -19,7 +19,7 @@ const (
 )
 
 // errFull: each open upload holds buffers.
-var errFull = fmt.Errorf("this node has %d uploads open, its most; try again later", MaxSessions)
+var errFull = fmt.Errorf("this node is at its limit of %d open uploads; try again later", MaxSessions)
 
 // await is claim that waits while the node is full. Who opened its upload first comes first, also where its client was sent away and has come back.
 func (u *Uploads) await(ctx context.Context, id gallery.UploadID, opened time.Time) (*session, error) {

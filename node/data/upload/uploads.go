@@ -183,7 +183,7 @@ func (u *Uploads) reopen(ctx context.Context, id gallery.UploadID, s *session) {
 		return
 	}
 	if _, err := u.o.Reports.Report(ctx, &command.UploadReopen{ID: id, Node: u.o.Self, Lease: lease}); err != nil {
-		u.o.Log.Info("an upload's claim was not renewed; it is tried again", "upload", id, "error", err)
+		u.o.Log.Info("failed to renew an upload's claim; retrying", "upload", id, "error", err)
 	}
 }
 
@@ -199,7 +199,7 @@ func (u *Uploads) prolong(ctx context.Context) {
 			continue
 		}
 		if _, err := u.o.Reports.Report(ctx, &command.UploadRenew{ID: row.ID, Epoch: row.Claim.Epoch, Lease: lease, Life: life}); err != nil {
-			u.o.Log.Info("an upload's end was not put off; it is tried again", "upload", row.ID, "error", err)
+			u.o.Log.Info("failed to extend an upload's expiry; retrying", "upload", row.ID, "error", err)
 		}
 	}
 }
@@ -214,7 +214,7 @@ func (u *Uploads) shut(s *session) {
 		return
 	}
 	if err := s.in.Close(); err != nil {
-		u.o.Log.Warn("closing an upload failed; what is durable stays", "upload", s.upload.ID, "error", err)
+		u.o.Log.Warn("failed to close an upload; saved data is kept", "upload", s.upload.ID, "error", err)
 	}
 	s.in = nil
 	s.lease.Release()

@@ -199,7 +199,7 @@ func (b *bench) pull(image, number, seed string) error {
 	job := "pull " + image
 	if seed != "" {
 		args = append(args, "--seed", filepath.Join(b.dir, "pulled-"+seed))
-		job += " with " + seed + " at hand"
+		job += " with " + seed + " reused"
 	}
 	if err := b.measure(job, image, away, args); err != nil {
 		return err

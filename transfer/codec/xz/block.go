@@ -33,7 +33,7 @@ type block struct {
 func (b *block) took(p []byte) error {
 	b.got += int64(len(p))
 	if b.plain >= 0 && b.got > b.plain {
-		return corrupt("block unpacks to more than the %d bytes of its header", b.plain)
+		return corrupt("block decompresses to more than the %d bytes of its header", b.plain)
 	}
 	if b.sum != nil {
 		b.sum.Write(p)
@@ -76,7 +76,7 @@ func (b *block) decode(flags byte, f fields, maxDict int) error {
 	id, length := f.number(), f.number()
 	switch {
 	case f.bad:
-		return corrupt("block's header ends early")
+		return corrupt("block's header is truncated")
 	case flags&3 != 0 || id != lzma2Filter:
 		return fmt.Errorf("%w: xz: %d filters, the first %#x: must be LZMA2 alone", codec.ErrFeature, flags&3+1, id)
 	case length != 1 || len(f.b) < 1 || f.b[0] > 40:

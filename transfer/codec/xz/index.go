@@ -52,7 +52,7 @@ func (r *records) readIndex(in *counted) (int64, error) {
 		return 0, x.err
 	}
 	if [sha256.Size]byte(sum.Sum(nil)) != [sha256.Size]byte(r.sum.Sum(nil)) {
-		return 0, corrupt("index says other lengths than the blocks have")
+		return 0, corrupt("index does not match the block sizes")
 	}
 	var want [4]byte
 	if _, err := io.ReadFull(in, want[:]); err != nil {
