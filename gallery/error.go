@@ -46,6 +46,8 @@ const (
 	ErrNoGroup Kind = "ResourceGroupNotFound"
 	// ErrQuota is a kind of ErrNotAllowed: the subscription or the definition holds as many as it may.
 	ErrQuota Kind = "QuotaExceeded"
+	// ErrKeyUnavailable means that a region cannot use the key of an encryption set. The stored data is intact.
+	ErrKeyUnavailable Kind = "EncryptionKeyUnavailable"
 )
 
 // Error returns the kind's text.

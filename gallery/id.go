@@ -21,7 +21,7 @@ type (
 	AccessID       string
 )
 
-// Domain is the border of deduplication: nothing crosses it. It is the text of the tenant's id.
+// Domain is the boundary of deduplication: a tenant, or one encryption set of a tenant.
 type Domain string
 
 // DomainOf returns the domain of a tenant's disks.

@@ -91,6 +91,8 @@ type ImageVersion struct {
 	Wire          []byte            `cbor:"15,keyasint,omitempty" since:"2"` // JSON that only clients understand
 	App           *AppVersion       `cbor:"16,keyasint,omitempty" since:"2"` // of an application version
 	Imports       []DiskImport      `cbor:"17,keyasint,omitempty" since:"2"` // disks that are not here yet; none is replicated before
+
+	Encryption []DiskEncryption `cbor:"40,keyasint,omitempty" since:"10"`
 }
 
 // DiskImport is a disk of a version that has yet to be made. It is in Disks afterwards.

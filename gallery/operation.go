@@ -141,7 +141,8 @@ func (v *ImageVersion) Provisioning(regions []RegionStatus, last *Operation) Pro
 // Curable says whether waiting may cure what a replica failed with; an operation waits on for it.
 func (r Reason) Curable() bool {
 	switch r {
-	case ReasonNoSource, ReasonNoStore, ReasonStoreFull, ReasonStoreForbidden, ReasonDamaged, ReasonVerification, ReasonLost:
+	case ReasonNoSource, ReasonNoStore, ReasonStoreFull, ReasonStoreForbidden, ReasonDamaged, ReasonVerification, ReasonLost,
+		ReasonKeyUnavailable:
 		return false
 	}
 	return true

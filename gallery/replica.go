@@ -35,6 +35,7 @@ const (
 	ReasonVerification     Reason = "VerificationFailed"
 	ReasonTimedOut         Reason = "TimedOut"
 	ReasonLost             Reason = "Lost"
+	ReasonKeyUnavailable   Reason = "EncryptionKeyUnavailable"
 	ReasonInternal         Reason = "Internal"
 	ReasonSourceForbidden  Reason = "SourceForbidden" // of an import: the operator's rules, or the source itself
 	ReasonSourceMissing    Reason = "SourceMissing"

@@ -47,6 +47,7 @@ var statuses = map[gallery.Kind]int{
 	gallery.ErrAssignmentExists: http.StatusConflict,
 	gallery.ErrDeleting:         http.StatusConflict,
 	gallery.ErrBlockedBeforeEOL: http.StatusConflict,
+	gallery.ErrKeyUnavailable:   http.StatusConflict,
 	gallery.ErrQuota:            http.StatusConflict,
 	gallery.ErrNoGroup:          http.StatusNotFound,
 	gallery.ErrInternal:         http.StatusInternalServerError,

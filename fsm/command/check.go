@@ -78,7 +78,7 @@ func checkReplica(k gallery.ReplicaKey) error {
 }
 
 func checkRepository(k gallery.RepositoryKey) error {
-	return first(checkID("store", k.Store), checkSlot(k.Slot), checkID("domain", k.Domain))
+	return first(checkID("store", k.Store), checkSlot(k.Slot), checkDomain(k.Domain))
 }
 
 // maxBytes bounds sizes so that sums never overflow.

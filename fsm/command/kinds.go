@@ -112,4 +112,8 @@ const (
 	KindStoreDrain     Kind = 250
 	KindStoresServed   Kind = 251
 	KindReplicaDamaged Kind = 252
+
+	KindEncryptionSetPut    Kind = 280
+	KindEncryptionSetDelete Kind = 281
+	KindDataKeyReport       Kind = 282
 )

@@ -103,7 +103,7 @@ func (c *UploadOpen) Check() error {
 	if c.Target != "" && !gallery.ValidScope(c.Target) {
 		return invalid("target", "the canonical id of a resource")
 	}
-	return first(checkID("id", c.ID), checkID("domain", c.Domain), checkRegion("region", c.Region), checkID("store", c.Store),
+	return first(checkID("id", c.ID), checkDomain(c.Domain), checkRegion("region", c.Region), checkID("store", c.Store),
 		checkID("node", c.Node), checkSize(c.Content, c.Size), checkLease("lease", c.Lease, MaxLease), checkLease("life", c.Life, MaxUploadLife))
 }
 

@@ -316,8 +316,9 @@ func versionImportedDisks(e *entry, c *command.VersionImportedDisks) (*gallery.I
 	}
 	row := *v
 	row.Disks = slices.Clone(v.Disks)
+	domain := e.DiskDomain(v, v.Imports[i].LUN, g.Domain())
 	for n, upload := range c.Uploads {
-		d, err := e.imported(upload, g.Domain(), v.Location, v.Ref.Content())
+		d, err := e.imported(upload, domain, v.Location, v.Ref.Content())
 		if err != nil {
 			return nil, err
 		}
@@ -328,7 +329,7 @@ func versionImportedDisks(e *entry, c *command.VersionImportedDisks) (*gallery.I
 		if n == 0 {
 			disk.LUN, disk.HostCaching = v.Imports[i].LUN, v.Imports[i].HostCaching
 		}
-		if err := e.fillDisk(row.Ref, &disk, g.Domain()); err != nil {
+		if err := e.fillDisk(row.Ref, &disk, domain); err != nil {
 			return nil, named(err, c.Ref.String())
 		}
 		row.Disks = append(row.Disks, disk)

@@ -27,6 +27,9 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 	if s.Draining {
 		return nil, fail(gallery.ErrUnavailable, name, "store %s is draining", s.Name)
 	}
+	if err := e.assignUploadKey(c.Domain, c.Region); err != nil {
+		return nil, err
+	}
 	row := &gallery.Upload{ID: c.ID, Domain: c.Domain, Region: c.Region, Store: c.Store, Slot: gallery.FirstSlot(s.Class),
 		Kind: c.Content, Size: c.Size, State: gallery.UploadOpen, Principal: e.Principal, Created: e.Now(), Expires: e.Now().Add(c.Life),
 		Target: c.Target, Claim: gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}}

@@ -53,6 +53,9 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	if err := e.checkReplicas(&row, old); err != nil {
 		return nil, named(err, name)
 	}
+	if err := e.applyEncryption(&row, old); err != nil {
+		return nil, named(err, name)
+	}
 	row.Operation = e.waitForVersion(&row)
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	e.putVersion(&row)
@@ -70,7 +73,7 @@ func (e *entry) newVersion(row *gallery.ImageVersion, g *gallery.Gallery) error 
 		return invalid("", "properties.storageProfile.osDiskImage", "required")
 	}
 	for i := range row.Disks {
-		if err := e.fillDisk(row.Ref, &row.Disks[i], g.Domain()); err != nil {
+		if err := e.fillDisk(row.Ref, &row.Disks[i], e.DiskDomain(row, row.Disks[i].LUN, g.Domain())); err != nil {
 			return err
 		}
 	}

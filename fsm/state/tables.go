@@ -209,7 +209,8 @@ func uploadDisk(u *gallery.Upload) []byte {
 func inOrder() []anyTable {
 	return []anyTable{clusters, regions, stores, nodes, accessTokens, joinTokens, galleries, images, versions,
 		disks, replicas, uploads, repositories, tombstones, requests,
-		tenants, subscriptions, groups, principals, roles, assignments, issuers, signingKeys, operations, snapshots, limits, distances}
+		tenants, subscriptions, groups, principals, roles, assignments, issuers, signingKeys, operations, snapshots, limits, distances,
+		encryptionSets}
 }
 
 // tableOf returns the table of a row type.

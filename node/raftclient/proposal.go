@@ -122,7 +122,7 @@ func (p *Proposer) send(ctx context.Context, leader gallery.NodeID, data []byte)
 var reports = map[command.Kind]bool{
 	command.KindStorePut: true, command.KindStoreSetState: true, command.KindRegionPut: true, command.KindNodeUpdate: true,
 	command.KindNodeReport:   true,
-	command.KindStoresServed: true, command.KindReplicaDamaged: true,
+	command.KindStoresServed: true, command.KindReplicaDamaged: true, command.KindDataKeyReport: true,
 	command.KindUploadOpen: true, command.KindUploadReopen: true, command.KindUploadRenew: true,
 	command.KindUploadAbandon: true, command.KindUploadComplete: true,
 	command.KindReplicaClaim: true, command.KindReplicaCheckpoint: true, command.KindReplicaComplete: true,

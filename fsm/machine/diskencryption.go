@@ -1,0 +1,132 @@
+package machine
+
+import (
+	"slices"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+const encryptionField = targetsField + ".encryption"
+
+// applyEncryption checks the encryption of a version and gives each of its regions a copy of the data keys.
+func (e *entry) applyEncryption(row, old *gallery.ImageVersion) error {
+	if !row.Encrypted() && (old == nil || !old.Encrypted()) {
+		return nil
+	}
+	var luns []int
+	for _, d := range row.Disks {
+		luns = append(luns, d.LUN)
+	}
+	for _, i := range row.Imports {
+		luns = append(luns, i.LUN)
+	}
+	if err := e.checkEncryption(row, luns); err != nil {
+		return err
+	}
+	type regionOfDomain struct {
+		domain gallery.Domain
+		region gallery.RegionName
+	}
+	assigned := map[regionOfDomain]bool{}
+	for _, lun := range luns {
+		home, encrypted := row.EncryptionSet(row.Location, lun)
+		for _, t := range row.Publishing.TargetRegions {
+			if encryptionChanged(row, old, t.Region, lun) || encryptionChanged(row, old, row.Location, lun) {
+				return &gallery.Error{Kind: gallery.ErrImmutable, Field: encryptionField,
+					Message: "cannot be changed after creation; create a new version"}
+			}
+			set, ok := row.EncryptionSet(t.Region, lun)
+			if ok != encrypted {
+				return invalid("", encryptionField, "regions %s and %s must encrypt the same disks", row.Location, t.Region)
+			}
+			if !encrypted {
+				continue
+			}
+			owner := e.EncryptionSet(home)
+			at := regionOfDomain{owner.Domain, t.Region}
+			if k := owner.KeyIn(t.Region); k == nil || !k.Set.Equal(set) {
+				// With two wrapping keys for one data key, revoking either would protect nothing.
+				if k != nil && (assigned[at] || e.regionKeyInUse(owner, t.Region)) {
+					return invalid("", encryptionField, "disks of encryption set %s already use %s in region %s; "+
+						"name that set there, or another set in %s", home, k.Set, t.Region, row.Location)
+				}
+				e.assignRegionKey(owner, t.Region, set)
+			}
+			assigned[at] = true
+		}
+	}
+	return nil
+}
+
+func (e *entry) checkEncryption(row *gallery.ImageVersion, luns []int) error {
+	if row.Ref.Kind == gallery.ArtifactApplication || row.Publishing.ReplicationMode == gallery.ReplicationShallow {
+		return invalid("", encryptionField, "application versions and versions with Shallow replication cannot be encrypted")
+	}
+	seen := map[gallery.DiskEncryption]bool{}
+	for _, d := range row.Encryption {
+		if d.Set.Subscription != row.Ref.Subscription || e.EncryptionSet(d.Set) == nil {
+			return invalid("", encryptionField, "no encryption set %s in the version's subscription", d.Set)
+		}
+		if err := e.checkGroup(d.Set.GroupRef); err != nil {
+			return err
+		}
+		disk := gallery.DiskEncryption{Region: d.Region, LUN: d.LUN}
+		if seen[disk] || !slices.Contains(luns, d.LUN) {
+			return invalid("", encryptionField, "LUN %d must be a disk of the version and appear once per region", d.LUN)
+		}
+		seen[disk] = true
+	}
+	return nil
+}
+
+func encryptionChanged(row, old *gallery.ImageVersion, region gallery.RegionName, lun int) bool {
+	if old == nil {
+		return false
+	}
+	before, _ := old.EncryptionSet(region, lun)
+	after, _ := row.EncryptionSet(region, lun)
+	if before.Equal(after) {
+		return false
+	}
+	_, wasTarget := old.Publishing.Target(region)
+	return wasTarget || region == old.Location
+}
+
+// regionKeyInUse reports whether a region holds, or is about to receive, a disk in the domain of owner.
+func (e *entry) regionKeyInUse(owner *gallery.EncryptionSet, region gallery.RegionName) bool {
+	for _, v := range e.EncryptedVersions(owner.Ref.Subscription) {
+		inDomain := func(d gallery.DiskEncryption) bool { return d.Region == v.Location && d.Set.Equal(owner.Ref) }
+		if _, ok := v.Publishing.Target(region); ok && slices.ContainsFunc(v.Encryption, inDomain) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(e.ReplicasOfRegion(region), func(r *gallery.Replica) bool { return r.Domain == owner.Domain })
+}
+
+// assignRegionKey asks a region to wrap the data key of owner with the key of set.
+func (e *entry) assignRegionKey(owner *gallery.EncryptionSet, region gallery.RegionName, set gallery.EncryptionSetRef) {
+	row := *owner
+	row.Keys = slices.Clone(row.Keys)
+	if row.KeyIn(region) == nil {
+		row.Keys = append(row.Keys, gallery.RegionKey{Region: region})
+	}
+	k := row.KeyIn(region)
+	k.Set, k.Error, k.ErrorNode = set, "", ""
+	state.Put(e.Tx, &row)
+}
+
+// assignUploadKey gives the region that receives an encrypted upload a copy of the data key.
+func (e *entry) assignUploadKey(domain gallery.Domain, region gallery.RegionName) error {
+	if !domain.Encrypted() {
+		return nil
+	}
+	owner := e.EncryptionSetOfDomain(domain)
+	if owner == nil {
+		return notFound("encryption set", domain)
+	}
+	if owner.KeyIn(region) == nil {
+		e.assignRegionKey(owner, region, owner.Ref)
+	}
+	return nil
+}

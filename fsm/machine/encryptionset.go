@@ -1,0 +1,170 @@
+package machine
+
+import (
+	"slices"
+	"strings"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+func encryptionSetPut(e *entry, c *command.EncryptionSetPut) (*gallery.EncryptionSet, error) {
+	in := c.Set
+	name := in.Ref.String()
+	row := gallery.EncryptionSet{Ref: in.Ref, Domain: in.Domain, Location: in.Location}
+	if old := e.EncryptionSet(in.Ref); old != nil {
+		row = *old
+	} else if err := e.newEncryptionSet(&row); err != nil {
+		return nil, named(err, name)
+	}
+	if err := check(c.If, name, row.ETag); err != nil {
+		return nil, err
+	}
+	if in.Location != row.Location {
+		return nil, fail(gallery.ErrImmutable, name, "the location cannot be changed")
+	}
+	rotated := in.KeyURL != row.KeyURL
+	row.KeyURL, row.AutoRotate, row.Tags, row.Wire, row.ETag = in.KeyURL, in.AutoRotate, in.Tags, in.Wire, e.Index()
+	if rotated {
+		row.Revision = e.Index()
+	}
+	state.Put(e.Tx, &row)
+	if rotated {
+		e.editKeysWrappedBy(row.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
+			k.Error, k.ErrorNode = "", ""
+			return k.Wrapped.Ciphertext != "" || k.Region == owner.Location || e.regionKeyInUse(owner, k.Region)
+		})
+	}
+	return e.EncryptionSet(row.Ref), nil
+}
+
+func (e *entry) newEncryptionSet(row *gallery.EncryptionSet) error {
+	switch sub := e.Subscription(row.Ref.Subscription); {
+	case sub == nil:
+		return notFound("subscription", row.Ref.Subscription)
+	case sub.Tenant != row.Domain.Tenant() || e.EncryptionSetOfDomain(row.Domain) != nil:
+		return invalid("", "domain", "must be a new domain of the subscription's tenant")
+	case e.Region(row.Location) == nil:
+		return invalid("", "location", "no region %q in this cluster", row.Location)
+	case len(e.EncryptionSets(sub.ID)) >= gallery.MaxEncryptionSets:
+		return fail(gallery.ErrQuota, "", "a subscription can have at most %d encryption sets", gallery.MaxEncryptionSets)
+	}
+	group, err := e.needGroup(row.Ref.GroupRef, row.Location, row.Ref.String())
+	if err != nil {
+		return err
+	}
+	row.Ref.GroupRef = group.Ref
+	row.Keys = []gallery.RegionKey{{Region: row.Location, Set: row.Ref}}
+	return nil
+}
+
+// editKeysWrappedBy calls edit for every copy of a data key that a set wraps, and drops those for which it returns false.
+func (e *entry) editKeysWrappedBy(ref gallery.EncryptionSetRef, edit func(*gallery.EncryptionSet, *gallery.RegionKey) bool) {
+	for _, owner := range e.EncryptionSets(ref.Subscription) {
+		row := *owner
+		row.Keys = nil
+		for _, k := range owner.Keys {
+			if !k.Set.Equal(ref) || edit(owner, &k) {
+				row.Keys = append(row.Keys, k)
+			}
+		}
+		if !slices.Equal(row.Keys, owner.Keys) {
+			state.Put(e.Tx, &row)
+		}
+	}
+}
+
+func encryptionSetDelete(e *entry, c *command.EncryptionSetDelete) (*none, error) {
+	row := e.EncryptionSet(c.Ref)
+	if row == nil {
+		return nil, notFound("encryption set", c.Ref)
+	}
+	if err := check(c.If, c.Ref.String(), row.ETag); err != nil {
+		return nil, err
+	}
+	if err := e.encryptionSetUnused(row, ""); err != nil {
+		return nil, err
+	}
+	e.removeEncryptionSet(row)
+	return nil, nil
+}
+
+// encryptionSetUnused fails if a version outside the given resource group uses the set.
+func (e *entry) encryptionSetUnused(set *gallery.EncryptionSet, except gallery.GroupName) error {
+	names := func(d gallery.DiskEncryption) bool { return d.Set.Equal(set.Ref) }
+	for _, v := range e.EncryptedVersions(set.Ref.Subscription) {
+		if !strings.EqualFold(v.ResourceGroup, string(except)) && slices.ContainsFunc(v.Encryption, names) {
+			return fail(gallery.ErrInUse, set.Ref.String(), "version %s uses the encryption set; delete the version first", v.Ref)
+		}
+	}
+	return nil
+}
+
+// groupEncryptionSetsUnused fails if deleting a resource group would destroy the key of a version in another one.
+func (e *entry) groupEncryptionSetsUnused(group gallery.GroupRef) error {
+	for _, set := range e.EncryptionSetsOfGroup(group) {
+		if err := e.encryptionSetUnused(set, group.Group); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *entry) sweepEncryptionSets(group gallery.GroupRef, out *command.GroupDeleted) bool {
+	for _, set := range e.EncryptionSetsOfGroup(group) {
+		if !spent(out) {
+			return false
+		}
+		e.removeEncryptionSet(e.EncryptionSet(set.Ref)) // removing one set can change the next
+	}
+	return true
+}
+
+func (e *entry) removeEncryptionSet(set *gallery.EncryptionSet) {
+	for _, u := range e.Uploads() {
+		if u.Domain == set.Domain && u.State == gallery.UploadOpen {
+			e.abandon(u)
+		} else if u.Domain == set.Domain && u.Disk != "" {
+			e.release(u.Disk)
+		}
+	}
+	state.Delete(e.Tx, set)
+	e.dropGrants(set.Ref.Scope())
+	// A copy of another set's data key that is still needed goes back to that set's own key.
+	e.editKeysWrappedBy(set.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
+		k.Set = owner.Ref
+		return k.Region == owner.Location || e.Region(owner.Location) == nil ||
+			owner.KeyIn(owner.Location).Wrapped.Ciphertext == "" || e.regionKeyInUse(owner, k.Region)
+	})
+}
+
+func dataKeyReport(e *entry, c *command.DataKeyReport) (*none, error) {
+	if err := e.nodeIn(c.Node, c.Region); err != nil {
+		return nil, err
+	}
+	owner := e.EncryptionSetOfDomain(c.Domain)
+	if owner == nil || owner.KeyIn(c.Region) == nil {
+		return nil, notFound("data key", c.Domain)
+	}
+	row := *owner
+	row.Keys = slices.Clone(row.Keys)
+	k := row.KeyIn(c.Region)
+	stale := k.Wrapped.Ciphertext != c.Previous
+	if c.Wrapped.Ciphertext != "" {
+		stale = stale || c.Wrapped.Revision != e.EncryptionSet(k.Set).Revision ||
+			!row.Fingerprint.IsZero() && row.Fingerprint != c.Fingerprint
+		row.Fingerprint, k.Wrapped = c.Fingerprint, c.Wrapped
+		if c.Previous != "" {
+			k.Rotated = e.Now()
+		}
+	}
+	if stale {
+		return nil, fail(gallery.ErrConflict, row.Ref.String(), "the data key has changed since the node read it")
+	}
+	if k.Error, k.ErrorNode = c.Error, ""; c.Error != "" {
+		k.ErrorNode = c.Node
+	}
+	state.Put(e.Tx, &row)
+	return nil, nil
+}

@@ -1,0 +1,63 @@
+package state
+
+import (
+	"strings"
+
+	"loggia/gallery"
+)
+
+var encryptionSets = &table[gallery.EncryptionSet]{name: "encryptionSet",
+	key:     func(s *gallery.EncryptionSet) []byte { return encryptionSetKey(s.Ref) },
+	indexes: []index[gallery.EncryptionSet]{one("domain", false, func(s *gallery.EncryptionSet) []byte { return key(s.Domain) })}}
+
+func encryptionSetKey(ref gallery.EncryptionSetRef) []byte {
+	return text(groupKey(ref.GroupRef), strings.ToLower(ref.Name))
+}
+
+// EncryptionSet returns an encryption set, or nil.
+func (v *View) EncryptionSet(ref gallery.EncryptionSetRef) *gallery.EncryptionSet {
+	return find(v, encryptionSets, encryptionSetKey(ref))
+}
+
+// EncryptionSetOfDomain returns the set that owns a domain, or nil.
+func (v *View) EncryptionSetOfDomain(domain gallery.Domain) *gallery.EncryptionSet {
+	if rows := list(v, encryptionSets, "domain", key(domain)); len(rows) > 0 {
+		return rows[0]
+	}
+	return nil
+}
+
+// EncryptionSets returns the sets of a subscription by group and name, or all sets if it is empty.
+func (v *View) EncryptionSets(sub gallery.SubscriptionID) []*gallery.EncryptionSet {
+	if sub == "" {
+		return list(v, encryptionSets, "id", nil)
+	}
+	return list(v, encryptionSets, "id", key(sub))
+}
+
+// EncryptionSetsOfGroup returns the sets of a resource group.
+func (v *View) EncryptionSetsOfGroup(ref gallery.GroupRef) []*gallery.EncryptionSet {
+	return list(v, encryptionSets, "id", groupKey(ref))
+}
+
+// EncryptedVersions returns the encrypted versions of a subscription. Only they can use its encryption sets.
+func (v *View) EncryptedVersions(sub gallery.SubscriptionID) (out []*gallery.ImageVersion) {
+	for _, row := range list(v, versions, "id", key(sub)) {
+		if row.Encrypted() {
+			out = append(out, row)
+		}
+	}
+	return out
+}
+
+// DiskDomain returns the domain that a disk of the version must be in. plain is the domain of its gallery.
+func (v *View) DiskDomain(version *gallery.ImageVersion, lun int, plain gallery.Domain) gallery.Domain {
+	ref, encrypted := version.EncryptionSet(version.Location, lun)
+	if !encrypted {
+		return plain
+	}
+	if set := v.EncryptionSet(ref); set != nil {
+		return set.Domain
+	}
+	return "" // matches no disk
+}
