@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"time"
 
@@ -161,6 +162,9 @@ func (c *cli) openDisks(ctx context.Context, path string, flags imageFlags) ([]o
 	}
 	if err != nil {
 		return nil, err
+	}
+	if img.Unpacked {
+		runtime.GC() // lets the transfer reuse the memory of the decompressor's window
 	}
 	for _, warning := range img.Warnings {
 		fmt.Fprintf(c.err, "warning: %s: %s\n", path, warning)

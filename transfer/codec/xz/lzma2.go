@@ -16,7 +16,7 @@ const (
 type lzma2 struct {
 	in     io.Reader
 	dict   int    // the most bytes that a match lies back
-	window []byte // it grows with what is unpacked, to at most dict + max(dict, 2*maxChunk)
+	window []byte // it grows with what is unpacked, to at most dict + max(dict/2, 2*maxChunk)
 	taken  int    // of window, by the caller
 	lzma   lzma
 	packed [maxPacked]byte
@@ -114,14 +114,19 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 // room makes place for n more bytes at the window's end and returns where. What no match can reach
 // any more leaves the window, in multiples of 16: the model looks at the low four bits of positions.
 func (d *lzma2) room(n int) int {
-	if limit := d.dict + max(d.dict, 2*maxChunk); len(d.window)+n > limit {
+	limit := d.dict + max(d.dict/2, 2*maxChunk)
+	if len(d.window)+n > limit {
 		keep := min(d.dict+posStates, len(d.window))
 		gone := (len(d.window) - keep) &^ (posStates - 1)
 		d.window = d.window[:copy(d.window, d.window[gone:])]
 	}
 	at := len(d.window)
 	if need := at + n; need > cap(d.window) {
-		grown := make([]byte, at, max(need, min(2*cap(d.window), d.dict+max(d.dict, 2*maxChunk))))
+		size := 2 * cap(d.window)
+		if size > limit/4 { // doubling all the way would leave as much garbage as the window itself
+			size = limit
+		}
+		grown := make([]byte, at, max(need, size))
 		copy(grown, d.window)
 		d.window = grown
 	}
