@@ -37,7 +37,7 @@ FUZZSEED  ?=
 
 .PHONY: help build test test-full test-clients test-devices apidiff demo demo-full
 .PHONY: bench bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-many profiles
-.PHONY: lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
+.PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .DEFAULT_GOAL := help
 
 help: ## this list
@@ -45,6 +45,9 @@ help: ## this list
 
 build: ## build bin/loggia, a static binary
 	$(GO) build -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
+
+docs: ## regenerate docs/reference and docs/azure-compatibility.md
+	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia ./api/azure
 
 test: ## quick tests: need only Go, no root
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport

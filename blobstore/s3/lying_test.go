@@ -399,6 +399,8 @@ func TestNotFoundOfAProxy(t *testing.T) {
 		})
 		if _, err := s.Get(t.Context(), "a/b", 0, 10); !errors.Is(err, want) {
 			t.Errorf("the service's own: %v; got %v, want %v", own, err, want)
+		} else if !own && !strings.Contains(err.Error(), "check that s3.endpoint") {
+			t.Errorf("the error gives no next step: %v", err)
 		}
 	}
 }

@@ -250,7 +250,7 @@ func (c *cli) prepareWith(ctx context.Context, cl *client.Client, v *v1.Version,
 	}
 	_, err = cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
 	if err == nil {
-		return versionExists(*v, "exists already")
+		return versionExists(*v, "already exists")
 	}
 	if !errors.Is(err, gallery.ErrNotFound) {
 		return err

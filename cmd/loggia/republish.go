@@ -31,7 +31,7 @@ func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, s
 	if err != nil {
 		return have, err
 	}
-	otherContent := versionExists(want, "exists already with different content")
+	otherContent := versionExists(want, "already exists with different content")
 	sameShape := func(d v1.Disk, s source) bool { return d.LUN == s.lun && d.Size == s.disk.Size() }
 	if !slices.EqualFunc(have.Disks, sources, sameShape) || !reflect.DeepEqual(have.App, want.App) {
 		return have, otherContent
@@ -47,7 +47,7 @@ func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, s
 	}
 	if flag := unmetFlag(want, have); flag != "" {
 		return have, &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: want.Gallery + "/" + want.Image + "/" + want.Name,
-			Message: "exists already with the same content, but " + flag + " differs; see loggia version update"}
+			Message: "already exists with the same content, but " + flag + " differs; see loggia version update"}
 	}
 	return have, nil
 }

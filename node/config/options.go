@@ -19,12 +19,12 @@ import (
 
 // Options is everything a region node is told from outside, fully resolved.
 type Options struct {
-	Data      string   `yaml:"data"`      // directory of the node's own state, mode 0700
+	Data      string   `yaml:"data"`      // data directory of the node (mode 0700); required
 	Region    string   `yaml:"region"`    // the node's region
 	Zone      string   `yaml:"zone"`      // failure domain inside the region; may be empty
-	Listen    string   `yaml:"listen"`    // host:port of the one TLS port
-	Advertise string   `yaml:"advertise"` // host:port where others reach it; default Listen
-	Hosts     []string `yaml:"hosts"`     // further names and IPs for the node's certificate
+	Listen    string   `yaml:"listen"`    // host:port for API and cluster traffic; default 127.0.0.1:7443
+	Advertise string   `yaml:"advertise"` // host:port advertised to other nodes; defaults to listen
+	Hosts     []string `yaml:"hosts"`     // additional names and IPs for the node's certificate
 	TLS       TLS      `yaml:"tls"`
 	Gossip    Gossip   `yaml:"gossip"`
 	Cluster   Cluster  `yaml:"cluster"`
@@ -42,80 +42,77 @@ type Options struct {
 
 // Debug says where profiles of the node can be had. By default nowhere.
 type Debug struct {
-	Listen string `yaml:"listen"` // unix:/PATH, or IP:PORT on loopback
+	Listen string `yaml:"listen"` // pprof listener: unix:/PATH or a loopback IP:PORT; default off
 }
 
 // Collection says when this node collects the garbage of its region's stores, and how fast.
 type Collection struct {
-	Period   time.Duration `yaml:"period"`   // between two runs over a repository, default 6h
-	Grace    time.Duration `yaml:"grace"`    // between condemning and deleting, default 2h: longer than any link or lease, and clock skew
-	Requests int           `yaml:"requests"` // to a store, per second; default 200, 0: no bound
-	Bytes    Bytes         `yaml:"bytes"`    // read and written, per second; default 64 MiB, 0: no bound
+	Period   time.Duration `yaml:"period"`   // interval between garbage collection runs; default 6h
+	Grace    time.Duration `yaml:"grace"`    // delay before marked garbage is deleted; must exceed URL lifetimes, leases and clock skew; default 2h
+	Requests int           `yaml:"requests"` // store requests per second; default 200, 0 is unlimited
+	Bytes    Bytes         `yaml:"bytes"`    // bytes read and written per second; default 64 MiB, 0 is unlimited
 }
 
 // Checks says how this node checks its region's stores by itself. While copies are made in the region or publishes taken in, the rates are
 // an eighth.
 type Checks struct {
-	Period   time.Duration `yaml:"period"`   // within which every pack is read, default 720h; 0: never
-	Quick    time.Duration `yaml:"quick"`    // between two looks at existence and length of everything, default 24h
-	Requests int           `yaml:"requests"` // to a store, per second; default 100, 0: no bound
-	Bytes    Bytes         `yaml:"bytes"`    // read, per second; default 32 MiB, 0: no bound
-	Repair   bool          `yaml:"repair"`   // whether copies that have another whole one are made whole again, default true
+	Period   time.Duration `yaml:"period"`   // period in which the scrub verifies every pack; default 720h, 0 is never
+	Quick    time.Duration `yaml:"quick"`    // interval between scrub passes (existence and size); default 24h
+	Requests int           `yaml:"requests"` // store requests per second; default 100, 0 is unlimited
+	Bytes    Bytes         `yaml:"bytes"`    // bytes read per second; default 32 MiB, 0 is unlimited
+	Repair   bool          `yaml:"repair"`   // repair damaged replicas from healthy ones; default true
 }
 
 // Imports says what the node fetches when a user names it by URL. By default nothing.
 type Imports struct {
-	Allow    []string           `yaml:"allow"`    // origins: https://host[:port], https://*.domain
-	Networks []string           `yaml:"networks"` // private networks that these origins may lie in
-	CAFile   string             `yaml:"ca_file"`  // PEM; beside the system's authorities
-	MaxSize  Bytes              `yaml:"max_size"` // of one file, default 2 TiB
-	Accounts map[string]Account `yaml:"accounts"` // by the name of a storage account, as Azure's clients give it
+	Allow    []string           `yaml:"allow"`    // allowed origins: https://host[:port], https://*.domain; default none
+	Networks []string           `yaml:"networks"` // private networks (CIDR) that these origins may resolve to
+	CAFile   string             `yaml:"ca_file"`  // CA certificates (PEM) trusted in addition to the system's
+	MaxSize  Bytes              `yaml:"max_size"` // maximum file size; default 2 TiB
+	Accounts map[string]Account `yaml:"accounts"` // storage accounts, by the name that clients use
 	Proxy    string             `yaml:"proxy"`    // http://[user:password@]host:port; default none
 	NoProxy  []string           `yaml:"no_proxy"` // domains, addresses and networks that are reached directly
 }
 
 // Issuers configures how the node reaches external OIDC providers.
 type Issuers struct {
-	Proxy   string   `yaml:"proxy"` // as in Imports
-	NoProxy []string `yaml:"no_proxy"`
+	Proxy   string   `yaml:"proxy"`    // proxy for OIDC providers: http://[user:password@]host:port
+	NoProxy []string `yaml:"no_proxy"` // domains, addresses and networks that are reached directly
 }
 
 // Account is what a storage account stands for: the URLs below a prefix, fetched with the credentials of an S3
 // bucket where they are given, else as they are.
 type Account struct {
-	URL string `yaml:"url"` // prefix of the URLs that belong to the account
-	// Subscription is the one whose account this is: nobody reads it by naming an account of another. Default: the cluster's default one.
-	Subscription string `yaml:"subscription"`
-	S3           *S3    `yaml:"s3"` // the bucket whose keys follow the prefix
+	URL          string `yaml:"url"`          // prefix of the URLs that belong to the account
+	Subscription string `yaml:"subscription"` // subscription that owns the account; defaults to the cluster's default
+	S3           *S3    `yaml:"s3"`           // bucket to read from; the URL path after the prefix is the object key
 }
 
 // API is how clients see the node.
 type API struct {
-	// URL is the origin under which clients reach the cluster, where that is not what they put into the Host
-	// header: "https://gallery.example.org". Links in answers begin with it.
-	URL string `yaml:"url"`
+	URL string `yaml:"url"` // public URL of the cluster, used in responses; defaults to the request's Host header
 }
 
 // TLS names the operator's own certificate for API clients. Nodes always use the cluster's CA with each other.
 type TLS struct {
-	CertFile string `yaml:"cert_file"` // PEM: the certificate, then its intermediates
-	KeyFile  string `yaml:"key_file"`  // PEM, unencrypted
+	CertFile string `yaml:"cert_file"` // your own certificate for API clients, then its intermediates (PEM)
+	KeyFile  string `yaml:"key_file"`  // private key of that certificate (PEM, unencrypted)
 }
 
 // Gossip is where memberlist listens.
 type Gossip struct {
-	Listen    string `yaml:"listen"`
-	Advertise string `yaml:"advertise"` // default Listen
+	Listen    string `yaml:"listen"`    // host:port for gossip; default 127.0.0.1:7946
+	Advertise string `yaml:"advertise"` // host:port advertised to other nodes; defaults to gossip.listen
 }
 
 // Cluster says how the node comes to its cluster. A node that has state already ignores Bootstrap,
 // and uses Join to find members whose addresses have changed.
 type Cluster struct {
-	Bootstrap bool          `yaml:"bootstrap"`  // make a new cluster of this one node
+	Bootstrap bool          `yaml:"bootstrap"`  // bootstrap a new cluster; ignored once the node has state
 	Join      []string      `yaml:"join"`       // host:port of nodes to join through
-	Token     string        `yaml:"token"`      // the join token, or
-	TokenFile string        `yaml:"token_file"` // a file that holds it
-	RTT       time.Duration `yaml:"rtt"`        // worst round trip between voters; timings follow it
+	Token     string        `yaml:"token"`      // join token
+	TokenFile string        `yaml:"token_file"` // file that contains the join token
+	RTT       time.Duration `yaml:"rtt"`        // highest round-trip latency between voters; scales Raft timeouts; default 100ms
 
 	// HoldVersion keeps the cluster version from rising above it, so that a rollback stays possible. 0: no hold.
 	HoldVersion int `yaml:"hold_version"`
@@ -123,13 +120,13 @@ type Cluster struct {
 
 // Store is one store of the node's region that this node can reach.
 type Store struct {
-	Name    string `yaml:"name"`
-	Kind    string `yaml:"kind"` // filesystem, s3
-	Zone    string `yaml:"zone"`
+	Name    string `yaml:"name"`    // unique in the region; default main
+	Kind    string `yaml:"kind"`    // filesystem or s3
+	Zone    string `yaml:"zone"`    // failure domain of the store, for zone-redundant replicas
 	Class   string `yaml:"class"`   // standard (default), premium
 	Path    string `yaml:"path"`    // filesystem: the directory
 	Reserve Bytes  `yaml:"reserve"` // bytes to keep free; default 1 GiB
-	Links   Links  `yaml:"links"`   // s3: who is given links to read from the store by itself; default all
+	Links   Links  `yaml:"links"`   // s3: who gets presigned URLs: all (default), clients, regions or none
 	S3      S3     `yaml:"s3"`
 }
 
@@ -146,32 +143,32 @@ const (
 
 // S3 is how an S3-compatible store is reached.
 type S3 struct {
-	Endpoint        string `yaml:"endpoint"` // https://host:port
-	Bucket          string `yaml:"bucket"`
-	Prefix          string `yaml:"prefix"`
-	Region          string `yaml:"region"`
-	Style           string `yaml:"style"` // auto (default), path, virtual
-	CAFile          string `yaml:"ca_file"`
-	Insecure        bool   `yaml:"insecure"` // allow http://
-	CredentialsFile string `yaml:"credentials_file"`
-	AccessKeyEnv    string `yaml:"access_key_env"`
-	SecretKeyEnv    string `yaml:"secret_key_env"`
-	AccessKey       string `yaml:"access_key"`
-	SecretKey       string `yaml:"secret_key"`
-	Quota           Bytes  `yaml:"quota"` // bytes the bucket may hold; 0: unknown
+	Endpoint        string `yaml:"endpoint"`         // https://host:port
+	Bucket          string `yaml:"bucket"`           // bucket name
+	Prefix          string `yaml:"prefix"`           // key prefix inside the bucket
+	Region          string `yaml:"region"`           // S3 region used to sign requests
+	Style           string `yaml:"style"`            // bucket addressing: auto (default), path or virtual
+	CAFile          string `yaml:"ca_file"`          // CA certificates of the endpoint (PEM)
+	Insecure        bool   `yaml:"insecure"`         // allow http://
+	CredentialsFile string `yaml:"credentials_file"` // file in the AWS shared credentials format
+	AccessKeyEnv    string `yaml:"access_key_env"`   // environment variable with the access key
+	SecretKeyEnv    string `yaml:"secret_key_env"`   // environment variable with the secret key
+	AccessKey       string `yaml:"access_key"`       // static access key
+	SecretKey       string `yaml:"secret_key"`       // static secret key
+	Quota           Bytes  `yaml:"quota"`            // capacity of the bucket; 0 is unknown
 
-	Profile              string `yaml:"profile"` // section of the credentials file; default "default"
-	SessionTokenEnv      string `yaml:"session_token_env"`
-	WebIdentityTokenFile string `yaml:"web_identity_token_file"`
-	RoleARN              string `yaml:"role_arn"`
-	STSEndpoint          string `yaml:"sts_endpoint"`
-	InstanceRoleEndpoint string `yaml:"instance_role_endpoint"`
+	Profile              string `yaml:"profile"`                 // section of the credentials file; default "default"
+	SessionTokenEnv      string `yaml:"session_token_env"`       // environment variable with a session token
+	WebIdentityTokenFile string `yaml:"web_identity_token_file"` // OIDC token to exchange for temporary credentials
+	RoleARN              string `yaml:"role_arn"`                // role to assume with the web identity token
+	STSEndpoint          string `yaml:"sts_endpoint"`            // URL of the STS service for that exchange
+	InstanceRoleEndpoint string `yaml:"instance_role_endpoint"`  // URL of the metadata service for instance role credentials
 }
 
 // Memory is the node's budget in bytes.
 type Memory struct {
-	Limit   Bytes `yaml:"limit"`   // GOMEMLIMIT, default 208 MiB; it counts as more where the state of the cluster needs that
-	Buffers Bytes `yaml:"buffers"` // the pool that feeds all transfers, default 80 MiB
+	Limit   Bytes `yaml:"limit"`   // soft limit (GOMEMLIMIT), raised if the cluster state needs more; default 208 MiB
+	Buffers Bytes `yaml:"buffers"` // buffer pool shared by all transfers; default 80 MiB
 }
 
 // Log is what the node says of itself.

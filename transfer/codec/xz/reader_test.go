@@ -147,7 +147,7 @@ func TestRefused(t *testing.T) {
 		"reserved flags":  {header(4, lzma2Filter, 1, 20), codec.ErrFeature, "block flags 0x04"},
 		"two filters":     {header(1, 4, 0, lzma2Filter, 1, 20), codec.ErrFeature, "2 filters, the first 0x4"},
 		"unknown filter":  {header(0, 3, 1, 0), codec.ErrFeature, "must be LZMA2 alone"},
-		"no filter":       {header(0xc0, 0x80, 0x80), codec.ErrCorrupt, "ends early"},
+		"no filter":       {header(0xc0, 0x80, 0x80), codec.ErrCorrupt, "is truncated"},
 		"no chunk":        {header(0, lzma2Filter, 1, 20), io.ErrUnexpectedEOF, ""},
 		"kind of chunk":   {append(header(0, lzma2Filter, 1, 20), 3), codec.ErrCorrupt, "chunk of kind 0x03"},
 		"no dictionary":   {append(header(0, lzma2Filter, 1, 20), 2, 0, 0, 'x'), codec.ErrCorrupt, "keeps a dictionary"},
