@@ -53,6 +53,8 @@ type TargetRegion struct {
 	StorageClass      StorageClass `cbor:"3,keyasint,omitempty"`           // empty: the profile's
 	ExcludeFromLatest *bool        `cbor:"4,keyasint,omitempty"`           // set: wins over the profile's flag
 	Priority          Priority     `cbor:"5,keyasint,omitempty" since:"3"` // empty: the profile's
+
+	Additional ReplicaCounts `cbor:"20,keyasint,omitzero" since:"10"` // Azure's additionalReplicaSets
 }
 
 // PublishingProfile says where and how a version is published.

@@ -39,8 +39,10 @@ func (v *ImageVersion) Status(replicas []Replica) []RegionStatus {
 
 func (v *ImageVersion) regionStatus(t TargetRegion, replicas []Replica) RegionStatus {
 	s := RegionStatus{Region: t.Region}
-	slots := SlotNumbers(t.StorageClass, t.ReplicaCount)
-	first, n := slots[0], len(slots)
+	var slots []int
+	for _, set := range t.ReplicaSets() {
+		slots = append(slots, SlotNumbers(set.StorageClass, set.ReplicaCount)...)
+	}
 	whole := make(map[DiskID]bool, len(v.Disks))
 	for _, r := range replicas {
 		if r.Key.Region != t.Region || !v.hasDisk(r.Key.Disk) {
@@ -49,7 +51,7 @@ func (v *ImageVersion) regionStatus(t TargetRegion, replicas []Replica) RegionSt
 		if r.Whole() {
 			whole[r.Key.Disk] = true
 		}
-		if r.Key.Slot >= first && r.Key.Slot < first+n {
+		if slices.Contains(slots, r.Key.Slot) {
 			s.Replicas = append(s.Replicas, r)
 		}
 	}
@@ -61,7 +63,7 @@ func (v *ImageVersion) regionStatus(t TargetRegion, replicas []Replica) RegionSt
 		s.State = ReplicaUnknown
 		return s
 	}
-	s.sum(v.diskCount() * n)
+	s.sum(v.diskCount() * len(slots))
 	return s
 }
 

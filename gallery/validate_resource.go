@@ -202,6 +202,7 @@ func (f *faults) profile(p *PublishingProfile, replicas int) {
 		f.unless(t.ReplicaCount >= 0 && t.ReplicaCount <= replicas, field+".regionalReplicaCount", "1 to %d", replicas)
 		f.class(field+".storageAccountType", t.StorageClass)
 		f.priority(field+".priority", t.Priority)
+		f.additionalReplicas(field+".additionalReplicaSets", p, t, replicas)
 		f.unless(!slices.ContainsFunc(p.TargetRegions[:i], func(x TargetRegion) bool { return x.Region == t.Region }), field+".name", "region %q is named twice", t.Region)
 	}
 }

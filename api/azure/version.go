@@ -127,12 +127,31 @@ func (r *request) publishing(tree schema.Tree, home gallery.RegionName, stored g
 		target.ReplicaCount = int(integer(t, "regionalReplicaCount"))
 		target.StorageClass = gallery.StorageClass(text(t, "storageAccountType"))
 		target.ExcludeFromLatest = flagIf(t, "excludeFromLatest")
+		if target.Additional, err = additionalReplicas(t, i); err != nil {
+			return out, err
+		}
 		out.TargetRegions = append(out.TargetRegions, target)
 	}
 	if len(out.TargetRegions) > 0 && !slices.ContainsFunc(out.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == home }) {
 		return out, fault.At(fault.InvalidParameter, targetsPath, "The target regions must contain the version's own location '%s'.", home)
 	}
 	return out, nil
+}
+
+// additionalReplicas sums the additionalReplicaSets of the i-th target region by storage class.
+func additionalReplicas(target schema.Tree, i int) (counts gallery.ReplicaCounts, err error) {
+	for n, set := range objects(target, "additionalReplicaSets") {
+		count := 1
+		if set["regionalReplicaCount"] != nil {
+			count = int(integer(set, "regionalReplicaCount"))
+		}
+		if class := text(set, "storageAccountType"); !counts.Add(gallery.StorageClass(class), count) {
+			return counts, fault.At(fault.InvalidParameter,
+				fmt.Sprintf("%s[%d].additionalReplicaSets[%d].storageAccountType", targetsPath, i, n),
+				"'%s' is not supported. Use Standard_LRS, Standard_ZRS or Premium_LRS.", class)
+		}
+	}
+	return counts, nil
 }
 
 func appVersionOf(tree schema.Tree) *gallery.AppVersion {

@@ -134,7 +134,7 @@ func TestQuotas(t *testing.T) {
 
 func TestReplicasOfAVersionAreBounded(t *testing.T) {
 	r := newRig(t)
-	r.found("a", "b")
+	r.foundAs(9, "a", "b")
 	d := r.publish(1, 1)
 	v := version(1, d, "a", "a", "b")
 	v.Publishing.TargetRegions[0].ReplicaCount = 60

@@ -99,7 +99,7 @@ func most(v *state.View, r *gallery.Replica) gallery.Priority {
 	var found []gallery.Priority
 	for _, x := range v.VersionsOfDisk(r.Key.Disk) {
 		t, ok := x.Publishing.Target(r.Key.Region)
-		if ok && len(x.Imports) == 0 && slices.Contains(gallery.SlotNumbers(t.StorageClass, gallery.MaxReplicas), r.Key.Slot) {
+		if ok && len(x.Imports) == 0 && x.Publishing.ReplicasIn(t.Region, gallery.ClassOfSlot(r.Key.Slot)) > 0 {
 			found = append(found, t.Priority)
 		}
 	}

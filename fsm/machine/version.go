@@ -182,13 +182,13 @@ func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
 		if e.Region(t.Region) == nil {
 			return invalid("", fmt.Sprintf("%s[%d].name", targetsField, i), "no region %q in this cluster", t.Region)
 		}
-		if old != nil {
-			if was, ok := old.Publishing.Target(t.Region); ok && was.StorageClass == t.StorageClass {
-				continue // its places are kept
+		for _, set := range t.ReplicaSets() {
+			if old != nil && old.Publishing.ReplicasIn(t.Region, set.StorageClass) > 0 {
+				continue // already placed
 			}
-		}
-		if _, err := gallery.Slots(t, e.storesOf(t.Region)); err != nil {
-			return inTarget(err, i)
+			if _, err := gallery.Slots(set, e.storesOf(t.Region)); err != nil {
+				return inTarget(err, i)
+			}
 		}
 	}
 	if !home && e.Region(row.Location) != nil {
@@ -201,9 +201,10 @@ func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
 }
 
 // checkReplicas bounds the copies of a version over all regions. One that had more before the bound came may keep them.
+// From cluster version 10 on, only the per-region limit of Validate applies.
 func (e *entry) checkReplicas(row, old *gallery.ImageVersion) error {
 	n := copies(row)
-	if !e.knows(2) || n <= gallery.MaxVersionReplicas || old != nil && n <= copies(old) {
+	if !e.knows(2) || e.knows(10) || n <= gallery.MaxVersionReplicas || old != nil && n <= copies(old) {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrQuota, Field: targetsField,
@@ -231,11 +232,8 @@ func (e *entry) checkDropped(row, old *gallery.ImageVersion) error {
 		return nil
 	}
 	var dropped []string
-	for _, was := range old.Publishing.Targets() {
-		keep := 0
-		if t, ok := row.Publishing.Target(was.Region); ok {
-			keep = t.ReplicaCount
-		}
+	for _, was := range old.Publishing.ReplicaSets() {
+		keep := row.Publishing.ReplicasIn(was.Region, was.StorageClass)
 		if keep < was.ReplicaCount && e.finishedBeyond(old, was, keep) {
 			dropped = append(dropped, string(was.Region))
 		}
@@ -244,7 +242,7 @@ func (e *entry) checkDropped(row, old *gallery.ImageVersion) error {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrNotAllowed, Field: targetsField,
-		Message: "finished replicas would be deleted in " + strings.Join(dropped, ", ") + "; set safetyProfile.allowDeletionOfReplicatedLocations to allow it"}
+		Message: "finished replicas would be deleted in " + strings.Join(slices.Compact(dropped), ", ") + "; set safetyProfile.allowDeletionOfReplicatedLocations to allow it"}
 }
 
 // finishedBeyond says whether a replica of v in target t, above the first keep ones, is whole.

@@ -51,7 +51,7 @@ func (tx *Tx) tallyRow(row any, delta int) {
 		if len(r.Imports) > 0 {
 			return
 		}
-		targets := r.Publishing.Targets()
+		targets := r.Publishing.ReplicaSets()
 		for _, d := range r.Disks {
 			tx.addToTally(key(tallyVersionTargets, d.Disk), delta, targets...)
 		}

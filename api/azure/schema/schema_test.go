@@ -204,7 +204,7 @@ func parsed(t *testing.T, s string) Tree {
 // TestMergeAsClientsWrite are the writes of real clients that would destroy data on a server that takes them at their word.
 func TestMergeAsClientsWrite(t *testing.T) {
 	const version = `{"location":"a","tags":{"x":"y"},"properties":{
-		"publishingProfile":{"targetRegions":[{"name":"a","regionalReplicaCount":2,"storageAccountType":"Premium_LRS","additionalReplicaSets":{"any":1}},{"name":"West US","regionalReplicaCount":1}],
+		"publishingProfile":{"targetRegions":[{"name":"a","regionalReplicaCount":2,"storageAccountType":"Premium_LRS","additionalReplicaSets":[{"regionalReplicaCount":1}]},{"name":"West US","regionalReplicaCount":1}],
 			"replicaCount":1,"excludeFromLatest":false,"storageAccountType":"Standard_LRS","storageAccountStrategy":"PreferStandard_ZRS"},
 		"storageProfile":{"source":{"id":"/s"},"osDiskImage":{"hostCaching":"ReadOnly"},"dataDiskImages":[{"lun":0,"hostCaching":"None","source":{"id":"/d"}}]},
 		"safetyProfile":{"allowDeletionOfReplicatedLocations":false,"blockDeletionBeforeEndOfLife":true},"securityProfile":{"uefiSettings":{"any":1}}}}`
@@ -220,7 +220,7 @@ func TestMergeAsClientsWrite(t *testing.T) {
 			`{"location":"a","tags":{"x":"y"},"properties":{"publishingProfile":{"targetRegions":[{"name":"a","regionalReplicaCount":2,"storageAccountType":"Premium_LRS"},{"name":"westus","regionalReplicaCount":1}],
 			"replicaCount":1,"excludeFromLatest":true,"storageAccountType":"Standard_LRS"},"storageProfile":{"osDiskImage":{}},"safetyProfile":{"allowDeletionOfReplicatedLocations":false}}}`,
 			`{"properties.publishingProfile.excludeFromLatest":true,"properties.safetyProfile.blockDeletionBeforeEndOfLife":true,"properties.securityProfile":{"uefiSettings":{"any":1}},
-			"properties.publishingProfile.targetRegions.[0].additionalReplicaSets":{"any":1},"properties.publishingProfile.storageAccountStrategy":"PreferStandard_ZRS",
+			"properties.publishingProfile.targetRegions.[0].additionalReplicaSets":[{"regionalReplicaCount":1}],"properties.publishingProfile.storageAccountStrategy":"PreferStandard_ZRS",
 			"properties.storageProfile.source.id":"/s","properties.storageProfile.osDiskImage.hostCaching":"ReadOnly","properties.storageProfile.dataDiskImages.[0].source.id":"/d"}`},
 		{"an update that says nothing of regions", ImageVersion, "2022-03-03", "PUT", version, `{"location":"a","properties":{"storageProfile":{"dataDiskImages":[{"lun":0}]}}}`,
 			`{"properties.publishingProfile.targetRegions.[0].regionalReplicaCount":2,"properties.storageProfile.dataDiskImages.[0].hostCaching":"None","tags":null}`},

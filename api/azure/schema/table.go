@@ -111,7 +111,7 @@ func publishing(replicas int) []field {
 			storageClass().fixed().but("immutable for each region; PremiumV2_LRS is rejected"),
 			boolean("excludeFromLatest").from("2022-03-03").also("regionalExcludeFromLatest"),
 			opaque("encryption").fixed().from("2019-12-01").echoed(),
-			opaque("additionalReplicaSets").from("2024-03-03").echoed(),
+			elements("additionalReplicaSets", "", 16, integer("regionalReplicaCount", 0, replicas), storageClass()).from("2024-03-03"),
 		).kept(),
 		integer("replicaCount", 1, replicas),
 		storageClass().fixed().from("2019-03-01"),

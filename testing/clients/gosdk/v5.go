@@ -77,7 +77,7 @@ func storyV5(ctx context.Context, w *world) error {
 // guard sets, by the newest SDK, what the older one does not know.
 func guard(ctx context.Context, w *world, f *newer.ClientFactory, on bool) error {
 	regions := []*newer.TargetRegion{{Name: &w.regions[0], RegionalReplicaCount: to.Ptr(int32(2)),
-		AdditionalReplicaSets: []*newer.AdditionalReplicaSet{{RegionalReplicaCount: to.Ptr(int32(1)), StorageAccountType: to.Ptr(newer.StorageAccountTypePremiumLRS)}}}, {Name: &w.regions[1]}}
+		AdditionalReplicaSets: []*newer.AdditionalReplicaSet{{RegionalReplicaCount: to.Ptr(int32(1)), StorageAccountType: to.Ptr(newer.StorageAccountTypeStandardLRS)}}}, {Name: &w.regions[1]}}
 	p, err := f.NewGalleryImageVersionsClient().BeginUpdate(ctx, w.group, w.gallery, "debian", "1.0.0", newer.GalleryImageVersionUpdate{Properties: &newer.GalleryImageVersionProperties{
 		SafetyProfile:     &newer.GalleryImageVersionSafetyProfile{BlockDeletionBeforeEndOfLife: &on},
 		PublishingProfile: &newer.GalleryImageVersionPublishingProfile{TargetRegions: regions, EndOfLifeDate: to.Ptr(time.Now().Add(1000 * time.Hour))},
