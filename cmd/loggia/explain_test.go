@@ -1,0 +1,30 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"loggia/gallery"
+)
+
+func TestErrorsNameTheFlag(t *testing.T) {
+	for _, c := range []struct{ args, field, message, want string }{
+		{"version update g/i/1.0.0 --regions a=1=Tape", "properties.publishingProfile.targetRegions[0].storageAccountType",
+			"one of , Standard_LRS", `--regions "a=1=Tape": must be one of Standard_LRS`},
+		{"image create g/i --os-type x --generation y", "properties.osType",
+			"properties.osType: bad; properties.hyperVGeneration: bad", `--os-type "x": bad; --generation "y": bad`},
+		{"token delete abc", "id", "bad", `id "abc": bad`},
+		{"acl issuer add x --client-secret hunter2", "clientSecret", "bad", "--client-secret: bad"},
+		{"gallery create g", "name", "bad", "name: bad"},
+	} {
+		cmd, args, err := newRoot(io.Discard, io.Discard).Find(strings.Fields(c.args))
+		if err = errors.Join(err, cmd.ParseFlags(args)); err != nil {
+			t.Fatal(err)
+		}
+		if got := explain(cmd, &gallery.Error{Kind: gallery.ErrInvalid, Field: c.field, Message: c.message}); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.args, got, c.want)
+		}
+	}
+}
