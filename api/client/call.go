@@ -85,7 +85,7 @@ func (c *Client) once(ctx context.Context, k call) error {
 		return err
 	}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(k.out); err != nil {
-		return fmt.Errorf("%s %s: answer: %w", k.method, k.path, err)
+		return fmt.Errorf("%s %s: read response: %w", k.method, k.path, err)
 	}
 	return nil
 }

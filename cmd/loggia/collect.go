@@ -117,7 +117,7 @@ func stopped(all v1.Collections) error {
 }
 
 func collectionTable(all v1.Collections) table {
-	t := table{head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE", "GARBAGE", "COMPACTED", "WHY"}}
+	t := table{head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE", "GARBAGE", "COMPACTED", "REASON"}}
 	for _, x := range all.Value {
 		state, why := x.State, "-"
 		if x.Collecting != "" {

@@ -27,8 +27,8 @@ func newRoot(out, errOut io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "loggia",
 		Short: "A self-hosted compute gallery",
-		Long: `loggia publishes VM images in one region, copies to others only what they lack, and pulls
-them anywhere, verified.
+		Long: `Loggia stores versioned VM images, replicates them incrementally between regions, and verifies
+every download.
 
 Exit codes: 0 ok, 1 failed, 2 usage or invalid input, 3 not found, 4 denied, 5 conflict,
 6 some regions failed, 7 no leader, 8 unreachable, 9 verification failed, 130 interrupted.

@@ -157,7 +157,7 @@ func regionBar(r v1.RegionStatus) bar {
 }
 
 func replicaTable(list ...v1.VersionStatus) table {
-	t := table{head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "THERE", "SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "ERROR"}}
+	t := table{head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT", "SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "ERROR"}}
 	for _, v := range list {
 		if v.Reason != "" { // it has no replicas yet
 			row := append([]string{v.Gallery + "/" + v.Image + "/" + v.Name, "-", v.State}, slices.Repeat([]string{"-"}, len(t.head)-4)...)

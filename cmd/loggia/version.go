@@ -53,7 +53,7 @@ func (c *cli) versionUpdate() *cobra.Command {
 	var ifMatch, priority, wait string
 	cmd := &cobra.Command{Use: "update GALLERY/IMAGE/VERSION", Short: "Change target regions, replica counts, flags, end of life, tags", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
-	f.StringSliceVar(&regions, "regions", nil, "the whole new list: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
+	f.StringSliceVar(&regions, "regions", nil, "replace the target regions: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
 	f.BoolVar(&exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.BoolVar(&allow, "allow-removal", false, "let this command delete completed replicas (=false clears a permission stored in the version)")
 	f.BoolVar(&block, "block-deletion-before-end-of-life", false, "block deletion until the end-of-life date")

@@ -49,7 +49,7 @@ func TestJoining(t *testing.T) {
 		refused(server("c", "--join", target, "--token", token()), "region")
 		good := token()
 		refused(server("b", "--join", target, "--token", good[:len(good)-3]), "copy the whole token")
-		refused(server("b", "--join", target, "--token", good[:60]+flip(good[60])+good[61:]), "mistyped")
+		refused(server("b", "--join", target, "--token", good[:60]+flip(good[60])+good[61:]), "checksum mismatch")
 		refused(server("b", "--join", target, "--token", "nonsense"), "does not begin")
 		short := token("--ttl", "1ns")
 		refused(server("b", "--join", target, "--token", short), "expired")

@@ -115,7 +115,7 @@ func leaderless(t *testing.T, s *servers, dir, one, two string) {
 		return nil
 	})
 	for _, args := range [][]string{{"gallery", "show", "strict"}, {"status", "strict/i/1.0.0"}, {"pull", "strict/i/1.0.0", "-o", filepath.Join(dir, "strict")}} {
-		s.at("c").fails(t, 7, []string{"is read for at most 10s"}, args...)
+		s.at("c").fails(t, 7, []string{"staleness limit of 10s"}, args...)
 	}
 	s.at("c").ok(t, "version", "show", "g/i/2.0.0")
 	s.begin("a")

@@ -138,7 +138,7 @@ func latest(t *testing.T, c *cluster, file string) {
 // retarget changes where a version is wanted.
 func retarget(t *testing.T, c *cluster, file string) {
 	c.ok(t, "publish", file, "g/moves/1.0.0", "--regions", "a", "--base", "g/i/1.0.0")
-	c.fails(t, 2, []string{"3 regions", "wanted in 2"}, "version", "update", "g/moves/1.0.0", "--regions", "a,c=2", "--wait", "3")
+	c.fails(t, 2, []string{"3 regions", "targets only 2"}, "version", "update", "g/moves/1.0.0", "--regions", "a,c=2", "--wait", "3")
 	c.fails(t, 2, []string{"9 regions"}, "version", "update", "g/moves/1.0.0", "--tag", "kept=no", "--wait", "9")
 	if out := c.ok(t, "version", "show", "g/moves/1.0.0", "-o", "json"); strings.Contains(out, "kept") {
 		t.Errorf("an update whose goal cannot be reached took effect: %s", out)
@@ -154,7 +154,7 @@ func retarget(t *testing.T, c *cluster, file string) {
 	if diff := cmp.Diff(before, read[v1.Version](t, c.user, "version", "show", "g/moves/1.0.0")); diff != "" {
 		t.Errorf("the refused update changed the version: %s", diff)
 	}
-	c.fails(t, 2, []string{"targetRegions", "location"}, "version", "update", "g/moves/1.0.0", "--regions", "c", "--allow-removal")
+	c.fails(t, 2, []string{"--regions", "home region"}, "version", "update", "g/moves/1.0.0", "--regions", "c", "--allow-removal")
 	c.ok(t, "version", "update", "g/moves/1.0.0", "--regions", "a,b", "--allow-removal", "--if-match", before.ETag)
 	c.fails(t, 5, []string{"etag"}, "version", "update", "g/moves/1.0.0", "--regions", "a,c", "--if-match", before.ETag)
 	c.ok(t, "wait", "g/moves/1.0.0")
@@ -163,7 +163,7 @@ func retarget(t *testing.T, c *cluster, file string) {
 		t.Error(diff)
 	}
 	out := filepath.Join(t.TempDir(), "out")
-	c.at("c").fails(t, 3, []string{"region c has no whole copy"}, "pull", "g/moves/1.0.0", "-o", out)
+	c.at("c").fails(t, 3, []string{"region c has no complete replica"}, "pull", "g/moves/1.0.0", "-o", out)
 	c.at("b").ok(t, "pull", "g/moves/1.0.0", "-o", out)
 	same(t, out, file)
 }

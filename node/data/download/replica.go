@@ -49,7 +49,7 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, degraded b
 	}
 	slices.SortStableFunc(rows, func(a, b *gallery.Replica) int { return rank(a) - rank(b) })
 
-	why := "region " + string(r.o.Region) + " has no whole copy"
+	why := "region " + string(r.o.Region) + " has no complete replica"
 	var indexless *replica
 	var failure error
 	for _, row := range rows {
@@ -78,7 +78,7 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, degraded b
 		return nil, damaged(failure)
 	}
 	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(disk.ID),
-		Message: why + "; ask a region that is Completed"}
+		Message: why + "; use a region whose state is Completed"}
 }
 
 // Node implements manifest.Getter.
