@@ -133,7 +133,11 @@ func (c *compactor) frame(f *pack.Frame, mine []bool, stored []byte) error {
 
 // take adds the live chunks of a frame, each checked, to the frame that is being made.
 func (c *compactor) take(f *pack.Frame, mine []bool, stored []byte) error {
-	plain, err := frame.Decode(nil, stored, c.Repository.Decoder)
+	dec, err := c.Repository.DecoderFor(c.ctx, stored)
+	if err != nil {
+		return err
+	}
+	plain, err := frame.Decode(nil, stored, dec)
 	if err != nil || len(plain) != int(f.Plain) {
 		return fmt.Errorf("%w: frame %s: %d of %d bytes: %w", repository.ErrDamaged, f.ID.Short(), len(plain), f.Plain, err)
 	}

@@ -53,6 +53,9 @@ const Slack = 32
 // plain length that the header declares, at most MaxPlain, and by nothing else; Slack bytes of its capacity behind them may be
 // overwritten. It checks no digest: the frame's id and its chunks are the caller's to check. On an error the result is nil.
 func Decode(dst, stored []byte, dec Decompressor) ([]byte, error) {
+	if keyed, ok := dec.(keyedDecompressor); ok && IsSealed(stored) {
+		return keyed.decode(dst, stored)
+	}
 	h, body, err := open(stored)
 	if err != nil {
 		return nil, err

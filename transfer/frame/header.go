@@ -48,7 +48,7 @@ type Transform byte
 const (
 	Plain  Transform = 0
 	Zstd   Transform = 1
-	Sealed Transform = 2 // reserved for encryption with the domain's data key
+	Sealed Transform = 2 // AES-256-GCM with the domain's data key
 )
 
 // Header is what a frame says of itself.

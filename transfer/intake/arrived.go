@@ -97,6 +97,9 @@ func (b *intakeBatch) settle(ctx context.Context) error {
 	held := b.held
 	b.held = held[:0]
 	for _, f := range held {
+		if b.s.Repository.Encryption != nil {
+			f.stored = f.stored[:frame.HeaderSize] // saves a hash: the id will be that of the encrypted frame
+		}
 		b.hasher.Add(f.stored)
 		for _, ref := range f.refs {
 			b.hasher.Add(f.plain[:ref.Length])

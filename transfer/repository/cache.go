@@ -136,7 +136,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	w := c.get(r.cacheKey(readWindow, loc.Pack))
 	for _, x := range []cached{c.get(r.cacheKey(writtenPack, loc.Pack)), w} {
 		if stored := within(x); stored != nil && r.checkFrame(loc, stored) == nil {
-			return r.unpack(loc, stored)
+			return r.unpack(ctx, loc, stored)
 		}
 	}
 	w = w.moved(loc)
@@ -149,7 +149,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	if err := r.checkFrame(loc, stored); err != nil {
 		return nil, err
 	}
-	return r.unpack(loc, stored)
+	return r.unpack(ctx, loc, stored)
 }
 
 // moved is the range to be read for a frame that does not lie in x: onwards from there where x came before, else around it.

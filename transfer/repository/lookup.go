@@ -72,7 +72,7 @@ func (w *Writer) ownLocked(id chunk.ID) (index.Location, bool, error) {
 
 // ReadChunk reads and checks one chunk, durable or not. Errors: ErrMissing, ErrDamaged, or the store's.
 func (w *Writer) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
-	return w.read(id, func(loc index.Location) ([]byte, error) {
+	return w.read(ctx, id, func(loc index.Location) ([]byte, error) {
 		plain, err := w.repo.plainFrame(ctx, loc)
 		if err != nil {
 			return nil, err
@@ -86,10 +86,10 @@ func (w *Writer) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if b := w.nodes.get(id); b != nil {
 		return b, nil
 	}
-	return w.read(id, func(loc index.Location) ([]byte, error) { return w.cache.node(ctx, w.repo, loc, id) })
+	return w.read(ctx, id, func(loc index.Location) ([]byte, error) { return w.cache.node(ctx, w.repo, loc, id) })
 }
 
-func (w *Writer) read(id chunk.ID, durable func(index.Location) ([]byte, error)) ([]byte, error) {
+func (w *Writer) read(ctx context.Context, id chunk.ID, durable func(index.Location) ([]byte, error)) ([]byte, error) {
 	stored, refs := w.pendingFrame(id)
 	if stored == nil {
 		loc, ok, err := w.Lookup(id)
@@ -101,7 +101,11 @@ func (w *Writer) read(id chunk.ID, durable func(index.Location) ([]byte, error))
 		}
 		return durable(loc)
 	}
-	plain, err := frame.Decode(nil, stored, w.repo.Decoder)
+	dec, err := w.repo.DecoderFor(ctx, stored)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := frame.Decode(nil, stored, dec)
 	if err != nil {
 		return nil, fmt.Errorf("%w: frame that was added: %w", ErrDamaged, err)
 	}

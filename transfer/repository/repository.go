@@ -50,6 +50,8 @@ type Options struct {
 	Decoder frame.Decompressor // unpacks frames
 	// Nodes keeps trees in memory, for all repositories that have it. nil: each View and each Writer keeps some of what it reads.
 	Nodes *NodeCache
+	// Encryption supplies the key of the data frames. nil: they are not encrypted.
+	Encryption KeySource
 }
 
 // Validate says what is missing.
@@ -170,12 +172,16 @@ func (r *Repository) plainFrame(ctx context.Context, loc index.Location) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	return r.unpack(loc, stored)
+	return r.unpack(ctx, loc, stored)
 }
 
 // unpack returns a frame's plain bytes.
-func (r *Repository) unpack(loc index.Location, stored []byte) ([]byte, error) {
-	plain, err := frame.Decode(nil, stored, r.Decoder)
+func (r *Repository) unpack(ctx context.Context, loc index.Location, stored []byte) ([]byte, error) {
+	dec, err := r.DecoderFor(ctx, stored)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := frame.Decode(nil, stored, dec)
 	if err != nil {
 		return nil, fmt.Errorf("%w: frame %s: %w", ErrDamaged, loc.FrameID.Short(), err)
 	}

@@ -155,7 +155,11 @@ func (w *Writer) Epoch() uint64 { return w.opts.Epoch }
 // It waits for memory and for uploads, and keeps no reference to stored. When it
 // returns the chunks can be looked up and read; they are durable after Flush. A frame that is too
 // large for a pack is pack.ErrLimit and one that contradicts itself pack.ErrCorrupt: then the Writer goes on.
+// An encrypted repository encrypts a data frame that is not encrypted yet, and ignores its id.
 func (w *Writer) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
+	if w.repo.Encryption != nil && kind == pack.Data && !frame.IsSealed(stored) {
+		return w.sealAndAdd(ctx, lane, stored, plain, refs)
+	}
 	for {
 		ok, err := w.tryAdd(kind, lane, stored, id, plain, refs)
 		if ok || err != nil {

@@ -165,7 +165,9 @@ func (c *check) examine(ctx context.Context, p index.Pack) (*Finding, error) {
 	if f != nil || err != nil {
 		return f, err
 	}
-	if err := whole(b, p, c.Repository.Decoder); err != nil {
+	// A missing key is not damage, and the frame ids verify every stored byte without it.
+	dataKey, keyErr := c.Repository.DataKey(ctx)
+	if err := whole(b, p, frame.WithKey(c.Repository.Decoder, dataKey), keyErr != nil); err != nil {
 		return &Finding{Kind: Damaged, Key: key, Size: p.Size, Detail: err.Error()}, nil
 	}
 	return nil, nil
@@ -191,7 +193,7 @@ func (c *check) read(ctx context.Context, key string, size int64) ([]byte, *Find
 }
 
 // whole checks a pack's every byte: its directory, its frames, and the chunks that they unpack to.
-func whole(b []byte, p index.Pack, dec frame.Decompressor) error {
+func whole(b []byte, p index.Pack, dec frame.Decompressor, skipSealed bool) error {
 	dir, need, err := pack.ParseDirectory(b, int64(len(b)))
 	switch {
 	case err != nil:
@@ -210,7 +212,10 @@ func whole(b []byte, p index.Pack, dec frame.Decompressor) error {
 			return fmt.Errorf("%w: frame at %d", repository.ErrDamaged, f.Offset)
 		}
 	}
-	for i := range dir.Frames {
+	for i, f := range dir.Frames {
+		if skipSealed && frame.IsSealed(b[f.Offset:f.End()]) {
+			continue
+		}
 		if err := wholeFrame(b, &dir.Frames[i], dec, &h); err != nil {
 			return err
 		}

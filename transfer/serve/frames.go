@@ -26,6 +26,8 @@ type Options struct {
 	// Damaged is told of frames that the repository should have and cannot give: repair is called
 	// for. nil: nobody is told.
 	Damaged func(error)
+	// KeepSealed sends whole encrypted frames as they are stored, for a receiver that has the key.
+	KeepSealed bool
 }
 
 // Holding is where chunks are sent from: a repository.View, or a repository.Writer with what it has so far.
@@ -60,6 +62,10 @@ func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameW
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	s := &sender{Options: o, view: v, out: w}
+	if s.key, err = DataKey(ctx, v); err != nil {
+		return nil, err
+	}
+	s.Decoder = frame.WithKey(o.Decoder, s.key)
 	left, err := s.sendTogether(ctx, pieces)
 	if err != nil {
 		return nil, fmt.Errorf("send frames: %w", err)
@@ -79,6 +85,7 @@ type sender struct {
 	Options
 	view Holding
 	out  FrameWriter
+	key  *frame.Key // nil if the repository is not encrypted
 }
 
 // sendTogether sends the pieces with few requests: neighbours are read at once, whether they go out as they are stored or are framed
@@ -104,9 +111,9 @@ func (s *sender) sendTogether(ctx context.Context, pieces []*piece) (left []*pie
 			refused = anew.take(p, stored, room)
 			return refused
 		}
-		if refused = s.out.Frame(p.refs, stored); refused == nil {
-			p.sent = true
-		}
+		var corrupt error // sendParts reads such a frame again and reports it
+		corrupt, refused = s.sendWhole(p, stored)
+		p.sent = corrupt == nil && refused == nil
 		return refused
 	})
 	switch {

@@ -19,6 +19,7 @@ func (l Local) Name() string { return l.Label }
 
 // Fetch implements replicate.Single. fn is called by one goroutine at a time.
 func (l Local) Fetch(ctx context.Context, want []chunk.ID, fn func(stored []byte, refs []chunk.Ref) error) (missing []chunk.ID, err error) {
+	l.Options.KeepSealed = true
 	return Frames(ctx, l.View, want, l.Options, handOver(fn))
 }
 

@@ -140,8 +140,9 @@ func (f *framer) read(ctx context.Context, round []*piece) ([]error, error) {
 // index promises; then nothing of it was used. What the writer says is in refused.
 func (f *framer) use(p *piece, stored []byte) error {
 	if p.refs != nil {
-		f.refused = f.out.Frame(p.refs, stored)
-		return nil
+		var corrupt error
+		corrupt, f.refused = f.sendWhole(p, stored)
+		return corrupt
 	}
 	plain, err := frame.Decode(f.plain[:0], stored, f.Decoder)
 	if err != nil {
