@@ -27,7 +27,7 @@ func testApplication() Image {
 }
 
 func testAppVersion() ImageVersion {
-	return ImageVersion{Ref: VersionRef{testApplication().Ref, Version{1, 0, 0}}, ResourceGroup: DefaultGroup, Location: "a",
+	return ImageVersion{Ref: VersionRef{testApplication().Ref, Version{Major: 1}}, ResourceGroup: DefaultGroup, Location: "a",
 		Disks: []VersionDisk{{LUN: LUNPackage, Disk: testID}}, App: &AppVersion{Install: "i", Remove: "r"}}
 }
 

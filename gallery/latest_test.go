@@ -60,7 +60,7 @@ func TestStatus(t *testing.T) {
 func TestLatest(t *testing.T) {
 	yes, no := true, false
 	make := func(patch uint32, global bool, regional *bool, there ...RegionName) Candidate {
-		v := &ImageVersion{Ref: VersionRef{Version: Version{1, 0, patch}}, Disks: []VersionDisk{{LUN: LUNOS, Disk: testID}},
+		v := &ImageVersion{Ref: VersionRef{Version: Version{Major: 1, Patch: patch}}, Disks: []VersionDisk{{LUN: LUNOS, Disk: testID}},
 			Publishing: PublishingProfile{ExcludeFromLatest: global, TargetRegions: []TargetRegion{{Region: "a", ExcludeFromLatest: regional}, {Region: "b"}}}}
 		var rows []Replica
 		for _, r := range there {

@@ -29,7 +29,7 @@ func TestNames(t *testing.T) {
 		{"region", "", false}, {"region", "  ", false}, {"region", "käln", false}, {"region", strings.Repeat(" ", 100) + "a", false},
 		{"version", "1.2.3", true}, {"version", "0.0.0", true}, {"version", "2147483647.2147483647.2147483647", true},
 		{"version", "2147483648.0.0", false}, {"version", "99999999999.0.0", false}, {"version", "v1.2.3", false}, {"version", "1.2", false},
-		{"version", "1.2.3.4", false}, {"version", "1.2.3-rc1", false}, {"version", "01.2.3", false}, {"version", "1.2.00", false},
+		{"version", "1.2.3.4", false}, {"version", "1.2.3-rc1", false}, {"version", "01.2.3", true}, {"version", "1.2.00", true},
 		{"version", "+1.2.3", false}, {"version", "-1.2.3", false}, {"version", "1..3", false}, {"version", " 1.2.3", false},
 		{"version", "1.2.٣", false}, {"version", "", false}, {"version", "latest", false},
 	} {

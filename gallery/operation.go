@@ -56,6 +56,7 @@ type OperationStart struct {
 	Location     RegionName     `cbor:"4,keyasint"`
 	Kind         OperationKind  `cbor:"5,keyasint"`
 	Resource     string         `cbor:"6,keyasint"` // canonical id
+	Warning      string         `cbor:"30,keyasint,omitempty" since:"10"`
 }
 
 // OperationDetail is one part of a failure.
@@ -85,6 +86,7 @@ type Operation struct {
 	Ended        time.Time         `cbor:"16,keyasint,omitzero"`
 	Deadline     time.Time         `cbor:"17,keyasint,omitzero"` // of an open one
 	Principal    string            `cbor:"18,keyasint,omitempty"`
+	Warning      string            `cbor:"30,keyasint,omitempty" since:"10"` // shown with any status
 }
 
 // Open says whether the operation has not ended.

@@ -16,7 +16,7 @@ func goodImage() Image {
 }
 
 func goodVersion() ImageVersion {
-	return ImageVersion{Ref: VersionRef{goodImage().Ref, Version{1, 0, 0}}, ResourceGroup: DefaultGroup, Location: "a",
+	return ImageVersion{Ref: VersionRef{goodImage().Ref, Version{Major: 1}}, ResourceGroup: DefaultGroup, Location: "a",
 		Disks:      []VersionDisk{{LUN: LUNOS, Disk: testID}, {LUN: 0, Disk: testID2}},
 		Publishing: PublishingProfile{TargetRegions: []TargetRegion{{Region: "a"}, {Region: "b", ReplicaCount: 2}}}}
 }

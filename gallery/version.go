@@ -9,18 +9,24 @@ import (
 // MaxVersionPart is the largest value of each part of a version.
 const MaxVersionPart = 1<<31 - 1
 
-const ruleVersion = "Major.Minor.Patch, three decimal integers of 0 to 2147483647 without sign, prefix, suffix or leading zeros"
+const ruleVersion = "must be Major.Minor.Patch, three integers of 0 to 2147483647 with at most 10 digits each"
+
+// zeroCountBits is the width of each count in Version.Zeros.
+const zeroCountBits = 4
 
 // Version is the name of an image version. Versions are ordered by number, never by text or date.
 type Version struct {
 	Major uint32 `cbor:"1,keyasint,omitempty"`
 	Minor uint32 `cbor:"2,keyasint,omitempty"`
 	Patch uint32 `cbor:"3,keyasint,omitempty"`
+	// Zeros counts the leading zeros of each part, in 4 bits each, Major lowest. Compare ignores it.
+	Zeros uint16 `cbor:"4,keyasint,omitempty" since:"10"`
 }
 
-// ParseVersion reads Major.Minor.Patch. Leading zeros are refused, so that every version has one spelling.
+// ParseVersion reads Major.Minor.Patch. It keeps leading zeros, as in 2022.06.08.
 func ParseVersion(s string) (Version, error) {
 	var part [3]uint32
+	var zeros uint16
 	fields := strings.SplitN(s, ".", 4)
 	if len(fields) != 3 {
 		return Version{}, invalid("version", ruleVersion)
@@ -31,12 +37,13 @@ func ParseVersion(s string) (Version, error) {
 			return Version{}, invalid("version", ruleVersion)
 		}
 		part[i] = n
+		zeros |= uint16(len(f)-max(len(strings.TrimLeft(f, "0")), 1)) << (zeroCountBits * i)
 	}
-	return Version{part[0], part[1], part[2]}, nil
+	return Version{part[0], part[1], part[2], zeros}, nil
 }
 
 func parseVersionPart(s string) (uint32, bool) {
-	if s == "" || len(s) > 10 || len(s) > 1 && s[0] == '0' {
+	if s == "" || len(s) > 10 {
 		return 0, false
 	}
 	for i := range len(s) {
@@ -50,10 +57,14 @@ func parseVersionPart(s string) (uint32, bool) {
 
 // String writes what ParseVersion reads.
 func (v Version) String() string {
-	b := strconv.AppendUint(make([]byte, 0, 32), uint64(v.Major), 10)
-	b = strconv.AppendUint(append(b, '.'), uint64(v.Minor), 10)
-	b = strconv.AppendUint(append(b, '.'), uint64(v.Patch), 10)
-	return string(b)
+	b := make([]byte, 0, 33)
+	for i, part := range [...]uint32{v.Major, v.Minor, v.Patch} {
+		for range v.Zeros >> (zeroCountBits * i) % (1 << zeroCountBits) {
+			b = append(b, '0')
+		}
+		b = append(strconv.AppendUint(b, uint64(part), 10), '.')
+	}
+	return string(b[:len(b)-1])
 }
 
 // Compare orders versions by Major, then Minor, then Patch.
@@ -62,7 +73,10 @@ func (v Version) Compare(o Version) int {
 }
 
 // Valid says whether every part is within its bound.
-func (v Version) Valid() bool { return max(v.Major, v.Minor, v.Patch) <= MaxVersionPart }
+func (v Version) Valid() bool {
+	parsed, err := ParseVersion(v.String())
+	return err == nil && parsed == v
+}
 
 // MarshalText writes what String returns.
 func (v Version) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
@@ -75,4 +89,10 @@ func (v *Version) UnmarshalText(b []byte) error {
 	}
 	*v = p
 	return nil
+}
+
+// SecondSpelling is the error for a new version whose number exists under another name.
+func SecondSpelling(ref VersionRef, existing Version) error {
+	return &Error{Kind: ErrConflict, Resource: ref.String(),
+		Message: "version " + existing.String() + " has the same number; use that spelling or another number"}
 }

@@ -19,9 +19,10 @@ var ErrSeal = errors.New("sealed key")
 
 // What is sealed: each purpose has a key of its own, so that nothing opens in the place of another thing.
 const (
-	purposeCA      = "loggia CA key 1"
-	purposeSigning = "loggia signing key 1"
-	purposeGossip  = "loggia gossip key 1"
+	purposeCA         = "loggia CA key 1"
+	purposeSigning    = "loggia signing key 1"
+	purposeGossip     = "loggia gossip key 1"
+	purposeDeployment = "loggia deployment 1"
 )
 
 // sealer derives the key of AES-256-GCM from the cluster's secret (HKDF, RFC 5869).
@@ -109,4 +110,14 @@ func SealGossipKey(key, secret []byte) ([]byte, error) { return seal(secret, pur
 // OpenGossipKey decrypts the result of SealGossipKey.
 func OpenGossipKey(sealed, secret []byte) ([]byte, error) {
 	return open(secret, purposeGossip, sealed, nil)
+}
+
+// SealDeployment encrypts the input of one run of a template deployment with the cluster secret.
+func SealDeployment(run string, input, secret []byte) ([]byte, error) {
+	return seal(secret, purposeDeployment, input, []byte(run))
+}
+
+// OpenDeployment decrypts the result of SealDeployment.
+func OpenDeployment(run string, sealed, secret []byte) ([]byte, error) {
+	return open(secret, purposeDeployment, sealed, []byte(run))
 }

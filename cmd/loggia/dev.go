@@ -17,21 +17,24 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/internal/atomicfile"
+	"loggia/internal/outgoing"
 	"loggia/node"
 	"loggia/node/config"
 )
 
 // devOptions is what a development cluster is made of.
 type devOptions struct {
-	regions string
-	data    string
-	envFile string
-	port    int
-	level   string
-	period  time.Duration // of collection
-	grace   time.Duration
-	checks  time.Duration // period
-	quick   time.Duration // between checks
+	regions        string
+	data           string
+	envFile        string
+	port           int
+	level          string
+	period         time.Duration // of collection
+	grace          time.Duration
+	checks         time.Duration // period
+	quick          time.Duration // between checks
+	importOrigins  []string
+	importNetworks []string
 }
 
 func (c *cli) devCommand() *cobra.Command {
@@ -49,6 +52,8 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 	f.DurationVar(&o.grace, "collection-grace", config.Defaults().Collection.Grace, "grace period between marking garbage and deleting it")
 	f.DurationVar(&o.checks, "checks-period", config.Defaults().Checks.Period, "period in which the scrub verifies every pack (0: never)")
 	f.DurationVar(&o.quick, "checks-quick", config.Defaults().Checks.Quick, "interval between scrub passes, which check that every object exists with the right size")
+	f.StringSliceVar(&o.importOrigins, "imports-allow", nil, "origins that images and packages may be imported from, such as http://127.0.0.1:8000")
+	f.StringSliceVar(&o.importNetworks, "imports-networks", []string{"127.0.0.0/8", "::1/128"}, "private networks that the origins of --imports-allow may be in")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return c.dev(cmd.Context(), o) }
 	return cmd
 }
@@ -73,6 +78,9 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 	names, err := regionNames(o.regions)
 	if err != nil {
 		return err
+	}
+	if err := (outgoing.Policy{Allow: o.importOrigins, Networks: o.importNetworks}).Validate(); err != nil {
+		return usageError{fmt.Errorf("--imports-allow, --imports-networks: %w", err)}
 	}
 	if o.data == "" {
 		if o.data, err = os.MkdirTemp("", "loggia-dev-"); err != nil {
@@ -163,6 +171,7 @@ func (c *cli) devNode(ctx context.Context, o devOptions, i int, name string, nod
 	if err != nil {
 		return conf, usageError{err}
 	}
+	conf.Imports.Allow, conf.Imports.Networks = o.importOrigins, o.importNetworks
 	return conf, nil
 }
 

@@ -11,7 +11,7 @@ import (
 // internalKinds bypass admission: node reports, housekeeping, and uploads, which change no resource until a put uses them.
 var internalKinds = []string{
 	"cluster.init", "cluster.setVersion", "cluster.setGeneration", "node.report",
-	"store.put", "store.setState", "store.served", "dataKey.report",
+	"store.put", "store.setState", "store.served", "dataKey.report", "deployment.stage", "deployment.report",
 	"upload.", "replica.", "upkeep.", "operations.expire", "group.sweep",
 	"repository.compact", "repository.condemn", "repository.sweep", "repository.swept",
 	"repository.claim", "repository.release", "repository.checked",

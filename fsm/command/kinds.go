@@ -116,4 +116,10 @@ const (
 	KindEncryptionSetPut    Kind = 280
 	KindEncryptionSetDelete Kind = 281
 	KindDataKeyReport       Kind = 282
+
+	KindDeploymentStage  Kind = 335
+	KindDeploymentStart  Kind = 336
+	KindDeploymentReport Kind = 337
+	KindDeploymentCancel Kind = 338
+	KindDeploymentDelete Kind = 339
 )

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+
+	"loggia/gallery"
 )
 
 // A field that a body gained after its kind was released carries `since:"N"`: from cluster version N on it may be written.
@@ -118,7 +120,13 @@ func Needs(h Header, c Command) uint32 {
 	}
 	n := max(d.Since, used(reflect.ValueOf(c)))
 	if h.Operation != nil {
-		n = max(n, operationsSince)
+		n = max(n, operationsSince, used(reflect.ValueOf(h.Operation)))
+	}
+	if put, ok := c.(*ImagePut); ok {
+		for _, feature := range put.Image.Features { // older nodes refuse leading zeros here
+			version, _ := gallery.ParseVersion(feature.StartsAtVersion)
+			n = max(n, used(reflect.ValueOf(version)))
+		}
 	}
 	return n
 }

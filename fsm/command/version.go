@@ -10,7 +10,7 @@ func versionDefs() []Def {
 }
 
 // VersionPut creates or replaces an image version, and with it the replicas that are wanted. Its disks were made by uploads;
-// absent on an update they are kept. Dropping or thinning out a region that has finished replicas needs
+// absent on an update they are kept. Dropping a region that has finished replicas needs
 // allowDeletionOfReplicatedLocations, before or in this write (ErrNotAllowed). Its result is the *gallery.ImageVersion.
 type VersionPut struct {
 	Version gallery.ImageVersion `cbor:"1,keyasint"`

@@ -75,7 +75,8 @@ func (e *entry) checkGroup(ref gallery.GroupRef) error {
 }
 
 func (e *entry) groupEmpty(ref gallery.GroupRef) bool {
-	return len(e.GalleriesOfGroup(ref)) == 0 && len(e.Snapshots(ref)) == 0 && len(e.EncryptionSetsOfGroup(ref)) == 0
+	return len(e.DeploymentsOfGroup(ref)) == 0 &&
+		len(e.GalleriesOfGroup(ref)) == 0 && len(e.Snapshots(ref)) == 0 && len(e.EncryptionSetsOfGroup(ref)) == 0
 }
 
 func groupDelete(e *entry, c *command.GroupDelete) (*command.GroupDeleted, error) {
@@ -129,7 +130,8 @@ func (e *entry) guarded(ref gallery.GroupRef) error {
 // sweep takes what one command may out of a resource group and, once it is empty, the group itself.
 func (e *entry) sweep(g *gallery.ResourceGroup) *command.GroupDeleted {
 	out := &command.GroupDeleted{}
-	if !e.sweepGalleries(g.Ref, out) || !e.sweepSnapshots(g.Ref, out) || !e.sweepEncryptionSets(g.Ref, out) {
+	if !e.sweepDeployments(g.Ref, out) ||
+		!e.sweepGalleries(g.Ref, out) || !e.sweepSnapshots(g.Ref, out) || !e.sweepEncryptionSets(g.Ref, out) {
 		out.More = true
 		return out
 	}

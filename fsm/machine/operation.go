@@ -23,7 +23,7 @@ func (e *entry) begin() error {
 		return fail(gallery.ErrConflict, string(s.ID), "an operation with this id exists already")
 	}
 	e.started = &gallery.Operation{ID: s.ID, Subscription: s.Subscription, Tenant: s.Tenant, Location: s.Location, Kind: s.Kind, Resource: s.Resource,
-		Status: gallery.OperationSucceeded, Started: e.Now(), Ended: e.Now(), Principal: e.Principal}
+		Status: gallery.OperationSucceeded, Started: e.Now(), Ended: e.Now(), Principal: e.Principal, Warning: s.Warning}
 	return nil
 }
 

@@ -24,7 +24,10 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	if err := e.checkGroup(g.Group()); err != nil {
 		return nil, err
 	}
-	old := e.Version(row.Ref)
+	old := e.VersionByNumber(row.Ref)
+	if old != nil && old.Ref.Version != row.Ref.Version {
+		return nil, gallery.SecondSpelling(row.Ref, old.Ref.Version)
+	}
 	var etag uint64
 	if old != nil {
 		etag = old.ETag
@@ -226,7 +229,8 @@ func inTarget(err error, i int) error {
 	return err
 }
 
-// checkDropped refuses to drop or thin out regions that have finished replicas, unless the safety profile allows it.
+// checkDropped refuses to drop regions that have finished replicas, unless the safety profile allows it.
+// Before cluster version 10 it also refuses lower replica counts.
 func (e *entry) checkDropped(row, old *gallery.ImageVersion) error {
 	if row.Safety.AllowDeletionOfReplicatedLocations || old.Safety.AllowDeletionOfReplicatedLocations {
 		return nil

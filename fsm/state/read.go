@@ -93,9 +93,12 @@ func (v *View) ImageByIdentifier(ref gallery.GalleryRef, id gallery.Identifier) 
 	return findBy(v, images, "identifier", identifierKey(&gallery.Image{Ref: gallery.ImageRef{GalleryRef: ref}, Identifier: id}))
 }
 
-// Version returns one image version.
+// Version returns one image version. The spelling must match, because roles and locks are bound to the name.
 func (v *View) Version(ref gallery.VersionRef) *gallery.ImageVersion {
-	return find(v, versions, versionKey(ref))
+	if row := v.VersionByNumber(ref); row != nil && row.Ref.Version == ref.Version {
+		return row
+	}
+	return nil
 }
 
 // VersionsImporting returns the versions whose home is a region and that wait for a node to make a disk.

@@ -27,7 +27,7 @@ type Row interface {
 		gallery.Repository | gallery.Tombstone | Request | gallery.Tenant | gallery.Subscription | gallery.ResourceGroup |
 		gallery.Principal | gallery.RoleDefinition | gallery.RoleAssignment | gallery.Issuer | gallery.SigningKey |
 		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance |
-		gallery.EncryptionSet
+		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet
 }
 
 // table describes one table: its key and its further indexes. Tables are constants.

@@ -108,8 +108,6 @@ var rewrites = [][2]string{
 	{"needs an endOfLifeDate", "requires an end-of-life date"},
 	{"sources are unique across disks", "each disk must have a different source"},
 	{"exactly one OS disk (lun -1)", "must have exactly one OS disk (LUN -1)"},
-	{"Major.Minor.Patch, three decimal integers of 0 to 2147483647 without sign, prefix, suffix or leading zeros",
-		"must be Major.Minor.Patch, three decimal integers of 0 to 2147483647 without sign, prefix, suffix or leading zeros"},
 	{"must contain the version's own location %q", "must include the version's home region %q"},
 	{"one of , %s", "must be one of %s"},
 	{"one of %s", "must be one of %s"},

@@ -38,7 +38,7 @@ func TestInput(t *testing.T) {
 			{"publish FILE g//1.0.0", "no empty part"},
 			{"publish FILE new/i/1.0", "version"},
 			{"publish FILE new/i/1.0.x", "version"},
-			{"publish FILE new/i/01.0.0", "version"},
+			{"publish FILE new/i/00000000001.0.0", "version"},
 			{"publish FILE new/i/1.0.4294967296", "version"},
 			{"publish FILE new/i/-1.0.0", "version"},
 			{"publish FILE new/i/latest", "version"},

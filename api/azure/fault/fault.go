@@ -53,6 +53,9 @@ const (
 	TooManyRequests          Code = "TooManyRequests"
 	ServiceUnavailable       Code = "ServiceUnavailable"
 	InternalServerError      Code = "InternalServerError"
+	InvalidTemplate          Code = "InvalidTemplate"
+	DeploymentNotFound       Code = "DeploymentNotFound"
+	DeploymentFailed         Code = "DeploymentFailed"
 
 	// These are inside failed operations; the Location form of one answers with their status.
 	ReplicationNotCompleted Code = "ReplicationJobsNotCompleted"
@@ -63,6 +66,7 @@ const (
 
 // statuses is the one table from codes to HTTP.
 var statuses = map[Code]int{
+	InvalidTemplate: http.StatusBadRequest, DeploymentNotFound: http.StatusNotFound, DeploymentFailed: http.StatusConflict,
 	InvalidParameter: http.StatusBadRequest, InvalidRequestContent: http.StatusBadRequest, InvalidResourceName: http.StatusBadRequest,
 	LocationNotAvailable: http.StatusBadRequest, LocationRequired: http.StatusBadRequest, MissingAPIVersion: http.StatusBadRequest,
 	InvalidAPIVersion: http.StatusBadRequest, InvalidFilter: http.StatusBadRequest, RoleDefinitionNotFound: http.StatusBadRequest,

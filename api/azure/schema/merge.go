@@ -35,7 +35,8 @@ func (m merger) member(f *field, old, in any) any {
 	if f.mode == readOnly || !m.version.Knows(f.since) {
 		return clone(old)
 	}
-	if in == nil {
+	// Terraform updates an application version with an empty link.
+	if in == nil || in == "" && (f.name == "mediaLink" || f.name == "defaultConfigurationLink") {
 		return m.absent(f, old)
 	}
 	switch f.shape {

@@ -1,0 +1,111 @@
+package command
+
+import "loggia/gallery"
+
+func deploymentDefs() []Def {
+	return from(10,
+		def[DeploymentStage, *DeploymentStage, noValue](KindDeploymentStage, "deployment.stage"),
+		def[DeploymentStart, *DeploymentStart, noValue](KindDeploymentStart, "deployment.start"),
+		def[DeploymentReport, *DeploymentReport, noValue](KindDeploymentReport, "deployment.report"),
+		def[DeploymentCancel, *DeploymentCancel, noValue](KindDeploymentCancel, "deployment.cancel"),
+		def[DeploymentDelete, *DeploymentDelete, noValue](KindDeploymentDelete, "deployment.delete"))
+}
+
+func deploymentTarget(ref gallery.DeploymentRef) Target {
+	return Target{Type: gallery.DeploymentType, ID: ref.Scope()}
+}
+
+// Document is a byte string that may exceed MaxSize: Offset bytes that were staged under ID, followed by Data.
+type Document struct {
+	ID     string `cbor:"1,keyasint,omitempty"`
+	Offset int    `cbor:"2,keyasint,omitempty"`
+	Data   []byte `cbor:"3,keyasint,omitempty"`
+}
+
+func (d Document) check() error {
+	if d.Offset < 0 || d.Offset > gallery.MaxDeploymentDocument-len(d.Data) {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "document", Message: "is too large"}
+	}
+	return nil
+}
+
+// DeploymentStage appends to a staged document. A later command consumes it.
+type DeploymentStage struct {
+	Document Document `cbor:"1,keyasint"`
+}
+
+// Kind implements Command.
+func (*DeploymentStage) Kind() Kind { return KindDeploymentStage }
+
+// Check implements Command.
+func (c *DeploymentStage) Check() error {
+	return first(checkID("id", c.Document.ID), c.Document.check())
+}
+
+// DeploymentStart begins a run. It fails with ErrConflict while a deployment of that name is running.
+type DeploymentStart struct {
+	Ref      gallery.DeploymentRef `cbor:"1,keyasint"`
+	Run      gallery.OperationID   `cbor:"2,keyasint"`
+	Template Document              `cbor:"3,keyasint"`
+	Input    Document              `cbor:"4,keyasint"`
+	Report   Document              `cbor:"5,keyasint"`
+}
+
+// Kind implements Command.
+func (*DeploymentStart) Kind() Kind { return KindDeploymentStart }
+
+// Check implements Command.
+func (c *DeploymentStart) Check() error {
+	return first(c.Ref.Validate(), checkID("run", c.Run), c.Template.check(), c.Input.check(), c.Report.check())
+}
+
+// Action implements UserCommand.
+func (c *DeploymentStart) Action(Resolver) Action { return deploymentTarget(c.Ref).write() }
+
+// DeploymentReport stores the progress or the outcome of a run. It fails with ErrConflict if that run has ended.
+type DeploymentReport struct {
+	Ref    gallery.DeploymentRef   `cbor:"1,keyasint"`
+	Run    gallery.OperationID     `cbor:"2,keyasint"`
+	State  gallery.DeploymentState `cbor:"3,keyasint"`
+	Report Document                `cbor:"4,keyasint"`
+}
+
+// Kind implements Command.
+func (*DeploymentReport) Kind() Kind { return KindDeploymentReport }
+
+// Check implements Command.
+func (c *DeploymentReport) Check() error {
+	switch c.State {
+	case gallery.DeploymentRunning, gallery.DeploymentSucceeded, gallery.DeploymentFailed:
+		return first(c.Ref.Validate(), c.Report.check())
+	}
+	return &gallery.Error{Kind: gallery.ErrInvalid, Field: "state", Message: "must be Running, Succeeded or Failed"}
+}
+
+// DeploymentCancel ends a running deployment. It fails with ErrConflict if the deployment has ended.
+type DeploymentCancel struct {
+	Ref gallery.DeploymentRef `cbor:"1,keyasint"`
+}
+
+// Kind implements Command.
+func (*DeploymentCancel) Kind() Kind { return KindDeploymentCancel }
+
+// Check implements Command.
+func (c *DeploymentCancel) Check() error { return c.Ref.Validate() }
+
+// Action implements UserCommand.
+func (c *DeploymentCancel) Action(Resolver) Action { return deploymentTarget(c.Ref).action("cancel") }
+
+// DeploymentDelete removes a deployment from the history. It fails with ErrConflict while the deployment is running.
+type DeploymentDelete struct {
+	Ref gallery.DeploymentRef `cbor:"1,keyasint"`
+}
+
+// Kind implements Command.
+func (*DeploymentDelete) Kind() Kind { return KindDeploymentDelete }
+
+// Check implements Command.
+func (c *DeploymentDelete) Check() error { return c.Ref.Validate() }
+
+// Action implements UserCommand.
+func (c *DeploymentDelete) Action(Resolver) Action { return deploymentTarget(c.Ref).delete() }
