@@ -134,6 +134,11 @@ var table = []Rule{
 	{"GET", versionPath + "/disks/{lun}/tree", versions + "/read", theVersion},
 	{"POST", versionPath + "/disks/{lun}/frames", versions + "/read", theVersion},
 	{"POST", versionPath + "/disks/{lun}/links", versions + "/read", theVersion},
+	{"GET", versionPath + "/disks/{lun}/content/{file}", versions + "/read", theVersion},
+	{"GET", versionPath + "/urls", versions + "/read", theVersion},
+	{"POST", versionPath + "/urls", versions + "/read", theVersion},
+	{"DELETE", versionPath + "/urls", versions + "/read", theVersion}, // other creators' URLs need write
+	{"DELETE", versionPath + "/urls/{id}", versions + "/read", theVersion},
 
 	{"GET", snapshotPath, snapshots + "/read", theSnapshot},
 	{"PUT", snapshotPath, snapshots + "/write", theSnapshot},

@@ -122,4 +122,7 @@ const (
 	KindDeploymentReport Kind = 337
 	KindDeploymentCancel Kind = 338
 	KindDeploymentDelete Kind = 339
+
+	KindDownloadURLCreate Kind = 320
+	KindDownloadURLRevoke Kind = 321
 )

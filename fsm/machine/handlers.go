@@ -65,6 +65,8 @@ var handlers = map[command.Kind]handler{
 	command.KindRepositoryRelease:     of(repositoryRelease),
 	command.KindRepositorySweep:       of(repositorySweep),
 	command.KindRepositoryAsk:         of(repositoryAsk),
+	command.KindDownloadURLCreate:     of(downloadURLCreate),
+	command.KindDownloadURLRevoke:     of(downloadURLRevoke),
 	command.KindExpireClaims:          of(expireClaims),
 	command.KindExpireUploads:         of(expireUploads),
 	command.KindPruneRequests:         of(pruneRequests),

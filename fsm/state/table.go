@@ -26,7 +26,7 @@ type Row interface {
 		gallery.Gallery | gallery.Image | gallery.ImageVersion | gallery.Disk | gallery.Replica | gallery.Upload |
 		gallery.Repository | gallery.Tombstone | Request | gallery.Tenant | gallery.Subscription | gallery.ResourceGroup |
 		gallery.Principal | gallery.RoleDefinition | gallery.RoleAssignment | gallery.Issuer | gallery.SigningKey |
-		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance |
+		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance | gallery.DownloadURL |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet
 }
 

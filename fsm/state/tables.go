@@ -210,7 +210,8 @@ func inOrder() []anyTable {
 	return []anyTable{clusters, regions, stores, nodes, accessTokens, joinTokens, galleries, images, versions,
 		disks, replicas, uploads, repositories, tombstones, requests,
 		tenants, subscriptions, groups, principals, roles, assignments, issuers, signingKeys, operations, snapshots, limits, distances,
-		encryptionSets, deployments, stagedDocuments}
+		encryptionSets, deployments, stagedDocuments,
+		downloadURLs}
 }
 
 // tableOf returns the table of a row type.

@@ -18,6 +18,7 @@ import (
 	"loggia/api/backup"
 	"loggia/api/check"
 	"loggia/api/data"
+	"loggia/api/files"
 	"loggia/api/keys"
 	"loggia/api/links"
 	"loggia/api/manage"
@@ -66,6 +67,7 @@ type Options struct {
 	Status   status.Service
 	Uploads  data.Uploads
 	Disks    data.Disks
+	Files    files.Options
 	Links    http.Handler  // GET and HEAD below links.Path: the link is the right
 	Azure    azure.Options // of Resource Manager; what is the front's own is filled in here
 	Check    check.Service
@@ -97,10 +99,12 @@ func New(o Options) *Front {
 	content := data.Handler(o.Uploads, o.Disks, guard, o.Log)
 	meta := manage.Handler(o.Service, guard, forward, o.Log)
 	checks := check.Handler(o.Check, guard, f.regional(refuse), o.Log)
+	downloads := files.New(o.Files, guard, forward, f.Base, o.Log)
 	for pattern, h := range map[string]http.Handler{
 		"/v1/regions/{region}/verify": checks, "/v1/backup": backups, "/v1/keys": rotation, "/v1/keys/rotate": rotation,
 		"/metrics": stats, "/v1/status": stats, "/v1/events": stats, "/v1/galleries/{g}/images/{i}/versions/{v}/status": stats,
 		"/v1/uploads": content, "/v1/uploads/": content, "/v1/galleries/{g}/images/{i}/versions/{v}/disks/": content,
+		files.ContentPattern: downloads, files.URLsPattern: downloads, files.URLsPattern + "/": downloads,
 		"/v1/": meta,
 	} {
 		inner.Handle(pattern, h)
@@ -112,6 +116,7 @@ func New(o Options) *Front {
 	outer.Handle("GET /livez", health)
 	outer.Handle("GET /readyz", health)
 	outer.Handle("POST /v1/join", forward(o.Join))
+	outer.Handle("GET "+files.ContentPattern, current(downloads.Authenticate(f.caller(inner), guarded)))
 	outer.Handle(links.Path, current(o.Links))
 	outer.Handle("GET /v1/login", current(manage.Login(o.Service)))
 	outer.Handle("/", current(guarded))

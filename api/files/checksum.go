@@ -1,0 +1,64 @@
+package files
+
+import (
+	"context"
+	"crypto/sha256"
+	"hash"
+	"io"
+
+	"loggia/internal/digest"
+)
+
+const (
+	checksumSuffix = ".sha256"
+	maxChecksums   = 4096 // kept in memory
+	maxHashing     = 2    // blocks being read and hashed at once
+)
+
+// checksum is the SHA-256 of the start of a file. After a client's timeout, the next request continues from there.
+type checksum struct {
+	lock   chan struct{}
+	hash   hash.Hash
+	hashed int64
+}
+
+func (h *Handler) checksum(ctx context.Context, f File, check func() error) (digest.Digest, error) {
+	if !f.SHA256.IsZero() {
+		return f.SHA256, nil
+	}
+	c := &checksum{lock: make(chan struct{}, 1), hash: sha256.New()}
+	if earlier, ok, _ := h.checksums.PeekOrAdd(string(f.Disk)+f.ETag, c); ok {
+		c = earlier.(*checksum)
+	}
+	select {
+	case c.lock <- struct{}{}:
+		defer func() { <-c.lock }()
+	case <-ctx.Done():
+		return digest.Digest{}, ctx.Err()
+	}
+	buffer := make([]byte, min(h.bufferSize(), f.Size-c.hashed))
+	for c.hashed < f.Size {
+		if err := check(); err != nil {
+			return digest.Digest{}, err
+		}
+		if err := h.hashBlock(ctx, c, f, buffer[:min(int64(len(buffer)), f.Size-c.hashed)]); err != nil {
+			return digest.Digest{}, err
+		}
+	}
+	return digest.FromBytes(c.hash.Sum(nil))
+}
+
+func (h *Handler) hashBlock(ctx context.Context, c *checksum, f io.ReaderAt, block []byte) error {
+	select {
+	case h.hashing <- struct{}{}:
+		defer func() { <-h.hashing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if n, err := f.ReadAt(block, c.hashed); n < len(block) {
+		return err
+	}
+	c.hash.Write(block)
+	c.hashed += int64(len(block))
+	return nil
+}

@@ -1,0 +1,49 @@
+package machine
+
+import (
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// The errors here do not name the version: the reader of a shared gallery must not learn its private name.
+
+func downloadURLCreate(e *entry, c *command.DownloadURLCreate) (*gallery.DownloadURL, error) {
+	row := c.URL
+	if !row.Matches(e.View.Version(row.Version)) {
+		return nil, fail(gallery.ErrNotFound, "", "the version was deleted")
+	}
+	if e.DownloadURL(row.ID) != nil {
+		return nil, fail(gallery.ErrConflict, string(row.ID), "the download URL already exists")
+	}
+	for _, expired := range e.ExpiredDownloadURLs(e.Now(), command.MaxExpired) {
+		state.Delete(e.Tx, expired)
+	}
+	row.CreatedBy, row.Created, row.Expires = e.Header.Principal, e.Now(), e.Now().Add(c.TTL)
+	active := 0
+	for _, u := range e.DownloadURLsBy(row.CreatedBy) {
+		if u.Expires.After(e.Now()) {
+			active++
+		}
+	}
+	if active >= gallery.MaxDownloadURLs {
+		return nil, fail(gallery.ErrQuota, "",
+			"you have reached the limit of %d unexpired download URLs; reuse one or run loggia url revoke", active)
+	}
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+func downloadURLRevoke(e *entry, c *command.DownloadURLRevoke) (*none, error) {
+	found := false
+	for _, u := range e.DownloadURLs(c.Version) {
+		if (c.ID == "" || u.ID == c.ID) && (c.AnyCreator || u.CreatedBy == e.Header.Principal) {
+			state.Delete(e.Tx, u)
+			found = true
+		}
+	}
+	if !found && c.ID != "" {
+		return nil, notFound("download URL", c.ID)
+	}
+	return nil, nil
+}
