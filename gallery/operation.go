@@ -87,6 +87,7 @@ type Operation struct {
 	Deadline     time.Time         `cbor:"17,keyasint,omitzero"` // of an open one
 	Principal    string            `cbor:"18,keyasint,omitempty"`
 	Warning      string            `cbor:"30,keyasint,omitempty" since:"10"` // shown with any status
+	Sharing      *SharingUpdate    `cbor:"31,keyasint,omitempty" since:"10"` // the result of a share
 }
 
 // Open says whether the operation has not ended.

@@ -7,6 +7,8 @@ type Region struct {
 	Name    RegionName `cbor:"1,keyasint"`
 	Display string     `cbor:"2,keyasint,omitempty"` // as the operator wrote it
 	Created time.Time  `cbor:"3,keyasint,omitzero"`
+
+	Restricted bool `cbor:"31,keyasint,omitempty" since:"10"` // subscriptions need an approved RegionAccess
 }
 
 // StoreClass is the class of a store.

@@ -20,6 +20,7 @@ type Gallery struct {
 	UpdatedBy     string            `cbor:"11,keyasint,omitempty"`
 	Wire          []byte            `cbor:"12,keyasint,omitempty" since:"2"` // JSON that only clients understand
 	MaxStale      time.Duration     `cbor:"13,keyasint,omitempty" since:"6"` // how old a state reads of the gallery may be answered from; 0: any
+	Sharing       Sharing           `cbor:"31,keyasint,omitzero" since:"10"`
 }
 
 // MinMaxStale is the least that a gallery can ask for: a read waits for a leader for a part of it.

@@ -7,6 +7,7 @@ import "loggia/fsm/command"
 var admissionRules = []func(*entry, command.Command) error{
 	refuseWriteToDeletingGroup,
 	checkQuota,
+	checkSharingRules,
 }
 
 // admit is the admission step of apply.

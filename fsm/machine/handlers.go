@@ -115,6 +115,11 @@ var handlers = map[command.Kind]handler{
 	command.KindTransferResume:        of(transferResume),
 	command.KindDistancePut:           of(distancePut),
 	command.KindDistanceRemove:        of(distanceRemove),
+	command.KindGalleryShare:          of(galleryShare),
+	command.KindReportFile:            of(reportFile),
+	command.KindReportDecide:          of(reportDecide),
+	command.KindRegionRestrict:        of(regionRestrict),
+	command.KindRegionAccessPut:       of(regionAccessPut),
 }
 
 // of adapts a handler of one body type. A result of nil type R stands for no value.

@@ -12,7 +12,7 @@ func regionPut(e *entry, c *command.RegionPut) (*gallery.Region, error) {
 	row := c.Region
 	row.Created = e.Now()
 	if old := e.Region(row.Name); old != nil {
-		row.Created = old.Created
+		row.Created, row.Restricted = old.Created, old.Restricted
 	}
 	state.Put(e.Tx, &row)
 	return &row, nil
@@ -47,6 +47,7 @@ func regionRemove(e *entry, c *command.RegionRemove) (*command.RegionRemoved, er
 	e.dropLimits(func(k gallery.LimitKey) bool { return k.From == c.Region || k.To == c.Region })
 	e.dropDistances(c.Region)
 	state.Delete(e.Tx, row)
+	e.pruneRegionAccess()
 	e.replan(disks, out)
 	return out, nil
 }

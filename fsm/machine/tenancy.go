@@ -67,6 +67,7 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 	}
 	e.dropGrants(c.ID.Scope())
 	state.Delete(e.Tx, row)
+	e.pruneRegionAccess()
 	return nil, nil
 }
 

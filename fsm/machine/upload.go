@@ -7,6 +7,9 @@ import (
 )
 
 func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error) {
+	if err := e.checkUploadRegion(c); err != nil {
+		return nil, err
+	}
 	name := string(c.ID)
 	if u := e.Upload(c.ID); u != nil {
 		if u.Domain != c.Domain || u.Region != c.Region || u.Size != c.Size || u.Kind != c.Content {

@@ -19,8 +19,9 @@ var (
 	accessTokens = &table[gallery.AccessToken]{name: "accessToken", key: func(t *gallery.AccessToken) []byte { return key(t.ID) },
 		indexes: []index[gallery.AccessToken]{one("hash", false, func(t *gallery.AccessToken) []byte { return t.Hash[:] })}}
 	joinTokens = &table[gallery.JoinToken]{name: "joinToken", key: func(t *gallery.JoinToken) []byte { return key(t.ID) }}
-	galleries  = &table[gallery.Gallery]{name: "gallery", key: func(g *gallery.Gallery) []byte { return galleryKey(g.Ref) }}
-	images     = &table[gallery.Image]{name: "image", key: func(i *gallery.Image) []byte { return imageKey(i.Ref) },
+	galleries  = &table[gallery.Gallery]{name: "gallery", key: func(g *gallery.Gallery) []byte { return galleryKey(g.Ref) },
+		indexes: []index[gallery.Gallery]{one("shared", true, gallerySharedName)}}
+	images = &table[gallery.Image]{name: "image", key: func(i *gallery.Image) []byte { return imageKey(i.Ref) },
 		indexes: []index[gallery.Image]{one("identifier", true, identifierKey)}}
 	versions = &table[gallery.ImageVersion]{name: "version", key: func(v *gallery.ImageVersion) []byte { return versionKey(v.Ref) },
 		indexes: []index[gallery.ImageVersion]{{"disk", false, versionDisks}, one("importing", false, versionImporting)}}
@@ -211,7 +212,8 @@ func inOrder() []anyTable {
 		disks, replicas, uploads, repositories, tombstones, requests,
 		tenants, subscriptions, groups, principals, roles, assignments, issuers, signingKeys, operations, snapshots, limits, distances,
 		encryptionSets, deployments, stagedDocuments,
-		downloadURLs}
+		downloadURLs,
+		moderations, regionAccesses}
 }
 
 // tableOf returns the table of a row type.

@@ -1,0 +1,58 @@
+package machine
+
+import (
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// moderationOf returns a copy of a version's row, or a new one.
+func (e *entry) moderationOf(ref gallery.VersionRef, publicID string) *gallery.Moderation {
+	row := &gallery.Moderation{Version: ref, PublicID: publicID}
+	if old := e.Moderation(ref); old != nil {
+		row.Reports, row.Quarantine = slices.Clone(old.Reports), old.Quarantine
+	}
+	return row
+}
+
+// reportFile names only the public id in its errors, because they go to a consumer.
+func reportFile(e *entry, c *command.ReportFile) (*none, error) {
+	if e.Version(c.Version) == nil {
+		return nil, notFound("image version", c.PublicID)
+	}
+	own := func(v gallery.Violation) bool { return v.By == e.Principal }
+	open := 0
+	for _, m := range e.Moderations() {
+		if m.Quarantine == nil && m.Version.Fold() != c.Version.Fold() && slices.ContainsFunc(m.Reports, own) {
+			open++
+		}
+	}
+	row := e.moderationOf(c.Version, c.PublicID)
+	row.Reports = slices.DeleteFunc(row.Reports, own)
+	if open >= gallery.MaxReportsPerPrincipal || len(row.Reports) >= gallery.MaxReportsPerVersion {
+		return nil, fail(gallery.ErrQuota, c.PublicID,
+			"at most %d reports per version and %d per principal can be open; wait for an operator to review them",
+			gallery.MaxReportsPerVersion, gallery.MaxReportsPerPrincipal)
+	}
+	report := c.Violation
+	report.By, report.Time = e.Principal, e.Now()
+	row.Reports = append(row.Reports, report)
+	state.Put(e.Tx, row)
+	return nil, nil
+}
+
+func reportDecide(e *entry, c *command.ReportDecide) (*none, error) {
+	if c.Quarantine == nil {
+		if old := e.Moderation(c.Version); old != nil {
+			state.Delete(e.Tx, old)
+		}
+		return nil, nil
+	}
+	row, reason := e.moderationOf(c.Version, c.PublicID), *c.Quarantine
+	reason.By, reason.Time = e.Principal, e.Now()
+	row.Quarantine = &reason
+	state.Put(e.Tx, row)
+	return nil, nil
+}

@@ -1,0 +1,69 @@
+package machine
+
+import (
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+func regionRestrict(e *entry, c *command.RegionRestrict) (*none, error) {
+	old := e.Region(c.Region)
+	if old == nil {
+		return nil, notFound("region", c.Region)
+	}
+	row := *old
+	row.Restricted = c.Restricted
+	state.Put(e.Tx, &row)
+	return nil, nil
+}
+
+func regionAccessPut(e *entry, c *command.RegionAccessPut) (*gallery.RegionAccess, error) {
+	row := c.Access
+	region, old := e.Region(row.Region), e.RegionAccess(row.Region, row.Subscription)
+	switch request := row.State == gallery.RegionAccessPending; {
+	case region == nil:
+		return nil, notFound("region", row.Region)
+	case e.Subscription(row.Subscription) == nil:
+		return nil, notFound("subscription", row.Subscription)
+	case request && old != nil && old.State == gallery.RegionAccessApproved:
+		return old, nil
+	case request && !region.Restricted:
+		return nil, fail(gallery.ErrNotAllowed, string(row.Region), "the region is not restricted and needs no request")
+	}
+	row.Updated = e.Now()
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+// checkRegionAccess refuses new data in a restricted region for which the subscription has no approval.
+func (e *entry) checkRegionAccess(sub gallery.SubscriptionID, name gallery.RegionName) error {
+	if region := e.Region(name); region == nil || !region.Restricted {
+		return nil
+	}
+	switch access := e.RegionAccess(name, sub); {
+	case access == nil:
+		return fail(gallery.ErrNotAllowed, "", "region %q is restricted; run `loggia region access request %s`", name, name)
+	case access.State != gallery.RegionAccessApproved:
+		return fail(gallery.ErrNotAllowed, "",
+			"region %q is restricted and the subscription's request is %s; an operator must approve it", name, access.State)
+	}
+	return nil
+}
+
+// checkUploadRegion applies checkRegionAccess to an upload. One without a target is for the default subscription.
+func (e *entry) checkUploadRegion(c *command.UploadOpen) error {
+	sub, named := subscriptionOf(c.Target)
+	if cluster := e.Cluster(); !named && cluster != nil {
+		sub = cluster.Subscription
+	}
+	return e.checkRegionAccess(sub, c.Region)
+}
+
+// pruneRegionAccess deletes the requests of removed regions and subscriptions, so that a reused name inherits none.
+func (e *entry) pruneRegionAccess() {
+	for _, a := range e.RegionAccesses() {
+		if e.Region(a.Region) == nil || e.Subscription(a.Subscription) == nil {
+			state.Delete(e.Tx, a)
+		}
+	}
+}
