@@ -96,8 +96,8 @@ func TestUnfitStores(t *testing.T) {
 		"damage": {faults.Rule{Op: faults.Get, Damage: true, Flip: 5}, "read back"},
 		"short":  {faults.Rule{Op: faults.Get, Short: true, Keep: 5}, "read back"},
 		"absent": {faults.Rule{Op: faults.Get, Count: 1, Err: blobstore.ErrNotFound}, "read back"},
-		"range":  {faults.Rule{Op: faults.Get, From: 2, Count: 1, Err: blobstore.ErrRange}, "ranges"},
-		"once":   {faults.Rule{Op: faults.Put, From: 2, Count: 1, Err: blobstore.ErrForbidden}, "twice"},
+		"range":  {faults.Rule{Op: faults.Get, From: 2, Count: 1, Err: blobstore.ErrRange}, "range reads"},
+		"once":   {faults.Rule{Op: faults.Put, From: 2, Count: 1, Err: blobstore.ErrForbidden}, "overwritten"},
 		"keeps":  {faults.Rule{Op: faults.Delete, Count: 1, Err: blobstore.ErrForbidden}, "deleted"},
 	} {
 		s := faults.New(memory.New(nil, 0), c.rule)
