@@ -76,6 +76,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Keys: n.keyRotation(),
 		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
+	peers = peer.DataKeyHandler(r.exportDataKey, peers, n.log.With("component", "peers"))
 	n.serve(n.directory.Handler(peerOf, peers))
 
 	loops := map[string]func(context.Context) error{

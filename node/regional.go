@@ -16,6 +16,7 @@ import (
 	"loggia/node/controller/scrub"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
+	"loggia/node/data/keyring"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
 	"loggia/node/raftclient"
@@ -34,6 +35,7 @@ type regional struct {
 	svc     *service.Service
 
 	mem     *memory
+	keys    *keyring.Keyring
 	depot   *stores.Depot
 	damage  *stores.DamageQueue
 	serving serve.Options
@@ -63,7 +65,10 @@ func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc 
 	if err != nil {
 		return nil, err
 	}
-	r.depot = stores.NewDepot(stores.DepotOptions{Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
+	if r.keys, err = r.newKeyring(); err != nil {
+		return nil, err
+	}
+	r.depot = stores.NewDepot(stores.DepotOptions{DataKey: r.keys.DataKey, Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
 	n.life.after("stores", func(context.Context) error { return r.depot.Close() })
 	r.serving = serve.Options{Pool: r.mem.reads, Decoder: r.mem.dec, Encoder: r.mem.enc,
 		Damaged: func(err error) {
@@ -111,6 +116,7 @@ func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 func (r *regional) doors(rights access.Rights) {
 	n := r.n
 	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Find,
+		Allowed:     rights.Allowed,
 		StoreFaults: func() map[string]string { return r.keeper.Faults() },
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
 	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
@@ -170,6 +176,6 @@ func (r *regional) imports() (*importer.Loop, error) {
 func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
-		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run,
+		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run, "encryption keys": r.keys.Run,
 	}
 }

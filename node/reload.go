@@ -15,6 +15,7 @@ import (
 	"loggia/cluster/membership"
 	"loggia/internal/textinput"
 	"loggia/node/config"
+	"loggia/node/data/keyring"
 	"loggia/node/member"
 )
 
@@ -61,7 +62,7 @@ func checkHosts(hosts []string) error {
 
 func checkFiles(o config.Options) error {
 	cert, err := member.LoadAPICertificate(o.TLS.CertFile, o.TLS.KeyFile, nil)
-	errs := []error{err, cert.CheckValidity(time.Now())}
+	errs := []error{err, cert.CheckValidity(time.Now()), keyring.CheckFiles(o.Encryption, o.Data)}
 	report := func(key string, err error) {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", key, err))

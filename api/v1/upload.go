@@ -14,6 +14,8 @@ type UploadRequest struct {
 	// Target is the Azure id of what the disk is for: an image version, an application version or a snapshot. The right
 	// to write that is needed. Empty: something in the default group, and the right to write there.
 	Target string `json:"target,omitempty"`
+	// EncryptionSet is the ARM id of the set that encrypts the disk. The caller needs the right to read it.
+	EncryptionSet string `json:"encryptionSet,omitempty"`
 }
 
 // Upload is a publish under way.

@@ -42,7 +42,7 @@ func (r Rights) Read(ctx context.Context, g, i, v string) error {
 
 // All says whether the caller may read all content of a domain: versions, applications and snapshots of every subscription.
 func (r Rights) All(ctx context.Context, d gallery.Domain) bool {
-	subscriptions := r.Access.o.State().Subscriptions(gallery.TenantID(d))
+	subscriptions := r.Access.o.State().Subscriptions(d.Tenant())
 	for _, s := range subscriptions {
 		for _, action := range []string{actionReadVersion, actionReadApplication, actionReadContent} {
 			if r.Check(ctx, action, "/subscriptions/"+string(s.ID)) != nil {

@@ -18,6 +18,7 @@ import (
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/node/status"
+	"loggia/transfer/frame"
 	"loggia/transfer/replicate"
 	"loggia/transfer/repository"
 )
@@ -154,6 +155,10 @@ func pause(ctx context.Context, d time.Duration) {
 // copy brings the bytes and tells the log.
 func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, sources []replicate.Source, peeked *replicate.Peeked) error {
 	o := j.l.o
+	key, err := o.Depot.DataKey(ctx, disk.Domain)
+	if err != nil {
+		return err
+	}
 	v := o.State()
 	row := v.Repository(g.Replica.Repository())
 	view, err := o.Depot.Open(ctx, row)
@@ -190,7 +195,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 		Disk: identity(disk), Peeked: peeked, Base: like,
 		Sources: sources, Refresh: func() []replicate.Source { return o.Sources.Of(o.State(), disk, j.row.Key) },
 		Region: string(o.Region), Share: share, Speeds: o.Speeds,
-		TempDir: o.TempDir, Pool: o.Scratch, Decoder: o.Decoder, Progress: j.tell,
+		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.tell,
 		Stall: func() time.Duration { return usualStall + o.Patience() }})
 	if err != nil {
 		j.keep(ctx, w)
@@ -341,6 +346,7 @@ var reasons = []struct {
 	err    error
 	reason gallery.Reason
 }{
+	{gallery.ErrKeyUnavailable, gallery.ReasonKeyUnavailable},
 	{blobstore.ErrFull, gallery.ReasonStoreFull},
 	{blobstore.ErrForbidden, gallery.ReasonStoreForbidden},
 	{repository.ErrDamaged, gallery.ReasonDamaged},

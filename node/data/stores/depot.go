@@ -22,6 +22,8 @@ type DepotOptions struct {
 	Cache   string             // directory of index segments; can be lost
 	Pool    *buffer.Pool       // for reads
 	Decoder frame.Decompressor //
+	// DataKey returns the key of an encrypted domain.
+	DataKey func(context.Context, gallery.Domain) (*frame.Key, error)
 }
 
 // Depot is safe for use by many goroutines.
@@ -103,7 +105,8 @@ func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
 		return nil, err
 	}
 	made, err := repository.New(repository.Options{Store: s, Keys: keys, Pool: d.o.Pool, Decoder: d.o.Decoder, Nodes: d.nodes,
-		Cache: filepath.Join(d.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot))})
+		Encryption: d.keySource(k.Domain),
+		Cache:      filepath.Join(d.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot))})
 	if err != nil {
 		return nil, err
 	}

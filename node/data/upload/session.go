@@ -46,6 +46,12 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err := u.ours(row); err != nil {
 		return v1.Upload{}, err
 	}
+	if r.EncryptionSet != "" && !row.Domain.Encrypted() {
+		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrConflict, Resource: r.ID, Message: "the upload was opened without encryption"}
+	}
+	if _, err := u.o.Depot.DataKey(ctx, row.Domain); err != nil {
+		return v1.Upload{}, err
+	}
 	s, err := u.await(ctx, id, row.Created)
 	if err != nil {
 		return v1.Upload{}, err

@@ -54,6 +54,8 @@ type Options struct {
 	Log     *slog.Logger
 	// StoreFaults returns, by name, why configured stores are not in service.
 	StoreFaults func() map[string]string
+	// Allowed checks an action of the caller at a scope.
+	Allowed func(ctx context.Context, action, scope, named string) error
 }
 
 // The times of an upload. The claim is renewed with the node's other claims.
@@ -249,6 +251,10 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
+	domain, err := u.domainFor(ctx, v, tenant, target, r.EncryptionSet)
+	if err != nil {
+		return v1.Upload{}, err
+	}
 	bases, err := u.bases(ctx, v, r.Base, target)
 	if err != nil {
 		return v1.Upload{}, err
@@ -258,7 +264,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return v1.Upload{}, err
 	}
 	got, err := raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, &command.UploadOpen{ID: gallery.UploadID(r.ID),
-		Domain: gallery.DomainOf(tenant), Region: u.o.Region, Store: place, Node: u.o.Self, Content: kind, Size: r.Size, Lease: lease, Life: life,
+		Domain: domain, Region: u.o.Region, Store: place, Node: u.o.Self, Content: kind, Size: r.Size, Lease: lease, Life: life,
 		Principal: actor(ctx), Target: target}))
 	if err != nil {
 		return v1.Upload{}, err

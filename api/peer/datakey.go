@@ -1,0 +1,41 @@
+package peer
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"loggia/api/respond"
+	"loggia/gallery"
+)
+
+const dataKeyPath = "/peer/v1/data-keys/"
+
+type dataKey struct {
+	Key []byte `json:"key"`
+}
+
+// DataKey asks a node for the unwrapped data key of a domain.
+func (c *Client) DataKey(ctx context.Context, node gallery.NodeID, domain gallery.Domain) ([]byte, error) {
+	var response dataKey
+	err := c.json(ctx, http.MethodGet, node, dataKeyPath+string(domain), &response)
+	return response.Key, err
+}
+
+// DataKeyHandler serves Client.DataKey and passes other requests to next. export must authorize the calling node.
+func DataKeyHandler(export func(*http.Request, gallery.Domain) ([]byte, error), next http.Handler, log *slog.Logger) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		domain, ok := strings.CutPrefix(r.URL.Path, dataKeyPath)
+		if !ok || r.Method != http.MethodGet {
+			next.ServeHTTP(w, r)
+			return
+		}
+		key, err := export(r, gallery.Domain(domain))
+		if err != nil {
+			respond.Error(log, w, r, err)
+			return
+		}
+		respond.JSON(w, http.StatusOK, dataKey{key})
+	})
+}

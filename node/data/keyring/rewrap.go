@@ -1,0 +1,179 @@
+package keyring
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/controller/schedule"
+)
+
+const (
+	retryInterval = 5 * time.Second
+	fetchTimeout  = 10 * time.Second
+)
+
+// Run keeps the region's data keys wrapped with the current keys and reports those that fail, until ctx ends.
+func (k *Keyring) Run(ctx context.Context) error {
+	type task struct {
+		domain   gallery.Domain
+		revision uint64
+		wrapped  gallery.WrappedKey
+	}
+	due := map[task]time.Time{}
+	return schedule.Reconciler{Watched: k.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
+		next, wait := map[task]time.Time{}, k.cacheTTL
+		for _, set := range v.EncryptionSets("") {
+			c, err := copyIn(v, set.Domain, k.o.Region)
+			if err != nil {
+				continue // not for this region
+			}
+			t := task{set.Domain, c.wrapper.Revision, c.Wrapped}
+			if next[t] = due[t]; !time.Now().Before(due[t]) {
+				interval := k.cacheTTL
+				if !k.check(ctx, c) {
+					interval = min(interval, retryInterval)
+				}
+				next[t] = time.Now().Add(interval)
+			}
+			wait = min(wait, time.Until(next[t]))
+		}
+		due = next
+		k.evictExpired()
+		return wait
+	}}.Run(ctx)
+}
+
+func (k *Keyring) evictExpired() {
+	for domain, entry := range k.cache.Range {
+		if time.Now().After(entry.(cachedKey).expires) {
+			k.cache.Delete(domain)
+		}
+	}
+}
+
+// check refreshes a copy and records a change of its health. Only the node that reported an error clears it, so that
+// one misconfigured node does not make the status flap.
+func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
+	attempt, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	failure := k.refresh(attempt, c)
+	report := k.reportOn(c)
+	switch {
+	case ctx.Err() != nil:
+		return false
+	case errors.Is(failure, gallery.ErrKeyUnavailable) && c.Error == "":
+		k.o.Log.Error("an encryption key is unavailable", "error", failure)
+		report.Error = gallery.ErrorText(failure.Error())
+	case failure != nil:
+		k.o.Log.Debug("could not refresh a data key; retrying", "set", c.owner.Ref, "error", failure)
+		return false
+	case c.Error == "" || c.ErrorNode != k.o.Self && k.o.State().Node(c.ErrorNode) != nil:
+		return true
+	}
+	ctx, cancelReport := context.WithTimeout(ctx, loadTimeout)
+	defer cancelReport()
+	_, err := k.o.Report(ctx, report)
+	return err == nil && failure == nil
+}
+
+func (k *Keyring) reportOn(c keyCopy) *command.DataKeyReport {
+	return &command.DataKeyReport{Domain: c.owner.Domain, Region: k.o.Region, Node: k.o.Self, Previous: c.Wrapped.Ciphertext}
+}
+
+// refresh verifies that the copy can be unwrapped, and replaces it if it is missing or due for rotation.
+func (k *Keyring) refresh(ctx context.Context, c keyCopy) error {
+	secret, err := k.obtain(ctx, c)
+	if err != nil || !c.outdated() && !c.wrapper.AutoRotate {
+		return err
+	}
+	if err := k.ensureKeyFile(); err != nil {
+		return c.unavailable(err)
+	}
+	wrapped := gallery.WrappedKey{Revision: c.wrapper.Revision, KeyName: gallery.KeyName(c.wrapper.KeyURL)}
+	if wrapped.Ciphertext, err = k.provider.wrap(ctx, c.owner.Domain, wrapped.KeyName, secret); err != nil {
+		return c.unavailable(err)
+	}
+	if !c.outdated() && wrapped.KeyVersion() == c.Wrapped.KeyVersion() {
+		return nil
+	}
+	// A token that may encrypt but not decrypt must not replace a working copy.
+	if _, err := k.provider.unwrap(ctx, c.owner.Domain, wrapped); err != nil {
+		return c.unavailable(err)
+	}
+	report := k.reportOn(c)
+	report.Wrapped, report.Fingerprint = wrapped, fingerprint(secret)
+	if _, err := k.o.Report(ctx, report); err != nil {
+		return err
+	}
+	k.cache.Delete(c.owner.Domain)
+	k.o.Log.Info("wrapped a data key", "set", c.owner.Ref, "key", wrapped.KeyName, "version", wrapped.KeyVersion())
+	return nil
+}
+
+// obtain returns the data key: a new one, the region's own copy, or another region's if this one must wrap it.
+func (k *Keyring) obtain(ctx context.Context, c keyCopy) ([]byte, error) {
+	if c.owner.Fingerprint.IsZero() {
+		return newSecret(), nil
+	}
+	secret, failure := k.unwrap(ctx, c)
+	if failure == nil || !c.outdated() {
+		return secret, failure
+	}
+	for _, other := range c.owner.Keys {
+		if other.Region == k.o.Region || other.Wrapped.Ciphertext == "" {
+			continue
+		}
+		for _, node := range k.o.State().Nodes(other.Region) {
+			ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+			secret, err := k.o.Fetch(ctx, node.ID, c.owner.Domain)
+			cancel()
+			switch {
+			case err == nil && fingerprint(secret) == c.owner.Fingerprint:
+				return secret, nil
+			case errors.Is(err, gallery.ErrForbidden): // the copy was wrapped in the meantime
+				if now, err := copyIn(k.o.State(), c.owner.Domain, k.o.Region); err == nil && !now.outdated() {
+					return nil, gallery.ErrConflict
+				}
+			}
+			if c.Wrapped.Ciphertext == "" {
+				failure = fetchError(c, other.Region, err)
+			}
+		}
+	}
+	return nil, failure
+}
+
+// fetchError tells a missing key from an unreachable region, which callers retry.
+func fetchError(c keyCopy, from gallery.RegionName, err error) error {
+	if errors.Is(err, gallery.ErrKeyUnavailable) {
+		return err
+	}
+	return &gallery.Error{Kind: gallery.ErrUnavailable,
+		Message: fmt.Sprintf("get the data key of encryption set %s from region %s: %v", c.owner.Ref, from, err)}
+}
+
+// ensureKeyFile creates the default key file on first use. It does not in a region with several nodes, which must
+// share one file, nor once the region has wrapped a key, because that would hide the loss of the file.
+func (k *Keyring) ensureKeyFile() error {
+	v := k.o.State()
+	if k.provider.vault != nil || !k.provider.defaultFile || len(v.Nodes(k.o.Region)) > 1 {
+		return nil
+	}
+	for _, set := range v.EncryptionSets("") {
+		if key := set.KeyIn(k.o.Region); key != nil && key.Wrapped.Ciphertext != "" {
+			return nil
+		}
+	}
+	k.creatingFile.Lock()
+	defer k.creatingFile.Unlock()
+	created, err := k.provider.file.createIfMissing()
+	if created {
+		k.o.Log.Warn("created the region's key file; keep a copy, because cluster backups do not include it", "file", k.provider.file)
+	}
+	return err
+}

@@ -1,0 +1,102 @@
+package keyring
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"strings"
+
+	vault "github.com/hashicorp/vault/api"
+
+	"loggia/gallery"
+	"loggia/internal/textinput"
+	"loggia/node/config"
+)
+
+// transit wraps data keys with Vault's transit engine.
+type transit struct {
+	config config.Vault
+	client *vault.Client
+}
+
+func newTransit(c config.Vault) (*transit, error) {
+	// Not vault.DefaultConfig: it lets the environment change the address or turn off TLS verification.
+	options := &vault.Config{Address: c.Address, MaxRetries: 1, HttpClient: &http.Client{
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, DisableKeepAlives: true},
+		// The Vault client follows a standby's redirect itself.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
+	if err := options.ConfigureTLS(&vault.TLSConfig{CACert: c.CAFile}); err != nil {
+		return nil, fmt.Errorf("encryption.vault.ca_file: %w", err)
+	}
+	client, err := vault.NewClient(options)
+	if err != nil {
+		return nil, fmt.Errorf("encryption.vault: %w", err)
+	}
+	if client.ClearNamespace(); c.Namespace != "" {
+		client.SetNamespace(c.Namespace)
+	}
+	return &transit{c, client}, nil
+}
+
+func (t *transit) loadToken() error {
+	token, err := textinput.ReadFile(t.config.TokenFile)
+	if err != nil {
+		return fmt.Errorf("encryption.vault.token_file: %w", err)
+	}
+	t.client.SetToken(strings.TrimSpace(string(token)))
+	return nil
+}
+
+// call sends an operation for a key: a write, or a read if body is nil. It returns one member of the response.
+func (t *transit) call(ctx context.Context, operation string, domain gallery.Domain, name string, body map[string]any,
+	member string) (string, error) {
+	err := t.loadToken()
+	if err != nil {
+		return "", err
+	}
+	name = strings.ReplaceAll(t.config.KeyPrefix, "{tenant}", string(domain.Tenant())) + name
+	endpoint := path.Join(cmp.Or(t.config.Mount, "transit"), operation, name)
+	var response *vault.Secret
+	if body == nil {
+		response, err = t.client.Logical().ReadWithContext(ctx, endpoint)
+	} else {
+		response, err = t.client.Logical().WriteWithContext(ctx, endpoint, body)
+	}
+	if refused, ok := errors.AsType[*vault.ResponseError](err); ok {
+		reason := strings.Join(strings.Fields(strings.Join(refused.Errors, "; ")), " ")
+		return "", fmt.Errorf("vault %s: status %d: %.200s", endpoint, refused.StatusCode, reason)
+	}
+	if err != nil {
+		return "", fmt.Errorf("vault %s: %w", endpoint, err)
+	}
+	if response == nil {
+		return "", fmt.Errorf("vault %s: no such key; create it in Vault", endpoint)
+	}
+	value, _ := response.Data[member].(string)
+	if value == "" {
+		return "", fmt.Errorf("vault %s: the response has no %s; check encryption.vault.mount", endpoint, member)
+	}
+	return value, nil
+}
+
+func (t *transit) wrap(ctx context.Context, domain gallery.Domain, name string, secret []byte) (string, error) {
+	// Encrypting would create a missing key if the token may, and so undo a revocation or hide a typing error.
+	if _, err := t.call(ctx, "keys", domain, name, nil, "name"); err != nil {
+		return "", err
+	}
+	return t.call(ctx, "encrypt", domain, name, map[string]any{"plaintext": secret}, "ciphertext")
+}
+
+func (t *transit) unwrap(ctx context.Context, domain gallery.Domain, w gallery.WrappedKey) ([]byte, error) {
+	encoded, err := t.call(ctx, "decrypt", domain, w.KeyName, map[string]any{"ciphertext": w.Ciphertext}, "plaintext")
+	if err != nil {
+		return nil, err
+	}
+	return base64.StdEncoding.DecodeString(encoded)
+}

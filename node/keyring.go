@@ -1,0 +1,26 @@
+package node
+
+import (
+	"net/http"
+
+	"loggia/gallery"
+	"loggia/node/data/keyring"
+)
+
+func (r *regional) newKeyring() (*keyring.Keyring, error) {
+	n := r.n
+	return keyring.New(keyring.Options{Self: n.id.Node, Region: n.id.Region, Config: n.opts.Encryption, DataDir: n.opts.Data,
+		State: n.m.View, Watched: n.m.Watched, Report: n.reports.Report, Fetch: n.peers.DataKey, Log: r.log("encryption")})
+}
+
+// exportDataKey decides on the current state, so that a node that was just removed gets no key.
+func (r *regional) exportDataKey(request *http.Request, domain gallery.Domain) ([]byte, error) {
+	caller, err := peerOf(request)
+	if err == nil {
+		err = r.strong(request.Context())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.keys.Export(request.Context(), caller, domain)
+}
