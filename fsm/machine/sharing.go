@@ -56,7 +56,7 @@ func (e *entry) checkShareable(row *gallery.Gallery) error {
 	}
 	for _, image := range e.Images(row.Ref) {
 		for _, v := range e.Versions(image.Ref) {
-			if e.versionEncrypted(v) {
+			if v.Encrypted() {
 				return fail(gallery.ErrNotAllowed, row.Ref.String(),
 					"a shared gallery cannot hold encrypted versions; delete %s or share another gallery", v.Ref)
 			}
@@ -67,7 +67,7 @@ func (e *entry) checkShareable(row *gallery.Gallery) error {
 
 // checkPublishable checks a version against its gallery's sharing and the restricted regions. old may be nil.
 func (e *entry) checkPublishable(row, old *gallery.ImageVersion) error {
-	if g := e.Gallery(row.Ref.GalleryRef); g != nil && !g.Sharing.Private() && e.versionEncrypted(row) {
+	if g := e.Gallery(row.Ref.GalleryRef); g != nil && !g.Sharing.Private() && row.Encrypted() {
 		return fail(gallery.ErrNotAllowed, row.Ref.String(),
 			"a shared gallery cannot hold encrypted versions; use a private gallery or reset this one's sharing")
 	}
@@ -85,16 +85,6 @@ func (e *entry) checkPublishable(row, old *gallery.ImageVersion) error {
 		return e.checkRegionAccess(row.Ref.Subscription, row.Location)
 	}
 	return nil
-}
-
-// versionEncrypted reports whether a disk of the version is outside its tenant's plaintext domain.
-func (e *entry) versionEncrypted(v *gallery.ImageVersion) bool {
-	for _, d := range v.Disks {
-		if disk := e.Disk(d.Disk); disk != nil && disk.Domain != e.Gallery(v.Ref.GalleryRef).Domain() {
-			return true
-		}
-	}
-	return false
 }
 
 func checkNotPublic(galleries ...*gallery.Gallery) error {
