@@ -43,7 +43,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	notes := func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string {
 		return board.Notes(ctx, v)
 	}
-	svc := service.New(service.Options{Sees: who.Sees, Link: signer.Sign, Notes: notes,
+	svc := service.New(service.Options{Sees: who.Sees, AllowedWithin: who.AllowedWithin, Link: signer.Sign, Notes: notes,
 		NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
 		Cluster: group{r: n.raft, gossip: n.gossip}})
 	r, err := n.newRegional(settled, rights, svc)

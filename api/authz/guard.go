@@ -76,6 +76,9 @@ func (m *Mux) Handle(method, pattern string, h http.Handler, before ...func(http
 	checked := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		names, r, err := m.g.scoped(rule, r)
 		if err == nil {
+			r, err = markShared(rule, r)
+		}
+		if err == nil {
 			err = m.g.allowed(rule, names, r)
 		}
 		if err == nil { // only after the permission check, since it reveals the gallery's group
@@ -147,7 +150,7 @@ func (g *Guard) scoped(rule *Rule, r *http.Request) (Names, *http.Request, error
 
 func (g *Guard) allowed(rule *Rule, names Names, r *http.Request) error {
 	t := rule.At(names, r)
-	if t.Scope == "" {
+	if t.Scope == "" || resource.IsSharedRoute(r.Context()) {
 		return nil // the route asks by itself: self
 	}
 	if t.Action == "" {

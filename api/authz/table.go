@@ -152,6 +152,18 @@ var table = []Rule{
 	{"POST", uploadPath + "/commit", "", theUpload},
 	{"DELETE", uploadPath, "", theUpload},
 
+	{"GET", "/v1/catalog/{kind}", "", self}, // lists only what is shared with the caller
+	{"POST", versionPath + "/report", versions + "/read", theVersion},
+	{"GET", "/v1/reports", "Loggia.Cluster/reports/read", root},
+	{"DELETE", "/v1/reports", "Loggia.Cluster/reports/delete", root},
+	{"POST", "/v1/reports/quarantine", "Loggia.Cluster/reports/quarantine/action", root},
+	{"PUT", "/v1/regions/{region}/restriction", regions + "/restrict/action", root},
+	{"DELETE", "/v1/regions/{region}/restriction", regions + "/unrestrict/action", root},
+	{"GET", "/v1/region-access", regions + "/access/read", subscription},
+	{"POST", "/v1/region-access", regions + "/access/request/action", subscription},
+	{"GET", "/v1/region-requests", regions + "/access/read", root},
+	{"PUT", "/v1/region-requests", regions + "/access/write", root},
+
 	{"GET", "/v1/regions", regions + "/read", root},
 	{"GET", "/v1/regions/{region}", regions + "/read", root},
 	{"DELETE", "/v1/regions/{region}", regions + "/delete", root},

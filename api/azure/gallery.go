@@ -26,10 +26,7 @@ func (r *request) galleryRef() gallery.GalleryRef {
 func (h *handler) galleries() kind {
 	return kind{typ: galleryAction, path: galleryPath, schema: schema.Gallery, created: http.StatusCreated,
 		parent: h.inGroup, load: h.loadGallery, list: h.listGalleries, serveGet: h.getGallery,
-		update: func(r *request, w resource.Write, e edit) (shown, error) {
-			g, err := h.o.Service.UpdateGallery(r.Context(), r.galleryRef(), w, translate(e, showGallery, applyGallery))
-			return showGallery(g), err
-		},
+		update: h.updateGallery,
 		remove: func(r *request, w resource.Write) error {
 			return h.o.Service.DeleteGallery(r.Context(), r.galleryRef(), w)
 		}}
@@ -50,6 +47,9 @@ func applyGallery(g *gallery.Gallery, tree schema.Tree) error {
 	if _, err := gallery.ParseGalleryName(string(g.Ref.Gallery)); err != nil {
 		return invalidName(err)
 	}
+	if err := applySharing(g, tree); err != nil {
+		return err
+	}
 	g.Location, g.Tags, g.Wire = locationOf(tree), tags(tree), keep(tree)
 	g.Description = text(tree, "properties.description")
 	return nil
@@ -63,7 +63,8 @@ func showGallery(g gallery.Gallery) shown {
 	t := envelope{id: galleryID(&g), name: string(g.Ref.Gallery), kind: "Microsoft.Compute/galleries", location: g.Location, tags: g.Tags,
 		created: g.Created, updated: g.Updated, createdBy: g.CreatedBy, updatedBy: g.UpdatedBy}.on(kept(g.Wire))
 	set(t, "properties.description", g.Description)
-	always(t, "properties.identifier", map[string]any{"uniqueName": string(g.Ref.Subscription) + "-" + strings.ToUpper(string(g.Ref.Gallery))})
+	always(t, "properties.identifier", map[string]any{"uniqueName": g.UniqueName()})
+	showSharing(t, g.Sharing)
 	always(t, "properties.provisioningState", stateSucceeded)
 	return shown{tree: t, etag: g.ETag, location: g.Location}
 }
@@ -86,6 +87,9 @@ func (h *handler) getGallery(r *request) (answer, error) {
 		}
 	}
 	tree := r.render(schema.Gallery, s)
+	if groups := member(s.tree, sharingProfilePath+".groups"); groups != nil && q.Get("$expand") != "" {
+		always(tree, sharingProfilePath+".groups", groups)
+	}
 	if sel := q.Get("$select"); sel != "" {
 		if !strings.EqualFold(sel, "Permissions") {
 			return answer{}, fault.At(fault.InvalidParameter, "$select", "$select=%s is not supported. Use Permissions.", sel)

@@ -168,7 +168,7 @@ func (r *request) allowed(route *route) error {
 	if route.scope != nil {
 		scope = route.scope(r)
 	}
-	return r.h.o.Access.Check(r.Context(), route.action, scope)
+	return r.allowSharingAdmin(route, r.h.o.Access.Check(r.Context(), route.action, scope))
 }
 
 // identify gives the request its ids (contract: correlation is echoed, the client's id too).

@@ -111,6 +111,9 @@ func (r *request) monitor(op resource.Operation) (answer, error) {
 	case gallery.OperationFailed:
 		return answer{}, operationFault(op.Operation)
 	}
+	if op.Sharing != nil {
+		return ok(showSharingUpdate(op.Sharing)), nil
+	}
 	if len(op.Result) > 0 {
 		return ok(jsonText(op.Result)), nil
 	}

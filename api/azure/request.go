@@ -23,6 +23,9 @@ type request struct {
 	h       *handler
 	version schema.Version
 	dryRun  bool
+
+	bodyLocation gallery.RegionName // of the resource in a PUT
+	writeRefusal error              // set if the caller may change only the sharing profile; see allowSharingAdmin
 }
 
 // resource is the canonical id at which rights are asked for: that of the path, of a list or an action that of its parent, of an

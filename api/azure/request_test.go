@@ -139,7 +139,7 @@ func TestRouter(t *testing.T) {
 func TestEveryRouteHasItsRight(t *testing.T) {
 	var open []string
 	for _, r := range (&handler{}).routes() {
-		if r.open {
+		if r.open && !isConsumerRoute(r) {
 			open = append(open, r.method+" "+r.path)
 		}
 	}

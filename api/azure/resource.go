@@ -87,6 +87,7 @@ func (k kind) write(r *request) (answer, error) {
 			return answer{}, err
 		}
 	}
+	r.bodyLocation = locationOf(in)
 	status := http.StatusOK
 	w := r.newWrite(gallery.OperationUpdate, "")
 	after, err := k.update(r, w, func(before shown) (schema.Tree, error) {

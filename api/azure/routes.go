@@ -54,6 +54,7 @@ func (h *handler) routes() []route {
 		{method: patch, path: tagsPath, action: "Microsoft.Resources/tags/write", write: true, do: h.changeTags},
 		{method: del, path: tagsPath, action: "Microsoft.Resources/tags/delete", write: true, do: h.changeTags},
 	}
+	table = append(table, h.sharingRoutes()...)
 	for _, k := range h.kinds() {
 		table = append(table, k.routes()...)
 	}

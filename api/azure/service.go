@@ -38,4 +38,5 @@ type Service interface {
 	sourceService
 	operationService
 	roleService
+	sharingService
 }

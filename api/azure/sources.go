@@ -24,13 +24,14 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 		return h.packageSources(tree, v)
 	}
 	storage := members(tree, storagePath)
-	if id := text(storage, "source.id"); id != "" {
-		return h.wholeSource(r, tree, v, id)
-	}
-	for _, name := range []string{"virtualMachineId", "communityGalleryImageId"} {
-		if text(storage, "source."+name) != "" {
-			return fault.At(fault.InvalidParameter, storagePath+".source."+name, "This source type is not supported. Use a gallery image version or snapshots.")
+	for _, name := range []string{"source.id", "source.communityGalleryImageId"} {
+		if text(storage, name) != "" {
+			return h.wholeSource(r, tree, v, storagePath+"."+name)
 		}
+	}
+	if text(storage, "source.virtualMachineId") != "" {
+		return fault.At(fault.InvalidParameter, storagePath+".source.virtualMachineId",
+			"Virtual machines are not supported as a source; use a gallery image version or snapshots.")
 	}
 	if os, ok := storage["osDiskImage"].(map[string]any); ok {
 		if err := h.diskSource(r, os, gallery.LUNOS, storagePath+".osDiskImage.source", v); err != nil {
@@ -46,8 +47,8 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 }
 
 // wholeSource takes all disks of another version, or a snapshot as the only disk.
-func (h *handler) wholeSource(r *request, tree schema.Tree, v *gallery.ImageVersion, id string) error {
-	at := storagePath + ".source.id"
+func (h *handler) wholeSource(r *request, tree schema.Tree, v *gallery.ImageVersion, at string) error {
+	id := text(tree, at)
 	src, err := h.findSource(r, id, at)
 	if err != nil {
 		return err
@@ -157,7 +158,7 @@ func (h *handler) account(r *request, id, at string) error {
 
 // findSource resolves the id at a member of the body.
 func (h *handler) findSource(r *request, id, at string) (resource.Source, error) {
-	src, err := h.o.Service.Source(r.Context(), r.sub(), id)
+	src, err := h.o.Service.Source(r.sourceContext(), r.sub(), id)
 	return src, linkedFault(err, at)
 }
 

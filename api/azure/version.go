@@ -174,7 +174,7 @@ func showVersion(v resource.Version) shown {
 		return shown{tree: t, etag: v.ETag, location: v.Location, operation: v.Operation}
 	}
 	always(p, "safetyProfile.blockDeletionBeforeEndOfLife", v.Safety.BlockDeletionBeforeEndOfLife)
-	always(p, "safetyProfile.reportedForPolicyViolation", false)
+	showQuarantine(p, v.Quarantine)
 	showStorage(made(p, "storageProfile"), v)
 	return shown{tree: t, etag: v.ETag, location: v.Location, operation: v.Operation}
 }

@@ -29,6 +29,8 @@ func Handler(s Service, guard *authz.Guard, writer func(http.Handler) http.Handl
 	h.tokens()
 	h.collections()
 	h.acl()
+	h.sharing()
+	h.regionAccess()
 	return h.mux
 }
 
@@ -44,6 +46,7 @@ type answer func(w http.ResponseWriter, r *http.Request) (any, error)
 
 // read adds a route whose state is settled first, so that rights are checked as they are now.
 func (h *handler) read(pattern string, a answer) {
+	a = h.orShared(pattern, a)
 	fresh := func(w http.ResponseWriter, r *http.Request) (any, error) {
 		if err := h.s.Fresh(resource.ScopeOf(r.Context()).Gallery(r.PathValue("g"))); err != nil {
 			return nil, err

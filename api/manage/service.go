@@ -27,6 +27,7 @@ type Service interface {
 	Collecting
 	StoreAdmin
 	TokenService
+	SharingService
 }
 
 // ClusterService is what the routes of regions, members and Raft need.

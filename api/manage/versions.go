@@ -81,6 +81,9 @@ func toVersion(v resource.Version) v1.Version {
 	if !p.EndOfLife.IsZero() {
 		out.EndOfLife = &p.EndOfLife
 	}
+	if q := v.Quarantine; q != nil {
+		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
+	}
 	if a := v.App; a != nil {
 		out.App = &v1.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile}
 	}

@@ -8,6 +8,7 @@ type Version struct {
 	Contents     []gallery.Disk // in the order of Disks
 	Regions      []gallery.RegionStatus
 	Provisioning gallery.ProvisioningState
+	Quarantine   *gallery.Violation
 }
 
 // Snapshot is a snapshot with its disk.

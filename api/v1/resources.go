@@ -64,6 +64,8 @@ type Version struct {
 	Published               time.Time         `json:"published,omitzero"`
 	Updated                 time.Time         `json:"updated,omitzero"`
 	ETag                    string            `json:"etag,omitempty"`
+
+	Quarantine *Violation `json:"quarantine,omitempty"` // set while an operator hides it from consumers
 }
 
 // App is what a version of an application has beside its package (LUN 0) and default configuration (LUN 1).
@@ -130,6 +132,8 @@ type Region struct {
 	Distances  []Distance        `json:"distances,omitempty"`  // to other regions, as far as they were said
 	Collection *RegionCollection `json:"collection,omitempty"` // nil: none yet, and none under way
 	Check      *RegionCheck      `json:"check,omitempty"`      // of its own; nil: as above
+
+	Restricted bool `json:"restricted,omitempty"` // subscriptions need approval to store data here
 }
 
 // Store is one bucket or directory of a region.

@@ -35,7 +35,10 @@ func (s *Service) UpdateGallery(ctx context.Context, ref gallery.GalleryRef, w r
 		blank:        gallery.Gallery{Ref: ref, Tenant: sub.Tenant, ResourceGroup: groupOf(w)},
 		load:         func(v *state.View) *gallery.Gallery { return inGroup(v, ref, w, v.Gallery(ref)) },
 		meta:         func(g *gallery.Gallery) (uint64, gallery.RegionName) { return g.ETag, g.Location },
-		command: func(v *state.View, g, _ *gallery.Gallery, unchanged command.Precondition) (command.Command, error) {
+		command: func(v *state.View, g, old *gallery.Gallery, unchanged command.Precondition) (command.Command, error) {
+			if err := s.admitSharing(ctx, g, old); err != nil {
+				return nil, err
+			}
 			if err := checkGroup(v, ref, w); err != nil {
 				return nil, err
 			}

@@ -521,6 +521,9 @@ func (s *Service) Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assign
 		return v1.Assignment{}, err
 	}
 	p, err := s.principal(ctx, v, r.Principal, tenant)
+	if guest := v.Principal(gallery.PrincipalID(strings.ToLower(r.Principal))); guest != nil {
+		p, err = guest, nil // a principal of another tenant can be named by its object id only
+	}
 	if err != nil {
 		return v1.Assignment{}, err
 	}

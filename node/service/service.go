@@ -30,6 +30,8 @@ type Options struct {
 	Allowed func(ctx context.Context, action, scope, named string) error
 	// Sees reports whether the caller may know that a subscription exists.
 	Sees func(ctx context.Context, sub gallery.SubscriptionID) bool
+	// AllowedWithin reports whether the caller may do an action on a subscription or one of its resource groups.
+	AllowedWithin func(ctx context.Context, sub *gallery.Subscription, action string) bool
 	// Link signs a SAS URL for the disk of a snapshot and returns its path.
 	Link func(ref gallery.SnapshotRef, access gallery.Access) string
 	// Notes describes the running transfers of a version.

@@ -24,6 +24,9 @@ const (
 // Source resolves the ARM id of an image version or snapshot that a resource in the subscription into is built from.
 // The caller must be allowed to read it. A source in a subscription that the caller cannot see is not found.
 func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text string) (resource.Source, error) {
+	if _, shared := armid.ParseShared(text); shared {
+		return s.sharedSource(ctx, into, text)
+	}
 	id, err := armid.ParseID(text)
 	if err != nil {
 		return resource.Source{}, errorf(gallery.ErrInvalid, "The id '%.200s' is malformed.", text)

@@ -14,6 +14,10 @@ import (
 // Find looks up a version by its /v1 names, in the scope of the request. The number may be "latest" in the region.
 func (s *Service) Find(ctx context.Context, v *state.View, g, i, number string,
 	region gallery.RegionName) (*gallery.ImageVersion, error) {
+	if name, shared := gallery.ParseSharedName(g); shared && resource.IsSharedRoute(ctx) {
+		ref := gallery.SharedRef{Gallery: name, Image: i, Version: number}
+		return s.sharedVersion(ctx, v, ref, resource.SharedQuery{Region: region})
+	}
 	sub, err := s.currentSubscription(ctx, v)
 	if err != nil {
 		return nil, err
@@ -47,7 +51,7 @@ func latest(v *state.View, ref gallery.ImageRef, region gallery.RegionName) (*ga
 
 // withStatus adds the disks and the replication status to a version.
 func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
-	out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row)}
+	out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref)}
 	for _, d := range row.Disks {
 		out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
 	}

@@ -9,6 +9,8 @@ func Render(k Kind, _ Version, t Tree) Tree {
 	}
 	switch k {
 	case Gallery:
+		profile, _ := p["sharingProfile"].(Tree)
+		delete(profile, "groups") // returned only with $expand or $select
 		if p["softDeletePolicy"] == nil {
 			p["softDeletePolicy"] = Tree{"isSoftDeleteEnabled": false}
 		}

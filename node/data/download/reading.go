@@ -190,7 +190,8 @@ func (r *Reader) find(ctx context.Context, d data.Version, age time.Duration) (*
 			return disk, nil
 		}
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: row.Ref.String(), Message: fmt.Sprintf("has no disk at LUN %d", d.LUN)}
+	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: d.Gallery + "/" + d.Image + "/" + d.Number,
+		Message: fmt.Sprintf("has no disk at LUN %d", d.LUN)}
 }
 
 // remains opens the index of a repository of this node that has something left of a disk; nil: none has.

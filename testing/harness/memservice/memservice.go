@@ -55,7 +55,7 @@ func NewAt(t testing.TB, version uint32) *Cluster {
 	c.Rights = access.Rights{Names: access.Names{State: view},
 		Access: access.New(access.Options{State: view, Now: time.Now, Log: slog.New(slog.DiscardHandler)})}
 	c.Service = service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now,
-		Allowed: c.Rights.Allowed, Disk: c.Rights.Disk, Sees: c.Rights.Sees,
+		Allowed: c.Rights.Allowed, Disk: c.Rights.Disk, Sees: c.Rights.Sees, AllowedWithin: c.Rights.AllowedWithin,
 		Age:    func() time.Duration { return 0 },
 		Settle: func(context.Context, string) (time.Duration, bool, error) { return 0, false, nil },
 		Notes:  func(context.Context, *gallery.ImageVersion) map[gallery.ReplicaKey]string { return nil },

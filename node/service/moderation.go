@@ -1,0 +1,77 @@
+package service
+
+import (
+	"context"
+	"strings"
+
+	"loggia/api/authn"
+	"loggia/api/azure/armid"
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+// ReportVersion files the caller's report about a community version.
+func (s *Service) ReportVersion(ctx context.Context, ref gallery.SharedRef, report v1.Violation) error {
+	if ref.Gallery.Kind != gallery.SharedCommunity {
+		return errorf(gallery.ErrInvalid, "only community images can be reported; use an id from `loggia community list`")
+	}
+	var q resource.SharedQuery
+	if ref.Latest() {
+		q.Region = resource.CallerOf(ctx).Region
+	}
+	v := s.o.State()
+	row, err := s.sharedVersion(ctx, v, ref, q)
+	if err != nil {
+		return err
+	}
+	c := &command.ReportFile{Version: row.Ref, PublicID: publicVersion(v, row, "").Ref.ID(),
+		Violation: gallery.Violation{Category: report.Category, Details: report.Details}}
+	if err = c.Check(); err == nil {
+		_, err = s.propose(ctx, c)
+	}
+	return err
+}
+
+// Reports lists the reported and the quarantined versions.
+func (s *Service) Reports(ctx context.Context) []v1.ReportedVersion {
+	v := s.o.State()
+	caller, authenticated := authn.From(ctx)
+	var out []v1.ReportedVersion
+	for _, m := range v.Moderations() {
+		entry := v1.ReportedVersion{ID: m.PublicID, Reports: []v1.Violation{}, Quarantine: (*v1.Violation)(m.Quarantine)}
+		if row := v.Version(m.Version); row != nil && authenticated && caller.Operator() {
+			entry.ResourceID = row.Scope()
+		}
+		for _, report := range m.Reports {
+			entry.Reports = append(entry.Reports, v1.Violation(report))
+		}
+		out = append(out, entry)
+	}
+	return out
+}
+
+// DecideReports quarantines a community version. With a nil reason it dismisses the reports and lifts any quarantine.
+func (s *Service) DecideReports(ctx context.Context, id string, reason *v1.Violation) error {
+	ref, ok := armid.ParseShared(id)
+	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || ref.Latest() {
+		return errorf(gallery.ErrInvalid, "%.200q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/NUMBER", id)
+	}
+	v := s.o.State()
+	c := &command.ReportDecide{Quarantine: (*gallery.Violation)(reason)}
+	for _, m := range v.Moderations() { // these may no longer be public
+		if strings.EqualFold(m.PublicID, ref.ID()) {
+			c.Version, c.PublicID = m.Version, m.PublicID
+		}
+	}
+	if c.PublicID == "" {
+		row, err := s.sharedVersion(ctx, v, ref, resource.SharedQuery{})
+		if err != nil {
+			return err
+		}
+		c.Version, c.PublicID = row.Ref, publicVersion(v, row, "").Ref.ID()
+	}
+	_, err := s.propose(ctx, c)
+	return err
+}

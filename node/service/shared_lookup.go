@@ -1,0 +1,179 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"loggia/api/authn"
+	"loggia/api/azure/armid"
+	"loggia/api/resource"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Every read by a consumer goes through sharedGallery. Errors here name only what the consumer asked for.
+
+const readSharedAction = "Microsoft.Compute/locations/sharedGalleries/images/versions/read"
+
+func notShared(ref gallery.SharedRef) error {
+	return &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.ID(), Message: "does not exist or is not shared with you"}
+}
+
+// consumerView returns a gallery as the caller sees it, and false if it is not shared with the caller.
+// A subscription, if given, must be a recipient or belong to one.
+func (s *Service) consumerView(ctx context.Context, v *state.View, g *gallery.Gallery,
+	only gallery.SubscriptionID) (resource.SharedGallery, bool) {
+	name, shared := g.SharedName()
+	caller, authenticated := authn.From(ctx)
+	member := func(sub *gallery.Subscription) bool {
+		return sub != nil && (only == "" || only == sub.ID) && s.o.AllowedWithin(ctx, sub, readSharedAction)
+	}
+	out := resource.SharedGallery{Name: name, Community: g.Sharing.Community}
+	out.ToSubscription = slices.ContainsFunc(g.Sharing.Subscriptions, func(id gallery.SubscriptionID) bool {
+		return member(v.Subscription(id))
+	})
+	out.ToTenant = slices.ContainsFunc(g.Sharing.Tenants, func(id gallery.TenantID) bool {
+		if sub := v.Subscription(only); sub != nil && sub.Tenant != id {
+			return false
+		}
+		return caller.Tenant == id || slices.ContainsFunc(v.Subscriptions(id), member)
+	})
+	return out, shared && authenticated && (g.Sharing.Public || out.ToSubscription || out.ToTenant)
+}
+
+func (s *Service) sharedGallery(ctx context.Context, v *state.View, ref gallery.SharedRef,
+	q resource.SharedQuery) (*gallery.Gallery, resource.SharedGallery, error) {
+	g := v.SharedGallery(ref.Gallery)
+	if g == nil {
+		return nil, resource.SharedGallery{}, notShared(ref)
+	}
+	view, ok := s.consumerView(ctx, v, g, q.Subscription)
+	if !ok {
+		return nil, resource.SharedGallery{}, notShared(ref)
+	}
+	if g.Fresh(s.o.Age()) != nil {
+		return nil, view, &gallery.Error{Kind: gallery.ErrNoLeader, Resource: ref.ID(),
+			Message: "this region has been without a leader for longer than the publisher allows; try another region"}
+	}
+	return g, view, checkRegionExists(v, q.Region)
+}
+
+func checkRegionExists(v *state.View, region gallery.RegionName) error {
+	if region != "" && v.Region(region) == nil {
+		return errorf(gallery.ErrNotFound, "region %.80q does not exist", region)
+	}
+	return nil
+}
+
+func (s *Service) sharedImage(ctx context.Context, v *state.View, ref gallery.SharedRef,
+	q resource.SharedQuery) (*gallery.Image, error) {
+	g, _, err := s.sharedGallery(ctx, v, ref, q)
+	if err != nil {
+		return nil, err
+	}
+	name, err := gallery.ParseImageName(ref.Image) // also excludes @application
+	if image := v.Image(gallery.ImageRef{GalleryRef: g.Ref, Image: name}); err == nil && image != nil {
+		return image, nil
+	}
+	return nil, notShared(ref)
+}
+
+// sharedVersion resolves a version. A reference without one means latest.
+// The error for a version that is only missing in the region has the Field "region".
+func (s *Service) sharedVersion(ctx context.Context, v *state.View, ref gallery.SharedRef,
+	q resource.SharedQuery) (*gallery.ImageVersion, error) {
+	image, err := s.sharedImage(ctx, v, ref, q)
+	if err != nil {
+		return nil, err
+	}
+	notInRegion := &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.ID(), Field: "region"}
+	if ref.Latest() {
+		if row := latestOffered(v, image.Ref, q.Region); row != nil {
+			return row, nil
+		}
+		notInRegion.Message = fmt.Sprintf("no latest version exists in %s", cmp.Or(q.Region, "any region"))
+		return nil, notInRegion
+	}
+	number, err := gallery.ParseVersion(ref.Version)
+	row := v.Version(gallery.VersionRef{ImageRef: image.Ref, Version: number})
+	if err != nil || row == nil || !offeredIn(v, row, "") {
+		return nil, notShared(ref)
+	}
+	if !offeredIn(v, row, q.Region) {
+		notInRegion.Message = fmt.Sprintf("the version is not available in %s; use one of %v", q.Region, offeredRegions(v, row))
+		return nil, notInRegion
+	}
+	return row, nil
+}
+
+// offeredRegions lists where consumers can read a version: its complete regions, or none while it is quarantined.
+func offeredRegions(v *state.View, row *gallery.ImageVersion) (regions []gallery.RegionName) {
+	if v.Quarantine(row.Ref) != nil || len(row.Imports) > 0 {
+		return nil
+	}
+	for _, status := range v.VersionStatus(row) {
+		if status.Present {
+			regions = append(regions, status.Region)
+		}
+	}
+	return regions
+}
+
+// offeredIn reports whether consumers can read a version in a region. Here and below, the empty region means any.
+func offeredIn(v *state.View, row *gallery.ImageVersion, region gallery.RegionName) bool {
+	return slices.ContainsFunc(offeredRegions(v, row), func(r gallery.RegionName) bool { return region == "" || r == region })
+}
+
+func latestOffered(v *state.View, image gallery.ImageRef, region gallery.RegionName) *gallery.ImageVersion {
+	for _, row := range slices.Backward(v.Versions(image)) {
+		for _, r := range offeredRegions(v, row) {
+			if (region == "" || r == region) && !row.Publishing.ExcludedFromLatest(r) {
+				return row
+			}
+		}
+	}
+	return nil
+}
+
+// imageOfferedIn is true in a definition's home region and wherever it has a version.
+func imageOfferedIn(v *state.View, image *gallery.Image, region gallery.RegionName) bool {
+	return region == "" || image.Location == region ||
+		slices.ContainsFunc(v.Versions(image.Ref), func(row *gallery.ImageVersion) bool { return offeredIn(v, row, region) })
+}
+
+func galleryOfferedIn(v *state.View, g *gallery.Gallery, region gallery.RegionName) bool {
+	return region == "" || g.Location == region ||
+		slices.ContainsFunc(v.Images(g.Ref), func(image *gallery.Image) bool { return imageOfferedIn(v, image, region) })
+}
+
+// SharedVersionByID resolves a /SharedGalleries or /CommunityGalleries id for the caller. The id of an image means
+// its latest version in the region. The row is the publisher's and must not be shown to the caller.
+func (s *Service) SharedVersionByID(ctx context.Context, id string, region gallery.RegionName) (*gallery.ImageVersion, error) {
+	ref, ok := armid.ParseShared(id)
+	if !ok || ref.Image == "" {
+		return nil, errorf(gallery.ErrInvalid,
+			"%.200q must have the form /SharedGalleries/NAME/Images/IMAGE[/Versions/VERSION] or /CommunityGalleries/...", id)
+	}
+	return s.sharedVersion(ctx, s.o.State(), ref, resource.SharedQuery{Region: region})
+}
+
+// sharedSource is Source for the id of a shared version, which must be available in the caller's region.
+func (s *Service) sharedSource(ctx context.Context, into gallery.SubscriptionID, id string) (resource.Source, error) {
+	row, err := s.SharedVersionByID(ctx, id, resource.CallerOf(ctx).Region)
+	if err != nil {
+		return resource.Source{}, err
+	}
+	v := s.o.State()
+	private, err := armid.ParseID(row.Scope())
+	if err != nil {
+		return resource.Source{}, err
+	}
+	source, from, to := versionSource(v, private), v.Subscription(row.Ref.Subscription), v.Subscription(into)
+	if source == nil || from == nil || to == nil {
+		return resource.Source{}, notFound("read source", id)
+	}
+	source.Foreign = from.Tenant != to.Tenant
+	return *source, nil
+}
