@@ -29,6 +29,7 @@ func (h *handler) kinds() []kind {
 		h.images(applicationArtifact),
 		h.versions(applicationArtifact),
 		h.snapshots(),
+		h.encryptionSets(),
 	}
 }
 

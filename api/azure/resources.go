@@ -139,6 +139,7 @@ func (h *handler) listResources(r *request) (answer, error) {
 		return (!inGroup || strings.EqualFold(g.group, group)) &&
 			f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags})
 	}}
+	l.encryptionSets()
 	if err := l.galleries(); err != nil {
 		return answer{}, err
 	}

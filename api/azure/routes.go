@@ -34,6 +34,8 @@ func (h *handler) routes() []route {
 
 		{method: http.MethodHead, path: groupPath, action: groupAction + "/read", do: h.headGroup},
 
+		{method: get, path: encryptionSetPath + "/associatedResources", action: "Microsoft.Compute/diskEncryptionSets/read",
+			do: h.listEncryptionSetUsers},
 		{method: post, path: snapshotPath + "/beginGetAccess", action: snapshotAction + "/beginGetAccess/action", write: true, do: h.beginAccess},
 		{method: post, path: snapshotPath + "/endGetAccess", action: snapshotAction + "/endGetAccess/action", write: true, do: h.endAccess},
 

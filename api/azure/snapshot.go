@@ -56,6 +56,12 @@ func (h *handler) applySnapshot(r *request, s *gallery.Snapshot, tree schema.Tre
 	if _, err := gallery.ParseSnapshotName(string(s.Ref.Name)); err != nil {
 		return invalidName(err)
 	}
+	if err := refuseDiskProtection(tree); err != nil {
+		return err
+	}
+	if sku := text(tree, "sku.name"); sku != s.SKU && strings.HasSuffix(strings.ToUpper(sku), "_ZRS") {
+		return unsupported("sku.name", "a snapshot has one replica, and only image versions can be zone-redundant")
+	}
 	p := members(tree, "properties")
 	s.Location, s.Tags, s.Wire, s.SKU = locationOf(tree), tags(tree), keep(tree), text(tree, "sku.name")
 	s.OSType, s.HyperVGeneration, s.Incremental = text(p, "osType"), text(p, "hyperVGeneration"), flag(p, "incremental")
@@ -107,6 +113,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 func showSnapshot(s resource.Snapshot) shown {
 	t := envelope{id: idOfSnapshot(s.Ref), name: string(s.Ref.Name), kind: "Microsoft.Compute/snapshots", location: s.Location, tags: s.Tags}.on(kept(s.Wire))
 	delete(t, "systemData")
+	hideDiskProtection(t)
 	p := made(t, "properties")
 	if members(p, "creationData")["createOption"] == nil {
 		always(p, "creationData.createOption", "Upload")

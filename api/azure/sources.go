@@ -159,6 +159,9 @@ func (h *handler) account(r *request, id, at string) error {
 // findSource resolves the id at a member of the body.
 func (h *handler) findSource(r *request, id, at string) (resource.Source, error) {
 	src, err := h.o.Service.Source(r.sourceContext(), r.sub(), id)
+	if src.Encrypted && r.vars["version"] == "" {
+		return src, fault.At(fault.OperationNotAllowed, at, "An encrypted version can only be the source of another encrypted version.")
+	}
 	return src, linkedFault(err, at)
 }
 

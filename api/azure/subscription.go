@@ -120,7 +120,7 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 	}
 	for _, t := range append(names, p.types...) {
 		versions := typeVersions[p.namespace]
-		if t == "snapshots" {
+		if t == "snapshots" || t == "diskEncryptionSets" {
 			versions = append([]string{"2025-01-02", "2024-03-02", "2023-10-02", "2023-04-02", "2022-07-02", "2022-03-02", "2021-12-01", "2021-04-01", "2020-12-01"}, versions...)
 		}
 		types = append(types, map[string]any{"resourceType": t, "locations": locations, "apiVersions": anys(versions), "defaultApiVersion": versions[0], "capabilities": "SupportsTags, SupportsLocation"})

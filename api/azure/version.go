@@ -92,6 +92,12 @@ func (h *handler) applyVersion(r *request, a artifact, v *gallery.ImageVersion, 
 	if v.Publishing, err = r.publishing(tree, v.Location, v.Publishing); err != nil {
 		return err
 	}
+	if requested(member(tree, extendedTargetsPath)) {
+		return unsupported(extendedTargetsPath, noEdgeZones)
+	}
+	if err := h.applyEncryption(r, v, tree); err != nil {
+		return err
+	}
 	safety := members(tree, "properties.safetyProfile")
 	v.Safety.AllowDeletionOfReplicatedLocations = flag(safety, "allowDeletionOfReplicatedLocations")
 	if a.kind == gallery.ArtifactApplication {
@@ -212,9 +218,11 @@ func showPublishing(p schema.Tree, v resource.Version) {
 		} else {
 			delete(o, "excludeFromLatest")
 		}
+		showEncryption(o, t.Region, v.Encryption)
 		targets = append(targets, map[string]any(o))
 	}
 	p["targetRegions"] = targets
+	delete(p, "targetExtendedLocations") // stored without effect by earlier releases
 	p["replicaCount"] = int64(max(v.Publishing.ReplicaCount, 1))
 	p["excludeFromLatest"] = v.Publishing.ExcludeFromLatest
 	p["storageAccountType"] = string(orDefault(v.Publishing.StorageClass, gallery.StandardLRS))

@@ -33,6 +33,9 @@ func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
 		v.App.Install, v.App.Remove, v.App.Update = a.Install, a.Remove, a.Update
 		v.App.PackageFile, v.App.ConfigFile = a.PackageFile, a.ConfigFile
 	}
+	if err := setEncryption(v, in.EncryptionSet); err != nil {
+		return err
+	}
 	return replaceSources(v, in)
 }
 

@@ -78,6 +78,8 @@ func toVersion(v resource.Version) v1.Version {
 		AllowDeletionOfReplicas: v.Safety.AllowDeletionOfReplicatedLocations,
 		BlockDeletionBeforeEOL:  v.Safety.BlockDeletionBeforeEndOfLife,
 		Tags:                    v.Tags, State: string(v.Aggregated(v.Regions)), Published: v.Created, Updated: v.Updated, ETag: etag(v.ETag)}
+	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
+	out.Encrypted = out.EncryptionSet != ""
 	if !p.EndOfLife.IsZero() {
 		out.EndOfLife = &p.EndOfLife
 	}
@@ -91,7 +93,7 @@ func toVersion(v resource.Version) v1.Version {
 		disk := v1.Disk{LUN: d.LUN, Disk: string(d.Disk), Size: d.SizeBytes}
 		if n < len(v.Contents) {
 			c := v.Contents[n]
-			disk.Data, disk.Root = c.Data, c.Root.String()
+			disk.Data, disk.Root, disk.Encrypted = c.Data, c.Root.String(), c.Domain.Encrypted()
 			if !c.FlatSHA256.IsZero() {
 				disk.SHA256 = c.FlatSHA256.String()
 			}

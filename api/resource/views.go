@@ -30,4 +30,6 @@ type Source struct {
 	Disks   []gallery.VersionDisk
 	Foreign bool // it belongs to another tenant, so the bytes must be copied
 	OSType  string
+	// Encrypted disks can only be the source of another encrypted version.
+	Encrypted bool
 }

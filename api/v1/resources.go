@@ -66,6 +66,9 @@ type Version struct {
 	ETag                    string            `json:"etag,omitempty"`
 
 	Quarantine *Violation `json:"quarantine,omitempty"` // set while an operator hides it from consumers
+
+	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id of the set that encrypts the disks; immutable
+	Encrypted     bool   `json:"encrypted,omitempty"`     // read-only: all disks are encrypted
 }
 
 // App is what a version of an application has beside its package (LUN 0) and default configuration (LUN 1).
@@ -99,6 +102,8 @@ type Disk struct {
 	Data   int64  `json:"data,omitempty"`   // guest bytes that are no hole
 	Root   string `json:"root,omitempty"`   // identity of the content
 	SHA256 string `json:"sha256,omitempty"` // flat digest, when the publisher gave or asked for one
+
+	Encrypted bool `json:"encrypted,omitempty"` // read-only
 }
 
 // Import is a disk of a version that is fetched by a node. In a PUT it says from where, which no answer does: a URL may hold a signature.

@@ -54,6 +54,7 @@ var exitTable = []struct {
 	{gallery.ErrForbidden, exitDenied},
 	{gallery.ErrNoLeader, exitNoLeader},
 	{gallery.ErrUnknownOutcome, exitNoLeader},
+	{gallery.ErrKeyUnavailable, exitUnreachable},
 	{gallery.ErrUnavailable, exitUnreachable},
 	{context.Canceled, exitInterrupted},
 	{diskformat.ErrEmpty, exitUsage},

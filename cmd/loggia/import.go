@@ -31,6 +31,7 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 	f.StringSliceVar(&o.tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
+	f.String("encryption-set", "", encryptionSetFlagHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
@@ -38,6 +39,9 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		}
 		if u, err := url.Parse(args[0]); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 			return usageError{errors.New("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")}
+		}
+		if o.encryptionSet, err = c.encryptionSetFlag(cmd, cl); err != nil {
+			return err
 		}
 		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
 			Checksum: o.image.checksum, Member: o.image.member, AsIs: o.image.asIs}
@@ -60,6 +64,9 @@ func (c *cli) fetch(ctx context.Context, cl *client.Client, from v1.Import, n []
 		old, failed := cl.Version(ctx, n[0], n[1], n[2], "")
 		if failed != nil || len(old.Imports) == 0 {
 			return errors.Join(err, failed)
+		}
+		if v.EncryptionSet != "" && v.EncryptionSet != old.EncryptionSet {
+			return versionExists(v, "already exists without this --encryption-set")
 		}
 		v = old // of which only a failed import changes
 	} else if err != nil {

@@ -30,6 +30,8 @@ type publishOptions struct {
 	exclude  bool
 	fresh    bool
 	priority string
+
+	encryptionSet string // resource id
 }
 
 func (c *cli) publishCommand() *cobra.Command {
@@ -55,9 +57,13 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	f.BoolVar(&o.fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
+	f.String("encryption-set", "", encryptionSetFlagHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
+			return err
+		}
+		if o.encryptionSet, err = c.encryptionSetFlag(cmd, cl); err != nil {
 			return err
 		}
 		return c.publish(cmd.Context(), cl, args[0], n, o)
@@ -109,7 +115,7 @@ func (c *cli) publishAll(ctx context.Context, cl *client.Client, v *v1.Version, 
 				return v1.UploadRequest{}, err
 			}
 		}
-		return v1.UploadRequest{Kind: kind, Base: o.base, Target: target}, nil
+		return v1.UploadRequest{Kind: kind, Base: o.base, Target: target, EncryptionSet: o.encryptionSet}, nil
 	}
 	asked := *v // before prepare fills in the defaults
 	made, err := c.createVersion(ctx, cl, v, sources, o, request)
@@ -121,7 +127,7 @@ func (c *cli) publishAll(ctx context.Context, cl *client.Client, v *v1.Version, 
 		return err
 	}
 	for _, s := range sources {
-		if err := forgetUpload(s, []string{target}); err != nil {
+		if err := forgetUpload(s, []string{target + o.encryptionSet}); err != nil {
 			return err
 		}
 	}
@@ -161,7 +167,8 @@ func versionID(ctx context.Context, cl *client.Client, v v1.Version) (string, er
 
 // intent is the version as it was asked for, without its disks.
 func (c *cli) intent(n []string, o publishOptions) (v1.Version, error) {
-	v := v1.Version{Gallery: n[0], Image: n[1], Name: n[2], Location: o.location, ExcludeFromLatest: o.exclude, Priority: o.priority}
+	v := v1.Version{Gallery: n[0], Image: n[1], Name: n[2], Location: o.location, ExcludeFromLatest: o.exclude, Priority: o.priority,
+		EncryptionSet: o.encryptionSet}
 	var err error
 	if _, err := gallery.ParseVersion(n[2]); err != nil {
 		return v, err

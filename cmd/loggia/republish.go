@@ -31,6 +31,9 @@ func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, s
 	if err != nil {
 		return have, err
 	}
+	if want.EncryptionSet != "" && want.EncryptionSet != have.EncryptionSet {
+		return have, versionExists(want, "already exists without this --encryption-set")
+	}
 	otherContent := versionExists(want, "already exists with different content")
 	sameShape := func(d v1.Disk, s source) bool { return d.LUN == s.lun && d.Size == s.disk.Size() }
 	if !slices.EqualFunc(have.Disks, sources, sameShape) || !reflect.DeepEqual(have.App, want.App) {

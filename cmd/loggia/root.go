@@ -60,7 +60,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
 	root.AddCommand(
 		c.serverCommand(), c.configCommand(), c.devCommand(),
-		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
+		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.encryptionSetCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
 		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
 		c.urlCommand(),
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),

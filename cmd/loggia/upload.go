@@ -110,7 +110,7 @@ func (c *cli) send(ctx context.Context, cl *client.Client, s sending) (string, e
 			return r, err
 		}
 		r.Size = s.source.disk.Size()
-		r.ID, err = uploadID(s.source, []string{r.Target}, s.fresh || fresh)
+		r.ID, err = uploadID(s.source, []string{r.Target + r.EncryptionSet}, s.fresh || fresh)
 		return r, err
 	}
 	b := newBoard(c.err)

@@ -147,11 +147,15 @@ func versionTable(list ...v1.Version) table {
 		for _, d := range v.Disks {
 			size64 += d.Size
 		}
+		disks := fmt.Sprint(len(v.Disks))
+		if v.Encrypted {
+			disks += " (encrypted)"
+		}
 		latest := "candidate"
 		if v.ExcludeFromLatest {
 			latest = "excluded"
 		}
-		t.add(v.Gallery+"/"+v.Image+"/"+v.Name, dash(v.State), size(size64), fmt.Sprint(len(v.Disks)), targetText(v.TargetRegions), latest, when(v.Published))
+		t.add(v.Gallery+"/"+v.Image+"/"+v.Name, dash(v.State), size(size64), disks, targetText(v.TargetRegions), latest, when(v.Published))
 	}
 	return t
 }

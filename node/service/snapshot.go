@@ -70,6 +70,11 @@ func (s *Service) DeleteSnapshot(ctx context.Context, ref gallery.SnapshotRef, w
 
 // GrantAccess creates a SAS URL for the snapshot's disk and returns its path.
 func (s *Service) GrantAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
+	if row := s.o.State().Snapshot(ref); row != nil { // checked again for every download
+		if err := gallery.ExportPolicyOf(row.Wire).Check(); err != nil {
+			return "", err
+		}
+	}
 	id := gallery.AccessID(uuid.NewString())
 	row, err := commit[gallery.Snapshot](ctx, s, w, &command.SnapshotGrant{Ref: ref, Access: id, Life: life})
 	if err != nil {

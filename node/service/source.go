@@ -49,6 +49,7 @@ func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text 
 			"The source '%s' has no disks: its import is still running or has failed.", id)
 	}
 	source.Foreign = from.Tenant != to.Tenant
+	source.Encrypted = anyEncrypted(v, source.Disks)
 	return *source, nil
 }
 

@@ -116,6 +116,9 @@ func (s *Service) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w r
 			if err := setRegions(ctx, row); err != nil {
 				return nil, err
 			}
+			if err := s.prepareEncryption(ctx, v, w, row, old); err != nil {
+				return nil, err
+			}
 			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
 			if old != nil && slices.Equal(row.Disks, old.Disks) && slices.Equal(row.Imports, old.Imports) {
 				// An import can finish without changing the etag. Apply keeps the current value of what is omitted.

@@ -39,7 +39,7 @@ var types = table(
 	"softDeletedArtifactTypes", "artifacts", "share",
 	"sharedGalleries", "communityGalleries", "sharedGallerySubscriptions", "tenantLevelSharedGallerySubscriptions", "accept", "reject",
 	"capsOperations", "usages", "vmSizes", "skus", "publishers",
-	"snapshots", "disks", "diskEncryptionSets", "diskAccesses", "virtualMachines", "virtualMachineScaleSets", "beginGetAccess", "endGetAccess",
+	"snapshots", "disks", "diskEncryptionSets", "associatedResources", "diskAccesses", "virtualMachines", "virtualMachineScaleSets", "beginGetAccess", "endGetAccess",
 	"roleAssignments", "roleDefinitions", "denyAssignments", "permissions", "locks", "providerOperations", "policyAssignments",
 	"deployments", "operations", "operationResults", "operationStatuses", "validate", "cancel", "whatIf", "exportTemplate", "tags", "links",
 	"eventtypes", "eventcategories", "values",

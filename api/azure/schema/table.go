@@ -14,6 +14,8 @@ func resource(extra []field, properties ...field) []field {
 }
 
 var kinds = map[Kind][]field{
+	DiskEncryptionSet: encryptionSetFields(),
+
 	ResourceGroup: append(append([]field{}, envelope...), txt("managedBy").upTo(2048), members("properties", txt("provisioningState").shown())),
 	Gallery: resource([]field{members("identity",
 		oneOf("type", "None", "SystemAssigned", "UserAssigned", "SystemAssigned, UserAssigned"), opaque("userAssignedIdentities"),
@@ -84,7 +86,7 @@ var kinds = map[Kind][]field{
 			oneOf("storageAccountStrategy", "DefaultStandard_LRS", "PreferStandard_ZRS").fixed().from("2025-03-03").echoed())...).kept(),
 		members("safetyProfile", boolean("allowDeletionOfReplicatedLocations").or(false)).from("2022-03-03").kept(),
 	),
-	Snapshot: resource([]field{members("sku", txt("name").upTo(64), txt("tier").shown()), txt("managedBy").shown(), opaque("extendedLocation").echoed()},
+	Snapshot: resource([]field{members("sku", txt("name").upTo(64).but("Standard_ZRS is rejected"), txt("tier").shown()), txt("managedBy").shown(), opaque("extendedLocation").but("rejected: there are no edge zones")},
 		txt("provisioningState").shown(),
 		members("creationData", oneOf("createOption", "Import", "Copy", "Upload", "CopyStart").fixed().needed().but("Import and Copy; use `loggia upload` for Upload; CopyStart is rejected"), txt("sourceUri").fixed().upTo(2048), txt("storageAccountId").fixed().upTo(2048),
 			txt("sourceResourceId").fixed().upTo(2048), long("uploadSizeBytes").fixed(), txt("sourceUniqueId").shown(), opaque("imageReference").fixed().echoed(),
@@ -92,8 +94,13 @@ var kinds = map[Kind][]field{
 		oneOf("osType", "Linux", "Windows").kept(), oneOf("hyperVGeneration", "V1", "V2").fixed(),
 		boolean("incremental").fixed(), integer("diskSizeGB", 0, 65536).kept(), long("diskSizeBytes").shown(), day("timeCreated").shown(), txt("uniqueId").shown(),
 		txt("diskState").shown(), opaque("failure").shown(),
-		txt("networkAccessPolicy").upTo(64).kept().echoed(), txt("publicNetworkAccess").upTo(64).kept().echoed(), txt("dataAccessAuthMode").upTo(64).kept().echoed(),
-		opaque("encryption").kept().echoed(), boolean("supportsHibernation").echoed(), opaque("purchasePlan").echoed(), opaque("securityProfile").kept().echoed(),
+		oneOf("networkAccessPolicy", "AllowAll", "AllowPrivate", "DenyAll").kept().but("AllowPrivate acts like DenyAll"),
+		oneOf("publicNetworkAccess", "Enabled", "Disabled").kept(), oneOf("dataAccessAuthMode", "None", "AzureActiveDirectory").kept(),
+		txt("diskAccessId").upTo(2048).but("rejected: there are no private endpoints"),
+		opaque("encryptionSettingsCollection").but("rejected: only image versions are encrypted"),
+		opaque("encryption").but("rejected: only image versions are encrypted"),
+		boolean("supportsHibernation").echoed(), opaque("purchasePlan").echoed(),
+		opaque("securityProfile").kept().but("metadata; values that promise encryption are rejected"),
 		opaque("supportedCapabilities").kept().echoed(),
 	),
 }
@@ -110,7 +117,7 @@ func publishing(replicas int) []field {
 			integer("regionalReplicaCount", 1, replicas),
 			storageClass().fixed().but("immutable for each region; PremiumV2_LRS is rejected"),
 			boolean("excludeFromLatest").from("2022-03-03").also("regionalExcludeFromLatest"),
-			opaque("encryption").fixed().from("2019-12-01").echoed(),
+			targetEncryption(),
 			elements("additionalReplicaSets", "", 16, integer("regionalReplicaCount", 0, replicas), storageClass()).from("2024-03-03"),
 		).kept(),
 		integer("replicaCount", 1, replicas),
@@ -119,7 +126,7 @@ func publishing(replicas int) []field {
 		boolean("excludeFromLatest").or(false),
 		day("endOfLifeDate"),
 		day("publishedDate").shown(),
-		opaque("targetExtendedLocations").from("2021-10-01").echoed(),
+		opaque("targetExtendedLocations").from("2021-10-01").but("rejected: there are no edge zones"),
 	}
 }
 

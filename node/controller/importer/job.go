@@ -57,7 +57,8 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 			id = l.uploadOf(fmt.Sprintf("%s%s disk %d", j.imp.ID, identity, n))
 		}
 		j.uploads = append(j.uploads, id)
-		request := v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target}
+		request := v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target,
+			EncryptionSet: j.encryptionSet}
 		if err := l.publish(ctx, j, request, disk); err != nil {
 			return err
 		}
@@ -87,6 +88,9 @@ func (l *Loop) uploadOf(name string) gallery.UploadID {
 // open opens the source. Its identity says whether it is as it was at the last try; stored disks never change.
 func (l *Loop) open(ctx context.Context, j *job) (_ File, identity string, err error) {
 	if j.imp.Source != "" {
+		if d := l.o.State().Disk(j.imp.Source); d != nil && d.Domain.Encrypted() && j.encryptionSet == "" {
+			return nil, "", unsupported("an encrypted disk cannot be copied without encryption")
+		}
 		f, err := l.stored(ctx, j.imp.Source)
 		return f, "", err
 	}
@@ -181,6 +185,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		{diskformat.ErrInconsistent, gallery.ReasonSourceInvalid, true}, {diskformat.ErrExternal, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrEncrypted, gallery.ReasonSourceInvalid, true}, {diskformat.ErrUnsupported, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrTooLarge, gallery.ReasonSourceInvalid, true}, {image.ErrChecksum, gallery.ReasonSourceInvalid, true},
+		{gallery.ErrKeyUnavailable, gallery.ReasonKeyUnavailable, true},
 		{gallery.ErrLimit, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrVerification, gallery.ReasonVerification, false}, {outgoing.ErrNoRoom, gallery.ReasonStoreFull, false}, {image.ErrNoRoom, gallery.ReasonStoreFull, false},
 		{blobstore.ErrUnavailable, gallery.ReasonUnreachable, false}, {gallery.ErrUnavailable, gallery.ReasonStoreUnavailable, false},

@@ -92,6 +92,8 @@ type job struct {
 	complete func(gallery.UploadID) command.Command
 	fail     func(gallery.Reason, string) command.Command
 	patience *backoff.Patience
+	// encryptionSet is the ARM id of the set that encrypts the new disk, if any.
+	encryptionSet string
 	// completeDisks replaces complete for a file with several disks. It is nil if only one is allowed.
 	completeDisks func([]gallery.UploadID) command.Command
 
@@ -201,6 +203,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 				}
 			}
 			out = append(out, job{imp: i.Import, target: target, content: row.Ref.Content(), completeDisks: completeDisks,
+				encryptionSet: row.EncryptionSetID(i.LUN),
 				complete: func(u gallery.UploadID) command.Command {
 					return &command.VersionImported{Ref: row.Ref, Import: i.ID, Upload: u}
 				},
