@@ -14,6 +14,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/blobstore"
+	"loggia/blobstore/filesystem"
 	"loggia/cluster/port"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -69,11 +71,22 @@ func newServer(t *testing.T, f fixture) *server {
 		log: slog.New(slog.NewTextHandler(t.Output(), nil))}
 }
 
+// virtualTimeStore reports the test's clock. File times are real, so the probe would take them for clock skew.
+type virtualTimeStore struct{ *filesystem.Store }
+
+func (virtualTimeStore) Time(context.Context) (time.Time, error) { return time.Now(), nil }
+
+func openStore(c config.Store) (blobstore.Store, error) {
+	s, err := filesystem.Open(c.Path, filesystem.Options{})
+	return virtualTimeStore{s}, err
+}
+
 func (s *server) start() (stop func()) {
 	gossip, err := s.host.Gossip(7946)
 	check(s.t, err)
 	started := time.Now()
 	world := node.World{Gossip: gossip, Count: func() time.Duration { return time.Since(started) },
+		Store: openStore,
 		Network: port.Network{Dial: s.host.Dial,
 			Listen: func(context.Context, string) (net.Listener, error) { return s.host.Listen("7443") }}}
 	n, err := node.StartIn(s.t.Context(), world, s.options, buildVersion, s.log)
