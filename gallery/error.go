@@ -40,6 +40,8 @@ const (
 
 	// ErrBlockedBeforeEOL is a kind of ErrNotAllowed: the safety profile guards the version until its end of life.
 	ErrBlockedBeforeEOL Kind = "DeleteGalleryImageVersionBlockedBeforeEndOfLife"
+	// ErrLocked is a kind of ErrConflict: a management lock forbids the operation.
+	ErrLocked Kind = "ScopeLocked"
 	// ErrExpired is a kind of ErrUnauthenticated: the token was good once.
 	ErrExpired Kind = "TokenExpired"
 	// ErrNoGroup is a kind of ErrNotFound: the resource group is not there.
@@ -56,7 +58,7 @@ func (k Kind) Error() string { return string(k) }
 // Parent returns the wider kind that k belongs to, or k itself.
 func (k Kind) Parent() Kind {
 	switch k {
-	case ErrInUse, ErrStaleClaim, ErrStaleRepository, ErrClaimed, ErrAssignmentExists, ErrDeleting:
+	case ErrInUse, ErrLocked, ErrStaleClaim, ErrStaleRepository, ErrClaimed, ErrAssignmentExists, ErrDeleting:
 		return ErrConflict
 	case ErrBlockedBeforeEOL, ErrQuota:
 		return ErrNotAllowed

@@ -88,6 +88,8 @@ type Operation struct {
 	Principal    string            `cbor:"18,keyasint,omitempty"`
 	Warning      string            `cbor:"30,keyasint,omitempty" since:"10"` // shown with any status
 	Sharing      *SharingUpdate    `cbor:"31,keyasint,omitempty" since:"10"` // the result of a share
+
+	Event *Event `cbor:"30,keyasint,omitempty"` // logged again, with the outcome, when the operation ends
 }
 
 // Open says whether the operation has not ended.

@@ -21,6 +21,8 @@ type Gallery struct {
 	Wire          []byte            `cbor:"12,keyasint,omitempty" since:"2"` // JSON that only clients understand
 	MaxStale      time.Duration     `cbor:"13,keyasint,omitempty" since:"6"` // how old a state reads of the gallery may be answered from; 0: any
 	Sharing       Sharing           `cbor:"31,keyasint,omitzero" since:"10"`
+
+	SoftDelete *SoftDeletePolicy `cbor:"30,keyasint,omitempty" since:"10"` // read it with SoftDeletePolicy
 }
 
 // MinMaxStale is the least that a gallery can ask for: a read waits for a leader for a part of it.

@@ -18,6 +18,7 @@ func (g *Gallery) Validate() error {
 	f.region("location", g.Location)
 	f.text("properties.description", g.Description, MaxText)
 	f.unless(g.MaxStale == 0 || g.MaxStale >= MinMaxStale, "maxStale", "0 for any state, or at least %s", MinMaxStale)
+	f.softDelete(g.SoftDelete)
 	f.tags(g.Tags)
 	f.wire(g.Wire)
 	return f.err()

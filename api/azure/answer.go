@@ -98,6 +98,7 @@ var codes = map[gallery.Kind]fault.Code{
 	gallery.ErrUnknownOutcome:  fault.ServiceUnavailable,
 	gallery.ErrLimit:           fault.TooManyRequests,
 	gallery.ErrInUse:           fault.CannotDelete,
+	gallery.ErrLocked:          fault.ScopeLocked,
 	gallery.ErrNoGroup:         fault.ResourceGroupNotFound,
 	gallery.ErrDeleting:        fault.GroupBeingDeleted,
 

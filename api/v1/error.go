@@ -48,6 +48,7 @@ var statuses = map[gallery.Kind]int{
 	gallery.ErrDeleting:         http.StatusConflict,
 	gallery.ErrBlockedBeforeEOL: http.StatusConflict,
 	gallery.ErrKeyUnavailable:   http.StatusConflict,
+	gallery.ErrLocked:           http.StatusConflict,
 	gallery.ErrQuota:            http.StatusConflict,
 	gallery.ErrNoGroup:          http.StatusNotFound,
 	gallery.ErrInternal:         http.StatusInternalServerError,

@@ -181,7 +181,7 @@ func TestNeeds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := Marshal(envelope{KindVersionDelete, 1, "r", "p", at.Time, raw, nil})
+	b, err := Marshal(envelope{KindVersionDelete, 1, "r", "p", at.Time, raw, nil, nil})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			f.Fatal(err)
 		}
-		b, err := Marshal(envelope{d.Kind, d.Version, "r", "p", at.Time, raw, someOperation})
+		b, err := Marshal(envelope{d.Kind, d.Version, "r", "p", at.Time, raw, someOperation, nil})
 		if err != nil {
 			f.Fatal(err)
 		}

@@ -31,6 +31,8 @@ type Header struct {
 	Time      time.Time // the proposer's clock; the state's time is the largest seen
 	// Operation asks for a row that tells people how the write stands; nil: none.
 	Operation *gallery.OperationStart
+	// Origin describes the request for the activity log; nil for the cluster's own commands.
+	Origin *gallery.Origin
 }
 
 // operationsSince is the cluster version from which a header may ask for an operation.
@@ -58,6 +60,7 @@ type envelope struct {
 	Time      time.Time               `cbor:"5,keyasint"`
 	Body      cbor.RawMessage         `cbor:"6,keyasint"`
 	Operation *gallery.OperationStart `cbor:"7,keyasint,omitempty"`
+	Origin    *gallery.Origin         `cbor:"8,keyasint,omitempty"`
 }
 
 // FatalError says that an entry of the log can't be applied by this binary: going on would let the
@@ -101,7 +104,7 @@ func Encode(h Header, body Command) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode body of %s: %w", d.Name, err)
 	}
-	out, err := Marshal(envelope{d.Kind, d.version(body), h.RequestID, h.Principal, h.Time.UTC(), raw, h.Operation})
+	out, err := Marshal(envelope{d.Kind, d.version(body), h.RequestID, h.Principal, h.Time.UTC(), raw, h.Operation, h.Origin})
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", d.Name, err)
 	}
@@ -139,7 +142,7 @@ func Decode(data []byte) (Envelope, error) {
 	if v := d.version(body); e.Version != v {
 		return Envelope{}, fmt.Errorf("%w: %s of version %d holds fields of version %d", errHeader, d.Name, e.Version, v)
 	}
-	return Envelope{Header{e.RequestID, e.Principal, e.Time.UTC(), e.Operation}, e.Kind, e.Version, body}, nil
+	return Envelope{Header{e.RequestID, e.Principal, e.Time.UTC(), e.Operation, e.Origin}, e.Kind, e.Version, body}, nil
 }
 
 // maxTime leaves room for deadlines after it: RFC 3339 ends with the year 9999.

@@ -89,7 +89,7 @@ func golden(t *testing.T, d Def, version uint16) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := Marshal(envelope{d.Kind, version, "request", "principal", time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC), raw, nil})
+	got, err := Marshal(envelope{d.Kind, version, "request", "principal", time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC), raw, nil, nil})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func TestGoldenOperation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := Marshal(envelope{KindExpireClaims, 1, "request", "principal", time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC), raw, &start})
+	got, err := Marshal(envelope{KindExpireClaims, 1, "request", "principal", time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC), raw, &start, nil})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -119,6 +119,9 @@ func Needs(h Header, c Command) uint32 {
 		return ^uint32(0)
 	}
 	n := max(d.Since, used(reflect.ValueOf(c)))
+	if h.Origin != nil {
+		n = max(n, ActivitySince)
+	}
 	if h.Operation != nil {
 		n = max(n, operationsSince, used(reflect.ValueOf(h.Operation)))
 	}

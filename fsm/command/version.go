@@ -17,6 +17,8 @@ type VersionPut struct {
 	If      Precondition         `cbor:"2,keyasint,omitzero"`
 	// AllowRemoval permits dropping completed replicas in this write only.
 	AllowRemoval bool `cbor:"3,keyasint,omitempty" since:"10"`
+	// Restore brings back the soft-deleted version of this name and applies the write to it.
+	Restore bool `cbor:"9,keyasint,omitempty" since:"10"`
 }
 
 // VersionDelete removes a version and, with the last version that has them, its disks and their replicas.

@@ -6,6 +6,7 @@ import "loggia/fsm/command"
 // and writes nothing. Node reports bypass the rules, so replication and repair always continue.
 var admissionRules = []func(*entry, command.Command) error{
 	refuseWriteToDeletingGroup,
+	refuseLocked,
 	checkQuota,
 	checkSharingRules,
 }

@@ -11,16 +11,16 @@ import (
 
 // apply writes one entry. Its error is fatal; a business failure is in the result, and has changed nothing but
 // the memory of requests.
-func apply(st *state.State, index, term uint64, e command.Envelope) (command.Result, error) {
+func apply(st *state.State, archive Archive, index, term uint64, e command.Envelope) (command.Result, error) {
 	tx := st.Begin(index, term, e.Time)
 	if r, seen, err := repeated(tx, e); seen || err != nil {
 		return r, commit(tx, err)
 	}
 	r := command.Result{Kind: e.Kind, Index: index}
-	at := &entry{Tx: tx, Header: e.Header}
+	at := &entry{Tx: tx, Header: e.Header, archive: archive}
 	if c, ok := e.Body.(command.UserCommand); ok {
 		action := c.Action(tx) // resolved first, since the change may delete the target
-		at.action = &action
+		at.action, at.event = &action, at.newEvent(c)
 	}
 	if value, err := run(at, e); err != nil {
 		at.Abort()

@@ -117,6 +117,9 @@ func groupSweep(e *entry, c *command.GroupSweep) (*command.GroupDeleted, error) 
 func (e *entry) guarded(ref gallery.GroupRef) error {
 	for _, g := range e.GalleriesOfGroup(ref) {
 		for _, i := range e.Artifacts(g.Ref) {
+			if err := e.checkNothingToRetain(i.Ref); err != nil {
+				return err
+			}
 			for _, v := range e.Versions(i.Ref) {
 				if err := e.mayDelete(v); err != nil {
 					return err
@@ -158,6 +161,12 @@ func (e *entry) sweepGalleries(ref gallery.GroupRef, out *command.GroupDeleted) 
 					return false
 				}
 				e.removeVersion(v)
+			}
+			for _, d := range e.DeletedVersionsOfImage(i.Ref) {
+				if !spent(out) {
+					return false
+				}
+				e.purgeVersion(d)
 			}
 			if !spent(out) {
 				return false

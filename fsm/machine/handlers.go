@@ -13,6 +13,10 @@ type entry struct {
 	started     *gallery.Operation // that the header asks for; handlers may let it wait
 	action      *command.Action    // target and verb of a user command; nil for other kinds
 	lateRefusal error              // an exceeded quota under cluster versions before 10; see admit
+
+	event       *gallery.Event // of a user command, for the activity log
+	segmentFull bool
+	archive     Archive
 }
 
 type handler func(*entry, command.Command) (any, error)
@@ -109,6 +113,15 @@ var handlers = map[command.Kind]handler{
 	command.KindEncryptionSetPut:      of(encryptionSetPut),
 	command.KindEncryptionSetDelete:   of(encryptionSetDelete),
 	command.KindDataKeyReport:         of(dataKeyReport),
+	command.KindLockPut:               of(lockPut),
+	command.KindLockDelete:            of(lockDelete),
+	command.KindVersionPurge:          of(versionPurge),
+	command.KindExpireDeletedVersions: of(expireDeletedVersions),
+	command.KindActivityReport:        of(activityReport),
+	command.KindExpireActivity:        of(expireActivity),
+	command.KindDiagnosticPut:         of(diagnosticPut),
+	command.KindDiagnosticDelete:      of(diagnosticDelete),
+	command.KindDiagnosticProgress:    of(diagnosticProgress),
 	command.KindLimitPut:              of(limitPut),
 	command.KindLimitRemove:           of(limitRemove),
 	command.KindTransferPause:         of(transferPause),

@@ -79,6 +79,12 @@ func imageDelete(e *entry, c *command.ImageDelete) (*none, error) {
 	if children := e.Versions(c.Ref); len(children) > 0 {
 		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", some(children, "version", versionName))
 	}
+	if err := e.checkNothingToRetain(c.Ref); err != nil {
+		return nil, err
+	}
+	for _, d := range e.DeletedVersionsOfImage(c.Ref) {
+		e.purgeVersion(d)
+	}
 	e.dropGrants(row.Scope())
 	state.Delete(e.Tx, row)
 	return nil, nil

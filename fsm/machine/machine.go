@@ -21,6 +21,8 @@ const MaxRequests = 1 << 20
 
 // Machine is the replicated state machine. Apply and Restore are called by one goroutine; all else by any.
 type Machine struct {
+	archive Archive // may be nil
+
 	mu     sync.RWMutex // guards the fields below; never held while a command is applied
 	state  *state.State
 	hashes hashes
@@ -107,7 +109,7 @@ func (m *Machine) Apply(index, term uint64, data []byte) any {
 	if err != nil {
 		return m.stop(index, err)
 	}
-	r, err := apply(st, index, term, e)
+	r, err := apply(st, m.archive, index, term, e)
 	if err != nil {
 		return m.stop(index, err)
 	}

@@ -100,7 +100,7 @@ func (e *entry) end(open []*gallery.Operation, how func(*gallery.Operation)) {
 	for _, o := range open {
 		row := *o
 		how(&row)
-		state.Put(e.Tx, &row)
+		e.putOperation(&row)
 	}
 }
 
@@ -233,7 +233,7 @@ func expireOperations(e *entry, _ *command.ExpireOperations) (*command.Expired, 
 	for _, o := range due[:min(len(due), command.MaxExpired)] {
 		row := *o
 		e.timeOut(&row)
-		state.Put(e.Tx, &row)
+		e.putOperation(&row)
 		out.Count++
 	}
 	for _, o := range old[:min(len(old), command.MaxExpired-out.Count)] {

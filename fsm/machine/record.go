@@ -8,5 +8,9 @@ func (e *entry) record(result command.Result) error {
 	if result.Err == nil {
 		e.recordOperation()
 	}
+	e.recordEvent(result.Err)
+	if err := e.sealSegments(); err != nil {
+		return err
+	}
 	return remember(e.Tx, e.RequestID, result)
 }

@@ -20,6 +20,9 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 	if err := e.nodeIn(c.Node, c.Region); err != nil {
 		return nil, err
 	}
+	if err := e.checkUploadTarget(c.Target); err != nil {
+		return nil, err
+	}
 	s := e.Store(c.Store)
 	if s == nil || s.Region != c.Region {
 		return nil, invalid(name, "store", "no store %s in region %q", c.Store, c.Region)

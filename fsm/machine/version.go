@@ -24,6 +24,9 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	if err := e.checkGroup(g.Group()); err != nil {
 		return nil, err
 	}
+	if err := e.resolveDeleted(c); err != nil {
+		return nil, err
+	}
 	old := e.VersionByNumber(row.Ref)
 	if old != nil && old.Ref.Version != row.Ref.Version {
 		return nil, gallery.SecondSpelling(row.Ref, old.Ref.Version)
@@ -292,6 +295,7 @@ func (e *entry) mayDelete(row *gallery.ImageVersion) error {
 
 // removeVersion takes a version away and what only it needed.
 func (e *entry) removeVersion(row *gallery.ImageVersion) {
+	e.retainDeleted(row)
 	state.Delete(e.Tx, row)
 	for _, d := range row.Disks {
 		e.release(d.Disk)

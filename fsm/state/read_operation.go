@@ -90,5 +90,6 @@ func (v *View) SnapshotsImporting(region gallery.RegionName) []*gallery.Snapshot
 
 // Referred says whether a version or a snapshot has the disk.
 func (v *View) Referred(id gallery.DiskID) bool {
-	return findBy(v, versions, "disk", key(id)) != nil || findBy(v, snapshots, "disk", key(id)) != nil
+	return findBy(v, versions, "disk", key(id)) != nil || findBy(v, snapshots, "disk", key(id)) != nil ||
+		findBy(v, deletedVersions, "disk", key(id)) != nil
 }

@@ -69,6 +69,9 @@ func (v *View) LastCopies(id gallery.StoreID) []string {
 		for _, version := range v.VersionsOfDisk(r.Key.Disk) {
 			names = append(names, version.Ref.String())
 		}
+		for _, d := range list(v, deletedVersions, "disk", key(r.Key.Disk)) {
+			names = append(names, "soft-deleted "+d.Version.Ref.String())
+		}
 		for _, snapshot := range v.SnapshotsOfDisk(r.Key.Disk) {
 			names = append(names, "snapshot "+snapshot.Ref.String())
 		}

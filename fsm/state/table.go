@@ -26,6 +26,8 @@ type Row interface {
 		gallery.Gallery | gallery.Image | gallery.ImageVersion | gallery.Disk | gallery.Replica | gallery.Upload |
 		gallery.Repository | gallery.Tombstone | Request | gallery.Tenant | gallery.Subscription | gallery.ResourceGroup |
 		gallery.Principal | gallery.RoleDefinition | gallery.RoleAssignment | gallery.Issuer | gallery.SigningKey |
+		gallery.Lock | gallery.DeletedVersion | gallery.DiagnosticSetting |
+		gallery.Event | gallery.ActivityHead | gallery.ActivitySegment |
 		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet

@@ -213,7 +213,8 @@ func inOrder() []anyTable {
 		tenants, subscriptions, groups, principals, roles, assignments, issuers, signingKeys, operations, snapshots, limits, distances,
 		encryptionSets, deployments, stagedDocuments,
 		downloadURLs,
-		moderations, regionAccesses}
+		moderations, regionAccesses,
+		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings}
 }
 
 // tableOf returns the table of a row type.

@@ -55,6 +55,10 @@ func (tx *Tx) tallyRow(row any, delta int) {
 		for _, d := range r.Disks {
 			tx.addToTally(key(tallyVersionTargets, d.Disk), delta, targets...)
 		}
+	case *gallery.DeletedVersion: // like a snapshot, it can outlive a region that it names
+		for _, d := range r.Version.Disks {
+			tx.addToTally(key(tallySnapshotTargets, d.Disk), delta, r.Version.Publishing.ReplicaSets()...)
+		}
 	case *gallery.Snapshot:
 		tx.addToTally(append(key(tallySnapshots), groupKey(r.Ref.GroupRef)...), delta, gallery.TargetRegion{})
 		if r.Disk != "" {

@@ -1,0 +1,95 @@
+// Package audit connects requests to the activity log. It carries a request's origin to the commands that it proposes,
+// and reports the requests that propose none.
+package audit
+
+import (
+	"context"
+	"strings"
+	"sync"
+
+	"loggia/api/authn"
+	"loggia/gallery"
+)
+
+type (
+	originKey struct{}
+	trailKey  struct{}
+)
+
+// WithOrigin returns a context whose writes are logged with the given origin.
+func WithOrigin(ctx context.Context, o gallery.Origin) context.Context {
+	return context.WithValue(ctx, originKey{}, o)
+}
+
+// OriginOf returns the origin of the context's request.
+func OriginOf(ctx context.Context) gallery.Origin {
+	o, _ := ctx.Value(originKey{}).(gallery.Origin)
+	if p, ok := authn.From(ctx); ok && p.Name != "" {
+		o.CallerName = p.Name
+	}
+	o.Truncate()
+	return o
+}
+
+// WithNote adds a note to the events of the context's writes. It must not contain secrets.
+func WithNote(ctx context.Context, note string) context.Context {
+	o := OriginOf(ctx)
+	o.Note = strings.TrimPrefix(o.Note+"; "+note, "; ")
+	return WithOrigin(ctx, o)
+}
+
+// trail collects what the handlers learn about one request.
+type trail struct {
+	mu        sync.Mutex
+	attempt   gallery.Event // its category is empty for a request that is logged only if it is denied
+	denied    gallery.Event
+	committed bool
+}
+
+func updateTrail(ctx context.Context, change func(*trail)) {
+	if t, ok := ctx.Value(trailKey{}).(*trail); ok {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		change(t)
+	}
+}
+
+func newEvent(ctx context.Context, category, operation, id string) gallery.Event {
+	if id == "" || id == gallery.RootScope {
+		provider, _, _ := strings.Cut(operation, "/")
+		id = "/providers/" + provider
+	}
+	p, _ := authn.From(ctx)
+	return gallery.Event{Category: category, Operation: operation, Resource: id, Caller: p.Actor(), Origin: OriginOf(ctx)}
+}
+
+// Attempt names what a request is about to do. A write is logged with any outcome, other requests only if denied.
+func Attempt(ctx context.Context, operation, id string, write bool) {
+	category := ""
+	if write {
+		category = gallery.CategoryAdministrative
+	}
+	updateTrail(ctx, func(t *trail) { t.attempt = newEvent(ctx, category, operation, id) })
+}
+
+// Download marks a request that returns the contents of a resource. Call it before the response starts.
+func Download(ctx context.Context, resourceType, id string) {
+	updateTrail(ctx, func(t *trail) { t.attempt = newEvent(ctx, gallery.CategoryDataAccess, resourceType+"/read", id) })
+}
+
+// Denied notes a failed permission check. It is logged if the request ends with 403 or 404.
+func Denied(ctx context.Context, operation, id string) {
+	updateTrail(ctx, func(t *trail) { t.denied = newEvent(ctx, gallery.CategorySecurity, operation, id) })
+}
+
+// Committed notes that the request is logged elsewhere: by apply, or by the node that it was forwarded to.
+func Committed(ctx context.Context) { updateTrail(ctx, func(t *trail) { t.committed = true }) }
+
+// Resolved replaces the resource of a download that was requested by an alias, such as "latest" or a shared name.
+func Resolved(ctx context.Context, id string) {
+	updateTrail(ctx, func(t *trail) {
+		if t.attempt.Category == gallery.CategoryDataAccess {
+			t.attempt.Resource = id
+		}
+	})
+}

@@ -1,0 +1,93 @@
+package audit
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"loggia/gallery"
+)
+
+const (
+	correlationHeader = "X-Ms-Correlation-Request-Id"
+	maxCorrelationID  = 128
+	addressHeader     = "Loggia-Client-Address" // trusted only from other nodes
+)
+
+// Handler gives each request an origin and passes to record those that apply does not log. record must not block.
+// forwarded reports whether a request came through another node.
+func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http.Request) bool) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// The headers travel with the request if it is forwarded.
+		if !forwarded(r) {
+			host, _, _ := net.SplitHostPort(r.RemoteAddr)
+			r.Header.Set(addressHeader, host)
+		}
+		if id := r.Header.Get(correlationHeader); id == "" || len(id) > maxCorrelationID {
+			r.Header.Set(correlationHeader, uuid.NewString())
+		}
+		origin := gallery.Origin{Address: r.Header.Get(addressHeader), Method: r.Method,
+			CorrelationID: r.Header.Get(correlationHeader)}
+		w.Header().Set(correlationHeader, origin.CorrelationID)
+
+		// Until a handler names the target, the path is not logged: it can be a signed URL.
+		t := &trail{attempt: gallery.Event{Operation: "Loggia.Identity/authenticate/action",
+			Resource: "/providers/Loggia.Identity", Origin: origin}}
+		out := &statusWriter{ResponseWriter: w, onStatus: func(status int) {
+			if event := t.outcome(status, w.Header().Get("x-ms-error-code")); event.Category != "" {
+				record(event)
+			}
+		}}
+		next.ServeHTTP(out, r.WithContext(context.WithValue(WithOrigin(r.Context(), origin), trailKey{}, t)))
+	})
+}
+
+// outcome returns the event of a response. Without a category there is nothing to log.
+func (t *trail) outcome(status int, code string) gallery.Event {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	event := t.attempt
+	switch {
+	case t.committed:
+		return gallery.Event{}
+	case status < http.StatusBadRequest:
+		event.Status = gallery.EventSucceeded
+		return event
+	case t.denied.Operation != "" && (status == http.StatusForbidden || status == http.StatusNotFound):
+		event = t.denied
+	case status == http.StatusUnauthorized || status == http.StatusForbidden:
+		event.Category = gallery.CategorySecurity
+	}
+	event.Status, event.Code = gallery.EventFailed, cmp.Or(code, strings.ReplaceAll(http.StatusText(status), " ", ""))
+	return event
+}
+
+// statusWriter reports the status as the response starts, so that a long download is logged when it begins.
+type statusWriter struct {
+	http.ResponseWriter
+	onStatus func(int)
+	started  bool
+}
+
+func (w *statusWriter) start(status int) {
+	if !w.started && status >= http.StatusOK {
+		w.started = true
+		w.onStatus(status)
+	}
+}
+
+func (w *statusWriter) WriteHeader(status int) {
+	w.start(status)
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w *statusWriter) Write(p []byte) (int, error) {
+	w.start(http.StatusOK)
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -1,0 +1,70 @@
+package command
+
+import "loggia/gallery"
+
+// The kinds of locks and soft delete.
+const (
+	KindLockPut               Kind = 290
+	KindLockDelete            Kind = 291
+	KindVersionPurge          Kind = 292
+	KindExpireDeletedVersions Kind = 293
+)
+
+func protectionDefs() []Def {
+	return from(10,
+		def[LockPut, *LockPut, gallery.Lock](KindLockPut, "lock.put"),
+		def[LockDelete, *LockDelete, noValue](KindLockDelete, "lock.delete"),
+		def[VersionPurge, *VersionPurge, noValue](KindVersionPurge, "version.purge"),
+		def[ExpireDeletedVersions, *ExpireDeletedVersions, Expired](KindExpireDeletedVersions, "upkeep.expireDeletedVersions"),
+	)
+}
+
+// LockExempt marks a user command that locks do not block.
+type LockExempt interface{ IgnoresLocks() }
+
+// LockPut creates or replaces a lock on an existing scope. Its result is the *gallery.Lock.
+type LockPut struct {
+	Lock gallery.Lock `cbor:"1,keyasint"`
+	If   Precondition `cbor:"2,keyasint,omitzero"`
+}
+
+// LockDelete removes a lock.
+type LockDelete struct {
+	Scope string       `cbor:"1,keyasint"`
+	Name  string       `cbor:"2,keyasint"`
+	If    Precondition `cbor:"3,keyasint,omitzero"`
+}
+
+// VersionPurge permanently deletes a soft-deleted version.
+type VersionPurge struct {
+	Ref gallery.VersionRef `cbor:"1,keyasint"`
+}
+
+// ExpireDeletedVersions purges the soft-deleted versions whose retention has ended. Its result is *Expired.
+type ExpireDeletedVersions struct{}
+
+func (*LockPut) Kind() Kind               { return KindLockPut }
+func (*LockDelete) Kind() Kind            { return KindLockDelete }
+func (*VersionPurge) Kind() Kind          { return KindVersionPurge }
+func (*ExpireDeletedVersions) Kind() Kind { return KindExpireDeletedVersions }
+
+func (c *LockPut) Check() error             { return c.Lock.Validate() }
+func (c *LockDelete) Check() error          { return gallery.CheckExtensionName(c.Name) }
+func (c *VersionPurge) Check() error        { return checkVersionRef(c.Ref) }
+func (*ExpireDeletedVersions) Check() error { return nil }
+
+func (*LockPut) IgnoresLocks()    {}
+func (*LockDelete) IgnoresLocks() {}
+
+// Download URLs only grant or revoke a read.
+
+func (*DownloadURLCreate) IgnoresLocks() {}
+func (*DownloadURLRevoke) IgnoresLocks() {}
+
+func (c *LockPut) Action(Resolver) Action { return Target{gallery.LockType, c.Lock.ID()}.write() }
+
+func (c *LockDelete) Action(Resolver) Action {
+	return targetIn(c.Scope, gallery.LockType, c.Name).delete()
+}
+
+func (c *VersionPurge) Action(r Resolver) Action { return versionTarget(r, c.Ref).action("purge") }

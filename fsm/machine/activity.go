@@ -1,0 +1,157 @@
+package machine
+
+import (
+	"fmt"
+	"strings"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Archive stores the events that leave the state.
+type Archive interface {
+	// Store makes a segment durable. A replay of the log stores the same segment again. An error stops the machine.
+	Store(events []*gallery.Event) error
+}
+
+// NewWithArchive returns an empty machine that passes each full segment of the activity log to the archive.
+// The archive has no influence on the state.
+func NewWithArchive(a Archive) *Machine { return &Machine{state: state.New(), archive: a} }
+
+// newEvent describes a user command, from the state before it runs. Events are part of the state hash, so changing any
+// of this text needs a new cluster version.
+func (e *entry) newEvent(c command.UserCommand) *gallery.Event {
+	if !e.knows(command.ActivitySince) {
+		return nil
+	}
+	action := c.Action(e.Tx)
+	event := &gallery.Event{Time: e.Now(), Category: gallery.CategoryAdministrative, Operation: action.Name(),
+		Resource: action.ID, Status: gallery.EventSucceeded, Caller: e.Principal}
+	if e.Origin != nil {
+		event.Origin = *e.Origin
+	}
+	var detail string
+	switch c := c.(type) {
+	case *command.RolePut:
+		event.Resource = subscriptionOfRole(&c.Role) + action.ID
+	case *command.RoleDelete:
+		event.Resource = subscriptionOfRole(e.Role(c.ID)) + action.ID
+	case *command.AssignmentPut:
+		detail = describeAssignment(&c.Assignment)
+	case *command.AssignmentDelete:
+		detail = describeAssignment(e.Assignment(c.Scope, c.ID))
+	case *command.LockPut:
+		detail = string(c.Lock.Level)
+	case *command.VersionPut:
+		if c.Restore {
+			detail = "restore"
+		}
+	}
+	event.Note = strings.Trim(detail+"; "+event.Note, "; ")
+	return event
+}
+
+// subscriptionOfRole returns the subscription in whose log the changes of a custom role appear, or "".
+func subscriptionOfRole(role *gallery.RoleDefinition) string {
+	if role != nil && len(role.AssignableScopes) > 0 {
+		if sub, ok := subscriptionOf(role.AssignableScopes[0]); ok {
+			return sub.Scope()
+		}
+	}
+	return ""
+}
+
+func describeAssignment(a *gallery.RoleAssignment) string {
+	if a == nil {
+		return ""
+	}
+	return fmt.Sprintf("role %s, principal %s", a.Role, a.Principal)
+}
+
+// recordEvent logs the outcome of a user command. Failures without an Origin are the cluster's own retries and are skipped.
+func (e *entry) recordEvent(failure *gallery.Error) {
+	if e.event == nil || failure != nil && e.Origin == nil {
+		return
+	}
+	if failure != nil {
+		e.event.Status, e.event.Code = gallery.EventFailed, string(failure.Kind)
+	} else if operation := e.View.Operation(e.operationID()); operation != nil {
+		e.event.Status = gallery.EventAccepted
+		row := *operation
+		row.Event = e.event
+		e.putOperation(&row)
+		if !row.Open() {
+			return
+		}
+	}
+	e.appendEvent(*e.event)
+}
+
+// putOperation writes an operation, and logs its outcome if it has just ended.
+func (e *entry) putOperation(row *gallery.Operation) {
+	if row.Event != nil && !row.Open() {
+		event := *row.Event
+		event.Time, event.Status, event.Code = e.Now(), string(row.Status), row.Code
+		e.appendEvent(event)
+		row.Event = nil
+	}
+	state.Put(e.Tx, row)
+}
+
+// appendEvent links an event to the hash chain.
+func (e *entry) appendEvent(event gallery.Event) {
+	head := e.ActivityHead()
+	event.Truncate()
+	event.Sequence, event.Previous, event.Count = head.Sequence+1, head.Hash, max(event.Count, 1)
+	event.Hash = event.ComputeHash()
+	state.Put(e.Tx, &event)
+	state.Put(e.Tx, &gallery.ActivityHead{Sequence: event.Sequence, Hash: event.Hash})
+	e.segmentFull = e.segmentFull || event.Sequence%gallery.EventsPerSegment == 0
+}
+
+// sealSegments moves full segments out of the state. Each is durable before the entry commits, so no snapshot can
+// refer to a segment that this node has applied but not stored.
+func (e *entry) sealSegments() error {
+	if !e.segmentFull {
+		return nil
+	}
+	var run []*gallery.Event
+	for _, event := range e.RecentEvents() {
+		if run = append(run, event); event.Sequence%gallery.EventsPerSegment != 0 {
+			continue
+		}
+		if e.archive != nil {
+			if err := e.archive.Store(run); err != nil {
+				return fmt.Errorf("write the activity log: %w", err)
+			}
+		}
+		state.Put(e.Tx, gallery.SegmentOf(run))
+		for _, sealed := range run {
+			state.Delete(e.Tx, sealed)
+		}
+		run = nil
+	}
+	return nil
+}
+
+func activityReport(e *entry, c *command.ActivityReport) (*none, error) {
+	for _, event := range c.Events {
+		if event.Time = event.Time.UTC(); event.Time.After(e.Now()) { // a fast clock must not extend retention
+			event.Time = e.Now()
+		}
+		e.appendEvent(event)
+	}
+	return nil, nil
+}
+
+func expireActivity(e *entry, _ *command.ExpireActivity) (*command.Expired, error) {
+	segments, events := e.ExpiredActivity(e.Now())
+	for _, s := range segments {
+		state.Delete(e.Tx, s)
+	}
+	for _, event := range events {
+		state.Delete(e.Tx, event)
+	}
+	return &command.Expired{Count: len(segments) + len(events)}, nil
+}

@@ -1,0 +1,99 @@
+package machine
+
+import (
+	"fmt"
+	"strings"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// refuseLocked is the admission rule of management locks.
+func refuseLocked(e *entry, c command.Command) error {
+	if _, exempt := c.(command.LockExempt); exempt {
+		return nil
+	}
+	return e.checkLocks(e.action.ID, e.action.Verb == command.VerbDelete || c.Kind() == command.KindVersionPurge)
+}
+
+func (e *entry) checkLocks(id string, deleting bool) error {
+	locks := e.BlockingLocks(id, deleting)
+	if len(locks) == 0 {
+		return nil
+	}
+	return fail(gallery.ErrLocked, "", "the operation is blocked by %s; remove the lock and try again",
+		some(locks, "lock", func(l *gallery.Lock) string { return fmt.Sprintf("%q (%s) on %s", l.Name, l.Level, l.Scope) }))
+}
+
+func lockPut(e *entry, c *command.LockPut) (*gallery.Lock, error) {
+	row := c.Lock
+	if row.Scope = e.lockableScope(row.Scope); !strings.EqualFold(row.Scope, c.Lock.Scope) || row.Scope == "" {
+		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: c.Lock.Scope, Field: "scope",
+			Message: "a lock needs an existing subscription, resource group, gallery, definition, version or snapshot"}
+	}
+	row.ETag, row.Created, row.CreatedBy = 0, e.Now(), e.Principal
+	if old := e.Lock(row.Scope, row.Name); old != nil {
+		row.Name, row.ETag, row.Created, row.CreatedBy = old.Name, old.ETag, old.Created, old.CreatedBy
+	} else if len(e.LocksAt(row.Scope)) >= gallery.MaxLocksPerScope {
+		return nil, fail(gallery.ErrQuota, row.Scope, "a scope has at most %d locks", gallery.MaxLocksPerScope)
+	}
+	if err := check(c.If, row.Name, row.ETag); err != nil {
+		return nil, err
+	}
+	row.ETag = e.Index()
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+// lockableScope looks up a resource by the names in a scope and returns its id, or "". The caller compares that with the
+// scope, which checks the fixed segments and the resource group.
+func (e *entry) lockableScope(scope string) string {
+	// /subscriptions/2/resourceGroups/4/providers/Microsoft.Compute/galleries/8/images/10/versions/12
+	var part [14]string
+	depth := copy(part[:], strings.Split(gallery.FoldScope(scope), "/")) - 1
+	group := gallery.GroupRef{Subscription: gallery.SubscriptionID(part[2]), Group: gallery.GroupName(part[4])}
+	snapshot := gallery.SnapshotRef{GroupRef: group, Name: gallery.SnapshotName(part[8])}
+	var ref gallery.VersionRef
+	ref.Subscription, ref.Gallery, ref.Image = group.Subscription, gallery.GalleryName(part[8]), gallery.ImageName(part[10])
+	ref.Version, _ = gallery.ParseVersion(part[12]) // a malformed number fails the caller's comparison
+	if part[9] == "applications" {
+		ref.Kind = gallery.ArtifactApplication
+	}
+	switch {
+	case depth == 2 && e.Subscription(group.Subscription) != nil:
+		return group.Subscription.Scope()
+	case depth == 4 && e.Group(group) != nil:
+		return e.Group(group).Ref.Scope()
+	case depth == 8 && part[7] == "snapshots" && e.Snapshot(snapshot) != nil:
+		return e.Snapshot(snapshot).Scope()
+	case depth == 8 && e.Gallery(ref.GalleryRef) != nil:
+		return e.Gallery(ref.GalleryRef).Scope()
+	case depth == 10 && e.Image(ref.ImageRef) != nil:
+		return e.Image(ref.ImageRef).Scope()
+	case depth == 12 && e.Version(ref) != nil:
+		return e.Version(ref).Scope()
+	}
+	return ""
+}
+
+func lockDelete(e *entry, c *command.LockDelete) (*none, error) {
+	row := e.Lock(c.Scope, c.Name)
+	if row == nil {
+		return nil, notFound("lock", c.Name)
+	}
+	if err := check(c.If, c.Name, row.ETag); err != nil {
+		return nil, err
+	}
+	state.Delete(e.Tx, row)
+	return nil, nil
+}
+
+// checkUploadTarget refuses the upload for a new version under a ReadOnly lock before its bytes are sent.
+// Imports into an existing version continue.
+func (e *entry) checkUploadTarget(id string) error {
+	if !strings.Contains(id, "/versions/") || e.lockableScope(id) != "" {
+		return nil
+	}
+	return e.checkLocks(id, false)
+}
