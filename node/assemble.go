@@ -53,12 +53,13 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.serving, n.caughtUp = r.keeper.Faults, settled.CaughtUp
 	n.reloadStores = r.keeper.ReloadCredentials
 	n.reg.MustRegister(prometheus.CollectorFunc(n.collectCertificateExpiry))
+	n.reg.MustRegister(r.reader.Collectors()...)
 	n.reg.MustRegister(&gauges{view: n.m.View, leading: n.raft.IsLeader, caughtUp: settled.CaughtUp, region: n.id.Region, live: r.live, uploads: r.uploads.Active},
 		linked(n.peers.Linked))
 
 	board = status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
 		Metadata: svc, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready,
-		HeldVersion: n.heldVersion, Now: n.clock.Now})
+		HeldVersion: n.heldVersion, Reads: r.replicaReads, Now: n.clock.Now})
 	door := &member.JoinHandler{Propose: n.reports.Propose, Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
 		Identity: n.id, Now: time.Now, Log: n.log,
 		Admit: func(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {

@@ -62,6 +62,19 @@ func (p *peerService) ReadIndex(ctx context.Context) (uint64, error) { return p.
 
 func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.m.HashAt(i) }
 
+func (p *peerService) Reads(disks []gallery.DiskID) []peer.ReplicaReads { return p.reader.Reads(disks) }
+
+// replicaReads returns the read counters of any node.
+func (r *regional) replicaReads(ctx context.Context, node gallery.NodeID, disks []gallery.DiskID) ([]peer.ReplicaReads, error) {
+	switch {
+	case node == r.n.id.Node:
+		return r.reader.Reads(disks), nil
+	case !r.alive(node):
+		return nil, gallery.ErrUnavailable
+	}
+	return r.n.peers.Reads(ctx, node, disks)
+}
+
 func (p *peerService) Live() []peer.Live { return ownLive(p.live) }
 
 func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {

@@ -120,7 +120,7 @@ func (r *regional) doors(rights access.Rights) {
 		StoreFaults: func() map[string]string { return r.keeper.Faults() },
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
 	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
-		Damage: r.damage, Fallbacks: r.finder.Holders,
+		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache),
 		Linked: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
 		Settle: func(ctx context.Context) (time.Duration, error) {
 			age, _, err := r.settled.Settle(ctx, "")

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode"
 
 	"loggia/api/v1"
 	"loggia/internal/bulk"
@@ -31,6 +32,8 @@ type Options struct {
 	ResourceGroup string
 	// Dial makes connections to nodes; nil: as the machine does, through its proxy where it has one.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Zone is the zone that the client runs in. Reads prefer replicas there. Optional.
+	Zone string
 }
 
 // Client calls a cluster through any of its nodes. It is safe for use by many goroutines.
@@ -42,6 +45,7 @@ type Client struct {
 	current atomic.Int64 // index in bases of the node that answered last
 
 	subscription, resourceGroup string
+	zone                        string
 }
 
 // New returns a client; it connects at the first call.
@@ -49,7 +53,10 @@ func New(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, errors.New("address: none given; set LOGGIA_ADDRESS or --address")
 	}
-	c := &Client{token: o.Token, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
+	if len(o.Zone) > 64 || strings.ContainsFunc(o.Zone, unicode.IsControl) {
+		return nil, fmt.Errorf("zone %q: must be at most 64 bytes, without control characters", o.Zone)
+	}
+	c := &Client{zone: o.Zone, token: o.Token, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
 	for _, a := range o.Addresses {
 		u, err := url.Parse(a)
 		if err != nil || u.Scheme != "https" || u.Host == "" || (u.Path != "" && u.Path != "/") {

@@ -45,7 +45,7 @@ func (d *Disk) IfReachable() *Direct {
 const (
 	maxStrikes = 3
 	respite    = 30 * time.Second
-	maxStores  = 8 // origins in one pull: a region has few
+	maxStores  = 100 // origins in one pull: one for each replica
 )
 
 // errNoLinks: the region's store is a directory, or one that does not keep to what a link says.
@@ -84,7 +84,7 @@ func (d *Direct) Fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 // fetch asks for links and follows them. Its error is that of fn or ctx.
 func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []byte, refs []chunk.Ref) error) error {
 	asked := time.Now()
-	links, err := d.links(ctx, want)
+	links, err := d.links(ctx, want, false)
 	if err != nil {
 		return d.strike(ctx, err, maxStrikes)
 	}
@@ -100,9 +100,13 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 		if d.paused() || time.Now().After(runsOut) {
 			return nil
 		}
-		own, err := d.read(ctx, store, r, fn)
+		own, err := d.read(ctx, store, r, links.Store != "", fn)
 		if own != nil {
 			return own
+		}
+		if err != nil && links.Store != "" { // the node sends the rest, from another store
+			d.disk.failedStores.Store(links.Store, time.Now())
+			return d.strike(ctx, err, 1)
 		}
 		if err := d.strike(ctx, err, 1); err != nil {
 			return err
@@ -112,8 +116,8 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 }
 
 // read reads the frames of a range. own is an error of fn.
-func (d *Direct) read(ctx context.Context, store *ranged.Client, r v1.LinkRange, fn func(stored []byte, refs []chunk.Ref) error) (own, err error) {
-	body, err := store.Get(ctx, r.Path, r.Offset, r.Length)
+func (d *Direct) read(ctx context.Context, store *ranged.Client, r v1.LinkRange, failover bool, fn func(stored []byte, refs []chunk.Ref) error) (own, err error) {
+	body, err := openRange(ctx, store, r, failover)
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,8 @@ type Disk struct {
 	path string
 
 	buffers sync.Pool // *[]byte of usualRecord bytes, one for each request under way
+
+	failedStores sync.Map // v1.Links.Store -> time.Time of its last failure
 }
 
 // Disk returns a disk of a version; lun is -1 for the OS disk.
@@ -56,6 +58,7 @@ func (d *Disk) again(ctx context.Context, fn func(node int64) error) error {
 func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node int64) error) error {
 	for round := 1; ; round++ {
 		var lacking, silent error
+		overload := overloadError{wait: pause}
 		start := d.c.current.Load()
 		for i := range int64(d.c.Nodes()) {
 			err := fn(start + i)
@@ -67,6 +70,8 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 				return err
 			case errors.Is(err, gallery.ErrNotFound), errors.Is(err, errLacks):
 				lacking = err
+			case errors.As(err, &overload): // the node is alive, so wait as long as it takes
+				silent, *progress = err, time.Now()
 			case broken(err):
 				silent = err
 			default:
@@ -80,7 +85,7 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 			return silent
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(overload.wait):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -115,7 +120,7 @@ type tree struct {
 }
 
 func (t *tree) open(node int64) error {
-	body, err := t.d.c.stream(t.ctx, node, call{method: get, path: t.d.path + "/tree"})
+	body, err := t.d.c.stream(t.ctx, node, call{method: get, path: t.d.path + "/tree", header: t.d.hints()})
 	if err != nil {
 		return err
 	}
@@ -193,9 +198,9 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn fun
 }
 
 func (d *Disk) fetch(ctx context.Context, node int64, body []byte, checked bool, fn func(stored []byte, refs []chunk.Ref) error) error {
-	q := call{method: http.MethodPost, path: d.path + "/frames", body: body}
+	q := call{method: http.MethodPost, path: d.path + "/frames", body: body, header: d.hints()}
 	if !checked {
-		q.header = map[string]string{v1.UncheckedHeader: "1"}
+		q.header[v1.UncheckedHeader] = "1"
 	}
 	answer, err := d.c.stream(ctx, node, q)
 	if err != nil {

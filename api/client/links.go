@@ -27,12 +27,16 @@ const (
 var errLinks = errors.New("invalid presigned URL response")
 
 // links asks the node in use, once: what has no link comes another way.
-func (d *Direct) links(ctx context.Context, want []pull.Want) (v1.Links, error) {
+func (d *Direct) links(ctx context.Context, want []pull.Want, trial bool) (v1.Links, error) {
 	body, err := asking(want)
 	if err != nil {
 		return v1.Links{}, err
 	}
-	resp, err := d.disk.c.open(ctx, call{method: http.MethodPost, path: d.disk.path + "/links", body: body, pin: true})
+	header := d.disk.hints()
+	if trial {
+		header[v1.TrialHeader] = "1"
+	}
+	resp, err := d.disk.c.open(ctx, call{method: http.MethodPost, path: d.disk.path + "/links", body: body, header: header, pin: true})
 	if err != nil {
 		return v1.Links{}, err
 	}

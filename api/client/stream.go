@@ -15,8 +15,9 @@ const still = time.Minute
 // moving is an answer that ends when nothing of it comes for a while. Only the time inside of Read counts.
 type moving struct {
 	io.ReadCloser
-	timer *time.Timer
-	end   context.CancelFunc
+	timer   *time.Timer
+	end     context.CancelFunc
+	timeout time.Duration
 }
 
 // stream opens an answer of one node, which must move.
@@ -29,16 +30,16 @@ func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser,
 		cancel()
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Err: err}
 	}
-	if resp, err = answer(k, resp); err != nil {
+	if _, err = answer(k, resp); err != nil {
 		cancel()
-		return nil, err
+		return nil, withRetryAfter(resp, err)
 	}
-	return &moving{resp.Body, t, cancel}, nil // where the time was over just now, the first Read says so
+	return &moving{resp.Body, t, cancel, still}, nil // where the time was over just now, the first Read says so
 }
 
 // Read implements io.Reader.
 func (m *moving) Read(b []byte) (int, error) {
-	m.timer.Reset(still)
+	m.timer.Reset(m.timeout)
 	defer m.timer.Stop()
 	return m.ReadCloser.Read(b)
 }

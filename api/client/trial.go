@@ -75,7 +75,7 @@ func (t *trial) ask(d *Direct, want []pull.Want) {
 
 // open opens the shortest range of what is wanted, to see whether it can be read, and says whether there is one.
 func (d *Direct) open(ctx context.Context, want []pull.Want) (found bool, err error) {
-	links, err := d.links(ctx, want)
+	links, err := d.links(ctx, want, true)
 	if err != nil || len(links.Ranges) == 0 {
 		return false, err
 	}

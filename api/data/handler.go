@@ -31,8 +31,8 @@ func Handler(u Uploads, d Disks, guard *authz.Guard, log *slog.Logger) http.Hand
 	mux.HandleFunc("POST", "/v1/uploads/{id}/commit", h.commit)
 	mux.HandleFunc("DELETE", "/v1/uploads/{id}", h.abandon)
 	mux.HandleFunc("GET", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/tree", h.tree)
-	mux.HandleFunc("POST", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/frames", h.frames)
-	mux.HandleFunc("POST", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/links", h.links)
+	mux.HandleFunc("POST", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/frames", h.admit(h.frames))
+	mux.HandleFunc("POST", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/links", h.admit(h.links))
 	return mux
 }
 
@@ -189,7 +189,7 @@ func (l *lateWriter) Write(b []byte) (int, error) {
 
 // version reads which disk is meant.
 func version(r *http.Request) (Version, error) {
-	v := Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: gallery.LUNOS}
+	v := Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: gallery.LUNOS, Hints: hintsOf(r)}
 	if s := r.PathValue("lun"); s != "os" {
 		n, err := strconv.Atoi(s)
 		if err != nil || n < 0 || n > gallery.MaxLUN {

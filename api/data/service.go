@@ -32,6 +32,7 @@ type Ask struct {
 type Version struct {
 	Gallery, Image, Number string
 	LUN                    int
+	Hints                  Hints
 }
 
 // Disks is what the handlers ask for pulling.

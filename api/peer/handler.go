@@ -36,6 +36,7 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 	})
 	mux.HandleFunc("POST /peer/v1/read-index", h.readIndex)
 	mux.HandleFunc("GET /peer/v1/hash", h.hash)
+	mux.HandleFunc("GET /peer/v1/reads", h.reads)
 	mux.HandleFunc("GET /peer/v1/live", func(w http.ResponseWriter, _ *http.Request) {
 		respond.JSON(w, http.StatusOK, s.Live())
 	})

@@ -29,6 +29,7 @@ type Service interface {
 	ReadIndex(ctx context.Context) (uint64, error)
 	HashAt(index uint64) (digest.Digest, bool)
 	Live() []Live
+	Reads(disks []gallery.DiskID) []ReplicaReads
 	// Have returns the pieces of a disk whose copy is being made here, announced after m. It waits a few seconds for
 	// some. A disk of which no copy is made here has none.
 	Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have

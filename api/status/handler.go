@@ -26,6 +26,8 @@ type Service interface {
 	// Follow calls fn for the versions as they are now and then for each change, until ctx ends
 	// or fn fails. key "" means all versions.
 	Follow(ctx context.Context, key string, fn func(v1.Event) error) error
+	// AddReads fills in the reads of each replica, which takes a request to each node of the target regions.
+	AddReads(ctx context.Context, status *v1.VersionStatus)
 }
 
 // Health serves /livez, /readyz and, where metrics is not nil, /metrics, to everybody who can
@@ -57,6 +59,9 @@ func Handler(s Service, metrics http.Handler, guard *authz.Guard, log *slog.Logg
 	mux.HandleFunc("GET", "/v1/status", h.cluster)
 	mux.HandleFunc("GET", "/v1/galleries/{g}/images/{i}/versions/{v}/status", func(w http.ResponseWriter, r *http.Request) {
 		v, err := s.Version(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"))
+		if err == nil && r.URL.Query().Get("reads") == "true" {
+			s.AddReads(r.Context(), &v)
+		}
 		h.answer(w, r, v, err)
 	})
 	mux.HandleFunc("GET", "/v1/events", h.events)

@@ -16,6 +16,8 @@ type Links struct {
 	Insecure bool        `json:"insecure,omitempty"` // the store is configured to be reached by http
 	Seconds  int         `json:"seconds,omitempty"`  // life of the links
 	Ranges   []LinkRange `json:"ranges,omitempty"`
+	// Store identifies the store for AvoidStoresHeader. It is set only if another store holds a replica too.
+	Store string `json:"store,omitempty"`
 }
 
 // LinkRange is read by GET of Path with the header `Range: bytes=<Offset>-<Offset+Length-1>`, which is signed: the link opens

@@ -48,6 +48,7 @@ type RegionStatus struct {
 	State    string    `json:"state"`    // Unknown, Replicating, Completed, Failed
 	Progress int       `json:"progress"` // percent, whole number
 	Replicas []Replica `json:"replicas"`
+	Zones    int       `json:"zones,omitempty"` // with a standard store; only with ?reads=true
 }
 
 // Replica is one copy of one disk of a version in one repository.
@@ -81,6 +82,11 @@ type Replica struct {
 	Wasted   int64           `json:"bytesWasted,omitempty"` // that came and were not kept
 	Priority string          `json:"priority,omitempty"`    // high, low; empty: normal
 	Paused   *Pause          `json:"paused,omitempty"`
+
+	Zone string `json:"zone,omitempty"` // of its store
+	// Client reads since the region's nodes started, presigned URLs included. Only with ?reads=true.
+	Reads     int64 `json:"reads,omitempty"`
+	BytesRead int64 `json:"bytesRead,omitempty"`
 }
 
 // Event is one message of /v1/events: its name is Type, its data the JSON.

@@ -35,6 +35,8 @@ type devOptions struct {
 	quick          time.Duration // between checks
 	importOrigins  []string
 	importNetworks []string
+	zones          int
+	premium        bool
 }
 
 func (c *cli) devCommand() *cobra.Command {
@@ -44,6 +46,8 @@ func (c *cli) devCommand() *cobra.Command {
 State is kept in --data and reused on the next run. Without --data, it is deleted on exit.`}
 	f := cmd.Flags()
 	f.StringVar(&o.regions, "regions", "3", "number of regions, or their names: west,east")
+	f.IntVar(&o.zones, "zones", 1, "zones in each region, 1 to 3, with one store each; Standard_ZRS needs 3")
+	f.BoolVar(&o.premium, "premium", false, "add a premium store to each region, for Premium_LRS")
 	f.StringVar(&o.data, "data", "", "data directory (default: a temporary directory)")
 	f.StringVar(&o.envFile, "env-file", "", "write the client environment variables to this file when all regions are ready")
 	f.IntVar(&o.port, "port", 7443, "first port; each region uses two (0: pick free ports)")
@@ -81,6 +85,9 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 	}
 	if err := (outgoing.Policy{Allow: o.importOrigins, Networks: o.importNetworks}).Validate(); err != nil {
 		return usageError{fmt.Errorf("--imports-allow, --imports-networks: %w", err)}
+	}
+	if o.zones < 1 || o.zones > 3 {
+		return usageError{fmt.Errorf("--zones %d: must be 1 to 3", o.zones)}
 	}
 	if o.data == "" {
 		if o.data, err = os.MkdirTemp("", "loggia-dev-"); err != nil {
@@ -172,7 +179,8 @@ func (c *cli) devNode(ctx context.Context, o devOptions, i int, name string, nod
 		return conf, usageError{err}
 	}
 	conf.Imports.Allow, conf.Imports.Networks = o.importOrigins, o.importNetworks
-	return conf, nil
+	conf.Stores, err = devStores(o, conf.Stores[0])
+	return conf, err
 }
 
 // devAddress returns a loopback address, the same one every time for a directory.

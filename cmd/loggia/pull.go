@@ -41,6 +41,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.StringVar(&seedFlags.member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&seedFlags.asIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	as.add(cmd)
+	f.StringVar(&c.zone, "zone", "", "prefer replicas in this zone, if it has a healthy one (LOGGIA_ZONE)")
 	f.StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

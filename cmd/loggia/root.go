@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -20,6 +21,7 @@ type cli struct {
 	cacert   string
 	profile  string
 	scope    scope
+	zone     string
 }
 
 func newRoot(out, errOut io.Writer) *cobra.Command {
@@ -61,7 +63,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	root.AddCommand(
 		c.serverCommand(), c.configCommand(), c.devCommand(),
 		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.encryptionSetCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
-		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
+		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.adviseCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
 		c.urlCommand(),
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
 		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(),
@@ -114,7 +116,7 @@ func (c *cli) client() (*client.Client, error) {
 
 func (c *cli) clientWith(token string) (*client.Client, error) {
 	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + version,
-		Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup})
+		Zone: cmp.Or(c.zone, env("LOGGIA_ZONE", "")), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup})
 	if err != nil {
 		return nil, usageError{err}
 	}

@@ -37,7 +37,7 @@ func (c *cli) statusCommand() *cobra.Command {
 			if watch {
 				return c.follow(cmd.Context(), cl, args[0])
 			}
-			s, err := cl.VersionStatus(cmd.Context(), n[0], n[1], n[2])
+			s, err := cl.VersionReads(cmd.Context(), n[0], n[1], n[2])
 			if err != nil {
 				return err
 			}
@@ -157,7 +157,7 @@ func regionBar(r v1.RegionStatus) bar {
 }
 
 func replicaTable(list ...v1.VersionStatus) table {
-	t := table{head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT", "SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "ERROR"}}
+	t := table{head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT", "SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "READ", "ERROR"}}
 	for _, v := range list {
 		if v.Reason != "" { // it has no replicas yet
 			row := append([]string{v.Gallery + "/" + v.Image + "/" + v.Name, "-", v.State}, slices.Repeat([]string{"-"}, len(t.head)-4)...)
@@ -179,7 +179,7 @@ func replicaTable(list ...v1.VersionStatus) table {
 					fault = p.Reason + ": " + p.LastError
 				}
 				t.add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, p.State, lun(p.LUN), fmt.Sprint(p.Slot), p.Store,
-					size(p.Total), size(p.Have), size(p.Sent), size(p.Left), rate, eta, dash(sourceText(p)), dash(stepText(p)), fmt.Sprint(p.Retries), dash(p.Priority), fault)
+					size(p.Total), size(p.Have), size(p.Sent), size(p.Left), rate, eta, dash(sourceText(p)), dash(stepText(p)), fmt.Sprint(p.Retries), dash(p.Priority), size(p.BytesRead), fault)
 			}
 		}
 	}

@@ -70,6 +70,10 @@ func Settings() []Setting {
 			o.Memory.Limit, err = ParseBytes(v)
 			return err
 		}},
+		{"memory-read-cache", "size of the cache that concurrent readers share; 0 turns it off", func(o *Options, v string) (err error) {
+			o.Memory.ReadCache, err = ParseBytes(v)
+			return err
+		}},
 		{"memory-buffers", "size of the buffer pool shared by all transfers", func(o *Options, v string) (err error) {
 			o.Memory.Buffers, err = ParseBytes(v)
 			return err

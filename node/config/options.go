@@ -170,6 +170,8 @@ type S3 struct {
 type Memory struct {
 	Limit   Bytes `yaml:"limit"`   // soft limit (GOMEMLIMIT), raised if the cluster state needs more; default 208 MiB
 	Buffers Bytes `yaml:"buffers"` // buffer pool shared by all transfers; default 80 MiB
+
+	ReadCache Bytes `yaml:"read_cache"` // image data that concurrent readers share, default 32 MiB; 0 turns the cache off
 }
 
 // Log is what the node says of itself.
@@ -184,7 +186,7 @@ func Defaults() Options {
 		Listen:  "127.0.0.1:7443",
 		Gossip:  Gossip{Listen: "127.0.0.1:7946"},
 		Cluster: Cluster{RTT: 100 * time.Millisecond},
-		Memory:  Memory{Limit: 208 << 20, Buffers: 80 << 20},
+		Memory:  Memory{Limit: 208 << 20, Buffers: 80 << 20, ReadCache: 32 << 20},
 		Log:     Log{Level: "info", Format: "text"},
 
 		Collection: Collection{Period: 6 * time.Hour, Grace: 2 * time.Hour, Requests: 200, Bytes: 64 << 20},
@@ -273,6 +275,9 @@ func (o *Options) Validate() error {
 	}
 	if o.Memory.Limit < 2*o.Memory.Buffers {
 		bad("memory.limit", "%d bytes: must be at least twice memory.buffers", o.Memory.Limit)
+	}
+	if m := o.Memory; m.ReadCache < 0 || m.ReadCache > m.Limit-m.Buffers {
+		bad("memory.read_cache", "%d bytes: must be from 0 to memory.limit minus memory.buffers", m.ReadCache)
 	}
 	switch o.Log.Level {
 	case "debug", "info", "warn", "error":

@@ -48,6 +48,8 @@ type Options struct {
 	Now      func() time.Time
 
 	HeldVersion func(gallery.NodeID) uint32 // a member's cluster.hold_version; 0 or a nil function: no hold
+
+	Reads func(context.Context, gallery.NodeID, []gallery.DiskID) ([]peer.ReplicaReads, error)
 }
 
 // Board implements the service of package api/status. It is safe for use by many goroutines.
@@ -183,7 +185,7 @@ func (b *Board) replica(v *state.View, p gallery.Replica, lun int, live map[gall
 		Sent: p.Progress.Sent, Left: p.Progress.Left, Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
 		NextRetry: p.NextRetry, Started: p.Started, Finished: p.Finished}
 	if s := v.Store(p.Store); s != nil {
-		out.Store = s.Name
+		out.Store, out.Zone = s.Name, s.Zone
 	}
 	if p.Claim != nil {
 		out.Node = string(p.Claim.Node)

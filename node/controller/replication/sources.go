@@ -70,11 +70,27 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	if len(remote) == 0 {
 		return f.Holders(v, disk, but) // together, the remains may have everything
 	}
+	if f.regionCanSupply(v, rows, but) {
+		remote = slices.DeleteFunc(remote, func(n *sourceNode) bool { return n.region != f.Region })
+	}
 	out := f.sorted(remote)
 	if near || len(out) == 0 {
 		return out
 	}
 	return append(out, f.members(v, rows, seen)...)
+}
+
+// regionCanSupply reports whether another node of this region has a healthy replica, so that nothing needs to come
+// from other regions. After a failed attempt, they are used as well.
+func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target gallery.ReplicaKey) bool {
+	if r := v.Replica(target); r != nil && r.LastError != "" {
+		return false
+	}
+	healthy := func(r *gallery.Replica) bool {
+		return r.Key != target && r.Key.Region == f.Region && r.Whole() && v.Readable(r) && r.Reason != gallery.ReasonDamaged
+	}
+	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Alive(n.ID) }
+	return slices.ContainsFunc(rows, healthy) && slices.ContainsFunc(v.Nodes(f.Region), livePeer)
 }
 
 // Holders returns every source that has, or once had, a complete replica of the disk, nearest first.

@@ -26,7 +26,6 @@ func (r *Reader) Links(ctx context.Context, d data.Version, asks []data.Ask) (v1
 	if err != nil {
 		return v1.Links{}, err
 	}
-	defer local.release()
 	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {
 		return v1.Links{}, damaged(err)
@@ -38,10 +37,29 @@ func (r *Reader) Links(ctx context.Context, d data.Version, asks []data.Ask) (v1
 	if err != nil {
 		return v1.Links{}, damaged(err)
 	}
-	if local.view == nil || !r.o.Linked(local.row.Store, true) {
-		return v1.Links{}, nil
+	load := demand{chunks: len(ids), direct: true}
+	if d.Hints.Trial {
+		load.chunks = 1
 	}
-	return link(ctx, local.view, ids, may)
+	var links v1.Links
+	err = local.withReplica(ctx, load, func(ctx context.Context, chosen *replica) (err error) {
+		if chosen.view == nil || !r.o.Linked(chosen.row.Store, true) {
+			return nil
+		}
+		if links, err = link(ctx, chosen.view, ids, may); err != nil {
+			return err
+		}
+		if all, _ := local.candidates(); onSeveralStores(all) {
+			links.Store = string(chosen.row.Store)
+		}
+		if !d.Hints.Trial {
+			for _, x := range links.Ranges {
+				r.countRead(chosen.row, 0, x.Length)
+			}
+		}
+		return nil
+	})
+	return links, damaged(err)
 }
 
 // link makes the links to what can be read directly. A store that gives none is no error.

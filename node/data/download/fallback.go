@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/blobstore/compose"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -34,6 +35,7 @@ type useChunk func(id chunk.ID, data []byte) error
 // It returns those that none has. The error is that of use or ctx.
 func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChunk) ([]chunk.ID, error) {
 	r := c.reader
+	ctx = compose.WithReadObserver(ctx, nil) // these reads say nothing about this replica's store
 	r.o.Damage.Add(c.row, c.view, ids)
 	select {
 	case r.fallbacks <- struct{}{}:
@@ -128,12 +130,12 @@ func (f *fallback) Missing([]chunk.ID) error { return nil }
 
 var _ serve.FrameWriter = (*fallback)(nil)
 
-// readAt reads guest bytes like io.ReaderAt. It is the slow path for a range with damage.
-func (c *replica) readAt(ctx context.Context, root manifest.Root, p []byte, off int64) (int, error) {
+// readAt reads guest bytes like io.ReaderAt.
+func (s *replicaSet) readAt(ctx context.Context, root manifest.Root, p []byte, off int64) (int, error) {
 	n := max(0, min(int64(len(p)), root.Length-off))
 	clear(p[:n])
 	extents := map[chunk.ID][]manifest.Extent{}
-	f := &fallback{decoder: c.reader.o.Serve.Decoder, wanted: map[chunk.ID]bool{}}
+	f := &fallback{decoder: s.reader.o.Serve.Decoder, wanted: map[chunk.ID]bool{}}
 	f.use = func(id chunk.ID, data []byte) error {
 		for _, x := range extents[id] {
 			if int64(x.Skip)+int64(x.Length) > int64(len(data)) {
@@ -144,7 +146,7 @@ func (c *replica) readAt(ctx context.Context, root manifest.Root, p []byte, off 
 		return nil
 	}
 	var ids []chunk.ID
-	err := manifest.Extents(ctx, c, root, min(off, root.Length), n, func(x manifest.Extent) error {
+	err := manifest.Extents(ctx, s, root, min(off, root.Length), n, func(x manifest.Extent) error {
 		if id := x.Entry.ID; !x.Entry.Hole() {
 			if !f.wanted[id] {
 				ids = append(ids, id)
@@ -154,7 +156,9 @@ func (c *replica) readAt(ctx context.Context, root manifest.Root, p []byte, off 
 		return nil
 	})
 	if err == nil {
-		err = c.sendFrames(ctx, ids, c.reader.o.Serve, f)
+		o := s.reader.o.Serve
+		o.Encoder = nil // the frames do not leave this process
+		err = s.sendFrames(ctx, ids, o, f)
 	}
 	switch {
 	case err != nil:

@@ -35,14 +35,14 @@ func TestRandomReadsFallBackToAGoodReplica(t *testing.T) {
 	view := region.View()
 	options := serve.Options{Pool: view.Pool, Decoder: view.Decoder}
 	sources := []replicate.Source{corruptSource{}, replicate.OneByOne(serve.Local{View: view, Options: options})}
-	r := New(Options{State: state.New().View, Serve: options,
-		Fallbacks: func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return sources }})
-	local := &replica{reader: r, row: &gallery.Replica{}} // nothing of it is readable
+	z := newZones(t, 0)
+	z.reader.o.Fallbacks = func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return sources }
+	local := &replicaSet{reader: z.reader, disk: z.disk} // its stores hold other content
 	root, err := manifest.Open(t.Context(), local, published.Root)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &Disk{replica: local, ctx: t.Context(), root: root}
+	d := &Disk{replicaSet: local, ctx: t.Context(), root: root}
 	for range 20 {
 		off, p := rnd.Int64N(d.Size()), bytes.Repeat([]byte{1}, rnd.IntN(1<<20))
 		n, err := d.ReadAt(p, off)

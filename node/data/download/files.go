@@ -40,11 +40,10 @@ func (fs *Files) Open(ctx context.Context, d data.Version, format string) (files
 		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
 	}
 	if err != nil {
-		local.release()
 		return files.File{}, err
 	}
 	d.Number = version.Ref.Version.String() // pins "latest"
-	disk := &Disk{ctx: ctx, replica: local}
+	disk := &Disk{ctx: ctx, replicaSet: local}
 	f := files.File{ReaderAt: disk, Closer: disk, Size: local.disk.Size, Disk: local.disk.ID,
 		ETag: local.disk.Root.String() + "." + format}
 	f.Check = func() error {
@@ -58,7 +57,6 @@ func (fs *Files) Open(ctx context.Context, d data.Version, format string) (files
 		err = fs.convert(&f, disk, version, diskformat.Output(format))
 	}
 	if err != nil {
-		local.release()
 		return files.File{}, damaged(err)
 	}
 	return f, nil

@@ -2,10 +2,14 @@ package download
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"loggia/api/data"
 	"loggia/api/links"
 	"loggia/diskformat"
 	"loggia/gallery"
@@ -15,29 +19,55 @@ import (
 
 // Disk is a stored disk that is read at random. It ends with the context it was opened with.
 type Disk struct {
-	*replica
-	ctx    context.Context
-	root   manifest.Root
-	random *repository.Random // nil if the local manifest is unreadable
+	*replicaSet
+	ctx  context.Context
+	root manifest.Root
+
+	mu       sync.Mutex
+	window   []byte // read ahead for small reads
+	windowAt int64
 }
+
+// windowBytes is the smallest read from a replica. Smaller ones would decompress each frame many times.
+const windowBytes = 1 << 20
 
 // Size returns the length in bytes.
 func (d *Disk) Size() int64 { return d.root.Length }
 
 // ReadAt implements io.ReaderAt.
 func (d *Disk) ReadAt(p []byte, off int64) (int, error) {
-	if d.random != nil {
-		if n, err := d.random.ReadAt(p, off); !repository.Unreadable(err) {
-			return n, err
-		}
+	if off < 0 {
+		return 0, fmt.Errorf("read disk at %d: negative offset", off)
 	}
-	return d.readAt(d.ctx, d.root, p, off)
+	end := off + int64(len(p))
+	if len(p) >= windowBytes/2 || off >= d.Size() || end > d.Size() {
+		return d.readAt(d.ctx, d.root, p, off)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if off < d.windowAt || end > d.windowAt+int64(len(d.window)) {
+		n := int(min(windowBytes, d.Size()-off))
+		d.window, d.windowAt = slices.Grow(d.window[:0], n), off
+		if _, err := d.readAt(d.ctx, d.root, d.window[:n], off); repository.Unreadable(err) {
+			return d.readAt(d.ctx, d.root, p, off) // the damage may be outside p
+		} else if err != nil {
+			return 0, err
+		}
+		d.window = d.window[:n]
+	}
+	return copy(p, d.window[off-d.windowAt:]), nil
 }
 
-// Close gives up what reading holds.
+// Close frees the read-ahead buffer.
 func (d *Disk) Close() error {
 	d.release()
 	return nil
+}
+
+func (d *Disk) release() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.window = nil
 }
 
 // Disk opens a disk of which this region has a whole copy.
@@ -46,18 +76,12 @@ func (r *Reader) Disk(ctx context.Context, id gallery.DiskID) (*Disk, error) {
 	if row == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
 	}
-	local, err := r.openReplica(ctx, row, true)
+	local, err := r.replicas(row, data.Hints{})
 	if err != nil {
 		return nil, err
 	}
-	d := &Disk{ctx: ctx, replica: local}
-	if d.root, err = manifest.Open(ctx, local, row.Root); err == nil && local.view != nil {
-		if d.random, err = local.view.Random(ctx, row.Root); repository.Unreadable(err) {
-			err = nil
-		}
-	}
-	if err != nil {
-		local.release()
+	d := &Disk{ctx: ctx, replicaSet: local}
+	if d.root, err = manifest.Open(ctx, local, row.Root); err != nil {
 		return nil, damaged(err)
 	}
 	return d, nil

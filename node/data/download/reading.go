@@ -5,7 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
 
 	"loggia/api/data"
 	"loggia/fsm/state"
@@ -38,6 +42,8 @@ type Options struct {
 	Damage *stores.DamageQueue
 	// Fallbacks returns the sources for chunks that a replica cannot supply, best first.
 	Fallbacks func(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
+	// CacheBytes is the size of the cache that concurrent clients share. 0 turns it off.
+	CacheBytes int64
 }
 
 // busyFor is when a node is to ask again that got no place.
@@ -48,11 +54,25 @@ type Reader struct {
 	o         Options
 	sending   *places
 	fallbacks chan struct{} // semaphore
+
+	balancer   *balancer
+	cache      *frameCache
+	stats      *readStats
+	nodeReads  singleflight.Group
+	batchSlots *semaphore.Weighted
+	requests   atomic.Int64 // client requests for frames in progress
 }
 
 // New returns a Reader.
 func New(o Options) *Reader {
-	return &Reader{o: o, sending: newPlaces(), fallbacks: make(chan struct{}, maxFallbacks)}
+	slots := int64(1)
+	if o.Serve.Pool != nil {
+		slots = max(slots, o.Serve.Pool.Budget()/batchBytes)
+	}
+	r := &Reader{o: o, sending: newPlaces(), fallbacks: make(chan struct{}, maxFallbacks),
+		cache: newFrameCache(o.CacheBytes), stats: newReadStats(), batchSlots: semaphore.NewWeighted(slots)}
+	r.balancer = &balancer{probe: r.probeStore, stores: map[gallery.StoreID]*storeLoad{}}
+	return r
 }
 
 // Tree implements data.Disks.
@@ -61,7 +81,6 @@ func (r *Reader) Tree(ctx context.Context, d data.Version, w *wire.Writer) error
 	if err != nil {
 		return err
 	}
-	defer local.release()
 	return damaged(serve.Tree(ctx, local, local.disk.Root, w))
 }
 
@@ -71,7 +90,6 @@ func (r *Reader) Frames(ctx context.Context, d data.Version, asks []data.Ask, un
 	if err != nil {
 		return err
 	}
-	defer local.release()
 	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {
 		return damaged(err)
@@ -111,7 +129,7 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 		return &replicate.Busy{After: busyFor}
 	}
 	defer r.sending.give(to)
-	local, err := r.openReplica(ctx, disk, false)
+	local, err := r.openComplete(ctx, disk)
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {
 			return r.sendSeed(ctx, seed, want, w)
@@ -149,9 +167,9 @@ func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *w
 	return damaged(err)
 }
 
-// open finds a disk of a version, and this node's replica of it. What an old state lacks proves nothing: before it refuses
+// open finds a disk of a version, and this node's replicas of it. What an old state lacks proves nothing: before it refuses
 // for that, or because of its age, it waits for the newest.
-func (r *Reader) open(ctx context.Context, d data.Version) (*replica, error) {
+func (r *Reader) open(ctx context.Context, d data.Version) (*replicaSet, error) {
 	age, err := r.o.Settle(ctx)
 	if err != nil {
 		return nil, err
@@ -164,12 +182,12 @@ func (r *Reader) open(ctx context.Context, d data.Version) (*replica, error) {
 }
 
 // held is open in a state of some age.
-func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*replica, error) {
+func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*replicaSet, error) {
 	disk, err := r.find(ctx, d, age)
 	if err != nil {
 		return nil, err
 	}
-	return r.openReplica(ctx, disk, true)
+	return r.replicas(disk, d.Hints)
 }
 
 // find resolves a disk of a version that this region holds.

@@ -1,6 +1,7 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -30,54 +31,40 @@ func (c *replica) release() {
 	}
 }
 
-// openReplica opens this node's best replica of a disk. With degraded, it also accepts one that is under repair or
-// has no readable index.
-func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, degraded bool) (*replica, error) {
-	v := r.o.State()
-	rows := v.ReplicasOfDisk(disk.ID)
-	repairable := degraded && slices.ContainsFunc(rows, (*gallery.Replica).Whole)
-	rank := func(row *gallery.Replica) int {
-		switch {
-		case !v.Readable(row):
-			return 3
-		case !row.Whole():
-			return 2
-		case row.Reason == gallery.ReasonDamaged:
-			return 1
-		}
-		return 0
+// openReplica opens a replica. If its index is unreadable, it queues a repair and returns a replica without a view.
+func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *gallery.Replica) (*replica, error) {
+	repo := r.o.State().Repository(row.Repository())
+	if repo == nil {
+		return nil, r.noReplica(disk, "")
 	}
-	slices.SortStableFunc(rows, func(a, b *gallery.Replica) int { return rank(a) - rank(b) })
+	view, err := r.o.Depot.Open(ctx, repo)
+	if repository.Unreadable(err) {
+		r.o.Damage.Add(row, nil, nil)
+	} else if err != nil {
+		return nil, err
+	}
+	return &replica{reader: r, disk: disk, row: row, view: view}, nil
+}
 
-	why := "region " + string(r.o.Region) + " has no complete replica"
-	var indexless *replica
-	var failure error
-	for _, row := range rows {
-		if row.Key.Region != r.o.Region || !row.Whole() && !(repairable && row.Remains()) {
+// openComplete opens a complete replica with a readable index, for another node.
+func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica, error) {
+	candidates, err := (&replicaSet{reader: r, disk: disk}).candidates()
+	for _, c := range candidates {
+		if !c.row.Whole() {
 			continue
 		}
-		if !r.o.Depot.Has(row.Store) {
-			if _, fault := v.ReplicaFault(row); fault != "" {
-				why = fault
-			}
-			continue
+		var local *replica
+		if local, err = r.openReplica(ctx, disk, c.row); err == nil && local.view != nil {
+			return local, nil
 		}
-		view, err := r.o.Depot.Open(ctx, v.Repository(row.Repository()))
-		if err == nil {
-			return &replica{reader: r, disk: disk, row: row, view: view}, nil
-		}
-		if failure = err; repository.Unreadable(err) {
-			r.o.Damage.Add(row, nil, nil)
-			indexless = &replica{reader: r, disk: disk, row: row}
-		}
+		err = cmp.Or(err, errNoIndex)
 	}
-	switch {
-	case indexless != nil && degraded:
-		return indexless, nil
-	case failure != nil:
-		return nil, damaged(failure)
-	}
-	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(disk.ID),
+	return nil, cmp.Or(damaged(err), r.noReplica(disk, ""))
+}
+
+func (r *Reader) noReplica(disk *gallery.Disk, fault string) error {
+	why := cmp.Or(fault, "region "+string(r.o.Region)+" has no complete replica")
+	return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(disk.ID),
 		Message: why + "; use a region whose state is Completed"}
 }
 
@@ -102,9 +89,13 @@ func (c *replica) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 }
 
 // sendFrames writes frames with the wanted chunks, and the ids of those that no replica can supply.
-func (c *replica) sendFrames(ctx context.Context, want []chunk.ID, o serve.Options, w serve.FrameWriter) (err error) {
+func (c *replica) sendFrames(ctx context.Context, want []chunk.ID, cached bool, o serve.Options, w serve.FrameWriter) (err error) {
 	if c.view != nil {
-		if want, err = serve.Frames(ctx, c.view.View, want, o, framesOnly{w}); err != nil || len(want) == 0 {
+		var from serve.Holding = c.view.View
+		if cached {
+			from = cachedView{c.view.View, c.reader, c.row}
+		}
+		if want, err = serve.Frames(ctx, from, want, o, framesOnly{w}); err != nil || len(want) == 0 {
 			return err
 		}
 	}

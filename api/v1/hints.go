@@ -1,0 +1,8 @@
+package v1
+
+// Optional headers of requests for a disk's tree, frames and links. They only influence which replica is read.
+const (
+	ZoneHeader        = "Loggia-Zone"         // the reader's zone
+	AvoidStoresHeader = "Loggia-Avoid-Stores" // comma-separated Links.Store values whose URLs recently failed
+	TrialHeader       = "Loggia-Trial"        // "1": the links are for a reachability test and do not count as load
+)

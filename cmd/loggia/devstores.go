@@ -1,0 +1,38 @@
+package main
+
+import (
+	"os"
+
+	"loggia/node/config"
+)
+
+// devStores returns a development region's main store and those of --zones and --premium. Stores of an earlier run
+// are kept without the flags, because they may hold replicas.
+func devStores(o devOptions, first config.Store) ([]config.Store, error) {
+	exists := func(path string) bool {
+		_, err := os.Stat(path)
+		return err == nil
+	}
+	// A store's zone cannot change, so the main store is in zone 1 only if it was created with --zones.
+	marker := first.Path + ".zoned"
+	if !exists(first.Path) && o.zones > 1 {
+		if err := os.WriteFile(marker, nil, 0o600); err != nil {
+			return nil, err
+		}
+	}
+	if exists(marker) {
+		first.Zone = "1"
+	}
+	stores := []config.Store{first}
+	add := func(requested bool, name, zone, class string) {
+		s := first
+		s.Name, s.Zone, s.Class, s.Path = name, zone, class, first.Path+"-"+name
+		if requested || exists(s.Path) {
+			stores = append(stores, s)
+		}
+	}
+	add(o.zones >= 2, "zone2", "2", "standard")
+	add(o.zones >= 3, "zone3", "3", "standard")
+	add(o.premium, "premium", "1", "premium")
+	return stores, nil
+}

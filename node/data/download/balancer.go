@@ -1,0 +1,211 @@
+package download
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"loggia/gallery"
+)
+
+const (
+	// stallTimeout is how long a store may be silent before its reads move to another replica. A read that meets two
+	// failed zones in a row loses less than 2 s.
+	stallTimeout = 750 * time.Millisecond
+	// probeInterval is the minimum time between two probes of a store, and the timeout of each.
+	probeInterval = time.Second
+	// loadHalfLife is how fast past reads stop counting as load.
+	loadHalfLife = 5 * time.Second
+)
+
+var errStalled = errors.New("the store stopped responding")
+
+// candidate is a replica that a read may use.
+type candidate struct {
+	row       *gallery.Replica
+	rank      int  // by the cluster state; 0 is healthy
+	avoided   bool // the client could not read from its store
+	otherZone bool
+}
+
+// demand describes a read to the balancer.
+type demand struct {
+	// chunks is the size of the read. It is 0 for manifests, which stay on one replica because they are cached for each.
+	chunks int
+	// direct means that the client reads by presigned URL. The node cannot see such reads end, so it evens out their sizes.
+	direct bool
+}
+
+// balancer assigns reads to replicas by the load and health of their stores.
+type balancer struct {
+	probe func(context.Context, *gallery.Replica) error
+
+	mu     sync.Mutex
+	stores map[gallery.StoreID]*storeLoad
+}
+
+type storeLoad struct {
+	attempts map[*attempt]bool
+	recent   float64 // chunks assigned, decayed until recentAt
+	recentAt time.Time
+	lastByte time.Time
+	down     bool // until a probe succeeds
+	probing  bool
+	probedAt time.Time
+}
+
+// markDown also aborts the store's other reads, so that they do not each wait for their own timeout.
+func (s *storeLoad) markDown() {
+	if s.down {
+		return
+	}
+	s.down, s.probedAt = true, time.Now()
+	for a := range s.attempts {
+		if a.timeout == stallTimeout {
+			a.cancel(errStalled)
+		}
+	}
+}
+
+func (b *balancer) isDown(id gallery.StoreID) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.stores[id] != nil && b.stores[id].down
+}
+
+// refresh updates the load of a candidate's store, and probes the store if it is in doubt. b.mu is held.
+func (b *balancer) refresh(c candidate, now time.Time) {
+	s := b.stores[c.row.Store]
+	if s == nil {
+		s = &storeLoad{attempts: map[*attempt]bool{}}
+		b.stores[c.row.Store] = s
+	}
+	s.recent *= math.Exp2(-float64(now.Sub(s.recentAt)) / float64(loadHalfLife))
+	s.recentAt = now
+	if !s.down && !c.avoided || s.probing || now.Sub(s.probedAt) < probeInterval {
+		return
+	}
+	s.probing, s.probedAt = true, now
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), probeInterval)
+		defer cancel()
+		err := b.probe(ctx, c.row)
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if s.probing = false; err == nil {
+			s.down = false
+		} else {
+			s.markDown()
+		}
+	}()
+}
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// begin starts a read from the best candidate. It calls cancel if the read stalls, unless timeout is 0.
+func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration, cancel context.CancelCauseFunc) *attempt {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	for _, c := range candidates {
+		b.refresh(c, now)
+	}
+	best := slices.MinFunc(candidates, func(x, y candidate) int {
+		sx, sy := b.stores[x.row.Store], b.stores[y.row.Store]
+		order := cmp.Or(falseFirst(sx.down, sy.down), falseFirst(x.avoided, y.avoided), x.rank-y.rank,
+			falseFirst(x.otherZone, y.otherZone))
+		if d.chunks == 0 {
+			return order
+		}
+		if !d.direct {
+			order = cmp.Or(order, len(sx.attempts)-len(sy.attempts))
+		}
+		return cmp.Or(order, cmp.Compare(sx.recent, sy.recent))
+	})
+	a := &attempt{mu: &b.mu, row: best.row, store: b.stores[best.row.Store], timeout: timeout, cancel: cancel}
+	a.store.attempts[a] = true
+	a.store.recent += float64(d.chunks)
+	a.timer = time.AfterFunc(stallTimeout, a.checkStall)
+	return a
+}
+
+// attempt is one read from one replica. Only time spent waiting for the store counts as a stall.
+type attempt struct {
+	row     *gallery.Replica
+	timeout time.Duration
+	cancel  context.CancelCauseFunc
+
+	mu          *sync.Mutex // the balancer's
+	store       *storeLoad
+	timer       *time.Timer
+	waits       int
+	silentSince time.Time
+	bytes       int64
+}
+
+// BeginWait implements compose.ReadObserver.
+func (a *attempt) BeginWait() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.waits++; a.waits == 1 {
+		a.silentSince = time.Now()
+	}
+}
+
+// EndWait implements compose.ReadObserver.
+func (a *attempt) EndWait(bytes int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.waits--
+	a.silentSince = time.Now()
+	if bytes > 0 {
+		a.bytes += int64(bytes)
+		a.store.lastByte = a.silentSince
+	}
+}
+
+// checkStall gives a store that still serves other reads twice the time, and does not mark it down.
+func (a *attempt) checkStall() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.store.attempts[a] {
+		return
+	}
+	a.timer.Reset(stallTimeout / 10)
+	silence := time.Since(a.silentSince)
+	if a.waits == 0 || silence < stallTimeout {
+		return
+	}
+	limit := 2 * a.timeout
+	if time.Since(a.store.lastByte) >= stallTimeout {
+		a.store.markDown()
+		limit = a.timeout
+	}
+	if limit > 0 && silence >= limit {
+		a.cancel(errStalled)
+	}
+}
+
+// end returns the bytes that the attempt read from its store.
+func (a *attempt) end(storeFailed bool) int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.timer.Stop()
+	delete(a.store.attempts, a)
+	if storeFailed {
+		a.store.markDown()
+	}
+	return a.bytes
+}

@@ -1,0 +1,120 @@
+package download
+
+import (
+	"context"
+	"slices"
+
+	"loggia/internal/digest"
+	"loggia/transfer/chunk"
+	"loggia/transfer/index"
+	"loggia/transfer/serve"
+)
+
+const (
+	// batchBytes is the stored size of the parts in which a busy node serves requests, round-robin.
+	batchBytes = 1 << 20
+	// uncontendedRequests is the number of parallel requests of one pull. Up to it, requests are not split.
+	uncontendedRequests = 4
+	// streamingBatches is the size above which an uncontended request for a disk that is larger than the cache
+	// bypasses it. That saves a hash and a copy of every byte.
+	streamingBatches = 4
+)
+
+// sendFrames writes frames with the wanted chunks, and the ids of those that no replica can supply.
+func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Options, w serve.FrameWriter) error {
+	if len(want) == 0 {
+		return nil
+	}
+	r := s.reader
+	r.requests.Add(1)
+	defer r.requests.Add(-1)
+	var batches [][]chunk.ID
+	err := s.withReplica(ctx, demand{}, func(_ context.Context, local *replica) (err error) {
+		batches, err = local.split(want)
+		return err
+	})
+	for err == nil && len(batches) > 0 {
+		n := 1
+		if r.requests.Load() <= uncontendedRequests {
+			n = len(batches)
+		}
+		cached := r.cache.limit > 0 && (n <= streamingBatches || s.disk.Stored <= r.cache.limit)
+		err = s.sendBatch(ctx, slices.Concat(batches[:n]...), cached, o, w)
+		batches = batches[n:]
+	}
+	return err
+}
+
+// split divides chunks into batches. The chunks of one frame stay together.
+func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
+	if c.view == nil {
+		return [][]chunk.ID{want}, nil
+	}
+	frames, sizes := make([]digest.Digest, len(want)), make([]int, len(want))
+	err := c.view.LookupAll(want, func(i int, loc index.Location) error {
+		frames[i], sizes[i] = loc.FrameID, int(loc.FrameStored)
+		return nil
+	})
+	var batches [][]chunk.ID
+	batchOf, size := map[digest.Digest]int{}, 0
+	for i, id := range want {
+		n, ok := batchOf[frames[i]]
+		if !ok {
+			if size += sizes[i]; size > batchBytes || batches == nil {
+				batches, size = append(batches, nil), sizes[i]
+			}
+			n = len(batches) - 1
+			batchOf[frames[i]] = n
+		}
+		batches[n] = append(batches[n], id)
+	}
+	return batches, err
+}
+
+// sendBatch waits for a slot, in arrival order, and only then picks a replica, so that the choice reflects current load.
+func (s *replicaSet) sendBatch(ctx context.Context, want []chunk.ID, cached bool, o serve.Options, w serve.FrameWriter) error {
+	if err := s.reader.batchSlots.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.reader.batchSlots.Release(1)
+	out := &recordingWriter{next: w}
+	return s.withReplica(ctx, demand{chunks: len(want)}, func(ctx context.Context, local *replica) error {
+		return local.sendFrames(ctx, out.unsent(want), cached, o, out)
+	})
+}
+
+// writeError is a failure of the receiver, which no other replica can fix.
+type writeError struct{ error }
+
+func (e writeError) Unwrap() error { return e.error }
+
+// recordingWriter remembers what was sent, so that a failover continues with the rest.
+type recordingWriter struct {
+	next serve.FrameWriter
+	sent []chunk.Ref
+}
+
+// Frame implements serve.FrameWriter.
+func (w *recordingWriter) Frame(refs []chunk.Ref, stored []byte) error {
+	if err := w.next.Frame(refs, stored); err != nil {
+		return writeError{err}
+	}
+	w.sent = append(w.sent, refs...)
+	return nil
+}
+
+// Missing implements serve.FrameWriter.
+func (w *recordingWriter) Missing(ids []chunk.ID) error {
+	if err := w.next.Missing(ids); err != nil {
+		return writeError{err}
+	}
+	return nil
+}
+
+func (w *recordingWriter) unsent(want []chunk.ID) []chunk.ID {
+	sent := make(map[chunk.ID]bool, len(w.sent))
+	for _, ref := range w.sent {
+		sent[ref.ID] = true
+	}
+	return slices.DeleteFunc(slices.Clone(want), func(id chunk.ID) bool { return sent[id] })
+}

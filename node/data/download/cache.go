@@ -1,0 +1,191 @@
+package download
+
+import (
+	"container/list"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/transfer/index"
+	"loggia/transfer/repository"
+)
+
+const (
+	// cacheIdleTimeout is how long an unused cache keeps its memory.
+	cacheIdleTimeout = 10 * time.Second
+	// cacheEntryOverhead is the approximate size of an entry without its frame.
+	cacheEntryOverhead = 320
+	// cacheLoadBytes limits the frames that one reader loads, and so keeps alive, at a time.
+	cacheLoadBytes = 2 << 20
+)
+
+// frameKey includes the deduplication domain, so that a hit reveals nothing about another domain's content.
+type frameKey struct {
+	domain gallery.Domain
+	frame  digest.Digest
+}
+
+type cacheEntry struct {
+	key    frameKey
+	store  gallery.StoreID // that it is loaded from
+	loaded chan struct{}
+	stored []byte // set before loaded is closed; nil if the load failed
+	inLRU  *list.Element
+}
+
+// frameCache is an LRU cache of verified frames, as stored. Concurrent misses of one frame share a load.
+type frameCache struct {
+	limit    int64
+	hitBytes atomic.Int64
+
+	mu      sync.Mutex
+	entries map[frameKey]*cacheEntry // includes loads in progress
+	lru     list.List
+	size    int64
+	idle    *time.Timer
+}
+
+func newFrameCache(limit int64) *frameCache {
+	c := &frameCache{limit: limit, entries: map[frameKey]*cacheEntry{}}
+	c.idle = time.AfterFunc(cacheIdleTimeout, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.shrink(0)
+	})
+	return c
+}
+
+// entry finds or creates an entry. Its creator must call finish.
+func (c *frameCache) entry(key frameKey, store gallery.StoreID) (e *cacheEntry, created bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.idle.Reset(cacheIdleTimeout)
+	if e = c.entries[key]; e == nil {
+		e, created = &cacheEntry{key: key, store: store, loaded: make(chan struct{})}, true
+		c.entries[key] = e
+	} else if e.inLRU != nil {
+		c.lru.MoveToFront(e.inLRU)
+	}
+	return e, created
+}
+
+// finish ends a load; stored is nil if it failed.
+func (c *frameCache) finish(e *cacheEntry, stored []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer close(e.loaded)
+	if stored == nil {
+		delete(c.entries, e.key)
+		return
+	}
+	e.stored, e.inLRU = stored, c.lru.PushFront(e)
+	c.size += int64(len(stored)) + cacheEntryOverhead
+	c.shrink(c.limit)
+}
+
+func (c *frameCache) shrink(limit int64) {
+	for c.size > limit {
+		e := c.lru.Remove(c.lru.Back()).(*cacheEntry)
+		delete(c.entries, e.key)
+		c.size -= int64(len(e.stored)) + cacheEntryOverhead
+	}
+}
+
+// cachedView is a serve.Holding that reads a replica through the cache. A load waits only for its store, never for
+// a client, the buffer pool or another load, so readers that share it cannot block each other.
+type cachedView struct {
+	*repository.View
+	reader *Reader
+	row    *gallery.Replica
+}
+
+// ReadFrame implements serve.Holding.
+func (v cachedView) ReadFrame(ctx context.Context, loc index.Location, buf []byte) ([]byte, error) {
+	frames, err := v.load(ctx, []index.Location{loc})
+	if err != nil {
+		return nil, err
+	}
+	return append(buf[:0], frames[0]...), nil
+}
+
+// ReadFrames implements serve.Holding. fn gets a copy of each frame, because it may decrypt in place.
+func (v cachedView) ReadFrames(ctx context.Context, locs []index.Location, o repository.ReadOptions, fn repository.UseFrame) error {
+	longest := 0
+	for _, loc := range locs {
+		longest = max(longest, int(loc.FrameStored))
+	}
+	if longest == 0 {
+		return nil
+	}
+	mem, err := v.Pool.Get(ctx, longest+o.Room)
+	if err != nil {
+		return err
+	}
+	defer mem.Release()
+	buf, room := mem.Bytes()[:0:longest], mem.Bytes()[longest:]
+	for group := range slices.Chunk(locs, max(1, cacheLoadBytes/longest)) {
+		frames, err := v.load(ctx, group)
+		if err != nil {
+			return err
+		}
+		for i, loc := range group {
+			if err := fn(loc, append(buf, frames[i]...), room); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// load returns the frames at locs. They are shared and must not be modified.
+func (v cachedView) load(ctx context.Context, locs []index.Location) ([][]byte, error) {
+	cache := v.reader.cache
+	entries := make([]*cacheEntry, len(locs))
+	own := map[digest.Digest]*cacheEntry{}
+	var misses []index.Location
+	for i, loc := range locs {
+		var created bool
+		if entries[i], created = cache.entry(frameKey{v.row.Domain, loc.FrameID}, v.row.Store); created {
+			own[loc.FrameID], misses = entries[i], append(misses, loc)
+		}
+	}
+	err := v.LoadFrames(ctx, misses, func(loc index.Location, stored []byte) { cache.finish(own[loc.FrameID], stored) })
+	for _, e := range own {
+		if e.stored == nil {
+			cache.finish(e, nil)
+		}
+	}
+	frames := make([][]byte, len(locs))
+	for i := 0; i < len(locs) && err == nil; i++ {
+		if e := own[locs[i].FrameID]; e != nil {
+			frames[i] = e.stored
+		} else {
+			frames[i], err = v.await(ctx, entries[i], locs[i])
+		}
+	}
+	return frames, err
+}
+
+// await waits for another reader's load. If that fails or its store is down, it reads the frame itself.
+func (v cachedView) await(ctx context.Context, e *cacheEntry, loc index.Location) ([]byte, error) {
+	for ctx.Err() == nil {
+		select {
+		case <-e.loaded:
+			if e.stored == nil {
+				return v.ReadFrame(ctx, loc, nil)
+			}
+			v.reader.cache.hitBytes.Add(int64(len(e.stored)))
+			return e.stored, nil
+		case <-time.After(stallTimeout / 4):
+			if e.store != v.row.Store && v.reader.balancer.isDown(e.store) {
+				return v.View.ReadFrame(ctx, loc, nil)
+			}
+		case <-ctx.Done():
+		}
+	}
+	return nil, ctx.Err()
+}

@@ -1,0 +1,163 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"loggia/api/data"
+	"loggia/blobstore"
+	"loggia/blobstore/compose"
+	"loggia/gallery"
+	"loggia/transfer/chunk"
+	"loggia/transfer/repository"
+)
+
+// maxStallTimeout ends the rounds over a disk's replicas: it takes 5 rounds to get there.
+const maxStallTimeout = 16 * stallTimeout
+
+// replicaSet reads a disk from all replicas that this node can reach. It holds nothing open between reads and is
+// safe for concurrent use.
+type replicaSet struct {
+	reader *Reader
+	disk   *gallery.Disk
+	hints  data.Hints
+}
+
+// replicas fails if this node has no replica of the disk.
+func (r *Reader) replicas(disk *gallery.Disk, hints data.Hints) (*replicaSet, error) {
+	s := &replicaSet{reader: r, disk: disk, hints: hints}
+	_, err := s.candidates()
+	return s, err
+}
+
+// candidates lists the replicas by rank. One under repair counts while some region has a complete one.
+func (s *replicaSet) candidates() (out []candidate, err error) {
+	o := &s.reader.o
+	v := o.State()
+	rows := v.ReplicasOfDisk(s.disk.ID)
+	repairable := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
+	fault := ""
+	for _, row := range rows {
+		if row.Key.Region != o.Region || !row.Whole() && !(repairable && row.Remains()) {
+			continue
+		}
+		store := v.Store(row.Store)
+		if store == nil || !o.Depot.Has(row.Store) {
+			if _, text := v.ReplicaFault(row); text != "" {
+				fault = text
+			}
+			continue
+		}
+		c := candidate{row: row, avoided: slices.Contains(s.hints.AvoidStores, string(row.Store)),
+			otherZone: s.hints.Zone != "" && s.hints.Zone != store.Zone}
+		switch {
+		case !store.Readable():
+			c.rank = 3
+		case !row.Whole():
+			c.rank = 2
+		case row.Reason == gallery.ReasonDamaged:
+			c.rank = 1
+		}
+		out = append(out, c)
+	}
+	if len(out) == 0 {
+		return nil, s.reader.noReplica(s.disk, fault)
+	}
+	slices.SortStableFunc(out, func(a, b candidate) int { return a.rank - b.rank })
+	return out, nil
+}
+
+func onSeveralStores(candidates []candidate) bool {
+	return slices.ContainsFunc(candidates, func(c candidate) bool { return c.row.Store != candidates[0].row.Store })
+}
+
+// withReplica calls read with the best replica, and again with one on another store if that store fails or stalls.
+// Once all have stalled it starts over with twice the timeout, because they may only be slow.
+func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(context.Context, *replica) error) error {
+	for timeout := stallTimeout; ; timeout *= 2 {
+		left, err := s.candidates()
+		if err != nil {
+			return err
+		}
+		if !onSeveralStores(left) {
+			timeout = 0 // the store's own timeouts and retries apply
+		}
+		stalled := false
+		for len(left) > 0 {
+			var store gallery.StoreID
+			store, err = s.attempt(ctx, left, d, timeout, read)
+			if err == nil || ctx.Err() != nil || repository.Unreadable(err) || errors.As(err, new(writeError)) {
+				return err
+			}
+			stalled = stalled || errors.Is(err, errStalled)
+			if left = slices.DeleteFunc(left, func(c candidate) bool { return c.row.Store == store }); len(left) > 0 {
+				s.reader.stats.failovers.Add(1)
+			}
+		}
+		if !stalled || timeout >= maxStallTimeout {
+			return err
+		}
+	}
+}
+
+func (s *replicaSet) attempt(ctx context.Context, candidates []candidate, d demand, timeout time.Duration,
+	read func(context.Context, *replica) error) (gallery.StoreID, error) {
+	r := s.reader
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	a := r.balancer.begin(candidates, d, timeout, cancel)
+	ctx = compose.WithReadObserver(ctx, a)
+
+	a.BeginWait() // another caller may be fetching the index
+	local, err := r.openReplica(ctx, s.disk, a.row)
+	a.EndWait(0)
+	if err == nil {
+		err = read(ctx, local)
+		local.release()
+	}
+	storeFailed := ctx.Err() == nil && (errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrForbidden))
+	r.countRead(a.row, a.end(storeFailed), 0)
+	if err != nil && !errors.As(err, new(writeError)) && errors.Is(context.Cause(ctx), errStalled) {
+		err = errStalled
+	}
+	return a.row.Store, err
+}
+
+// probeStore checks that a replica's store responds.
+func (r *Reader) probeStore(ctx context.Context, row *gallery.Replica) error {
+	repo, err := r.o.Depot.Repository(row.Repository())
+	if err != nil {
+		return err
+	}
+	if _, err = repo.Store.Stat(ctx, repo.Keys.Prefix()+"probe"); errors.Is(err, blobstore.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
+// Node implements manifest.Getter. Concurrent readers of a disk share one read of each node.
+func (s *replicaSet) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+	for ctx.Err() == nil {
+		shared := s.reader.nodeReads.DoChan(string(s.disk.ID)+string(id[:]), func() (any, error) {
+			var node []byte
+			err := s.withReplica(ctx, demand{}, func(ctx context.Context, local *replica) (err error) {
+				node, err = local.Node(ctx, id)
+				return err
+			})
+			if ctx.Err() != nil {
+				return nil, nil // the other readers try again
+			}
+			return node, err
+		})
+		select {
+		case result := <-shared:
+			if node, ok := result.Val.([]byte); ok {
+				return node, result.Err
+			}
+		case <-ctx.Done():
+		}
+	}
+	return nil, ctx.Err()
+}

@@ -1,0 +1,53 @@
+package status
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// AddReads implements status.Service. Nodes that do not respond in time are left out of the sums.
+func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
+	ctx, cancel := context.WithTimeout(ctx, askFor)
+	defer cancel()
+	v := b.o.State()
+	var mu sync.Mutex
+	var requests sync.WaitGroup
+	for i := range status.Regions {
+		region := &status.Regions[i]
+		zones := map[string]bool{}
+		for _, s := range v.Stores(gallery.RegionName(region.Region)) {
+			if s.Class == gallery.ClassStandard && !s.Draining {
+				zones[s.Zone] = true
+			}
+		}
+		region.Zones = len(zones)
+		var disks []gallery.DiskID
+		for _, r := range region.Replicas {
+			if id := gallery.DiskID(r.Disk); !slices.Contains(disks, id) {
+				disks = append(disks, id)
+			}
+		}
+		for _, node := range v.Nodes(gallery.RegionName(region.Region)) {
+			requests.Go(func() {
+				counts, err := b.o.Reads(ctx, node.ID, disks)
+				if err != nil {
+					return
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				for _, c := range counts {
+					for n := range region.Replicas {
+						if r := &region.Replicas[n]; r.Disk == string(c.Disk) && r.Slot == c.Slot {
+							r.Reads, r.BytesRead = r.Reads+c.Reads, r.BytesRead+c.Bytes
+						}
+					}
+				}
+			})
+		}
+	}
+	requests.Wait()
+}

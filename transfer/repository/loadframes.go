@@ -1,0 +1,34 @@
+package repository
+
+import (
+	"context"
+
+	"golang.org/x/sync/errgroup"
+
+	"loggia/transfer/index"
+)
+
+// LoadFrames is ReadFrames for a cache: each frame is verified and gets its own memory, which fn may keep.
+// It never waits for the pool. Calls of fn may overlap.
+func (r *Repository) LoadFrames(ctx context.Context, locs []index.Location, fn func(index.Location, []byte)) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(readAhead)
+	for _, neighbors := range coalesce(locs, readSpan) {
+		g.Go(func() error {
+			request := &reading{r: r, end: neighbors.end()}
+			defer request.stop()
+			for _, loc := range neighbors {
+				stored := make([]byte, loc.FrameStored)
+				if err := request.fill(ctx, fetched{span: span{loc}, buf: stored}); err != nil {
+					return err
+				}
+				if err := r.checkFrame(loc, stored); err != nil {
+					return err
+				}
+				fn(loc, stored)
+			}
+			return nil
+		})
+	}
+	return g.Wait()
+}
