@@ -39,11 +39,13 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	if err != nil {
 		return err
 	}
+	n.openActivity()
 	var board *status.Board // needs the service, and is set before any request is served
 	notes := func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string {
 		return board.Notes(ctx, v)
 	}
 	svc := service.New(service.Options{Sees: who.Sees, AllowedWithin: who.AllowedWithin, Link: signer.Sign, Notes: notes,
+		Activity: n.activity, Reach: who.Reach, Destinations: n.activityDestinations,
 		NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
 		Cluster: group{r: n.raft, gossip: n.gossip}})
 	r, err := n.newRegional(settled, rights, svc)
@@ -74,14 +76,16 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: svc, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},
-		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Keys: n.keyRotation(),
-		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
+		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(),
+		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Activity: n.activity, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
 	peers = peer.DataKeyHandler(r.exportDataKey, peers, n.log.With("component", "peers"))
+	peers = peer.ActivityHandler(n.segmentForPeer, peers)
 	n.serve(n.directory.Handler(peerOf, peers))
 
 	loops := map[string]func(context.Context) error{
 		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare, "upkeep": n.lead,
+		"activity log": n.activity.Run, "activity recorder": n.recorder.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
 	}
 	for name, loop := range r.loops() {
@@ -99,6 +103,7 @@ func (n *Node) lead(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })
 		g.Go(func() error { return n.rotator().Run(ctx) })
+		g.Go(func() error { return n.deliverActivity(ctx) })
 		return g.Wait()
 	})
 }

@@ -23,6 +23,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/logbridge"
 	"loggia/internal/steady"
+	"loggia/node/activity"
 	"loggia/node/config"
 	"loggia/node/debug"
 	"loggia/node/discovery"
@@ -65,6 +66,9 @@ type Node struct {
 	serving   func() map[string]string // stores that are not in service, and why
 
 	caughtUp func() bool
+
+	activity *activity.Log
+	recorder *activity.Recorder
 }
 
 // Start brings a node up: it founds or joins its cluster where it has not before. When Start
@@ -182,7 +186,7 @@ func (n *Node) openDebug(ctx context.Context) error {
 }
 
 func (n *Node) openPort(ctx context.Context) (err error) {
-	n.m = machine.New()
+	n.m = machine.NewWithArchive(activity.ArchiveIn(n.opts.Data))
 	if n.cred, err = member.OpenCredentials(n.dir, n.id, time.Now, n.log); err != nil {
 		return err
 	}
@@ -275,6 +279,7 @@ const handOver = 3 * time.Second
 // Stop ends the node. Leadership goes first, while this node can still pass requests on: then a
 // planned stop costs writers about a round trip. After that the outside, and the log last.
 func (n *Node) Stop() error {
+	n.drainActivity()
 	if n.raft.IsLeader() {
 		ctx, cancel := context.WithTimeout(context.Background(), handOver)
 		if err := n.raft.raft.TransferLeadership(ctx); err != nil {

@@ -18,7 +18,8 @@ const (
 	addressHeader     = "Loggia-Client-Address" // trusted only from other nodes
 )
 
-// Handler gives each request an origin and passes to record those that apply does not log. record must not block.
+// Handler gives each request an origin and passes to record those that apply does not log. record may be nil
+// and must not block.
 // forwarded reports whether a request came through another node.
 func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http.Request) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -38,7 +39,7 @@ func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http
 		t := &trail{attempt: gallery.Event{Operation: "Loggia.Identity/authenticate/action",
 			Resource: "/providers/Loggia.Identity", Origin: origin}}
 		out := &statusWriter{ResponseWriter: w, onStatus: func(status int) {
-			if event := t.outcome(status, w.Header().Get("x-ms-error-code")); event.Category != "" {
+			if event := t.outcome(status, w.Header().Get("x-ms-error-code")); event.Category != "" && record != nil {
 				record(event)
 			}
 		}}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/api/v1"
@@ -75,6 +76,7 @@ func (m *Mux) Handle(method, pattern string, h http.Handler, before ...func(http
 	rule := m.g.rule(method, pattern)
 	checked := http.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		names, r, err := m.g.scoped(rule, r)
+		noteAttempt(rule, names, r)
 		if err == nil {
 			r, err = markShared(rule, r)
 		}
@@ -169,6 +171,7 @@ func Check(ctx context.Context, a Access, t Target, named string) error {
 	if !errors.Is(err, gallery.ErrForbidden) {
 		return err
 	}
+	audit.Denied(ctx, t.Action, t.Scope)
 	p, _ := authn.From(ctx)
 	return &gallery.Error{Kind: gallery.ErrForbidden, Resource: named, Message: fmt.Sprintf(
 		"the client %q with object id %q is not authorized to "+

@@ -140,6 +140,13 @@ var table = []Rule{
 	{"DELETE", versionPath + "/urls", versions + "/read", theVersion}, // other creators' URLs need write
 	{"DELETE", versionPath + "/urls/{id}", versions + "/read", theVersion},
 
+	{"GET", imagePath + "/deleted-versions", versions + "/read", theImage},
+	{"POST", imagePath + "/deleted-versions/{v}/restore", versions + "/write", theVersion},
+	{"DELETE", imagePath + "/deleted-versions/{v}", versions + "/purge/action", theVersion},
+
+	{"GET", "/v1/activity", "Microsoft.Insights/eventtypes/values/read", self}, // checked for each event
+	{"GET", "/v1/activity/verify", "Loggia.Cluster/activity/verify/action", root},
+
 	{"GET", snapshotPath, snapshots + "/read", theSnapshot},
 	{"PUT", snapshotPath, snapshots + "/write", theSnapshot},
 

@@ -50,6 +50,7 @@ func applyGallery(g *gallery.Gallery, tree schema.Tree) error {
 	if err := applySharing(g, tree); err != nil {
 		return err
 	}
+	applySoftDelete(g, tree)
 	g.Location, g.Tags, g.Wire = locationOf(tree), tags(tree), keep(tree)
 	g.Description = text(tree, "properties.description")
 	return nil
@@ -65,6 +66,7 @@ func showGallery(g gallery.Gallery) shown {
 	set(t, "properties.description", g.Description)
 	always(t, "properties.identifier", map[string]any{"uniqueName": g.UniqueName()})
 	showSharing(t, g.Sharing)
+	showSoftDelete(t, g.SoftDelete)
 	always(t, "properties.provisioningState", stateSucceeded)
 	return shown{tree: t, etag: g.ETag, location: g.Location}
 }

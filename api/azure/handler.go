@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/azure/armid"
 	"loggia/api/azure/fault"
@@ -118,6 +120,7 @@ func (h *handler) authorized(w http.ResponseWriter, r *http.Request, req *reques
 }
 
 func (h *handler) serve(req *request, route *route) {
+	audit.Attempt(req.Context(), req.operationName(route), req.id.Resource().String(), route.write)
 	a, err := h.do(req, route)
 	if err != nil {
 		h.refuse(req.w, req.Request, req.explain(err))
@@ -159,6 +162,7 @@ func (r *request) settle() error {
 // what it says of one that does not exist (S2).
 func (r *request) allowed(route *route) error {
 	if sub, ok := r.vars["sub"]; ok && !r.h.o.Access.Sees(r.Context(), gallery.SubscriptionID(strings.ToLower(sub))) {
+		audit.Denied(r.Context(), r.operationName(route), r.resource())
 		return fault.New(fault.SubscriptionNotFound, "The subscription '%s' could not be found.", sub)
 	}
 	if route.open {
@@ -169,6 +173,11 @@ func (r *request) allowed(route *route) error {
 		scope = route.scope(r)
 	}
 	return r.allowSharingAdmin(route, r.h.o.Access.Check(r.Context(), route.action, scope))
+}
+
+// operationName names the request in the activity log.
+func (r *request) operationName(route *route) string {
+	return cmp.Or(route.action, r.id.Type()+"/read")
 }
 
 // identify gives the request its ids (contract: correlation is echoed, the client's id too).

@@ -90,6 +90,10 @@ func (k kind) write(r *request) (answer, error) {
 	r.bodyLocation = locationOf(in)
 	status := http.StatusOK
 	w := r.newWrite(gallery.OperationUpdate, "")
+	method := r.Method
+	if takeRestore(in) {
+		w.Restore, w.MustExist, method = true, true, http.MethodPatch // what the body omits comes back unchanged
+	}
 	after, err := k.update(r, w, func(before shown) (schema.Tree, error) {
 		if err := cond.check(before.etag); err != nil {
 			return nil, err
@@ -99,7 +103,7 @@ func (k kind) write(r *request) (answer, error) {
 			return k.newTree(r, in)
 		}
 		status = http.StatusOK
-		tree := schema.Merge(k.schema, r.version, before.tree, in, r.Method)
+		tree := schema.Merge(k.schema, r.version, before.tree, in, method)
 		return tree, schema.CheckUpdate(k.schema, before.tree, tree)
 	})
 	if err != nil {

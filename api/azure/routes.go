@@ -51,12 +51,18 @@ func (h *handler) routes() []route {
 		{method: del, path: authority + "/roleDefinitions/{id}", action: "Microsoft.Authorization/roleDefinitions/delete", write: true, do: h.deleteRole},
 		{method: get, path: authority + "/permissions", open: true, do: h.listPermissions},
 
+		{method: get, path: activityPath, open: true, do: h.listActivity},
+		h.softDeletedRoute(imageArtifact),
+		h.softDeletedRoute(applicationArtifact),
+
 		{method: get, path: tagsPath, action: "Microsoft.Resources/tags/read", do: h.getTags},
 		{method: put, path: tagsPath, action: "Microsoft.Resources/tags/write", write: true, do: h.changeTags},
 		{method: patch, path: tagsPath, action: "Microsoft.Resources/tags/write", write: true, do: h.changeTags},
 		{method: del, path: tagsPath, action: "Microsoft.Resources/tags/delete", write: true, do: h.changeTags},
 	}
 	table = append(table, h.sharingRoutes()...)
+	table = append(table, h.lockRoutes()...)
+	table = append(table, h.diagnosticRoutes()...)
 	for _, k := range h.kinds() {
 		table = append(table, k.routes()...)
 	}

@@ -39,5 +39,9 @@ type Service interface {
 	sourceService
 	operationService
 	roleService
+	lockService
+	softDeleteService
+	activityService
+	diagnosticService
 	sharingService
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/audit"
 	"loggia/api/respond"
 	"loggia/gallery"
 )
@@ -42,6 +43,7 @@ func Handler(s *Signer, d Disks, now func() time.Time, log *slog.Logger) http.Ha
 		ref, access, err := s.Read(strings.TrimPrefix(r.URL.Path, Path), now())
 		var file File
 		if err == nil {
+			audit.Download(r.Context(), "Microsoft.Compute/snapshots", (&gallery.Snapshot{Ref: ref}).Scope())
 			file, err = d.Open(r.Context(), ref, access, strings.EqualFold(r.URL.Query().Get("format"), "raw"))
 		}
 		switch {

@@ -46,12 +46,13 @@ func galleryRef(r *http.Request) (gallery.GalleryRef, error) {
 }
 
 func toGallery(g gallery.Gallery) v1.Gallery {
-	return v1.Gallery{Name: string(g.Ref.Gallery), ID: g.Scope(), Location: string(g.Location), Description: g.Description,
-		Tags: g.Tags, MaxStale: g.MaxStale.Seconds(), Created: g.Created, Updated: g.Updated, ETag: etag(g.ETag)}
+	return withSoftDelete(g.SoftDeletePolicy(), v1.Gallery{Name: string(g.Ref.Gallery), ID: g.Scope(), Location: string(g.Location), Description: g.Description,
+		Tags: g.Tags, MaxStale: g.MaxStale.Seconds(), Created: g.Created, Updated: g.Updated, ETag: etag(g.ETag)})
 }
 
 func replaceGallery(g *gallery.Gallery, in v1.Gallery) error {
 	g.Location = cmp.Or(gallery.RegionName(in.Location), g.Location)
+	patchSoftDelete(g, in.SoftDelete, in.SoftDeleteDays)
 	return patchGallery(g, v1.GalleryPatch{Description: &in.Description, MaxStale: &in.MaxStale, Tags: &in.Tags})
 }
 
@@ -59,6 +60,7 @@ func patchGallery(g *gallery.Gallery, p v1.GalleryPatch) error {
 	assign(&g.Description, p.Description)
 	assign(&g.Location, (*gallery.RegionName)(p.Location))
 	assign(&g.Tags, p.Tags)
+	patchSoftDelete(g, p.SoftDelete, p.SoftDeleteDays)
 	if p.MaxStale != nil {
 		g.MaxStale = time.Duration(*p.MaxStale * float64(time.Second))
 	}

@@ -21,6 +21,8 @@ type Service interface {
 	ImageService
 	VersionService
 	SnapshotService
+	SoftDeleteService
+	ActivityService
 	ClusterService
 	Identity
 	Steering

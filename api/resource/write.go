@@ -42,6 +42,8 @@ type Write struct {
 	AllowRemoval bool
 	// DisksFromSource states that all new disk ids come from a Source, so the caller's right to them is checked already.
 	DisksFromSource bool
+	// Restore applies the update of a version to the soft-deleted one of that name, if there is one, and restores it.
+	Restore bool
 }
 
 // Change edits a private copy of a resource. A resource that does not exist yet has ETag 0.

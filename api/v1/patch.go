@@ -14,6 +14,9 @@ type GalleryPatch struct {
 	MaxStale    *float64           `json:"maxStaleSeconds,omitempty"`
 	Tags        *map[string]string `json:"tags,omitempty"`     // replaces all tags
 	Location    *string            `json:"location,omitempty"` // immutable: must equal the stored value
+
+	SoftDelete     *bool `json:"softDelete,omitempty"`     // keep deleted versions restorable; unchanged if absent
+	SoftDeleteDays *int  `json:"softDeleteDays,omitempty"` // for how long; default 7
 }
 
 // ImagePatch changes the fields of a definition that are present and keeps the others.

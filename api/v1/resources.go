@@ -18,6 +18,9 @@ type Gallery struct {
 	Created     time.Time         `json:"created,omitzero"`
 	Updated     time.Time         `json:"updated,omitzero"`
 	ETag        string            `json:"etag,omitempty"`
+
+	SoftDelete     *bool `json:"softDelete,omitempty"`     // keep deleted versions restorable; unchanged if absent
+	SoftDeleteDays *int  `json:"softDeleteDays,omitempty"` // for how long; default 7
 }
 
 // Image is an image definition.

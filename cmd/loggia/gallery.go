@@ -47,6 +47,9 @@ func (c *cli) galleryCreate() *cobra.Command {
 		if g.Tags, err = tags(tag); err != nil {
 			return err
 		}
+		if g.SoftDelete, g.SoftDeleteDays, err = changedSoftDelete(cmd); err != nil {
+			return err
+		}
 		made, err := cl.PutGallery(cmd.Context(), g, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
 			return c.patchGallery(cmd, cl, g.Name, updateFlags{tags: tag}, stale)
@@ -56,6 +59,7 @@ func (c *cli) galleryCreate() *cobra.Command {
 		}
 		return c.print(made, galleryTable(made))
 	})}
+	addSoftDeleteFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&g.Location, "location", "", "home region (default: the connected node's region)")
 	f.StringVar(&g.Description, "description", "", "free-text description")

@@ -64,6 +64,7 @@ func (c *cli) galleryUpdate() *cobra.Command {
 		Example: "  loggia gallery update prod --max-stale 10m"}
 	var u updateFlags
 	u.add(cmd)
+	addSoftDeleteFlags(cmd)
 	maxStale := cmd.Flags().Duration("max-stale", 0, "refuse reads in a region that has had no leader for this long; 0 for no limit")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return c.patchGallery(cmd, cl, args[0], u, *maxStale)
@@ -75,6 +76,9 @@ func (c *cli) galleryUpdate() *cobra.Command {
 func (c *cli) patchGallery(cmd *cobra.Command, cl *client.Client, name string, u updateFlags, maxStale time.Duration) (err error) {
 	p := v1.GalleryPatch{Description: changedText(cmd, "description"), Location: changedText(cmd, "location")}
 	if p.Tags, err = changedTags(cmd, u.tags); err != nil {
+		return err
+	}
+	if p.SoftDelete, p.SoftDeleteDays, err = changedSoftDelete(cmd); err != nil {
 		return err
 	}
 	if seconds := maxStale.Seconds(); cmd.Flags().Changed("max-stale") {

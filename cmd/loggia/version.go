@@ -26,6 +26,7 @@ func (c *cli) versionCommand() *cobra.Command {
 			return c.print(l.Value, versionTable(l.Value...))
 		})},
 		c.versionShow(), c.versionUpdate(), c.versionDelete(),
+		c.versionListDeleted(), c.versionRestore(), c.versionPurge(),
 	)
 	return cmd
 }

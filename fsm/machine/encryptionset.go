@@ -95,7 +95,7 @@ func (e *entry) encryptionSetUnused(set *gallery.EncryptionSet, except gallery.G
 	names := func(d gallery.DiskEncryption) bool { return d.Set.Equal(set.Ref) }
 	for _, v := range e.EncryptedVersions(set.Ref.Subscription) {
 		if !strings.EqualFold(v.ResourceGroup, string(except)) && slices.ContainsFunc(v.Encryption, names) {
-			return fail(gallery.ErrInUse, set.Ref.String(), "version %s uses the encryption set; delete the version first", v.Ref)
+			return fail(gallery.ErrInUse, set.Ref.String(), "version %s uses the encryption set; delete it first, and purge it if it is soft-deleted", v.Ref)
 		}
 	}
 	return nil

@@ -40,11 +40,17 @@ func (v *View) EncryptionSetsOfGroup(ref gallery.GroupRef) []*gallery.Encryption
 	return list(v, encryptionSets, "id", groupKey(ref))
 }
 
-// EncryptedVersions returns the encrypted versions of a subscription. Only they can use its encryption sets.
+// EncryptedVersions returns the encrypted versions of a subscription, including soft-deleted ones.
+// Only they can use its encryption sets.
 func (v *View) EncryptedVersions(sub gallery.SubscriptionID) (out []*gallery.ImageVersion) {
 	for _, row := range list(v, versions, "id", key(sub)) {
 		if row.Encrypted() {
 			out = append(out, row)
+		}
+	}
+	for _, d := range list(v, deletedVersions, "id", key(sub)) {
+		if d.Version.Encrypted() {
+			out = append(out, &d.Version)
 		}
 	}
 	return out

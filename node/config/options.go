@@ -39,6 +39,7 @@ type Options struct {
 	Collection Collection `yaml:"collection"`
 	Checks     Checks     `yaml:"checks"`
 	Encryption Encryption `yaml:"encryption"` // key provider for encrypted versions
+	Activity   Activity   `yaml:"activity"`
 }
 
 // Debug says where profiles of the node can be had. By default nowhere.
@@ -296,6 +297,7 @@ func (o *Options) Validate() error {
 		}
 	}
 	o.Imports.validate(bad)
+	o.Activity.validate(bad)
 	o.Encryption.validate(bad)
 	if _, err := outgoing.ParseProxy(o.Issuers.Proxy, o.Issuers.NoProxy); err != nil {
 		bad("issuers", "%v", err)

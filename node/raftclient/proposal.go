@@ -130,6 +130,7 @@ var reports = map[command.Kind]bool{
 	command.KindRepositoryCompact: true, command.KindRepositoryCondemn: true, command.KindRepositorySwept: true,
 	command.KindRepositoryClaim: true, command.KindRepositoryRelease: true, command.KindRepositoryChecked: true, command.KindRepositorySweep: true,
 	command.KindSnapshotComplete: true, command.KindSnapshotFail: true, command.KindVersionImported: true, command.KindVersionImportFailed: true,
+	command.KindActivityReport:       true,
 	command.KindVersionImportedDisks: true,
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/node/activity"
 )
 
 // A backup is
@@ -20,6 +21,7 @@ import (
 //	"loggiabk" version:u16 length:u32   the magic, the version of this layout, the length of what follows, big-endian
 //	secrets                             JSON
 //	digest                              32 bytes: SHA-256 of everything before
+//	activity                            only in versionWithActivity
 //	state                               a snapshot of the machine (fsm/state), which has a digest of its own
 const (
 	magic      = "loggiabk"
@@ -39,22 +41,31 @@ type Secrets struct {
 
 // WriteBackup writes a backup. Whoever has it can be the cluster.
 func WriteBackup(w io.Writer, s Secrets, state *machine.Snapshot) error {
-	secrets, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
-	head := binary.BigEndian.AppendUint16([]byte(magic), version)
-	head = append(binary.BigEndian.AppendUint32(head, uint32(len(secrets))), secrets...)
-	sum := sha256.Sum256(head)
-	if _, err := w.Write(append(head, sum[:]...)); err != nil {
+	if err := writeSecrets(w, s, version); err != nil {
 		return err
 	}
 	return state.Write(w)
 }
 
+func writeSecrets(w io.Writer, s Secrets, layout uint16) error {
+	secrets, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	head := binary.BigEndian.AppendUint16([]byte(magic), layout)
+	head = append(binary.BigEndian.AppendUint32(head, uint32(len(secrets))), secrets...)
+	sum := sha256.Sum256(head)
+	_, err = w.Write(append(head, sum[:]...))
+	return err
+}
+
 // ReadBackup reads a backup whole, and gives its state to m. Errors: ErrFormat, state.ErrSnapshot, or r's.
 func ReadBackup(r io.Reader, m *machine.Machine) (Secrets, error) {
-	s, err := readSecrets(r)
+	return readBackup(r, m, func([]byte) error { return nil })
+}
+
+func readBackup(r io.Reader, m *machine.Machine, keepSegment func([]byte) error) (Secrets, error) {
+	s, err := readPreamble(r, keepSegment)
 	if err != nil {
 		return s, err
 	}
@@ -67,7 +78,8 @@ func ReadBackup(r io.Reader, m *machine.Machine) (Secrets, error) {
 	return s, nil
 }
 
-func readSecrets(r io.Reader) (s Secrets, err error) {
+// readPreamble reads everything before the state.
+func readPreamble(r io.Reader, keepSegment func([]byte) error) (s Secrets, err error) {
 	head := make([]byte, len(magic)+6)
 	if _, err := io.ReadFull(r, head); err != nil {
 		return s, short(err)
@@ -75,8 +87,9 @@ func readSecrets(r io.Reader) (s Secrets, err error) {
 	if !bytes.HasPrefix(head, []byte(magic)) {
 		return s, fmt.Errorf("%w: the backup header is missing", ErrFormat)
 	}
-	if v := binary.BigEndian.Uint16(head[len(magic):]); v != version {
-		return s, fmt.Errorf("%w: it has version %d, and this release reads %d", ErrFormat, v, version)
+	layout := binary.BigEndian.Uint16(head[len(magic):])
+	if layout != version && layout != versionWithActivity {
+		return s, fmt.Errorf("%w: it has version %d, and this release reads up to %d", ErrFormat, layout, versionWithActivity)
 	}
 	n := binary.BigEndian.Uint32(head[len(magic)+2:])
 	if n > maxSecrets {
@@ -95,6 +108,9 @@ func readSecrets(r io.Reader) (s Secrets, err error) {
 	if err := json.Unmarshal(rest[:n], &s); err != nil {
 		return s, fmt.Errorf("%w: %w", ErrFormat, err)
 	}
+	if layout == versionWithActivity {
+		return s, readSegments(r, keepSegment)
+	}
 	return s, nil
 }
 
@@ -108,8 +124,9 @@ func short(err error) error {
 
 // BackupSource gives backups of a running node. It is safe for use by many goroutines.
 type BackupSource struct {
-	Secrets Secrets
-	Machine *machine.Machine
+	Secrets  Secrets
+	Machine  *machine.Machine
+	Activity *activity.Log
 	// Settle brings the state up to date, as long as that takes no longer than for any read.
 	Settle func(ctx context.Context, consistency string) (time.Duration, bool, error)
 }
@@ -121,5 +138,15 @@ func (s BackupSource) Backup(ctx context.Context, w io.Writer) error {
 	}
 	state := s.Machine.Snapshot()
 	defer state.Release()
-	return WriteBackup(w, s.Secrets, state)
+	segments := s.Machine.View().ActivitySegments() // read after the snapshot, so none that it needs is newer
+	if len(segments) == 0 {
+		return WriteBackup(w, s.Secrets, state)
+	}
+	if err := writeSecrets(w, s.Secrets, versionWithActivity); err != nil {
+		return err
+	}
+	if err := writeSegments(ctx, w, s.Activity, segments); err != nil {
+		return err
+	}
+	return state.Write(w)
 }

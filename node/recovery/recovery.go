@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/node/activity"
 	"loggia/node/member"
 )
 
@@ -35,7 +36,7 @@ func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
 	if err := owned(string(dir)); err != nil {
 		return nil, err
 	}
-	m := machine.New()
+	m := machine.NewWithArchive(activity.ArchiveIn(string(dir)))
 	r, err := consensus.Recover(consensus.Options{NodeID: string(id.Node), Dir: dir.Raft(), Machine: replica{m}, Logger: log})
 	if err != nil {
 		return nil, err

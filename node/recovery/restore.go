@@ -14,6 +14,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/node/activity"
 	"loggia/node/member"
 )
 
@@ -32,8 +33,14 @@ func Restore(l member.Local, from io.Reader) (out Restored, err error) {
 	if err := empty(string(l.Dir)); err != nil {
 		return out, err
 	}
-	m := machine.New()
-	secrets, err := ReadBackup(from, m)
+	defer func() {
+		if _, missing := os.Stat(string(l.Dir)); err != nil && missing == nil {
+			err = errors.Join(err, sweep(string(l.Dir)))
+		}
+	}()
+	archive := activity.ArchiveIn(string(l.Dir))
+	m := machine.NewWithArchive(archive)
+	secrets, err := readBackup(from, m, archive.Import)
 	if err != nil {
 		return out, err
 	}
@@ -45,11 +52,6 @@ func Restore(l member.Local, from io.Reader) (out Restored, err error) {
 	if err := l.Dir.Make(); err != nil {
 		return out, err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, sweep(string(l.Dir)))
-		}
-	}()
 	id := member.Identity{Node: gallery.NodeID(member.NewID()), Cluster: c.ID, Region: l.Node.Region, Secret: secrets.Secret, Gossip: secrets.Gossip, Began: true}
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 
+	"loggia/api/audit"
 	"loggia/gallery"
 )
 
@@ -47,6 +48,7 @@ func (f *Front) passTo(w http.ResponseWriter, r *http.Request, region gallery.Re
 		for name, v := range resp.Header {
 			w.Header()[name] = v
 		}
+		audit.Committed(r.Context())
 		w.WriteHeader(resp.StatusCode)
 		stream(w, resp.Body)
 		return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/authz"
 	"loggia/api/azure"
@@ -78,6 +79,8 @@ type Options struct {
 	Metrics http.Handler
 	Join    http.Handler // POST /v1/join: guarded by its own token
 	Log     *slog.Logger
+	// Record queues an event for the activity log without blocking.
+	Record func(gallery.Event)
 }
 
 // Front is safe for use by many goroutines.
@@ -120,7 +123,7 @@ func New(o Options) *Front {
 	outer.Handle(links.Path, current(o.Links))
 	outer.Handle("GET /v1/login", current(manage.Login(o.Service)))
 	outer.Handle("/", current(guarded))
-	f.clients = f.dispatch(outer)
+	f.clients = audit.Handler(f.dispatch(outer), o.Record, forwarded)
 	return f
 }
 
@@ -280,6 +283,7 @@ func (f *Front) relay(w http.ResponseWriter, r *http.Request, resp *http.Respons
 			w.Header()[name] = v
 		}
 	}
+	audit.Committed(r.Context())
 	w.WriteHeader(resp.StatusCode)
 	_, _ = io.Copy(w, io.LimitReader(resp.Body, 64<<20)) // the client is gone; nobody is left to tell
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"loggia/api/audit"
 	"loggia/api/resource"
 	"loggia/fsm/command"
 )
@@ -15,9 +16,16 @@ func (s *Service) submit(ctx context.Context, w resource.Write, c command.Comman
 	}
 	who := resource.CallerOf(ctx)
 	header := command.Header{RequestID: who.RequestID, Principal: who.Principal, Time: s.o.Now(), Operation: w.Operation}
+	_, logged := c.(command.UserCommand)
+	if logged && s.logsActivity() {
+		header.Origin = new(audit.OriginOf(ctx))
+	}
 	result, err := s.o.Log.Propose(ctx, header, c)
 	if err != nil {
 		return result, err
+	}
+	if logged {
+		audit.Committed(ctx)
 	}
 	return result, result.Failure()
 }

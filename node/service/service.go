@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/gallery/rbac"
 )
 
 // Log is the way into the replicated log. The node must lead: a person's request reaches the
@@ -39,6 +40,12 @@ type Options struct {
 	// Disk says whether the caller of a context may make something of a disk that it names.
 	Disk func(ctx context.Context, id gallery.DiskID) error
 	Now  func() time.Time
+
+	Activity ActivityLog
+	// Reach returns the scopes of a tenant at which the caller may perform an action.
+	Reach func(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach
+	// Destinations lists where the diagnostic settings of a scope may send events.
+	Destinations func(scope string) []string
 }
 
 // Service holds the use cases. It is safe for concurrent use.

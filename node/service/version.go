@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"loggia/api/audit"
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -13,7 +14,12 @@ import (
 
 // Find looks up a version by its /v1 names, in the scope of the request. The number may be "latest" in the region.
 func (s *Service) Find(ctx context.Context, v *state.View, g, i, number string,
-	region gallery.RegionName) (*gallery.ImageVersion, error) {
+	region gallery.RegionName) (version *gallery.ImageVersion, _ error) {
+	defer func() {
+		if version != nil {
+			audit.Resolved(ctx, version.Scope())
+		}
+	}()
 	if name, shared := gallery.ParseSharedName(g); shared && resource.IsSharedRoute(ctx) {
 		ref := gallery.SharedRef{Gallery: name, Image: i, Version: number}
 		return s.sharedVersion(ctx, v, ref, resource.SharedQuery{Region: region})
@@ -104,8 +110,10 @@ func (s *Service) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w r
 		subscription: ref.Subscription,
 		name:         ref.String(),
 		blank:        gallery.ImageVersion{Ref: ref, ResourceGroup: groupOf(w)},
-		load:         func(v *state.View) *gallery.ImageVersion { return inGroup(v, ref.GalleryRef, w, v.Version(ref)) },
-		meta:         func(row *gallery.ImageVersion) (uint64, gallery.RegionName) { return row.ETag, row.Location },
+		load: func(v *state.View) *gallery.ImageVersion {
+			return inGroup(v, ref.GalleryRef, w, versionToUpdate(v, ref, w))
+		},
+		meta: func(row *gallery.ImageVersion) (uint64, gallery.RegionName) { return row.ETag, row.Location },
 		command: func(v *state.View, row, old *gallery.ImageVersion, unchanged command.Precondition) (command.Command, error) {
 			if err := checkGroup(v, ref.GalleryRef, w); err != nil {
 				return nil, err
@@ -120,6 +128,7 @@ func (s *Service) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w r
 				return nil, err
 			}
 			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
+			c.Restore = w.Restore && v.Version(ref) == nil
 			if old != nil && slices.Equal(row.Disks, old.Disks) && slices.Equal(row.Imports, old.Imports) {
 				// An import can finish without changing the etag. Apply keeps the current value of what is omitted.
 				c.Version.Disks, c.Version.Imports = nil, nil

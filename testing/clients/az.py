@@ -120,6 +120,7 @@ def gallery():
     unchanged(id_of(""), f"sig update -g {RG} -r {GAL} --remove tags.x", "tags")
     assert rest(id_of(""))["tags"] == {"k": "v"}
     unchanged(id_of(""), f"sig update -g {RG} -r {GAL} --soft-delete true", "properties.softDeletePolicy.isSoftDeleteEnabled")
+    az(f"sig update -g {RG} -r {GAL} --soft-delete false")
     assert az(f"sig show -g {RG} -r {GAL}")["description"] == "two"
     assert len(az(f"sig list -g {RG}")) == 1
     refused("InvalidResourceName", f"sig create -g {RG} -r gal-az")

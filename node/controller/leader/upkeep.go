@@ -70,6 +70,8 @@ func (l *Leader) Lead(ctx context.Context) error {
 	g.Go(func() error { return l.every(ctx, 30*time.Second, l.operations) })
 	g.Go(func() error { return l.every(ctx, time.Second, l.groups) })
 	g.Go(func() error { return l.every(ctx, 2*time.Second, l.version) })
+	g.Go(func() error { return l.every(ctx, time.Minute, l.purgeDeletedVersions) })
+	g.Go(func() error { return l.every(ctx, time.Hour, l.expireActivity) })
 	g.Go(func() error { return l.monitorStores(ctx) })
 	return g.Wait()
 }

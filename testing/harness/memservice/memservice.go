@@ -20,6 +20,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/activity"
 	"loggia/node/auth/access"
 	"loggia/node/service"
 )
@@ -35,6 +36,7 @@ type Cluster struct {
 	*service.Service
 	Machine  *machine.Machine
 	Rights   access.Rights
+	Events   *activity.Log
 	ARM      *azure.Registry
 	Operator context.Context // a request of the operator, received in north
 
@@ -49,12 +51,15 @@ func New(t testing.TB) *Cluster { return NewAt(t, command.CurrentVersion) }
 
 // NewAt returns a cluster at the given cluster version.
 func NewAt(t testing.TB, version uint32) *Cluster {
-	c := &Cluster{t: t, Machine: machine.New(), stores: map[gallery.RegionName]gallery.StoreID{}}
+	archive := activity.ArchiveIn(t.TempDir())
+	c := &Cluster{t: t, Machine: machine.NewWithArchive(archive), stores: map[gallery.RegionName]gallery.StoreID{}}
 	c.Operator = c.requestOf(authn.Principal{Name: "operator"})
 	view := func() access.View { return c.Machine.View() }
 	c.Rights = access.Rights{Names: access.Names{State: view},
 		Access: access.New(access.Options{State: view, Now: time.Now, Log: slog.New(slog.DiscardHandler)})}
+	c.Events = &activity.Log{State: c.Machine.View, Archive: archive, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
 	c.Service = service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now,
+		Activity: c.Events, Reach: c.Rights.Reach, Destinations: func(string) []string { return []string{"siem"} },
 		Allowed: c.Rights.Allowed, Disk: c.Rights.Disk, Sees: c.Rights.Sees, AllowedWithin: c.Rights.AllowedWithin,
 		Age:    func() time.Duration { return 0 },
 		Settle: func(context.Context, string) (time.Duration, bool, error) { return 0, false, nil },

@@ -1,0 +1,27 @@
+package manage
+
+import (
+	"context"
+	"net/http"
+
+	"loggia/api/v1"
+)
+
+// ActivityService reads the activity log.
+type ActivityService interface {
+	Activity(context.Context, v1.ActivityQuery) (v1.ActivityPage, error)
+	VerifyActivity(context.Context) (v1.ActivityVerified, error)
+}
+
+func (h *handler) activity() {
+	h.read("/v1/activity", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		q, err := v1.ParseActivityQuery(r.URL.Query())
+		if err != nil {
+			return nil, err
+		}
+		return h.s.Activity(r.Context(), q)
+	})
+	h.read("/v1/activity/verify", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		return h.s.VerifyActivity(r.Context())
+	})
+}

@@ -1,0 +1,74 @@
+package manage
+
+import (
+	"context"
+	"net/http"
+
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// SoftDeleteService lists and purges soft-deleted versions.
+type SoftDeleteService interface {
+	DeletedVersions(context.Context, gallery.ImageRef) ([]gallery.DeletedVersion, error)
+	PurgeVersion(context.Context, gallery.VersionRef, resource.Write) error
+}
+
+func (h *handler) deletedVersions() {
+	const path = galleryPath + "/images/{i}/deleted-versions"
+	h.read(path, func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		ref, err := imageRef(r)
+		if err != nil {
+			return nil, err
+		}
+		all, err := h.s.DeletedVersions(r.Context(), ref)
+		return list(each(all, toDeletedVersion)), err
+	})
+	h.write("POST", path+"/{v}/restore", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		ref, err := versionRef(r)
+		if err != nil {
+			return nil, err
+		}
+		v, err := h.s.UpdateVersion(r.Context(), ref, resource.Write{Restore: true}, func(v *gallery.ImageVersion) error {
+			if v.ETag == 0 {
+				return &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.String(),
+					Message: "no such soft-deleted version; it may have expired or been purged"}
+			}
+			return nil
+		})
+		return toVersion(v), err
+	})
+	h.write("DELETE", path+"/{v}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		ref, err := versionRef(r)
+		if err != nil {
+			return nil, err
+		}
+		return nil, h.s.PurgeVersion(r.Context(), ref, resource.Write{})
+	})
+}
+
+func toDeletedVersion(d gallery.DeletedVersion) v1.DeletedVersion {
+	return v1.DeletedVersion{Name: d.Version.Ref.Version.String(), ID: d.Version.Scope(), Deleted: d.Deleted,
+		DeletedBy: d.DeletedBy, Expires: d.Expires}
+}
+
+// patchSoftDelete keeps absent values, also in a PUT, so that older clients cannot turn the protection off.
+func patchSoftDelete(g *gallery.Gallery, enabled *bool, days *int) {
+	policy := g.SoftDeletePolicy()
+	assign(&policy.Enabled, enabled)
+	assign(&policy.Days, days)
+	if policy != g.SoftDeletePolicy() {
+		g.SoftDelete = &policy
+	}
+}
+
+func withSoftDelete(policy gallery.SoftDeletePolicy, g v1.Gallery) v1.Gallery {
+	if policy.Enabled {
+		g.SoftDelete = &policy.Enabled
+	}
+	if policy.Days != 0 {
+		g.SoftDeleteDays = &policy.Days
+	}
+	return g
+}

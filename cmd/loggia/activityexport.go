@@ -1,0 +1,126 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/gallery"
+)
+
+// diagnosticSetting is the part of ARM's resource that the CLI shows.
+type diagnosticSetting struct {
+	ID         string `json:"id"`
+	Name       string `json:"name"`
+	Properties struct {
+		Delivery struct {
+			Destination  string    `json:"destination"`
+			Categories   []string  `json:"categories"`
+			Delivered    uint64    `json:"deliveredSequence"`
+			FailingSince time.Time `json:"failingSince,omitzero"`
+		} `json:"delivery"`
+	} `json:"properties"`
+}
+
+func (c *cli) activityExportCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "export", Short: "Deliver events to a file, S3 or a webhook (diagnostic settings)",
+		Example: "  loggia activity export create audit --destination siem"}
+	cmd.PersistentFlags().Bool("cluster", false, "exports of the whole cluster instead of the subscription's")
+	cmd.AddCommand(c.activityExportList(), c.activityExportCreate(), c.activityExportDelete())
+	return cmd
+}
+
+// diagnosticRequest addresses the setting named by the argument, or the collection if there is none.
+func diagnosticRequest(cmd *cobra.Command, cl *client.Client, method string, args []string) (client.ARMRequest, error) {
+	r := client.ARMRequest{Method: method, Path: "/providers/" + gallery.DiagnosticSettingType, APIVersion: "2021-05-01-preview"}
+	if len(args) > 0 {
+		if err := gallery.CheckExtensionName(args[0]); err != nil {
+			return r, err
+		}
+		r.Path += "/" + args[0]
+	}
+	if whole, _ := cmd.Flags().GetBool("cluster"); whole {
+		return r, nil
+	}
+	sub, err := cl.SubscriptionID(cmd.Context())
+	r.Path = sub.Scope() + r.Path
+	return r, err
+}
+
+func (c *cli) activityExportList() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List the exports and their state", Args: cobra.NoArgs,
+		Example: "  loggia activity export list --cluster"}
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		request, err := diagnosticRequest(cmd, cl, http.MethodGet, nil)
+		if err != nil {
+			return err
+		}
+		all, err := client.ARMList[diagnosticSetting](cmd.Context(), cl, request)
+		if err != nil {
+			return err
+		}
+		return c.print(all, diagnosticTable(all...))
+	})
+	return cmd
+}
+
+func (c *cli) activityExportCreate() *cobra.Command {
+	cmd := &cobra.Command{Use: "create NAME", Short: "Create or replace an export of new events", Args: cobra.ExactArgs(1),
+		Example: "  loggia activity export create audit --destination siem --category Administrative,Security"}
+	destination := cmd.Flags().String("destination", "", "name of an entry of activity.destinations in the server configuration")
+	categories := cmd.Flags().StringSlice("category", gallery.EventCategories(), "categories to deliver")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		if *destination == "" || strings.Contains(*destination, "/") {
+			return usageError{errors.New("--destination must be the name of an entry of activity.destinations")}
+		}
+		var logs []map[string]any
+		for _, category := range *categories {
+			if err := checkChoice("category", category, gallery.EventCategories()...); err != nil {
+				return err
+			}
+			logs = append(logs, map[string]any{"category": category, "enabled": true})
+		}
+		request, err := diagnosticRequest(cmd, cl, http.MethodPut, args)
+		if err != nil {
+			return err
+		}
+		request.Body = map[string]any{"properties": map[string]any{"storageAccountId": *destination, "logs": logs}}
+		var made diagnosticSetting
+		if _, err := cl.ARM(cmd.Context(), request, &made); err != nil {
+			return err
+		}
+		return c.print(made, diagnosticTable(made))
+	})
+	return cmd
+}
+
+func (c *cli) activityExportDelete() *cobra.Command {
+	cmd := &cobra.Command{Use: "delete NAME", Short: "Stop and delete an export", Args: cobra.ExactArgs(1),
+		Example: "  loggia activity export delete audit"}
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		request, err := diagnosticRequest(cmd, cl, http.MethodDelete, args)
+		if err != nil {
+			return err
+		}
+		response, err := cl.ARM(cmd.Context(), request, nil)
+		if response.Status == http.StatusNoContent {
+			return &gallery.Error{Kind: gallery.ErrNotFound, Resource: args[0], Message: "no such export; check --subscription and --cluster"}
+		}
+		return err
+	})
+	return cmd
+}
+
+func diagnosticTable(settings ...diagnosticSetting) table {
+	t := table{head: []string{"EXPORT", "DESTINATION", "CATEGORIES", "DELIVERED UP TO", "FAILING SINCE"}}
+	for _, s := range settings {
+		d := s.Properties.Delivery
+		t.add(s.Name, d.Destination, strings.Join(d.Categories, ","), fmt.Sprint(d.Delivered), when(d.FailingSince))
+	}
+	return t
+}

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"loggia/api/client"
+	"loggia/gallery"
+)
+
+// targetUsage is the optional argument of commands that work on any scope.
+const targetUsage = "[GALLERY[/IMAGE[/VERSION]]]"
+
+func addScopeFlag(flags *pflag.FlagSet) {
+	flags.String("scope", "", "ARM id of the scope, in place of a gallery; for example that of a snapshot")
+}
+
+// targetScope returns the id given by --scope, the argument, the resource group or the subscription, in that order.
+func (c *cli) targetScope(cmd *cobra.Command, cl *client.Client, args []string) (string, error) {
+	ctx := cmd.Context()
+	switch id := changedText(cmd, "scope"); {
+	case id != nil && (len(args) > 0 || !strings.HasPrefix(*id, "/")):
+		return "", usageError{fmt.Errorf("--scope: %.100q: must be an ARM id, and excludes a gallery argument", *id)}
+	case id != nil:
+		return strings.TrimRight(*id, "/"), nil
+	case len(args) > 0:
+		return c.idOfTarget(ctx, cl, args[0])
+	case c.scope.resourceGroup != "":
+		return c.scope.groupID(ctx, cl)
+	}
+	sub, err := cl.SubscriptionID(ctx)
+	return sub.Scope(), err
+}
+
+// idOfTarget converts a short name. A gallery that is deleted or unreadable is taken to be in the selected resource group.
+func (c *cli) idOfTarget(ctx context.Context, cl *client.Client, name string) (string, error) {
+	parts, err := names(name, min(strings.Count(name, "/")+1, 3))
+	if err != nil {
+		return "", err
+	}
+	g, err := cl.Gallery(ctx, parts[0])
+	id := g.ID
+	if errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrForbidden) {
+		id, err = c.scope.groupID(ctx, cl)
+		id += "/providers/Microsoft.Compute/galleries/" + parts[0]
+	}
+	if len(parts) > 1 {
+		id += strings.Replace("/images/"+parts[1], "/images/@", "/applications/", 1)
+	}
+	if len(parts) > 2 {
+		id += "/versions/" + parts[2]
+		if _, invalid := gallery.ParseVersion(parts[2]); invalid != nil {
+			return "", invalid
+		}
+	}
+	return id, err
+}
+
+// shortResource abbreviates an ARM id for a table.
+func shortResource(id string) string {
+	if name, _, err := parseResourceID(id); err == nil {
+		return name
+	}
+	if i := strings.LastIndex(id, "/providers/"); i >= 0 {
+		if _, name, found := strings.Cut(id[i+len("/providers/"):], "/"); found {
+			return strings.TrimSpace(shortResource(id[:i]) + " " + name)
+		}
+	}
+	if i := strings.Index(id, "/resourceGroups/"); i >= 0 {
+		return id[i+1:]
+	}
+	return id
+}
+
+// checkChoice accepts an empty value or one of the choices, in any case.
+func checkChoice(flag, value string, choices ...string) error {
+	if value == "" || slices.ContainsFunc(choices, func(c string) bool { return strings.EqualFold(c, value) }) {
+		return nil
+	}
+	return usageError{fmt.Errorf("--%s: %.64q: must be one of %s", flag, value, strings.Join(choices, ", "))}
+}

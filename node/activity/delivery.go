@@ -1,0 +1,97 @@
+package activity
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+)
+
+const (
+	deliveryInterval = time.Second
+	maxDeliveryDelay = time.Minute
+	deliveryTimeout  = 30 * time.Second
+	deliveryBatch    = 200 // events
+)
+
+// Delivery sends events to the destinations of all diagnostic settings. It runs on the leader. A setting's position is
+// committed only after its destination has acknowledged the events, so each event arrives at least once.
+type Delivery struct {
+	Log    *Log
+	Send   func(context.Context, *gallery.DiagnosticSetting, []gallery.Event) error
+	Report Report
+}
+
+// Run keeps one worker for each setting, so that a slow destination delays no other.
+func (d *Delivery) Run(ctx context.Context) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	var running sync.Map // by etag, which no two settings share
+	for {
+		v, watch := d.Log.State().Watched()
+		for _, s := range v.AllDiagnosticSettings() {
+			if _, started := running.LoadOrStore(s.ETag, true); !started {
+				workers.Go(func() {
+					defer running.Delete(s.ETag)
+					d.follow(ctx, s)
+				})
+			}
+		}
+		if watch.Wait(ctx) != nil {
+			return nil
+		}
+	}
+}
+
+// follow delivers until the setting is replaced or deleted.
+func (d *Delivery) follow(ctx context.Context, setting *gallery.DiagnosticSetting) {
+	for delay := time.Duration(0); backoff.Sleep(ctx, delay) == nil; {
+		s := d.Log.State().DiagnosticSetting(setting.Scope, setting.Name)
+		if s == nil || s.ETag != setting.ETag {
+			return
+		}
+		more, err := d.deliverBatch(ctx, s)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			delay = min(2*delay+deliveryInterval, maxDeliveryDelay)
+			d.Log.Logger.Warn("cannot deliver activity events; will retry", "setting", s.ID(), "in", delay, "error", err)
+			if s.FailingSince.IsZero() { // if this report fails, the next attempt repeats it
+				_, _ = d.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag, Failed: true})
+			}
+		case more:
+			delay = 0
+		default:
+			delay = deliveryInterval
+		}
+	}
+}
+
+func (d *Delivery) deliverBatch(ctx context.Context, s *gallery.DiagnosticSetting) (more bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	page, err := d.Log.Query(ctx, v1.ActivityQuery{OldestFirst: true, Cursor: s.Delivered, Limit: deliveryBatch}, []string{s.Scope})
+	if err != nil {
+		return false, err
+	}
+	if len(page.Value) == 0 && page.Head-s.Delivered < deliveryBatch && s.FailingSince.IsZero() {
+		return false, nil // skipping a few events of other scopes is not worth a Raft entry
+	}
+	events := slices.DeleteFunc(page.Value, func(e gallery.Event) bool { return !slices.Contains(s.Categories, e.Category) })
+	if len(events) > 0 {
+		if err := d.Send(ctx, s, events); err != nil {
+			return false, fmt.Errorf("destination %s: %w", s.Destination, err)
+		}
+	}
+	_, err = d.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag,
+		Delivered: cmp.Or(page.Next, page.Head)})
+	return page.Next != 0, err
+}

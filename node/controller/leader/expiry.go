@@ -1,0 +1,24 @@
+package leader
+
+import (
+	"context"
+
+	"loggia/fsm/command"
+)
+
+// purgeDeletedVersions ends the retention of soft-deleted versions.
+func (l *Leader) purgeDeletedVersions(ctx context.Context) error {
+	if v, _ := l.o.Watched(); len(v.ExpiredVersions(l.o.Now())) == 0 {
+		return nil
+	}
+	return l.propose(ctx, &command.ExpireDeletedVersions{})
+}
+
+// expireActivity ends the retention of activity events.
+func (l *Leader) expireActivity(ctx context.Context) error {
+	v, _ := l.o.Watched()
+	if segments, events := v.ExpiredActivity(l.o.Now()); len(segments)+len(events) == 0 {
+		return nil
+	}
+	return l.propose(ctx, &command.ExpireActivity{})
+}

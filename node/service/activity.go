@@ -1,0 +1,80 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"loggia/api/audit"
+	"loggia/api/authn"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+// ActivityLog is this node's copy of the activity log.
+type ActivityLog interface {
+	Query(ctx context.Context, q v1.ActivityQuery, visibleScopes []string) (v1.ActivityPage, error)
+	Verify(ctx context.Context) (v1.ActivityVerified, error)
+}
+
+const actionReadActivity = "Microsoft.Insights/eventtypes/values/read"
+
+// Activity returns a page of the events that the caller may read.
+func (s *Service) Activity(ctx context.Context, q v1.ActivityQuery) (v1.ActivityPage, error) {
+	if q.Scope = cmp.Or(strings.TrimRight(q.Scope, "/"), gallery.RootScope); q.Scope[0] != '/' {
+		return v1.ActivityPage{}, errorf(gallery.ErrInvalid, "scope %.100q: must be a resource id", q.Scope)
+	}
+	visible := slices.DeleteFunc(s.activityScopes(ctx), func(scope string) bool {
+		return !gallery.InScope(scope, q.Scope) && !gallery.InScope(q.Scope, scope)
+	})
+	if len(visible) == 0 {
+		audit.Denied(ctx, actionReadActivity, q.Scope)
+		return v1.ActivityPage{}, errorf(gallery.ErrForbidden,
+			"reading the activity log needs a role with %s, such as Reader", actionReadActivity)
+	}
+	if !s.logsActivity() {
+		return v1.ActivityPage{}, errorf(gallery.ErrNotAllowed,
+			"the activity log starts with cluster version %d; finish the upgrade first", command.ActivitySince)
+	}
+	return s.o.Activity.Query(ctx, q, visible)
+}
+
+// activityScopes returns the scopes whose events the caller may read. A role at the root covers only its own tenant's
+// subscriptions; in the default tenant it also covers the cluster's resources.
+func (s *Service) activityScopes(ctx context.Context) (scopes []string) {
+	if isOperator(ctx) {
+		return []string{gallery.RootScope}
+	}
+	v := s.o.State()
+	for _, tenant := range v.Tenants() {
+		reach := s.o.Reach(ctx, tenant.ID, actionReadActivity)
+		if !slices.Contains(reach, gallery.RootScope) {
+			scopes = append(scopes, reach...)
+			continue
+		}
+		for _, sub := range v.Subscriptions(tenant.ID) {
+			scopes = append(scopes, sub.ID.Scope())
+		}
+		if tenant.ID == v.Cluster().Tenant {
+			scopes = append(scopes, "/providers")
+		}
+	}
+	return scopes
+}
+
+func isOperator(ctx context.Context) bool {
+	p, known := authn.From(ctx)
+	return known && p.Operator()
+}
+
+// VerifyActivity checks the hash chain of this node's copy of the log.
+func (s *Service) VerifyActivity(ctx context.Context) (v1.ActivityVerified, error) {
+	return s.o.Activity.Verify(ctx)
+}
+
+func (s *Service) logsActivity() bool {
+	c := s.o.State().Cluster()
+	return c != nil && c.Version >= command.ActivitySince
+}
