@@ -36,7 +36,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build test test-full test-clients test-devices apidiff demo demo-full
-.PHONY: bench bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-many profiles
+.PHONY: bench bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-many profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .DEFAULT_GOAL := help
 
@@ -65,7 +65,7 @@ test-full: ## all tests, with the race detector, real S3 servers and network nam
 test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodified, against three regions
 	@scripts/setup.sh test clients
 	@scripts/clients.sh $(CACHE)/clients
-	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk PATH=$(CACHE)/clients/npm/node_modules/.bin:$$PATH NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags full,clients -count=1 -v -timeout 20m -run '^TestClients$$' ./testing/e2e
+	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk PATH=$(CACHE)/clients/npm/node_modules/.bin:$$PATH NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags full,clients -count=1 -v -timeout 20m -run '^TestClients' ./testing/e2e
 
 test-devices: ## pull to a real block device (root)
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull
@@ -113,6 +113,9 @@ bench-nightly: build ## store growth over 100 nightly versions (STORE as above)
 bench-memory: build ## peak memory of command and nodes over disks of 1, 4 and 20 GiB and 1 TiB
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/bench/memory -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/memory $(ARGS)
+
+bench-encryption: build ## CPU time of an encrypted publish and pull compared with plain ones
+	@$(GO) run ./testing/bench/encryption -loggia $(LOGGIA_BIN) $(ARGS)
 
 bench-many: build ## CPU time and memory at 1,000 and 10,000 versions
 	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
+	"loggia/api/authn"
 	"loggia/api/azure"
 	"loggia/api/files"
 	"loggia/api/links"
@@ -72,7 +73,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			}
 			return 0
 		}}
-	shown := links.Handler(signer, download.Links{Reader: r.reader, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
+	shown := links.Handler(signer, download.Links{Reader: r.reader, Allowed: rights.Allowed, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
+	shown = authn.Optional(who, shown)
 	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: svc, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},

@@ -43,7 +43,8 @@ func (r *Reader) Links(ctx context.Context, d data.Version, asks []data.Ask) (v1
 	}
 	var links v1.Links
 	err = local.withReplica(ctx, load, func(ctx context.Context, chosen *replica) (err error) {
-		if chosen.view == nil || !r.o.Linked(chosen.row.Store, true) {
+		// Clients never get a data key, so they read encrypted disks through the node.
+		if chosen.view == nil || chosen.row.Domain.Encrypted() || !r.o.Linked(chosen.row.Store, true) {
 			return nil
 		}
 		if links, err = link(ctx, chosen.view, ids, may); err != nil {

@@ -43,7 +43,11 @@ func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChu
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	f := &fallback{decoder: r.o.Serve.Decoder, use: use, wanted: make(map[chunk.ID]bool, len(ids))}
+	key, err := r.o.Depot.DataKey(ctx, c.disk.Domain)
+	if err != nil {
+		return nil, err
+	}
+	f := &fallback{decoder: frame.WithKey(r.o.Serve.Decoder, key), use: use, wanted: make(map[chunk.ID]bool, len(ids))}
 	for _, id := range ids {
 		f.wanted[id] = true
 	}

@@ -76,7 +76,7 @@ func (r *Reader) Disk(ctx context.Context, id gallery.DiskID) (*Disk, error) {
 	if row == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
 	}
-	local, err := r.replicas(row, data.Hints{})
+	local, err := r.readable(ctx, row, data.Hints{})
 	if err != nil {
 		return nil, err
 	}
@@ -91,6 +91,8 @@ func (r *Reader) Disk(ctx context.Context, id gallery.DiskID) (*Disk, error) {
 type Links struct {
 	Reader *Reader
 	Now    func() time.Time
+	// Allowed checks an action of the caller at a scope.
+	Allowed func(ctx context.Context, action, scope, named string) error
 }
 
 var _ links.Disks = Links{}
@@ -103,6 +105,9 @@ func (l Links) Open(ctx context.Context, ref gallery.SnapshotRef, access gallery
 	s := l.Reader.o.State().Snapshot(ref)
 	if s == nil || s.Disk == "" || !s.Granted(access, l.Now()) {
 		return links.File{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "open SAS URL", Message: "the URL is invalid, expired or revoked"}
+	}
+	if err := l.checkExport(ctx, "Microsoft.Compute/snapshots", s.Scope(), s.Wire); err != nil {
+		return links.File{}, err
 	}
 	disk, err := l.Reader.Disk(ctx, s.Disk)
 	if kind := gallery.KindOf(err); kind == gallery.ErrNotFound {

@@ -139,7 +139,7 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 			return err
 		}
 		defer left.Release()
-		o := r.o.Serve
+		o := r.forPeers()
 		o.Damaged = nil // that it is not whole is known
 		_, err = serve.Frames(ctx, left.View, want, o, w)
 		return damaged(err)
@@ -154,14 +154,14 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 		}
 	}
 	// No fallback here: the other node tries the other replicas itself.
-	missing, err := serve.Frames(ctx, local.view.View, want, r.o.Serve, w)
+	missing, err := serve.Frames(ctx, local.view.View, want, r.forPeers(), w)
 	r.o.Damage.Add(local.row, local.view, missing)
 	return damaged(err)
 }
 
 // sendSeed sends from a copy that is being made: that it ends meanwhile is no damage.
 func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *wire.Writer) error {
-	o := r.o.Serve
+	o := r.forPeers()
 	o.Damaged = nil
 	_, err := serve.Frames(ctx, seed, want, o, w)
 	return damaged(err)
@@ -187,7 +187,7 @@ func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*
 	if err != nil {
 		return nil, err
 	}
-	return r.replicas(disk, d.Hints)
+	return r.readable(ctx, disk, d.Hints)
 }
 
 // find resolves a disk of a version that this region holds.
