@@ -26,6 +26,8 @@ type Options struct {
 	Token     string   // bearer token
 	CACert    string   // file with the cluster's CA in PEM; empty: the system's
 	Agent     string   // User-Agent
+	// TokenSource, if set, replaces Token. It is called for every request, possibly concurrently.
+	TokenSource func() string
 	// Subscription is the name or id of the subscription in which names are looked up. Default: the caller's own.
 	Subscription string
 	// ResourceGroup restricts galleries to one resource group, and is where new ones are created. Optional.
@@ -39,7 +41,7 @@ type Options struct {
 // Client calls a cluster through any of its nodes. It is safe for use by many goroutines.
 type Client struct {
 	bases   []*url.URL
-	token   string
+	token   func() string
 	agent   string
 	http    *http.Client
 	current atomic.Int64 // index in bases of the node that answered last
@@ -56,7 +58,10 @@ func New(o Options) (*Client, error) {
 	if len(o.Zone) > 64 || strings.ContainsFunc(o.Zone, unicode.IsControl) {
 		return nil, fmt.Errorf("zone %q: must be at most 64 bytes, without control characters", o.Zone)
 	}
-	c := &Client{zone: o.Zone, token: o.Token, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
+	if o.TokenSource == nil {
+		o.TokenSource = func() string { return o.Token }
+	}
+	c := &Client{zone: o.Zone, token: o.TokenSource, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
 	for _, a := range o.Addresses {
 		u, err := url.Parse(a)
 		if err != nil || u.Scheme != "https" || u.Host == "" || (u.Path != "" && u.Path != "/") {
@@ -127,8 +132,8 @@ func (c *Client) request(ctx context.Context, base *url.URL, method, path string
 	if err != nil {
 		return nil, err
 	}
-	if c.token != "" {
-		req.Header.Set("Authorization", "Bearer "+c.token)
+	if token := c.token(); token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	if c.agent != "" {
 		req.Header.Set("User-Agent", c.agent)

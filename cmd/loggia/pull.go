@@ -24,6 +24,7 @@ func (c *cli) pullCommand() *cobra.Command {
 	var out, seed, disk, region, links string
 	var noSync bool
 	var as outputFlags
+	var follow followFlags
 	var seedFlags imageFlags
 	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Download and verify a disk; VERSION may be latest", Args: cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
@@ -41,6 +42,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.StringVar(&seedFlags.member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&seedFlags.asIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	as.add(cmd)
+	follow.add(cmd)
 	f.StringVar(&c.zone, "zone", "", "prefer replicas in this zone, if it has a healthy one (LOGGIA_ZONE)")
 	f.StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
@@ -61,12 +63,19 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		if err := as.resolve(out, cmd.Flags().Changed("format"), c.err); err != nil {
 			return err
 		}
+		if err := follow.check(cmd, n[2], out); err != nil {
+			return err
+		}
+		target := pulling{disk: disk, out: out, seed: seed, seedFlags: seedFlags,
+			links: links, noSync: noSync, as: as}
+		if follow.enabled {
+			return (&follower{cli: c, followFlags: follow, cluster: cl, name: n, region: region, target: target}).run(cmd.Context())
+		}
 		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
 		if err != nil {
 			return err
 		}
-		return c.pull(cmd.Context(), cl, v, pulling{disk: disk, out: out, seed: seed, seedFlags: seedFlags,
-			links: links, noSync: noSync, as: as})
+		return c.pull(cmd.Context(), cl, v, target)
 	})
 	return cmd
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +20,9 @@ type cli struct {
 	cacert   string
 	profile  string
 	scope    scope
-	zone     string
+
+	tokenFile string
+	zone      string
 }
 
 func newRoot(out, errOut io.Writer) *cobra.Command {
@@ -58,13 +59,15 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	f.StringVarP(&c.format, "output", "o", env("LOGGIA_OUTPUT", "table"), "output format: table, json or yaml (for pull: the output file)")
 	f.StringSliceVar(&c.address, "address", textinput.List(env("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
 	f.StringVar(&c.token, "token", "", "access token (LOGGIA_TOKEN)")
+	f.StringVar(&c.tokenFile, "token-file", env("LOGGIA_TOKEN_FILE", ""),
+		"file with the access token; a running command picks up a new one (LOGGIA_TOKEN_FILE)")
 	f.StringVar(&c.profile, "profile", "", "write CPU, heap and blocking profiles to this directory")
 	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
 	root.AddCommand(
 		c.serverCommand(), c.configCommand(), c.devCommand(),
 		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.encryptionSetCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
 		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.adviseCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
-		c.urlCommand(),
+		c.urlCommand(), c.nbdCommand(),
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
 		c.lockCommand(), c.activityCommand(),
 		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(),
@@ -102,22 +105,16 @@ func wrapArgs(cmd *cobra.Command) {
 
 // client returns a client of the cluster that flags and environment name.
 func (c *cli) client() (*client.Client, error) {
-	token := textinput.Trim(c.token)
-	if token == "" {
-		token = env("LOGGIA_TOKEN", "")
-	}
-	if token == "" {
-		var err error
-		if token, err = savedToken(nodeURLs(c.address), time.Now()); err != nil {
-			return nil, err
-		}
+	token, err := c.currentToken()
+	if err != nil {
+		return nil, err
 	}
 	return c.clientWith(token)
 }
 
 func (c *cli) clientWith(token string) (*client.Client, error) {
 	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + version,
-		Zone: cmp.Or(c.zone, env("LOGGIA_ZONE", "")), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup})
+		Zone: cmp.Or(c.zone, env("LOGGIA_ZONE", "")), TokenSource: c.renewing(token), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup})
 	if err != nil {
 		return nil, usageError{err}
 	}

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"loggia/internal/textinput"
+)
+
+// currentToken returns the first of --token, the token file, LOGGIA_TOKEN and the saved login.
+func (c *cli) currentToken() (string, error) {
+	if token := textinput.Trim(c.token); token != "" {
+		return token, nil
+	}
+	if c.tokenFile != "" {
+		content, err := textinput.ReadFile(c.tokenFile)
+		token := textinput.Trim(string(content))
+		if err == nil && (token == "" || strings.ContainsFunc(token, unicode.IsControl)) {
+			err = errors.New("must contain one token")
+		}
+		if err != nil {
+			return "", usageError{fmt.Errorf("--token-file %s: %w", c.tokenFile, err)}
+		}
+		return token, nil
+	}
+	if token := env("LOGGIA_TOKEN", ""); token != "" {
+		return token, nil
+	}
+	return savedToken(nodeURLs(c.address), time.Now())
+}
+
+// renewing lets a long-running command pick up a new token file or login. It keeps the last token that it could read.
+func (c *cli) renewing(token string) func() string {
+	if token == "" {
+		return nil
+	}
+	if info, err := os.Stat(c.tokenFile); err == nil && !info.Mode().IsRegular() {
+		return nil // a pipe can be read only once
+	}
+	var mu sync.Mutex
+	loaded := time.Now()
+	return func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(loaded) >= time.Second {
+			if renewed, err := c.currentToken(); err == nil && renewed != "" {
+				token = renewed
+			}
+			loaded = time.Now()
+		}
+		return token
+	}
+}

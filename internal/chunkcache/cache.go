@@ -1,0 +1,173 @@
+// Package chunkcache is a size-bounded, content-addressed cache on disk that several processes can share.
+//
+//	chunks/AB/DIGEST   one chunk; its modification time is its last use
+//	pins/*.pins        chunks that must not be evicted while a process locks the file
+//	usage              an upper bound of the bytes in use; its lock serializes writers
+//
+// Nothing is synced, because every read verifies the digest.
+package chunkcache
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"loggia/internal/digest"
+	"loggia/internal/filelock"
+)
+
+// Errors of the cache.
+var (
+	ErrCorrupt = errors.New("corrupt chunk in the cache")
+	ErrFull    = errors.New("the cache is full")
+)
+
+const (
+	blockSize     = 4096
+	touchInterval = time.Minute // resolution of the last use
+	fullBackoff   = time.Minute // between scans that cannot free enough
+	lockTimeout   = time.Minute
+)
+
+// Chunk is data with its SHA-256.
+type Chunk struct {
+	ID   digest.Digest
+	Data []byte
+}
+
+// Cache is safe for concurrent use.
+type Cache struct {
+	dir   string
+	limit int64
+
+	writing   sync.Mutex
+	fullUntil time.Time
+}
+
+// Open creates the cache directory if necessary, and shrinks its content to limit bytes as far as pins allow.
+func Open(ctx context.Context, dir string, limit int64) (*Cache, error) {
+	for _, sub := range []string{"chunks", "pins"} {
+		if err := os.MkdirAll(filepath.Join(dir, sub), 0o700); err != nil {
+			return nil, err
+		}
+	}
+	c := &Cache{dir: dir, limit: limit}
+	if err := c.Put(ctx, nil); err != nil && !errors.Is(err, ErrFull) {
+		return nil, err
+	}
+	return c, nil
+}
+
+// footprint estimates the disk space of a file.
+func footprint(length int64) int64 { return (length + blockSize - 1) / blockSize * blockSize }
+
+func (c *Cache) path(id digest.Digest) string {
+	name := id.String()
+	return filepath.Join(c.dir, "chunks", name[:2], name)
+}
+
+// Has reports whether a chunk is present, without verifying it.
+func (c *Cache) Has(id digest.Digest) bool {
+	_, err := os.Lstat(c.path(id))
+	return err == nil
+}
+
+// Get returns a verified chunk. A miss is fs.ErrNotExist. A corrupt chunk is removed.
+func (c *Cache) Get(id digest.Digest, length int) ([]byte, error) {
+	f, err := os.Open(c.path(id))
+	if err != nil {
+		return nil, err
+	}
+	data := make([]byte, length)
+	_, err = io.ReadFull(f, data)
+	info, statErr := f.Stat()
+	f.Close()
+	if err != nil || digest.Of(data) != id {
+		return nil, errors.Join(fmt.Errorf("%w: %s", ErrCorrupt, f.Name()), os.Remove(f.Name()))
+	}
+	if now := time.Now(); statErr == nil && now.Sub(info.ModTime()) > touchInterval {
+		_ = os.Chtimes(f.Name(), now, now) // affects only the eviction order
+	}
+	return data, nil
+}
+
+// locked runs fn as the only writer among all processes.
+func (c *Cache) locked(ctx context.Context, fn func(usage *os.File) error) error {
+	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
+	defer cancel()
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	if err := os.MkdirAll(c.dir, 0o700); err != nil { // users delete caches
+		return err
+	}
+	usage, err := filelock.Acquire(ctx, filepath.Join(c.dir, "usage"))
+	if err != nil {
+		return err
+	}
+	defer usage.Close()
+	return fn(usage)
+}
+
+// Put stores chunks, evicting the least recently used ones if necessary.
+func (c *Cache) Put(ctx context.Context, chunks []Chunk) error {
+	return c.locked(ctx, func(usage *os.File) error {
+		absent, needed := map[digest.Digest][]byte{}, int64(0)
+		for _, chunk := range chunks {
+			if absent[chunk.ID] == nil && !c.Has(chunk.ID) {
+				absent[chunk.ID] = chunk.Data
+				needed += footprint(int64(len(chunk.Data)))
+			}
+		}
+		if err := c.reserve(usage, needed); err != nil {
+			return err
+		}
+		for id, data := range absent {
+			if err := c.write(id, data); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// reserve counts bytes before they are written, so a crash can only overstate the usage. A scan corrects that.
+func (c *Cache) reserve(usage *os.File, needed int64) error {
+	var record [2]int64 // the count and its complement
+	err := binary.Read(usage, binary.BigEndian, &record)
+	used := record[0]
+	if err != nil || used != ^record[1] || used < 0 || used > c.limit-needed {
+		if time.Now().Before(c.fullUntil) {
+			return ErrFull
+		}
+		if used, err = c.evict(min(c.lowWater(), c.limit-needed)); err != nil {
+			return err
+		}
+		if used > c.limit-needed {
+			c.fullUntil = time.Now().Add(fullBackoff)
+			return ErrFull
+		}
+	}
+	used += needed
+	return binary.Write(io.NewOffsetWriter(usage, 0), binary.BigEndian, [2]int64{used, ^used})
+}
+
+func (c *Cache) write(id digest.Digest, data []byte) error {
+	temporary, path := filepath.Join(c.dir, "chunk.tmp"), c.path(id)
+	if err := os.WriteFile(temporary, data, 0o600); err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return os.Rename(temporary, path)
+}

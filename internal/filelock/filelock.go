@@ -1,0 +1,31 @@
+// Package filelock takes exclusive locks on files. Closing the file or ending the process releases a lock.
+package filelock
+
+import (
+	"context"
+	"os"
+	"time"
+
+	"loggia/internal/backoff"
+)
+
+// Acquire opens or creates a file and waits for its lock.
+func Acquire(ctx context.Context, path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	for delay := time.Millisecond; ; delay = min(2*delay, 20*time.Millisecond) {
+		locked, err := TryLock(f)
+		if locked {
+			return f, nil
+		}
+		if err == nil {
+			err = backoff.Sleep(ctx, delay)
+		}
+		if err != nil {
+			f.Close()
+			return nil, &os.PathError{Op: "lock", Path: path, Err: err}
+		}
+	}
+}

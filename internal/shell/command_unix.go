@@ -1,0 +1,21 @@
+//go:build unix
+
+package shell
+
+import (
+	"context"
+	"os/exec"
+	"syscall"
+)
+
+// Command runs script with bash, or with sh where there is none. When ctx ends, its process group is killed.
+func Command(ctx context.Context, script string) *exec.Cmd {
+	program, err := exec.LookPath("bash")
+	if err != nil {
+		program = "/bin/sh"
+	}
+	cmd := exec.CommandContext(ctx, program, "-c", script)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without a terminal, a prompt fails instead of hanging
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	return cmd
+}

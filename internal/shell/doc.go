@@ -1,0 +1,2 @@
+// Package shell runs command lines with the operating system's shell.
+package shell

@@ -1,0 +1,187 @@
+// Package lazy reads a remote disk at random. It fetches and verifies chunks on demand and keeps them in a local cache.
+package lazy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"loggia/internal/chunkcache"
+	"loggia/transfer/chunk"
+	"loggia/transfer/codec"
+	"loggia/transfer/manifest"
+	"loggia/transfer/pull"
+)
+
+// Options configures a Disk. All fields are required.
+type Options struct {
+	Root      chunk.ID
+	CacheDir  string
+	CacheSize int64
+	Log       *slog.Logger
+}
+
+// extent is a chunk at a guest offset.
+type extent struct {
+	chunk.Ref
+	at int64
+}
+
+func (e extent) end() int64 { return e.at + int64(e.Length) }
+
+// Disk is safe for concurrent use, except for Close.
+type Disk struct {
+	source  pull.Source
+	root    manifest.Root
+	extents []extent // ascending; the gaps are holes
+	cache   *chunkcache.Cache
+	decoder *codec.Decoder
+	log     *slog.Logger
+
+	// Fetches are shared between readers, so they end with the disk and not with a read.
+	ctx     context.Context
+	cancel  context.CancelFunc
+	fetches sync.WaitGroup
+
+	demandSlots, backgroundSlots chan struct{} // semaphores
+	fetched                      atomic.Int64
+	lastMiss                     atomic.Pointer[time.Time]
+	readWarning, writeWarning    rate.Sometimes
+	readAhead                    readAhead
+
+	mu       sync.Mutex
+	inFlight map[chunk.ID]*pending
+}
+
+// Open downloads and verifies the manifest. It takes 48 bytes of memory per chunk.
+func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
+	d := &Disk{source: source, log: o.Log, inFlight: map[chunk.ID]*pending{},
+		demandSlots: make(chan struct{}, demandRequests), backgroundSlots: make(chan struct{}, backgroundRequests)}
+	d.readWarning.Interval, d.writeWarning.Interval = time.Minute, time.Minute
+	d.lastMiss.Store(&time.Time{})
+	var err error
+	if d.cache, err = chunkcache.Open(ctx, o.CacheDir, o.CacheSize); err != nil {
+		return nil, fmt.Errorf("open the cache: %w", err)
+	}
+	if err := d.loadManifest(ctx, o.Root); err != nil {
+		return nil, fmt.Errorf("read the manifest: %w", err)
+	}
+	if d.decoder, err = codec.NewDecoder(backgroundRequests); err != nil {
+		return nil, err
+	}
+	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	return d, nil
+}
+
+// nodeStream returns nodes in the order of a walk. Package manifest verifies each against its id.
+type nodeStream struct{ pull.NodeReader }
+
+// Node implements manifest.Getter.
+func (s nodeStream) Node(context.Context, chunk.ID) ([]byte, error) {
+	node, err := s.Next()
+	if errors.Is(err, io.EOF) { // a walk would take this for the last leaf
+		err = io.ErrUnexpectedEOF
+	}
+	return node, err
+}
+
+func (d *Disk) loadManifest(ctx context.Context, root chunk.ID) error {
+	tree, err := d.source.Tree(ctx)
+	if err != nil {
+		return err
+	}
+	defer tree.Close()
+	if d.root, err = manifest.Open(ctx, nodeStream{tree}, root); err != nil {
+		return err
+	}
+	return manifest.Walk(ctx, nodeStream{tree}, d.root, func(span int64, leaf *manifest.Leaf) error {
+		at := span * d.root.Shape().Span
+		for _, e := range leaf.Entries {
+			if !e.Hole() {
+				d.extents = append(d.extents, extent{chunk.Ref{ID: e.ID, Length: e.Length}, at})
+			}
+			at += int64(e.Length)
+		}
+		return nil
+	})
+}
+
+// Close stops all fetches. Other calls must have returned.
+func (d *Disk) Close() {
+	d.cancel()
+	d.fetches.Wait()
+	d.decoder.Close()
+}
+
+// Size returns the length of the disk.
+func (d *Disk) Size() int64 { return d.root.Length }
+
+// Fetched returns the compressed bytes received so far, without the manifest.
+func (d *Disk) Fetched() int64 { return d.fetched.Load() }
+
+func (d *Disk) overlapping(start, end int64) []extent {
+	rest := d.extents[sort.Search(len(d.extents), func(i int) bool { return d.extents[i].end() > start }):]
+	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].at >= end })]
+}
+
+// Extent returns the length, at most limit, of the hole or data that starts at off.
+func (d *Disk) Extent(off, limit int64) (length int64, hole bool) {
+	extents := d.overlapping(off, off+limit)
+	if len(extents) == 0 {
+		return limit, true
+	}
+	if extents[0].at > off {
+		return extents[0].at - off, true
+	}
+	for len(extents) > 1 && extents[1].at == extents[0].end() {
+		extents = extents[1:]
+	}
+	return min(limit, extents[0].end()-off), false
+}
+
+// Read fills p with the bytes at off.
+func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
+	if off < 0 || off > d.Size()-int64(len(p)) {
+		return fmt.Errorf("%d bytes at offset %d are outside the %d-byte disk", len(p), off, d.Size())
+	}
+	clear(p)
+	end := off + int64(len(p))
+	place := func(e extent, data []byte) { copy(p[max(0, e.at-off):], data[max(0, off-e.at):]) }
+	var missing []extent
+	for _, e := range d.overlapping(off, end) {
+		if data := d.cached(e); data != nil {
+			place(e, data)
+		} else {
+			missing = append(missing, e)
+		}
+	}
+	results := d.request(missing, d.demandSlots)
+	d.prefetch(d.readAhead.next(off, end))
+	for i, result := range results {
+		d.lastMiss.Store(new(time.Now()))
+		data, err := result.wait(ctx, missing[i])
+		if err != nil {
+			return err
+		}
+		place(missing[i], data)
+	}
+	return nil
+}
+
+// cached returns nil unless the cache has an intact copy.
+func (d *Disk) cached(e extent) []byte {
+	data, err := d.cache.Get(e.ID, int(e.Length))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		d.readWarning.Do(func() { d.log.Warn("cannot use a cached chunk; fetching it again", "error", err) })
+	}
+	return data
+}

@@ -1,0 +1,140 @@
+package lazy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"loggia/internal/chunkcache"
+	"loggia/internal/digest"
+	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
+	"loggia/transfer/pull"
+)
+
+// Limits of concurrent requests. Read-ahead and Fill have their own, so they never use up those of waiting reads.
+const (
+	demandRequests     = 8
+	backgroundRequests = 4
+)
+
+var errOmitted = fmt.Errorf("%w: the response lacks a requested chunk", pull.ErrVerification)
+
+// pending is a chunk from its request until it is in the cache.
+type pending struct {
+	done chan struct{}
+	data []byte
+	err  error
+}
+
+// finish sets the result unless there is one. The caller holds Disk.mu.
+func (p *pending) finish(data []byte, err error) bool {
+	select {
+	case <-p.done:
+		return false
+	default:
+		p.data, p.err = data, err
+		close(p.done)
+		return true
+	}
+}
+
+func (p *pending) wait(ctx context.Context, e extent) ([]byte, error) {
+	select {
+	case <-p.done:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if p.err == nil && len(p.data) != int(e.Length) {
+		return nil, fmt.Errorf("%w: the manifest has the wrong length for chunk %s", pull.ErrVerification, e.ID.Short())
+	}
+	return p.data, p.err
+}
+
+// track returns the entry of a chunk and whether it is new. The caller holds d.mu.
+func (d *Disk) track(id chunk.ID) (*pending, bool) {
+	p, ok := d.inFlight[id]
+	if !ok {
+		p = &pending{done: make(chan struct{})}
+		d.inFlight[id] = p
+	}
+	return p, !ok
+}
+
+// request returns a result for each extent. It starts one fetch for those that are not already in flight.
+func (d *Disk) request(extents []extent, slots chan struct{}) []*pending {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	results, started := make([]*pending, len(extents)), map[chunk.ID]*pending{}
+	var wants []pull.Want
+	for i, e := range extents {
+		var isNew bool
+		if results[i], isNew = d.track(e.ID); !isNew {
+			continue
+		}
+		started[e.ID] = results[i]
+		if span := e.at / d.root.Shape().Span; len(wants) == 0 || wants[len(wants)-1].Span != span {
+			wants = append(wants, pull.Want{Span: span})
+		}
+		wants[len(wants)-1].IDs = append(wants[len(wants)-1].IDs, e.ID)
+	}
+	if len(wants) > 0 {
+		d.fetches.Go(func() { d.fetch(wants, started, slots) })
+	}
+	return results
+}
+
+func (d *Disk) fetch(wants []pull.Want, started map[chunk.ID]*pending, slots chan struct{}) {
+	slots <- struct{}{}
+	err := d.source.Fetch(d.ctx, wants, true, d.receive)
+	<-slots
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for id, p := range started {
+		if p.finish(nil, cmp.Or(err, errOmitted)) {
+			delete(d.inFlight, id)
+		}
+	}
+}
+
+// receive hands the chunks of a frame to their readers, then caches them. Chunks that were not requested are kept too,
+// since they are neighbors on the disk.
+func (d *Disk) receive(stored []byte, refs []chunk.Ref) error {
+	d.fetched.Add(int64(len(stored)))
+	chunks, err := d.verify(stored, refs)
+	if err != nil {
+		return err
+	}
+	var delivered []chunkcache.Chunk
+	d.mu.Lock()
+	for _, c := range chunks {
+		if p, _ := d.track(c.ID); p.finish(c.Data, nil) {
+			delivered = append(delivered, c)
+		}
+	}
+	d.mu.Unlock()
+	if err := d.cache.Put(d.ctx, delivered); err != nil && d.ctx.Err() == nil {
+		d.writeWarning.Do(func() { d.log.Warn("cannot write to the cache; reads continue from the cluster", "error", err) })
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range delivered {
+		delete(d.inFlight, c.ID)
+	}
+	return nil
+}
+
+func (d *Disk) verify(stored []byte, refs []chunk.Ref) ([]chunkcache.Chunk, error) {
+	plain, err := frame.Decode(nil, stored, d.decoder)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", pull.ErrVerification, err)
+	}
+	chunks := make([]chunkcache.Chunk, len(refs))
+	for i, ref := range refs {
+		if int64(ref.Length) > int64(len(plain)) || digest.Of(plain[:ref.Length]) != ref.ID {
+			return nil, fmt.Errorf("%w: chunk %s does not match its digest", pull.ErrVerification, ref.ID.Short())
+		}
+		chunks[i], plain = chunkcache.Chunk{ID: ref.ID, Data: plain[:ref.Length]}, plain[ref.Length:]
+	}
+	return chunks, nil
+}

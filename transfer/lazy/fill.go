@@ -1,0 +1,61 @@
+package lazy
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"loggia/internal/backoff"
+	"loggia/internal/chunkcache"
+	"loggia/transfer/chunk"
+)
+
+const (
+	fillBatch    = 256 // chunks per request, about 6 MiB
+	fillRequests = 2
+	fillPause    = 250 * time.Millisecond // after a read had to wait for the network
+)
+
+// Pin reserves cache space for the whole disk and keeps its chunks from eviction until the result is closed.
+func (d *Disk) Pin(ctx context.Context) (io.Closer, error) {
+	chunks := map[chunk.ID]uint32{}
+	for _, e := range d.extents {
+		chunks[e.ID] = e.Length
+	}
+	return d.cache.Pin(ctx, chunks)
+}
+
+// Fill verifies the cached chunks and fetches all others, giving way to reads.
+// After Pin and Fill, reads no longer need the source.
+func (d *Disk) Fill(ctx context.Context) error {
+	group, batchCtx := errgroup.WithContext(ctx)
+	group.SetLimit(fillRequests)
+	for batch := range slices.Chunk(d.extents, fillBatch) {
+		if batchCtx.Err() == nil {
+			group.Go(func() error { return d.fill(batchCtx, batch) })
+		}
+	}
+	return cmp.Or(group.Wait(), ctx.Err())
+}
+
+func (d *Disk) fill(ctx context.Context, batch []extent) error {
+	for time.Since(*d.lastMiss.Load()) < fillPause {
+		if err := backoff.Sleep(ctx, fillPause); err != nil {
+			return err
+		}
+	}
+	missing := slices.DeleteFunc(slices.Clone(batch), func(e extent) bool { return d.cached(e) != nil })
+	var chunks []chunkcache.Chunk
+	for i, result := range d.request(missing, d.backgroundSlots) {
+		data, err := result.wait(ctx, missing[i])
+		if err != nil {
+			return err
+		}
+		chunks = append(chunks, chunkcache.Chunk{ID: missing[i].ID, Data: data})
+	}
+	return d.cache.Put(ctx, chunks) // a fetch only logs a failure to store them
+}

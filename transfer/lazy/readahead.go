@@ -1,0 +1,52 @@
+package lazy
+
+import "sync"
+
+// The guest reads ahead within files. Ours starts only for long sequential runs, such as a boot loader's or a copy's.
+const (
+	minSequential = 512 << 10
+	maxReadAhead  = 4 << 20
+)
+
+// readAhead detects sequential streams among interleaved reads.
+type readAhead struct {
+	mu      sync.Mutex
+	streams [32]stream // most recent first
+}
+
+type stream struct{ start, end, prefetched int64 }
+
+// next records a read and returns the range to prefetch, which may be empty. It is at most half as long as the run so far.
+func (r *readAhead) next(start, end int64) (from, to int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s, index := stream{start: start}, len(r.streams)-1
+	for i, earlier := range r.streams {
+		if earlier.end == start {
+			s, index = earlier, i
+			break
+		}
+	}
+	s.end = end
+	run := start - s.start
+	if window := min(run/2, maxReadAhead); run >= minSequential && s.prefetched-end < window/2 {
+		from, to = max(end, s.prefetched), end+window
+		s.prefetched = to
+	}
+	copy(r.streams[1:], r.streams[:index])
+	r.streams[0] = s
+	return from, to
+}
+
+func (d *Disk) prefetch(from, to int64) {
+	if len(d.backgroundSlots) == cap(d.backgroundSlots) {
+		return
+	}
+	var missing []extent
+	for _, e := range d.overlapping(from, to) {
+		if !d.cache.Has(e.ID) {
+			missing = append(missing, e)
+		}
+	}
+	d.request(missing, d.backgroundSlots)
+}
