@@ -129,6 +129,7 @@ var table = []Rule{
 	{"PATCH", versionPath, versions + "/write", theVersion},
 	{"DELETE", versionPath, versions + "/delete", theVersion},
 	{"GET", versionPath + "/status", versions + "/read", theVersion},
+	{"GET", versionPath + "/actions", versions + "/read", theVersion},
 	{"POST", versionPath + "/pause", versions + "/write", theVersion},
 	{"POST", versionPath + "/resume", versions + "/write", theVersion},
 	{"GET", versionPath + "/disks/{lun}/tree", versions + "/read", theVersion},

@@ -195,6 +195,7 @@ func showApp(p schema.Tree, app *gallery.AppVersion) {
 	set(p, "manageActions.update", app.Update)
 	set(p, "settings.packageFileName", app.PackageFile)
 	set(p, "settings.configFileName", app.ConfigFile)
+	set(p, "settings.scriptBehaviorAfterReboot", app.AfterReboot)
 }
 
 func showPublishing(p schema.Tree, v resource.Version) {

@@ -32,6 +32,9 @@ func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
 		v.App = cmp.Or(v.App, &gallery.AppVersion{})
 		v.App.Install, v.App.Remove, v.App.Update = a.Install, a.Remove, a.Update
 		v.App.PackageFile, v.App.ConfigFile = a.PackageFile, a.ConfigFile
+		if a.RerunAfterReboot {
+			v.App.AfterReboot = gallery.AfterRebootRerun
+		}
 	}
 	if err := setEncryption(v, in.EncryptionSet); err != nil {
 		return err

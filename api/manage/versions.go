@@ -54,6 +54,7 @@ func (h *handler) versions(s VersionService) {
 		v, err := s.Latest(r.Context(), ref, gallery.NormalizeRegion(region))
 		return e.respond(w, v, err)
 	})
+	h.read(versionPath+"/actions", appActions(s))
 	h.write("PUT", versionPath, updating(e, replaceVersion))
 	h.write("PATCH", versionPath, updating(e, patchVersion, func(w *resource.Write, p v1.VersionPatch) {
 		w.AllowRemoval = p.AllowRemoval
@@ -87,7 +88,8 @@ func toVersion(v resource.Version) v1.Version {
 		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
 	}
 	if a := v.App; a != nil {
-		out.App = &v1.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile}
+		out.App = &v1.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile,
+			RerunAfterReboot: a.AfterReboot == gallery.AfterRebootRerun}
 	}
 	for n, d := range v.Disks {
 		disk := v1.Disk{LUN: d.LUN, Disk: string(d.Disk), Size: d.SizeBytes}

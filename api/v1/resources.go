@@ -81,6 +81,8 @@ type App struct {
 	Update      string `json:"update,omitempty"`
 	PackageFile string `json:"packageFileName,omitempty"`
 	ConfigFile  string `json:"configFileName,omitempty"`
+	// RerunAfterReboot is scriptBehaviorAfterReboot "Rerun" in ARM.
+	RerunAfterReboot bool `json:"rerunAfterReboot,omitempty"`
 }
 
 // VersionPatch changes what is present. AllowDeletionOfReplicas in the same write is honoured.

@@ -28,7 +28,8 @@ func (c *cli) appCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "app", Short: "Manage VM applications",
 		Long: `A VM application is a package with an optional default configuration. It is published, replicated and
 verified like an image. In status, wait and version commands, refer to it as GALLERY/@APP/VERSION.`}
-	cmd.AddCommand(c.appCreate(), c.definitionUpdate("app", appName), c.appPublish(), c.appPull(),
+	cmd.AddCommand(c.appCreate(), c.appUpdate(), c.appPublish(), c.appPull(),
+		c.appInstall(), c.appRemove(), c.appRun(), c.appStatus(),
 		&cobra.Command{Use: "delete GALLERY/APP", Short: "Delete an application that has no versions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := appName(args[0], 2)
 			if err != nil {
@@ -89,6 +90,8 @@ for replication. A missing gallery or application is created. Run the same comma
 	f.StringVar(&o.app.Update, "update", "", "command that updates the application (default: remove, then install)")
 	f.StringVar(&o.app.PackageFile, "package-file-name", "", "file name of the package on the VM")
 	f.StringVar(&o.app.ConfigFile, "config-file-name", "", "file name of the configuration on the VM")
+	f.BoolVar(&o.app.RerunAfterReboot, "rerun-after-reboot", false,
+		"run a script again if a reboot interrupts it (default: count it as successful)")
 	f.StringVar(&o.osType, "os-type", "Linux", "Linux or Windows, if the application has to be created")
 	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the connected node's region)")
 	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
@@ -101,6 +104,9 @@ for replication. A missing gallery or application is created. Run the same comma
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[1], 3)
 		if err != nil {
+			return err
+		}
+		if err := o.checkFileNames(n[1]); err != nil {
 			return err
 		}
 		return c.publishApp(cmd.Context(), cl, args[0], n, o)

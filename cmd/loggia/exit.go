@@ -7,6 +7,7 @@ import (
 
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/appinstall"
 	"loggia/transfer/image"
 	"loggia/transfer/pull"
 )
@@ -69,6 +70,8 @@ var exitTable = []struct {
 	{diskformat.ErrTooLarge, exitUsage},
 	{diskformat.ErrChanged, exitUsage},
 	{image.ErrChecksum, exitUsage},
+	{appinstall.ErrInvalid, exitUsage},
+	{appinstall.ErrNotInstalled, exitNotFound},
 	{pull.ErrOutput, exitUsage},
 	{fs.ErrNotExist, exitUnreachable},
 }
@@ -77,6 +80,9 @@ var exitTable = []struct {
 func exitCode(err error) int {
 	if err == nil {
 		return exitOK
+	}
+	if script, ok := errors.AsType[*appinstall.ScriptError](err); ok {
+		return script.ExitCode
 	}
 	for _, e := range exitTable {
 		if errors.Is(err, e.kind) {

@@ -145,5 +145,5 @@ func disk() []field {
 func customActions() field {
 	return elements("customActions", "name", 32, txt("name").needed().upTo(128), txt("script").needed().upTo(4096), txt("description").upTo(1024),
 		elements("parameters", "name", 32, txt("name").needed().upTo(128), boolean("required"), oneOf("type", "String", "ConfigurationDataBlob", "LogOutputBlob"),
-			txt("defaultValue").upTo(1024), txt("description").upTo(1024))).from("2022-03-03").echoed()
+			txt("defaultValue").upTo(1024), txt("description").upTo(1024))).from("2022-03-03").but("run by `loggia app run`")
 }

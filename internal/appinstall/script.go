@@ -1,0 +1,110 @@
+package appinstall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"loggia/internal/shell"
+)
+
+const (
+	tailSize = 4 << 10
+	// Exit codes as in timeout(1) and the shell.
+	exitTimeout = 124
+	exitSignal  = 128
+)
+
+var errTerminated = errors.New("the script was terminated, possibly by a reboot; run the command again to continue")
+
+// ScriptError reports a script that failed or timed out.
+type ScriptError struct {
+	Reason   string
+	ExitCode int
+	Output   string // the end of it
+	Log      string // path of the full output
+}
+
+func (e *ScriptError) Error() string {
+	if e.Output == "" {
+		return e.Reason + " and printed nothing"
+	}
+	return fmt.Sprintf("%s; its output in %s ends with:\n%s", e.Reason, e.Log, e.Output)
+}
+
+type script struct {
+	action, command string
+	dir, log        string
+	env             []string
+}
+
+func (s script) run(ctx context.Context, timeout time.Duration) error {
+	if err := os.MkdirAll(s.dir, 0o700); err != nil {
+		return err
+	}
+	// A file and not a pipe, so that daemons which the script starts can outlive this process.
+	log, err := os.OpenFile(s.log, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	cmd := shell.Command(limited, s.command)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, log, log
+	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, "LOGGIA_TOKEN") })
+	cmd.Env = append(cmd.Env, s.env...)
+
+	ctrlC := make(chan os.Signal, 1) // must not be mistaken for a shutdown
+	signal.Notify(ctrlC, os.Interrupt)
+	err = cmd.Run()
+	signal.Stop(ctrlC)
+	if cmd.ProcessState == nil {
+		return fmt.Errorf("start the %s script: %w", s.action, err)
+	}
+	code := cmd.ProcessState.ExitCode()
+	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+		code = exitSignal + int(status.Signal())
+	}
+	reason := fmt.Sprintf("exited with code %d", code)
+	switch {
+	case code == 0:
+		return nil
+	case len(ctrlC) > 0:
+		code, reason = exitSignal+int(syscall.SIGINT), "was interrupted"
+	case ctx.Err() != nil || code == exitSignal+int(syscall.SIGTERM):
+		return errTerminated
+	case limited.Err() != nil:
+		code, reason = exitTimeout, fmt.Sprintf("timed out after %s", timeout)
+	}
+	return &ScriptError{Reason: "the " + s.action + " script " + reason, ExitCode: code, Output: s.tail(), Log: s.log}
+}
+
+func (s script) copyLog(to io.Writer) error {
+	log, err := os.Open(s.log)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	_, err = io.Copy(to, log)
+	return err
+}
+
+// tail returns the end of the output, as far as it is readable.
+func (s script) tail() string {
+	log, err := os.Open(s.log)
+	if err != nil {
+		return ""
+	}
+	defer log.Close()
+	size, _ := log.Seek(0, io.SeekEnd)
+	text, _ := io.ReadAll(io.NewSectionReader(log, max(0, size-tailSize), tailSize))
+	return strings.TrimSpace(string(text))
+}
