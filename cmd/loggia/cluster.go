@@ -11,6 +11,7 @@ import (
 
 func (c *cli) regionCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "region", Short: "Manage regions"}
+	cmd.AddCommand(c.regionAccessCommands()...)
 	var lost bool
 	del := &cobra.Command{Use: "remove REGION", Short: "Remove a region that no version targets or depends on", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		r, err := cl.RemoveRegion(cmd.Context(), args[0], lost)
@@ -69,6 +70,9 @@ func regionTable(list ...v1.Region) table {
 	t := table{head: []string{"REGION", "NODES", "STORE", "KIND", "ZONE", "CLASS", "STATE", "FREE", "TOTAL"}}
 	for _, r := range list {
 		name, nodes := r.Name, fmt.Sprint(r.Nodes)
+		if r.Restricted {
+			name += " (restricted)"
+		}
 		for _, s := range r.Stores {
 			free, total := "-", "-"
 			if s.Total > 0 {

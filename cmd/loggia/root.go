@@ -64,6 +64,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	f.StringVar(&c.profile, "profile", "", "write CPU, heap and blocking profiles to this directory")
 	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
 	root.AddCommand(
+		c.shareCommand(), c.communityCommand(),
 		c.serverCommand(), c.configCommand(), c.devCommand(),
 		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.encryptionSetCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
 		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.adviseCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),

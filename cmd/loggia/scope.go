@@ -33,6 +33,7 @@ func (s *scope) addFlags(root *cobra.Command) {
 func (s *scope) resolveIDs(cmd *cobra.Command, args []string) error {
 	placeholders := strings.Fields(cmd.Use)[1:]
 	for i, arg := range args[:min(len(args), len(placeholders))] {
+		args[i] = shortSharedName(arg, placeholders[i])
 		if !strings.Contains(placeholders[i], "GALLERY") || !isResourceID(arg) {
 			continue
 		}

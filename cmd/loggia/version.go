@@ -25,7 +25,7 @@ func (c *cli) versionCommand() *cobra.Command {
 			}
 			return c.print(l.Value, versionTable(l.Value...))
 		})},
-		c.versionShow(), c.versionUpdate(), c.versionDelete(),
+		c.versionShow(), c.versionCopy(), c.versionUpdate(), c.versionDelete(),
 		c.versionListDeleted(), c.versionRestore(), c.versionPurge(),
 	)
 	return cmd
@@ -155,6 +155,9 @@ func versionTable(list ...v1.Version) table {
 		latest := "candidate"
 		if v.ExcludeFromLatest {
 			latest = "excluded"
+		}
+		if q := v.Quarantine; q != nil {
+			v.State += " (quarantined: " + q.Details + ")"
 		}
 		t.add(v.Gallery+"/"+v.Image+"/"+v.Name, dash(v.State), size(size64), disks, targetText(v.TargetRegions), latest, when(v.Published))
 	}

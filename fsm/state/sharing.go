@@ -55,3 +55,16 @@ func (v *View) RegionAccess(region gallery.RegionName, sub gallery.SubscriptionI
 
 // RegionAccesses returns all requests, by region and subscription.
 func (v *View) RegionAccesses() []*gallery.RegionAccess { return list(v, regionAccesses, "id", nil) }
+
+// OfferedRegions lists where consumers can pull a version of a shared gallery: nowhere while it is quarantined.
+func (v *View) OfferedRegions(row *gallery.ImageVersion) (regions []gallery.RegionName) {
+	if v.Quarantine(row.Ref) != nil || len(row.Imports) > 0 || row.Encrypted() {
+		return nil
+	}
+	for _, status := range v.pullStatus(row) {
+		if status.Present {
+			regions = append(regions, status.Region)
+		}
+	}
+	return regions
+}

@@ -102,33 +102,20 @@ func (s *Service) sharedVersion(ctx context.Context, v *state.View, ref gallery.
 		return nil, notShared(ref)
 	}
 	if !offeredIn(v, row, q.Region) {
-		notInRegion.Message = fmt.Sprintf("the version is not available in %s; use one of %v", q.Region, offeredRegions(v, row))
+		notInRegion.Message = fmt.Sprintf("the version is not available in %s; use one of %v", q.Region, v.OfferedRegions(row))
 		return nil, notInRegion
 	}
 	return row, nil
 }
 
-// offeredRegions lists where consumers can read a version: its complete regions, or none while it is quarantined.
-func offeredRegions(v *state.View, row *gallery.ImageVersion) (regions []gallery.RegionName) {
-	if v.Quarantine(row.Ref) != nil || len(row.Imports) > 0 {
-		return nil
-	}
-	for _, status := range v.VersionStatus(row) {
-		if status.Present {
-			regions = append(regions, status.Region)
-		}
-	}
-	return regions
-}
-
 // offeredIn reports whether consumers can read a version in a region. Here and below, the empty region means any.
 func offeredIn(v *state.View, row *gallery.ImageVersion, region gallery.RegionName) bool {
-	return slices.ContainsFunc(offeredRegions(v, row), func(r gallery.RegionName) bool { return region == "" || r == region })
+	return slices.ContainsFunc(v.OfferedRegions(row), func(r gallery.RegionName) bool { return region == "" || r == region })
 }
 
 func latestOffered(v *state.View, image gallery.ImageRef, region gallery.RegionName) *gallery.ImageVersion {
 	for _, row := range slices.Backward(v.Versions(image)) {
-		for _, r := range offeredRegions(v, row) {
+		for _, r := range v.OfferedRegions(row) {
 			if (region == "" || r == region) && !row.Publishing.ExcludedFromLatest(r) {
 				return row
 			}

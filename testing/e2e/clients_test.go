@@ -183,7 +183,7 @@ func TestClients(t *testing.T) {
 
 // unseen are the codes that no client can be shown here, and why.
 var unseen = map[fault.Code]string{
-	fault.ImageNotFound:       "answers of the regional read models, which are not there yet",
+	fault.ImageNotFound:       "covered by TestSharingCommands",
 	fault.ScopeLocked:         "locks are not there yet",
 	fault.InternalServerError: "no request is known that has it",
 	fault.GroupBeingDeleted:   "a group's deletion is over within a moment, whatever is cut off",

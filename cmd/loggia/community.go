@@ -1,0 +1,121 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/azure/armid"
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func (c *cli) communityCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "community", Short: "Browse, report and moderate community images", GroupID: groupImages}
+	dismiss := &cobra.Command{Use: "dismiss ID", Short: "Delete the reports about a version and lift its quarantine (operators)",
+		Args: cobra.ExactArgs(1), Example: `  loggia community dismiss "$VERSION_ID"`}
+	dismiss.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		ref, err := communityVersion(args[0])
+		if err != nil {
+			return err
+		}
+		return cl.DismissReports(cmd.Context(), ref)
+	})
+	cmd.AddCommand(dismiss, c.communityReports(),
+		c.catalogCommand(gallery.SharedCommunity, "community", "List the latest version of each community image"),
+		c.violationCommand("report", "Report a version to the operators", (*client.Client).ReportVersion),
+		c.violationCommand("quarantine", "Hide a version from consumers (operators)", (*client.Client).Quarantine))
+	return cmd
+}
+
+func (c *cli) catalogCommand(kind gallery.SharedKind, parent, short string) *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: short, Args: cobra.NoArgs, Example: "  loggia " + parent + " list --region west"}
+	region := cmd.Flags().String("region", "", "only what is available in this region (default: all regions)")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		catalog, err := cl.Catalog(cmd.Context(), kind, *region)
+		if err != nil {
+			return err
+		}
+		t := table{head: []string{"ID", "OS", "REGIONS", "PUBLISHER"}}
+		if kind == gallery.SharedCommunity {
+			t.head = append(t.head, "LEGAL AGREEMENT")
+		}
+		for _, i := range catalog.Value {
+			row := []string{i.Latest.ID, i.OSType + " " + i.Architecture, targetText(i.Latest.TargetRegions),
+				cmp.Or(i.PublisherContact, i.Publisher), i.EULA}
+			t.add(row[:len(t.head)]...)
+		}
+		return c.print(catalog.Value, t)
+	})
+	return cmd
+}
+
+func (c *cli) violationCommand(verb, short string,
+	send func(*client.Client, context.Context, gallery.SharedRef, v1.Violation) error) *cobra.Command {
+	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cobra.ExactArgs(1),
+		Example: "  loggia community " + verb + ` "$VERSION_ID" --category ImageFlaggedUnsafe --details "Contains malware"`}
+	var v gallery.Violation
+	cmd.Flags().StringVar(&v.Category, "category", "Other", "ImageFlaggedUnsafe, CopyrightValidation, IpTheft or Other")
+	cmd.Flags().StringVar(&v.Details, "details", "", "description of the problem, at most 1024 bytes (required)")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		ref, err := communityVersion(args[0])
+		if err != nil {
+			return err
+		}
+		if err := v.Validate(); err != nil {
+			return usageError{errors.New("--" + err.Error())} // the fields are named like the flags
+		}
+		return send(cl, cmd.Context(), ref, v1.Violation(v))
+	})
+	return cmd
+}
+
+func (c *cli) communityReports() *cobra.Command {
+	cmd := &cobra.Command{Use: "reports", Short: "List reported and quarantined versions (operators)", Args: cobra.NoArgs,
+		Example: "  loggia community reports"}
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		versions, err := cl.Reports(cmd.Context())
+		if err != nil {
+			return err
+		}
+		t := table{head: []string{"ID", "EVENT", "TIME", "BY", "CATEGORY", "DETAILS"}}
+		for _, v := range versions.Value {
+			for _, r := range v.Reports {
+				t.add(v.ID, "reported", when(r.Time), r.By, r.Category, r.Details)
+			}
+			if q := v.Quarantine; q != nil {
+				t.add(v.ID, "quarantined", when(q.Time), q.By, q.Category, q.Details)
+			}
+		}
+		return c.print(versions.Value, t)
+	})
+	return cmd
+}
+
+func communityVersion(id string) (gallery.SharedRef, error) {
+	ref, ok := armid.ParseShared(id)
+	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || ref.Image == "" {
+		return ref, usageError{fmt.Errorf(
+			"%.300q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/VERSION; see `loggia community list`", id)}
+	}
+	ref.Version = cmp.Or(ref.Version, "latest")
+	return ref, nil
+}
+
+// shortSharedName converts a /SharedGalleries or /CommunityGalleries id to GALLERY[/IMAGE[/VERSION]], and returns any
+// other argument unchanged. Where the placeholder requires a version, the id of an image means the latest.
+func shortSharedName(arg, placeholder string) string {
+	ref, ok := armid.ParseShared(arg)
+	if !ok || !strings.Contains(placeholder, "GALLERY") {
+		return arg
+	}
+	if ref.Image != "" && ref.Latest() && strings.Contains(placeholder, "IMAGE/VERSION") {
+		ref.Version = "latest"
+	}
+	return strings.TrimRight(ref.Gallery.String()+"/"+ref.Image+"/"+ref.Version, "/")
+}

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func (c *cli) regionAccessCommands() []*cobra.Command {
+	access := &cobra.Command{Use: "access", Short: "Request and approve access to restricted regions"}
+	access.AddCommand(c.regionAccessList(), c.regionAccessRequest(),
+		c.regionAccessDecide("approve", "Allow a subscription to use a restricted region (operators)", gallery.RegionAccessApproved),
+		c.regionAccessDecide("deny", "Deny a request or revoke an approval (operators)", gallery.RegionAccessDenied))
+	return []*cobra.Command{access,
+		c.regionRestrict("restrict", "Require approval before a subscription stores new data in a region", true),
+		c.regionRestrict("unrestrict", "Open a restricted region to all subscriptions", false)}
+}
+
+func (c *cli) regionRestrict(verb, short string, restricted bool) *cobra.Command {
+	return &cobra.Command{Use: verb + " REGION", Short: short, Args: cobra.ExactArgs(1), Example: "  loggia region " + verb + " east",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			return cl.RestrictRegion(cmd.Context(), args[0], restricted)
+		})}
+}
+
+func (c *cli) regionAccessList() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List the restricted regions and your subscription's access to them",
+		Args: cobra.NoArgs, Example: "  loggia region access list"}
+	all := cmd.Flags().Bool("all", false, "list the requests of all subscriptions (operators)")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		load := cl.RegionAccess
+		if *all {
+			load = cl.RegionRequests
+		}
+		list, err := load(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return c.print(list.Value, regionAccessTable(list.Value...))
+	})
+	return cmd
+}
+
+func (c *cli) regionAccessRequest() *cobra.Command {
+	cmd := &cobra.Command{Use: "request REGION", Short: "Request a restricted region for your subscription",
+		Args: cobra.ExactArgs(1), Example: `  loggia region access request east --reason "Disaster recovery"`}
+	reason := cmd.Flags().String("reason", "", "explanation for the operator, at most 1024 bytes")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		access, err := cl.RequestRegionAccess(cmd.Context(), args[0], *reason)
+		if err != nil {
+			return err
+		}
+		return c.print(access, regionAccessTable(access))
+	})
+	return cmd
+}
+
+func (c *cli) regionAccessDecide(verb, short string, state gallery.RegionAccessState) *cobra.Command {
+	cmd := &cobra.Command{Use: verb + " REGION SUBSCRIPTION", Short: short, Args: cobra.ExactArgs(2),
+		Example: "  loggia region access " + verb + " east staging"}
+	reason := cmd.Flags().String("reason", "", "explanation for the subscription, at most 1024 bytes")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		access, err := cl.DecideRegionAccess(cmd.Context(),
+			v1.RegionAccess{Region: args[0], Subscription: args[1], State: string(state), Reason: *reason})
+		if err != nil {
+			return err
+		}
+		return c.print(access, regionAccessTable(access))
+	})
+	return cmd
+}
+
+func regionAccessTable(list ...v1.RegionAccess) table {
+	t := table{head: []string{"REGION", "SUBSCRIPTION", "NAME", "STATE", "UPDATED", "REASON"}}
+	for _, a := range list {
+		t.add(a.Region, a.Subscription, dash(a.SubscriptionName), a.State, when(a.Updated), dash(a.Reason))
+	}
+	return t
+}

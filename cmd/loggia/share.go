@@ -1,0 +1,166 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/gallery"
+)
+
+const sharingAPIVersion = "2024-03-03"
+
+// sharingUpdate is the body of POST share.
+type sharingUpdate struct {
+	Operation gallery.SharingOperation `json:"operationType"`
+	Groups    []sharingGroup           `json:"groups,omitempty"`
+	Community gallery.CommunityInfo    `json:"communityGalleryInfo,omitzero"`
+}
+
+type sharingGroup struct {
+	Type string   `json:"type"`
+	IDs  []string `json:"ids"`
+}
+
+// sharingProfile is a gallery's ARM sharing profile, plus the id that consumers use.
+type sharingProfile struct {
+	UniqueID    string              `json:"uniqueId,omitempty"`
+	Permissions gallery.SharingMode `json:"permissions"`
+	Groups      []sharingGroup      `json:"groups,omitempty"`
+	Community   struct {
+		gallery.CommunityInfo
+		Enabled     bool     `json:"communityGalleryEnabled"`
+		PublicNames []string `json:"publicNames"`
+	} `json:"communityGalleryInfo,omitzero"`
+}
+
+func (c *cli) shareCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "share", Short: "Share galleries with subscriptions, tenants or everyone", GroupID: groupAccess}
+	show := &cobra.Command{Use: "show GALLERY", Short: "Show who a gallery is shared with", Args: cobra.ExactArgs(1),
+		Example: "  loggia share show prod"}
+	show.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		g, err := cl.Gallery(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		return c.showSharing(cmd.Context(), cl, g.ID)
+	})
+	reset := &cobra.Command{Use: "reset GALLERY", Short: "Stop sharing a gallery; role assignments are kept",
+		Args: cobra.ExactArgs(1), Example: "  loggia share reset prod"}
+	reset.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		return c.updateSharing(cmd.Context(), cl, args[0], sharingUpdate{Operation: gallery.ShareReset})
+	})
+	cmd.AddCommand(show, reset, c.shareCommunity(),
+		c.shareRecipients(gallery.ShareAdd, "Share a gallery with subscriptions or tenants"),
+		c.shareRecipients(gallery.ShareRemove, "Stop sharing a gallery with some subscriptions or tenants"),
+		c.catalogCommand(gallery.SharedDirect, "share", "List the images that are shared with you"))
+	return cmd
+}
+
+func (c *cli) shareRecipients(operation gallery.SharingOperation, short string) *cobra.Command {
+	verb := strings.ToLower(string(operation))
+	cmd := &cobra.Command{Use: verb + " GALLERY", Short: short, Args: cobra.ExactArgs(1),
+		Example: "  loggia share " + verb + ` prod --subscription-ids "$SUBSCRIPTION_ID"`}
+	subscriptions := cmd.Flags().StringSlice("subscription-ids", nil, "ids of the consumers' subscriptions (at most 30 per gallery)")
+	tenants := cmd.Flags().StringSlice("tenant-ids", nil, "ids of the consumers' tenants (at most 5 per gallery)")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		if len(*subscriptions)+len(*tenants) == 0 {
+			return usageError{errors.New("give --subscription-ids or --tenant-ids")}
+		}
+		if err := cmp.Or(checkRecipients("--subscription-ids", *subscriptions), checkRecipients("--tenant-ids", *tenants)); err != nil {
+			return err
+		}
+		return c.updateSharing(cmd.Context(), cl, args[0], sharingUpdate{Operation: operation,
+			Groups: []sharingGroup{{"Subscriptions", *subscriptions}, {"AADTenants", *tenants}}})
+	})
+	return cmd
+}
+
+func checkRecipients(flag string, ids []string) error {
+	for _, id := range ids {
+		if !gallery.ValidID(strings.ToLower(id)) {
+			return usageError{fmt.Errorf("%s: %.80q must be a UUID; consumers see theirs in `loggia whoami -o json`", flag, id)}
+		}
+	}
+	return nil
+}
+
+func (c *cli) shareCommunity() *cobra.Command {
+	cmd := &cobra.Command{Use: "community GALLERY", Short: "Share a gallery with every authenticated principal",
+		Args: cobra.ExactArgs(1), Example: "  loggia share community prod --prefix contoso --publisher-email images@example.org" +
+			" --publisher-url https://example.org --eula https://example.org/terms"}
+	var info gallery.CommunityInfo
+	f := cmd.Flags()
+	f.StringVar(&info.Prefix, "prefix", "", "start of the public name: 5 to 16 letters and digits (required)")
+	f.StringVar(&info.PublisherContact, "publisher-email", "", "public contact address (required)")
+	f.StringVar(&info.PublisherURI, "publisher-url", "", "public web site (required)")
+	f.StringVar(&info.EULA, "eula", "", "legal agreement, as text or URL (required)")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		if err := info.Validate(); err != nil {
+			const at = "properties.sharingProfile.communityGalleryInfo."
+			text := strings.NewReplacer(at+"publicNamePrefix", "--prefix", at+"publisherContact", "--publisher-email",
+				at+"publisherUri", "--publisher-url", at+"eula", "--eula").Replace(err.Error())
+			if flag, rest, _ := strings.Cut(text, ": "); strings.HasPrefix(rest, flag) {
+				text = rest // a list of several errors repeats the first field
+			}
+			return usageError{errors.New(text)}
+		}
+		return c.updateSharing(cmd.Context(), cl, args[0], sharingUpdate{Operation: gallery.ShareEnableCommunity, Community: info})
+	})
+	return cmd
+}
+
+func (c *cli) updateSharing(ctx context.Context, cl *client.Client, name string, update sharingUpdate) error {
+	if _, err := gallery.ParseGalleryName(name); err != nil {
+		return fmt.Errorf("gallery %.100q: %w", name, err)
+	}
+	g, err := cl.Gallery(ctx, name)
+	readable := err == nil
+	if errors.Is(err, gallery.ErrForbidden) { // a Sharing Admin may share but not read
+		g.ID, err = c.scope.groupID(ctx, cl)
+		g.ID += "/providers/Microsoft.Compute/galleries/" + name
+	}
+	if err != nil {
+		return err
+	}
+	request := client.ARMRequest{Method: http.MethodPost, Path: g.ID + "/share", APIVersion: sharingAPIVersion, Body: update}
+	if _, err := cl.ARM(ctx, request, nil); err != nil || !readable {
+		return err
+	}
+	return c.showSharing(ctx, cl, g.ID)
+}
+
+func (c *cli) showSharing(ctx context.Context, cl *client.Client, id string) error {
+	var g struct {
+		Properties struct {
+			Identifier     struct{ UniqueName string }
+			SharingProfile sharingProfile
+		}
+	}
+	request := client.ARMRequest{Path: id, APIVersion: sharingAPIVersion, Query: url.Values{"$expand": {"SharingProfile/Groups"}}}
+	if _, err := cl.ARM(ctx, request, &g); err != nil {
+		return err
+	}
+	p := g.Properties.SharingProfile
+	p.Permissions = cmp.Or(p.Permissions, gallery.SharingPrivate)
+	var t table
+	t.add("Permissions:", string(p.Permissions))
+	for _, group := range p.Groups {
+		p.UniqueID = "/SharedGalleries/" + g.Properties.Identifier.UniqueName
+		t.add(strings.TrimPrefix(group.Type, "AAD")+":", strings.Join(group.IDs, ", "))
+	}
+	if p.Community.Enabled && len(p.Community.PublicNames) > 0 {
+		p.UniqueID = "/CommunityGalleries/" + p.Community.PublicNames[0]
+		t.add("Publisher:", p.Community.PublisherContact+", "+p.Community.PublisherURI)
+		t.add("Legal agreement:", p.Community.EULA)
+	}
+	t.add("Id for consumers:", cmp.Or(p.UniqueID, "none (not shared)"))
+	return c.print(p, t)
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func (c *cli) versionCopy() *cobra.Command {
+	cmd := &cobra.Command{Use: "copy SOURCE GALLERY/IMAGE/VERSION", Short: "Create a version from a shared, community or own version",
+		Long: `Create a version with all disks of another one, without downloading them. SOURCE is a version name, an ARM id,
+or a /SharedGalleries or /CommunityGalleries id; its version may be latest. A shared source must be available in
+the new version's home region. The copy remains when the source is unshared or deleted.`,
+		Args: cobra.ExactArgs(2), Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`}
+	var o publishOptions
+	f := cmd.Flags()
+	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the home region)")
+	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
+	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	f.StringSliceVar(&o.tag, "tag", nil, "tag as KEY=VALUE")
+	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := names(args[1], 3)
+		if err != nil {
+			return err
+		}
+		v, err := c.intent(n, o)
+		if err != nil {
+			return err
+		}
+		goal, err := parseWait(o.wait)
+		if err != nil {
+			return err
+		}
+		if v, err = c.copyVersion(cmd.Context(), cl, args[0], v, o); err != nil {
+			return err
+		}
+		return c.afterwards(cmd.Context(), cl, v, goal)
+	})
+	return cmd
+}
+
+func (c *cli) copyVersion(ctx context.Context, cl *client.Client, from string, v v1.Version, o publishOptions) (v1.Version, error) {
+	sourceID, like, err := c.copySource(ctx, from, o.location)
+	if err == nil && like.OSType == "" {
+		like, err = cl.Image(ctx, v.Gallery, v.Image) // nothing to derive a definition from, so it must exist
+	}
+	if err != nil {
+		return v, err
+	}
+	definition := v1.Image{Gallery: v.Gallery, Name: v.Image, OSType: like.OSType, OSState: like.OSState,
+		HyperVGeneration: like.HyperVGeneration, Architecture: like.Architecture}
+	identify(&definition)
+	if err := c.prepareWith(ctx, cl, &v, []source{{lun: gallery.LUNOS}}, &o, definition); err != nil {
+		return v, err
+	}
+	id, err := versionID(ctx, cl, v)
+	if err != nil {
+		return v, err
+	}
+	type object = map[string]any
+	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
+		"publishingProfile": object{"targetRegions": v.TargetRegions, "excludeFromLatest": v.ExcludeFromLatest},
+		"storageProfile":    object{"source": object{"id": sourceID}},
+	}}
+	if _, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: sharingAPIVersion, Body: body,
+		If: client.Precondition{OnlyNew: true}}, nil); err != nil {
+		return v, err
+	}
+	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
+}
+
+// copySource resolves SOURCE to the id of one version. The definition is empty if the caller may not read it.
+func (c *cli) copySource(ctx context.Context, arg, region string) (id string, definition v1.Image, err error) {
+	scoped, name := *c, shortSharedName(arg, "GALLERY/IMAGE/VERSION")
+	scoped.scope.resourceGroup = "" // --resource-group is that of the copy
+	if isResourceID(arg) {
+		if name, scoped.scope, err = parseResourceID(arg); err != nil {
+			return "", definition, err
+		}
+	}
+	n, err := names(name, 3)
+	if err != nil {
+		return "", definition, err
+	}
+	cl, err := scoped.client()
+	if err != nil {
+		return "", definition, err
+	}
+	defer cl.Close()
+	v, err := cl.Version(ctx, n[0], n[1], n[2], region)
+	if err != nil {
+		return "", definition, err
+	}
+	if definition, err = cl.Image(ctx, n[0], n[1]); errors.Is(err, gallery.ErrForbidden) {
+		err = nil
+	}
+	return v.ID, definition, err
+}
