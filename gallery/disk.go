@@ -29,6 +29,8 @@ type Disk struct {
 	FlatSHA256 digest.Digest `cbor:"9,keyasint,omitzero"`
 	Origin     RegionName    `cbor:"10,keyasint"` // where it was uploaded
 	Created    time.Time     `cbor:"11,keyasint,omitzero"`
+
+	Deduplicated int64 `cbor:"50,keyasint,omitempty" since:"10"` // the part of Stored that the upload did not have to write
 }
 
 // Claim is a node's fenced right, granted through the log, to write one replica or upload.

@@ -19,7 +19,7 @@ func testRole() RoleDefinition {
 }
 
 func testSnapshot() Snapshot {
-	return Snapshot{Ref: SnapshotRef{GroupRef{testID, "rg"}, "s"}, Tenant: testID, Location: "a", Disk: testID}
+	return Snapshot{Ref: SnapshotRef{GroupRef{testID, "rg"}, "s", PlainSnapshot}, Tenant: testID, Location: "a", Disk: testID}
 }
 
 func testApplication() Image {

@@ -81,6 +81,8 @@ type Replica struct {
 	Wanted    time.Time     `cbor:"17,keyasint,omitzero"`            // since when a version wants it
 	Priority  Priority      `cbor:"18,keyasint,omitempty" since:"3"` // the highest of the versions that want it; empty: normal
 	Paused    *Pause        `cbor:"19,keyasint,omitempty" since:"3"` // no claim is granted; what is there is kept
+
+	CopiedLocally int64 `cbor:"50,keyasint,omitempty" since:"10"` // the part of Progress.Sent that came from the same region
 }
 
 // Whole says whether the copy can be read.

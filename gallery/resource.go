@@ -116,4 +116,6 @@ type Image struct {
 	CreatedBy        string            `cbor:"23,keyasint,omitempty"`
 	UpdatedBy        string            `cbor:"24,keyasint,omitempty"`
 	Wire             []byte            `cbor:"25,keyasint,omitempty" since:"2"` // JSON that only clients understand
+
+	Retention RetentionPolicy `cbor:"50,keyasint,omitzero" since:"10"`
 }

@@ -37,5 +37,5 @@ func (v *ImageVersion) Scope() string {
 
 // Scope returns the snapshot's id.
 func (s *Snapshot) Scope() string {
-	return s.Ref.GroupRef.Scope() + computeProvider + "/snapshots/" + string(s.Ref.Name)
+	return s.Ref.Scope()
 }

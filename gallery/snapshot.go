@@ -30,10 +30,11 @@ func validSnapshot(s string) bool {
 type SnapshotRef struct {
 	GroupRef
 	Name SnapshotName `cbor:"3,keyasint"`
+	Kind SnapshotKind `cbor:"4,keyasint,omitempty" since:"10"`
 }
 
 // Fold returns the ref as keys and comparisons use it.
-func (r SnapshotRef) Fold() SnapshotRef { return SnapshotRef{r.GroupRef.Fold(), r.Name.Fold()} }
+func (r SnapshotRef) Fold() SnapshotRef { return SnapshotRef{r.GroupRef.Fold(), r.Name.Fold(), r.Kind} }
 
 // String writes group/snapshot.
 func (r SnapshotRef) String() string { return string(r.Group) + "/" + string(r.Name) }
@@ -95,7 +96,7 @@ const (
 	maxSKU        = 64
 )
 
-// Snapshot is a disk under a name of its own, in one region.
+// Snapshot is a disk under a name of its own, in one region. By its Ref's Kind it can also be a managed disk or image.
 type Snapshot struct {
 	Ref              SnapshotRef       `cbor:"1,keyasint"`
 	Tenant           TenantID          `cbor:"2,keyasint"`
@@ -119,6 +120,9 @@ type Snapshot struct {
 	Updated          time.Time         `cbor:"20,keyasint,omitzero"`
 	CreatedBy        string            `cbor:"21,keyasint,omitempty"`
 	UpdatedBy        string            `cbor:"22,keyasint,omitempty"`
+
+	DataDisks []VersionDisk `cbor:"50,keyasint,omitempty" since:"10"` // of a managed image, by LUN
+	Staging   *Staging      `cbor:"51,keyasint,omitempty" since:"10"`
 }
 
 // Domain returns the domain of deduplication of the snapshot's disk.
@@ -155,7 +159,8 @@ func (s *Snapshot) Validate() error {
 	if s.Disk != "" {
 		f.id("properties.creationData.disk", string(s.Disk))
 	}
-	if s.Import != nil {
+	f.managed(s)
+	if s.Import != nil && s.Staging == nil {
 		f.importOf("properties.creationData", s.Import)
 	}
 	if s.UniqueID != "" {

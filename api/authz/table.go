@@ -63,6 +63,14 @@ func theSnapshot(n Names, r *http.Request) Target {
 }
 func theUpload(n Names, r *http.Request) Target { return n.Upload(r.PathValue("id")) }
 
+// subscriptionOrAll is the whole cluster if the request asks for all subscriptions.
+func subscriptionOrAll(n Names, r *http.Request) Target {
+	if r.URL.Query().Get("all") == "true" {
+		return root(n, r)
+	}
+	return subscription(n, r)
+}
+
 // selected is the resource group that the request names, or else its subscription.
 func selected(n Names, r *http.Request) Target {
 	if group := resource.ScopeOf(r.Context()).Group; group != "" {
@@ -147,6 +155,20 @@ var table = []Rule{
 
 	{"GET", "/v1/activity", "Microsoft.Insights/eventtypes/values/read", self}, // checked for each event
 	{"GET", "/v1/activity/verify", "Loggia.Cluster/activity/verify/action", root},
+
+	{"POST", versionPath + "/estimate", versions + "/write", theVersion},
+	{"GET", imagePath + "/retention", versions + "/read", theImage},
+	{"POST", imagePath + "/retention/preview", versions + "/read", theImage},
+	{"PUT", imagePath + "/retention", images + "/write", theImage},
+	{"DELETE", imagePath + "/retention", images + "/write", theImage},
+
+	{"GET", "/v1/usage", "Microsoft.Compute/locations/usages/read", subscription},
+	{"GET", "/v1/cost", "Microsoft.CostManagement/query/read", subscriptionOrAll},
+	{"GET", "/v1/prices", "Microsoft.CostManagement/query/read", subscription},
+	{"PUT", "/v1/prices", "Loggia.Cluster/prices/write", root},
+	{"GET", "/v1/quotas", "Loggia.Cluster/quotas/read", root},
+	{"PUT", "/v1/quotas", "Loggia.Cluster/quotas/write", root},
+	{"DELETE", "/v1/quotas", "Loggia.Cluster/quotas/delete", root},
 
 	{"GET", snapshotPath, snapshots + "/read", theSnapshot},
 	{"PUT", snapshotPath, snapshots + "/write", theSnapshot},

@@ -61,10 +61,6 @@ func idOfVersion(ref gallery.VersionRef, group string) string {
 	return idOfImage(ref.ImageRef, group) + "/versions/" + ref.Version.String()
 }
 
-func idOfSnapshot(ref gallery.SnapshotRef) string {
-	return groupID(ref.GroupRef) + "/providers/" + computeNamespace + "/snapshots/" + string(ref.Name)
-}
-
 // artifacts is the segment under which a kind of artifact lies in a gallery.
 func artifacts(kind gallery.ArtifactKind) string {
 	if kind == gallery.ArtifactApplication {

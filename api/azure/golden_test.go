@@ -80,7 +80,7 @@ func goldenGallery(_ *request, t schema.Tree) (shown, error) {
 
 func goldenSnapshot(r *request, t schema.Tree) (shown, error) {
 	p := members(t, "properties")
-	return showSnapshot(resource.Snapshot{Snapshot: gallery.Snapshot{Ref: r.snapshotRef(), Location: "north", Tags: tags(t), SKU: text(t, "sku.name"), OSType: text(p, "osType"), Disk: "disk",
+	return showSnapshot(resource.Snapshot{Snapshot: gallery.Snapshot{Ref: r.snapshotRef(gallery.PlainSnapshot), Location: "north", Tags: tags(t), SKU: text(t, "sku.name"), OSType: text(p, "osType"), Disk: "disk",
 		State: gallery.SnapshotSucceeded, UniqueID: "unique", Wire: keep(t), Created: goldenTime, ETag: 7}, Content: gallery.Disk{Size: 1 << 30}}), nil
 }
 

@@ -108,7 +108,7 @@ func snapshotCursor(s resource.Snapshot) string {
 	return string(s.Ref.Group.Fold()) + " " + string(s.Ref.Name.Fold())
 }
 
-func parseSnapshotCursor(sub gallery.SubscriptionID, cursor string) gallery.SnapshotRef {
+func parseSnapshotCursor(sub gallery.SubscriptionID, of gallery.SnapshotKind, cursor string) gallery.SnapshotRef {
 	group, name, _ := strings.Cut(strings.Replace(cursor, "/", " ", 1), " ") // nodes of the first release use a slash
-	return gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.GroupName(group)}, Name: gallery.SnapshotName(name)}
+	return gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.GroupName(group)}, Name: gallery.SnapshotName(name), Kind: of}
 }

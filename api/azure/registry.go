@@ -29,6 +29,8 @@ func (h *handler) kinds() []kind {
 		h.images(applicationArtifact),
 		h.versions(applicationArtifact),
 		h.snapshots(),
+		h.managedDisks(),
+		h.managedImages(),
 		h.encryptionSets(),
 	}
 }

@@ -9,6 +9,7 @@ import (
 // sourceURLs are the members that may hold a signed URL. A path passes through every element of a list.
 var sourceURLs = []string{
 	"properties.creationData.sourceUri",
+	"properties.storageProfile.osDisk.blobUri",
 	"properties.publishingProfile.source.mediaLink",
 	"properties.publishingProfile.source.defaultConfigurationLink",
 	"properties.storageProfile.osDiskImage.source.uri",

@@ -40,7 +40,6 @@ type keyedResource struct {
 // The top-level keys. Each part of a key ends with a space, which sorts before all characters of names.
 const (
 	galleriesKey = "galleries "
-	snapshotsKey = "snapshots "
 )
 
 // full reports whether there is a page and one more resource, which shows that another page follows.
@@ -110,13 +109,17 @@ func (l *resourceLister) definitions(parent string, g gallery.Gallery, a artifac
 	return err
 }
 
-func (l *resourceLister) snapshots() {
-	for s := range l.h.o.Service.SnapshotsAfter(l.r.Context(), parseSnapshotCursor(l.r.sub(), l.cursorIn(snapshotsKey))) {
+func (l *resourceLister) snapshots(of gallery.SnapshotKind) {
+	parent := of.Noun() + "s "
+	if !l.reaches(parent) {
+		return
+	}
+	for s := range l.h.o.Service.SnapshotsAfter(l.r.Context(), parseSnapshotCursor(l.r.sub(), of, l.cursorIn(parent))) {
 		if l.full() {
 			break
 		}
-		l.add(snapshotsKey+snapshotCursor(s),
-			generic{idOfSnapshot(s.Ref), string(s.Ref.Name), "Microsoft.Compute/snapshots", string(s.Ref.Group), s.Location, s.Tags})
+		l.add(parent+snapshotCursor(s),
+			generic{s.Scope(), string(s.Ref.Name), of.Type(), string(s.Ref.Group), s.Location, s.Tags})
 	}
 }
 
@@ -140,10 +143,12 @@ func (h *handler) listResources(r *request) (answer, error) {
 			f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags})
 	}}
 	l.encryptionSets()
+	l.snapshots(gallery.ManagedDisk)
 	if err := l.galleries(); err != nil {
 		return answer{}, err
 	}
-	l.snapshots()
+	l.snapshots(gallery.ManagedImage)
+	l.snapshots(gallery.PlainSnapshot)
 	return firstPage(r, slices.Values(l.page), func(x keyedResource) string { return x.key },
 		func(x keyedResource) (any, error) { return x.show(), nil })
 }

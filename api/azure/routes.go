@@ -2,6 +2,8 @@ package azure
 
 import (
 	"net/http"
+
+	"loggia/gallery"
 )
 
 const (
@@ -13,9 +15,8 @@ const (
 	authority    = scopeSegment + "/providers/Microsoft.Authorization"
 	tagsPath     = scopeSegment + "/providers/Microsoft.Resources/tags/default"
 
-	galleryAction  = "Microsoft.Compute/galleries"
-	snapshotAction = "Microsoft.Compute/snapshots"
-	groupAction    = "Microsoft.Resources/subscriptions/resourceGroups"
+	galleryAction = "Microsoft.Compute/galleries"
+	groupAction   = "Microsoft.Resources/subscriptions/resourceGroups"
 )
 
 // routes is the table of everything that is served. What is not here is 404; what is here without an action does not start.
@@ -36,8 +37,7 @@ func (h *handler) routes() []route {
 
 		{method: get, path: encryptionSetPath + "/associatedResources", action: "Microsoft.Compute/diskEncryptionSets/read",
 			do: h.listEncryptionSetUsers},
-		{method: post, path: snapshotPath + "/beginGetAccess", action: snapshotAction + "/beginGetAccess/action", write: true, do: h.beginAccess},
-		{method: post, path: snapshotPath + "/endGetAccess", action: snapshotAction + "/endGetAccess/action", write: true, do: h.endAccess},
+		{method: get, path: subPath + compute + "/locations/{location}/usages", action: "Microsoft.Compute/locations/usages/read", do: h.listUsages},
 
 		{method: get, path: subPath + compute + "/locations/{location}/capsOperations/{operation}", open: true, do: h.getOperation},
 
@@ -63,6 +63,8 @@ func (h *handler) routes() []route {
 	table = append(table, h.sharingRoutes()...)
 	table = append(table, h.lockRoutes()...)
 	table = append(table, h.diagnosticRoutes()...)
+	table = append(table, h.accessRoutes(gallery.PlainSnapshot, snapshotPath)...)
+	table = append(table, h.accessRoutes(gallery.ManagedDisk, diskPath)...)
 	for _, k := range h.kinds() {
 		table = append(table, k.routes()...)
 	}

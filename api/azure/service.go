@@ -35,6 +35,7 @@ type Service interface {
 	imageService
 	versionService
 	snapshotService
+	usageService
 	encryptionSetService
 	sourceService
 	operationService

@@ -19,37 +19,45 @@ type snapshotService interface {
 	UpdateSnapshot(context.Context, gallery.SnapshotRef, resource.Write, resource.Change[gallery.Snapshot]) (resource.Snapshot, error)
 	DeleteSnapshot(context.Context, gallery.SnapshotRef, resource.Write) error
 	GrantAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (path string, err error)
+	GrantWriteAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (path string, err error)
 	RevokeAccess(context.Context, gallery.SnapshotRef, resource.Write) error
 }
 
-func (r *request) snapshotRef() gallery.SnapshotRef {
-	return gallery.SnapshotRef{GroupRef: r.group(), Name: gallery.SnapshotName(r.vars["name"])}
+func (r *request) snapshotRef(of gallery.SnapshotKind) gallery.SnapshotRef {
+	return gallery.SnapshotRef{GroupRef: r.group(), Name: gallery.SnapshotName(r.vars["name"]), Kind: of}
 }
 
 // snapshots is the kind of snapshots: bytes in Azure's terms. Clients refuse 201 for them.
 func (h *handler) snapshots() kind {
-	return kind{typ: snapshotAction, path: snapshotPath, schema: schema.Snapshot, created: http.StatusOK,
-		parent: h.inGroup, list: h.listSnapshots,
+	return h.snapshotKind(gallery.PlainSnapshot, schema.Snapshot, showSnapshot, h.applySnapshot)
+}
+
+// snapshotKind describes a resource type that is stored as a snapshot row.
+func (h *handler) snapshotKind(of gallery.SnapshotKind, fields schema.Kind, show func(resource.Snapshot) shown,
+	apply func(*request, *gallery.Snapshot, schema.Tree) error) kind {
+	showRow := func(s gallery.Snapshot) shown {
+		return show(resource.Snapshot{Snapshot: s, Content: gallery.Disk{Size: s.Size}})
+	}
+	return kind{typ: of.Type(), path: groupPath + "/providers/" + of.Type() + "/{name}", schema: fields, created: http.StatusOK,
+		parent: h.inGroup,
+		list: func(r *request) (answer, error) {
+			return h.listSnapshots(r, of, func(s resource.Snapshot) (any, error) { return r.render(fields, show(s)), nil })
+		},
 		load: func(r *request) (shown, error) {
-			s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef())
+			s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef(of))
 			if err != nil {
 				return shown{}, err
 			}
-			return showSnapshot(s), nil
+			return show(s), nil
 		},
-		update: h.updateSnapshot,
+		update: func(r *request, w resource.Write, e edit) (shown, error) {
+			change := translate(e, showRow, func(s *gallery.Snapshot, tree schema.Tree) error { return apply(r, s, tree) })
+			s, err := h.o.Service.UpdateSnapshot(r.Context(), r.snapshotRef(of), w, change)
+			return show(s), err
+		},
 		remove: func(r *request, w resource.Write) error {
-			return h.o.Service.DeleteSnapshot(r.Context(), r.snapshotRef(), w)
+			return h.o.Service.DeleteSnapshot(r.Context(), r.snapshotRef(of), w)
 		}}
-}
-
-func (h *handler) updateSnapshot(r *request, w resource.Write, e edit) (shown, error) {
-	show := func(s gallery.Snapshot) shown {
-		return showSnapshot(resource.Snapshot{Snapshot: s, Content: gallery.Disk{Size: s.Size}})
-	}
-	apply := func(s *gallery.Snapshot, tree schema.Tree) error { return h.applySnapshot(r, s, tree) }
-	s, err := h.o.Service.UpdateSnapshot(r.Context(), r.snapshotRef(), w, translate(e, show, apply))
-	return showSnapshot(s), err
 }
 
 func (h *handler) applySnapshot(r *request, s *gallery.Snapshot, tree schema.Tree) error {
@@ -59,7 +67,7 @@ func (h *handler) applySnapshot(r *request, s *gallery.Snapshot, tree schema.Tre
 	if err := refuseDiskProtection(tree); err != nil {
 		return err
 	}
-	if sku := text(tree, "sku.name"); sku != s.SKU && strings.HasSuffix(strings.ToUpper(sku), "_ZRS") {
+	if sku := text(tree, "sku.name"); sku != s.SKU && zoneRedundant(sku) {
 		return unsupported("sku.name", "a snapshot has one replica, and only image versions can be zone-redundant")
 	}
 	p := members(tree, "properties")
@@ -111,7 +119,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 }
 
 func showSnapshot(s resource.Snapshot) shown {
-	t := envelope{id: idOfSnapshot(s.Ref), name: string(s.Ref.Name), kind: "Microsoft.Compute/snapshots", location: s.Location, tags: s.Tags}.on(kept(s.Wire))
+	t := envelope{id: s.Scope(), name: string(s.Ref.Name), kind: s.Ref.Kind.Type(), location: s.Location, tags: s.Tags}.on(kept(s.Wire))
 	delete(t, "systemData")
 	hideDiskProtection(t)
 	p := made(t, "properties")
@@ -126,7 +134,7 @@ func showSnapshot(s resource.Snapshot) shown {
 	p["incremental"] = s.Incremental
 	size := s.Content.Size
 	if size > 0 {
-		p["diskSizeGB"], p["diskSizeBytes"] = (size+1<<30-1)>>30, size
+		p["diskSizeGB"], p["diskSizeBytes"] = wholeGiB(size), size
 	}
 	setDate(p, "timeCreated", s.Created)
 	set(p, "uniqueId", s.UniqueID)
@@ -141,7 +149,7 @@ func showSnapshot(s resource.Snapshot) shown {
 	return shown{tree: t, etag: s.ETag, location: s.Location, operation: s.Operation}
 }
 
-func (h *handler) listSnapshots(r *request) (answer, error) {
+func (h *handler) listSnapshots(r *request, of gallery.SnapshotKind, render func(resource.Snapshot) (any, error)) (answer, error) {
 	group, inGroup := r.vars["group"]
 	if inGroup {
 		if err := h.inGroup(r); err != nil {
@@ -153,16 +161,13 @@ func (h *handler) listSnapshots(r *request) (answer, error) {
 		return answer{}, err
 	}
 	kept := func(yield func(resource.Snapshot) bool) {
-		for s := range h.o.Service.SnapshotsAfter(r.Context(), parseSnapshotCursor(r.sub(), token)) {
+		for s := range h.o.Service.SnapshotsAfter(r.Context(), parseSnapshotCursor(r.sub(), of, token)) {
 			if (!inGroup || strings.EqualFold(string(s.Ref.Group), group)) && !yield(s) {
 				return
 			}
 		}
 	}
-	return firstPage(r, kept, snapshotCursor,
-		func(s resource.Snapshot) (any, error) {
-			return r.render(schema.Snapshot, showSnapshot(s)), nil
-		})
+	return firstPage(r, kept, snapshotCursor, render)
 }
 
 // The bounds of an access link.
@@ -171,8 +176,18 @@ const (
 	maxAccess = 24 * time.Hour
 )
 
+// accessRoutes grant and revoke the SAS URLs of a snapshot or managed disk.
+func (h *handler) accessRoutes(of gallery.SnapshotKind, path string) []route {
+	return []route{
+		{method: http.MethodPost, path: path + "/beginGetAccess", action: of.Type() + "/beginGetAccess/action", write: true,
+			do: func(r *request) (answer, error) { return h.beginAccess(r, of) }},
+		{method: http.MethodPost, path: path + "/endGetAccess", action: of.Type() + "/endGetAccess/action", write: true,
+			do: func(r *request) (answer, error) { return h.endAccess(r, of) }},
+	}
+}
+
 // beginAccess answers an https link to the snapshot's disk: as a fixed VHD, or raw with ?format=raw.
-func (h *handler) beginAccess(r *request) (answer, error) {
+func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, error) {
 	var in struct {
 		Access   string `json:"access"`
 		Duration int64  `json:"durationInSeconds"`
@@ -180,35 +195,45 @@ func (h *handler) beginAccess(r *request) (answer, error) {
 	if err := decodeBody(r, &in); err != nil {
 		return answer{}, err
 	}
-	if !strings.EqualFold(in.Access, "Read") {
-		return answer{}, fault.At(fault.InvalidParameter, "access", "Only Read access can be granted.")
+	grant := h.o.Service.GrantAccess
+	if of == gallery.ManagedDisk && strings.EqualFold(in.Access, "Write") {
+		if err := h.o.Access.Check(r.Context(), diskAction+"/write", r.resource()); err != nil {
+			return answer{}, err
+		}
+		grant = h.o.Service.GrantWriteAccess
+	} else if !strings.EqualFold(in.Access, "Read") {
+		return answer{}, fault.At(fault.InvalidParameter, "access", "The access level must be Read, or Write for a managed disk that was created for upload.")
 	}
 	life := time.Duration(in.Duration) * time.Second
 	if in.Duration < int64(minAccess/time.Second) || in.Duration > int64(maxAccess/time.Second) {
 		return answer{}, fault.At(fault.InvalidParameter, "durationInSeconds", "The duration must be %d to %d seconds.", int64(minAccess/time.Second), int64(maxAccess/time.Second))
 	}
-	s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef())
+	s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef(of))
 	if err != nil {
 		return answer{}, err
 	}
-	if s.Disk == "" {
-		return answer{}, fault.New(fault.Conflict, "The snapshot has no data: its creation is in progress or has failed.")
+	if s.Disk == "" && !s.AwaitsUpload() {
+		return answer{}, fault.New(fault.Conflict, "The %s has no data: its creation is in progress or has failed.", of.Noun())
 	}
 	w := resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}
-	path, err := h.o.Service.GrantAccess(r.Context(), r.snapshotRef(), life, w)
+	path, err := grant(r.Context(), r.snapshotRef(of), life, w)
 	if err != nil {
 		return answer{}, err
 	}
 	return ok(map[string]any{"accessSAS": r.base() + path}), nil
 }
 
-func (h *handler) endAccess(r *request) (answer, error) {
-	s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef())
+func (h *handler) endAccess(r *request, of gallery.SnapshotKind) (answer, error) {
+	s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef(of))
 	if err != nil {
 		return answer{}, err
 	}
-	if err := h.o.Service.RevokeAccess(r.Context(), r.snapshotRef(), resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}); err != nil {
+	w := resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}
+	if err := h.o.Service.RevokeAccess(r.Context(), r.snapshotRef(of), w); err != nil {
 		return answer{}, err
+	}
+	if s.AwaitsUpload() { // the operation ends when the pages are stored
+		return r.accepted(empty(http.StatusAccepted), w.Operation.ID, s.Location), nil
 	}
 	return empty(http.StatusOK), nil
 }

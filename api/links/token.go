@@ -35,6 +35,9 @@ func NewSigner(secret []byte) (*Signer, error) {
 // Sign returns the path of a link to a snapshot's disk.
 func (s *Signer) Sign(ref gallery.SnapshotRef, access gallery.Access) string {
 	body := strings.Join([]string{string(ref.Subscription), string(ref.Group), string(ref.Name), string(access.ID)}, "\x00")
+	if ref.Kind != gallery.PlainSnapshot {
+		body += "\x00" + string(ref.Kind)
+	}
 	b := binary.BigEndian.AppendUint64(nil, uint64(access.Expires.Unix()))
 	b = append(b, body...)
 	return Path + base64.RawURLEncoding.EncodeToString(append(b, s.sum(b)...))
@@ -62,9 +65,12 @@ func (s *Signer) Read(token string, now time.Time) (gallery.SnapshotRef, gallery
 	}
 	parts := strings.Split(string(b[8:]), "\x00")
 	expires := time.Unix(int64(binary.BigEndian.Uint64(b)), 0)
-	if len(parts) != 4 || !now.Before(expires) {
+	if len(parts) < 4 || !now.Before(expires) {
 		return ref, "", errLink
 	}
 	ref = gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: gallery.SubscriptionID(parts[0]), Group: gallery.GroupName(parts[1])}, Name: gallery.SnapshotName(parts[2])}
+	if len(parts) > 4 {
+		ref.Kind = gallery.SnapshotKind(parts[4])
+	}
 	return ref, gallery.AccessID(parts[3]), nil
 }

@@ -22,6 +22,8 @@ func Handler(s Service, guard *authz.Guard, writer func(http.Handler) http.Handl
 	h.images(s)
 	h.versions(s)
 	h.snapshots(s)
+	h.usage(s)
+	h.retention(s)
 	h.deletedVersions()
 	h.activity()
 	h.cluster()

@@ -21,6 +21,8 @@ type Service interface {
 	ImageService
 	VersionService
 	SnapshotService
+	UsageService
+	RetentionService
 	SoftDeleteService
 	ActivityService
 	ClusterService

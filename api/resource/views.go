@@ -27,9 +27,10 @@ type Operation struct {
 
 // Source is the content of a version or snapshot that the caller may build a new resource from.
 type Source struct {
-	Disks   []gallery.VersionDisk
-	Foreign bool // it belongs to another tenant, so the bytes must be copied
-	OSType  string
+	Disks      []gallery.VersionDisk
+	Foreign    bool // it belongs to another tenant, so the bytes must be copied
+	OSType     string
+	Generation string
 	// Encrypted disks can only be the source of another encrypted version.
 	Encrypted bool
 }

@@ -105,7 +105,7 @@ func versionTarget(r Resolver, ref gallery.VersionRef) Target {
 }
 
 func snapshotTarget(ref gallery.SnapshotRef) Target {
-	return targetIn(ref.GroupRef.Scope(), "Microsoft.Compute/snapshots", ref.Name)
+	return targetIn(ref.GroupRef.Scope(), ref.Kind.Type(), ref.Name)
 }
 
 func roleTarget(id gallery.RoleID) Target {

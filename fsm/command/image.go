@@ -25,7 +25,7 @@ func (*ImagePut) Kind() Kind    { return KindImagePut }
 func (*ImageDelete) Kind() Kind { return KindImageDelete }
 
 // Check implements Command.
-func (c *ImagePut) Check() error { return c.Image.Validate() }
+func (c *ImagePut) Check() error { return first(c.Image.Validate(), c.Image.Retention.Validate()) }
 
 // Check implements Command.
 func (c *ImageDelete) Check() error { return checkImageRef(c.Ref) }

@@ -125,4 +125,9 @@ const (
 
 	KindDownloadURLCreate Kind = 320
 	KindDownloadURLRevoke Kind = 321
+
+	KindQuotaPut       Kind = 350
+	KindQuotaRemove    Kind = 351
+	KindPricesPut      Kind = 352
+	KindRetentionApply Kind = 353
 )

@@ -20,7 +20,7 @@ type Def struct {
 }
 
 // defs is filled by constant expressions only and never changes.
-var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(),
+var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(), usageDefs(),
 	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), upkeepDefs(), downloadURLDefs(), encryptionSetDefs(),
 	deploymentDefs(),
 	protectionDefs(), activityDefs(),

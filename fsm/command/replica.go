@@ -70,6 +70,8 @@ type ReplicaComplete struct {
 	Progress        gallery.Progress   `cbor:"7,keyasint,omitzero"`
 	Add             []gallery.Segment  `cbor:"8,keyasint,omitempty"`
 	Remove          []digest.Digest    `cbor:"9,keyasint,omitempty"`
+
+	CopiedLocally int64 `cbor:"50,keyasint,omitempty" since:"10"` // see gallery.Replica
 }
 
 // ReplicaFail ends a claim without success; the loop tries again from NextRetry. Its result is the *gallery.Replica.

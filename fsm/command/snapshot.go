@@ -55,6 +55,9 @@ type SnapshotGrant struct {
 	Ref    gallery.SnapshotRef `cbor:"1,keyasint"`
 	Access gallery.AccessID    `cbor:"2,keyasint"`
 	Life   time.Duration       `cbor:"3,keyasint"` // at most gallery.MaxAccessLife
+
+	// WriteTo requests write access. It names the node that keeps the pages, unless an earlier grant chose one.
+	WriteTo gallery.NodeID `cbor:"4,keyasint,omitempty" since:"10"`
 }
 
 // SnapshotRevoke ends one link to a snapshot's bytes, all for an empty id. Its result is the *gallery.Snapshot.

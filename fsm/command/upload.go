@@ -84,6 +84,8 @@ type UploadComplete struct {
 	Add             []gallery.Segment `cbor:"10,keyasint,omitempty"`
 	Remove          []digest.Digest   `cbor:"11,keyasint,omitempty"` // ids of live segments that Add supersedes
 	Size            int64             `cbor:"12,keyasint,omitempty"` // guest bytes; 0: as opened
+
+	Deduplicated int64 `cbor:"50,keyasint,omitempty" since:"10"` // see gallery.Disk
 }
 
 func (*UploadOpen) Kind() Kind     { return KindUploadOpen }

@@ -8,6 +8,7 @@ var admissionRules = []func(*entry, command.Command) error{
 	refuseWriteToDeletingGroup,
 	refuseLocked,
 	checkQuota,
+	checkDiskQuotas,
 	checkSharingRules,
 }
 

@@ -11,8 +11,8 @@ func checkQuota(e *entry, c command.Command) error {
 	switch c := c.(type) {
 	case *command.GalleryPut:
 		g := &c.Gallery
-		if e.knows(2) && e.Gallery(g.Ref) == nil && e.GalleriesIn(g.Ref.Subscription, g.Location) >= gallery.MaxGalleries {
-			return regionalQuota(g.Ref.String(), gallery.MaxGalleries, "galleries", g.Location)
+		if e.knows(2) && e.Gallery(g.Ref) == nil {
+			return e.regionalQuota(gallery.QuotaGalleries, g.Ref.Subscription, g.Location, g.Ref.String(), "galleries")
 		}
 	case *command.ImagePut:
 		return e.definitionQuota(c.Image.Ref, c.Image.Location)
@@ -54,11 +54,11 @@ func checkQuota(e *entry, c command.Command) error {
 
 func (e *entry) definitionQuota(ref gallery.ImageRef, home gallery.RegionName) error {
 	g := e.Gallery(ref.GalleryRef)
-	if !e.knows(2) || g == nil || e.Image(ref) != nil || e.DefinitionsIn(ref.Subscription, home) < gallery.MaxDefinitions {
+	if !e.knows(2) || g == nil || e.Image(ref) != nil {
 		return nil
 	}
 	ref.GalleryRef = g.Ref // the stored spelling
-	return regionalQuota(ref.String(), gallery.MaxDefinitions, "definitions", home)
+	return e.regionalQuota(gallery.QuotaDefinitions, ref.Subscription, home, ref.String(), "definitions")
 }
 
 func (e *entry) versionQuota(ref gallery.VersionRef, home gallery.RegionName) error {
@@ -68,10 +68,7 @@ func (e *entry) versionQuota(ref gallery.VersionRef, home gallery.RegionName) er
 	if ref.Kind == gallery.ArtifactApplication && len(e.Versions(ref.ImageRef)) >= gallery.MaxAppVersions {
 		return fail(gallery.ErrQuota, ref.String(), "an application has at most %d versions", gallery.MaxAppVersions)
 	}
-	if e.VersionsIn(ref.Subscription, home) >= gallery.MaxVersions {
-		return regionalQuota(ref.String(), gallery.MaxVersions, "versions", home)
-	}
-	return nil
+	return e.regionalQuota(gallery.QuotaVersions, ref.Subscription, home, ref.String(), "versions")
 }
 
 func (e *entry) assignmentQuota(a *gallery.RoleAssignment) error {
@@ -86,8 +83,4 @@ func (e *entry) assignmentQuota(a *gallery.RoleAssignment) error {
 		return fail(gallery.ErrQuota, string(a.ID), "at most %d role assignments in %s", gallery.MaxAssignments, scope)
 	}
 	return nil
-}
-
-func regionalQuota(resource string, limit int, what string, at gallery.RegionName) error {
-	return fail(gallery.ErrQuota, resource, "a subscription has at most %d %s in region %q", limit, what, at)
 }

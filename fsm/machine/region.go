@@ -92,6 +92,7 @@ func (e *entry) dropTargets(name gallery.RegionName, out *command.RegionRemoved)
 		row.Publishing.TargetRegions = slices.DeleteFunc(slices.Clone(v.Publishing.TargetRegions),
 			func(t gallery.TargetRegion) bool { return t.Region == name })
 		row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
+		e.recordUsage(v, &row)
 		state.Put(e.Tx, &row)
 		listed(&out.Changed, row.Ref, out)
 	}

@@ -131,7 +131,7 @@ func replicaComplete(e *entry, c *command.ReplicaComplete) (*gallery.Replica, er
 	row.Reason, row.LastError, row.NextRetry = "", "", zeroTime
 	row.Progress = forward(r.Progress, c.Progress)
 	row.Progress.Left = 0
-	row.Finished, row.Table, row.Stored = e.Now(), c.Table, c.Stored
+	row.Finished, row.Table, row.Stored, row.CopiedLocally = e.Now(), c.Table, c.Stored, c.CopiedLocally
 	if r.Key.IsMove() {
 		e.finishMove(r, &row)
 	}

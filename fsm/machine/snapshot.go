@@ -36,8 +36,10 @@ func snapshotPut(e *entry, c *command.SnapshotPut) (*gallery.Snapshot, error) {
 	}
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, &row)
-	if old == nil && row.Disk != "" {
-		e.plan(row.Disk)
+	if old == nil {
+		for _, d := range row.Disks() {
+			e.plan(d.Disk)
+		}
 	}
 	return e.Snapshot(row.Ref), nil // its copy may have failed already
 }
@@ -67,6 +69,13 @@ func (e *entry) newSnapshot(row *gallery.Snapshot) error {
 	row.Ref.GroupRef = g.Ref
 	row.Size, row.Access = 0, nil
 	row.Created, row.CreatedBy = e.Now(), e.Principal
+	if row.Staging != nil {
+		startStaging(row)
+		return nil
+	}
+	if err := e.fillDataDisks(row); err != nil {
+		return err
+	}
 	if row.Import != nil {
 		row.Import, row.State = fresh(row.Import), gallery.SnapshotCreating
 		return e.checkImport(row.Import, gallery.ContentDisk, creationField)
@@ -76,7 +85,7 @@ func (e *entry) newSnapshot(row *gallery.Snapshot) error {
 	if d == nil || d.Domain != row.Domain() || d.Kind != gallery.ContentDisk {
 		return invalid("", creationField, "no disk %s", row.Disk)
 	}
-	if e.wholeIn(row.Disk, row.Location) {
+	if len(e.missingDisks(row)) == 0 {
 		row.State = gallery.SnapshotSucceeded
 	}
 	row.Size = d.Size
@@ -91,17 +100,18 @@ func (e *entry) wholeIn(disk gallery.DiskID, at gallery.RegionName) bool {
 // settleSnapshot ends the making of a snapshot whose copy has come, or cannot come by waiting. One that has succeeded stays so: the
 // copy's own state tells of a loss.
 func (e *entry) settleSnapshot(s *gallery.Snapshot) {
-	if s.State == gallery.SnapshotSucceeded {
+	if s.State == gallery.SnapshotSucceeded || s.Disk == "" {
 		return
 	}
 	row := *s
-	if e.wholeIn(s.Disk, s.Location) {
+	missing := e.missingDisks(s)
+	if len(missing) == 0 {
 		row.State = gallery.SnapshotSucceeded
 		state.Put(e.Tx, &row)
 		e.succeed(e.OperationsOfSnapshot(row.Ref))
 		return
 	}
-	r := e.Replica(gallery.ReplicaKey{Disk: s.Disk, Region: s.Location, Slot: gallery.FirstSlot(gallery.ClassStandard)})
+	r := e.Replica(gallery.ReplicaKey{Disk: missing[0].Disk, Region: s.Location, Slot: gallery.FirstSlot(gallery.ClassStandard)})
 	if r == nil || !incurable(*r) {
 		return
 	}
@@ -129,6 +139,10 @@ func (e *entry) changedSnapshot(row, old *gallery.Snapshot) error {
 	if err := e.checkGroup(old.Ref.GroupRef); err != nil {
 		return err
 	}
+	if row.Staging != nil {
+		row.Import = nil // grants and revocations change it without changing the etag
+	}
+	row.Staging, row.DataDisks = old.Staging, old.DataDisks
 	given := row.Import
 	if row.Disk == "" {
 		row.Disk = old.Disk
@@ -201,7 +215,7 @@ func snapshotComplete(e *entry, c *command.SnapshotComplete) (*gallery.Snapshot,
 		return nil, err
 	}
 	row := *s
-	row.Disk, row.Size, row.Import = d.ID, d.Size, nil
+	row.Disk, row.Size, row.Import, row.Staging = d.ID, d.Size, nil, nil
 	state.Put(e.Tx, &row)
 	e.plan(d.ID)
 	return e.Snapshot(row.Ref), nil
@@ -237,8 +251,8 @@ func snapshotDelete(e *entry, c *command.SnapshotDelete) (*none, error) {
 // removeSnapshot takes a snapshot away and what only it needed.
 func (e *entry) removeSnapshot(row *gallery.Snapshot) {
 	state.Delete(e.Tx, row)
-	if row.Disk != "" {
-		e.release(row.Disk)
+	for _, d := range row.Disks() {
+		e.release(d.Disk)
 	}
 	e.gone(e.OperationsOfSnapshot(row.Ref))
 	e.dropGrants(row.Scope())
@@ -264,6 +278,9 @@ func (e *entry) changeAccess(ref gallery.SnapshotRef, change func(*gallery.Snaps
 
 func snapshotGrant(e *entry, c *command.SnapshotGrant) (*gallery.Snapshot, error) {
 	return e.changeAccess(c.Ref, func(row *gallery.Snapshot) error {
+		if err := e.admitAccessLevel(row, c); err != nil {
+			return err
+		}
 		if row.State != gallery.SnapshotSucceeded {
 			return fail(gallery.ErrConflict, "", "it is %s: its bytes are not here", row.State)
 		}
@@ -281,6 +298,7 @@ func snapshotGrant(e *entry, c *command.SnapshotGrant) (*gallery.Snapshot, error
 func snapshotRevoke(e *entry, c *command.SnapshotRevoke) (*gallery.Snapshot, error) {
 	return e.changeAccess(c.Ref, func(row *gallery.Snapshot) error {
 		row.Access = slices.DeleteFunc(row.Access, func(a gallery.Access) bool { return c.Access == "" || a.ID == c.Access })
+		e.finishUpload(row)
 		return nil
 	})
 }
@@ -354,6 +372,7 @@ func versionImportFailed(e *entry, c *command.VersionImportFailed) (*gallery.Ima
 
 // putVersion puts a version in place, wants its replicas once it has all its disks, and looks at its operations.
 func (e *entry) putVersion(row *gallery.ImageVersion) {
+	e.recordUsage(e.Version(row.Ref), row)
 	if len(row.Imports) == 0 {
 		row.Imports = nil
 	}

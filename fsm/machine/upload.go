@@ -23,6 +23,9 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 	if err := e.checkUploadTarget(c.Target); err != nil {
 		return nil, err
 	}
+	if err := e.checkUploadSize(c); err != nil {
+		return nil, err
+	}
 	s := e.Store(c.Store)
 	if s == nil || s.Region != c.Region {
 		return nil, invalid(name, "store", "no store %s in region %q", c.Store, c.Region)
@@ -151,7 +154,7 @@ func uploadComplete(e *entry, c *command.UploadComplete) (*gallery.Upload, error
 	row.State, row.Disk = gallery.UploadCompleted, c.Disk
 	state.Put(e.Tx, &row)
 	state.Put(e.Tx, &gallery.Disk{ID: c.Disk, Domain: u.Domain, Root: c.Root, Table: c.Table, Size: u.Size, Data: c.Data, Stored: c.Stored,
-		Kind: u.Kind, FlatSHA256: c.FlatSHA256, Origin: u.Region, Created: e.Now()})
+		Kind: u.Kind, FlatSHA256: c.FlatSHA256, Origin: u.Region, Deduplicated: c.Deduplicated, Created: e.Now()})
 	state.Put(e.Tx, &gallery.Replica{Key: gallery.ReplicaKey{Disk: c.Disk, Region: u.Region, Slot: u.Slot}, Domain: u.Domain, Store: u.Store,
 		State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: c.Stored, Sent: c.Stored}, Started: u.Created, Finished: e.Now(),
 		Table: c.Table, Stored: c.Stored, Wanted: e.Now()})

@@ -295,6 +295,7 @@ func (e *entry) mayDelete(row *gallery.ImageVersion) error {
 
 // removeVersion takes a version away and what only it needed.
 func (e *entry) removeVersion(row *gallery.ImageVersion) {
+	e.recordUsage(row, nil)
 	e.retainDeleted(row)
 	state.Delete(e.Tx, row)
 	for _, d := range row.Disks {

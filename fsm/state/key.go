@@ -70,7 +70,9 @@ func tombstoneKey(t *gallery.Tombstone) []byte {
 
 func groupKey(r gallery.GroupRef) []byte { return text(key(string(r.Subscription)), r.Group.Fold()) }
 
-func snapshotKey(r gallery.SnapshotRef) []byte { return text(groupKey(r.GroupRef), r.Name.Fold()) }
+func snapshotKey(r gallery.SnapshotRef) []byte {
+	return text(text(groupKey(r.GroupRef), r.Kind), r.Name.Fold())
+}
 
 // scopeKey begins the keys of what is at a scope or below it: scopes are cut at whole segments.
 func scopeKey(scope string) []byte {

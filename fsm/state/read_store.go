@@ -73,7 +73,7 @@ func (v *View) LastCopies(id gallery.StoreID) []string {
 			names = append(names, "soft-deleted "+d.Version.Ref.String())
 		}
 		for _, snapshot := range v.SnapshotsOfDisk(r.Key.Disk) {
-			names = append(names, "snapshot "+snapshot.Ref.String())
+			names = append(names, snapshot.Ref.Kind.Noun()+" "+snapshot.Ref.String())
 		}
 	}
 	slices.Sort(names)

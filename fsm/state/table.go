@@ -28,7 +28,7 @@ type Row interface {
 		gallery.Principal | gallery.RoleDefinition | gallery.RoleAssignment | gallery.Issuer | gallery.SigningKey |
 		gallery.Lock | gallery.DeletedVersion | gallery.DiagnosticSetting |
 		gallery.Event | gallery.ActivityHead | gallery.ActivitySegment |
-		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance |
+		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance | gallery.Quota | gallery.PriceTable | gallery.UsageRecord |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet
 }

@@ -60,7 +60,7 @@ var (
 	operations  = &table[gallery.Operation]{name: "operation", key: func(o *gallery.Operation) []byte { return key(o.ID) },
 		indexes: []index[gallery.Operation]{one("open", false, operationWaits), one("deadline", false, operationDeadline), one("ended", false, operationEnded)}}
 	snapshots = &table[gallery.Snapshot]{name: "snapshot", key: func(s *gallery.Snapshot) []byte { return snapshotKey(s.Ref) },
-		indexes: []index[gallery.Snapshot]{one("disk", false, snapshotDisk), one("importing", false, snapshotImporting)}}
+		indexes: []index[gallery.Snapshot]{{"disk", false, snapshotDisks}, one("importing", false, snapshotImporting)}}
 	limits    = &table[gallery.Limit]{name: "limit", key: func(l *gallery.Limit) []byte { return limitKey(l.Key) }}
 	distances = &table[gallery.Distance]{name: "distance", key: func(d *gallery.Distance) []byte { return pairKey(d.Pair) }}
 )
@@ -133,11 +133,11 @@ func operationEnded(o *gallery.Operation) []byte {
 	return instant(nil, o.Ended)
 }
 
-func snapshotDisk(s *gallery.Snapshot) []byte {
-	if s.Disk == "" {
-		return nil
+func snapshotDisks(s *gallery.Snapshot) (keys [][]byte) {
+	for _, d := range s.Disks() {
+		keys = append(keys, key(d.Disk))
 	}
-	return key(s.Disk)
+	return keys
 }
 
 func snapshotImporting(s *gallery.Snapshot) []byte {
@@ -214,7 +214,7 @@ func inOrder() []anyTable {
 		encryptionSets, deployments, stagedDocuments,
 		downloadURLs,
 		moderations, regionAccesses,
-		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings}
+		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords}
 }
 
 // tableOf returns the table of a row type.

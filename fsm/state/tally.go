@@ -20,6 +20,7 @@ const (
 	tallySnapshotTargets = "s" // by disk
 	tallyVersionHomes    = "h" // by subscription
 	tallySnapshots       = "g" // by resource group
+	tallyQuota           = "q" // by quota and subscription
 )
 
 // tally counts the rows that name each distinct target. It is immutable once inserted.
@@ -61,8 +62,9 @@ func (tx *Tx) tallyRow(row any, delta int) {
 		}
 	case *gallery.Snapshot:
 		tx.addToTally(append(key(tallySnapshots), groupKey(r.Ref.GroupRef)...), delta, gallery.TargetRegion{})
-		if r.Disk != "" {
-			tx.addToTally(key(tallySnapshotTargets, r.Disk), delta, r.Target())
+		tx.addToTally(quotaTallyKey(r.Ref.Kind.Quota(), r.Ref.Subscription), delta, gallery.TargetRegion{Region: r.Location})
+		for _, d := range r.Disks() {
+			tx.addToTally(key(tallySnapshotTargets, d.Disk), delta, r.Target())
 		}
 	}
 }

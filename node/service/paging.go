@@ -15,12 +15,12 @@ func (s *Service) VersionsAfter(_ context.Context, ref gallery.ImageRef, after *
 	return v.VersionsOfImageAfter(ref, after), func(row *gallery.ImageVersion) resource.Version { return withStatus(v, row) }
 }
 
-// SnapshotsAfter lists the snapshots of after's subscription that follow it, by group and name.
+// SnapshotsAfter lists the snapshots of after's subscription and kind that follow it, by group and name.
 func (s *Service) SnapshotsAfter(_ context.Context, after gallery.SnapshotRef) iter.Seq[resource.Snapshot] {
 	v := s.o.State()
 	return func(yield func(resource.Snapshot) bool) {
 		for row := range v.SnapshotsAfter(after) {
-			if !yield(snapshot(v, row)) {
+			if row.Ref.Kind == after.Kind && !yield(snapshot(v, row)) {
 				return
 			}
 		}

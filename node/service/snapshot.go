@@ -70,22 +70,26 @@ func (s *Service) DeleteSnapshot(ctx context.Context, ref gallery.SnapshotRef, w
 
 // GrantAccess creates a SAS URL for the snapshot's disk and returns its path.
 func (s *Service) GrantAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
-	if row := s.o.State().Snapshot(ref); row != nil { // checked again for every download
+	return s.grantAccess(ctx, &command.SnapshotGrant{Ref: ref, Life: life}, w)
+}
+
+func (s *Service) grantAccess(ctx context.Context, c *command.SnapshotGrant, w resource.Write) (string, error) {
+	if row := s.o.State().Snapshot(c.Ref); row != nil { // checked again for every download
 		if err := gallery.ExportPolicyOf(row.Wire).Check(); err != nil {
 			return "", err
 		}
 	}
-	id := gallery.AccessID(uuid.NewString())
-	row, err := commit[gallery.Snapshot](ctx, s, w, &command.SnapshotGrant{Ref: ref, Access: id, Life: life})
+	c.Access = gallery.AccessID(uuid.NewString())
+	row, err := commit[gallery.Snapshot](ctx, s, w, c)
 	if err != nil {
 		return "", err
 	}
 	for _, a := range row.Access {
-		if a.ID == id {
+		if a.ID == c.Access {
 			return s.o.Link(row.Ref, a), nil
 		}
 	}
-	return "", notFound("grant access", string(id))
+	return "", notFound("grant access", string(c.Access))
 }
 
 // RevokeAccess revokes all SAS URLs of the snapshot.

@@ -34,19 +34,28 @@ func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text 
 	load := sourceTypes[id.Type()]
 	if load == nil || id.Collection() || id.Extension() || id.Group() == "" {
 		return resource.Source{}, errorf(gallery.ErrInvalid,
-			"The id '%s' is not a valid disk source. Use a gallery image version or a snapshot.", text)
+			"The id '%s' is not a valid disk source. Use a gallery image version, a managed image, a managed disk or a snapshot.", text)
 	}
 	if err := s.checkLinked(ctx, id, id.Type()+"/read"); err != nil {
 		return resource.Source{}, err
 	}
 	v := s.o.State()
+	if id.Type() == versionType && strings.EqualFold(id.Name(), "latest") {
+		image, _ := gallery.ParseImageRef(id.Subscription(), strings.Join(id.Parent().Names(), "/")) // a bad name finds nothing
+		region := resource.CallerOf(ctx).Region
+		row := v.Latest(region, image)
+		if row == nil || !strings.EqualFold(row.ResourceGroup, id.Group()) {
+			return resource.Source{}, errorf(gallery.ErrNotFound, "The image '%s' has no latest version in region '%s'.", id.Parent(), region)
+		}
+		id = id.Parent().Child("versions", row.Ref.Version.String())
+	}
 	source, from, to := load(v, id), v.Subscription(id.Subscription()), v.Subscription(into)
 	switch {
 	case source == nil || from == nil || to == nil:
 		return resource.Source{}, sourceNotFound(id)
 	case len(source.Disks) == 0:
 		return resource.Source{}, errorf(gallery.ErrConflict,
-			"The source '%s' has no disks: its import is still running or has failed.", id)
+			"The source '%s' has no disks: its upload or import is still running or has failed.", id)
 	}
 	source.Foreign = from.Tenant != to.Tenant
 	source.Encrypted = anyEncrypted(v, source.Disks)
@@ -55,8 +64,10 @@ func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text 
 
 // sourceTypes has a loader for each ARM type that can be a source. A loader returns nil if the resource is missing.
 var sourceTypes = map[string]func(*state.View, armid.ID) *resource.Source{
-	versionType:  versionSource,
-	snapshotType: snapshotSource,
+	versionType:                 versionSource,
+	snapshotType:                snapshotSource(gallery.PlainSnapshot),
+	gallery.ManagedDisk.Type():  snapshotSource(gallery.ManagedDisk),
+	gallery.ManagedImage.Type(): snapshotSource(gallery.ManagedImage),
 }
 
 func versionSource(v *state.View, id armid.ID) *resource.Source {
@@ -68,20 +79,23 @@ func versionSource(v *state.View, id armid.ID) *resource.Source {
 	if row == nil || !strings.EqualFold(row.ResourceGroup, id.Group()) {
 		return nil
 	}
-	return &resource.Source{Disks: slices.Clone(row.Disks)}
+	image := v.Image(ref.ImageRef)
+	return &resource.Source{Disks: slices.Clone(row.Disks), OSType: image.OSType, Generation: image.HyperVGeneration}
 }
 
-func snapshotSource(v *state.View, id armid.ID) *resource.Source {
-	group := gallery.GroupRef{Subscription: id.Subscription(), Group: gallery.GroupName(id.Group())}
-	row := v.Snapshot(gallery.SnapshotRef{GroupRef: group, Name: gallery.SnapshotName(id.Name())})
-	if row == nil {
-		return nil
+func snapshotSource(kind gallery.SnapshotKind) func(*state.View, armid.ID) *resource.Source {
+	return func(v *state.View, id armid.ID) *resource.Source {
+		group := gallery.GroupRef{Subscription: id.Subscription(), Group: gallery.GroupName(id.Group())}
+		row := v.Snapshot(gallery.SnapshotRef{GroupRef: group, Name: gallery.SnapshotName(id.Name()), Kind: kind})
+		if row == nil {
+			return nil
+		}
+		source := &resource.Source{OSType: row.OSType, Generation: row.HyperVGeneration}
+		if row.Disk != "" {
+			source.Disks = row.Disks()
+		}
+		return source
 	}
-	source := &resource.Source{OSType: row.OSType}
-	if row.Disk != "" {
-		source.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: row.Disk}}
-	}
-	return source
 }
 
 // CheckStorageAccount checks that the caller may import from the storage account with this ARM id.

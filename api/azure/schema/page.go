@@ -6,7 +6,7 @@ import (
 )
 
 // pageOrder is the order of the kinds on the page of compatibility.
-var pageOrder = []Kind{Gallery, Image, ImageVersion, Application, ApplicationVersion, Snapshot, DiskEncryptionSet, ResourceGroup}
+var pageOrder = []Kind{Gallery, Image, ImageVersion, Application, ApplicationVersion, Snapshot, ManagedDisk, ManagedImage, DiskEncryptionSet, ResourceGroup}
 
 var modeWords = map[mode]string{updatable: "updatable", immutable: "immutable", readOnly: "read-only"}
 

@@ -15,6 +15,8 @@ func resource(extra []field, properties ...field) []field {
 
 var kinds = map[Kind][]field{
 	DiskEncryptionSet: encryptionSetFields(),
+	ManagedDisk:       managedDiskFields(),
+	ManagedImage:      managedImageFields(),
 
 	ResourceGroup: append(append([]field{}, envelope...), txt("managedBy").upTo(2048), members("properties", txt("provisioningState").shown())),
 	Gallery: resource([]field{members("identity",

@@ -76,6 +76,8 @@ var writes = map[string]string{
 	"Microsoft.Compute/galleries/images/versions":       "Microsoft.Compute/galleries/images/versions/write",
 	"Microsoft.Compute/galleries/applications/versions": "Microsoft.Compute/galleries/applications/versions/write",
 	"Microsoft.Compute/snapshots":                       "Microsoft.Compute/snapshots/write",
+	"Microsoft.Compute/disks":                           "Microsoft.Compute/disks/write",
+	"Microsoft.Compute/images":                          "Microsoft.Compute/images/write",
 }
 
 // anyWrite is what a disk needs that is for nothing in particular.

@@ -44,7 +44,7 @@ func (r Rights) Read(ctx context.Context, g, i, v string) error {
 func (r Rights) All(ctx context.Context, d gallery.Domain) bool {
 	subscriptions := r.Access.o.State().Subscriptions(d.Tenant())
 	for _, s := range subscriptions {
-		for _, action := range []string{actionReadVersion, actionReadApplication, actionReadContent} {
+		for _, action := range []string{actionReadVersion, actionReadApplication, actionReadContent, actionExportDisk, actionReadImage} {
 			if r.Check(ctx, action, "/subscriptions/"+string(s.ID)) != nil {
 				return false
 			}
@@ -56,7 +56,8 @@ func (r Rights) All(ctx context.Context, d gallery.Domain) bool {
 const (
 	actionReadVersion     = "Microsoft.Compute/galleries/images/versions/read"
 	actionReadApplication = "Microsoft.Compute/galleries/applications/versions/read"
-	actionReadSnapshot    = "Microsoft.Compute/snapshots/read"
+	actionExportDisk      = "Microsoft.Compute/disks/beginGetAccess/action"
+	actionReadImage       = "Microsoft.Compute/images/read"
 	actionReadContent     = "Microsoft.Compute/snapshots/beginGetAccess/action"
 )
 
@@ -76,8 +77,7 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 		}
 	}
 	for _, row := range v.SnapshotsOfDisk(id) {
-		scope := GroupScope(row.Ref.Subscription, string(row.Ref.Group)) + "/providers/Microsoft.Compute/snapshots/" + string(row.Ref.Name)
-		if err := r.Check(ctx, actionReadSnapshot, scope); !errors.Is(err, gallery.ErrForbidden) {
+		if err := r.Check(ctx, row.Ref.Kind.Type()+"/read", row.Scope()); !errors.Is(err, gallery.ErrForbidden) {
 			return err
 		}
 	}

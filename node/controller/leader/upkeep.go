@@ -45,6 +45,7 @@ type Options struct {
 	Unreachable time.Duration                                                // after which a replica that nobody works on counts as failed; default 24 h
 	Understands func(ctx context.Context, id gallery.NodeID) (uint32, error) // newest cluster version of a node's binary
 	Now         func() time.Time
+	Retention   func(context.Context) error // applies the retention policies once; optional
 	Logger      *slog.Logger
 }
 
@@ -73,6 +74,9 @@ func (l *Leader) Lead(ctx context.Context) error {
 	g.Go(func() error { return l.every(ctx, time.Minute, l.purgeDeletedVersions) })
 	g.Go(func() error { return l.every(ctx, time.Hour, l.expireActivity) })
 	g.Go(func() error { return l.monitorStores(ctx) })
+	if l.o.Retention != nil {
+		g.Go(func() error { return l.every(ctx, time.Minute, l.o.Retention) })
+	}
 	return g.Wait()
 }
 

@@ -86,7 +86,7 @@ func neighbours(v *state.View, target string) [][]gallery.DiskID {
 	}
 	group := gallery.GroupRef{Subscription: id.Subscription(), Group: gallery.GroupName(id.Group())}
 	switch names := id.Names(); id.Type() {
-	case "Microsoft.Compute/snapshots":
+	case "Microsoft.Compute/snapshots", "Microsoft.Compute/disks", "Microsoft.Compute/images":
 		return snapshots(v, group, id)
 	case "Microsoft.Compute/galleries/images/versions":
 		return versions(v, group, names, gallery.ArtifactImage)

@@ -1,0 +1,73 @@
+package command
+
+import "loggia/gallery"
+
+func usageDefs() []Def {
+	return from(10,
+		def[QuotaPut, *QuotaPut, gallery.Quota](KindQuotaPut, "quota.put"),
+		def[QuotaRemove, *QuotaRemove, noValue](KindQuotaRemove, "quota.remove"),
+		def[PricesPut, *PricesPut, noValue](KindPricesPut, "prices.put"),
+		def[RetentionApply, *RetentionApply, noValue](KindRetentionApply, "retention.apply"),
+	)
+}
+
+// QuotaPut overrides a default limit. Its result is the *gallery.Quota.
+type QuotaPut struct {
+	Quota gallery.Quota `cbor:"1,keyasint"`
+}
+
+// QuotaRemove removes an override. It fails with ErrNotFound if there is none.
+type QuotaRemove struct {
+	Key gallery.QuotaKey `cbor:"1,keyasint"`
+}
+
+// PricesPut replaces the price table.
+type PricesPut struct {
+	Prices gallery.PriceTable `cbor:"1,keyasint"`
+}
+
+// RetentionApply shrinks or deletes a version. Apply evaluates the definition's policy again, and fails with
+// ErrPrecondition if it no longer calls for that.
+type RetentionApply struct {
+	Ref gallery.VersionRef      `cbor:"1,keyasint"`
+	Do  gallery.RetentionAction `cbor:"2,keyasint"`
+}
+
+func (*QuotaPut) Kind() Kind       { return KindQuotaPut }
+func (*QuotaRemove) Kind() Kind    { return KindQuotaRemove }
+func (*PricesPut) Kind() Kind      { return KindPricesPut }
+func (*RetentionApply) Kind() Kind { return KindRetentionApply }
+
+// Check implements Command.
+func (c *QuotaPut) Check() error { return c.Quota.Validate() }
+
+// Check implements Command.
+func (c *QuotaRemove) Check() error { return (&gallery.Quota{Key: c.Key}).Validate() }
+
+// Check implements Command.
+func (c *PricesPut) Check() error { return c.Prices.Validate() }
+
+// Check implements Command.
+func (c *RetentionApply) Check() error {
+	if c.Do != gallery.RetentionShrink && c.Do != gallery.RetentionDelete {
+		return invalid("action", "must be shrink or delete")
+	}
+	return checkVersionRef(c.Ref)
+}
+
+func (c *QuotaPut) Action(Resolver) Action {
+	return clusterTarget("quotas", c.Quota.Key.String()).write()
+}
+
+func (c *QuotaRemove) Action(Resolver) Action {
+	return clusterTarget("quotas", c.Key.String()).delete()
+}
+
+func (c *PricesPut) Action(Resolver) Action { return clusterTarget("prices", "default").write() }
+
+func (c *RetentionApply) Action(r Resolver) Action {
+	if c.Do == gallery.RetentionDelete {
+		return versionTarget(r, c.Ref).delete()
+	}
+	return versionTarget(r, c.Ref).write()
+}

@@ -1,0 +1,44 @@
+package machine
+
+import (
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// writesPerRecord bounds the size of a row.
+const writesPerRecord = 128
+
+// recordUsage preserves, for cost reports, what a change from old to next removes from the state.
+// It must run before the replicas are planned again. next is nil for a deletion.
+func (e *entry) recordUsage(old, next *gallery.ImageVersion) {
+	if old == nil || len(old.Imports) > 0 || !e.knows(10) {
+		return
+	}
+	var remaining []gallery.TargetRegion
+	if next != nil {
+		remaining = next.Publishing.BilledSets()
+	}
+	if slices.Equal(old.Publishing.BilledSets(), remaining) && len(remaining) > 0 {
+		return
+	}
+	record := *e.UsageOf(old, e.Now())
+	writes := slices.DeleteFunc(record.Writes, func(w gallery.ReplicaWrite) bool { return w.Replica.In(remaining) })
+	for record.Index = e.Index(); record.Part == 0 || len(writes) > 0; record.Part++ {
+		part, n := record, min(len(writes), writesPerRecord)
+		part.Writes, writes, record.Sets = append([]gallery.ReplicaWrite(nil), writes[:n]...), writes[n:], nil
+		state.Put(e.Tx, &part)
+		for range 2 { // expired records leave faster than new ones arrive
+			if oldest := e.OldestUsageRecord(); e.Now().Sub(oldest.Until) > gallery.UsageHistory {
+				state.Delete(e.Tx, oldest)
+			}
+		}
+	}
+}
+
+func pricesPut(e *entry, c *command.PricesPut) (*none, error) {
+	state.Put(e.Tx, &c.Prices)
+	return nil, nil
+}

@@ -1,0 +1,37 @@
+package gallery
+
+import "time"
+
+// RetentionPolicy says which versions of a definition are shrunk or deleted. A zero field turns its rule off.
+type RetentionPolicy struct {
+	Keep        int           `cbor:"1,keyasint,omitempty"` // the newest versions stay as they are; older ones shrink
+	MaxVersions int           `cbor:"2,keyasint,omitempty"`
+	MaxAge      time.Duration `cbor:"3,keyasint,omitempty"`
+}
+
+// The range of RetentionPolicy.MaxAge.
+const (
+	MinRetentionAge = time.Hour
+	MaxRetentionAge = 36500 * 24 * time.Hour
+)
+
+// Validate checks the policy.
+func (p RetentionPolicy) Validate() error {
+	var f faults
+	f.unless(p.Keep >= 0 && p.Keep <= maxQuotaCount, "keep", "%d: must be 0 to %d", p.Keep, maxQuotaCount)
+	f.unless(p.MaxVersions == 0 || p.MaxVersions >= p.Keep && p.MaxVersions <= maxQuotaCount,
+		"maxVersions", "%d: must be 0, or between the number to keep (%d) and %d", p.MaxVersions, p.Keep, maxQuotaCount)
+	f.unless(p.MaxAge == 0 || p.MaxAge >= MinRetentionAge && p.MaxAge <= MaxRetentionAge,
+		"maxAgeSeconds", "%s: must be 0, or 1 hour to 100 years", p.MaxAge)
+	return f.err()
+}
+
+// RetentionAction is what a policy does with a version.
+type RetentionAction string
+
+// The actions.
+const (
+	RetentionKeep   RetentionAction = "keep"
+	RetentionShrink RetentionAction = "shrink" // to the home region
+	RetentionDelete RetentionAction = "delete"
+)

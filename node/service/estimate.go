@@ -1,0 +1,176 @@
+package service
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// estimateBases is the number of versions that an estimate deduplicates against, as an upload does.
+const estimateBases = 3
+
+// Estimate says what a change of a version would transfer. If the version does not exist, its disks are assumed to be
+// uploaded to the caller's region. measured replaces the bytes of the regions that it names.
+func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change resource.Change[gallery.ImageVersion],
+	measured map[string]int64) (out v1.Estimate, err error) {
+	v := s.o.State()
+	old, row := v.Version(ref), gallery.ImageVersion{Ref: ref, ResourceGroup: gallery.DefaultGroup}
+	if old != nil {
+		if row, err = deepCopy(old); err != nil {
+			return out, err
+		}
+	}
+	if err := change(&row); err != nil {
+		return out, err
+	}
+	if err := checkEstimated(ctx, v, &row, old); err != nil {
+		return out, err
+	}
+	entry := func(region gallery.RegionName) *v1.RegionEstimate {
+		i := slices.IndexFunc(out.Regions, func(e v1.RegionEstimate) bool { return e.Region == string(region) })
+		if i < 0 {
+			i, out.Regions = len(out.Regions), append(out.Regions, v1.RegionEstimate{Region: string(region)})
+		}
+		return &out.Regions[i]
+	}
+	for _, set := range row.Publishing.ReplicaSets() {
+		entry(set.Region).Replicas += set.ReplicaCount
+	}
+	if old == nil {
+		entry(resource.CallerOf(ctx).Region).Upload = true
+	} else {
+		for _, set := range old.Publishing.ReplicaSets() {
+			entry(set.Region).ReplicasBefore += set.ReplicaCount
+		}
+	}
+	var sources []gallery.RegionName
+	for i := range out.Regions {
+		e := &out.Regions[i]
+		region := gallery.RegionName(e.Region)
+		missing, complete := missingBytes(v, &row, region)
+		if complete || e.Upload {
+			sources = append(sources, region)
+		}
+		if complete || e.Replicas == 0 && !e.Upload {
+			continue
+		}
+		e.Bytes, e.UpperBound, e.Bases = missing, old != nil, s.basesIn(ctx, v, &row, region)
+		if n, ok := measured[e.Region]; n < 0 {
+			return out, errorf(gallery.ErrInvalid, "bytes: %d for region %s must not be negative", n, region)
+		} else if ok {
+			e.Bytes, e.UpperBound = n, false
+		}
+	}
+	estimateTimes(v, sources, out.Regions)
+	return out, nil
+}
+
+// checkEstimated fills in the default regions and refuses targets that the cluster cannot hold.
+func checkEstimated(ctx context.Context, v *state.View, row, old *gallery.ImageVersion) error {
+	if err := setRegions(ctx, row); err != nil {
+		return err
+	}
+	if err := row.Validate(); err != nil {
+		return err
+	}
+	if len(row.Imports) > 0 {
+		return errorf(gallery.ErrConflict, "the size of %s is unknown until its import has finished", row.Ref)
+	}
+	if _, ok := row.Publishing.Target(row.Location); !ok && v.Region(row.Location) != nil {
+		return errorf(gallery.ErrInvalid, "the target regions must include the home region %q", row.Location)
+	}
+	for _, set := range row.Publishing.ReplicaSets() {
+		if _, err := optionalRegion(v, string(set.Region), "targetRegions"); err != nil {
+			return err
+		}
+		if _, err := gallery.Slots(set, values(v.Stores(set.Region))); err != nil {
+			return err
+		}
+	}
+	if old != nil {
+		return row.CheckUpdate(old)
+	}
+	return nil
+}
+
+// missingBytes sums the compressed sizes of the disks that have no complete replica in the region.
+func missingBytes(v *state.View, row *gallery.ImageVersion, region gallery.RegionName) (bytes int64, complete bool) {
+	complete = len(row.Disks) > 0
+	here := func(r *gallery.Replica) bool { return r.Key.Region == region && r.Whole() }
+	for _, d := range row.Disks {
+		if disk := v.Disk(d.Disk); disk != nil && !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), here) {
+			bytes, complete = bytes+disk.Stored, false
+		}
+	}
+	return bytes, complete
+}
+
+// basesIn names the newest readable versions in a region that row can share data with.
+func (s *Service) basesIn(ctx context.Context, v *state.View, row *gallery.ImageVersion, region gallery.RegionName) (names []string) {
+	for _, base := range slices.Backward(v.Versions(row.Ref.ImageRef)) {
+		if _, complete := missingBytes(v, base, region); !complete ||
+			base.EncryptionSetID(gallery.LUNOS) != row.EncryptionSetID(gallery.LUNOS) {
+			continue
+		}
+		if s.o.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/read", base.Scope(), base.Ref.String()) != nil {
+			break
+		}
+		if names = append(names, base.Ref.String()); len(names) == estimateBases {
+			break
+		}
+	}
+	return names
+}
+
+// estimateTimes sets the time of each region that a limit applies to. Each region reads from all sources at once,
+// and the regions that are still receiving share the sources' outgoing limits equally.
+func estimateTimes(v *state.View, sources []gallery.RegionName, regions []v1.RegionEstimate) {
+	for i := range regions {
+		e := &regions[i]
+		if e.Upload || e.Bytes == 0 || len(sources) == 0 {
+			continue
+		}
+		to := gallery.RegionName(e.Region)
+		var links, outgoing, sentMeanwhile float64
+		for _, from := range sources {
+			out, _ := regionRates(v, from)
+			outgoing += out
+			links += min(out, limitRate(v, gallery.LimitKey{From: from, To: to}))
+		}
+		for _, other := range regions {
+			if !other.Upload {
+				sentMeanwhile += float64(min(other.Bytes, e.Bytes))
+			}
+		}
+		_, incoming := regionRates(v, to)
+		if seconds := max(float64(e.Bytes)/min(links, incoming), sentMeanwhile/outgoing); seconds > 0 {
+			e.Seconds = &seconds
+		}
+	}
+}
+
+// regionRates combines the limits of a region and of its nodes.
+func regionRates(v *state.View, region gallery.RegionName) (out, in float64) {
+	nodes := v.Nodes(region)
+	if len(nodes) == 0 {
+		out, in = math.Inf(1), math.Inf(1)
+	}
+	for _, n := range nodes {
+		out += limitRate(v, gallery.LimitKey{FromNode: n.ID})
+		in = max(in, limitRate(v, gallery.LimitKey{ToNode: n.ID})) // one node receives a replica
+	}
+	return min(out, limitRate(v, gallery.LimitKey{From: region})), min(in, limitRate(v, gallery.LimitKey{To: region}))
+}
+
+// limitRate returns a limit in bytes per second, or infinity.
+func limitRate(v *state.View, key gallery.LimitKey) float64 {
+	if l := v.Limit(key); l != nil {
+		return float64(l.Rate)
+	}
+	return math.Inf(1)
+}
