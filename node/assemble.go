@@ -75,10 +75,14 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		}}
 	shown := links.Handler(signer, download.Links{Reader: r.reader, Allowed: rights.Allowed, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
 	shown = authn.Optional(who, shown)
+	ui, err := n.newConsole(svc, who, board)
+	if err != nil {
+		return err
+	}
 	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: svc, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},
-		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(),
+		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
 		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Activity: n.activity, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
 	peers = peer.DataKeyHandler(r.exportDataKey, peers, n.log.With("component", "peers"))

@@ -3,7 +3,6 @@ package login
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/subtle"
 	"errors"
 	"fmt"
@@ -12,8 +11,6 @@ import (
 	"net/url"
 	"strconv"
 	"time"
-
-	"golang.org/x/oauth2"
 )
 
 // browserTime is how long a person may take.
@@ -33,13 +30,11 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 	if err != nil {
 		return "", fmt.Errorf("listen for the browser: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(s.with(ctx), browserTime)
+	ctx, cancel := context.WithTimeout(ctx, browserTime)
 	defer cancel()
-	conf := s.conf
 	redirect.Host = net.JoinHostPort(redirect.Hostname(), strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
-	conf.RedirectURL = redirect.String()
-	state, nonce, verifier := rand.Text(), rand.Text(), oauth2.GenerateVerifier()
-	back := &callback{path: cmp.Or(redirect.Path, "/"), state: state, answer: make(chan answer, 1)}
+	target, pending := s.Authorize(redirect.String())
+	back := &callback{path: cmp.Or(redirect.Path, "/"), state: pending.State, answer: make(chan answer, 1)}
 	srv := &http.Server{Handler: back, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 32 << 10}
 	done := make(chan struct{})
 	go func() {
@@ -55,17 +50,13 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 		}
 		<-done
 	}()
-	show(Prompt{URL: conf.AuthCodeURL(state, oauth2.SetAuthURLParam("nonce", nonce), oauth2.S256ChallengeOption(verifier))})
+	show(Prompt{URL: target})
 	select {
 	case a := <-back.answer:
 		if a.err != nil {
 			return "", a.err
 		}
-		token, err := idToken(conf.Exchange(ctx, a.code, oauth2.VerifierOption(verifier)))
-		if err == nil && subtle.ConstantTimeCompare([]byte(nonceOf(token)), []byte(nonce)) != 1 {
-			return "", errors.New("the ID token's nonce does not match this login")
-		}
-		return token, err
+		return s.Redeem(ctx, pending, a.code)
 	case <-ctx.Done():
 		return "", fmt.Errorf("waiting for the browser: %w", ctx.Err())
 	}

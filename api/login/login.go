@@ -38,7 +38,8 @@ type Session struct {
 	conf   oauth2.Config
 	http   *http.Client
 
-	redirect *url.URL // nil: the default
+	redirect        *url.URL // nil: the default
+	supportedScopes []string
 }
 
 // document is the part of the discovery document that a login needs.
@@ -47,11 +48,18 @@ type document struct {
 	Authorization string `json:"authorization_endpoint"`
 	Token         string `json:"token_endpoint"`
 	Device        string `json:"device_authorization_endpoint"`
+
+	Scopes []string `json:"scopes_supported"`
 }
 
 // Begin asks the issuer where its endpoints are.
 func Begin(ctx context.Context, i Issuer) (*Session, error) {
-	cl, err := newClient(i)
+	return BeginWithProxy(ctx, i, http.ProxyFromEnvironment)
+}
+
+// BeginWithProxy is Begin with a proxy that replaces the environment's. A nil proxy means direct connections.
+func BeginWithProxy(ctx context.Context, i Issuer, proxy func(*http.Request) (*url.URL, error)) (*Session, error) {
+	cl, err := newClient(i, proxy)
 	if err != nil {
 		return nil, err
 	}
@@ -68,6 +76,7 @@ func Begin(ctx context.Context, i Issuer) (*Session, error) {
 			return nil, fmt.Errorf("issuer %s: the discovery document has an endpoint that is not an https URL", i.URL)
 		}
 	}
+	s.supportedScopes = d.Scopes
 	s.conf = oauth2.Config{ClientID: i.ClientID, ClientSecret: i.ClientSecret, Scopes: []string{"openid", "profile", "email"},
 		Endpoint: oauth2.Endpoint{AuthURL: d.Authorization, TokenURL: d.Token, DeviceAuthURL: d.Device, AuthStyle: oauth2.AuthStyleInParams}}
 	return s, nil
@@ -86,7 +95,7 @@ func safe(issuer, endpoint string) bool {
 	return err1 == nil && err2 == nil && e.Host != "" && (e.Scheme == "https" || e.Scheme == "http" && i.Scheme == "http" && e.Host == i.Host)
 }
 
-func newClient(i Issuer) (*http.Client, error) {
+func newClient(i Issuer, proxy func(*http.Request) (*url.URL, error)) (*http.Client, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(i.CACert) > 0 {
 		conf.RootCAs = x509.NewCertPool()
@@ -94,7 +103,7 @@ func newClient(i Issuer) (*http.Client, error) {
 			return nil, errors.New("the issuer's CA certificate cannot be read")
 		}
 	}
-	t := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10}
+	t := &http.Transport{Proxy: proxy, DisableKeepAlives: true, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10}
 	return &http.Client{Timeout: requestTime, Transport: bounded{t}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, nil
 }
 

@@ -142,6 +142,7 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 	if err := c.devReady(o, names, nodes, token, owner); err != nil {
 		return err
 	}
+	c.devConsoleLink(ctx, nodes[0], token)
 	select {
 	case <-ctx.Done():
 		return nil

@@ -71,7 +71,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 		c.urlCommand(), c.nbdCommand(),
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
 		c.lockCommand(), c.activityCommand(),
-		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(),
+		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(), c.uiCommand(),
 	)
 	addHelp(root)
 	wrapArgs(root)

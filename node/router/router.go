@@ -18,6 +18,7 @@ import (
 	"loggia/api/azure"
 	"loggia/api/backup"
 	"loggia/api/check"
+	"loggia/api/console"
 	"loggia/api/data"
 	"loggia/api/files"
 	"loggia/api/keys"
@@ -74,6 +75,7 @@ type Options struct {
 	Check    check.Service
 	Backup   backup.Service
 	Keys     keys.Service
+	Console  *console.Console
 	// Nodes lists the nodes of a region, those first that are likely to answer.
 	Nodes   func(gallery.RegionName) []gallery.NodeID
 	Metrics http.Handler
@@ -123,7 +125,7 @@ func New(o Options) *Front {
 	outer.Handle(links.Path, current(o.Links))
 	outer.Handle("GET /v1/login", current(manage.Login(o.Service)))
 	outer.Handle("/", current(guarded))
-	f.clients = audit.Handler(f.dispatch(outer), o.Record, forwarded)
+	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(outer)), o.Record, forwarded)
 	return f
 }
 

@@ -41,15 +41,16 @@ var people = map[string][]string{
 
 func main() {
 	ca := flag.String("ca", "", "file to write the certificate to")
+	console := flag.String("console", "", "redirect URL of the web console")
 	flag.Parse()
-	if err := run(*ca); err != nil {
+	if err := run(*ca, *console); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
 // run serves until standard input ends: whoever started the provider holds that.
-func run(ca string) error {
+func run(ca, console string) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -62,7 +63,11 @@ func run(ca string) error {
 		return err
 	}
 	issuer := "https://" + l.Addr().String()
-	storage.RegisterClients(storage.NativeClient(Client, "http://127.0.0.1/callback"))
+	redirects := []string{"http://127.0.0.1/callback"}
+	if console != "" {
+		redirects = append(redirects, console)
+	}
+	storage.RegisterClients(storage.NativeClient(Client, redirects...))
 	h := exampleop.SetupServer(issuer, &store{storage.NewStorage(users{issuer})}, slog.New(slog.DiscardHandler), false)
 	srv := &http.Server{Handler: h, TLSConfig: &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12}, ReadHeaderTimeout: 10 * time.Second}
 	fmt.Println(issuer)

@@ -1,0 +1,136 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// PageSize is the number of rows in a Page.
+const PageSize = 25
+
+// Views computes the paged lists of the console. Each one contains only what the caller may read.
+// They are not a public API: web/static/lib/types.d.ts changes with them.
+type Views interface {
+	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
+	Galleries(context.Context, Query) (Page[Gallery], error)
+	Images(context.Context, Query) (Page[Image], error)
+	Versions(context.Context, Query) (Page[Version], error)
+	Attention(context.Context, Query) (Attention, error)
+	Assignments(context.Context, Query) (Page[v1.Assignment], error)
+}
+
+// Query selects a page.
+type Query struct {
+	Subscription   gallery.SubscriptionID
+	Gallery, Image string
+	Search         string // in lower case
+	Page           int    // from 1; a larger number than there are pages selects the last
+}
+
+// Page is a part of a list.
+type Page[T any] struct {
+	Rows  []T `json:"rows"`
+	Total int `json:"total"`
+	Page  int `json:"page"`
+	Pages int `json:"pages"`
+
+	Scope  string            `json:"scope,omitempty"`  // resource id of the gallery or image whose children are listed
+	Latest map[string]string `json:"latest,omitempty"` // of a list of versions, by region
+}
+
+// Gallery is a row of the gallery list. A caller who may read only some of its images gets just Name and Images.
+type Gallery struct {
+	Name        string `json:"name"`
+	Images      int    `json:"images"`
+	Group       string `json:"group,omitempty"`
+	Location    string `json:"location,omitempty"`
+	Description string `json:"description,omitempty"`
+	Sharing     string `json:"sharing,omitempty"`
+}
+
+// Image is a row of a gallery's matrix.
+type Image struct {
+	Name     string            `json:"name"` // @NAME for an application
+	OSType   string            `json:"osType"`
+	Versions int               `json:"versions"`
+	Newest   *Version          `json:"newest,omitempty"`
+	Latest   map[string]string `json:"latest"` // by region
+}
+
+// Version is a row of an image's matrix.
+type Version struct {
+	Subscription string    `json:"subscription"`
+	Gallery      string    `json:"gallery"`
+	Image        string    `json:"image"`
+	Name         string    `json:"name"`
+	Size         int64     `json:"size"`
+	Published    time.Time `json:"published"`
+	Excluded     bool      `json:"excluded,omitempty"`
+	Error        string    `json:"error,omitempty"` // of an import
+	Cells        []Cell    `json:"cells"`
+}
+
+// Cell sums up the replicas of a version in one region.
+type Cell struct {
+	Region   string  `json:"region"`
+	State    string  `json:"state"`
+	Percent  int     `json:"percent"`
+	Replicas int     `json:"replicas"`
+	Rate     float64 `json:"rate,omitempty"`
+	ETA      float64 `json:"eta,omitempty"`
+	Step     string  `json:"step,omitempty"`
+	Error    string  `json:"error,omitempty"`
+}
+
+// Attention lists the versions of all subscriptions that are not fully replicated.
+type Attention struct {
+	Healthy   int           `json:"healthy"`
+	Problems  Page[Version] `json:"problems"`  // always the first page
+	Transfers Page[Version] `json:"transfers"` // running ones first
+}
+
+func (h *handler) views() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /ui/data/galleries", h.serve(view(h.o.Views.Galleries)))
+	mux.Handle("GET /ui/data/images", h.serve(view(h.o.Views.Images)))
+	mux.Handle("GET /ui/data/versions", h.serve(view(h.o.Views.Versions)))
+	mux.Handle("GET /ui/data/attention", h.serve(view(h.o.Views.Attention)))
+	mux.Handle("GET /ui/data/assignments", h.serve(view(h.o.Views.Assignments)))
+	return mux
+}
+
+func view[T any](load func(context.Context, Query) (T, error)) endpoint {
+	return func(_ http.ResponseWriter, r *http.Request) (_ any, err error) {
+		values := r.URL.Query()
+		q := Query{Subscription: gallery.SubscriptionID(values.Get(v1.SubscriptionParam)), Gallery: values.Get("gallery"),
+			Image: values.Get("image"), Search: strings.ToLower(strings.TrimSpace(values.Get("q"))), Page: 1}
+		if text := values.Get("page"); text != "" {
+			if q.Page, err = strconv.Atoi(text); err != nil || q.Page < 1 {
+				return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "page", Message: fmt.Sprintf("%.20q must be 1 or more", text)}
+			}
+		}
+		return load(r.Context(), q)
+	}
+}
+
+// settled brings the state up to date, or reports its age as /v1 does.
+func (h *handler) settled(next http.Handler) http.Handler {
+	return h.serve(func(w http.ResponseWriter, r *http.Request) (any, error) {
+		age, stale, err := h.o.Views.Settle(r.Context(), "")
+		if err != nil {
+			return nil, err
+		}
+		if stale {
+			w.Header().Set(v1.AgeHeader, strconv.FormatFloat(age.Seconds(), 'f', 3, 64))
+		}
+		next.ServeHTTP(w, r)
+		return nil, nil
+	})
+}

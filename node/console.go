@@ -1,0 +1,33 @@
+package node
+
+import (
+	"strings"
+	"time"
+
+	"loggia/api/console"
+	"loggia/gallery"
+	"loggia/internal/outgoing"
+	"loggia/node/auth/access"
+	"loggia/node/consoleview"
+	"loggia/node/service"
+	"loggia/node/status"
+)
+
+func (n *Node) newConsole(svc *service.Service, who *access.Access, board *status.Board) (*console.Console, error) {
+	proxy, err := outgoing.ParseProxy(n.opts.Issuers.Proxy, n.opts.Issuers.NoProxy)
+	if err != nil {
+		return nil, err
+	}
+	return console.New(console.Options{Node: n.id.Node, Secret: n.id.Secret, Verifier: who, Issuer: n.issuerNamed, Proxy: proxy,
+		Views: consoleview.Views{State: n.m.View, Service: svc, Access: who, Board: board},
+		Now:   time.Now, Log: n.log.With("component", "console")})
+}
+
+func (n *Node) issuerNamed(name string) *gallery.Issuer {
+	for _, issuer := range n.m.View().Issuers() {
+		if strings.EqualFold(issuer.Name, name) {
+			return issuer
+		}
+	}
+	return nil
+}

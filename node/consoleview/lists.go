@@ -1,0 +1,147 @@
+// Package consoleview computes the searchable, paged lists of the web console from the cluster state.
+package consoleview
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"loggia/api/console"
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/auth/access"
+	"loggia/node/service"
+	"loggia/node/status"
+)
+
+// Views implements console.Views.
+type Views struct {
+	State   func() *state.View
+	Service *service.Service
+	Access  *access.Access
+	Board   *status.Board
+}
+
+// Settle implements console.Views.
+func (s Views) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
+	return s.Service.Settle(ctx, consistency)
+}
+
+// Galleries lists the galleries that the caller may read, or in which it may read a definition.
+func (s Views) Galleries(ctx context.Context, q console.Query) (console.Page[console.Gallery], error) {
+	r := s.reader(ctx)
+	var rows []console.Gallery
+	for _, g := range r.view.Galleries(q.Subscription) {
+		row := console.Gallery{Name: string(g.Ref.Gallery), Images: len(r.images(g))}
+		var tags map[string]string
+		if r.readsGallery(g) {
+			row.Group, row.Location, row.Description, tags = g.ResourceGroup, string(g.Location), g.Description, g.Tags
+			row.Sharing = string(cmp.Or(g.Sharing.Mode, gallery.SharingPrivate))
+		} else if row.Images == 0 {
+			continue
+		}
+		if matches(q.Search, tags, row.Name, row.Group, row.Description) {
+			rows = append(rows, row)
+		}
+	}
+	return paged(rows, q.Page, same), nil
+}
+
+// Images lists the image and application definitions of a gallery.
+func (s Views) Images(ctx context.Context, q console.Query) (page console.Page[console.Image], err error) {
+	r := s.reader(ctx)
+	g, err := s.gallery(r, q)
+	if err != nil {
+		return page, err
+	}
+	images := slices.DeleteFunc(r.images(g), func(i *gallery.Image) bool {
+		return !matches(q.Search, i.Tags, imageName(i.Ref), i.Description, i.Identifier.Publisher, i.Identifier.Offer, i.Identifier.SKU)
+	})
+	describe := s.Board.Describer(ctx, r.view)
+	page = paged(images, q.Page, func(i *gallery.Image) console.Image {
+		versions := r.versions(i)
+		row := console.Image{Name: imageName(i.Ref), OSType: i.OSType, Versions: len(versions), Latest: r.latest(i)}
+		if len(versions) > 0 {
+			row.Newest = new(summarize(versions[0], describe(versions[0])))
+		}
+		return row
+	})
+	page.Scope = g.Scope()
+	return page, nil
+}
+
+// Versions lists the versions of a definition, highest first.
+func (s Views) Versions(ctx context.Context, q console.Query) (page console.Page[console.Version], err error) {
+	r := s.reader(ctx)
+	ref, err := gallery.ParseImageRef(q.Subscription, q.Gallery+"/"+q.Image)
+	if err != nil {
+		return page, err
+	}
+	image := r.view.Image(ref)
+	if image == nil || !r.readsImage(image) {
+		return page, notFound(ref.String())
+	}
+	if err := s.Service.Fresh(ref.GalleryRef); err != nil {
+		return page, err
+	}
+	versions := slices.DeleteFunc(r.versions(image), func(v *gallery.ImageVersion) bool {
+		return !matches(q.Search, v.Tags, v.Ref.Version.String())
+	})
+	describe := s.Board.Describer(ctx, r.view)
+	page = paged(versions, q.Page, func(v *gallery.ImageVersion) console.Version { return summarize(v, describe(v)) })
+	page.Scope, page.Latest = image.Scope(), r.latest(image)
+	return page, nil
+}
+
+// Assignments lists the role assignments that concern a gallery.
+func (s Views) Assignments(ctx context.Context, q console.Query) (page console.Page[v1.Assignment], err error) {
+	g, err := s.gallery(s.reader(ctx), q)
+	if err != nil {
+		return page, err
+	}
+	rows, err := s.Service.GalleryAssignments(ctx, g)
+	return paged(rows, q.Page, same), err
+}
+
+func (s Views) gallery(r *reader, q console.Query) (*gallery.Gallery, error) {
+	g := r.view.Gallery(gallery.GalleryRef{Subscription: q.Subscription, Gallery: gallery.GalleryName(q.Gallery)})
+	if g == nil || !r.readsGallery(g) && len(r.images(g)) == 0 {
+		return nil, notFound(q.Gallery)
+	}
+	return g, s.Service.Fresh(g.Ref)
+}
+
+func notFound(name string) error {
+	return &gallery.Error{Kind: gallery.ErrNotFound, Resource: name, Message: "does not exist, or you have no role that can read it"}
+}
+
+// imageName is the name of a definition as /v1 writes it.
+func imageName(ref gallery.ImageRef) string {
+	_, name, _ := strings.Cut(ref.String(), "/")
+	return name
+}
+
+func matches(search string, tags map[string]string, texts ...string) bool {
+	if search == "" {
+		return true
+	}
+	for key, value := range tags {
+		texts = append(texts, key+"="+value)
+	}
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), search) })
+}
+
+// paged converts only the rows of the requested page.
+func paged[In, Out any](all []In, number int, convert func(In) Out) console.Page[Out] {
+	page := console.Page[Out]{Rows: []Out{}, Total: len(all), Pages: max(1, (len(all)+console.PageSize-1)/console.PageSize)}
+	page.Page = min(max(number, 1), page.Pages)
+	for _, row := range all[(page.Page-1)*console.PageSize : min(len(all), page.Page*console.PageSize)] {
+		page.Rows = append(page.Rows, convert(row))
+	}
+	return page
+}
+
+func same[T any](row T) T { return row }

@@ -1,0 +1,71 @@
+package consoleview
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"loggia/api/console"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// Attention implements console.Views.
+func (s Views) Attention(ctx context.Context, q console.Query) (out console.Attention, _ error) {
+	r := s.reader(ctx)
+	describe := s.Board.Describer(ctx, r.view)
+	var problems, running, waiting []console.Version
+	for row := range r.view.VersionsAfter(nil) {
+		if !r.readsVersion(row) {
+			continue
+		}
+		status := describe(row)
+		if status.Healthy() {
+			out.Healthy++
+			continue
+		}
+		version := summarize(row, status)
+		failed := version.Error != "" || slices.ContainsFunc(version.Cells, func(c console.Cell) bool { return c.Error != "" })
+		if failed {
+			problems = append(problems, version)
+		}
+		if slices.ContainsFunc(version.Cells, func(c console.Cell) bool { return c.Rate > 0 }) {
+			running = append(running, version)
+		} else if !failed {
+			waiting = append(waiting, version)
+		}
+	}
+	out.Problems, out.Transfers = paged(problems, 1, same), paged(append(running, waiting...), q.Page, same)
+	return out, nil
+}
+
+// summarize drops the single replicas, so that the size of a page does not depend on replica counts.
+func summarize(row *gallery.ImageVersion, status v1.VersionStatus) console.Version {
+	out := console.Version{Subscription: string(row.Ref.Subscription), Gallery: status.Gallery, Image: imageName(row.Ref.ImageRef),
+		Name: status.Name, Size: status.Size, Published: row.Created, Excluded: row.Publishing.ExcludeFromLatest,
+		Error: cmp.Or(status.LastError, status.Reason), Cells: []console.Cell{}}
+	for _, region := range status.Regions {
+		cell := summarizeRegion(region)
+		target, _ := row.Publishing.Target(gallery.RegionName(region.Region))
+		cell.Replicas = cmp.Or(target.ReplicaCount, row.Publishing.ReplicaCount, 1)
+		out.Cells = append(out.Cells, cell)
+	}
+	return out
+}
+
+func summarizeRegion(region v1.RegionStatus) console.Cell {
+	cell := console.Cell{Region: region.Region, State: region.State, Percent: region.Progress}
+	var total, left int64
+	for _, replica := range region.Replicas {
+		total, left = total+replica.Total, left+replica.Left
+		cell.Rate, cell.ETA = cell.Rate+replica.Rate, max(cell.ETA, replica.ETA)
+		cell.Step = cmp.Or(cell.Step, replica.Step)
+		if replica.Reason != "" && replica.Rate == 0 {
+			cell.Error = cmp.Or(cell.Error, replica.LastError, replica.Reason)
+		}
+	}
+	if cell.Step != "" && total > 0 { // the workers' byte counts are newer than the committed progress
+		cell.Percent = int(min(99, 100*(total-left)/total))
+	}
+	return cell
+}
