@@ -20,6 +20,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/controller/deployer"
 	"loggia/node/controller/leader"
 	"loggia/node/controller/replication"
 	"loggia/node/data/download"
@@ -45,7 +46,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	notes := func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string {
 		return board.Notes(ctx, v)
 	}
-	svc := service.New(service.Options{Sees: who.Sees, AllowedWithin: who.AllowedWithin, Link: signer.Sign, Notes: notes,
+	svc := service.New(service.Options{ClusterSecret: n.id.Secret, Sees: who.Sees, AllowedWithin: who.AllowedWithin, Link: signer.Sign, Notes: notes,
 		Activity: n.activity, Reach: who.Reach, Destinations: n.activityDestinations,
 		NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
 		Cluster: group{r: n.raft, gossip: n.gossip}})
@@ -89,6 +90,10 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	peers = peer.ActivityHandler(n.segmentForPeer, peers)
 	n.serve(n.directory.Handler(peerOf, peers))
 
+	deployLog := n.log.With("component", "deployments")
+	registry := azure.NewRegistry(azure.Options{Service: svc, Access: who, Now: time.Now, Log: deployLog})
+	n.deployer = deployer.Deployer{Watched: n.m.Watched, Deploy: registry.RunDeployment, Log: deployLog}
+
 	loops := map[string]func(context.Context) error{
 		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare, "upkeep": n.lead,
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run,
@@ -110,6 +115,7 @@ func (n *Node) lead(ctx context.Context) error {
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })
 		g.Go(func() error { return n.rotator().Run(ctx) })
 		g.Go(func() error { return n.deliverActivity(ctx) })
+		g.Go(func() error { return n.deployer.Run(ctx) })
 		return g.Wait()
 	})
 }

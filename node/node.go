@@ -25,6 +25,7 @@ import (
 	"loggia/internal/steady"
 	"loggia/node/activity"
 	"loggia/node/config"
+	"loggia/node/controller/deployer"
 	"loggia/node/debug"
 	"loggia/node/discovery"
 	"loggia/node/member"
@@ -62,6 +63,7 @@ type Node struct {
 	clock     *steady.Clock // of the log's times
 	reg       *prometheus.Registry
 	front     *router.Front
+	deployer  deployer.Deployer
 	version   string                   // of the binary
 	serving   func() map[string]string // stores that are not in service, and why
 

@@ -19,6 +19,7 @@ type answer struct {
 	etag      uint64
 	header    http.Header
 	operation gallery.OperationID // that a write started
+	warning   string              // of that operation
 }
 
 func ok(body any) answer { return answer{status: http.StatusOK, body: body} }
@@ -114,7 +115,7 @@ func toFault(err error) *fault.Fault {
 	}
 	var large *http.MaxBytesError
 	if errors.As(err, &large) { // of a node that would have passed it on
-		return fault.New(fault.RequestTooLarge, "The body is larger than %d bytes.", maxBody)
+		return fault.New(fault.RequestTooLarge, "The body is larger than %d bytes.", large.Limit)
 	}
 	if gallery.TooLarge(err) {
 		return fault.New(fault.RequestTooLarge, "%s", told(err))

@@ -113,7 +113,22 @@ var azureOperations = []struct{ method, path, note string }{
 	{"DELETE", groupPath, "cascades"},
 	{"GET", subPath + "/resources", "`$filter` by name, type, group, location, tag"},
 	{"GET", groupPath + "/resources", ""},
-	{"PUT", groupPath + "/providers/Microsoft.Resources/deployments/{deployment}", ""},
+	{"GET", deploymentsPath, "ordered by name; `$filter` by `provisioningState`"},
+	{"GET", deploymentPath, ""},
+	{"HEAD", deploymentPath, ""},
+	{"PUT", deploymentPath, "inline templates only; see [Templates](templates.md#differences-from-azure)"},
+	{"DELETE", deploymentPath, "synchronous"},
+	{"POST", deploymentPath + "/validate", "synchronous"},
+	{"POST", deploymentPath + "/whatIf", "synchronous; no `Ignore` entries"},
+	{"POST", deploymentPath + "/cancel", ""},
+	{"POST", deploymentPath + "/exportTemplate", "masks the values of secure parameters"},
+	{"GET", deploymentPath + "/operationStatuses/{run}", ""},
+	{"GET", deploymentPath + "/operations", "includes those of nested deployments"},
+	{"GET", deploymentPath + "/operations/{operation}", ""},
+	{"GET", shortDeploymentPath + "/operations", ""},
+	{"GET", shortDeploymentPath + "/operations/{operation}", ""},
+	{"PUT", subPath + "/providers/Microsoft.Resources/deployments/{deployment}", ""},
+	{"POST", groupPath + "/exportTemplate", ""},
 	{"GET", tagsPath, ""},
 	{"PUT", tagsPath, ""},
 	{"PATCH", tagsPath, "Merge, Replace, Delete"},
@@ -155,6 +170,9 @@ This page lists the Azure operations and fields that Loggia supports. It is gene
 (` + "`LOGGIA_GOLDEN=new go test ./api/azure`" + ` regenerates it).
 
 *Same* means that Loggia returns the responses that unmodified Azure clients expect (` + "`make test-clients`" + `). Operations marked *not yet* return 404.
+
+The tested clients are the Azure CLI, the Go, Python and JavaScript SDKs, and [OpenTofu with the azurerm provider](terraform.md).
+The .NET and Java SDKs are untested.
 
 `
 

@@ -40,7 +40,7 @@ type Options struct {
 func Handler(o Options) http.Handler { return newHandler(o) }
 
 func newHandler(o Options) *handler {
-	h := &handler{o: o}
+	h := &handler{o: o, previews: make(chan struct{}, previewSlots)}
 	h.router = newRouter(h.routes())
 	return h
 }
@@ -56,8 +56,9 @@ func Owns(escaped string) bool {
 }
 
 type handler struct {
-	o      Options
-	router *router
+	o        Options
+	router   *router
+	previews chan struct{} // semaphore
 }
 
 // ServeHTTP finds the route, checks api-version, token and rights, and answers.
@@ -130,7 +131,7 @@ func (h *handler) serve(req *request, route *route) {
 }
 
 func (h *handler) do(req *request, route *route) (answer, error) {
-	if !route.write {
+	if !route.write && !req.onLeader {
 		if err := req.settle(); err != nil {
 			return answer{}, err
 		}
@@ -138,7 +139,7 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 	if err := req.allowed(route); err != nil {
 		return answer{}, err
 	}
-	if !route.write {
+	if !route.write && !req.onLeader {
 		if err := h.o.Service.Fresh(req.galleryRef()); err != nil {
 			return answer{}, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -92,10 +93,10 @@ func (h *handler) getOperation(r *request) (answer, error) {
 func (h *handler) operationBody(r *request, op resource.Operation) operationBody {
 	b := operationBody{ID: r.path, Name: string(op.ID), Status: string(op.Status), Started: stamp(op.Started), Resource: op.Resource, Percent: 100}
 	if op.Status == gallery.OperationInProgress {
-		b.Percent, b.Details, b.Regions = float64(percent(op)), op.Note, regionRows(op.Regions, nil, h.o.Now())
+		b.Percent, b.Details, b.Regions = float64(percent(op)), strings.TrimSpace(op.Warning+" "+op.Note), regionRows(op.Regions, nil, h.o.Now())
 		return b
 	}
-	b.Ended = stamp(op.Ended)
+	b.Ended, b.Details = stamp(op.Ended), op.Warning
 	if op.Status == gallery.OperationFailed {
 		b.Error = operationFault(op.Operation)
 	}

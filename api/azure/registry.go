@@ -39,7 +39,7 @@ func (h *handler) kinds() []kind {
 // It is safe for concurrent use.
 type Registry struct{ h *handler }
 
-// NewRegistry returns a registry. It uses only Service, Access and Now of the options.
+// NewRegistry returns a registry. It uses only Service, Access, Now and Log of the options.
 func NewRegistry(o Options) *Registry {
 	o.Base = func(*http.Request) string { return "" }
 	return &Registry{newHandler(o)}
@@ -57,6 +57,8 @@ type Call struct {
 	// DryRun returns the resource as the write would leave it and changes nothing. Its parents need not exist.
 	// It is an error for writes to anything but a tracked resource.
 	DryRun bool
+	// OnLeader skips the read barrier. The caller runs on the leader and has passed one.
+	OnLeader bool
 }
 
 // Result is the outcome of a successful Call.
@@ -64,6 +66,7 @@ type Result struct {
 	Status    int
 	Body      schema.Tree         // as encoding/json decodes it; nil if there is none
 	Operation gallery.OperationID // that the write started, if any; see Registry.Poll
+	Warning   string              // of that operation; a dry run has it too
 }
 
 // Tracked reports whether the id names a resource of a registered kind.
@@ -90,7 +93,7 @@ func (g *Registry) Do(ctx context.Context, c Call) (Result, error) {
 	if err != nil {
 		return Result{}, asFault(r.explain(err))
 	}
-	result := Result{Status: a.status, Operation: a.operation}
+	result := Result{Status: a.status, Operation: a.operation, Warning: a.warning}
 	encoded, err := json.Marshal(a.body)
 	if err == nil {
 		err = json.Unmarshal(encoded, &result.Body)
@@ -130,7 +133,8 @@ func (g *Registry) request(ctx context.Context, c Call) (*request, error) {
 		caller.RequestID = caller.Principal + "/" + c.RequestID
 		r.Header.Set(v1.RequestIDHeader, c.RequestID)
 	}
-	return &request{Request: r.WithContext(resource.WithCaller(ctx, caller)), w: noResponse{}, h: g.h, dryRun: c.DryRun}, nil
+	return &request{Request: r.WithContext(resource.WithCaller(ctx, caller)), w: noResponse{}, h: g.h,
+		dryRun: c.DryRun, onLeader: c.OnLeader}, nil
 }
 
 // asFault converts an error to ARM's form. An internal error keeps its text, for the log.

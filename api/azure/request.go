@@ -18,11 +18,12 @@ import (
 type request struct {
 	*http.Request
 	match
-	id      armid.ID
-	w       http.ResponseWriter
-	h       *handler
-	version schema.Version
-	dryRun  bool
+	id       armid.ID
+	w        http.ResponseWriter
+	h        *handler
+	version  schema.Version
+	dryRun   bool
+	onLeader bool // see Call.OnLeader
 
 	bodyLocation gallery.RegionName // of the resource in a PUT
 	writeRefusal error              // set if the caller may change only the sharing profile; see allowSharingAdmin

@@ -109,7 +109,7 @@ func (k kind) write(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	a := answer{status: status, body: r.render(k.schema, after)}.tagged(after.etag)
+	a := answer{status: status, body: r.render(k.schema, after), warning: w.Operation.Warning}.tagged(after.etag)
 	return r.accepted(a, w.Operation.ID, after.location), nil
 }
 

@@ -65,6 +65,7 @@ func (h *handler) routes() []route {
 	table = append(table, h.diagnosticRoutes()...)
 	table = append(table, h.accessRoutes(gallery.PlainSnapshot, snapshotPath)...)
 	table = append(table, h.accessRoutes(gallery.ManagedDisk, diskPath)...)
+	table = append(table, h.deploymentRoutes()...)
 	for _, k := range h.kinds() {
 		table = append(table, k.routes()...)
 	}

@@ -40,6 +40,7 @@ type Service interface {
 	sourceService
 	operationService
 	roleService
+	deploymentService
 	lockService
 	softDeleteService
 	activityService

@@ -95,7 +95,11 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 		s.Import = &gallery.Import{URI: uri, Account: text(p, "creationData.storageAccountId")}
 		return nil
 	case "Copy":
-		src, err := h.findSource(r, id, creationPath+".sourceResourceId")
+		at := creationPath + ".sourceResourceId"
+		if id == "" && uri != "" { // as Terraform's source_uri sends it
+			id, at = uri, creationPath+".sourceUri"
+		}
+		src, err := h.findSource(r, id, at)
 		if err != nil {
 			return err
 		}

@@ -90,7 +90,7 @@ var provided = []struct {
 }{
 	{"Microsoft.Authorization", []string{"roleAssignments", "roleDefinitions", "permissions"}},
 	{"Microsoft.Compute", []string{"locations", "locations/capsOperations"}},
-	{"Microsoft.Resources", []string{"resourceGroups", "subscriptions", "tags", "tenants"}},
+	{"Microsoft.Resources", []string{"deployments", "resourceGroups", "subscriptions", "tags", "tenants"}},
 }
 
 // typeVersions are the api-versions that clients are offered, newest first; whatever is well formed is accepted.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/api/audit"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
@@ -20,6 +21,7 @@ type versionService interface {
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
+	SourceReplaced(v *gallery.ImageVersion, lun int, source gallery.DiskID) bool
 	Notes(context.Context, resource.Version) map[gallery.ReplicaKey]string
 }
 
@@ -83,7 +85,11 @@ func (h *handler) updateVersion(r *request, a artifact, w resource.Write, e edit
 	}
 	show := func(v gallery.ImageVersion) shown { return showVersion(resource.Version{ImageVersion: v}) }
 	apply := func(v *gallery.ImageVersion, tree schema.Tree) error { return h.applyVersion(r, a, v, tree) }
-	v, err := h.o.Service.UpdateVersion(r.Context(), ref, w, translate(e, show, apply))
+	ctx := r.Context()
+	if h.sourceReplaced(r, a) {
+		w.Operation.Warning, ctx = sourceReplacedWarning, audit.WithNote(ctx, sourceReplacedWarning)
+	}
+	v, err := h.o.Service.UpdateVersion(ctx, ref, w, translate(e, show, apply))
 	return showVersion(v), err
 }
 

@@ -83,7 +83,7 @@ func (c *Client) WaitARM(ctx context.Context, started ARMResponse) error {
 			return err
 		case op.Status == gallery.OperationSucceeded:
 			return nil
-		case op.Status != gallery.OperationInProgress:
+		case op.Status != gallery.OperationInProgress && string(op.Status) != string(gallery.DeploymentRunning):
 			f := cmp.Or(op.Error, fault.New(fault.Conflict, "The operation ended with status %q.", op.Status))
 			return armError{f, f.Code.Status()}
 		}

@@ -56,7 +56,7 @@ func (c *cli) versionUpdate() *cobra.Command {
 	f := cmd.Flags()
 	f.StringSliceVar(&regions, "regions", nil, "replace the target regions: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
 	f.BoolVar(&exclude, "exclude-from-latest", false, "skip this version when resolving latest")
-	f.BoolVar(&allow, "allow-removal", false, "let this command delete completed replicas (=false clears a permission stored in the version)")
+	f.BoolVar(&allow, "allow-removal", false, "let this command remove regions that have completed replicas (=false clears a permission stored in the version)")
 	f.BoolVar(&block, "block-deletion-before-end-of-life", false, "block deletion until the end-of-life date")
 	f.StringVar(&priority, "priority", "", "replication priority: high, normal or low")
 	f.String("end-of-life", "", "a date, an RFC 3339 time, or none")

@@ -240,6 +240,9 @@ func (e *entry) checkDropped(row, old *gallery.ImageVersion) error {
 	}
 	var dropped []string
 	for _, was := range old.Publishing.ReplicaSets() {
+		if _, stays := row.Publishing.Target(was.Region); stays && e.knows(10) {
+			continue
+		}
 		keep := row.Publishing.ReplicasIn(was.Region, was.StorageClass)
 		if keep < was.ReplicaCount && e.finishedBeyond(old, was, keep) {
 			dropped = append(dropped, string(was.Region))

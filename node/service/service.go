@@ -25,6 +25,8 @@ type Options struct {
 	Cluster Cluster
 	Settle  func(ctx context.Context, consistency string) (time.Duration, bool, error)
 	Age     func() time.Duration // since the state was last known to be current
+	// ClusterSecret encrypts the parameters of running deployments.
+	ClusterSecret []byte
 	// NewSigningKey makes a key that signs from now on.
 	NewSigningKey func() (gallery.SigningKey, error)
 	// Allowed says whether the caller of a context may do action at scope; named is what the caller called it.

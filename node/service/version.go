@@ -118,6 +118,9 @@ func (s *Service) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w r
 			if err := checkGroup(v, ref.GalleryRef, w); err != nil {
 				return nil, err
 			}
+			if other := v.VersionByNumber(ref); other != nil && other.Ref.Version != ref.Version {
+				return nil, gallery.SecondSpelling(ref, other.Ref.Version) // also in a dry run
+			}
 			if err := s.admitVersionSources(ctx, w, row, old); err != nil {
 				return nil, err
 			}

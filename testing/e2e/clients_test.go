@@ -183,6 +183,9 @@ func TestClients(t *testing.T) {
 
 // unseen are the codes that no client can be shown here, and why.
 var unseen = map[fault.Code]string{
+	fault.InvalidTemplate:     "TestClientsTemplates shows it",
+	fault.DeploymentNotFound:  "TestClientsTemplates shows it",
+	fault.DeploymentFailed:    "TestClientsTemplates shows it",
 	fault.ImageNotFound:       "covered by TestSharingCommands",
 	fault.ScopeLocked:         "locks are not there yet",
 	fault.InternalServerError: "no request is known that has it",

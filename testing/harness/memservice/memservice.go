@@ -16,6 +16,7 @@ import (
 	"loggia/api/azure"
 	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
@@ -58,14 +59,14 @@ func NewAt(t testing.TB, version uint32) *Cluster {
 	c.Rights = access.Rights{Names: access.Names{State: view},
 		Access: access.New(access.Options{State: view, Now: time.Now, Log: slog.New(slog.DiscardHandler)})}
 	c.Events = &activity.Log{State: c.Machine.View, Archive: archive, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
-	c.Service = service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now,
+	c.Service = service.New(service.Options{ClusterSecret: make([]byte, pki.SecretSize), State: c.Machine.View, Log: c, Now: time.Now,
 		Activity: c.Events, Reach: c.Rights.Reach, Destinations: func(string) []string { return []string{"siem"} },
 		Allowed: c.Rights.Allowed, Disk: c.Rights.Disk, Sees: c.Rights.Sees, AllowedWithin: c.Rights.AllowedWithin,
 		Age:    func() time.Duration { return 0 },
 		Settle: func(context.Context, string) (time.Duration, bool, error) { return 0, false, nil },
 		Notes:  func(context.Context, *gallery.ImageVersion) map[gallery.ReplicaKey]string { return nil },
 	})
-	c.ARM = azure.NewRegistry(azure.Options{Service: c.Service, Access: c.Rights.Access, Now: time.Now})
+	c.ARM = azure.NewRegistry(azure.Options{Service: c.Service, Access: c.Rights.Access, Log: slog.Default(), Now: time.Now})
 	c.Apply(&command.ClusterInit{Cluster: gallery.Cluster{
 		ID: newID[gallery.ClusterID](), Tenant: Tenant, Subscription: Subscription, Version: version}})
 	c.addRegion("north")

@@ -1,0 +1,122 @@
+// Package deploy applies the resources of a template in dependency order, or previews the changes.
+//
+// A run keeps no state that matters: it skips resources that already match, so an interrupted run is simply repeated.
+// Nothing that the package returns contains the value of a secure parameter.
+package deploy
+
+import (
+	"context"
+	"time"
+
+	"loggia/api/azure/fault"
+	"loggia/api/azure/template"
+	"loggia/gallery"
+)
+
+// Object is a JSON object.
+type Object = template.Object
+
+// The deployment modes.
+const (
+	Incremental = "Incremental"
+	Complete    = "Complete" // also deletes the group's resources that are not in the template
+)
+
+// ARM reads and writes resources with the rights of the context's caller.
+type ARM interface {
+	Get(ctx context.Context, id, apiVersion string) (Object, error)
+	// List returns the ids of the tracked resources in a group.
+	List(ctx context.Context, groupID string) ([]string, error)
+	// DryRun checks a PUT. It returns the resulting resource, or nil if only type and permission could be checked.
+	DryRun(ctx context.Context, id, apiVersion string, body Object) (after Object, warning string, err error)
+	// Write sends a PUT or a DELETE. The result reports whether its operation has ended.
+	Write(ctx context.Context, method, id, apiVersion string, body Object) (poll func() (bool, error), err error)
+}
+
+// Request is what to deploy.
+type Request struct {
+	Target     template.Target
+	Template   Object
+	Parameters Object
+	Seed       string    // secret; for newGuid()
+	Time       time.Time // for utcNow()
+}
+
+// Report describes a run.
+type Report struct {
+	Parameters Object       `json:"parameters,omitempty"`
+	Outputs    Object       `json:"outputs,omitempty"`
+	Operations []Operation  `json:"operations,omitempty"` // in the order of their start
+	Error      *fault.Fault `json:"error,omitempty"`
+}
+
+// Operation is the work on one resource.
+type Operation struct {
+	ID        string                  `json:"id"`
+	DependsOn []string                `json:"dependsOn,omitempty"`
+	Change    ChangeType              `json:"change"`
+	State     gallery.DeploymentState `json:"state"`
+	Started   time.Time               `json:"started"`
+	Updated   time.Time               `json:"updated"`
+	Warning   string                  `json:"warning,omitempty"`
+	Error     *fault.Fault            `json:"error,omitempty"`
+}
+
+// Plan is the result of a preview.
+type Plan struct {
+	Report
+	Changes  []Change
+	Template Object // for export
+}
+
+// Preview validates a request and predicts its changes. It writes nothing. Its error is a *fault.Fault.
+func Preview(ctx context.Context, arm ARM, request Request, internal func(message string)) (Plan, error) {
+	r := newRun(ctx, arm, request, internal)
+	r.preview = true
+	if err := r.load(); err != nil {
+		return Plan{}, r.toFault(err)
+	}
+	r.advance()
+	if len(r.failures) > 0 {
+		return Plan{}, r.summary(true)
+	}
+	return Plan{Report: r.report(), Changes: r.changes, Template: r.root.template.Export()}, nil
+}
+
+const (
+	minPollInterval = 10 * time.Millisecond
+	maxPollInterval = time.Second
+	reportInterval  = 2 * time.Second
+	retryPeriod     = 2 * time.Minute // for a resource that gets 503
+)
+
+// Run deploys a request. It passes intermediate reports to progress, and the text of internal errors to internal.
+// A failed deployment is a report with an Error. An error means that the run was interrupted.
+func Run(ctx context.Context, arm ARM, request Request, progress func(Report) error, internal func(message string)) (Report, error) {
+	r := newRun(ctx, arm, request, internal)
+	if err := r.load(); isTemporary(err) {
+		return Report{}, r.toFault(err)
+	} else if err != nil {
+		return Report{Error: r.toFault(err)}, ctx.Err()
+	}
+	var reportedAt time.Time
+	reported := 0
+	for interval := minPollInterval; !r.advance(); interval = min(2*interval, maxPollInterval) {
+		if r.events != reported && time.Since(reportedAt) >= reportInterval {
+			if err := progress(r.report()); err != nil {
+				return Report{}, err
+			}
+			reported, reportedAt = r.events, time.Now()
+		}
+		select {
+		case <-ctx.Done():
+			return Report{}, ctx.Err()
+		case <-time.After(interval):
+		}
+	}
+	report := r.report()
+	if len(r.failures) > 0 {
+		report.Error = r.summary(false)
+	}
+	return report, ctx.Err()
+}

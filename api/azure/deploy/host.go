@@ -1,0 +1,62 @@
+package deploy
+
+import (
+	"errors"
+	"strings"
+
+	"loggia/api/azure/fault"
+	"loggia/api/azure/template"
+)
+
+// genericAPIVersion is used for the requests that the template gives no api-version for.
+const genericAPIVersion = "2025-04-01"
+
+// notReady reports that an expression refers to a resource that is not deployed yet: an implicit dependency.
+type notReady struct{ task *task }
+
+func (n *notReady) Error() string { return n.task.ID + " is not deployed yet" }
+
+// ResourceGroup implements template.Host.
+func (g *graph) ResourceGroup() (Object, error) { return g.read(g.target.GroupID(), genericAPIVersion) }
+
+// Subscription implements template.Host.
+func (g *graph) Subscription() (Object, error) {
+	return g.read("/subscriptions/"+g.target.Subscription, genericAPIVersion)
+}
+
+// Reference implements template.Host.
+func (g *graph) Reference(r *template.Resource) (Object, error) {
+	id := strings.ToLower(r.ID)
+	t := g.byID[id]
+	if t != nil && t.state != succeeded {
+		return nil, &notReady{t}
+	}
+	state, known := g.created[id]
+	if t != nil && (g.preview || t.IsDeployment()) {
+		state, known = t.result, true
+	}
+	if known {
+		g.predicted = g.preview
+		return state, nil
+	}
+	return g.read(r.ID, r.APIVersion)
+}
+
+// maxReads limits the resources that the expressions of one template read.
+const maxReads = 1000
+
+func (g *graph) read(id, apiVersion string) (_ Object, err error) {
+	key := id + "?" + apiVersion
+	if g.cache[key] == nil {
+		if len(g.cache) >= maxReads {
+			return nil, fault.New(fault.InvalidParameter, "A template can refer to at most %d resources.", maxReads)
+		}
+		g.cache[key], err = g.arm.Get(g.ctx, id, apiVersion)
+	}
+	return g.cache[key], err
+}
+
+// undecided reports whether an expression may have failed only because a preview cannot know a value.
+func (g *graph) undecided(err error) bool {
+	return g.predicted && errors.Is(err, &fault.Fault{Code: fault.InvalidTemplate})
+}

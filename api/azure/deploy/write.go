@@ -1,0 +1,134 @@
+package deploy
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"loggia/api/azure/fault"
+	"loggia/api/azure/template"
+)
+
+// put creates or updates a resource, unless it matches the template already.
+func (g *graph) put(t *task) (err error) {
+	if t.body == nil {
+		if t.body, err = t.Body(); err != nil && !g.undecided(err) {
+			return err
+		}
+	}
+	change, err := g.compare(t)
+	if err != nil {
+		return err
+	}
+	t.operation.Change, t.operation.Warning = change.Type, change.Warning
+	switch {
+	case g.preview:
+		g.predict(t, change)
+	case change.Type != NoChange:
+		t.poll, err = g.arm.Write(g.ctx, http.MethodPut, t.ID, t.APIVersion, t.body)
+	}
+	return err
+}
+
+// compare finds out what a PUT would change. A task without a body is one that a preview could not evaluate.
+func (g *graph) compare(t *task) (Change, error) {
+	before, err := g.arm.Get(g.ctx, t.ID, t.APIVersion)
+	change := Change{Type: Deploy, Before: before}
+	if statusOf(err) == http.StatusNotFound || errors.Is(err, &fault.Fault{Code: fault.RoleDefinitionNotFound}) {
+		change.Type = Create
+	} else if isTemporary(err) {
+		return change, err
+	}
+	if t.body == nil {
+		return change, nil
+	}
+	change.After, change.Warning, err = g.arm.DryRun(g.ctx, t.ID, t.APIVersion, t.body)
+	if err != nil && !g.lacksSource(t, err) {
+		return change, err
+	}
+	if change.After == nil {
+		change.After = overlay(before, t)
+	}
+	if before == nil || err != nil {
+		return change, nil
+	}
+	// A resource that has failed or is still in progress is written again, which retries it and gives an operation
+	// to wait for. A write with a warning must reach the activity log.
+	settled := cmp.Or(template.GetText(before, "properties", "provisioningState"), "Succeeded") == "Succeeded"
+	if change.Delta = diff("", before, change.After); len(change.Delta) > 0 {
+		change.Type = Modify
+	} else if settled && change.Warning == "" {
+		change.Type = NoChange
+	}
+	return change, nil
+}
+
+// lacksSource reports whether a preview's dry run failed because it names a resource that the template will create.
+func (g *graph) lacksSource(t *task, err error) bool {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok || f.Code.Status() != http.StatusNotFound && !strings.Contains(f.Target, "ncryption") {
+		return false
+	}
+	for text := range strings.SplitSeq(strings.ToLower(template.Encode(t.body)), `"`) {
+		if _, planned := g.created[text]; planned {
+			return true
+		}
+	}
+	return false
+}
+
+// predict records a change of a preview.
+func (g *graph) predict(t *task, c Change) {
+	t.result = c.After
+	if c.Type == Create {
+		g.created[strings.ToLower(t.ID)] = c.After
+	}
+	c.ID = t.ID
+	c.Before, c.After = g.session.Redact(c.Before).(Object), g.session.Redact(c.After).(Object)
+	if c.Type == Create {
+		delete(c.After, "systemData")
+		properties, _ := c.After["properties"].(Object)
+		delete(properties, "provisioningState")
+	}
+	for i, d := range c.Delta {
+		c.Delta[i] = PropertyChange{g.session.RedactText(d.Path), d.Type, g.session.Redact(d.Before), g.session.Redact(d.After)}
+	}
+	g.changes = append(g.changes, c)
+}
+
+func (r *run) keep(id string) {
+	for id = strings.ToLower(id); id != ""; id = id[:strings.LastIndexByte(id, '/')] {
+		r.kept[id] = true
+	}
+}
+
+// planCleanup lists the deletions of Complete mode. They run one at a time and stop at the first failure.
+func (r *run) planCleanup() *graph {
+	g := &graph{run: r}
+	ids, err := r.arm.List(r.ctx, r.request.Target.GroupID())
+	if err != nil {
+		r.fail("mode", err)
+		return g
+	}
+	// The deepest go first: children before their parents, and versions before the encryption sets that they use.
+	slices.SortStableFunc(ids, func(a, b string) int { return strings.Count(b, "/") - strings.Count(a, "/") })
+	var previous []*task
+	for _, id := range ids {
+		if !r.kept[strings.ToLower(id)] {
+			previous = []*task{{Resource: &template.Resource{ID: id, Path: id}, start: g.remove, after: previous}}
+			g.tasks = append(g.tasks, previous...)
+		}
+	}
+	return g
+}
+
+func (g *graph) remove(t *task) (err error) {
+	if t.operation.Change = Delete; g.preview {
+		g.predict(t, Change{Type: Delete, Before: Object{"id": t.ID}})
+		return nil
+	}
+	t.poll, err = g.arm.Write(g.ctx, http.MethodDelete, t.ID, genericAPIVersion, nil)
+	return err
+}

@@ -1,0 +1,158 @@
+package azure
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"loggia/api/audit"
+	"loggia/api/authn"
+	"loggia/api/azure/armid"
+	"loggia/api/azure/deploy"
+	"loggia/api/azure/fault"
+	"loggia/api/azure/schema"
+	"loggia/api/azure/template"
+	"loggia/api/resource"
+	"loggia/gallery"
+)
+
+// deploymentInput is the content of gallery.Deployment.Input: all that a leader needs to run the deployment.
+type deploymentInput struct {
+	Body      string             `json:"body"` // of the PUT request
+	Seed      string             `json:"seed"`
+	Principal authn.Principal    `json:"principal"`
+	Region    gallery.RegionName `json:"region"`
+	Origin    gallery.Origin     `json:"origin"`
+}
+
+func (in deploymentInput) request(d gallery.Deployment) (deploy.Request, error) {
+	body, err := template.Parse([]byte(in.Body))
+	if err != nil {
+		return deploy.Request{}, err
+	}
+	r, err := decodeDeployment(body)
+	r.Target.Subscription, r.Target.Group, r.Target.Name = string(d.Ref.Group.Subscription), string(d.Ref.Group.Group), d.Ref.Name
+	r.Seed, r.Time = in.Seed, d.Started
+	return r, err
+}
+
+func (h *handler) logDeploymentError(ref gallery.DeploymentRef) func(string) {
+	return func(message string) { h.o.Log.Error("deployment failed", "deployment", ref.Scope(), "error", message) }
+}
+
+// RunDeployment runs a stored deployment as the principal that started it, and stores the outcome.
+// After an error the deployment is still running, and the call can be repeated on any leader.
+func (g *Registry) RunDeployment(ctx context.Context, row gallery.Deployment) error {
+	service := g.h.o.Service
+	d, err := openDeployment(row)
+	if err != nil {
+		return err
+	}
+	packed, err := service.DeploymentInput(row)
+	if err != nil {
+		return err
+	}
+	var input deploymentInput
+	if err := unpackJSON(packed, &input); err != nil {
+		return err
+	}
+	request, err := input.request(row)
+	if err != nil {
+		return err
+	}
+	save := func(report deploy.Report) error {
+		d.setReport(report)
+		return service.ReportDeployment(ctx, d.Deployment)
+	}
+	asCaller := resource.WithCaller(authn.With(audit.WithOrigin(ctx, input.Origin), input.Principal), resource.Caller{Region: input.Region})
+	report, err := deploy.Run(asCaller, deploymentARM{g}, request, save, g.h.logDeploymentError(row.Ref))
+	if err != nil {
+		return err
+	}
+	if d.State = gallery.DeploymentSucceeded; report.Error != nil {
+		d.State = gallery.DeploymentFailed
+	}
+	return save(report)
+}
+
+// setReport encodes a report. One that is too large loses its last operations; if that is not enough, the run fails.
+func (d *deployment) setReport(report deploy.Report) {
+	for {
+		d.record.Report = report
+		if d.Report = packJSON(d.record); len(d.Report) <= gallery.MaxDeploymentDocument {
+			return
+		}
+		if n := len(report.Operations); n > 0 {
+			report.Operations = report.Operations[:n/2]
+			continue
+		}
+		d.State = gallery.DeploymentFailed
+		report = deploy.Report{Error: fault.At(fault.DeploymentFailed, "outputs",
+			"The parameters and outputs exceed %d KiB after compression.", gallery.MaxDeploymentDocument>>10)}
+	}
+}
+
+// deploymentARM implements deploy.ARM on the leader.
+type deploymentARM struct{ *Registry }
+
+func (a deploymentARM) Get(ctx context.Context, id, apiVersion string) (schema.Tree, error) {
+	result, err := a.Do(ctx, Call{Method: http.MethodGet, ID: id, APIVersion: apiVersion, OnLeader: true})
+	return result.Body, err
+}
+
+func (a deploymentARM) List(ctx context.Context, groupID string) (ids []string, err error) {
+	call := Call{Method: http.MethodGet, ID: groupID + "/resources", APIVersion: operationVersion, OnLeader: true}
+	for {
+		result, err := a.Do(ctx, call)
+		if err != nil {
+			return nil, err
+		}
+		for _, entry := range objects(result.Body, "value") {
+			ids = append(ids, text(entry, "id"))
+		}
+		next, err := url.Parse(text(result.Body, "nextLink"))
+		if err != nil || next.RawQuery == "" {
+			return ids, err
+		}
+		call.Query = next.Query()
+	}
+}
+
+func (a deploymentARM) DryRun(ctx context.Context, id, apiVersion string, body schema.Tree) (schema.Tree, string, error) {
+	call := Call{Method: http.MethodPut, ID: id, APIVersion: apiVersion, Body: body, DryRun: true}
+	if a.Tracked(id) {
+		result, err := a.Do(ctx, call)
+		return result.Body, result.Warning, err
+	}
+	if parsed, err := armid.ParseID(id); err != nil || a.h.router.find(parsed).routes[http.MethodPut] == nil {
+		return nil, "", fault.New(fault.InvalidParameter, "The resource type '%s' is not supported.", parsed.Type())
+	}
+	r, err := a.request(ctx, call)
+	if err != nil {
+		return nil, "", err
+	}
+	route, err := a.h.prepare(r)
+	if err == nil {
+		err = r.allowed(route)
+	}
+	if err != nil {
+		return nil, "", asFault(err)
+	}
+	return nil, "", nil
+}
+
+func (a deploymentARM) Write(ctx context.Context, method, id, apiVersion string, body schema.Tree) (func() (bool, error), error) {
+	origin := audit.OriginOf(ctx)
+	origin.Method = method
+	result, err := a.Do(audit.WithOrigin(ctx, origin), Call{Method: method, ID: id, APIVersion: apiVersion, Body: body})
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := armid.ParseID(id)
+	return func() (bool, error) {
+		if result.Operation == "" {
+			return true, nil
+		}
+		return a.Poll(ctx, parsed.Subscription(), result.Operation)
+	}, err
+}

@@ -1,0 +1,150 @@
+package azure
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"loggia/api/azure/armid"
+	"loggia/api/azure/deploy"
+	"loggia/api/azure/fault"
+	"loggia/api/azure/schema"
+	"loggia/gallery"
+)
+
+// deployment is a stored deployment with its decoded report.
+type deployment struct {
+	gallery.Deployment
+	record deploymentRecord
+}
+
+// deploymentRecord is the content of gallery.Deployment.Report.
+type deploymentRecord struct {
+	deploy.Report
+	Mode          string            `json:"mode"`
+	Tags          map[string]string `json:"tags,omitempty"`
+	CorrelationID string            `json:"correlationId,omitempty"`
+}
+
+func openDeployment(row gallery.Deployment) (deployment, error) {
+	d := deployment{Deployment: row}
+	err := unpackJSON(row.Report, &d.record)
+	return d, err
+}
+
+// packJSON compresses a document of a deployment. These always encode, and writes to memory do not fail.
+func packJSON(document any) []byte {
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	_ = json.NewEncoder(w).Encode(document)
+	_ = w.Close()
+	return b.Bytes()
+}
+
+func unpackJSON(packed []byte, document any) error {
+	r, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return err
+	}
+	decoder := json.NewDecoder(r)
+	decoder.UseNumber()
+	return decoder.Decode(document)
+}
+
+func isoDuration(d time.Duration) string { return fmt.Sprintf("PT%.3fS", max(d.Seconds(), 0)) }
+
+func showDeployedResource(text string) schema.Tree {
+	id, _ := armid.ParseID(text) // checked when the template was loaded
+	return schema.Tree{"id": text, "resourceType": id.Type(), "resourceName": strings.Join(id.Names(), "/")}
+}
+
+func (d deployment) show() schema.Tree {
+	resources, dependencies, types := []any{}, []any{}, map[string][]string{}
+	// Dependents come first, because Terraform deletes the resources in this order.
+	for _, op := range slices.Backward(d.record.Operations) {
+		entry := showDeployedResource(op.ID)
+		if len(op.DependsOn) > 0 {
+			var on []any
+			for _, id := range op.DependsOn {
+				on = append(on, showDeployedResource(id))
+			}
+			entry["dependsOn"], dependencies = on, append(dependencies, entry)
+		}
+		// A resource that failed may have existed before, so it is not this deployment's to delete.
+		kind := text(entry, "resourceType")
+		if op.State == gallery.DeploymentSucceeded && op.Change != deploy.Delete && kind != gallery.DeploymentType {
+			namespace, name, _ := strings.Cut(kind, "/")
+			resources, types[namespace] = append(resources, schema.Tree{"id": op.ID}), append(types[namespace], name)
+		}
+	}
+	providers := []any{}
+	for _, namespace := range slices.Sorted(maps.Keys(types)) {
+		var list []any
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(types[namespace]))) {
+			list = append(list, schema.Tree{"resourceType": name})
+		}
+		providers = append(providers, schema.Tree{"namespace": namespace, "resourceTypes": list})
+	}
+	properties := schema.Tree{"provisioningState": d.State, "mode": d.record.Mode, "correlationId": d.record.CorrelationID,
+		"timestamp": stamp(d.Updated), "duration": isoDuration(d.Updated.Sub(d.Started)),
+		"providers": providers, "dependencies": dependencies, "outputResources": resources}
+	for name, values := range map[string]schema.Tree{"parameters": d.record.Parameters, "outputs": d.record.Outputs} {
+		if len(values) > 0 {
+			properties[name] = values
+		}
+	}
+	set(properties, "error", d.record.Error)
+	return envelope{id: d.Ref.Scope(), name: d.Ref.Name, kind: gallery.DeploymentType, tags: d.record.Tags}.
+		on(schema.Tree{"properties": properties})
+}
+
+func deploymentStatus(r *request, d deployment) (answer, error) {
+	if r.vars["run"] != string(d.Run) {
+		return answer{}, fault.New(fault.DeploymentNotFound, "A later deployment named '%s' has replaced this one.", d.Ref.Name)
+	}
+	status := schema.Tree{"status": d.State}
+	set(status, "error", d.record.Error)
+	return ok(status).with("Retry-After", "1"), nil
+}
+
+// deploymentOperations serves the list of operations, or one of them.
+func deploymentOperations(r *request, d deployment) (answer, error) {
+	wanted, one := r.vars["operation"]
+	all := []any{}
+	for i, op := range d.record.Operations {
+		id := fmt.Sprintf("%016X", i+1)
+		if !one {
+			all = append(all, d.showOperation(id, op))
+		} else if strings.EqualFold(wanted, id) {
+			return ok(d.showOperation(id, op)), nil
+		}
+	}
+	if one {
+		return answer{}, fault.New(fault.NotFound, "The deployment has no operation '%s'.", wanted)
+	}
+	return ok(page{Value: all}), nil
+}
+
+func (d deployment) showOperation(id string, op deploy.Operation) schema.Tree {
+	p := schema.Tree{"provisioningOperation": "Create", "provisioningState": op.State, "statusCode": "OK", "changeType": op.Change,
+		"timestamp": stamp(op.Updated), "duration": isoDuration(op.Updated.Sub(op.Started)), "targetResource": showDeployedResource(op.ID)}
+	if op.Change == deploy.Delete {
+		p["provisioningOperation"] = "Delete"
+	}
+	switch {
+	case op.State == gallery.DeploymentRunning:
+		p["provisioningState"], p["statusCode"] = d.State, "Accepted"
+	case op.Error != nil:
+		p["statusCode"], p["statusMessage"] = op.Error.Code, schema.Tree{"status": op.State, "error": op.Error}
+	case op.State == gallery.DeploymentFailed:
+		p["statusCode"] = fault.DeploymentFailed
+	case op.Warning != "":
+		p["statusMessage"] = schema.Tree{"status": op.Warning}
+	}
+	return schema.Tree{"id": d.Ref.Scope() + "/operations/" + id, "operationId": id, "properties": p}
+}

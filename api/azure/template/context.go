@@ -1,0 +1,131 @@
+package template
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// contextFunctions depend on the template, the deployment or other resources.
+func contextFunctions() map[string]function {
+	return map[string]function{
+		"parameters": eager(1, 1, selects, func(s scope, a []any) any {
+			if argument := s.arguments.find(as[string](s, a[0])); argument != nil {
+				return argument.value
+			}
+			return s.resolve(s.parameters, as[string](s, a[0]))
+		}),
+		"variables":     eager(1, 1, selects, func(s scope, a []any) any { return s.resolve(s.variables, as[string](s, a[0])) }),
+		"copyIndex":     eager(0, 2, selects, copyIndex),
+		"resourceGroup": eager(0, 0, reads, func(s scope, _ []any) any { return imported(s.host.ResourceGroup()) }),
+		"subscription":  eager(0, 0, reads, func(s scope, _ []any) any { return imported(s.host.Subscription()) }),
+		"tenant": eager(0, 0, reads, func(s scope, _ []any) any {
+			id := GetText(imported(s.host.Subscription()), "tenantId")
+			return Object{"id": "/tenants/" + id, "tenantId": id}
+		}),
+		"deployment": eager(0, 0, selects, func(s scope, _ []any) any {
+			return Object{"name": s.target.Name, "properties": Object{"template": s.document, "mode": s.target.Mode}}
+		}),
+		"newGuid": eager(0, 0, reads, func(s scope, _ []any) any {
+			s.guids++
+			return guid(fmt.Sprint(s.session.seed, s.target, s.path, s.guids))
+		}),
+		"resourceId": eager(2, many, derives, func(s scope, a []any) any {
+			return scopedID(s, a, "/subscriptions/%s/resourceGroups/%s", s.target.Subscription, s.target.Group)
+		}),
+		"subscriptionResourceId": eager(2, many, derives, func(s scope, a []any) any {
+			return scopedID(s, a, "/subscriptions/%s", s.target.Subscription)
+		}),
+		"tenantResourceId": eager(2, many, derives, func(s scope, a []any) any { return scopedID(s, a, "") }),
+		"extensionResourceId": eager(3, many, derives, func(s scope, a []any) any {
+			return as[string](s, a[0]) + scopedID(s, a[1:], "")
+		}),
+		"reference": eager(1, 3, reads, reference),
+		"references": eager(1, 2, reads, func(s scope, a []any) any {
+			return mapSlice(s.named(as[string](s, a[0])), func(r *Resource) any { return s.stateOf(r, a[1:]) })
+		}),
+	}
+}
+
+// imported converts what the host returns into a value.
+func imported(o Object, err error) any {
+	if err != nil {
+		throw(err)
+	}
+	return parseJSON(Encode(o))
+}
+
+func copyIndex(s scope, a []any) any {
+	name, offset := "", int64(0)
+	if len(a) == 2 || len(a) == 1 && typeName(a[0]) == "string" {
+		name, a = as[string](s, a[0]), a[1:]
+	}
+	if len(a) == 1 {
+		offset = as[int64](s, a[0])
+	}
+	loop := s.loops.find(name)
+	if loop == nil {
+		s.fail("No enclosing loop matches. In a property or variable loop, pass the loop's name.")
+	}
+	return loop.value.(int64) + offset
+}
+
+// scopedID builds an id. The arguments before the resource type replace the last defaults.
+func scopedID(s scope, a []any, layout string, defaults ...any) string {
+	args := allAs[string](s, a)
+	typeAt := slices.IndexFunc(args, func(arg string) bool { return strings.Contains(arg, "/") })
+	if typeAt < 0 || typeAt > len(defaults) {
+		s.fail("Expected a resource type, such as Microsoft.Compute/galleries.")
+	}
+	copy(defaults[len(defaults)-typeAt:], a[:typeAt])
+	return fmt.Sprintf(layout, defaults...) + "/providers/" + s.relativeID(args[typeAt], strings.Join(args[typeAt+1:], "/"))
+}
+
+// relativeID interleaves the segments of a type and a name.
+func (s scope) relativeID(resourceType, name string) string {
+	types, names := strings.Split(strings.Trim(resourceType, "/"), "/"), strings.Split(name, "/")
+	if len(names) != len(types)-1 || slices.Contains(names, "") {
+		s.fail("The name '%.200s' must have %d non-empty segments for the type '%.200s'.", name, len(types)-1, resourceType)
+	}
+	for i, segment := range names {
+		types[i+1] += "/" + segment
+	}
+	return strings.Join(types, "/")
+}
+
+func reference(s scope, a []any) any {
+	name := as[string](s, a[0])
+	if _, declared := s.index[strings.ToLower(name)]; !declared && len(a) > 1 && strings.HasPrefix(name, "/") {
+		return s.stateOf(&Resource{ID: name, APIVersion: as[string](s, a[1]), Existing: true}, a[2:])
+	}
+	matches := s.named(name)
+	if len(matches) > 1 {
+		matches = slices.DeleteFunc(slices.Clone(matches), func(r *Resource) bool { return r.Skipped || r.Existing })
+	}
+	if len(matches) != 1 {
+		s.fail("'%.200s' matches %d resources. Use a resource id.", name, len(matches))
+	}
+	return s.stateOf(matches[0], a[min(len(a), 2):])
+}
+
+// stateOf returns the properties of a resource, or all of it if the optional argument is 'Full'.
+func (s scope) stateOf(r *Resource, full []any) any {
+	s.requireLoaded()
+	if r.Skipped && r.ID == "" {
+		s.fail("The resource %s is not deployed, because its condition is false.", r.Path)
+	}
+	state := imported(s.host.Reference(r))
+	if len(full) == 0 {
+		return Get(state, "properties")
+	}
+	if !strings.EqualFold(as[string](s, full[0]), "full") {
+		s.fail("The last argument must be 'Full'.")
+	}
+	return state
+}
+
+func (s scope) requireLoaded() {
+	if !s.loaded {
+		s.fail("The function is not allowed in parameters, variables, names, conditions or counts.")
+	}
+}

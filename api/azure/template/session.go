@@ -1,0 +1,109 @@
+package template
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// Limits of one deployment, including its nested deployments.
+const (
+	MaxSize = 1 << 20 // bytes of a request: the template and its parameters
+
+	maxDepth        = 64 // of JSON, of values and of one expression
+	maxCallDepth    = 512
+	maxNesting      = 8 // of deployments
+	maxResources    = 800
+	maxCopies       = 800
+	maxDeclarations = 512 // parameters, variables or outputs of one template
+	maxExpression   = 24 << 10
+	maxRange        = 10_000
+	maxValue        = 4 << 20   // bytes of one value
+	maxWork         = 128 << 20 // bytes of all values that are computed or read
+	elementCost     = 16        // what a step or an element counts toward the last two
+)
+
+// Session is the state that a template shares with its nested templates. It is not safe for concurrent use.
+type Session struct {
+	seed      string
+	now       time.Time
+	work      int
+	callDepth int
+	resources int
+	parsed    map[string]*expression
+
+	secrets     map[string]bool
+	secretsText []byte // all secrets in lower case
+}
+
+// NewSession returns a session. The arguments determine newGuid() and utcNow(), so a resumed run gets the same values.
+func NewSession(seed string, now time.Time) *Session {
+	return &Session{seed: seed, now: now.UTC(), parsed: map[string]*expression{}, secrets: map[string]bool{}}
+}
+
+type thrown struct{ err error }
+
+func throw(err error) { panic(thrown{err}) }
+
+func catch(err *error) {
+	switch r := recover().(type) {
+	case nil:
+	case thrown:
+		*err = r.err
+	default:
+		panic(r)
+	}
+}
+
+func (s scope) charge(work int) {
+	if s.session.work += work; s.session.work > maxWork {
+		s.fail("The expressions of the deployment process more than %d MiB. Split it into several deployments.", maxWork>>20)
+	}
+}
+
+// enter counts a level of recursion. The caller defers the result.
+func (s scope) enter() (leave func()) {
+	s.charge(elementCost)
+	session := s.session
+	if session.callDepth == maxCallDepth {
+		s.fail("Expressions, functions or types refer to each other more than %d deep.", maxCallDepth)
+	}
+	session.callDepth++
+	return func() { session.callDepth-- }
+}
+
+func (s scope) checkSize(size int64) {
+	if size > maxValue {
+		s.fail("The value is larger than %d MiB.", maxValue>>20)
+	}
+}
+
+// measured checks and charges the expanded size of a value, which can far exceed its size in memory.
+func (s scope) measured(value any) any {
+	size := 0
+	var walk func(any, int)
+	walk = func(value any, depth int) {
+		if depth > maxDepth {
+			s.fail("The value is nested more than %d deep.", maxDepth)
+		}
+		switch v := value.(type) {
+		case string:
+			size += len(v)
+		case json.Number:
+			size += len(v)
+		case []any:
+			for _, element := range v {
+				walk(element, depth+1)
+			}
+		case Object:
+			for key, element := range v {
+				size += len(key) + elementCost
+				walk(element, depth+1)
+			}
+		}
+		size += elementCost
+		s.checkSize(int64(size))
+	}
+	walk(value, 0)
+	s.charge(size)
+	return value
+}

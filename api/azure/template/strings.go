@@ -1,0 +1,142 @@
+package template
+
+import (
+	"encoding/base64"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+func stringFunctions() map[string]function {
+	return map[string]function{
+		"string":               eager(1, 1, derives, func(_ scope, a []any) any { return toText(a[0]) }),
+		"toLower":              transform(strings.ToLower),
+		"toUpper":              transform(strings.ToUpper),
+		"trim":                 transform(strings.TrimSpace),
+		"base64":               transform(func(t string) string { return base64.StdEncoding.EncodeToString([]byte(t)) }),
+		"uriComponent":         transform(func(t string) string { return strings.ReplaceAll(url.QueryEscape(t), "+", "%20") }),
+		"uriComponentToString": decoder("percent-encoding", url.PathUnescape),
+		"base64ToString":       decoder("base64", decodeBase64),
+		"json":                 decoder("JSON", decodeJSON),
+		"base64ToJson": decoder("JSON in base64", func(text string) (any, error) {
+			text, err := decodeBase64(text)
+			if err != nil {
+				return nil, err
+			}
+			return decodeJSON(text)
+		}),
+		"startsWith":   affix(strings.HasPrefix),
+		"endsWith":     affix(strings.HasSuffix),
+		"uniqueString": hashed(uniqueString),
+		"guid":         hashed(guid),
+		"format":       eager(1, many, derives, format),
+		"replace":      eager(3, 3, derives, replace),
+		"split":        eager(2, 2, derives, split),
+		"join":         eager(2, 2, derives, join),
+		"substring":    eager(2, 3, derives, substring),
+		"padLeft":      eager(2, 3, derives, padLeft),
+		"uri":          eager(2, 2, derives, resolveURI),
+		"utcNow":       eager(0, 1, derives, func(s scope, a []any) any { return formatTime(s, s.session.now, a, basicTime) }),
+		"dateTimeAdd":  eager(2, 3, derives, dateTimeAdd),
+	}
+}
+
+func transform(f func(string) string) function {
+	return eager(1, 1, derives, func(s scope, a []any) any { return f(as[string](s, a[0])) })
+}
+
+func decoder[T any](encoding string, decode func(string) (T, error)) function {
+	return eager(1, 1, derives, func(s scope, a []any) any {
+		value, err := decode(as[string](s, a[0]))
+		if err != nil {
+			s.fail("The string is not valid %s.", encoding)
+		}
+		return value
+	})
+}
+
+func decodeBase64(text string) (string, error) {
+	data, err := base64.StdEncoding.DecodeString(text)
+	return strings.ToValidUTF8(string(data), "\ufffd"), err
+}
+
+func decodeJSON(text string) (_ any, err error) {
+	defer catch(&err)
+	return parseJSON(text), nil
+}
+
+func affix(has func(text, part string) bool) function {
+	return eager(2, 2, reads, func(s scope, a []any) any {
+		return has(strings.ToLower(as[string](s, a[0])), strings.ToLower(as[string](s, a[1])))
+	})
+}
+
+func hashed(hash func(string) string) function {
+	return eager(1, many, reads, func(s scope, a []any) any { return hash(strings.Join(allAs[string](s, a), "-")) })
+}
+
+func replace(s scope, a []any) any {
+	t := allAs[string](s, a)
+	if t[1] == "" {
+		s.fail("The string to replace is empty.")
+	}
+	s.checkSize(int64(strings.Count(t[0], t[1])) * int64(len(t[2])))
+	return strings.ReplaceAll(t[0], t[1], t[2])
+}
+
+func split(s scope, a []any) any {
+	text, delimiters := as[string](s, a[0]), allAs[string](s, wrapInArray(a[1]))
+	s.charge(len(text) * (len(delimiters) + len(strings.Join(delimiters, ""))/elementCost))
+	parts, start := []any{}, 0
+	for i := 0; i < len(text); i++ {
+		if n := slices.IndexFunc(delimiters, func(d string) bool { return d != "" && strings.HasPrefix(text[i:], d) }); n >= 0 {
+			parts, start = append(parts, text[start:i]), i+len(delimiters[n])
+			i = start - 1
+			s.checkSize(int64(len(parts)) * elementCost)
+		}
+	}
+	return append(parts, text[start:])
+}
+
+func join(s scope, a []any) any {
+	parts, separator := as[[]any](s, a[0]), as[string](s, a[1])
+	s.checkSize(int64(len(parts)) * int64(len(separator)))
+	return strings.Join(mapSlice(parts, toText), separator)
+}
+
+func substring(s scope, a []any) any {
+	text, start := []rune(as[string](s, a[0])), as[int64](s, a[1])
+	count := int64(len(text)) - start
+	if len(a) == 3 {
+		count = as[int64](s, a[2])
+	}
+	if start < 0 || count < 0 || count > int64(len(text))-start {
+		s.fail("Index %d and length %d are outside the string.", start, count)
+	}
+	return string(text[start : start+count])
+}
+
+func padLeft(s scope, a []any) any {
+	width, fill := as[int64](s, a[1]), " "
+	if len(a) == 3 {
+		fill = as[string](s, a[2])
+	}
+	if width < 0 || utf8.RuneCountInString(fill) != 1 {
+		s.fail("The width must not be negative, and the padding must be one character.")
+	}
+	s.checkSize(width)
+	text := toText(a[0])
+	return strings.Repeat(fill, max(int(width)-utf8.RuneCountInString(text), 0)) + text
+}
+
+func resolveURI(s scope, a []any) any {
+	resolved, err := url.Parse(as[string](s, a[0]))
+	if err == nil {
+		resolved, err = resolved.Parse(as[string](s, a[1]))
+	}
+	if err != nil || !resolved.IsAbs() {
+		s.fail("Expected an absolute URI and a relative one.")
+	}
+	return resolved.String()
+}

@@ -1,0 +1,193 @@
+package template
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Target identifies a deployment.
+type Target struct{ Subscription, Group, Name, Mode string }
+
+// GroupID returns the id of the target's resource group.
+func (t Target) GroupID() string {
+	return "/subscriptions/" + t.Subscription + "/resourceGroups/" + t.Group
+}
+
+// Host supplies what a template reads from the cluster. Its errors are passed through unchanged.
+type Host interface {
+	ResourceGroup() (Object, error)
+	Subscription() (Object, error)
+	// Reference returns the current state of a resource.
+	Reference(*Resource) (Object, error)
+}
+
+// Template is a template that is bound to its parameters and its target.
+type Template struct {
+	Resources  []*Resource
+	Parameters Object // {type, value} by name, including secrets; see Session.Public
+
+	session  *Session
+	document Object
+	target   Target
+	host     Host
+	basePath string // of a nested template
+	nesting  int
+	// expressions is the scope of resources and outputs. A nested template may use its parent's.
+	expressions scope
+
+	// The keys of these maps are in lower case.
+	parameters, variables map[string]*declaration
+	userFunctions         map[string]Object
+	index                 map[string][]*Resource // by everything that dependsOn accepts
+
+	loaded bool
+	guids  int
+}
+
+// declaration is a parameter or a variable. It is computed on first use, since declarations refer to each other.
+type declaration struct {
+	compute       func() any
+	value         any
+	started, done bool
+}
+
+// Load validates a template, evaluates its parameters and variables, and lists its resources.
+// Each parameter is an object with a "value".
+func (s *Session) Load(document, parameters Object, target Target, host Host) (_ *Template, err error) {
+	defer catch(&err)
+	t := &Template{session: s, document: document, target: target, host: host}
+	t.bind(parameters)
+	t.loadResources()
+	return t, nil
+}
+
+func (t *Template) root() scope { return scope{Template: t, path: t.basePath} }
+
+func (t *Template) bind(given Object) {
+	s := t.root()
+	t.expressions = s
+	schema := strings.ToLower(GetText(t.document, "$schema"))
+	for _, other := range []string{"subscription", "managementgroup", "tenant"} {
+		if strings.Contains(schema, other+"deploymenttemplate") {
+			s.at("$schema").fail("Only templates for a resource group are supported.")
+		}
+	}
+	t.userFunctions = map[string]Object{}
+	for _, group := range allAs[Object](s.at("functions"), section[[]any](s, t.document, "functions")) {
+		namespace := GetText(group, "namespace")
+		for name, member := range section[Object](s.at("functions"), group, "members") {
+			s.charge(elementCost + len(namespace) + len(name))
+			t.userFunctions[strings.ToLower(namespace+"."+name)] = as[Object](s.at("functions").at(name), member)
+		}
+	}
+	t.declareParameters(given)
+	t.declareVariables()
+	for _, declarations := range []map[string]*declaration{t.parameters, t.variables} {
+		for _, name := range slices.Sorted(maps.Keys(declarations)) {
+			s.resolve(declarations, name)
+		}
+	}
+}
+
+func (t *Template) declarations(name string) Object {
+	declared := section[Object](t.root(), t.document, name)
+	if len(declared) > maxDeclarations {
+		t.root().at(name).fail("A template can have at most %d %s.", maxDeclarations, name)
+	}
+	return declared
+}
+
+func (s scope) declare(declarations map[string]*declaration, name string, compute func() any) {
+	s.charge(len(name) + 16*elementCost)
+	if declarations[strings.ToLower(name)] != nil {
+		s.fail("The name is declared twice. Names are case-insensitive.")
+	}
+	declarations[strings.ToLower(name)] = &declaration{compute: compute}
+}
+
+func (s scope) resolve(declarations map[string]*declaration, name string) any {
+	s.charge(len(name))
+	d := declarations[strings.ToLower(name)]
+	switch {
+	case d == nil:
+		s.fail("'%.100s' is not declared.", name)
+	case !d.started:
+		d.started = true
+		d.value, d.done = d.compute(), true
+	case !d.done:
+		s.fail("'%s' depends on itself.", name)
+	}
+	return d.value
+}
+
+func (t *Template) declareParameters(given Object) {
+	s, declared := t.root().at("parameters"), t.declarations("parameters")
+	t.parameters, t.Parameters = map[string]*declaration{}, Object{}
+	for _, name := range sortedKeys(given) {
+		entry, _ := given[name].(Object)
+		if _, hasValue := lookup(entry, "value"); s.get(declared, name) == nil {
+			s.at(name).fail("The template has no such parameter. It has: %.500s.", strings.Join(sortedKeys(declared), ", "))
+		} else if !hasValue {
+			s.at(name).fail(`Give the parameter as {"value": ...}. Key Vault references are not supported.`)
+		}
+	}
+	for _, name := range sortedKeys(declared) {
+		s := s.at(name)
+		parameter := as[Object](s, declared[name])
+		s.declare(t.parameters, name, func() any {
+			value, fallback := Get(given, name, "value"), Get(parameter, "defaultValue")
+			if value == nil {
+				value = s.at("defaultValue").expand(fallback)
+			}
+			t.Parameters[name] = s.describe(parameter, value)
+			if strings.HasPrefix(GetText(t.Parameters[name], "type"), "Secure") && !anyString(fallback, isBracketed) {
+				s.markSecret(fallback)
+			}
+			return value
+		})
+	}
+}
+
+func (t *Template) declareVariables() {
+	declared := t.declarations("variables")
+	t.variables = map[string]*declaration{}
+	for _, name := range sortedKeys(declared) {
+		s := t.root().at("variables").at(name)
+		loops, isArray := declared[name].([]any)
+		if !isArray || !strings.EqualFold(name, "copy") {
+			s.declare(t.variables, name, func() any { return s.expand(declared[name]) })
+			continue
+		}
+		for i, loop := range allAs[Object](s, loops) {
+			s := s.atIndex(i)
+			s.declare(t.variables, as[string](s.at("name"), Get(loop, "name")), func() any { return s.expandLoop(loop) })
+		}
+	}
+}
+
+// Outputs evaluates the outputs as {type, value} by name, including secrets; see Session.Public.
+func (t *Template) Outputs() (_ Object, err error) {
+	defer catch(&err)
+	out, declared := Object{}, t.declarations("outputs")
+	for _, name := range sortedKeys(declared) {
+		s := t.expressions.at("outputs").at(name)
+		output := as[Object](s, declared[name])
+		if !s.condition(output) {
+			continue
+		}
+		if loop := section[Object](s, output, "copy"); loop != nil {
+			out[name] = s.describe(output, s.at("copy").expandLoop(loop))
+		} else {
+			out[name] = s.describe(output, s.at("value").expand(Get(output, "value")))
+		}
+	}
+	t.expressions.at("outputs").measured(out)
+	return out, nil
+}
+
+func (s scope) condition(o Object) bool {
+	s = s.at("condition")
+	raw := s.get(o, "condition")
+	return raw == nil || toBool(s, s.expand(raw))
+}

@@ -1,0 +1,172 @@
+package template
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// typeNames maps declared types to their spelling in responses.
+var typeNames = map[string]string{"string": "String", "securestring": "SecureString", "int": "Int", "bool": "Bool",
+	"object": "Object", "secureobject": "SecureObject", "array": "Array"}
+
+// resolveType follows $ref. Constraints next to a reference override those of its target.
+func (s scope) resolveType(declared Object) Object {
+	defer s.enter()()
+	s.charge(len(declared) * elementCost)
+	ref := GetText(declared, "$ref")
+	if ref == "" {
+		return declared
+	}
+	var target any = s.document
+	for step := range strings.SplitSeq(strings.TrimPrefix(ref, "#/"), "/") {
+		var key any = strings.ReplaceAll(strings.ReplaceAll(step, "~1", "/"), "~0", "~")
+		if i, err := strconv.ParseInt(step, 10, 64); err == nil && typeName(target) == "array" {
+			key = i
+		}
+		if target, _ = s.element(target, key); target == nil {
+			s.fail("The type '%.200s' is not defined.", ref)
+		}
+	}
+	return merge(s, []any{s.resolveType(as[Object](s, target)), without(declared, "$ref")}, false)
+}
+
+// checkType validates a value and marks its secure parts. It returns the name of the type. Errors never quote the value.
+func (s scope) checkType(declared Object, value any) string {
+	defer s.enter()()
+	declared = s.resolveType(declared)
+	name := strings.ToLower(GetText(declared, "type"))
+	base, secure := strings.CutPrefix(name, "secure")
+	switch {
+	case typeNames[name] == "":
+		s.fail("The type must be string, secureString, int, bool, object, secureObject or array.")
+	case value == nil && Get(declared, "nullable") == true:
+		return typeNames[name]
+	case value == nil:
+		s.fail("A value of type %s is required.", base)
+	case typeName(value) != base:
+		s.fail("Expected %s, got %s.", base, typeName(value))
+	case secure:
+		s.markSecret(value)
+		s.markSecret(Get(declared, "allowedValues"))
+	}
+	s.checkAllowed(section[[]any](s, declared, "allowedValues"), value)
+	switch v := value.(type) {
+	case int64:
+		s.checkBounds(declared, "Value", v)
+	case string:
+		s.checkBounds(declared, "Length", length(s, v))
+	case []any:
+		s.checkBounds(declared, "Length", length(s, v))
+		s.checkItems(declared, v)
+	case Object:
+		s.checkProperties(declared, v)
+	}
+	return typeNames[name]
+}
+
+func (s scope) checkAllowed(allowed []any, value any) {
+	refused := func(value any) bool {
+		s.measured(allowed)
+		return !slices.ContainsFunc(allowed, func(candidate any) bool {
+			if text, ok := value.(string); ok && typeName(candidate) == "string" {
+				return strings.EqualFold(text, candidate.(string))
+			}
+			return reflect.DeepEqual(candidate, value)
+		})
+	}
+	if len(allowed) > 0 && refused(value) && slices.ContainsFunc(wrapInArray(value), refused) {
+		s.fail("The value must be one of %.500s.", Encode(allowed))
+	}
+}
+
+func (s scope) checkBounds(declared Object, what string, n int64) {
+	if bound := Get(declared, "min"+what); bound != nil && n < toInt(s, bound) {
+		s.fail("The %s must be at least %v.", strings.ToLower(what), bound)
+	}
+	if bound := Get(declared, "max"+what); bound != nil && n > toInt(s, bound) {
+		s.fail("The %s must be at most %v.", strings.ToLower(what), bound)
+	}
+}
+
+func (s scope) checkItems(declared Object, array []any) {
+	prefix, rest := section[[]any](s, declared, "prefixItems"), Get(declared, "items")
+	if len(array) < len(prefix) {
+		s.fail("The length must be at least %d.", len(prefix))
+	}
+	for i, element := range array {
+		if i < len(prefix) {
+			s.atIndex(i).checkMember(prefix[i], element)
+		} else {
+			s.atIndex(i).checkMember(rest, element)
+		}
+	}
+}
+
+func (s scope) checkProperties(declared, object Object) {
+	if tag := GetText(declared, "discriminator", "propertyName"); tag != "" {
+		mapping := optional[Object](s, Get(declared, "discriminator", "mapping"))
+		variant := s.get(mapping, toText(s.get(object, tag)))
+		if variant == nil {
+			s.at(tag).fail("The value must be one of %.500s.", Encode(sortedKeys(mapping)))
+		}
+		s.checkMember(variant, object)
+	}
+	properties, rest := section[Object](s, declared, "properties"), Get(declared, "additionalProperties")
+	for _, name := range sortedKeys(properties) {
+		s.at(name).checkMember(properties[name], s.get(object, name))
+	}
+	for _, name := range sortedKeys(object) {
+		if s.get(properties, name) == nil {
+			s.at(name).checkMember(rest, object[name])
+		}
+	}
+}
+
+// checkMember takes a type, false to forbid the member, or anything else to allow any value.
+func (s scope) checkMember(constraint, value any) {
+	s.charge(elementCost)
+	if declared, ok := constraint.(Object); ok && (Get(declared, "type") != nil || Get(declared, "$ref") != nil) {
+		s.checkType(declared, value)
+	} else if constraint == false {
+		s.fail("The type does not allow this element.")
+	}
+}
+
+// describe checks a parameter or an output and returns it as {type, value}.
+func (s scope) describe(declared Object, value any) Object {
+	return Object{"type": s.checkType(declared, s.measured(value)), "value": value}
+}
+
+// Public returns parameters or outputs without their secure values.
+func (s *Session) Public(described Object) Object {
+	out := Object{}
+	for name, entry := range described {
+		shown := Object{"type": Get(entry, "type")}
+		if !strings.HasPrefix(GetText(entry, "type"), "Secure") {
+			shown["value"] = s.Redact(Get(entry, "value"))
+		}
+		out[name] = shown
+	}
+	return out
+}
+
+// ParameterValue converts command-line text to the type of a parameter: a string is taken as it is, all else as JSON.
+func ParameterValue(document Object, name, text string) (_ any, err error) {
+	defer catch(&err)
+	s := (&Template{session: &Session{}, document: document}).root().at("parameters").at(name)
+	declared, ok := Get(document, "parameters", name).(Object)
+	if !ok {
+		s.fail("The template has no such parameter.")
+	}
+	kind := strings.ToLower(GetText(s.resolveType(declared), "type"))
+	if strings.HasSuffix(kind, "string") {
+		return text, nil
+	}
+	value, err := decodeJSON(text)
+	if err != nil {
+		s.fail("Expected a JSON value of type %s.", kind)
+	}
+	return value, nil
+}

@@ -1,0 +1,191 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/azure/deploy"
+	"loggia/api/azure/fault"
+	"loggia/api/azure/template"
+	"loggia/api/client"
+	"loggia/gallery"
+)
+
+type deployOptions struct {
+	file, name, mode string
+	parameters       []string
+	whatIf, noWait   bool
+}
+
+func (c *cli) deployCommand() *cobra.Command {
+	var o deployOptions
+	cmd := &cobra.Command{Use: "deploy", Short: "Deploy an ARM template to a resource group", GroupID: groupResources, Args: cobra.NoArgs,
+		Long: `Deploy an ARM template, or the JSON that "bicep build" writes, and wait for the result.
+The deployment runs in the cluster and continues if the command is interrupted.`,
+		Example: `  loggia deploy -f gallery.json -p gallery.parameters.json --what-if
+  loggia deploy -g images -f gallery.json -p galleryName=golden`}
+	f := cmd.Flags()
+	f.StringVarP(&o.file, "file", "f", "", "template file, or - for standard input")
+	f.StringArrayVarP(&o.parameters, "parameters", "p", nil, "parameter file or NAME=VALUE; repeatable, and later values win")
+	f.StringVar(&o.name, "name", "", "name of the deployment (default: the name of the file)")
+	f.StringVar(&o.mode, "mode", deploy.Incremental, "Incremental, or Complete to delete the group's resources that are not in the template")
+	f.BoolVar(&o.whatIf, "what-if", false, "show the changes without making them")
+	f.BoolVar(&o.noWait, "no-wait", false, "return once the deployment has started")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		body, err := o.body(cmd.InOrStdin())
+		if err != nil {
+			return usageError{err}
+		}
+		return withFaultDetails(c.deploy(cmd.Context(), cl, o, body))
+	})
+	return cmd
+}
+
+var notInDeploymentName = regexp.MustCompile(`[^-\w.()]+`)
+
+func (o deployOptions) deploymentName() string {
+	if o.name != "" || o.file == "-" {
+		return cmp.Or(o.name, "stdin")
+	}
+	name := notInDeploymentName.ReplaceAllString(strings.TrimSuffix(filepath.Base(o.file), filepath.Ext(o.file)), "-")
+	return name[:min(len(name), 64)]
+}
+
+func (o deployOptions) body(stdin io.Reader) (template.Object, error) {
+	if o.file == "" {
+		return nil, errors.New("--file is required")
+	}
+	if !strings.EqualFold(o.mode, deploy.Incremental) && !strings.EqualFold(o.mode, deploy.Complete) {
+		return nil, fmt.Errorf("--mode: %q: must be Incremental or Complete", o.mode)
+	}
+	document, err := readTemplateFile(o.file, stdin)
+	if err != nil {
+		return nil, fmt.Errorf("--file: %w", err)
+	}
+	parameters := template.Object{}
+	for _, arg := range o.parameters {
+		given, err := readParameters(document, arg, stdin)
+		if err != nil {
+			return nil, fmt.Errorf("--parameters: %w", err)
+		}
+		maps.DeleteFunc(parameters, func(name string, _ any) bool { return template.Get(given, name) != nil })
+		maps.Copy(parameters, given)
+	}
+	return template.Object{"properties": template.Object{"mode": o.mode, "template": document, "parameters": parameters}}, nil
+}
+
+func readParameters(document template.Object, arg string, stdin io.Reader) (template.Object, error) {
+	if strings.HasPrefix(arg, "{") {
+		return template.Parse([]byte(arg))
+	}
+	if name, text, ok := strings.Cut(arg, "="); ok && !strings.ContainsAny(name, "/@") {
+		value, err := template.ParameterValue(document, name, text)
+		return template.Object{name: template.Object{"value": value}}, err
+	}
+	file, err := readTemplateFile(strings.TrimPrefix(arg, "@"), stdin)
+	if inner, ok := template.Get(file, "parameters").(template.Object); ok {
+		return inner, nil
+	}
+	return file, err
+}
+
+func readTemplateFile(path string, in io.Reader) (template.Object, error) {
+	const maxFile = 4 * template.MaxSize // comments and indentation are not sent
+	if verb := map[string]string{".bicep": "build", ".bicepparam": "build-params"}[filepath.Ext(path)]; verb != "" {
+		return nil, fmt.Errorf("%s: compile it to JSON first with \"bicep %s\"", path, verb)
+	}
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		in = file
+	}
+	data, err := io.ReadAll(io.LimitReader(in, maxFile+1))
+	if err != nil {
+		return nil, err
+	} else if len(data) > maxFile {
+		return nil, fmt.Errorf("%s: larger than %d MiB", path, maxFile>>20)
+	}
+	document, err := template.Parse(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return document, nil
+}
+
+func (c *cli) deploy(ctx context.Context, cl *client.Client, o deployOptions, body template.Object) error {
+	request, err := c.deploymentRequest(ctx, cl, o.deploymentName())
+	if err != nil {
+		return err
+	}
+	request.Method, request.Body = http.MethodPut, body
+	if o.whatIf {
+		return c.whatIf(ctx, cl, request)
+	}
+	started, err := cl.ARM(ctx, request, nil)
+	if err == nil && !o.noWait {
+		err = cl.WaitARM(ctx, started)
+	}
+	if err != nil {
+		return err
+	}
+	return c.showDeployment(ctx, cl, request.Path)
+}
+
+func (c *cli) whatIf(ctx context.Context, cl *client.Client, request client.ARMRequest) error {
+	var result struct {
+		Properties struct{ Changes []deploy.Change }
+	}
+	request.Method, request.Path = http.MethodPost, request.Path+"/whatIf"
+	if _, err := cl.ARM(ctx, request, &result); err != nil {
+		return err
+	}
+	t := table{head: []string{"CHANGE", "RESOURCE", "DETAILS"}}
+	for _, change := range result.Properties.Changes {
+		t.add(string(change.Type), c.idInGroup(change.ID), change.Warning)
+		for _, d := range change.Delta {
+			t.add("", "  "+d.Path, template.Encode(d.Before)+" -> "+template.Encode(d.After))
+		}
+	}
+	return c.print(result.Properties.Changes, t)
+}
+
+// idInGroup shortens the id of a resource that is in the selected resource group.
+func (c *cli) idInGroup(id string) string {
+	prefix := "/resourceGroups/" + cmp.Or(c.scope.resourceGroup, gallery.DefaultGroup) + "/providers/"
+	_, rest, _ := strings.Cut(id, prefix)
+	return cmp.Or(strings.TrimPrefix(rest, "Microsoft.Compute/"), id)
+}
+
+// withFaultDetails adds the further errors of a deployment to its first one.
+func withFaultDetails(err error) error {
+	f, ok := errors.AsType[*fault.Fault](err)
+	if !ok {
+		return err
+	}
+	if f.Code == fault.ResourceGroupNotFound {
+		return fmt.Errorf("%w Create it with \"loggia resource-group create\"", err)
+	}
+	seen := map[string]bool{f.Target + f.Message: true}
+	for _, resource := range f.Details {
+		for _, detail := range append([]*fault.Fault{resource}, resource.Details...) {
+			if key := detail.Target + detail.Message; !seen[key] {
+				seen[key], err = true, errors.Join(err, detail)
+			}
+		}
+	}
+	return err
+}

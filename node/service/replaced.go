@@ -1,0 +1,27 @@
+package service
+
+import "loggia/gallery"
+
+// operationWarningsSince is the cluster version that introduced gallery.OperationStart.Warning.
+const operationWarningsSince = 10
+
+// SourceReplaced reports whether source, the disk that a version's source has now, differs from the version's disk.
+// It is false while the cluster version is too low to record a warning.
+func (s *Service) SourceReplaced(version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
+	v := s.o.State()
+	now := v.Disk(source)
+	if now == nil || v.Cluster().Version < operationWarningsSince {
+		return false
+	}
+	for _, d := range version.Disks {
+		own := v.Disk(d.Disk)
+		if d.LUN != lun || own == nil {
+			continue
+		}
+		if own.Domain != now.Domain { // a copy into another domain need not keep the digest
+			return own.Root != now.Root && now.Created.After(version.Created)
+		}
+		return own.Root != now.Root
+	}
+	return len(version.Imports) == 0
+}
