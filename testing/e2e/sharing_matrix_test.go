@@ -223,6 +223,8 @@ func TestSharingMatrix(t *testing.T) {
 	m.token = c.vars["LOGGIA_TOKEN"]
 	m.consumer = m.subscription("consumer", "")
 	c.ok(t, "resource-group", "create", "confidential")
+	c.ok(t, "gallery", "create", "hush", "-g", "confidential")
+	c.ok(t, "image", "create", "hush/base", "--os-type", "Linux", "--publisher", "contoso") // public; defaults to the gallery's name
 	disk := image(t, filepath.Join(t.TempDir(), "disk"), 4, 1)
 	id := read[v1.Version](t, c.user, "publish", disk, "hush/base/1.0.0", "-g", "confidential", "--tag", "k=confidential").ID
 	c.ok(t, "app", "create", "hush/confidential", "--os-type", "Linux")
