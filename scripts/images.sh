@@ -7,6 +7,7 @@
 #   v1      4 GiB, GPT and one ext4 partition: a Debian server, the release without its updates
 #   v2      the same built from scratch a release later: updates, more packages, other settings
 #   v2b     v1 with some packages upgraded in place, and trimmed
+#   boot    4 GiB, boots with a BIOS to a serial login: a small Debian cloud server
 #   sparse  20 GiB with 1 GiB of data in 64 places
 #   rand    2 GiB that no compressor shrinks
 #   NAME.qcow2, NAMEc.qcow2 (compressed), NAME.vhd (fixed)    v1, v2 or v2b in these formats
@@ -126,6 +127,26 @@ build_v2b() {
   umount "$root"
 }
 
+# The kernel and initrd are on a FAT partition, so that installing the boot loader needs no mount.
+build_boot() {
+  local root=$work/root fat=$work/fat
+  tree released linux-image-cloud-amd64,systemd-sysv,dbus,zstd,openssh-server,python3,curl,ca-certificates,sudo,git,vim,locales
+  echo debian >"$root/etc/hostname"
+  mformat -C -i "$fat" -t 127 -h 64 -s 32 -H 2048 ::
+  mcopy -i "$fat" "$root"/boot/vmlinuz-* ::vmlinuz
+  mcopy -i "$fat" "$root"/boot/initrd.img-* ::initrd
+  rm "$root"/boot/vmlinuz-* "$root"/boot/initrd.img-*
+  echo "DEFAULT vmlinuz initrd=initrd root=UUID=${uuid}01 console=ttyS0 quiet no_timer_check" \
+    "systemd.default_device_timeout_sec=900" | mcopy -i "$fat" - ::syslinux.cfg # emulation can be very slow
+  syslinux --install "$fat"
+  truncate -s "${mib}M" "$work/disk"
+  printf 'start=1MiB, size=127MiB, type=e, bootable\nstart=128MiB, type=linux\n' | sfdisk --quiet "$work/disk"
+  dd if=/usr/lib/syslinux/mbr/mbr.bin of="$work/disk" bs=440 count=1 conv=notrunc status=none
+  dd if="$fat" of="$work/disk" bs=1M seek=1 conv=notrunc,sparse status=none
+  mke2fs -q -F -t ext4 -b 4096 -U "${uuid}01" -d "$root" -E "offset=$((128 << 20)),nodiscard,lazy_itable_init=0" \
+    "$work/disk" "$((mib - 128))M"
+}
+
 # stream BYTES NUMBER: bytes without structure, the same in every run.
 stream() {
   { openssl enc -aes-128-ctr -nosalt -K 00112233445566778899aabbccddeeff -iv "$(printf '%016x%016x' "$2" 0)" \
@@ -149,12 +170,12 @@ convert() {
   qemu-img convert -f raw "${@:2}" "$(file "$1")" "$work/disk"
 }
 
-needs_root() { case $1 in v1* | v2*) return 0 ;; *) return 1 ;; esac; }
+needs_root() { case $1 in v1* | v2* | boot) return 0 ;; *) return 1 ;; esac; }
 
 build() {
   say "building $1"
   case $1 in
-    v1 | v2 | v2b | rand | sparse) "build_$1" ;;
+    v1 | v2 | v2b | boot | rand | sparse) "build_$1" ;;
     v[12]c.qcow2 | v2bc.qcow2) convert "${1%c.qcow2}" -c -O qcow2 ;;
     v[12].qcow2 | v2b.qcow2) convert "${1%.qcow2}" -O qcow2 ;;
     v[12].vhd | v2b.vhd) convert "${1%.vhd}" -O vpc -o subformat=fixed,force_size=on ;;

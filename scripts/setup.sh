@@ -4,7 +4,7 @@
 #
 # Peers to be measured beside are no part of all.
 #
-#   setup.sh [build|test|clients|demo|peers|all]...     (default: all)
+#   setup.sh [build|test|clients|demo|peers|boot|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -16,6 +16,9 @@ build git git
 test gcc gcc
 test /usr/include/stdio.h libc6-dev
 test qemu-img qemu-utils
+test /usr/share/doc/qemu-block-extra qemu-block-extra
+test nbdcopy libnbd-bin
+test curl curl
 test xz xz-utils
 test zstd zstd
 test bzip2 bzip2
@@ -37,6 +40,11 @@ demo mount mount
 demo qemu-img qemu-utils
 demo openssl openssl
 demo zstd zstd
+boot qemu-system-x86_64 qemu-system-x86
+boot /usr/share/doc/qemu-block-extra qemu-block-extra
+boot syslinux syslinux
+boot /usr/lib/syslinux/mbr/mbr.bin syslinux-common
+boot mcopy mtools
 peers restic restic
 peers /usr/bin/aws awscli
 peers casync casync
@@ -64,7 +72,7 @@ root() {
 tasks=" ${*:-all} "
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0

@@ -18,6 +18,11 @@ var sharedRoutes = []string{
 	"GET " + versionPath + "/disks/{lun}/tree",
 	"POST " + versionPath + "/disks/{lun}/frames",
 	"POST " + versionPath + "/disks/{lun}/links",
+	"GET " + versionPath + "/disks/{lun}/content/{file}",
+	"GET " + versionPath + "/urls",
+	"POST " + versionPath + "/urls",
+	"DELETE " + versionPath + "/urls",
+	"DELETE " + versionPath + "/urls/{id}",
 	"POST " + versionPath + "/report",
 }
 

@@ -108,7 +108,11 @@ func (h *Handler) verify(r *http.Request) (*gallery.DownloadURL, error) {
 // stillAllowed repeats the checks of a request against the current state.
 func (h *Handler) stillAllowed(ctx context.Context) error {
 	if id, ok := ctx.Value(urlKey{}).(gallery.AccessID); ok {
-		if _, err := h.o.Service.ValidDownloadURL(id); err != nil {
+		u, err := h.o.Service.ValidDownloadURL(id)
+		if err == nil {
+			_, err = h.o.Creator(u)
+		}
+		if err != nil {
 			return err
 		}
 	}

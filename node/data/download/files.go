@@ -3,6 +3,7 @@ package download
 import (
 	"context"
 	"fmt"
+	"io"
 
 	lru "github.com/hashicorp/golang-lru"
 
@@ -28,6 +29,18 @@ func NewFiles(r *Reader) *Files {
 	return &Files{reader: r, layouts: layouts}
 }
 
+// unbuffered bypasses the read-ahead of a Disk. The HTTP handler knows the range and bounds its own buffers.
+type unbuffered struct{ *Disk }
+
+// ReadAt implements io.ReaderAt.
+func (d unbuffered) ReadAt(p []byte, off int64) (int, error) {
+	n, err := d.readAt(d.ctx, d.root, p, off)
+	if err == io.EOF {
+		return n, err
+	}
+	return n, damaged(err)
+}
+
 // Open opens a disk. The file is usable until ctx ends, and the caller closes it.
 func (fs *Files) Open(ctx context.Context, d data.Version, format string) (files.File, error) {
 	r := fs.reader
@@ -43,7 +56,7 @@ func (fs *Files) Open(ctx context.Context, d data.Version, format string) (files
 		return files.File{}, err
 	}
 	d.Number = version.Ref.Version.String() // pins "latest"
-	disk := &Disk{ctx: ctx, replicaSet: local}
+	disk := unbuffered{&Disk{ctx: ctx, replicaSet: local}}
 	f := files.File{ReaderAt: disk, Closer: disk, Size: local.disk.Size, Disk: local.disk.ID,
 		ETag: local.disk.Root.String() + "." + format}
 	f.Check = func() error {
@@ -62,7 +75,7 @@ func (fs *Files) Open(ctx context.Context, d data.Version, format string) (files
 	return f, nil
 }
 
-func (fs *Files) convert(f *files.File, d *Disk, version *gallery.ImageVersion, format diskformat.Output) error {
+func (fs *Files) convert(f *files.File, d unbuffered, version *gallery.ImageVersion, format diskformat.Output) error {
 	switch format {
 	case diskformat.OutputVHD:
 		vhd, err := diskformat.NewFixedVHD(d, d.Size(), [16]byte(d.disk.Root[:16]), version.Created)
@@ -83,7 +96,7 @@ func (fs *Files) convert(f *files.File, d *Disk, version *gallery.ImageVersion, 
 	return nil
 }
 
-func (fs *Files) layout(d *Disk) (*diskformat.QCOW2View, error) {
+func (fs *Files) layout(d unbuffered) (*diskformat.QCOW2View, error) {
 	if view, ok := fs.layouts.Get(d.disk.ID); ok {
 		return view.(*diskformat.QCOW2View), nil
 	}
