@@ -104,6 +104,8 @@ func (m *sharingMatrix) routes(names map[string]string) (all []matrixRoute) {
 	}
 	content := func(gallery, verb string) {
 		add("GET", gallery+version+"/disks/os/tree", "", verb, levelVersion, "")
+		add("GET", gallery+version+"/disks/os/content/disk.raw", "", verb, levelVersion, "")
+		add("GET", gallery+version+"/urls", "", verb, levelVersion, "")
 		add("POST", gallery+version+"/disks/os/frames", noChunks.String(), verb, levelVersion, "")
 		add("POST", gallery+version+"/disks/os/links", noChunks.String(), verb, levelVersion, "")
 	}
@@ -178,6 +180,10 @@ func (m *sharingMatrix) check(p matrixPrincipal, r matrixRoute, state string) er
 	request, err := http.NewRequestWithContext(m.t.Context(), r.method, url, strings.NewReader(r.body))
 	if err != nil {
 		return err
+	}
+	if strings.HasSuffix(r.path, ".raw") {
+		request.Header.Set("Range", "bytes=0-511")
+		want = strings.Replace(want, "200", "206", 1)
 	}
 	if p.token != "" {
 		request.Header.Set("Authorization", "Bearer "+p.token)

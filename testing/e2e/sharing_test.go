@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -55,7 +56,18 @@ func TestSharingCommands(t *testing.T) {
 			t.Errorf("the frames hold %d private chunks, and the consumer got %d", len(stored.foreign), len(got.foreign))
 		}
 		consumer.ok(t, "version", "copy", id+"/Images/base", "mine/base/1.0.0", "--regions", "a,b")
+		link := read[v1.DownloadURL](t, consumer, "url", id+"/Images/base").URL
+		before := c.ask(t, "GET", link, "", nil).status
 		c.ok(t, "share", "reset", "g")
+		if after := c.ask(t, "GET", link, "", nil).status; before != 200 || after != 404 {
+			t.Errorf("download URL: %d while shared, %d after the reset", before, after)
+		}
+		eventually(t, "the download in the publisher's activity log", func() error {
+			if log := c.ok(t, "activity", first.ID, "-o", "json"); !strings.Contains(log, guest.ID) {
+				return errors.New(log)
+			}
+			return nil
+		})
 		inB.fails(t, 3, nil, "pull", id+"/Images/base", "-o", filepath.Join(dir, "no"))
 		pulls(t, inB, "mine/base/1.0.0")
 	})

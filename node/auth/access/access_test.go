@@ -442,3 +442,5 @@ func TestRightsEndWhileAnAnswerTakesLong(t *testing.T) {
 		t.Error("a revoked token of the operator may still")
 	}
 }
+
+func (*rows) SharedGallery(gallery.SharedName) *gallery.Gallery { return nil }

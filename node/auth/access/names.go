@@ -39,6 +39,11 @@ func (n Names) Subscription() string {
 // Gallery implements authz.Names. A gallery lies in its group; one that does not exist would be made in the scope's.
 func (n Names) Gallery(g string) string {
 	v := n.State()
+	if name, shared := gallery.ParseSharedName(g); shared {
+		if row := v.SharedGallery(name); row != nil {
+			return row.Scope() // so that consumers' downloads are in the publisher's activity log
+		}
+	}
 	c := v.Cluster()
 	if c == nil {
 		return "/subscriptions/none/galleries/" + g

@@ -23,6 +23,7 @@ type View interface {
 	AssignmentsOf(id gallery.PrincipalID) []*gallery.RoleAssignment
 	Role(id gallery.RoleID) *gallery.RoleDefinition
 	Gallery(ref gallery.GalleryRef) *gallery.Gallery
+	SharedGallery(name gallery.SharedName) *gallery.Gallery
 	Upload(id gallery.UploadID) *gallery.Upload
 	UploadOfDisk(id gallery.DiskID) *gallery.Upload
 	VersionsOfDisk(id gallery.DiskID) []*gallery.ImageVersion
