@@ -86,9 +86,9 @@ func newZones(t *testing.T, cacheBytes int64) *zones {
 	for i := range z.stores {
 		z.stores[i].Store = servetest.Memory()
 		z.stores[i].delay.Store(int64(time.Millisecond))
-		z.disk = publish("one", i+1)
+		z.disk = publish("00000001", i+1)
 	}
-	z.other = publish("two", 1)
+	z.other = publish("00000002", 1)
 	pool := buffer.New(24 << 20)
 	depot := stores.NewDepot(stores.DepotOptions{Cache: t.TempDir(), Pool: pool, Decoder: region.Decoder})
 	t.Cleanup(func() { _ = depot.Close() })
