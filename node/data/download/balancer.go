@@ -15,7 +15,8 @@ import (
 const (
 	// stallTimeout is how long a store may be silent before its reads move to another replica. A read that meets two
 	// failed zones in a row loses less than 2 s.
-	stallTimeout = 750 * time.Millisecond
+	stallTimeout       = 750 * time.Millisecond
+	stallCheckInterval = stallTimeout / 10
 	// probeInterval is the minimum time between two probes of a store, and the timeout of each.
 	probeInterval = time.Second
 	// loadHalfLife is how fast past reads stop counting as load.
@@ -137,7 +138,7 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 	a := &attempt{mu: &b.mu, row: best.row, store: b.stores[best.row.Store], timeout: timeout, cancel: cancel}
 	a.store.attempts[a] = true
 	a.store.recent += float64(d.chunks)
-	a.timer = time.AfterFunc(stallTimeout, a.checkStall)
+	a.timer, a.checkedAt = time.AfterFunc(stallCheckInterval, a.checkStall), now
 	return a
 }
 
@@ -150,6 +151,7 @@ type attempt struct {
 	mu          *sync.Mutex // the balancer's
 	store       *storeLoad
 	timer       *time.Timer
+	checkedAt   time.Time
 	waits       int
 	silentSince time.Time
 	bytes       int64
@@ -183,7 +185,11 @@ func (a *attempt) checkStall() {
 	if !a.store.attempts[a] {
 		return
 	}
-	a.timer.Reset(stallTimeout / 10)
+	a.timer.Reset(stallCheckInterval)
+	if late := time.Since(a.checkedAt) - stallCheckInterval; late > stallCheckInterval {
+		a.silentSince = a.silentSince.Add(late) // this process was starved of CPU, which is not the store's fault
+	}
+	a.checkedAt = time.Now()
 	silence := time.Since(a.silentSince)
 	if a.waits == 0 || silence < stallTimeout {
 		return

@@ -78,13 +78,25 @@ func (c *frameCache) finish(e *cacheEntry, stored []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer close(e.loaded)
+	if e.stored = stored; c.entries[e.key] != e {
+		return // abandoned
+	}
 	if stored == nil {
 		delete(c.entries, e.key)
 		return
 	}
-	e.stored, e.inLRU = stored, c.lru.PushFront(e)
+	e.inLRU = c.lru.PushFront(e)
 	c.size += int64(len(stored)) + cacheEntryOverhead
 	c.shrink(c.limit)
+}
+
+// abandon lets the next reader start a new load in place of an unfinished one.
+func (c *frameCache) abandon(e *cacheEntry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries[e.key] == e && e.inLRU == nil {
+		delete(c.entries, e.key)
+	}
 }
 
 func (c *frameCache) shrink(limit int64) {
@@ -170,7 +182,7 @@ func (v cachedView) load(ctx context.Context, locs []index.Location) ([][]byte, 
 	return frames, err
 }
 
-// await waits for another reader's load. If that fails or its store is down, it reads the frame itself.
+// await waits for another reader's load. If that fails or its store is down, the waiting readers share a new load.
 func (v cachedView) await(ctx context.Context, e *cacheEntry, loc index.Location) ([]byte, error) {
 	for ctx.Err() == nil {
 		select {
@@ -181,8 +193,9 @@ func (v cachedView) await(ctx context.Context, e *cacheEntry, loc index.Location
 			v.reader.cache.hitBytes.Add(int64(len(e.stored)))
 			return e.stored, nil
 		case <-time.After(stallTimeout / 4):
-			if e.store != v.row.Store && v.reader.balancer.isDown(e.store) {
-				return v.View.ReadFrame(ctx, loc, nil)
+			if b := v.reader.balancer; b.isDown(e.store) && !b.isDown(v.row.Store) {
+				v.reader.cache.abandon(e)
+				return v.ReadFrame(ctx, loc, nil)
 			}
 		case <-ctx.Done():
 		}
