@@ -53,11 +53,6 @@ func (v *View) EncryptedVersions(sub gallery.SubscriptionID) (out []*gallery.Ima
 			out = append(out, &d.Version)
 		}
 	}
-	for _, d := range v.AllDeletedVersions() {
-		if d.Version.Ref.Subscription == sub && d.Version.Encrypted() {
-			out = append(out, &d.Version)
-		}
-	}
 	return out
 }
 

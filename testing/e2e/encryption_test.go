@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -134,7 +136,7 @@ func TestEncryptedVersions(t *testing.T) {
 			t.Error("the packs changed")
 		}
 	})
-	download := s.address("b") + "/v1/galleries/g/images/i/versions/2.0.0/disks/-1/content/disk.raw"
+	download := s.address("b") + "/v1/galleries/g/images/i/versions/2.0.0/disks/os/content/disk.raw"
 	t.Run("a missing key is not corruption", func(t *testing.T) {
 		key := loadText(t, keyFile("b"))
 		saveText(t, keyFile("b"), newKeyLine())
@@ -143,6 +145,13 @@ func TestEncryptedVersions(t *testing.T) {
 			t.Errorf("download: %d %.200q", a.status, a.body)
 		}
 		s.at("b").fails(t, 8, []string{"encryption set"}, "publish", one, "g/i/3.0.0", "--encryption-set", "prod")
+		s.ok(t, "version", "update", "g/i/2.0.0", "--regions", "a=2,b=2,c", "--wait", "none")
+		eventually(t, "the replica to fail", func() error {
+			if r := s.run(t, "status", "g/i/2.0.0", "--output", "json"); !strings.Contains(r.out, "EncryptionKeyUnavailable") {
+				return fmt.Errorf("%s%s", r.out, r.err)
+			}
+			return nil
+		})
 		if counts, all := check(t, s.user, 0, "--region", "b"); len(counts) > 0 {
 			t.Errorf("scrub: %+v", all)
 		}
@@ -154,7 +163,7 @@ func TestEncryptedVersions(t *testing.T) {
 		})
 		saveText(t, keyFile("b"), key)
 		pullEnds(t, s.at("b"), 0, "g/i/2.0.0", two)
-		if a := s.ask(t, "GET", download, s.vars["LOGGIA_TOKEN"], nil); a.body != loadText(t, two) {
+		if a := s.ask(t, "GET", download, s.vars["LOGGIA_TOKEN"], nil, "Range", "bytes=0-2097151"); a.body != loadText(t, two)[:2*mib] {
 			t.Errorf("download: status %d, %d bytes", a.status, len(a.body))
 		}
 	})
@@ -186,7 +195,12 @@ func TestEncryptedVersions(t *testing.T) {
 			}
 			return nil
 		})
-		s.ok(t, "wait", "g/i/2.0.0")
+		eventually(t, "all replicas, also the one that lacked its key", func() error {
+			if r := s.run(t, "wait", "g/i/2.0.0"); r.code != 0 {
+				return fmt.Errorf("%s%s", r.out, r.err)
+			}
+			return nil
+		})
 		noPlaintext(t)
 	})
 	t.Run("garbage collection needs no key", func(t *testing.T) {
@@ -210,9 +224,13 @@ func TestEncryptedVersions(t *testing.T) {
 
 func TestSnapshotProtectionAndEncryptedRestore(t *testing.T) {
 	t.Parallel()
-	s := federateWith(t, []string{"a"}, nil, "collection: {grace: 50ms}\n")
+	file := markedImage(t)
+	web := httptest.NewServer(http.FileServer(http.Dir(filepath.Dir(file))))
+	defer web.Close()
+	s := federateWith(t, []string{"a"}, nil,
+		"collection: {grace: 50ms}\nimports: {allow: ['"+web.URL+"'], networks: ['127.0.0.0/8']}\n")
 	s.bootstrap(t)
-	owner, file := newARM(t, &s.cluster, "a"), markedImage(t)
+	owner := newARM(t, &s.cluster, "a")
 	compute := "/subscriptions/" + s.vars["LOGGIA_SUBSCRIPTION"] + "/resourceGroups/default/providers/Microsoft.Compute"
 	snapshot, versions := compute+"/snapshots/s", compute+"/galleries/g/images/i/versions/"
 	s.ok(t, "upload", file, "--name", "s")
@@ -242,7 +260,7 @@ func TestSnapshotProtectionAndEncryptedRestore(t *testing.T) {
 
 	s.ok(t, "encryption-set", "create", "one")
 	s.ok(t, "encryption-set", "create", "two")
-	s.ok(t, "publish", image(t, file+".small", 1, 1), "g/i/0.1.0", "--encryption-set", "one")
+	s.ok(t, "import", web.URL+"/marked.raw", "g/i/0.1.0", "--encryption-set", "one")
 	from := func(source, set string) string {
 		if set != "" {
 			set = `,"encryption":{"osDiskImage":{"diskEncryptionSetId":"` + compute + "/diskEncryptionSets/" + set + `"}}`

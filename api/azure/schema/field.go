@@ -58,7 +58,7 @@ type field struct {
 	key      string   // of a list: the member that tells elements apart
 	alias    string   // another name on input
 	def      any      // shown and stored where nothing was given; nil: none
-	note     string   // for the page: how it differs; "not yet" where it has no effect here
+	note     string   // for the page: how it differs
 }
 
 func make1(name string, s shape) field { return field{name: name, shape: s, since: first} }
@@ -100,7 +100,5 @@ func (f field) or(v any) field         { f.def = v; return f }
 func (f field) also(name string) field { f.alias = name; return f }
 func (f field) but(note string) field  { f.note = note; return f }
 
-const notYet = "not yet"
-
-// echoed is what is stored and returned, but has no effect, and has no effect here yet.
-func (f field) echoed() field { return f.but(notYet + ": stored and returned, but has no effect") }
+// echoed marks pure metadata. A field that promises protection must be enforced or rejected instead.
+func (f field) echoed() field { return f.but("metadata: stored and returned") }
