@@ -75,6 +75,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			return 0
 		}}
 	shown := links.Handler(signer, download.Links{Reader: r.reader, Allowed: rights.Allowed, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
+	shown = links.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, Now: n.clock.Now, Log: r.log("links")}.Handler(shown)
 	shown = authn.Optional(who, shown)
 	ui, err := n.newConsole(svc, who, board)
 	if err != nil {
@@ -95,7 +96,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.deployer = deployer.Deployer{Watched: n.m.Watched, Deploy: registry.RunDeployment, Log: deployLog}
 
 	loops := map[string]func(context.Context) error{
-		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare, "upkeep": n.lead,
+		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare,
+		"upkeep":       func(ctx context.Context) error { return n.lead(ctx, svc) },
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
 	}
@@ -107,9 +109,9 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 }
 
 // lead does what the leader does besides answering, while this node is it.
-func (n *Node) lead(ctx context.Context) error {
+func (n *Node) lead(ctx context.Context, svc *service.Service) error {
 	tasks := leader.New(leader.Options{Self: n.id.Node, Watched: n.m.Watched, Log: n.reports, Raft: seats{n.raft}, Lease: replication.Lease,
-		Understands: n.understands, Now: n.clock.Now, Logger: n.log.With("component", "upkeep")})
+		Understands: n.understands, Retention: svc.EnforceRetention, Now: n.clock.Now, Logger: n.log.With("component", "upkeep")})
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })

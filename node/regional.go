@@ -17,6 +17,7 @@ import (
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
 	"loggia/node/data/keyring"
+	"loggia/node/data/pages"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
 	"loggia/node/raftclient"
@@ -44,6 +45,7 @@ type regional struct {
 	seeds   *download.Seeds
 	finder  *replication.Finder
 
+	pages     *pages.Store
 	uploads   *upload.Uploads
 	reader    *download.Reader
 	steer     *bandwidth.Steering
@@ -126,6 +128,8 @@ func (r *regional) doors(rights access.Rights) {
 			age, _, err := r.settled.Settle(ctx, "")
 			return age, err
 		}, Newest: r.strong})
+	r.pages = &pages.Store{Dir: n.dir.Pages(), Self: n.id.Node, Region: n.id.Region, State: n.m.View, Settle: r.strong,
+		Nodes: n.nodesIn, Authorize: download.Links{Allowed: rights.Allowed}.Authorize, Now: n.clock.Now, Log: r.log("uploads")}
 }
 
 // between makes what finds other regions and holds what goes to them below its limits.
@@ -168,14 +172,15 @@ func (r *regional) imports() (*importer.Loop, error) {
 	}
 	n.life.after("imports", func(context.Context) error { return web.Close() })
 	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: web,
-		Disk: func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
-		Pool: buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: int64(n.opts.Imports.MaxSize), Now: time.Now, Log: r.log("imports")}), nil
+		Staged: r.pages.Open,
+		Disk:   func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
+		Pool:   buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: int64(n.opts.Imports.MaxSize), Now: time.Now, Log: r.log("imports")}), nil
 }
 
 // loops are what runs in a member of a cluster.
 func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
-		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run, "encryption keys": r.keys.Run,
+		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run, "page uploads": r.pages.Run, "encryption keys": r.keys.Run,
 	}
 }

@@ -43,7 +43,7 @@ func Handler(s *Signer, d Disks, now func() time.Time, log *slog.Logger) http.Ha
 		ref, access, err := s.Read(strings.TrimPrefix(r.URL.Path, Path), now())
 		var file File
 		if err == nil {
-			audit.Download(r.Context(), "Microsoft.Compute/snapshots", (&gallery.Snapshot{Ref: ref}).Scope())
+			audit.Download(r.Context(), ref.Kind.Type(), ref.Scope())
 			file, err = d.Open(r.Context(), ref, access, strings.EqualFold(r.URL.Query().Get("format"), "raw"))
 		}
 		switch {
@@ -62,6 +62,12 @@ func Handler(s *Signer, d Disks, now func() time.Time, log *slog.Logger) http.Ha
 }
 
 func serve(w http.ResponseWriter, r *http.Request, f File, log *slog.Logger) {
+	describePageBlob(w, f.Size)
+	if r.URL.Query().Get("comp") == "pagelist" {
+		writePageList(w, f.Size)
+		return
+	}
+	r.Header.Set("Range", requestedRange(r.Header))
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("ETag", `"`+f.ETag+`"`)
 	w.Header().Set("Content-Disposition", `attachment; filename="`+f.Name+`"`)

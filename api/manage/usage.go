@@ -21,7 +21,7 @@ type UsageService interface {
 	Prices(context.Context) v1.Prices
 	PutPrices(context.Context, v1.Prices) (v1.Prices, error)
 	Cost(context.Context, gallery.SubscriptionID, v1.CostQuery) (v1.Cost, error)
-	Estimate(context.Context, gallery.VersionRef, resource.Change[gallery.ImageVersion], map[string]int64) (v1.Estimate, error)
+	Estimate(context.Context, gallery.VersionRef, resource.Change[gallery.ImageVersion], v1.EstimateRequest) (v1.Estimate, error)
 }
 
 func (h *handler) usage(s UsageService) {
@@ -52,7 +52,7 @@ func (h *handler) usage(s UsageService) {
 		return s.Estimate(r.Context(), ref, func(row *gallery.ImageVersion) error {
 			row.Location = cmp.Or(gallery.RegionName(in.Location), row.Location)
 			return patchVersion(row, in.VersionPatch)
-		}, in.Bytes)
+		}, in)
 	}))
 }
 

@@ -76,7 +76,8 @@ type CostRow struct {
 // EstimateRequest describes a change of a version, or a new version, that is not carried out.
 type EstimateRequest struct {
 	VersionPatch
-	Location string `json:"location,omitempty"` // of a new version
+	Location      string `json:"location,omitempty"`      // of a new version
+	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id; of a new version
 	// Bytes gives, by region, what the client found to be missing there. It replaces the server's upper bound.
 	Bytes map[string]int64 `json:"bytes,omitempty"`
 }

@@ -28,6 +28,9 @@ func (c *cli) checkFormat(cmd *cobra.Command) error {
 	if f := cmd.LocalNonPersistentFlags().Lookup("output"); f != nil {
 		c.format = env("LOGGIA_OUTPUT", "table")
 	}
+	if c.format == "csv" && cmd.Annotations[csvAnnotation] != "" {
+		return nil
+	}
 	if !slices.Contains(formats, c.format) {
 		return usageError{fmt.Errorf("--output: %q: must be table, json or yaml", c.format)}
 	}

@@ -29,6 +29,7 @@ type publishOptions struct {
 	sha256   bool
 	exclude  bool
 	fresh    bool
+	dryRun   bool
 	priority string
 
 	encryptionSet string // resource id
@@ -56,6 +57,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	f.BoolVar(&o.sha256, "sha256", false, "also compute and store the SHA-256 of each raw disk (slower)")
 	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
+	f.BoolVar(&o.dryRun, "dry-run", false, dryRunHelp)
 	f.BoolVar(&o.fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
 	f.String("encryption-set", "", encryptionSetFlagHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -95,6 +97,9 @@ func (c *cli) publish(ctx context.Context, cl *client.Client, file string, n []s
 			s.disk.Close()
 		}
 	}()
+	if o.dryRun {
+		return c.dryRunPublish(ctx, cl, v, sources, o)
+	}
 	return c.publishAll(ctx, cl, &v, sources, n, &o, "", func(ctx context.Context) error { return c.prepare(ctx, cl, &v, sources, &o) })
 }
 

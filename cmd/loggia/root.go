@@ -70,6 +70,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.adviseCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
 		c.urlCommand(), c.nbdCommand(),
 		c.deployCommand(), c.deploymentCommand(),
+		c.usageCommand(), c.quotaCommand(), c.costCommand(), c.priceCommand(), c.retentionCommand(),
 		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
 		c.lockCommand(), c.activityCommand(),
 		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(), c.uiCommand(),

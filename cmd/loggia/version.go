@@ -62,6 +62,7 @@ func (c *cli) versionUpdate() *cobra.Command {
 	f.String("end-of-life", "", "a date, an RFC 3339 time, or none")
 	f.StringSliceVar(&tag, "tag", nil, "replace all tags: KEY=VALUE")
 	f.StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
+	dryRun := f.Bool("dry-run", false, dryRunHelp)
 	f.StringVar(&wait, "wait", "none", "regions to wait for: local, a number, all or none")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
@@ -109,6 +110,9 @@ func (c *cli) versionUpdate() *cobra.Command {
 		}
 		if p.EndOfLife, err = changedEndOfLife(cmd); err != nil {
 			return err
+		}
+		if *dryRun {
+			return c.dryRunUpdate(cmd.Context(), cl, n, p)
 		}
 		v, err := cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
 		if err != nil {

@@ -121,6 +121,7 @@ func (d Dir) Make() error {
 // Raft, Cache and Temp are the parts of the directory.
 func (d Dir) Raft() string  { return d.path("raft") }
 func (d Dir) Cache() string { return d.path("cache") }
+func (d Dir) Pages() string { return d.path("pages") }
 func (d Dir) Temp() string  { return d.path("tmp") }
 
 // TokenFile is where a new cluster's first access token is left for its operator.

@@ -1,9 +1,11 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
+	"strings"
 
 	"loggia/api/resource"
 	"loggia/api/v1"
@@ -15,9 +17,9 @@ import (
 const estimateBases = 3
 
 // Estimate says what a change of a version would transfer. If the version does not exist, its disks are assumed to be
-// uploaded to the caller's region. measured replaces the bytes of the regions that it names.
+// uploaded to the caller's region. change applies the patch of the request.
 func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change resource.Change[gallery.ImageVersion],
-	measured map[string]int64) (out v1.Estimate, err error) {
+	request v1.EstimateRequest) (out v1.Estimate, err error) {
 	v := s.o.State()
 	old, row := v.Version(ref), gallery.ImageVersion{Ref: ref, ResourceGroup: gallery.DefaultGroup}
 	if old != nil {
@@ -48,6 +50,7 @@ func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change r
 			entry(set.Region).ReplicasBefore += set.ReplicaCount
 		}
 	}
+	encryptionSet := cmp.Or(row.EncryptionSetID(gallery.LUNOS), request.EncryptionSet)
 	var sources []gallery.RegionName
 	for i := range out.Regions {
 		e := &out.Regions[i]
@@ -59,8 +62,8 @@ func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change r
 		if complete || e.Replicas == 0 && !e.Upload {
 			continue
 		}
-		e.Bytes, e.UpperBound, e.Bases = missing, old != nil, s.basesIn(ctx, v, &row, region)
-		if n, ok := measured[e.Region]; n < 0 {
+		e.Bytes, e.UpperBound, e.Bases = missing, old != nil, s.basesIn(ctx, v, ref.ImageRef, encryptionSet, region)
+		if n, ok := request.Bytes[e.Region]; n < 0 {
 			return out, errorf(gallery.ErrInvalid, "bytes: %d for region %s must not be negative", n, region)
 		} else if ok {
 			e.Bytes, e.UpperBound = n, false
@@ -110,14 +113,15 @@ func missingBytes(v *state.View, row *gallery.ImageVersion, region gallery.Regio
 	return bytes, complete
 }
 
-// basesIn names the newest readable versions in a region that row can share data with.
-func (s *Service) basesIn(ctx context.Context, v *state.View, row *gallery.ImageVersion, region gallery.RegionName) (names []string) {
-	for _, base := range slices.Backward(v.Versions(row.Ref.ImageRef)) {
+// basesIn names the newest readable versions in a region that have the same encryption set, and so can share data.
+func (s *Service) basesIn(ctx context.Context, v *state.View, image gallery.ImageRef, encryptionSet string,
+	region gallery.RegionName) (names []string) {
+	for _, base := range slices.Backward(v.Versions(image)) {
 		if _, complete := missingBytes(v, base, region); !complete ||
-			base.EncryptionSetID(gallery.LUNOS) != row.EncryptionSetID(gallery.LUNOS) {
+			!strings.EqualFold(base.EncryptionSetID(gallery.LUNOS), encryptionSet) {
 			continue
 		}
-		if s.o.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/read", base.Scope(), base.Ref.String()) != nil {
+		if s.o.Allowed(ctx, versionTypeOf(image)+"/read", base.Scope(), base.Ref.String()) != nil {
 			break
 		}
 		if names = append(names, base.Ref.String()); len(names) == estimateBases {

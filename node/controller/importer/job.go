@@ -33,6 +33,9 @@ var uploads = uuid.MustParse("0d5b6a3c-3c3b-4a53-8f1b-6a4d8b1f3f5e")
 func (l *Loop) once(ctx context.Context, j *job) error {
 	// The right to read the source and to write the row was checked when the row was written; what is left is the node's own work.
 	ctx = authn.With(ctx, authn.Principal{Name: "import"})
+	if j.staged != nil {
+		return l.publishStaged(ctx, j)
+	}
 	file, identity, err := l.open(ctx, j)
 	if err != nil {
 		return err
@@ -64,6 +67,17 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 		}
 	}
 	return nil
+}
+
+func (l *Loop) publishStaged(ctx context.Context, j *job) error {
+	disk, err := l.o.Staged(j.staged)
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	id := l.uploadOf(string(j.imp.ID))
+	j.uploads = []gallery.UploadID{id}
+	return l.publish(ctx, j, v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target}, disk)
 }
 
 // completion is the report of a finished import.
@@ -186,7 +200,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		{diskformat.ErrEncrypted, gallery.ReasonSourceInvalid, true}, {diskformat.ErrUnsupported, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrTooLarge, gallery.ReasonSourceInvalid, true}, {image.ErrChecksum, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrKeyUnavailable, gallery.ReasonKeyUnavailable, true},
-		{gallery.ErrLimit, gallery.ReasonSourceInvalid, true},
+		{gallery.ErrLimit, gallery.ReasonSourceInvalid, true}, {gallery.ErrQuota, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrVerification, gallery.ReasonVerification, false}, {outgoing.ErrNoRoom, gallery.ReasonStoreFull, false}, {image.ErrNoRoom, gallery.ReasonStoreFull, false},
 		{blobstore.ErrUnavailable, gallery.ReasonUnreachable, false}, {gallery.ErrUnavailable, gallery.ReasonStoreUnavailable, false},
 	} {

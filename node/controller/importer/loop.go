@@ -53,6 +53,8 @@ type Options struct {
 	Uploads data.Uploads
 	Reports Reporter
 	Fetch   Fetcher
+	// Staged opens the content of an uploaded or empty managed disk.
+	Staged func(*gallery.Snapshot) (diskformat.Disk, error)
 	// Disk opens a stored disk, of whatever domain, for reading at random.
 	Disk    func(ctx context.Context, id gallery.DiskID) (File, error)
 	Pool    *buffer.Pool // for publishing
@@ -92,6 +94,7 @@ type job struct {
 	complete func(gallery.UploadID) command.Command
 	fail     func(gallery.Reason, string) command.Command
 	patience *backoff.Patience
+	staged   *gallery.Snapshot // set for an uploaded or empty managed disk
 	// encryptionSet is the ARM id of the set that encrypts the new disk, if any.
 	encryptionSet string
 	// completeDisks replaces complete for a file with several disks. It is nil if only one is allowed.
@@ -124,7 +127,11 @@ func (l *Loop) Run(ctx context.Context) error {
 func (l *Loop) reconcile(ctx context.Context, v *state.View, work *sync.WaitGroup) {
 	wanted := map[gallery.ImportID]job{}
 	for _, j := range jobs(v, l.o.Region) {
-		if l.mine(v, j.imp.ID) {
+		mine := l.mine(v, j.imp.ID)
+		if j.staged != nil && v.Node(j.staged.Staging.Node) != nil {
+			mine = j.staged.Staging.Node == l.o.Self // only that node has the pages
+		}
+		if mine {
 			wanted[j.imp.ID] = j
 		}
 	}
@@ -176,8 +183,11 @@ func (l *Loop) mine(v *state.View, id gallery.ImportID) bool {
 func jobs(v *state.View, region gallery.RegionName) []job {
 	var out []job
 	for _, s := range v.SnapshotsImporting(region) {
-		out = append(out, job{imp: *s.Import, content: gallery.ContentDisk,
-			target: "/subscriptions/" + string(s.Ref.Subscription) + "/resourceGroups/" + string(s.Ref.Group) + "/providers/Microsoft.Compute/snapshots/" + string(s.Ref.Name),
+		var staged *gallery.Snapshot
+		if s.Staging != nil {
+			staged = s
+		}
+		out = append(out, job{imp: *s.Import, content: gallery.ContentDisk, target: s.Scope(), staged: staged,
 			complete: func(u gallery.UploadID) command.Command {
 				return &command.SnapshotComplete{Ref: s.Ref, Import: s.Import.ID, Upload: u}
 			},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,12 +39,13 @@ type job struct {
 	rank    atomic.Int64 // of the replica's priority now
 	stopped bool         // guarded by l.mu
 
-	mu      sync.Mutex
-	claim   uint64 // epoch; 0 before it is granted
-	relies  uint64 // epoch of the repository that it was granted with
-	last    gallery.Progress
-	source  string
-	tracked *status.Transfer
+	mu            sync.Mutex
+	claim         uint64 // epoch; 0 before it is granted
+	relies        uint64 // epoch of the repository that it was granted with
+	last          gallery.Progress
+	copiedLocally int64 // the part of last.Sent that came from this region
+	source        string
+	tracked       *status.Transfer
 }
 
 func (j *job) epoch() uint64 {
@@ -236,6 +238,10 @@ const usualStall = time.Minute
 func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, c *command.ReplicaComplete) error {
 	c.Replica, c.Epoch, c.RepositoryEpoch = j.row.Key, g.Replica.Claim.Epoch, g.RepositoryEpoch
 	c.Root, c.Table, c.Progress = disk.Root, disk.Table, j.last
+	c.CopiedLocally = j.copiedLocally
+	if cluster := j.l.o.State().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
+		c.CopiedLocally = 0 // some members do not know the field yet
+	}
 	maybe := false // an earlier report may have taken effect: the next one finds no claim then
 	for {
 		_, err := j.l.o.Reports.Report(ctx, c)
@@ -287,6 +293,13 @@ func (j *job) tell(p replicate.Progress) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.last = gallery.Progress{Total: p.Total, Have: p.Have, Sent: p.Sent, Left: p.Total - p.Have - p.Sent}
+	var local int64
+	for _, s := range p.Sources {
+		if region, _, _ := strings.Cut(s.Name, " "); region == string(j.row.Key.Region) {
+			local += s.Bytes
+		}
+	}
+	j.copiedLocally = min(local, p.Sent)
 	if p.Source != "" {
 		j.source = p.Source
 	}

@@ -7,9 +7,9 @@ import (
 	"loggia/gallery"
 )
 
-// checkExport enforces a resource's export policy on each download, so that a change also stops existing URLs.
-func (l Links) checkExport(ctx context.Context, resourceType, scope string, wire []byte) error {
-	policy := gallery.ExportPolicyOf(wire)
+// Authorize enforces a resource's export policy on each download or upload, so that a change also stops existing URLs.
+func (l Links) Authorize(ctx context.Context, s *gallery.Snapshot) error {
+	policy := gallery.ExportPolicyOf(s.Wire)
 	if err := policy.Check(); err != nil {
 		return &gallery.Error{Kind: gallery.ErrForbidden, Message: err.Error()}
 	}
@@ -20,5 +20,9 @@ func (l Links) checkExport(ctx context.Context, resourceType, scope string, wire
 		return &gallery.Error{Kind: gallery.ErrUnauthenticated,
 			Message: "dataAccessAuthMode requires a valid access token in the Authorization header"}
 	}
-	return l.Allowed(ctx, resourceType+"/download/action", scope, "the SAS URL")
+	action := "/download/action"
+	if s.AwaitsUpload() {
+		action = "/upload/action"
+	}
+	return l.Allowed(ctx, s.Ref.Kind.Type()+action, s.Scope(), "the SAS URL")
 }

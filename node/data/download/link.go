@@ -106,7 +106,7 @@ func (l Links) Open(ctx context.Context, ref gallery.SnapshotRef, access gallery
 	if s == nil || s.Disk == "" || !s.Granted(access, l.Now()) {
 		return links.File{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "open SAS URL", Message: "the URL is invalid, expired or revoked"}
 	}
-	if err := l.checkExport(ctx, "Microsoft.Compute/snapshots", s.Scope(), s.Wire); err != nil {
+	if err := l.Authorize(ctx, s); err != nil {
 		return links.File{}, err
 	}
 	disk, err := l.Reader.Disk(ctx, s.Disk)

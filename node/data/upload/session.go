@@ -291,7 +291,10 @@ func (u *Uploads) ended(id string) (v1.Upload, error) {
 func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, flat digest.Digest) error {
 	c := &command.UploadComplete{ID: s.upload.ID, Epoch: s.epoch.epoch, RepositoryEpoch: s.epoch.repository,
 		Disk: gallery.DiskID(uuid.NewSHA1(uuid.NameSpaceOID, []byte(s.upload.ID)).String()), Root: res.Root, Table: res.Table,
-		Data: res.Data, Stored: res.Stored, FlatSHA256: flat}
+		Data: res.Data, Stored: res.Stored, FlatSHA256: flat, Deduplicated: max(res.Stored-res.New, 0)}
+	if cluster := u.o.State().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
+		c.Deduplicated = 0 // some members do not know the field yet
+	}
 	return stores.Complete(res.Index, func(add []gallery.Segment, remove []digest.Digest) error {
 		c.Add, c.Remove = add, remove
 		return u.tell(ctx, s, c)

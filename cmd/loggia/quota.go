@@ -1,0 +1,124 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/node/config"
+)
+
+func (c *cli) usageCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "usage", Short: "Show a subscription's resource counts and limits", Args: cobra.NoArgs,
+		GroupID: groupResources, Example: "  loggia usage --region west"}
+	region := cmd.Flags().String("region", "", "show only this region")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		usages, err := cl.Usage(cmd.Context(), *region)
+		if err != nil {
+			return err
+		}
+		t := table{head: []string{"REGION", "QUOTA", "CURRENT", "LIMIT", "DESCRIPTION"}}
+		for _, u := range usages.Value {
+			t.add(u.Region, u.Name, quotaValue(u.Name, u.Current), quotaValue(u.Name, u.Limit), u.Description)
+		}
+		return c.print(usages.Value, t)
+	})
+	return cmd
+}
+
+func quotaValue(name string, n int64) string {
+	if name == string(gallery.QuotaDiskSize) {
+		return size(n)
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+func (c *cli) quotaCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "quota", Short: "Change the limits that loggia usage shows", GroupID: groupCluster}
+	set := &cobra.Command{Use: "set QUOTA LIMIT", Short: "Override a limit", Args: cobra.ExactArgs(2),
+		Example: "  loggia quota set DiskSize 1TiB --all-subscriptions\n  loggia quota set Galleries 20 --subscription dev --region west",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			q, err := selectedQuota(cmd, cl, args[0])
+			if err != nil {
+				return err
+			}
+			if q.Limit, err = parseQuotaLimit(q.Name, args[1]); err != nil {
+				return usageError{err}
+			}
+			if q, err = cl.PutQuota(cmd.Context(), q); err != nil {
+				return err
+			}
+			return c.print(q, quotaTable(q))
+		})}
+	remove := &cobra.Command{Use: "remove QUOTA", Short: "Remove an override", Args: cobra.ExactArgs(1),
+		Example: "  loggia quota remove DiskSize --all-subscriptions",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			q, err := selectedQuota(cmd, cl, args[0])
+			if err != nil {
+				return err
+			}
+			return cl.RemoveQuota(cmd.Context(), q)
+		})}
+	for _, sub := range []*cobra.Command{set, remove} {
+		sub.Flags().String("region", "", "apply only in this region (default: in each region)")
+		sub.Flags().Bool("all-subscriptions", false, "apply to each subscription instead of the selected one")
+	}
+	cmd.AddCommand(set, remove, &cobra.Command{Use: "list", Short: "List the overrides", Args: cobra.NoArgs,
+		Example: "  loggia quota list",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			quotas, err := cl.Quotas(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return c.print(quotas.Value, quotaTable(quotas.Value...))
+		})})
+	return cmd
+}
+
+// allSubscriptions reads --all-subscriptions.
+func allSubscriptions(cmd *cobra.Command) (bool, error) {
+	all, err := cmd.Flags().GetBool("all-subscriptions")
+	if all && cmd.Flags().Changed("subscription") {
+		return false, usageError{fmt.Errorf("use either --subscription %q or --all-subscriptions", cmd.Flag("subscription").Value)}
+	}
+	return all, err
+}
+
+func selectedQuota(cmd *cobra.Command, cl *client.Client, name string) (v1.Quota, error) {
+	t, err := gallery.FindQuotaType(name)
+	if err != nil {
+		return v1.Quota{}, err
+	}
+	q := v1.Quota{Name: string(t.Name), Region: cmd.Flag("region").Value.String()}
+	if all, err := allSubscriptions(cmd); all || err != nil {
+		return q, err
+	}
+	sub, err := cl.SubscriptionID(cmd.Context())
+	q.Subscription = string(sub)
+	return q, err
+}
+
+func parseQuotaLimit(name, text string) (int64, error) {
+	if name == string(gallery.QuotaDiskSize) {
+		n, err := config.ParseBytes(text)
+		return int64(n), err
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%.64q: the limit must be a whole number", text)
+	}
+	return n, nil
+}
+
+func quotaTable(quotas ...v1.Quota) table {
+	t := table{head: []string{"QUOTA", "SUBSCRIPTION", "REGION", "LIMIT"}}
+	for _, q := range quotas {
+		t.add(q.Name, cmp.Or(q.Subscription, "each"), cmp.Or(q.Region, "each"), quotaValue(q.Name, q.Limit))
+	}
+	return t
+}

@@ -1,0 +1,97 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func (c *cli) retentionCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "retention", Short: "Shrink and delete old versions automatically", GroupID: groupResources}
+	cmd.AddCommand(c.retentionSet(),
+		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show the policy and what it does with each version", Args: cobra.ExactArgs(1),
+			Example: "  loggia retention show prod/debian",
+			RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				n, err := names(args[0], 2)
+				if err != nil {
+					return err
+				}
+				return c.printRetention(cl.Retention(cmd.Context(), n[0], n[1]))
+			})},
+		&cobra.Command{Use: "remove GALLERY/IMAGE", Short: "Remove the policy", Args: cobra.ExactArgs(1),
+			Example: "  loggia retention remove prod/debian",
+			RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				n, err := names(args[0], 2)
+				if err != nil {
+					return err
+				}
+				return cl.RemoveRetention(cmd.Context(), n[0], n[1])
+			})})
+	return cmd
+}
+
+func (c *cli) retentionSet() *cobra.Command {
+	cmd := &cobra.Command{Use: "set GALLERY/IMAGE", Short: "Change or preview the policy of a definition", Args: cobra.ExactArgs(1),
+		Long: `Change the given rules of a definition's retention policy; 0 turns a rule off. The policy takes effect
+within a minute, so preview it with --dry-run. It never touches a region's latest version, a locked one,
+or one that is protected until its end of life. Name an application as GALLERY/@APP.`,
+		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --dry-run"}
+	f := cmd.Flags()
+	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
+	maxVersions := f.Int("max-versions", 0, "delete versions beyond this many")
+	maxAge := f.Duration("max-age", 0, "delete versions published longer ago than this, except those covered by --keep")
+	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := names(args[0], 2)
+		switch {
+		case err != nil:
+			return err
+		case !f.Changed("keep") && !f.Changed("max-versions") && !f.Changed("max-age"):
+			return usageError{errors.New("give at least one of --keep, --max-versions and --max-age")}
+		case gallery.RetentionPolicy{MaxAge: *maxAge}.Validate() != nil:
+			return usageError{fmt.Errorf("--max-age %s: must be 0, or 1 hour to 100 years", maxAge)}
+		}
+		current, err := cl.Retention(cmd.Context(), n[0], n[1])
+		if err != nil {
+			return err
+		}
+		policy := current.Policy
+		if f.Changed("keep") {
+			policy.Keep = *keep
+		}
+		if f.Changed("max-versions") {
+			policy.MaxVersions = *maxVersions
+		}
+		if f.Changed("max-age") {
+			policy.MaxAgeSeconds = int64(*maxAge / time.Second)
+		}
+		if *dryRun {
+			fmt.Fprintln(c.err, dryRunNotice)
+			return c.printRetention(cl.PreviewRetention(cmd.Context(), n[0], n[1], policy))
+		}
+		return c.printRetention(cl.PutRetention(cmd.Context(), n[0], n[1], policy))
+	})
+	return cmd
+}
+
+func (c *cli) printRetention(r v1.Retention, err error) error {
+	if err != nil {
+		return err
+	}
+	if p := r.Policy; p == (v1.RetentionPolicy{}) {
+		fmt.Fprintln(c.err, "policy: none")
+	} else {
+		fmt.Fprintf(c.err, "policy: --keep %d --max-versions %d --max-age %.5gd\n", p.Keep, p.MaxVersions, float64(p.MaxAgeSeconds)/86400)
+	}
+	t := table{head: []string{"VERSION", "PUBLISHED", "ACTION", "REASON"}}
+	for _, d := range r.Versions {
+		t.add(d.Version, when(d.Published), d.Action, d.Reason)
+	}
+	return c.print(r, t)
+}

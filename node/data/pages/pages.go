@@ -1,0 +1,149 @@
+// Package pages keeps the page-blob uploads of managed disks until they are imported.
+//
+// Pages arrive in any order and can be overwritten, so they cannot be chunked on arrival. Each upload is a sparse file
+// on one node of the disk's region. Revoking write access starts an ordinary import of that file.
+package pages
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"loggia/api/links"
+	"loggia/diskformat"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+)
+
+const sweepInterval = 10 * time.Second
+
+// Store holds the uploads of one node. It is safe for concurrent use.
+type Store struct {
+	Dir    string
+	Self   gallery.NodeID
+	Region gallery.RegionName
+	State  func() *state.View
+	// Settle waits until State includes every committed write.
+	Settle func(context.Context) error
+	// Nodes lists the nodes of a region, live ones first.
+	Nodes func(gallery.RegionName) []gallery.NodeID
+	// Authorize enforces the disk's network access policy on an upload request.
+	Authorize func(context.Context, *gallery.Snapshot) error
+	Now       func() time.Time
+	Log       *slog.Logger
+
+	writes sync.RWMutex // read-locked by each write, so that Open can wait for those that began before a revocation
+}
+
+func (s *Store) path(row *gallery.Snapshot) string { return filepath.Join(s.Dir, row.UniqueID) }
+
+func (s *Store) granted(ref gallery.SnapshotRef, access gallery.AccessID) (*gallery.Snapshot, error) {
+	if row := s.State().Snapshot(ref); row != nil && row.Granted(access, s.Now()) {
+		return row, nil
+	}
+	return nil, gallery.ErrNotFound
+}
+
+// Route says who serves a SAS URL of a managed disk.
+func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID) (links.Route, error) {
+	row, err := s.granted(ref, access)
+	if err != nil { // the grant may be newer than this node's state
+		if err = s.Settle(ctx); err == nil {
+			row, err = s.granted(ref, access)
+		}
+	}
+	here := func(r *gallery.Replica) bool { return r.Key.Region == s.Region && r.Whole() }
+	switch {
+	case err != nil:
+		return links.Route{}, err
+	case !row.AwaitsUpload():
+		if row.Location == s.Region || slices.ContainsFunc(s.State().ReplicasOfDisk(row.Disk), here) {
+			return links.Route{}, nil
+		}
+		return links.Route{Nodes: s.Nodes(row.Location)}, nil
+	case row.Staging.Node != s.Self:
+		return links.Route{Nodes: []gallery.NodeID{row.Staging.Node}}, nil
+	}
+	file := sparseFile{s.path(row), row.Staging.Size + gallery.PageSize}
+	whileGranted := func(change func(*os.File) error) error {
+		s.writes.RLock()
+		defer s.writes.RUnlock()
+		if _, err := s.granted(ref, access); err != nil {
+			return err
+		}
+		return file.update(change)
+	}
+	return links.Route{Upload: &links.Upload{Size: file.size, ETag: row.UniqueID, Modified: row.Created,
+		Write: func(offset int64, pages []byte) error {
+			return whileGranted(func(f *os.File) error { return writePages(f, offset, pages) })
+		},
+		Clear: func(offset, length int64) error {
+			return whileGranted(func(f *os.File) error { return clearPages(ctx, f, offset, length) })
+		},
+	}}, s.Authorize(ctx, row)
+}
+
+// Open returns the content of a managed disk that has no source: zeros, or the uploaded VHD.
+func (s *Store) Open(row *gallery.Snapshot) (diskformat.Disk, error) {
+	if !row.AwaitsUpload() {
+		return emptyDisk(row.Staging.Size), nil
+	}
+	s.writes.Lock()
+	defer s.writes.Unlock()
+	f, err := os.Open(s.path(row))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: no pages were uploaded, or their node was removed", diskformat.ErrEmpty)
+	} else if err != nil {
+		return nil, err
+	}
+	const advice = "the upload must be a complete fixed VHD; grant Write access again to correct it"
+	disk, err := diskformat.FromFile(f, diskformat.Options{Format: diskformat.VHD})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", advice, err)
+	}
+	if disk.Size() != row.Staging.Size {
+		return nil, errors.Join(fmt.Errorf("%s: %w: dynamic VHD", advice, diskformat.ErrFormat), disk.Close())
+	}
+	return disk, nil
+}
+
+// Run removes the files of imported and deleted disks until ctx ends.
+func (s *Store) Run(ctx context.Context) error {
+	for backoff.Sleep(ctx, sweepInterval) == nil {
+		if err := s.sweep(ctx); err != nil && ctx.Err() == nil {
+			s.Log.Warn("failed to remove finished page uploads; retrying", "error", err)
+		}
+	}
+	return nil
+}
+
+func (s *Store) sweep(ctx context.Context) error {
+	files, err := os.ReadDir(s.Dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	// Only a state that is newer than the listing proves that a file is unused.
+	if len(files) == 0 || s.Settle(ctx) != nil {
+		return nil
+	}
+	used := map[string]bool{}
+	for _, row := range s.State().SnapshotsOfSubscription("") {
+		if row.AwaitsUpload() {
+			used[row.UniqueID] = true
+		}
+	}
+	for _, f := range files {
+		if !used[f.Name()] && gallery.ValidID(f.Name()) {
+			err = errors.Join(err, os.Remove(filepath.Join(s.Dir, f.Name())))
+		}
+	}
+	return err
+}
