@@ -36,7 +36,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build test test-full test-clients test-devices apidiff demo demo-full
-.PHONY: bench bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-scale bench-many profiles
+.PHONY: bench bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .DEFAULT_GOAL := help
 
@@ -119,6 +119,9 @@ bench-encryption: build ## CPU time of an encrypted publish and pull compared wi
 
 bench-scale: build ## read throughput with 1 to 8 replicas, 1,000 readers, and failing zones
 	@$(GO) run ./testing/bench/scale -loggia $(LOGGIA_BIN) $(ARGS)
+
+bench-activity: build ## memory and query time with 1,000,000 activity events
+	@$(GO) run ./testing/bench/activity -loggia $(LOGGIA_BIN) $(ARGS)
 
 bench-many: build ## CPU time and memory at 1,000 and 10,000 versions
 	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)

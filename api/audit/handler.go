@@ -39,6 +39,9 @@ func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http
 		t := &trail{attempt: gallery.Event{Operation: "Loggia.Identity/authenticate/action",
 			Resource: "/providers/Loggia.Identity", Origin: origin}}
 		out := &statusWriter{ResponseWriter: w, onStatus: func(status int) {
+			if status == http.StatusPreconditionFailed && r.Header.Get("If-None-Match") == "*" {
+				return // a create-if-absent, which every publish sends for its gallery and definition
+			}
 			if event := t.outcome(status, w.Header().Get("x-ms-error-code")); event.Category != "" && record != nil {
 				record(event)
 			}
@@ -57,6 +60,9 @@ func (t *trail) outcome(status int, code string) gallery.Event {
 		return gallery.Event{}
 	case status < http.StatusBadRequest:
 		event.Status = gallery.EventSucceeded
+		if event.Method == http.MethodDelete {
+			event.Note = "nothing to delete"
+		}
 		return event
 	case t.denied.Operation != "" && (status == http.StatusForbidden || status == http.StatusNotFound):
 		event = t.denied

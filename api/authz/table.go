@@ -154,7 +154,7 @@ var table = []Rule{
 	{"DELETE", imagePath + "/deleted-versions/{v}", versions + "/purge/action", theVersion},
 
 	{"GET", "/v1/activity", "Microsoft.Insights/eventtypes/values/read", self}, // checked for each event
-	{"GET", "/v1/activity/verify", "Loggia.Cluster/activity/verify/action", root},
+	{"POST", "/v1/activity/verify", "Loggia.Cluster/activity/verify/action", root},
 
 	{"POST", versionPath + "/estimate", versions + "/write", theVersion},
 	{"GET", imagePath + "/retention", versions + "/read", theImage},

@@ -147,6 +147,7 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	want := []string{
 		"GET /subscriptions", "GET /subscriptions/{sub}", "GET /subscriptions/{sub}/locations", "GET /subscriptions/{sub}/providers",
 		"GET /subscriptions/{sub}/providers/Microsoft.Compute/locations/{location}/capsOperations/{operation}",
+		"GET " + activityPath,
 		"GET /subscriptions/{sub}/providers/{namespace}", "GET /tenants", "GET /{scope}/providers/Microsoft.Authorization/permissions",
 		"POST /subscriptions/{sub}/providers/{namespace}/register",
 	}

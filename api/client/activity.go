@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"net/http"
 
 	"loggia/api/v1"
 )
@@ -13,5 +14,7 @@ func (c *Client) Activity(ctx context.Context, q v1.ActivityQuery) (v1.ActivityP
 
 // VerifyActivity has the node check the hash chain of its copy of the activity log.
 func (c *Client) VerifyActivity(ctx context.Context) (v1.ActivityVerified, error) {
-	return fetch[v1.ActivityVerified](ctx, c, "/v1/activity/verify", nil)
+	var out v1.ActivityVerified
+	err := c.do(ctx, call{method: http.MethodPost, path: "/v1/activity/verify", out: &out})
+	return out, err
 }

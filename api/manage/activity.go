@@ -21,7 +21,8 @@ func (h *handler) activity() {
 		}
 		return h.s.Activity(r.Context(), q)
 	})
-	h.read("/v1/activity/verify", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return h.s.VerifyActivity(r.Context())
-	})
+	// Not forwarded to the leader: each node verifies its own files.
+	h.mux.HandleFunc(http.MethodPost, "/v1/activity/verify", func(w http.ResponseWriter, r *http.Request) {
+		h.answer(w, r, func(http.ResponseWriter, *http.Request) (any, error) { return h.s.VerifyActivity(r.Context()) })
+	}, h.settled)
 }

@@ -71,7 +71,7 @@ func TestRefused(t *testing.T) {
 	}{
 		"nothing":              {nil, ErrFormat, "is truncated"},
 		"something else":       {[]byte("a file that is no backup at all"), ErrFormat, "header is missing"},
-		"a newer version":      {edit(func(b []byte) []byte { b[9]++; return b }), ErrFormat, "version 2"},
+		"a newer version":      {edit(func(b []byte) []byte { b[9] = 3; return b }), ErrFormat, "version 3"},
 		"more secrets":         {edit(func(b []byte) []byte { binary.BigEndian.PutUint32(b[10:], 1<<30); return b }), ErrFormat, "at most"},
 		"a flipped bit":        {edit(func(b []byte) []byte { b[20] ^= 1; return b }), ErrFormat, "damaged"},
 		"half of the secrets":  {whole[:40], ErrFormat, "is truncated"},

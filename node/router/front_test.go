@@ -117,7 +117,8 @@ func ask(h http.Handler, token string, rule authz.Rule) *httptest.ResponseRecord
 }
 
 // asksItself are the routes whose handler, and not the table, checks: about what the body names, or the caller alone.
-var asksItself = []string{"POST /v1/uploads", "POST /v1/uploads/{id}/open", "GET /v1/acl/me", "POST /v1/acl/assignments", "DELETE /v1/acl/assignments/{id}"}
+var asksItself = []string{"GET /v1/activity",
+	"POST /v1/uploads", "POST /v1/uploads/{id}/open", "GET /v1/acl/me", "POST /v1/acl/assignments", "DELETE /v1/acl/assignments/{id}"}
 
 // Each surface refuses in its own words, also what never reaches it.
 func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {

@@ -2,13 +2,16 @@ package upload
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
+	"loggia/api/audit"
 	"loggia/api/authn"
+	"loggia/api/azure/armid"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -266,6 +269,9 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	got, err := raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, &command.UploadOpen{ID: gallery.UploadID(r.ID),
 		Domain: domain, Region: u.o.Region, Store: place, Node: u.o.Self, Content: kind, Size: r.Size, Lease: lease, Life: life,
 		Principal: actor(ctx), Target: target}))
+	if id, _ := armid.ParseID(target); errors.Is(err, gallery.ErrLocked) { // the version's own write will not follow
+		audit.Attempt(ctx, id.Type()+"/write", target, true)
+	}
 	if err != nil {
 		return v1.Upload{}, err
 	}
