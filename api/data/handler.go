@@ -189,7 +189,7 @@ func (l *lateWriter) Write(b []byte) (int, error) {
 
 // version reads which disk is meant.
 func version(r *http.Request) (Version, error) {
-	v := Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: gallery.LUNOS, Hints: hintsOf(r)}
+	v := Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: gallery.LUNOS, Hints: HintsOf(r)}
 	if s := r.PathValue("lun"); s != "os" {
 		n, err := strconv.Atoi(s)
 		if err != nil || n < 0 || n > gallery.MaxLUN {

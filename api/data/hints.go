@@ -15,7 +15,8 @@ type Hints struct {
 	Trial       bool
 }
 
-func hintsOf(r *http.Request) Hints {
+// HintsOf reads the hint headers of a request.
+func HintsOf(r *http.Request) Hints {
 	return Hints{Zone: r.Header.Get(v1.ZoneHeader), Trial: r.Header.Get(v1.TrialHeader) == "1",
 		AvoidStores: strings.SplitN(r.Header.Get(v1.AvoidStoresHeader), ",", gallery.MaxReplicas)}
 }

@@ -60,7 +60,8 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Retry-After", "5")
 		return &gallery.Error{Kind: gallery.ErrLimit, Message: "the node is serving too many downloads; retry shortly"}
 	}
-	disk := data.Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: lun}
+	disk := data.Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: lun,
+		Hints: data.HintsOf(r)}
 	f, err := h.o.Open(ctx, disk, format)
 	if err != nil {
 		return err

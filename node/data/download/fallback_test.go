@@ -54,7 +54,7 @@ func TestRandomReadsFallBackToAGoodReplica(t *testing.T) {
 		}
 	}
 	sources = sources[:1]
-	if _, err := d.ReadAt(make([]byte, d.Size()), 0); !errors.Is(err, repository.ErrDamaged) {
+	if _, err := d.ReadAt(make([]byte, d.Size()), 0); !repository.Unreadable(err) {
 		t.Errorf("without a good replica: %v", err)
 	}
 }
