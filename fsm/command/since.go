@@ -104,7 +104,7 @@ func (d *Def) version(c Command) uint16 {
 	}
 	n := used(reflect.ValueOf(c))
 	for i, g := range d.grew {
-		if n <= g && n > 0 {
+		if n <= g && n > d.Since {
 			return uint16(i + 2)
 		}
 	}
