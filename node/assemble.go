@@ -75,7 +75,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			return 0
 		}}
 	shown := links.Handler(signer, download.Links{Reader: r.reader, Allowed: rights.Allowed, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
-	shown = links.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, Now: n.clock.Now, Log: r.log("links")}.Handler(shown)
+	shown = links.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
+		Now: n.clock.Now, Log: r.log("links")}.Handler(shown)
 	shown = authn.Optional(who, shown)
 	ui, err := n.newConsole(svc, who, board)
 	if err != nil {

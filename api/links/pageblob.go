@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -25,7 +26,9 @@ const (
 	maxPageWrite = 4 << 20 // bytes of one Put Page, as in Azure
 	// bufferedWrites bounds the request bodies in memory. Forwarded writes have their own budget, so that two nodes
 	// that forward to each other cannot deadlock.
-	bufferedWrites = 6
+	bufferedWrites = 4
+	// spooledWrites bounds the request bodies in temporary files. Clients retry the requests beyond it.
+	spooledWrites = 128
 )
 
 // Route says who serves a SAS URL of a managed disk. If it is empty, this node serves a download.
@@ -50,12 +53,16 @@ type PageBlobs struct {
 	// Route fails with gallery.ErrNotFound if the access has expired or was revoked.
 	Route   func(context.Context, gallery.SnapshotRef, gallery.AccessID) (Route, error)
 	Forward func(r *http.Request, to gallery.NodeID, body []byte) (*http.Response, error)
+	TempDir string
 	Now     func() time.Time
 	Log     *slog.Logger
+
+	spooled *semaphore.Weighted
 }
 
 // Handler serves uploads and forwards requests for other nodes. It leaves the rest to downloads.
 func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
+	b.spooled = semaphore.NewWeighted(spooledWrites)
 	local, forwarded := semaphore.NewWeighted(bufferedWrites), semaphore.NewWeighted(bufferedWrites)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ref, access, err := b.Signer.Read(strings.TrimPrefix(r.URL.Path, Path), b.Now())
@@ -66,9 +73,9 @@ func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
 		switch {
 		case err != nil:
 		case route.Upload != nil:
-			err = withBody(w, r, local, func(body []byte) error { return route.Upload.serve(w, r, body) })
+			err = b.withBody(w, r, local, func(body []byte) error { return route.Upload.serve(w, r, body) })
 		case len(route.Nodes) > 0:
-			err = withBody(w, r, forwarded, func(body []byte) error { return b.forward(w, r, route.Nodes, body) })
+			err = b.withBody(w, r, forwarded, func(body []byte) error { return b.forward(w, r, route.Nodes, body) })
 		default:
 			downloads.ServeHTTP(w, r)
 		}
@@ -79,7 +86,9 @@ func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
 }
 
 // withBody reads the whole body of a PUT first, so that an interrupted request changes nothing.
-func withBody(w http.ResponseWriter, r *http.Request, budget *semaphore.Weighted, use func([]byte) error) error {
+// The body goes to a file before the request waits for memory: an unread body would use up the HTTP/2 flow control
+// window that the running requests need, and a slow client would hold up the others.
+func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *semaphore.Weighted, use func([]byte) error) error {
 	switch {
 	case r.Method != http.MethodPut || r.ContentLength == 0:
 		return use(nil)
@@ -89,13 +98,30 @@ func withBody(w http.ResponseWriter, r *http.Request, budget *semaphore.Weighted
 		return blobErrorf(http.StatusRequestEntityTooLarge, "RequestBodyTooLarge",
 			"the body has %d bytes; upload a page blob in requests of at most 4 MiB", r.ContentLength)
 	}
+	if !b.spooled.TryAcquire(1) {
+		return blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "the node accepts %d concurrent writes; try again", spooledWrites)
+	}
+	defer b.spooled.Release(1)
+	spool, err := os.CreateTemp(b.TempDir, "pages-")
+	if err != nil {
+		return err
+	}
+	defer spool.Close()
+	if err := os.Remove(spool.Name()); err != nil {
+		return err
+	}
+	if _, err := io.Copy(spool, respond.Body(w, r, maxPageWrite)); errors.Is(err, io.ErrUnexpectedEOF) {
+		return blobErrorf(http.StatusBadRequest, "InvalidInput", "the request body is incomplete")
+	} else if err != nil {
+		return err
+	}
 	if err := budget.Acquire(r.Context(), 1); err != nil {
 		return err
 	}
 	defer budget.Release(1)
 	body := make([]byte, r.ContentLength)
-	if _, err := io.ReadFull(respond.Body(w, r, maxPageWrite), body); err != nil {
-		return blobErrorf(http.StatusBadRequest, "InvalidInput", "the request body is incomplete")
+	if _, err := spool.ReadAt(body, 0); err != nil {
+		return err
 	}
 	return use(body)
 }
