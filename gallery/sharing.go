@@ -2,8 +2,7 @@ package gallery
 
 import (
 	"fmt"
-	"net/mail"
-	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -52,24 +51,21 @@ func (c CommunityInfo) Validate() error {
 	var f faults
 	f.unless(len(c.Prefix) >= 5 && madeOf(c.Prefix, 16, ""), communityField+".publicNamePrefix",
 		"%.40q must be 5 to 16 letters and digits", c.Prefix)
-	address, err := mail.ParseAddress(c.PublisherContact)
-	f.unless(err == nil && address.Address == c.PublisherContact && len(c.PublisherContact) <= 254,
+	f.unless(publisherEmail.MatchString(c.PublisherContact) && len(c.PublisherContact) <= 254,
 		communityField+".publisherContact", "%.80q must be an e-mail address of at most 254 bytes", c.PublisherContact)
-	f.unless(isWebAddress(c.PublisherURI) && len(c.PublisherURI) <= 2048, communityField+".publisherUri",
+	f.unless(publisherURL.MatchString(c.PublisherURI) && len(c.PublisherURI) <= 2048, communityField+".publisherUri",
 		"%.80q must be an http or https URL of at most 2048 bytes", c.PublisherURI)
 	f.unless(strings.TrimSpace(c.EULA) != "", communityField+".eula", "the legal agreement, as text or URL, is required")
 	f.text(communityField+".eula", c.EULA, MaxText)
 	return f.err()
 }
 
-// isWebAddress also accepts a URL without a scheme, as Azure does.
-func isWebAddress(text string) bool {
-	if !strings.Contains(text, ":") {
-		text = "https://" + text
-	}
-	u, err := url.Parse(text)
-	return err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Host != "" && u.User == nil
-}
+// These run in apply, so they must not change with the Go release as net/mail and net/url may.
+var (
+	publisherEmail = regexp.MustCompile(`^[\pL\pN._%+'=-]+@[\pL\pN][\pL\pN.-]*$`)
+	// The scheme is optional, as in Azure.
+	publisherURL = regexp.MustCompile(`^(?i:https?://)?[\pL\pN][\pL\pN._-]*(:\d{1,5})?([/?#][^\pC\pZ]*)?$`)
+)
 
 // Private reports whether the mode is neither Groups nor Community.
 func (s Sharing) Private() bool { return s.Mode == "" || s.Mode == SharingPrivate }

@@ -117,7 +117,7 @@ func ask(h http.Handler, token string, rule authz.Rule) *httptest.ResponseRecord
 }
 
 // asksItself are the routes whose handler, and not the table, checks: about what the body names, or the caller alone.
-var asksItself = []string{"GET /v1/activity",
+var asksItself = []string{"GET /v1/catalog/{kind}", "GET /v1/activity",
 	"POST /v1/uploads", "POST /v1/uploads/{id}/open", "GET /v1/acl/me", "POST /v1/acl/assignments", "DELETE /v1/acl/assignments/{id}"}
 
 // Each surface refuses in its own words, also what never reaches it.
@@ -185,6 +185,7 @@ type everything struct{ azure.Access }
 func TestEveryRoute(t *testing.T) {
 	for _, rule := range authz.Rules() {
 		name := rule.Method + " " + rule.Pattern
+		rule.Pattern = strings.Replace(rule.Pattern, "catalog/{kind}", "catalog/community", 1)
 		d := &door{}
 		h := newFront(d)
 		if w := ask(h, "", rule); w.Code != http.StatusUnauthorized || w.Header().Get("Test") != "" {
