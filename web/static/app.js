@@ -1,0 +1,111 @@
+// Loads the view that the address names, and keeps it current.
+import { ApiError } from './lib/api.js';
+import { byId, h, patch } from './lib/dom.js';
+import { href, navigate, param } from './lib/route.js';
+import { loadSession, session } from './lib/session.js';
+import { errorNotice, heading, link } from './lib/widgets.js';
+import { applyTheme, frame, freshness } from './views/frame.js';
+import { finishLogin, loginPage } from './views/login.js';
+
+/** @type {[RegExp, () => Promise<{default: (...names: string[]) => Promise<View>}>][]} */
+const ROUTES = [
+  [/^$/, () => import('./views/overview.js')],
+  [/^galleries$/, () => import('./views/galleries.js')],
+  [/^galleries\/([^/]+)$/, () => import('./views/gallery.js')],
+  [/^galleries\/([^/]+)\/access$/, () => import('./views/access.js')],
+  [/^galleries\/([^/]+)\/images\/([^/]+)$/, () => import('./views/image.js')],
+  [/^galleries\/([^/]+)\/images\/([^/]+)\/versions\/([^/]+)$/, () => import('./views/version.js')],
+  [/^catalog$/, () => import('./views/catalog.js')],
+  [/^activity$/, () => import('./views/activity.js')],
+  [/^usage$/, () => import('./views/usage.js')],
+];
+
+let generation = 0;
+let timer = 0;
+let shown = { page: '', loaded: 0 };
+
+const currentPage = () => `${location.pathname} ${param('subscription')}`;
+
+async function loadView() {
+  const path = location.pathname.replace(/^\/ui\/|\/$/g, '');
+  for (const [pattern, load] of ROUTES) {
+    const names = pattern.exec(path)?.slice(1).map(decodeURIComponent);
+    if (names) {
+      const [module] = await Promise.all([load(), loadSession()]);
+      return module.default(...names);
+    }
+  }
+  await loadSession();
+  throw new ApiError(404, 'The console has no page at this address.');
+}
+
+/** @param {View} view @param {number} loaded when its data was read; 0 for an error page */
+function show(view, loaded) {
+  const moved = shown.page && shown.page !== currentPage();
+  shown = { page: currentPage(), loaded };
+  document.title = `${view.title} · Loggia`;
+  patch(byId('app'), frame(view.content));
+  if (moved) {
+    closeDialog();
+    byId('content').focus();
+    scrollTo(0, 0);
+  }
+}
+
+/** @param {unknown} error */
+function showError(error) {
+  if (shown.loaded && shown.page === currentPage() && !(error instanceof ApiError && error.status === 404)) {
+    patch(byId('freshness'), freshness({ error, since: shown.loaded }));
+    return;
+  }
+  const title = 'This page cannot be shown';
+  show({ title, content: [heading(title, ''), errorNotice(error), h('p', {}, link(href('/galleries'), 'Go to the galleries'))] }, 0);
+}
+
+/** @param {unknown} [error] */
+async function showLogin(error) {
+  session.user = undefined;
+  shown = { page: '', loaded: 0 };
+  closeDialog();
+  document.title = 'Log in · Loggia';
+  byId('app').replaceChildren(await loginPage(error));
+}
+
+const closeDialog = () => document.querySelector('dialog')?.close();
+
+async function render() {
+  const own = ++generation;
+  const started = Date.now();
+  clearTimeout(timer);
+  const [result] = await Promise.allSettled([loadView()]);
+  if (own !== generation) return;
+  let seconds = 5;
+  if (result.status === 'fulfilled') {
+    show(result.value, started);
+    seconds = result.value.refreshSeconds ?? seconds;
+  } else if (result.reason.status === 401) {
+    return showLogin(session.user && 'Your session has ended. Log in again.');
+  } else {
+    showError(result.reason);
+    if (result.reason.status === 403) return; // each retry would add to the activity log
+  }
+  // A slow node is polled less often.
+  timer = setTimeout(() => document.hidden || render(), Math.max(seconds * 1000, 2 * (Date.now() - started)));
+}
+
+/** @param {MouseEvent} event */
+function followLink(event) {
+  const anchor = event.target instanceof Element && event.target.closest('a');
+  if (!anchor || !anchor.getAttribute('href')?.startsWith('/ui/') || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  navigate(anchor.href);
+}
+
+const start = () => finishLogin().then(render, showLogin);
+
+addEventListener('click', followLink);
+addEventListener('popstate', start);
+addEventListener('refresh', render);
+addEventListener('visibilitychange', () => !document.hidden && shown.page && render());
+applyTheme();
+start();

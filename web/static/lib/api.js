@@ -1,0 +1,66 @@
+import { param, queryString } from './route.js';
+
+const TIMEOUT_MS = 30_000;
+const ARM_VERSION = '2024-03-03';
+
+export class ApiError extends Error {
+  /** @param {number} status 0 if there was no response @param {string} message */
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** @typedef {{method?: string, params?: Params, body?: unknown, etag?: string}} RequestOptions */
+
+/** @param {string} path below /ui @param {RequestOptions} [options] */
+export async function send(path, { method = 'GET', params = {}, body, etag } = {}) {
+  const headers = { 'Loggia-Console': '1', 'Content-Type': 'application/json', ...(etag && { 'If-Match': `"${etag}"` }) };
+  const response = await fetch(`/ui${path}${queryString(params)}`, {
+    method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch(() => {
+    throw new ApiError(0, `The node does not respond.${method === 'GET' ? '' : ' The request may have taken effect.'}`);
+  });
+  if (response.ok) return response;
+  const failure = await response.json().catch(() => null);
+  throw new ApiError(response.status, failure?.error?.message ?? `The request failed with HTTP status ${response.status}.`);
+}
+
+/** @template T @param {string} path @param {RequestOptions} [options] @returns {Promise<T>} */
+export async function request(path, options) {
+  const response = await send(path, options);
+  return JSON.parse((await response.text()) || 'null');
+}
+
+/** @template T @param {string} path @param {RequestOptions} [options] @returns {Promise<T>} */
+export function v1(path, options) {
+  return request(`/api/v1${path}`, { ...options, params: { subscription: param('subscription'), ...options?.params } });
+}
+
+/** @template T @param {string} id @param {RequestOptions} [options] @returns {Promise<T>} */
+export function arm(id, options) {
+  const path = id.split('/').map(encodeURIComponent).join('/');
+  return request(`/api${path}`, { ...options, params: { 'api-version': ARM_VERSION, ...options?.params } });
+}
+
+/** Reads all pages of an ARM list. @template T @param {string} id @param {Params} [params] @returns {Promise<T[]>} */
+export async function armList(id, params) {
+  /** @type {List<T>} */
+  const { value, nextLink } = await arm(id, { params });
+  return nextLink ? value.concat(await armList(id, Object.fromEntries(new URL(nextLink).searchParams))) : value;
+}
+
+/** Reads one of the console's own lists. @template T @param {string} name @param {Params} [params] @returns {Promise<T>} */
+export function list(name, params) {
+  return request(`/data/${name}`, {
+    params: { subscription: param('subscription'), q: param('q'), page: param('page'), ...params },
+  });
+}
+
+/** @returns {Promise<string[]>} */
+export async function regionNames() {
+  if (!param('subscription')) return [];
+  /** @type {{name: string}[]} */
+  const regions = await armList(`/subscriptions/${param('subscription')}/locations`);
+  return regions.map((region) => region.name);
+}

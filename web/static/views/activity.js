@@ -1,0 +1,53 @@
+import { v1 } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { scopeName } from '../lib/format.js';
+import { filterMenu, searchBox } from '../lib/forms.js';
+import { param, withParams } from '../lib/route.js';
+import { cli } from '../lib/session.js';
+import { badge, card, copyable, detail, empty, heading, link, table, time } from '../lib/widgets.js';
+
+/** @type {Record<string, Tone>} */
+const TONES = { Succeeded: 'ok', Failed: 'bad', Accepted: 'info' };
+
+/** @returns {Promise<View>} */
+export default async function activity() {
+  const filters = Object.fromEntries(['scope', 'caller', 'status', 'category'].map((name) => [name, param(name).trim()]));
+  const hours = Number(param('hours'));
+  const since = hours > 0 ? new Date(Date.now() - hours * 3_600_000).toISOString() : '';
+  /** @type {List<ActivityEvent> & {next?: number}} */
+  const { value, next } = await v1('/activity', { params: { ...filters, since, before: param('before'), limit: 50 } });
+  const controls = [
+    filterMenu('Period', 'hours', [['', 'Any time'], ['1', 'Last hour'], ['24', 'Last day'], ['168', 'Last 7 days'], ['720', 'Last 30 days']]),
+    filterMenu('Category', 'category',
+      [['', 'Any category'], ['Administrative', 'Changes'], ['Security', 'Denied requests'], ['DataAccess', 'Downloads']]),
+    filterMenu('Status', 'status', [['', 'Any status'], ...Object.keys(TONES)]),
+    searchBox('Caller (full name or id)', 'caller'),
+  ];
+  return {
+    title: 'Activity',
+    refreshSeconds: 15,
+    content: [
+      heading('Activity', filters.scope
+        ? [`Events of ${scopeName(filters.scope)}. `, link(withParams({ scope: '', before: '' }), 'Show all resources')]
+        : 'Changes, downloads and denied requests in all subscriptions that you can read.'),
+      card('Events', controls,
+        table('Events', ['Time', 'Operation', 'Resource', 'Caller', 'Status'], (value ?? []).map(eventRow),
+          empty('No events on this page', next ? 'Older events may match.' : 'Remove a filter or choose a longer period.')),
+        (next || param('before')) && h('nav.pager', { 'aria-label': 'Pages' },
+          param('before') && link(withParams({ before: '' }), 'Newest'), next && link(withParams({ before: next }), 'Older')),
+        copyable(cli('activity', ...Object.entries(filters).map(([name, text]) => text && `--${name}=${text}`),
+          since && `--since=${hours}h`))),
+    ],
+  };
+}
+
+/** @param {ActivityEvent} event */
+function eventRow({ operation, resourceId, status, ...event }) {
+  return [
+    time(event.time),
+    [h('div.prose', { title: operation }, operation.replace(/^[^/]+\//, '')), detail(event.note)],
+    h('div.prose', { title: resourceId }, link(withParams({ scope: resourceId, before: '' }), scopeName(resourceId))),
+    [h('div.prose', {}, event.callerName ?? event.caller ?? '–'), detail(event.address)],
+    [badge(TONES[status], status), event.count > 1 && ` × ${event.count}`, detail(event.code)],
+  ];
+}

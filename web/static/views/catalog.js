@@ -1,0 +1,72 @@
+import { regionNames, v1 } from '../lib/api.js';
+import { confirmAction } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
+import { bytes, sum } from '../lib/format.js';
+import { filterMenu, noMatches, searchBox, selectField, textField } from '../lib/forms.js';
+import { param, versionPath } from '../lib/route.js';
+import { cli } from '../lib/session.js';
+import { badge, button, card, copyable, empty, externalLink, facts, heading, pager, time } from '../lib/widgets.js';
+
+const PAGE_SIZE = 24;
+
+/** @returns {Promise<View>} */
+export default async function catalog() {
+  const community = param('kind') !== 'shared';
+  /** @type {[List<CatalogImage>, string[]]} */
+  const [{ value }, regions] =
+    await Promise.all([v1(`/catalog/${community ? 'community' : 'shared'}`, { params: { region: param('region') } }), regionNames()]);
+  const images = value.filter((image) => [image.name, galleryName(image), image.publisher, image.offer, image.sku, image.osType]
+    .join(' ').toLowerCase().includes(param('q').trim().toLowerCase()));
+  const pages = Math.ceil(images.length / PAGE_SIZE);
+  const page = Math.max(1, Math.min(pages, parseInt(param('page')) || 1));
+  return {
+    title: 'Catalog',
+    refreshSeconds: 60,
+    content: [
+      heading('Catalog', community ? 'Community images are not verified. Use only those whose publisher you trust.' : '',
+        filterMenu('Catalog', 'kind', [['', 'Community'], ['shared', 'Shared with me']]),
+        filterMenu('Region', 'region', [['', 'Any region'], ...regions]), searchBox('Search the catalog')),
+      images.length
+        ? h('div.columns', {}, images.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE).map((image) => imageCard(image, community)))
+        : h('div.card', {}, noMatches() || empty('No images here yet', 'To offer yours, open a gallery and choose its Sharing tab.')),
+      pager({ page, pages, total: images.length }),
+    ],
+  };
+}
+
+/** @param {CatalogImage} image */
+const galleryName = (image) => image.gallery.replace(/^\w+:/, '');
+
+/** @param {CatalogImage} image @param {boolean} community */
+function imageCard(image, community) {
+  const { latest } = image;
+  return card(image.name, [badge('info', latest.name), community && button('Report', () => report(latest))],
+    facts({
+      'Platform': `${image.osType} · ${image.architecture} · ${image.hyperVGeneration}`,
+      'Size': bytes(sum((latest.disks ?? []).map((disk) => disk.size ?? 0))),
+      'Published': time(latest.published),
+      'Regions': latest.targetRegions.map((region) => region.name).join(', '),
+      'Identifier': `${image.publisher}:${image.offer}:${image.sku}`,
+      'Gallery': galleryName(image),
+      'Publisher': externalLink(image.publisherUri),
+      'Contact': image.publisherContact,
+      'Legal agreement': externalLink(image.eula),
+    }),
+    copyable(cli('pull', latest.id, '-o', 'disk.raw')));
+}
+
+/** @param {Version} version */
+function report(version) {
+  confirmAction({
+    title: `Report ${version.image} ${version.name}`,
+    text: 'The operators of this cluster receive the report and can quarantine the version.',
+    verb: 'Report',
+    fields: [
+      selectField('Category', 'category', [['ImageFlaggedUnsafe', 'Unsafe image'], ['CopyrightValidation', 'Copyright violation'],
+        ['IpTheft', 'Theft of intellectual property'], 'Other']),
+      textField('Details', 'details'),
+    ],
+    command: ({ category, details }) => cli('community', 'report', version.id, '--category', category, '--details', details || 'TEXT'),
+    run: (body) => v1(`${versionPath(version)}/report`, { method: 'POST', body }),
+  });
+}

@@ -1,0 +1,49 @@
+import { armList, list, v1 } from '../lib/api.js';
+import { confirmAction } from '../lib/dialog.js';
+import { scopeName } from '../lib/format.js';
+import { selectField, textField } from '../lib/forms.js';
+import { cli } from '../lib/session.js';
+import { badge, button, card, detail, empty, notAllowed, pager, table } from '../lib/widgets.js';
+
+const TYPE = 'Microsoft.Authorization/roleAssignments';
+
+/** @param {Gallery} gallery @param {Can} can */
+export async function rolesCard(gallery, can) {
+  if (!can(`${TYPE}/read`)) return card('Roles', '', notAllowed(`${TYPE}/read`));
+  /** @type {Page<Assignment>} */
+  const page = await list('assignments', { gallery: gallery.name });
+  const rows = page.rows.map((row) => [
+    [row.name, detail(row.principal)], row.role, scopeName(row.scope),
+    row.scope.length < gallery.id.length ? badge('plain', 'inherited') : can(`${TYPE}/delete`) && button('Remove', () => unassign(row)),
+  ]);
+  return card('Roles', can(`${TYPE}/write`) && button('Assign role', () => assign(gallery)),
+    table('Roles', ['Principal', 'Role', 'Scope', ''], rows, empty('No role assignments', 'Assign a role to give someone access.')),
+    pager(page));
+}
+
+/** @param {Gallery} gallery */
+async function assign({ id: scope, name }) {
+  /** @type {{properties: {roleName: string}}[]} */
+  const roles = await armList(`${scope}/providers/Microsoft.Authorization/roleDefinitions`);
+  confirmAction({
+    title: `Assign a role on ${name}`,
+    verb: 'Assign',
+    fields: [
+      textField('Principal (user name, client id or object id)', 'principal'),
+      selectField('Role', 'role', roles.map((role) => role.properties.roleName).sort(), 'Reader'),
+    ],
+    command: ({ role, principal }) => cli('acl', 'role', 'assign', role, principal || 'PRINCIPAL', '--scope', scope),
+    run: (values) => v1('/acl/assignments', { method: 'POST', body: { ...values, scope } }),
+  });
+}
+
+/** @param {Assignment} assignment */
+function unassign({ id, role, name, principal }) {
+  confirmAction({
+    title: `Remove the role ${role} from ${name ?? principal}`,
+    verb: 'Remove',
+    danger: true,
+    command: () => cli('acl', 'role', 'unassign', id),
+    run: () => v1(`/acl/assignments/${id}`, { method: 'DELETE' }),
+  });
+}
