@@ -36,7 +36,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build test test-full test-clients test-devices apidiff demo demo-full
-.PHONY: bench bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-scale bench-many bench-activity profiles
+.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .DEFAULT_GOAL := help
 
@@ -122,6 +122,11 @@ bench-scale: build ## read throughput with 1 to 8 replicas, 1,000 readers, and f
 
 bench-activity: build ## memory and query time with 1,000,000 activity events
 	@$(GO) run ./testing/bench/activity -loggia $(LOGGIA_BIN) $(ARGS)
+
+bench-boot: build ## boot Debian over NBD, compared with a local file, a pull and nginx (root)
+	@scripts/setup.sh demo boot
+	@scripts/images.sh - boot
+	@$(GO) run ./testing/bench/boot -loggia $(LOGGIA_BIN) -image $(LOGGIA_IMAGES)/boot.raw $(ARGS)
 
 bench-many: build ## CPU time and memory at 1,000 and 10,000 versions
 	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)

@@ -17,6 +17,7 @@ test gcc gcc
 test /usr/include/stdio.h libc6-dev
 test qemu-img qemu-utils
 test /usr/share/doc/qemu-block-extra qemu-block-extra
+test hello hello
 test nbdcopy libnbd-bin
 test curl curl
 test xz xz-utils

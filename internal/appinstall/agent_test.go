@@ -1,0 +1,115 @@
+//go:build unix
+
+package appinstall
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+type machine struct {
+	Agent
+	t     *testing.T
+	trace string
+}
+
+func newMachine(t *testing.T) *machine {
+	m := &machine{Agent{t.TempDir(), time.Minute, "boot", io.Discard}, t, filepath.Join(t.TempDir(), "trace")}
+	t.Setenv("TRACE", m.trace)
+	return m
+}
+
+// traced returns a script that records its name and the content of its package.
+func traced(name string) string { return "echo " + name + `$(cat pkg) >>"$TRACE"` }
+
+func release(version string) *Release {
+	return &Release{Version: version, Package: File{"pkg", version}, Install: traced("install"), Remove: traced("remove")}
+}
+
+func download(_ context.Context, f File, path string) error {
+	if f.Root == "unreachable" {
+		return io.ErrUnexpectedEOF
+	}
+	return os.WriteFile(path, []byte(f.Root), 0o600)
+}
+
+func (m *machine) install(r *Release) error { return m.Install(m.t.Context(), "g/app", r, download) }
+
+// expect checks an outcome and the scripts that ran since the last call.
+func (m *machine) expect(err error, wantError, wantScripts string) {
+	m.t.Helper()
+	trace, _ := os.ReadFile(m.trace)
+	_ = os.Remove(m.trace)
+	got := strings.Join(strings.Fields(string(trace)), " ")
+	if got != wantScripts || (err == nil) != (wantError == "") || err != nil && !strings.Contains(err.Error(), wantError) {
+		m.t.Errorf("ran %q with error %v, want %q with error %q", got, err, wantScripts, wantError)
+	}
+}
+
+func TestLifecycle(t *testing.T) {
+	m := newMachine(t)
+	m.expect(m.Update(t.Context(), "g/app", release("1"), download), "not installed", "")
+	m.expect(m.install(release("1")), "", "install1")
+	m.expect(m.install(release("1")), "", "")
+	m.expect(m.install(release("unreachable")), "download pkg", "")
+	m.expect(m.install(release("2")), "", "remove1 install2")
+	third := release("3")
+	third.Update = "false"
+	m.expect(m.install(third), "code 1", "")
+	m.expect(m.install(release("2")), "", "install2") // rollback
+	third.Update = traced("update")
+	m.expect(m.Update(t.Context(), "G/App", third, download), "", "update3")
+	if kept, _ := filepath.Glob(filepath.Join(m.Dir, "*", "*", "pkg")); len(kept) != 1 {
+		t.Errorf("packages on disk: %v", kept)
+	}
+	m.expect(m.Remove(t.Context(), "g/app", false), "", "remove3")
+	m.expect(m.Remove(t.Context(), "g/app", false), "", "")
+}
+
+func TestFailures(t *testing.T) {
+	m, r := newMachine(t), release("1")
+	for _, name := range []string{"../x", "/x", "a/b", `..\x`, "..", ".", "a\n", strings.Repeat("x", 256), "PKG"} {
+		r.Config = File{name, "content"}
+		m.expect(m.install(r), "invalid file name", "")
+	}
+	r.Config, r.Install, r.Remove = File{}, "sleep 600", traced("remove")+"; exit 7"
+	m.Timeout = time.Millisecond
+	if failure, ok := errors.AsType[*ScriptError](m.install(r)); !ok || failure.ExitCode != exitTimeout {
+		t.Errorf("timeout: %v", failure)
+	}
+	m.Timeout = time.Minute
+	m.expect(m.Remove(t.Context(), "g/app", false), "code 7", "remove1")
+	m.expect(m.Remove(t.Context(), "g/app", true), "", "remove1")
+	if records, err := m.Status(); err != nil || len(records) > 0 {
+		t.Errorf("after a forced remove: %v, %v", records, err)
+	}
+}
+
+func TestReboots(t *testing.T) {
+	const shutdown = "kill -TERM $$"
+	m, r := newMachine(t), release("1")
+	r.Install += ";" + shutdown
+	m.expect(m.install(r), "terminated", "install1")
+	m.expect(m.install(r), "terminated", "install1") // no reboot yet, so not a success
+	m.BootID += "+"
+	m.expect(m.install(r), "", "")
+
+	m, r.Rerun = newMachine(t), true
+	for range 1 + maxReruns {
+		m.expect(m.install(r), "terminated", "install1")
+		m.BootID += "+"
+	}
+	m.expect(m.install(r), "rebooted 4 times", "")
+
+	r.Install = traced("install") + "; if mkdir marker; then " + shutdown + "; fi"
+	m.expect(m.install(r), "terminated", "install1")
+	m.BootID += "+"
+	m.expect(m.install(r), "", "install1")
+	m.expect(m.install(r), "", "")
+}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"loggia/internal/backoff"
+)
+
+// measure boots once. It counts everything that the hypervisor receives, with packet headers.
+func (b bench) measure(ctx context.Context, method string) (took time.Duration, received int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, *timeout)
+	defer cancel()
+	before, err := b.Lab.Counters(hypervisor)
+	if err != nil {
+		return 0, 0, err
+	}
+	start, backing, format := time.Now(), *image, "raw"
+	switch method {
+	case "local":
+	case "pull":
+		backing = filepath.Join(b.dir, "pulled")
+		_, err = b.Run(ctx, io.Discard, hypervisor, "pull", version, "-o", backing)
+	case "nbd":
+		socket := filepath.Join(b.dir, "socket")
+		backing = "nbd+unix:///?socket=" + socket
+		err = startServer(ctx, b.CLI(ctx, hypervisor, "nbd", version, "--socket", socket), socket)
+	case "nginx":
+		backing, err = b.startNginx(ctx)
+		start, format = time.Now(), "qcow2" // its setup corresponds to the publish
+	default:
+		err = errors.New("-methods takes local, nbd, pull and nginx")
+	}
+	if err == nil {
+		err = b.boot(ctx, backing, format)
+	}
+	took = time.Since(start)
+	after, countErr := b.Lab.Counters(hypervisor)
+	return took, after.Received - before.Received, errors.Join(err, countErr)
+}
+
+// startServer runs a command until ctx ends, and waits for it to create a file.
+func startServer(ctx context.Context, cmd *exec.Cmd, file string) error {
+	var output strings.Builder
+	cmd.Stderr = &output
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	for len(ended) == 0 && backoff.Sleep(ctx, 10*time.Millisecond) == nil {
+		if _, err := os.Stat(file); err == nil {
+			return nil
+		}
+	}
+	err := <-ended
+	return fmt.Errorf("%s: %v: %s", cmd, err, output.String())
+}
+
+// startNginx serves the image as a compressed qcow2 and returns its URL.
+func (b bench) startNginx(ctx context.Context) (string, error) {
+	_, err := b.Run(ctx, io.Discard, region, "pull", version, "--format", "qcow2", "--compress",
+		"-o", filepath.Join(b.dir, "disk.qcow2"))
+	if err != nil {
+		return "", err
+	}
+	// Installing the package would start a system service.
+	unpack := exec.CommandContext(ctx, "sh", "-c", "apt-get -qq download nginx && dpkg -x nginx_*.deb .")
+	unpack.Dir = b.dir
+	if out, err := unpack.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("unpack nginx: %w: %s", err, out)
+	}
+	address := b.Lab.Addr(region, 0).String() + ":8080"
+	config := `daemon off; master_process off; pid nginx.pid; events {}
+http { access_log off; sendfile on; server { listen ` + address + `; root .; }
+client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp; }`
+	if err := os.WriteFile(filepath.Join(b.dir, "nginx.conf"), []byte(config), 0o600); err != nil {
+		return "", err
+	}
+	nginx := b.Lab.Command(region, filepath.Join(b.dir, "usr/sbin/nginx"), "-p", b.dir, "-c", "nginx.conf", "-e", "stderr")
+	return "http://" + address + "/disk.qcow2", startServer(ctx, nginx, filepath.Join(b.dir, "nginx.pid"))
+}
+
+// boot runs a VM on a qcow2 overlay until it shows the login prompt.
+func (b bench) boot(ctx context.Context, backing, format string) error {
+	const script = `export no_proxy='*'; qemu-img create -q -f qcow2 -b "$1" -F "$2" "$3" 2>&1 &&
+exec qemu-system-x86_64 -accel kvm -accel tcg -m 1G -nodefaults -nographic -no-reboot -serial stdio \
+	-drive "file=$3,format=qcow2,if=virtio" 2>&1`
+	vm := b.Lab.CommandContext(ctx, hypervisor, "sh", "-c", script, "sh", backing, format, filepath.Join(b.dir, "overlay"))
+	console, err := vm.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := vm.Start(); err != nil {
+		return err
+	}
+	defer func() { _, _ = vm.Process.Kill(), vm.Wait() }()
+	var seen string
+	for in := bufio.NewReader(console); !strings.HasSuffix(seen, " login:"); {
+		text, err := in.ReadString(':')
+		if seen += text; err != nil {
+			return fmt.Errorf("no login prompt; the console ends with %q", seen[max(0, len(seen)-2000):])
+		}
+	}
+	return nil
+}
