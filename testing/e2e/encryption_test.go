@@ -115,7 +115,8 @@ func TestEncryptedVersions(t *testing.T) {
 	s.ok(t, "publish", two, "g/i/2.0.0", "--encryption-set", "prod", "--regions", "a=2,b")
 
 	t.Run("delta replication", func(t *testing.T) {
-		if r := replicas(read[v1.VersionStatus](t, s.user, "status", "g/i/2.0.0"), "b")[0]; r.Sent > r.Total/3 {
+		inB := read[v1.VersionStatus](t, s.user, "status", "g/i/2.0.0").Regions[1]
+		if r := inB.Replicas[0]; r.Sent == 0 || r.Sent > r.Total/3 {
 			t.Errorf("sent %d of %d bytes", r.Sent, r.Total)
 		}
 		s.ok(t, "version", "update", "g/i/2.0.0", "--regions", "a=2,b,c")
