@@ -35,7 +35,7 @@ FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
-.PHONY: help build test test-full test-clients test-devices apidiff demo demo-full
+.PHONY: help build test test-full test-clients test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .DEFAULT_GOAL := help
@@ -66,6 +66,9 @@ test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodi
 	@scripts/setup.sh test clients
 	@scripts/clients.sh $(CACHE)/clients
 	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk PATH=$(CACHE)/clients/npm/node_modules/.bin:$$PATH NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags full,clients -count=1 -v -timeout 20m -run '^TestClients' ./testing/e2e
+
+test-terraform: build ## the Terraform and Packer examples, with tools from conda-forge (slow; not in CI)
+	python3 testing/clients/terraform.py $(LOGGIA_BIN)
 
 test-devices: ## pull to a real block device (root)
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull

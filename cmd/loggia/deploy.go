@@ -136,6 +136,11 @@ func (c *cli) deploy(ctx context.Context, cl *client.Client, o deployOptions, bo
 		return c.whatIf(ctx, cl, request)
 	}
 	started, err := cl.ARM(ctx, request, nil)
+	if errors.Is(err, &fault.Fault{Code: fault.ResourceGroupNotFound}) && c.scope.resourceGroup == "" {
+		if err = c.createGroupForDeployment(ctx, cl); err == nil {
+			started, err = cl.ARM(ctx, request, nil)
+		}
+	}
 	if err == nil && !o.noWait {
 		err = cl.WaitARM(ctx, started)
 	}
@@ -143,6 +148,20 @@ func (c *cli) deploy(ctx context.Context, cl *client.Client, o deployOptions, bo
 		return err
 	}
 	return c.showDeployment(ctx, cl, request.Path)
+}
+
+// createGroupForDeployment creates the default resource group on first use, as other commands do.
+func (c *cli) createGroupForDeployment(ctx context.Context, cl *client.Client) error {
+	me, err := cl.Me(ctx)
+	if err != nil {
+		return err
+	}
+	id, err := c.scope.groupID(ctx, cl)
+	if err == nil {
+		_, err = cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: resourcesAPIVersion,
+			Body: resourceGroup{Location: me.Region}}, nil)
+	}
+	return err
 }
 
 func (c *cli) whatIf(ctx context.Context, cl *client.Client, request client.ARMRequest) error {

@@ -6,6 +6,8 @@ package deploy
 
 import (
 	"context"
+	"fmt"
+	"runtime/debug"
 	"time"
 
 	"loggia/api/azure/fault"
@@ -92,8 +94,14 @@ const (
 
 // Run deploys a request. It passes intermediate reports to progress, and the text of internal errors to internal.
 // A failed deployment is a report with an Error. An error means that the run was interrupted.
-func Run(ctx context.Context, arm ARM, request Request, progress func(Report) error, internal func(message string)) (Report, error) {
+func Run(ctx context.Context, arm ARM, request Request, progress func(Report) error,
+	internal func(message string)) (report Report, err error) {
 	r := newRun(ctx, arm, request, internal)
+	defer func() { // otherwise one template would crash each new leader in turn
+		if cause := recover(); cause != nil {
+			report, err = Report{Error: r.toFault(fmt.Errorf("panic: %v\n%s", cause, debug.Stack()))}, nil
+		}
+	}()
 	if err := r.load(); isTemporary(err) {
 		return Report{}, r.toFault(err)
 	} else if err != nil {
@@ -114,7 +122,7 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 		case <-time.After(interval):
 		}
 	}
-	report := r.report()
+	report = r.report()
 	if len(r.failures) > 0 {
 		report.Error = r.summary(false)
 	}

@@ -42,8 +42,8 @@ type graph struct {
 	tasks    []*task
 	byID     map[string]*task  // deployed resources, by lower-case id
 	cache    map[string]Object // of reads
-	// predicted is set once an expression has used the predicted state of a resource, which may lack properties.
-	predicted bool
+	// blocked is set while an expression with outer scope waits for a resource of an enclosing template.
+	blocked error
 
 	ended, failed bool
 	outputs       Object
@@ -93,10 +93,13 @@ func (g *graph) advance() bool {
 	if g.ended {
 		return true
 	}
+	g.blocked = nil
 	for before := -1; before != g.events; {
 		before = g.events
 		for _, t := range g.tasks {
-			g.step(t)
+			if g.step(t); g.blocked != nil {
+				return false
+			}
 		}
 	}
 	if anyIn(g.tasks, running) != nil {
@@ -113,7 +116,12 @@ func (g *graph) advance() bool {
 	if !g.failed && g.template != nil {
 		var err error
 		g.predicted = false
-		if g.outputs, err = g.template.Outputs(); err != nil && !g.undecided(err) {
+		g.outputs, err = g.template.Outputs()
+		if _, waits := errors.AsType[*notReady](err); waits {
+			g.ended, g.blocked = false, err
+			return false
+		}
+		if err != nil && !g.undecided(err) {
 			g.fail("outputs", err)
 			g.failed = true
 		}
@@ -141,6 +149,10 @@ func (g *graph) step(t *task) {
 	}
 	done, err := g.work(t)
 	if needed, ok := errors.AsType[*notReady](err); ok {
+		if !slices.Contains(g.tasks, needed.task) {
+			g.blocked = err
+			return
+		}
 		t.after, t.state = append(t.after, needed.task), waiting
 		g.events++
 		return
@@ -208,7 +220,7 @@ func (g *graph) nest(t *task) error {
 	}
 	t.poll = func() (bool, error) {
 		if !nested.advance() {
-			return false, nil
+			return false, nested.blocked
 		} else if nested.failed {
 			return true, errNestedFailed
 		}

@@ -28,6 +28,8 @@ type run struct {
 	// Only in a preview:
 	changes []Change
 	created map[string]Object // by lower-case id
+	// predicted is set once an expression has used the predicted state of a resource, which may lack properties.
+	predicted bool
 }
 
 func newRun(ctx context.Context, arm ARM, request Request, internal func(string)) *run {

@@ -166,7 +166,7 @@ func union(s scope, a []any) any {
 	})
 }
 
-// merge combines objects. Later ones win.
+// merge combines objects. Later ones win, except that null replaces nothing in a deep merge.
 func merge(s scope, objects []any, deep bool) Object {
 	out, spelling := Object{}, map[string]string{}
 	for _, element := range objects {
@@ -174,11 +174,14 @@ func merge(s scope, objects []any, deep bool) Object {
 		s.charge(len(o) * elementCost)
 		for _, key := range sortedKeys(o) {
 			value, folded := o[key], strings.ToLower(key)
-			if first, ok := spelling[folded]; ok {
-				key = first
-			}
-			if deep && typeName(value) == "object" && typeName(out[key]) == "object" {
-				value = merge(s, []any{out[key], value}, true)
+			if earlier, ok := spelling[folded]; ok {
+				if deep && value == nil {
+					continue
+				}
+				if deep && typeName(value) == "object" && typeName(out[earlier]) == "object" {
+					value = merge(s, []any{out[earlier], value}, true)
+				}
+				delete(out, earlier)
 			}
 			out[key], spelling[folded] = value, key
 		}

@@ -111,10 +111,9 @@ func dateTimeAdd(s scope, a []any) any {
 	for _, layout := range []string{basicTime, time.RFC3339, standardTimeLayouts["u"], standardTimeLayouts["s"], time.DateOnly} {
 		if t, err := time.Parse(layout, as[string](s, a[0])); err == nil {
 			t = t.UTC()
-			monthEnd := time.Date(t.Year()+n[0], t.Month()+time.Month(n[1])+1, 0, 0, 0, 0, 0, time.UTC)
-			t = time.Date(monthEnd.Year(), monthEnd.Month(), min(t.Day(), monthEnd.Day())+7*n[2]+n[3],
-				t.Hour()+n[4], t.Minute()+n[5], t.Second()+n[6], t.Nanosecond(), time.UTC)
-			return formatTime(s, t, a[2:], layout)
+			days := 365*(n[0]+n[1]/12) + 30*(n[1]%12) + 7*n[2] + n[3] // as on Azure, the calendar is ignored
+			t = time.Date(t.Year(), t.Month(), t.Day()+days, t.Hour()+n[4], t.Minute()+n[5], t.Second()+n[6], t.Nanosecond(), time.UTC)
+			return formatTime(s, t, a[2:], time.RFC3339)
 		}
 	}
 	s.fail("The date must be in ISO 8601 form, such as 2030-01-31T00:00:00Z.")

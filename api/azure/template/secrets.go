@@ -1,7 +1,6 @@
 package template
 
 import (
-	"bytes"
 	"maps"
 	"strings"
 
@@ -21,13 +20,15 @@ func (s scope) markSecret(value any) {
 	anyString(value, func(text string) bool {
 		if text != "" && !session.secrets[text] {
 			session.secrets[text] = true
-			session.secretsText = append(append(session.secretsText, strings.ToLower(text)...), 0)
+			if session.secretBytes += len(text); session.secretBytes > maxSecrets {
+				s.fail("The secure values and the strings built from them exceed %d MiB.", maxSecrets>>20)
+			}
+			for rest := text; len(rest) >= secretWindow; rest = rest[1:] {
+				session.secretParts[windowAt(rest)] = true
+			}
 		}
 		return false
 	})
-	if len(session.secretsText) > maxSecrets {
-		s.fail("The secure values and the strings built from them exceed %d MiB.", maxSecrets>>20)
-	}
 }
 
 func (s *Session) holdsSecret(value any) bool {
@@ -83,10 +84,10 @@ func (s *Session) RedactFault(f *fault.Fault) *fault.Fault {
 // RedactText removes secrets, and recognizable parts of them, from a message.
 func (s *Session) RedactText(text string) string {
 	hidden := make([]bool, len(text))
-	for start := range text {
+	for start := range len(text) {
 		for end := start + 1; end <= min(start+secretWindow, len(text)); end++ {
 			part := text[start:end]
-			if s.secrets[part] || len(part) == secretWindow && s.partOfSecret(part) {
+			if s.secrets[part] || len(part) == secretWindow && s.secretParts[windowAt(part)] {
 				for i := start; i < end; i++ {
 					hidden[i] = true
 				}
@@ -104,8 +105,13 @@ func (s *Session) RedactText(text string) string {
 	return strings.ToValidUTF8(b.String(), "")
 }
 
-func (s *Session) partOfSecret(part string) bool {
-	return bytes.Contains(s.secretsText, []byte(strings.ToLower(strings.ToValidUTF8(part, ""))))
+func windowAt(text string) (window [secretWindow]byte) {
+	for i := range window {
+		if window[i] = text[i]; 'A' <= text[i] && text[i] <= 'Z' {
+			window[i] += 'a' - 'A'
+		}
+	}
+	return window
 }
 
 // Export returns the template as it was given, except for literal values of secure parameters.

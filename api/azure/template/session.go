@@ -32,12 +32,14 @@ type Session struct {
 	parsed    map[string]*expression
 
 	secrets     map[string]bool
-	secretsText []byte // all secrets in lower case
+	secretParts map[[secretWindow]byte]bool // in lower case
+	secretBytes int
 }
 
 // NewSession returns a session. The arguments determine newGuid() and utcNow(), so a resumed run gets the same values.
 func NewSession(seed string, now time.Time) *Session {
-	return &Session{seed: seed, now: now.UTC(), parsed: map[string]*expression{}, secrets: map[string]bool{}}
+	return &Session{seed: seed, now: now.UTC(), parsed: map[string]*expression{},
+		secrets: map[string]bool{}, secretParts: map[[secretWindow]byte]bool{}}
 }
 
 type thrown struct{ err error }

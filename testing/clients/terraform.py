@@ -1,0 +1,127 @@
+"""Runs the Packer and Terraform examples of the manual against `loggia dev`. Usage: terraform.py LOGGIA_BINARY"""
+import functools
+import http.server
+import json
+import os
+import pathlib
+import random
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+VERSION = "azurerm_shared_image_version.debian"
+
+
+def install(package):
+    return pathlib.Path(subprocess.check_output([ROOT / "scripts/conda.sh", package], text=True).strip())
+
+
+def run(line):
+    print("$", line, flush=True)
+    subprocess.run(shlex.split(line), check=True, timeout=1200)
+
+
+def read(line):
+    return json.loads(subprocess.check_output(shlex.split(line), timeout=300))
+
+
+def assert_pulls(name, disk):
+    pulled = disk.with_name("pulled.raw")
+    run(f"loggia pull {name} -o {pulled}")
+    assert pulled.read_bytes() == disk.read_bytes(), f"{name} differs from its source"
+    pulled.unlink()
+
+
+def packer(disk):
+    run(f"packer build -color=false -var image={disk} -var version=2025.01.09 .")
+    assert_pulls("builds/debian/2025.01.09", disk)
+
+
+def state():
+    return {r["address"]: r["values"] for r in read("tofu show -json")["values"]["root_module"]["resources"]}
+
+
+def terraform(disk, plugins):
+    env = os.environ
+    run(f"loggia upload {disk} --name base")
+    env.update(
+        ARM_METADATA_HOSTNAME=env["LOGGIA_ADDRESS"].removeprefix("https://"), SSL_CERT_FILE=env["LOGGIA_CACERT"],
+        ARM_TENANT_ID=env["LOGGIA_TENANT"], ARM_SUBSCRIPTION_ID=env["LOGGIA_SUBSCRIPTION"],
+        ARM_CLIENT_ID=env["LOGGIA_CLIENT_ID"], ARM_CLIENT_SECRET=env["LOGGIA_CLIENT_SECRET"],
+        TF_VAR_snapshot_id=f"/subscriptions/{env['LOGGIA_SUBSCRIPTION']}/resourceGroups/default"
+                           "/providers/Microsoft.Compute/snapshots/base")
+    run(f"tofu init -plugin-dir={plugins}")
+    run("tofu apply -auto-approve")
+    run("tofu plan -detailed-exitcode")
+    assert read("tofu output -json public_name").startswith("golden-")
+    assert_pulls("golden/debian/2022.06.08", disk)
+    refused = subprocess.run(["loggia", "version", "delete", "golden/debian/2022.06.08"], capture_output=True, text=True)
+    assert refused.returncode != 0 and "lock" in refused.stderr, refused
+
+    env.update(TF_VAR_replicas="1", TF_VAR_stage="production")
+    run("tofu plan -out=change")
+    actions = {c["address"]: c["change"]["actions"] for c in read("tofu show -json change")["resource_changes"]}
+    updated = [VERSION, "azurerm_gallery_application_version.agent", "azurerm_resource_group_template_deployment.team"]
+    assert actions == {name: ["update" if name in updated else "no-op"] for name in [*actions, *updated]}, actions
+    run("tofu apply change")
+    run("tofu plan -detailed-exitcode")
+
+    # The provider does not read a snapshot's source_uri back, so it would replace an imported snapshot.
+    ids = {name: values["id"] for name, values in state().items() if name != "azurerm_snapshot.debian"}
+    run("tofu state rm " + " ".join(ids))
+    imports = pathlib.Path("imports.tf")
+    imports.write_text("".join(f'import {{\n to = {name}\n id = "{id}"\n}}\n' for name, id in ids.items()))
+    run("tofu plan -out=import")
+    changes = read("tofu show -json import")["resource_changes"]
+    assert all(c["change"]["actions"] == ["no-op"] for c in changes), "the import would change resources"
+    run("tofu apply import")
+    imports.unlink()
+
+    run("tofu destroy -auto-approve")
+    assert [g["name"] for g in read("loggia resource-group list -o json")] == ["default"]
+
+
+def main(work):
+    tools = [work / "bin", install("opentofu=1.11.5"), install("packer=1.15.1")]
+    plugins = install("terraform-provider-azurerm=4.74.0").parent / "plugins"
+    tools[0].mkdir()
+    shutil.copy(sys.argv[1], tools[0] / "loggia")
+    shutil.copytree(ROOT / "docs/examples", work / "examples")
+    disk = work / "disk.raw"
+    disk.write_bytes(bytes(4096) + random.Random(1).randbytes((4 << 20) - 4096))
+    (work / "packages").mkdir()
+    (work / "packages/agent").write_text('echo "$1"\n')
+    packages = http.server.ThreadingHTTPServer(
+        ("127.0.0.1", 0), functools.partial(http.server.SimpleHTTPRequestHandler, directory=work / "packages"))
+    threading.Thread(target=packages.serve_forever, daemon=True).start()
+    origin = f"http://127.0.0.1:{packages.server_port}"
+
+    # The tools get no credentials or settings of the user, and make no update checks.
+    path = os.pathsep.join([*map(str, tools), os.environ["PATH"]])
+    os.environ.clear()
+    os.environ.update(PATH=path, HOME=str(work), CHECKPOINT_DISABLE="1", ARM_DISABLE_TERRAFORM_PARTNER_ID="true",
+                      TF_INPUT="0", TF_IN_AUTOMATION="1", TF_CLI_ARGS="-no-color", TF_VAR_package_url=origin + "/agent")
+    cluster = subprocess.Popen(["loggia", "dev", "--regions", "west,east", "--port", "0", "--data", work / "data",
+                                "--env-file", work / "env", "--imports-allow", origin])
+    try:
+        while not (work / "env").exists():
+            assert cluster.poll() is None, "loggia dev exited"
+            time.sleep(0.2)
+        os.environ.update(word.split("=", 1) for word in shlex.split((work / "env").read_text()) if word != "export")
+        os.chdir(work / "examples/packer")
+        packer(disk)
+        os.chdir(work / "examples/terraform")
+        terraform(disk, plugins)
+    finally:
+        cluster.terminate()
+        cluster.wait()
+    print("PASS")
+
+
+with tempfile.TemporaryDirectory(prefix="loggia-terraform-") as directory:
+    main(pathlib.Path(directory))
