@@ -38,6 +38,7 @@ FUZZSEED  ?=
 .PHONY: help build test test-full test-clients test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
+.PHONY: lint-web test-browser bench-console
 .DEFAULT_GOAL := help
 
 help: ## this list
@@ -69,6 +70,22 @@ test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodi
 
 test-terraform: build ## the Terraform and Packer examples, with tools from conda-forge (slow; not in CI)
 	python3 testing/clients/terraform.py $(LOGGIA_BIN)
+
+test-browser: build web/node_modules ## the web console in Chromium, with axe-core (SCREENSHOTS=dir)
+	@$(GO) -C testing/harness/oidcop build -o $(CURDIR)/$(BIN)/oidcop .
+	node --test-reporter=spec web/test/console.test.js
+
+lint-web: web/node_modules ## ESLint and tsc on the console
+	cd web && npx --no eslint . && npx --no tsc
+
+bench-console: build web/node_modules ## size and time of the console's first view with 10,000 versions
+	@node web/test/bench.js $(ARGS)
+
+# One npm package ships Go files, which ./... would pick up.
+web/node_modules: web/package-lock.json
+	@scripts/setup.sh browser
+	cd web && npm ci && find node_modules -name '*.go' -delete
+	@touch $@
 
 test-devices: ## pull to a real block device (root)
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull

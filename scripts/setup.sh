@@ -4,7 +4,7 @@
 #
 # Peers to be measured beside are no part of all.
 #
-#   setup.sh [build|test|clients|demo|peers|boot|all]...     (default: all)
+#   setup.sh [build|test|clients|browser|demo|peers|boot|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -34,6 +34,9 @@ clients az azure-cli
 clients /usr/lib/python3/dist-packages/azure/mgmt/compute python3-azure
 clients node nodejs
 clients npm npm
+browser chromium chromium
+browser node nodejs
+browser npm npm
 demo mmdebstrap mmdebstrap
 demo sfdisk fdisk
 demo mke2fs e2fsprogs

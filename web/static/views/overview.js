@@ -72,7 +72,7 @@ function storeProblem(region, store) {
 
 /** @param {Region} region */
 function scrubProblem({ name, check }) {
-  if (!check || !(check.failed || check.lost || check.damaged)) return false;
+  if (!check || !(check.failed || check.lost || check.damaged)) return undefined;
   return notice('warn', `The last scrub of ${name} ${check.failed ? 'failed' : 'found missing or corrupt objects'}`,
     detail(check.message), `It repaired ${count(check.repaired, 'replica')}.`, run(`loggia region show ${name}`));
 }

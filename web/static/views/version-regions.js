@@ -11,7 +11,8 @@ const CLASSES = ['Standard_LRS', 'Standard_ZRS', 'Premium_LRS'];
 
 /** @param {Version} version */
 export async function editRegions(version) {
-  const regions = await regionNames();
+  // The stored order is kept, since tools such as Terraform would report a new one as a change.
+  const regions = [...new Set([...version.targetRegions.map((target) => target.name), ...await regionNames()])];
   /** @param {Record<string, string>} values */
   const changeOf = (values) => {
     const names = regions.filter((name) => values[`target:${name}`] || name === version.location);

@@ -35,7 +35,7 @@ export default async function versionView(...names) {
         'Tags': tags(version.tags),
         'History': link(href('/activity', { scope: version.id }), 'Activity'),
       }),
-      summary(status, replicas),
+      summary(version, status, replicas),
       replicasCard(version, status),
       disksCard(version),
       await locksCard(version.id, can),
@@ -43,16 +43,17 @@ export default async function versionView(...names) {
   };
 }
 
-/** @param {VersionStatus} status @param {Replica[]} replicas */
-function summary(status, replicas) {
-  const replicated = replicas.filter((replica) => replica.source || replica.bytesAlreadyThere); // not the upload
+/** @param {Version} version @param {VersionStatus} status @param {Replica[]} replicas */
+function summary(version, status, replicas) {
+  // The home region's replica comes from the upload, whose savings the status does not have.
+  const replicated = status.regions.flatMap((target) => (target.region === version.location ? [] : target.replicas));
   const saved = sum(replicated.map((replica) => replica.bytesAlreadyThere));
   const total = sum(replicated.map((replica) => replica.bytesTotal));
   return tiles(
     ['Replicas complete', `${replicas.filter((replica) => replica.state === 'Completed').length} of ${replicas.length}`,
       `In ${count(status.regions.length, 'region')}`],
     ['Size', bytes(status.size), 'All disks, uncompressed'],
-    ['Transferred', bytes(sum(replicated.map((replica) => replica.bytesSent))), 'By replication, compressed'],
+    ['Transferred', bytes(sum(replicated.map((replica) => replica.bytesSent))), 'To other regions, compressed'],
     ['Saved by deduplication', bytes(saved), total > 0 && `${Math.round((100 * saved) / total)}% was already at the targets`]);
 }
 
@@ -65,11 +66,13 @@ function progressOf({ state, step, bytesTotal, bytesLeft, bytesPerSecond, etaSec
 /** @param {Version} version @param {VersionStatus} status */
 function replicasCard(version, status) {
   const rows = status.regions.flatMap(({ region, replicas }) => replicas.map((replica) => [
-    region, diskName(version, replica.lun), [replica.store || '–', detail(replica.zone)], progressView(progressOf(replica)),
-    replica.source ? [bytes(replica.bytesSent), detail(`from ${replica.source}`)] : '–', bytes(replica.bytesAlreadyThere),
+    region, progressView(progressOf(replica)), diskName(version, replica.lun), [replica.store || '–', detail(replica.zone)],
+    ...(region === version.location && replica.state === 'Completed'
+      ? ['–', '–']
+      : [[bytes(replica.bytesSent), replica.source && detail(`from ${replica.source}`)], bytes(replica.bytesAlreadyThere)]),
     h('div.prose', {}, replica.lastError ?? replica.reason ?? '–'),
   ]));
-  return card('Replicas', '', table('Replicas', ['Region', 'Disk', 'Store', 'State', 'Transferred', 'Deduplicated', 'Last error'],
+  return card('Replicas', '', table('Replicas', ['Region', 'State', 'Disk', 'Store', 'Transferred', 'Already there', 'Last error'],
     rows, empty('No replicas yet', 'Replication starts when all disks are imported.')));
 }
 

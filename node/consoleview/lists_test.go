@@ -1,0 +1,83 @@
+package consoleview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"loggia/api/console"
+	"loggia/api/peer"
+	"loggia/api/resource"
+	"loggia/gallery"
+	"loggia/node/status"
+	"loggia/testing/harness/memservice"
+)
+
+// newViews has g/i with the versions 1.0.0 to 1.0.29, which are complete in north. The last one waits for south.
+func newViews(t *testing.T) (*memservice.Cluster, Views, gallery.Image) {
+	c := memservice.New(t)
+	image, disk := c.AddImage(), c.UploadDisk("north")
+	for i := range 30 {
+		ref, err := gallery.ParseVersionRef(memservice.Subscription, fmt.Sprint("g/i/1.0.", i))
+		c.Must(nil, err)
+		c.Must(c.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+			v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
+			if i == 29 {
+				v.Tags = map[string]string{"Channel": "Beta"}
+				v.Publishing.TargetRegions = []gallery.TargetRegion{{Region: "north"}, {Region: "south"}}
+			}
+			return nil
+		}))
+	}
+	board := status.New(status.Options{Own: func() []peer.Live { return nil }, Now: time.Now})
+	return c, Views{State: c.Machine.View, Service: c.Service, Access: c.Rights.Access, Board: board}, image
+}
+
+func TestListsShowOnlyWhatTheCallerMayRead(t *testing.T) {
+	c, views, image := newViews(t)
+	other := c.AddTenant("other")
+	q := console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i"}
+	for name, test := range map[string]struct {
+		ctx  context.Context
+		want [6]int // galleries, images, versions, healthy, transfers, assignments
+	}{
+		"operator":     {c.Operator, [6]int{1, 1, 30, 29, 1, 3}},
+		"subscription": {c.As("", "Reader", memservice.Subscription.Scope()), [6]int{1, 1, 30, 29, 1, 3}},
+		"image":        {c.As("", "Reader", image.Scope()), [6]int{1, 1, 30, 29, 1, 0}},
+		"version":      {c.As("", "Reader", image.Scope()+"/versions/1.0.2"), [6]int{0, 0, 0, 1, 0, 0}},
+		"other tenant": {c.As("other", "Owner", other.Scope()), [6]int{}},
+	} {
+		galleries, _ := views.Galleries(test.ctx, q)
+		images, _ := views.Images(test.ctx, q)
+		versions, err := views.Versions(test.ctx, q)
+		attention, _ := views.Attention(test.ctx, q)
+		assignments, _ := views.Assignments(test.ctx, q)
+		got := [6]int{galleries.Total, images.Total, versions.Total, attention.Healthy, attention.Transfers.Total, assignments.Total}
+		if got != test.want || errors.Is(err, gallery.ErrNotFound) != (versions.Total == 0) {
+			t.Errorf("%s: got %v and %v, want %v", name, got, err, test.want)
+		}
+		if name == "image" && galleries.Rows[0] != (console.Gallery{Name: "g", Images: 1}) {
+			t.Errorf("a role on an image reveals its gallery: %+v", galleries.Rows[0])
+		}
+	}
+}
+
+func TestSearchAndPaging(t *testing.T) {
+	c, views, _ := newViews(t)
+	for q, want := range map[console.Query]string{
+		{Page: 1}:                "25 from 1.0.29",
+		{Page: 2}:                "5 from 1.0.4",
+		{Page: 99}:               "5 from 1.0.4",
+		{Search: "0.1"}:          "11 from 1.0.19",
+		{Search: "channel=beta"}: "1 from 1.0.29",
+	} {
+		q.Subscription, q.Gallery, q.Image = memservice.Subscription, "g", "i"
+		page, err := views.Versions(c.Operator, q)
+		c.Must(nil, err)
+		if got := fmt.Sprint(len(page.Rows), " from ", page.Rows[0].Name); got != want || fmt.Sprint(page.Latest) != "map[north:1.0.29]" {
+			t.Errorf("%+v: %s with latest %v, want %s", q, got, page.Latest, want)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+// A development cluster with the regions west, east and asia.
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { request } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+
+const built = (name) => fileURLToPath(new URL(`../../bin/${name}`, import.meta.url));
+
+export class Cluster {
+  dir = mkdtempSync(join(tmpdir(), 'loggia-console-'));
+  env = { PATH: `${built('')}:${process.env.PATH}`, HOME: this.dir };
+  #children = [];
+
+  async start() {
+    [this.loginLink] = await this.#spawn(/https:\S+#login=\S+/, 'loggia',
+      'dev', '--regions', 'west,east,asia', '--port', '0', '--data', this.dir, '--env-file', 'env');
+    for (const [, name, value] of this.#read('env').matchAll(/^export (LOGGIA_\w+)='?(.*?)'?$/gm)) this.env[name] = value;
+  }
+
+  /** Starts one node of the stopped cluster, so that it has no quorum. */
+  startAlone(region) {
+    return this.#spawn(/./, 'loggia', 'server', '--region', region, '--data', join(this.dir, region, 'node'),
+      '--store-path', join(this.dir, region, 'store'),
+      '--listen', this.#read(`${region}/address`), '--gossip-listen', this.#read(`${region}/gossip`));
+  }
+
+  async addIssuer(region) {
+    const [url] = await this.#spawn(/https:\S+/, 'oidcop', '-ca', 'issuer.pem', '-console', `${this.address(region)}/ui/callback`);
+    await this.sh(`loggia acl issuer add corp --url ${url} --client-id loggia-cli --issuer-ca issuer.pem --group-claim groups --auto-create`);
+  }
+
+  address(region = 'west') {
+    return this.env[`LOGGIA_ADDRESS_${region.toUpperCase()}`];
+  }
+
+  async sh(script) {
+    const { stdout } = await promisify(execFile)('sh', ['-ec', script], { cwd: this.dir, env: this.env });
+    return stdout.trim();
+  }
+
+  /** Calls /v1 as the operator. */
+  async api(method, path, body) {
+    const options = { method, ca: readFileSync(this.env.LOGGIA_CACERT), headers: { Authorization: `Bearer ${this.env.LOGGIA_TOKEN}` } };
+    const [response] = await once(request(`${this.address()}/v1${path}`, options).end(JSON.stringify(body)), 'response');
+    const content = await text(response);
+    if (response.statusCode >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${content}`);
+    return JSON.parse(content || 'null');
+  }
+
+  async stop() {
+    await Promise.all(this.#children.splice(0).map((child) => child.kill() && once(child, 'exit')));
+  }
+
+  async close() {
+    await this.stop();
+    rmSync(this.dir, { recursive: true });
+  }
+
+  #read(name) {
+    return readFileSync(join(this.dir, name), 'utf8').trim();
+  }
+
+  /** Starts a program and waits until its output matches. */
+  #spawn(ready, program, ...args) {
+    const child = spawn(built(program), args, { cwd: this.dir, env: this.env });
+    this.#children.push(child);
+    return new Promise((resolve, reject) => {
+      let output = '';
+      const collect = (chunk) => ready.test(output += chunk) && resolve(ready.exec(output));
+      child.stdout.on('data', collect);
+      child.stderr.on('data', collect);
+      child.on('error', reject).on('close', () => reject(new Error(`${program} exited: ${output}`)));
+    });
+  }
+}

@@ -1,0 +1,319 @@
+// One story in Chromium against a real cluster: later tests use what earlier ones created.
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import { inspect, launch, newPage } from './browser.js';
+import { Cluster } from './cluster.js';
+
+const IMAGE = '/galleries/prod/images/debian';
+const VERSION = `${IMAGE}/versions/1.2.0`;
+const HOSTILE = `<img src=x onerror=alert(1)>'"$(echo no)</script>`;
+
+const cluster = new Cluster();
+const faults = [];
+let browser, page;
+
+const open = (path, region = 'east') => page.goto(`${cluster.address(region)}/ui${path}`); // east forwards writes to west
+const see = (text, within = page) => within.getByText(text).filter({ visible: true }).first().waitFor();
+const press = (name, within = page) => within.getByRole('button', { name, exact: true }).click();
+const follow = (name) => page.getByRole('link', { name, exact: true }).first().click();
+const row = (hasText) => page.locator('tbody tr', { hasText });
+const dialog = () => page.getByRole('dialog');
+const command = () => dialog().locator('code').first().textContent();
+const check = async (name) => faults.push(...await inspect(page, name));
+
+/** Fills and submits the open dialog, after checking that the CLI knows the flags of the command that it shows. */
+async function submit(fields = {}) {
+  for (const [label, value] of Object.entries(fields)) await dialog().getByLabel(label).fill(value);
+  const shown = await command();
+  await cluster.sh(`${shown} --help`);
+  await dialog().locator('footer button').last().click();
+  await dialog().waitFor({ state: 'detached' });
+  return shown;
+}
+
+async function logIn(token, path) {
+  await page.context().clearCookies();
+  await open(path);
+  await page.getByLabel('Access token').fill(token);
+  await page.keyboard.press('Enter');
+}
+
+async function createUser(name, scope) {
+  const { id } = await cluster.api('POST', '/acl/principals', { kind: 'ServicePrincipal', name });
+  if (scope) await cluster.api('POST', '/acl/assignments', { principal: id, role: 'Reader', scope });
+  return { id, token: await cluster.api('POST', '/tokens', { name: id, principal: id }) };
+}
+
+function step(name, run) {
+  it(name, async (t) => {
+    try {
+      await run();
+    } catch (error) {
+      t.diagnostic(`${page.url()}: ${(await page.locator('body').innerText()).replace(/\s+/g, ' ')}`);
+      throw error;
+    }
+    assert.deepEqual(faults.splice(0), []);
+  });
+}
+
+describe('console', () => {
+  before(async () => {
+    browser = await launch();
+    page = await newPage(browser, faults);
+    await cluster.start();
+  });
+  after(() => Promise.all([browser?.close(), cluster.close()]));
+
+  step('a browser at / logs in with a link that works once, on any node', async () => {
+    await page.goto(cluster.address());
+    await see('Access token');
+    await check('login');
+    await page.goto(cluster.loginLink.replace(cluster.address(), cluster.address('east')));
+    await see('No versions yet');
+    await check('empty');
+    assert.doesNotMatch(page.url(), /login/);
+    assert.equal(await page.evaluate(() => document.cookie), '');
+    await press('Log out');
+    await see('Access token');
+    await page.goto(cluster.loginLink);
+    await see('already used');
+    await page.goto(await cluster.sh('loggia ui'));
+    await see('Quorum is 2');
+  });
+
+  step('editing regions previews the bytes, and the replica reaches 100% without a reload', async () => {
+    await cluster.sh(`head -c 16M /dev/urandom >disk.raw
+      printf '\\125\\252' | dd of=disk.raw bs=1 seek=510 conv=notrunc
+      loggia publish disk.raw prod/debian/1.0.0 --regions west,east
+      loggia publish disk.raw prod/debian/1.1.0 --regions west,east,asia
+      head -c 48M /dev/urandom >>disk.raw
+      loggia publish disk.raw prod/debian/1.2.0 --regions west,east --tag channel=stable
+      loggia image update prod/debian --description 'Debian 12 base image'
+      loggia gallery update prod --soft-delete --description 'Production images'
+      loggia limit set 500kB/s --to asia`);
+    await open(VERSION);
+    await page.evaluate(() => { window.notReloaded = true; });
+    await press('Edit regions');
+    await dialog().getByRole('checkbox', { name: 'asia' }).check();
+    await see(/Up to 64\.\d\sMiB to move/);
+    await check('edit-regions');
+    assert.equal(await submit(),
+      'loggia version update prod/debian/1.2.0 --regions west=1=Standard_LRS,east=1=Standard_LRS,asia=1=Standard_LRS');
+    await see(/B\/s · .* left/, row('asia'));
+    await check('version');
+    await follow('Overview');
+    await see('Replicating', row('prod/debian/1.2.0'));
+    await check('overview');
+    await page.goBack();
+    await press('Pause');
+    await submit();
+    await see('Paused', row('asia'));
+    await press('Resume');
+    await submit();
+
+    await follow('debian');
+    const inAsia = (version) => row(version).locator('td').first();
+    await see('latest', inAsia('1.1.0'));
+    await see(/B\/s · .* left/, inAsia('1.2.0'));
+    await check('image');
+    await cluster.sh('loggia limit remove --to asia');
+    await see('100%', inAsia('1.2.0'));
+    await see('latest', inAsia('1.2.0'));
+    assert.ok(await page.evaluate(() => window.notReloaded));
+  });
+
+  step('a region is removed only with consent', async () => {
+    await open(`${IMAGE}/versions/1.0.0`);
+    await press('Edit regions');
+    await dialog().getByRole('checkbox', { name: 'east' }).uncheck();
+    await press('Apply');
+    await dialog().getByRole('alert').first().waitFor();
+    await check('refused');
+    await dialog().getByLabel('Allow removal').check();
+    await see('east: 1 → 0 replicas');
+    await submit({ 'Replicas in west': '2' });
+    const { targetRegions } = await cluster.api('GET', `${IMAGE}/versions/1.0.0`);
+    assert.deepEqual(targetRegions.map((target) => [target.name, target.regionalReplicaCount]), [['west', 2]]);
+  });
+
+  step('download URL, exclude from latest by keyboard, delete and restore', async () => {
+    await open(VERSION);
+    await see(/1[56]\.\d\sMiB/, row('east').locator('td').nth(4)); // deduplicated against 1.1.0
+    await press('Download URL');
+    await press('Create URL');
+    for (const url of [await dialog().getByRole('link').getAttribute('href'), await cluster.sh(await command())]) {
+      assert.equal((await page.request.head(url)).headers()['content-length'], String(64 << 20));
+    }
+    await page.keyboard.press('Escape');
+
+    await page.getByRole('button', { name: 'Edit regions' }).focus();
+    for (const key of ['Tab', 'Enter', 'Tab', 'Enter']) await page.keyboard.press(key);
+    await see('excluded from latest');
+    assert.equal(await page.locator(':focus').textContent(), 'Include in latest');
+    assert.equal((await cluster.api('GET', `${IMAGE}/versions/latest`)).name, '1.1.0');
+
+    await press('Delete');
+    await see('Soft delete is on');
+    await submit();
+    await see('2 versions');
+    await press('Restore');
+    await submit();
+    await see('3 versions');
+  });
+
+  step('search and paging have deep links', async () => {
+    await cluster.sh('loggia publish disk.raw ci/nightly/1.0.0');
+    const { disks } = await cluster.api('GET', VERSION);
+    await Promise.all(Array.from({ length: 29 }, (_, i) =>
+      cluster.api('PUT', `/galleries/ci/images/nightly/versions/1.0.${i + 1}`, { disks })));
+    await open('/galleries/ci/images/nightly');
+    await follow('Next');
+    await page.reload();
+    await see('Page 2 of 2');
+    assert.equal(await row('1.0.').count(), 5);
+    await page.getByRole('searchbox').fill('1.0.2');
+    await see('11 versions');
+    await page.keyboard.type('x');
+    await see('Nothing matches “1.0.2x”');
+    await open('/galleries/missing');
+    await see('Check the name');
+    await check('not-found');
+  });
+
+  step('sharing, roles and locks', async () => {
+    const { id } = await createUser('build-farm');
+    await open('/galleries/prod');
+    await see('latest is 1.1.0');
+    await check('gallery');
+    await follow('Sharing, roles and locks');
+    const recipient = crypto.randomUUID();
+    await press('Share');
+    await submit({ 'Recipient id': recipient });
+    await press('Assign role');
+    await submit({ Principal: id });
+    await press('Add lock');
+    await submit({ Name: 'keep', Notes: 'Used by the build farm' });
+    await see('CanNotDelete');
+    await check('access');
+    await assert.rejects(cluster.api('DELETE', VERSION), /lock/);
+    for (const text of ['keep', 'build-farm', recipient]) {
+      await press('Remove', row(text));
+      await submit();
+      await row(text).waitFor({ state: 'detached' });
+    }
+    await press('Stop sharing');
+    await submit();
+    await see('Make public');
+  });
+
+  step('hostile text stays text, in pages and in commands', async () => {
+    const tags = { note: HOSTILE };
+    await cluster.api('PATCH', '/galleries/ci', { description: HOSTILE, tags });
+    await cluster.api('PATCH', '/galleries/ci/images/nightly', { description: HOSTILE, tags });
+    await cluster.api('PATCH', '/galleries/ci/images/nightly/versions/1.0.0', { tags });
+    await open('/galleries/ci/access');
+    await press('Make public');
+    await submit({ prefix: 'contoso', email: 'images@example.org', Publisher: 'https://example.org/images', Legal: 'javascript:alert(1)' });
+    await press('Add lock');
+    await dialog().getByLabel('Name').fill('quoted');
+    await dialog().getByLabel('Notes').fill(HOSTILE);
+    await cluster.sh(await command());
+    await page.reload();
+    await see(HOSTILE, row('quoted'));
+
+    const inert = async () => assert.equal(await page.locator('main :is(img, script, [href^="javascript" i])').count(), 0);
+    for (const path of ['/ci/access', '/ci/images/nightly', '/ci/images/nightly/versions/1.0.0', '']) {
+      await open(`/galleries${path}`);
+      await see(HOSTILE);
+      await inert();
+    }
+    await check('galleries');
+    await follow('Catalog');
+    await see('javascript:alert(1)');
+    await inert();
+    await check('catalog');
+    await cluster.sh(`mkdir pulled; cd pulled; ${await page.locator('code').textContent()}; cmp disk.raw ../disk.raw`);
+    await press('Report');
+    await submit({ Details: 'Contains a miner' });
+    assert.match(await cluster.sh('loggia community reports'), /Contains a miner/);
+  });
+
+  step('activity filters, usage and cost', async () => {
+    await open(`/activity?hours=1&scope=${(await cluster.api('GET', VERSION)).id}`);
+    await see('Succeeded', row('prod/debian/1.2.0'));
+    await check('activity');
+    await page.getByLabel('Status').selectOption('Failed');
+    await row('Succeeded').first().waitFor({ state: 'detached' });
+    await see('versions/delete', row('Failed'));
+    assert.match(await cluster.sh(await page.locator('code').textContent()), /delete/);
+
+    await cluster.api('PUT', '/prices', { currency: 'EUR', storage: [{ class: 'Standard_LRS', price: 100 }], egress: [{ price: 100 }] });
+    await open('/usage?period=forecast&by=region');
+    await see('Cost by region');
+    const { total } = JSON.parse(await cluster.sh(`${await page.locator('code').first().textContent()} -o json`));
+    await see(`${total.cost.toFixed(2)} EUR`);
+    await see('33 of 10,000');
+    await check('usage');
+  });
+
+  step('a Reader can change nothing', async () => {
+    const { id, token } = await createUser('auditor', '/');
+    const [gallery, version] = await Promise.all(['/galleries/prod', VERSION].map((path) => cluster.api('GET', path)));
+    await cluster.api('DELETE', `${IMAGE}/versions/1.0.0`);
+    await logIn(token.secret, '/');
+    await see('Quorum is 2');
+    for (const path of [VERSION, IMAGE, '/galleries/prod/access', '/galleries/ci/access']) {
+      await open(path);
+      await page.locator('table').first().waitFor();
+      const buttons = await page.locator('main button').allTextContents();
+      assert.deepEqual(buttons.filter((name) => !['Copy', 'Download URL'].includes(name)), [], path);
+    }
+    for (const [method, path, data] of [
+      ['PATCH', `/v1${VERSION}`, { excludeFromLatest: false }], ['DELETE', `/v1${VERSION}`],
+      ['POST', `/v1${VERSION}/pause`, {}], ['POST', `/v1${IMAGE}/deleted-versions/1.0.0/restore`],
+      ['POST', '/v1/acl/assignments', { principal: id, role: 'Owner', scope: gallery.id }],
+      ['POST', `${gallery.id}/share`, { operationType: 'Reset' }],
+      ['PUT', `${gallery.id}/providers/Microsoft.Authorization/locks/x`, { properties: { level: 'ReadOnly' } }],
+    ]) {
+      const response = await page.request.fetch(`${cluster.address('east')}/ui/api${path}?api-version=2024-03-03`,
+        { method, data, headers: { 'Loggia-Console': '1' } });
+      assert.equal(response.status(), 403, path);
+      assert.match(await response.text(), new RegExp(id), path);
+    }
+    assert.deepEqual(await cluster.api('GET', VERSION), version);
+    await cluster.api('DELETE', `/tokens/${token.id}`);
+    await see('Your session has ended');
+  });
+
+  step('OIDC login returns to the deep link with the roles of the groups', async () => {
+    await cluster.addIssuer('east');
+    await cluster.sh(`loggia acl principal create builders --kind group --issuer corp --subject builders
+      loggia acl role assign Reader builders --scope ${(await cluster.api('GET', '/galleries/prod')).id}`);
+    await page.context().clearCookies();
+    await open('/galleries');
+    await press('Log in with corp');
+    await page.locator('[name=username]').fill('alice');
+    await page.locator('[name=password]').fill('verysecure');
+    await page.keyboard.press('Enter');
+    await see('Production images');
+    assert.deepEqual(await page.locator('tbody a').allTextContents(), ['prod']);
+    await follow('Overview');
+    await see('Your roles do not cover this');
+    await open('/callback?code=code&state=state');
+    await see('not started in this browser');
+  });
+
+  step('a stopped node and one without a quorum show the age of their data', async () => {
+    await logIn('wrong', '/');
+    await see('malformed');
+    await logIn(cluster.env.LOGGIA_TOKEN, '/');
+    await see('Quorum is 2');
+    await cluster.stop();
+    await see(/The data below is \d+\ss old/);
+    await cluster.startAlone('east');
+    await see(/cannot reach a leader\. Its data is \d+/);
+    await see('No leader');
+    await see('1 of 3');
+    await check('partitioned');
+  });
+});
