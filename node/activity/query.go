@@ -66,9 +66,10 @@ type search struct {
 func newSearch(q v1.ActivityQuery, visible []string) *search {
 	q.Limit, q.Scope = cmp.Or(q.Limit, v1.DefaultActivityLimit), cmp.Or(strings.TrimRight(q.Scope, "/"), gallery.RootScope)
 	s := &search{ActivityQuery: q, visible: visible, visibleSignatures: make([]signature, len(visible)), found: []gallery.Event{}}
-	s.wanted.add(q.Scope, q.Caller, q.Status, q.Category, q.Provider, q.CorrelationID)
+	s.wanted.addScope(q.Scope)
+	s.wanted.add(q.Caller, q.Status, q.Category, q.Provider, q.CorrelationID)
 	for i, scope := range visible {
-		s.visibleSignatures[i].add(scope)
+		s.visibleSignatures[i].addScope(scope)
 	}
 	return s
 }
@@ -123,8 +124,11 @@ func (s *search) scanFile(path string, segment *gallery.ActivitySegment) error {
 		if !s.OldestFirst {
 			i = s.reader.count - 1 - n
 		}
+		if !s.reader.mayMatch(i, &s.wanted) {
+			continue
+		}
 		sig, sequence := s.reader.signature(i), segment.First+uint64(i)
-		if !sig.contains(s.wanted) || !s.ahead(sequence) || !slices.ContainsFunc(s.visibleSignatures, sig.contains) {
+		if !s.ahead(sequence) || !slices.ContainsFunc(s.visibleSignatures, sig.contains) {
 			continue
 		}
 		e, err := s.reader.event(i)

@@ -82,6 +82,16 @@ func (r *segmentReader) signature(i int) (s signature) {
 	return s
 }
 
+// mayMatch tests a signature in place. It is the inner loop of a query, and usually ends at the first word.
+func (r *segmentReader) mayMatch(i int, wanted *signature) bool {
+	for word, bits := range wanted {
+		if bits&^binary.BigEndian.Uint64(r.index[headerSize+i*indexEntrySize+8*word:]) != 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // event reads one event and checks its own hash.
 func (r *segmentReader) event(i int) (*gallery.Event, error) {
 	location := r.entry(i)[signatureSize:]

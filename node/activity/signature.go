@@ -1,7 +1,7 @@
 package activity
 
 import (
-	"hash/crc32"
+	"crypto/sha256"
 	"strings"
 
 	"loggia/gallery"
@@ -13,16 +13,27 @@ type signature [signatureSize / 8]uint64
 
 const signatureSize = 32 // bytes
 
-// add sets up to 4 bits for each non-empty value.
+// add sets up to 10 bits for each non-empty value.
 func (s *signature) add(values ...string) {
 	for _, value := range values {
-		if value == "" || value == gallery.RootScope {
+		if value == "" {
 			continue
 		}
-		sum := crc32.ChecksumIEEE([]byte(strings.ToLower(value)))
-		for shift := 0; shift < 32; shift += 8 {
-			bit := uint8(sum >> shift)
+		sum := sha256.Sum256([]byte(strings.ToLower(value)))
+		for _, bit := range sum[:10] {
 			s[bit/64] |= 1 << (bit % 64)
+		}
+	}
+}
+
+// addScope adds a resource id and its ancestors, which are its prefixes with an even number of segments.
+func (s *signature) addScope(id string) {
+	segments := 0
+	for end := 1; end <= len(id); end++ {
+		if end == len(id) || id[end] == '/' {
+			if segments++; segments%2 == 0 {
+				s.add(id[:end])
+			}
 		}
 	}
 }
@@ -32,11 +43,7 @@ func (s *signature) contains(part signature) bool {
 }
 
 func signatureOf(e *gallery.Event) (s signature) {
-	s.add(e.Resource, e.Caller, e.CallerName, e.Status, e.Category, e.Provider(), e.CorrelationID)
-	for i := range len(e.Resource) {
-		if e.Resource[i] == '/' {
-			s.add(e.Resource[:i])
-		}
-	}
+	s.add(e.Caller, e.CallerName, e.Status, e.Category, e.Provider(), e.CorrelationID)
+	s.addScope(e.Resource)
 	return s
 }
