@@ -36,7 +36,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build test test-full test-clients test-terraform test-devices apidiff demo demo-full
-.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-scale bench-many bench-activity profiles
+.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .PHONY: lint-web test-browser bench-console
 .DEFAULT_GOAL := help
@@ -147,6 +147,9 @@ bench-boot: build ## boot Debian over NBD, compared with a local file, a pull an
 	@scripts/setup.sh demo boot
 	@scripts/images.sh - boot
 	@$(GO) run ./testing/bench/boot -loggia $(LOGGIA_BIN) -image $(LOGGIA_IMAGES)/boot.raw $(ARGS)
+
+bench-pageblob: build ## peak memory of a node during a 4 GiB page-blob upload
+	@$(GO) run ./testing/bench/pageblob -loggia $(LOGGIA_BIN) $(ARGS)
 
 bench-many: build ## CPU time and memory at 1,000 and 10,000 versions
 	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)

@@ -193,11 +193,19 @@ func (h *handler) accessRoutes(of gallery.SnapshotKind, path string) []route {
 // beginAccess answers an https link to the snapshot's disk: as a fixed VHD, or raw with ?format=raw.
 func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, error) {
 	var in struct {
-		Access   string `json:"access"`
-		Duration int64  `json:"durationInSeconds"`
+		Access     string `json:"access"`
+		Duration   int64  `json:"durationInSeconds"`
+		Format     string `json:"fileFormat"`
+		GuestState bool   `json:"getSecureVMGuestStateSAS"`
 	}
 	if err := decodeBody(r, &in); err != nil {
 		return answer{}, err
+	}
+	if in.Format != "" && !strings.EqualFold(in.Format, "VHD") {
+		return answer{}, unsupported("fileFormat", "SAS URLs serve only VHD; loggia pull writes other formats")
+	}
+	if in.GuestState {
+		return answer{}, unsupported("getSecureVMGuestStateSAS", "disks have no VM guest state")
 	}
 	grant := h.o.Service.GrantAccess
 	if of == gallery.ManagedDisk && strings.EqualFold(in.Access, "Write") {

@@ -85,9 +85,21 @@ func (r *Retention) exemption(row *gallery.ImageVersion) string {
 			return "may become latest in " + string(t.Region)
 		case row.Ref.Version.Compare(latest.Ref.Version) == 0:
 			return "latest in " + string(t.Region)
+		case r.view.Quarantine(latest.Ref) != nil && !r.newerOffered(row, t.Region):
+			return "latest for other tenants in " + string(t.Region)
 		}
 	}
 	return ""
+}
+
+// newerOffered reports whether the consumers of a shared gallery get a newer version than row as latest.
+func (r *Retention) newerOffered(row *gallery.ImageVersion, region gallery.RegionName) bool {
+	for newer := range r.view.VersionsOfImageAfter(row.Ref.ImageRef, &row.Ref.Version) {
+		if !newer.Publishing.ExcludedFromLatest(region) && slices.Contains(r.view.OfferedRegions(newer), region) {
+			return true
+		}
+	}
+	return false
 }
 
 func (r *Retention) healthyAtHome(row *gallery.ImageVersion) bool {
