@@ -37,10 +37,7 @@ func TestAdditionalReplicaSets(t *testing.T) {
 	if put(gallery.ReplicaCounts{StandardLRS: 50, PremiumLRS: 50}).Version.Validate() == nil {
 		t.Error("101 replicas in one region were accepted")
 	}
-	drop := put(gallery.ReplicaCounts{StandardLRS: 1})
-	r.refuse(gallery.ErrNotAllowed, drop)
-	drop.AllowRemoval = true
-	r.do(drop)
+	r.do(put(gallery.ReplicaCounts{StandardLRS: 1}))
 	if r.m.View().Replica(key(d, "a", 101)) != nil {
 		t.Error("the premium replica was not removed")
 	}

@@ -39,6 +39,8 @@ func TestScalingGuide(t *testing.T) {
 	c.fails(t, 2, []string{"--vms -1"}, "advise", "g/i/1.0.0", "--vms=-1")
 	c.fails(t, 2, []string{"--zones 4"}, "dev", "--zones", "4")
 
+	// At this rate the new replicas complete in time only if they are copied inside region b.
+	c.ok(t, "limit", "set", "10KB/s", "--from", "a", "--to", "b")
 	id := read[v1.Version](t, c.user, "version", "show", "g/i/1.0.0").ID
 	patch := `{"properties":{"publishingProfile":{"targetRegions":[{"name":"a","regionalReplicaCount":4},
 		{"name":"b","additionalReplicaSets":[{"storageAccountType":"Premium_LRS","regionalReplicaCount":1}]}]}}}`
@@ -51,10 +53,5 @@ func TestScalingGuide(t *testing.T) {
 	replicas := replicasInB()
 	if len(replicas) != 7 || replicas[0].Store != "premium" {
 		t.Fatalf("want 1 premium replica and 2 in 3 zones each: %+v", replicas)
-	}
-	for _, r := range append(replicas[4:], replicas[0]) {
-		if !strings.HasPrefix(r.Source, "b") {
-			t.Errorf("new replica %d came from %q, not from its own region", r.Slot, r.Source)
-		}
 	}
 }

@@ -35,7 +35,7 @@ func main() {
 	flag.StringVar(&o.loggia, "loggia", "bin/loggia", "binary to measure")
 	flag.StringVar(&o.server, "store", string(s3servers.VersityGW), "S3 server")
 	flag.StringVar(&o.only, "only", "", "run one part: replicas, zones or crowd")
-	flag.Int64Var(&o.size, "size", 4<<20, "bytes in each version")
+	flag.Int64Var(&o.size, "size", 2<<20, "bytes in each version")
 	flag.Int64Var(&o.bandwidth, "bandwidth", 2<<20, "bytes per second of each store")
 	flag.IntVar(&o.crowd, "crowd", 1000, "readers in the crowd part")
 	flag.Parse()
