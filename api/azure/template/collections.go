@@ -181,7 +181,9 @@ func merge(s scope, objects []any, deep bool) Object {
 				if deep && typeName(value) == "object" && typeName(out[earlier]) == "object" {
 					value = merge(s, []any{out[earlier], value}, true)
 				}
-				delete(out, earlier)
+				if delete(out, earlier); !deep {
+					key = earlier
+				}
 			}
 			out[key], spelling[folded] = value, key
 		}
