@@ -18,7 +18,7 @@ export class Cluster {
 
   async start() {
     [this.loginLink] = await this.#spawn(/https:\S+#login=\S+/, 'loggia',
-      'dev', '--regions', 'west,east,asia', '--port', '0', '--data', this.dir, '--env-file', 'env');
+      'dev', '--regions', 'west,east,asia', '--premium', '--port', '0', '--data', this.dir, '--env-file', 'env');
     for (const [, name, value] of this.#read('env').matchAll(/^export (LOGGIA_\w+)='?(.*?)'?$/gm)) this.env[name] = value;
   }
 

@@ -122,7 +122,7 @@ describe('console', () => {
     assert.ok(await page.evaluate(() => window.notReloaded));
   });
 
-  step('a region is removed only with consent', async () => {
+  step('a region is removed only with consent, and a new one gets its class', async () => {
     await open(`${IMAGE}/versions/1.0.0`);
     await press('Edit regions');
     await dialog().getByRole('checkbox', { name: 'east' }).uncheck();
@@ -131,9 +131,12 @@ describe('console', () => {
     await check('refused');
     await dialog().getByLabel('Allow removal').check();
     await see('east: 1 → 0 replicas');
+    await dialog().getByRole('checkbox', { name: 'asia' }).check();
+    await dialog().getByLabel('Class in asia').selectOption('Premium_LRS');
     await submit({ 'Replicas in west': '2' });
     const { targetRegions } = await cluster.api('GET', `${IMAGE}/versions/1.0.0`);
-    assert.deepEqual(targetRegions.map((target) => [target.name, target.regionalReplicaCount]), [['west', 2]]);
+    assert.deepEqual(targetRegions.map((target) => [target.name, target.regionalReplicaCount]), [['west', 2], ['asia', 1]]);
+    assert.equal(targetRegions[1].storageAccountType, 'Premium_LRS');
   });
 
   step('download URL, exclude from latest by keyboard, delete and restore', async () => {
@@ -254,6 +257,20 @@ describe('console', () => {
     await see(`${total.cost.toFixed(2)} EUR`);
     await see('33 of 10,000');
     await check('usage');
+  });
+
+  step('an application in another subscription', async () => {
+    const { tenant } = await cluster.api('GET', '/status');
+    await cluster.api('POST', '/acl/subscriptions', { name: 'lab', tenant });
+    await cluster.sh('echo hello >agent; loggia app publish agent tools/agent/1.0.0 --install true --remove true --subscription lab');
+    await open('/galleries');
+    await page.getByLabel('Subscription').selectOption('lab');
+    await follow('tools');
+    await follow('@agent');
+    await see('Latest in west');
+    await follow('1.0.0');
+    await see('Package');
+    await cluster.sh(`${await page.locator('.copyable code').textContent()}; cmp agent package`);
   });
 
   step('a Reader can change nothing', async () => {

@@ -29,6 +29,7 @@ export function confirmAction(action) {
 
   async function update() {
     const edit = ++edits;
+    patch(outcome, []);
     patch(command, [detail('Equivalent command'), copyable(action.command(formValues(form)))]);
     const content = form.matches(':valid') && await action.preview?.(formValues(form)).catch(errorNotice);
     if (edit === edits) patch(preview, content);

@@ -24,6 +24,7 @@ export async function editRegions(version) {
   };
   confirmAction({
     title: `Edit regions of ${versionName(version)}`,
+    text: 'You choose the class when you add a region. It cannot change afterwards.',
     verb: 'Apply',
     fields: [
       table('Target regions', ['Region', 'Replicas', 'Class'], regions.map((name) => regionRow(version, name))),
@@ -49,7 +50,9 @@ function regionRow(version, name) {
       name, home && badge('plain', 'home')),
     h('input', { type: 'number', name: `count:${name}`, 'aria-label': `Replicas in ${name}`, required: true, min: 1, max: 100,
       value: target?.regionalReplicaCount ?? version.replicaCount ?? 1 }),
-    select({ name: `class:${name}`, 'aria-label': `Class in ${name}` }, [...new Set([...CLASSES, storageClass])], storageClass),
+    target
+      ? [storageClass, h('input', { type: 'hidden', name: `class:${name}`, value: storageClass })]
+      : select({ name: `class:${name}`, 'aria-label': `Class in ${name}` }, CLASSES, storageClass),
   ];
 }
 
