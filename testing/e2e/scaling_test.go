@@ -15,7 +15,7 @@ func TestScalingGuide(t *testing.T) {
 	t.Parallel()
 	c := develop(t, "a,b", "--zones", "3", "--premium")
 	dir := t.TempDir()
-	file, out := image(t, filepath.Join(dir, "image"), 4, 1), filepath.Join(dir, "out")
+	file, out := image(t, filepath.Join(dir, "image"), 16, 1), filepath.Join(dir, "out")
 	c.ok(t, "publish", file, "g/i/1.0.0", "--regions", "a=4,b=1=Standard_ZRS")
 	c.at("b").ok(t, "pull", "g/i/1.0.0", "-o", out, "--zone", "2")
 	same(t, out, file)
@@ -40,7 +40,7 @@ func TestScalingGuide(t *testing.T) {
 	c.fails(t, 2, []string{"--zones 4"}, "dev", "--zones", "4")
 
 	// At this rate the new replicas complete in time only if they are copied inside region b.
-	c.ok(t, "limit", "set", "10KB/s", "--from", "a", "--to", "b")
+	c.ok(t, "limit", "set", "64KiB/s", "--from", "a", "--to", "b")
 	id := read[v1.Version](t, c.user, "version", "show", "g/i/1.0.0").ID
 	patch := `{"properties":{"publishingProfile":{"targetRegions":[{"name":"a","regionalReplicaCount":4},
 		{"name":"b","additionalReplicaSets":[{"storageAccountType":"Premium_LRS","regionalReplicaCount":1}]}]}}}`
