@@ -20,10 +20,14 @@ func downloadURLCreate(e *entry, c *command.DownloadURLCreate) (*gallery.Downloa
 		state.Delete(e.Tx, expired)
 	}
 	row.CreatedBy, row.Created, row.Expires = e.Header.Principal, e.Now(), e.Now().Add(c.TTL)
-	active := 0
-	for _, u := range e.DownloadURLsBy(row.CreatedBy) {
-		if u.Expires.After(e.Now()) {
-			active++
+	own := e.DownloadURLsBy(row.CreatedBy)
+	active := len(own)
+	if active >= gallery.MaxDownloadURLs {
+		for _, u := range own { // those of a deleted version cannot be revoked by name
+			if !u.Expires.After(e.Now()) || !u.Matches(e.View.Version(u.Version)) {
+				state.Delete(e.Tx, u)
+				active--
+			}
 		}
 	}
 	if active >= gallery.MaxDownloadURLs {

@@ -21,7 +21,10 @@ func TestDownloadURLsAreLimitedAndPruned(t *testing.T) {
 	for n := range gallery.MaxDownloadURLs {
 		r.do(create(n))
 	}
-	r.refuse(gallery.ErrQuota, create(gallery.MaxDownloadURLs))
+	result := r.send(command.Header{Principal: "ops"}, create(gallery.MaxDownloadURLs))
+	if err := result.Failure(); gallery.KindOf(err) != gallery.ErrQuota {
+		t.Fatalf("above the limit: %v", err)
+	}
 	r.now = r.now.Add(25 * time.Hour)
 	r.do(create(gallery.MaxDownloadURLs))
 	if got, want := len(r.m.View().DownloadURLs(ref)), 1+max(0, gallery.MaxDownloadURLs-command.MaxExpired); got != want {
