@@ -8,7 +8,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/api/authn"
@@ -17,13 +16,14 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/node/controller/deployer"
+	"loggia/testing/harness/bubble"
 )
 
 const deploymentID = groupID + "/providers/Microsoft.Resources/deployments/d"
 
 // deploymentTest runs a test in virtual time.
 func deploymentTest(t *testing.T, test func(w *workflow)) {
-	synctest.Test(t, func(t *testing.T) { test(newWorkflow(t, command.CurrentVersion)) })
+	bubble.Test(t, func(t *testing.T) { test(newWorkflow(t, command.CurrentVersion)) })
 }
 
 // lead runs a leader's deployer for a minute, calls the functions a minute apart, and stops it.

@@ -184,21 +184,21 @@ func lazy(min, max int, call func(scope, []*expression) any) function {
 	return function{min: min, max: max, lazy: call}
 }
 
-// functions is keyed by lower-case name. It is filled in init, because functions evaluate expressions in turn.
-var functions = map[string]function{}
-
-func init() {
+// builtinFunctions returns all functions by lower-case name.
+func builtinFunctions() map[string]function {
+	functions := map[string]function{}
 	for _, family := range []map[string]function{
 		logicFunctions(), stringFunctions(), collectionFunctions(), lambdaFunctions(), contextFunctions()} {
 		for name, f := range family {
 			functions[strings.ToLower(name)] = f
 		}
 	}
+	return functions
 }
 
 func (s scope) call(e *expression) any {
 	s.calling = e.function
-	f, builtin := functions[strings.ToLower(e.function)]
+	f, builtin := s.session.functions[strings.ToLower(e.function)]
 	switch {
 	case !builtin:
 		return s.callUserFunction(e)

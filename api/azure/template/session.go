@@ -29,6 +29,7 @@ type Session struct {
 	work      int
 	callDepth int
 	resources int
+	functions map[string]function
 	parsed    map[string]*expression
 
 	secrets     map[string]bool
@@ -38,7 +39,7 @@ type Session struct {
 
 // NewSession returns a session. The arguments determine newGuid() and utcNow(), so a resumed run gets the same values.
 func NewSession(seed string, now time.Time) *Session {
-	return &Session{seed: seed, now: now.UTC(), parsed: map[string]*expression{},
+	return &Session{seed: seed, now: now.UTC(), functions: builtinFunctions(), parsed: map[string]*expression{},
 		secrets: map[string]bool{}, secretParts: map[[secretWindow]byte]bool{}}
 }
 

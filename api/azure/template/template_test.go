@@ -134,6 +134,7 @@ func TestErrorsHaveAPathAndLimitsHold(t *testing.T) {
 func TestEveryFunctionRefusesOrAcceptsAnyArguments(t *testing.T) {
 	samples := []string{"null()", "-1", "''", "'a/b'", "createArray()", "createObject()"}
 	s := (&Template{session: NewSession("", time.Time{}), host: fixedHost{}, loaded: true}).root().at("here")
+	functions := builtinFunctions()
 	var try func(name string, args ...string)
 	try = func(name string, args ...string) {
 		text := "[" + name + "(" + strings.Join(args, ",") + ")]"
