@@ -20,7 +20,8 @@ func noteAttempt(rule *Rule, names Names, r *http.Request) {
 		audit.Download(r.Context(), resourceType, t.Scope)
 		return
 	}
-	// An upload changes no resource until a version or a snapshot uses it.
-	write := r.Method != http.MethodGet && r.Method != http.MethodHead && !read && !strings.HasPrefix(rule.Pattern, "/v1/uploads")
+	// An upload changes no resource until a version or a snapshot uses it, and an estimate is a dry run.
+	write := r.Method != http.MethodGet && r.Method != http.MethodHead && !read &&
+		!strings.HasPrefix(rule.Pattern, "/v1/uploads") && !strings.HasSuffix(rule.Pattern, "/estimate")
 	audit.Attempt(r.Context(), operation, t.Scope, write)
 }

@@ -16,9 +16,9 @@ export class Cluster {
   env = { PATH: `${built('')}:${process.env.PATH}`, HOME: this.dir };
   #children = [];
 
-  async start() {
+  async start(...flags) {
     [this.loginLink] = await this.#spawn(/https:\S+#login=\S+/, 'loggia',
-      'dev', '--regions', 'west,east,asia', '--premium', '--port', '0', '--data', this.dir, '--env-file', 'env');
+      'dev', '--regions', 'west,east,asia', '--port', '0', '--data', this.dir, '--env-file', 'env', ...flags);
     for (const [, name, value] of this.#read('env').matchAll(/^export (LOGGIA_\w+)='?(.*?)'?$/gm)) this.env[name] = value;
   }
 

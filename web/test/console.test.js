@@ -1,5 +1,6 @@
 // One story in Chromium against a real cluster: later tests use what earlier ones created.
 import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
 import { after, before, describe, it } from 'node:test';
 import { inspect, launch, newPage } from './browser.js';
 import { Cluster } from './cluster.js';
@@ -9,6 +10,8 @@ const VERSION = `${IMAGE}/versions/1.2.0`;
 const HOSTILE = `<img src=x onerror=alert(1)>'"$(echo no)</script>`;
 
 const cluster = new Cluster();
+const emptyMirror = createServer((_, response) => response.writeHead(404).end()).listen(0, '127.0.0.1').unref();
+const mirrorURL = () => `http://127.0.0.1:${emptyMirror.address().port}`;
 const faults = [];
 let browser, page;
 
@@ -60,7 +63,7 @@ describe('console', () => {
   before(async () => {
     browser = await launch();
     page = await newPage(browser, faults);
-    await cluster.start();
+    await cluster.start('--premium', '--imports-allow', mirrorURL());
   });
   after(() => Promise.all([browser?.close(), cluster.close()]));
 
@@ -127,7 +130,7 @@ describe('console', () => {
     await press('Edit regions');
     await dialog().getByRole('checkbox', { name: 'east' }).uncheck();
     await press('Apply');
-    await dialog().getByRole('alert').first().waitFor();
+    await see('This deletes the replicas in east');
     await check('refused');
     await dialog().getByLabel('Allow removal').check();
     await see('east: 1 → 0 replicas');
@@ -244,6 +247,7 @@ describe('console', () => {
   step('activity filters, usage and cost', async () => {
     await open(`/activity?hours=1&scope=${(await cluster.api('GET', VERSION)).id}`);
     await see('Succeeded', row('prod/debian/1.2.0'));
+    assert.equal(await row('versions/write').count(), 4); // publish, regions, exclude and restore, but no preview
     await check('activity');
     await page.getByLabel('Status').selectOption('Failed');
     await row('Succeeded').first().waitFor({ state: 'detached' });
@@ -253,7 +257,7 @@ describe('console', () => {
     await cluster.api('PUT', '/prices', { currency: 'EUR', storage: [{ class: 'Standard_LRS', price: 100 }], egress: [{ price: 100 }] });
     await open('/usage?period=forecast&by=region');
     await see('Cost by region');
-    const { total } = JSON.parse(await cluster.sh(`${await page.locator('code').first().textContent()} -o json`));
+    const { total } = JSON.parse(await cluster.sh(`${await page.locator('.copyable code').first().textContent()} -o json`));
     await see(`${total.cost.toFixed(2)} EUR`);
     await see('33 of 10,000');
     await check('usage');
@@ -271,6 +275,15 @@ describe('console', () => {
     await follow('1.0.0');
     await see('Package');
     await cluster.sh(`${await page.locator('.copyable code').textContent()}; cmp agent package`);
+  });
+
+  step('a failed import is a problem on the overview', async () => {
+    await cluster.api('PUT', '/galleries/ci/images/nightly/versions/2.0.0', { imports: [{ lun: -1, uri: `${mirrorURL()}/disk.raw` }] });
+    await open('/');
+    await see('could not be imported');
+    await follow('ci/nightly/2.0.0');
+    await see('The import failed');
+    await check('failed-import');
   });
 
   step('a Reader can change nothing', async () => {

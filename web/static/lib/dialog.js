@@ -54,6 +54,7 @@ export function confirmAction(action) {
       if (!dialog.open) toast(`${action.title}: ${error}`);
     }
     submit.ariaDisabled = null;
+    submit.scrollIntoView({ block: 'nearest' });
     refresh();
   }
 

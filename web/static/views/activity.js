@@ -45,7 +45,7 @@ export default async function activity() {
 function eventRow({ operation, resourceId, status, ...event }) {
   return [
     time(event.time),
-    [h('div.prose', { title: operation }, operation.replace(/^[^/]+\//, '')), detail(event.note)],
+    [h('div.prose', { title: operation }, operation.replace(/\/action$/, '').split('/').slice(-2).join('/')), detail(event.note)],
     h('div.prose', { title: resourceId }, link(withParams({ scope: resourceId, before: '' }), scopeName(resourceId))),
     [h('div.prose', {}, event.callerName ?? event.caller ?? '–'), detail(event.address)],
     [badge(TONES[status], status), event.count > 1 && ` × ${event.count}`, detail(event.code)],

@@ -28,7 +28,7 @@ export async function editRegions(version) {
     verb: 'Apply',
     fields: [
       table('Target regions', ['Region', 'Replicas', 'Class'], regions.map((name) => regionRow(version, name))),
-      h('label.check', {}, h('input', { type: 'checkbox', name: 'allowRemoval' }), 'Allow removal of completed replicas'),
+      h('label.check', {}, h('input', { type: 'checkbox', name: 'allowRemoval' }), 'Allow removal of regions'),
     ],
     command: (values) => {
       const { targetRegions, allowRemoval } = changeOf(values);
@@ -36,7 +36,14 @@ export async function editRegions(version) {
       return cli('version', 'update', versionName(version), '--regions', targets.join(','), allowRemoval && '--allow-removal');
     },
     preview: async (values) => estimateView(await v1(`${versionPath(version)}/estimate`, { method: 'POST', body: changeOf(values) })),
-    run: (values) => v1(versionPath(version), { method: 'PATCH', body: changeOf(values), etag: version.etag }),
+    run: async (values) => {
+      const body = changeOf(values);
+      const removed = version.targetRegions.map(({ name }) => name).filter((name) => !body.targetRegions.some((t) => t.name === name));
+      if (removed.length && !body.allowRemoval) {
+        throw new Error(`This deletes the replicas in ${removed.join(', ')}. Select “Allow removal of regions” to confirm.`);
+      }
+      await v1(versionPath(version), { method: 'PATCH', body, etag: version.etag });
+    },
   });
 }
 
@@ -64,6 +71,5 @@ function estimateView({ regions }) {
     `${region.region}: ${region.replicasBefore} → ${count(region.replicas, 'replica')}`,
     region.bytes > 0 && `, ${bytes(region.bytes)}`, region.seconds && `, ${duration(region.seconds)} at the bandwidth limit`));
   return notice(removes ? 'warn' : 'info', total ? `Up to ${bytes(total)} to move` : 'Nothing to move between regions', lines,
-    total > 0 && detail('Data that a region already has from other versions is not sent again.'),
-    removes && detail('To remove a region that has completed replicas, allow their removal above.'));
+    total > 0 && detail('Data that a region already has from other versions is not sent again.'));
 }
