@@ -57,7 +57,7 @@ func completeCostQuery(q v1.CostQuery, now time.Time) (v1.CostQuery, error) {
 	period := q.From.Format(time.RFC3339) + " to " + q.To.Format(time.RFC3339)
 	switch {
 	case !slices.Contains([]string{"subscription", "gallery", "version", "region"}, q.By):
-		return q, errorf(gallery.ErrInvalid, "by: %.40q: must be subscription, gallery, version or region", q.By)
+		return q, &gallery.Error{Kind: gallery.ErrInvalid, Field: "by", Message: "must be subscription, gallery, version or region"}
 	case !q.From.Before(q.To):
 		return q, errorf(gallery.ErrInvalid, "the period %s must start before it ends", period)
 	case now.Sub(q.From) > gallery.UsageHistory || q.To.Sub(now) > gallery.UsageHistory:

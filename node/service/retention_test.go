@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -45,7 +45,7 @@ func finishInSouth(c *memservice.Cluster) {
 }
 
 func TestRetentionPolicy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := memservice.New(t)
 		image := c.AddImage()
 		var versions []resource.Version
@@ -98,6 +98,11 @@ func TestRetentionPolicy(t *testing.T) {
 		c.Must(c.PutRetention(c.Operator, image.Ref, v1.RetentionPolicy{MaxAgeSeconds: 3600}))
 		enforce("0:2 1:2 3:1 4:2 5:1 6:2")
 		time.Sleep(72 * time.Hour)
+		const publicID = "/CommunityGalleries/p/Images/i/Versions/4.0.0"
+		c.Apply(&command.ReportDecide{Version: versions[4].Ref, PublicID: publicID,
+			Quarantine: &gallery.Violation{Category: "Other", Details: "unsafe"}})
+		enforce("0:2 1:2 4:2 6:2") // other tenants now get 1 as latest in south
+		c.Apply(&command.ReportDecide{Version: versions[4].Ref, PublicID: publicID})
 		enforce("0:2 4:2 6:2")
 	})
 }

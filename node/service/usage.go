@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"loggia/api/v1"
@@ -39,7 +40,7 @@ func (s *Service) Usage(_ context.Context, sub gallery.SubscriptionID, region ga
 func optionalRegion(v *state.View, name, field string) (gallery.RegionName, error) {
 	region := gallery.NormalizeRegion(name)
 	if name != "" && v.Region(region) == nil {
-		return "", errorf(gallery.ErrInvalid, "%s: %.80q is not a region of this cluster", field, name)
+		return "", &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf("%.80q is not a region of this cluster", name)}
 	}
 	return region, nil
 }
