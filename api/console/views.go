@@ -16,7 +16,7 @@ import (
 const PageSize = 25
 
 // Views computes the paged lists of the console. Each one contains only what the caller may read.
-// They are not a public API: web/static/lib/types.d.ts changes with them.
+// They are not a public API: web/types.d.ts changes with them.
 type Views interface {
 	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
 	Galleries(context.Context, Query) (Page[Gallery], error)
