@@ -74,6 +74,28 @@ root() {
 }
 
 tasks=" ${*:-all} "
+
+# Installing Prometheus would enable and start its service, so its two programs are only unpacked.
+# Debian 13 has promtool in a package of its own.
+unpack_prometheus() (
+  tools=${LOGGIA_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/loggia/tools/bin}
+  PATH=$PATH:$tools
+  for program in prometheus promtool; do
+    present "$program" && continue
+    if ! present apt-get; then
+      echo "setup.sh: no apt-get here; put $program on the PATH" >&2
+      exit 1
+    fi
+    echo "unpacking: $program (Debian package) into $tools"
+    work=$(mktemp -d)
+    (cd "$work" && { apt-get -qq download "$program" 2>/dev/null || { root apt-get -qq update && apt-get -qq download "$program"; }; })
+    dpkg-deb -x "$work"/*.deb "$work/files"
+    install -D -t "$tools" "$work"/files/usr/bin/prom*
+    rm -rf "$work"
+  done
+)
+if [[ $tasks == *" all "* || $tasks == *" test "* ]]; then unpack_prometheus; fi
+
 missing=()
 while read -r task shows package; do
   [[ $tasks == *" all "* && $task != peers && $task != boot || $tasks == *" $task "* ]] || continue
