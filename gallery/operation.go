@@ -89,7 +89,7 @@ type Operation struct {
 	Warning      string            `cbor:"30,keyasint,omitempty" since:"10"` // shown with any status
 	Sharing      *SharingUpdate    `cbor:"31,keyasint,omitempty" since:"10"` // the result of a share
 
-	Event *Event `cbor:"30,keyasint,omitempty"` // logged again, with the outcome, when the operation ends
+	Event *Event `cbor:"32,keyasint,omitempty" since:"10"` // logged again, with the outcome, when the operation ends
 }
 
 // Open says whether the operation has not ended.
