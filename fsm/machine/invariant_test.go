@@ -63,7 +63,9 @@ func (c *chaos) checkDisk(v *state.View, d *gallery.Disk) {
 		}
 	}
 	whole := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
-	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool { return r.State == gallery.ReplicaCompleted })
+	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool {
+		return r.State == gallery.ReplicaCompleted && r.Reason != gallery.ReasonDamaged && v.Readable(r)
+	})
 	for _, r := range rows {
 		c.must(r.Key.IsMove() || want[r.Key] != (r.State == gallery.ReplicaRetiring), "%s is %s and wanted %t", r.Key, r.State, want[r.Key])
 		c.must(r.State != gallery.ReplicaRetiring || !completed, "%s still retires beside a completed one", r.Key)

@@ -30,6 +30,12 @@ func (e *entry) place(disk gallery.DiskID) {
 	}
 }
 
+// healthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version 10 on,
+// readable and not known to be damaged. A handler that makes a replica healthy must settle its disk.
+func (e *entry) healthy(r *gallery.Replica) bool {
+	return r.Whole() && (!e.knows(command.StoreOperationsSince) || r.Reason != gallery.ReasonDamaged && e.Readable(r))
+}
+
 func (e *entry) mustMove(r *gallery.Replica) bool {
 	if r == nil || !r.Whole() {
 		return false
@@ -45,9 +51,7 @@ func (e *entry) assignStore(r *gallery.Replica) {
 	if r.Claim != nil || usable && current.State == gallery.StoreOK {
 		return
 	}
-	if r.Remains() && !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool {
-		return o.Whole() && e.Readable(o)
-	}) {
+	if r.Remains() && !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), e.healthy) {
 		return // what is left of it may be the only source
 	}
 	best := e.bestStore(r.Key, (*gallery.Store).AcceptsReplicas)
@@ -128,12 +132,15 @@ func (e *entry) placeRegion(region gallery.RegionName) {
 	if !e.knows(command.StoreOperationsSince) {
 		return
 	}
+	unsettled := func(r *gallery.Replica) bool {
+		return r.State == gallery.ReplicaRetiring || r.Key.Region == region && (!r.Whole() || e.mustMove(r))
+	}
 	var previous gallery.DiskID
 	for _, r := range e.ReplicasOfRegion(region) {
-		if r.Key.Disk != previous && (!r.Whole() || e.mustMove(r)) {
-			previous = r.Key.Disk
+		if r.Key.Disk != previous && slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), unsettled) {
 			e.settle(r.Key.Disk)
 		}
+		previous = r.Key.Disk
 	}
 }
 

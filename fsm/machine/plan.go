@@ -123,7 +123,7 @@ func (e *entry) want(d *gallery.Disk, k gallery.ReplicaKey, store gallery.StoreI
 	state.Put(e.Tx, &row)
 }
 
-// settle ends what a disk's whole copies decide: Retiring rows go once another copy is Completed (D11); without any whole
+// settle ends what a disk's whole copies decide: Retiring rows go once a healthy copy is Completed (D11); without any whole
 // copy the others say NoSource, and with one they no longer do.
 func (e *entry) settle(disk gallery.DiskID) {
 	e.settleReplicas(disk)
@@ -132,7 +132,9 @@ func (e *entry) settle(disk gallery.DiskID) {
 
 func (e *entry) settleReplicas(disk gallery.DiskID) {
 	rows := e.ReplicasOfDisk(disk)
-	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool { return r.State == gallery.ReplicaCompleted })
+	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool {
+		return r.State == gallery.ReplicaCompleted && e.healthy(r)
+	})
 	whole := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
 	for _, r := range rows {
 		switch {

@@ -78,10 +78,10 @@ func (e *entry) regionFree(name gallery.RegionName) error {
 	return nil
 }
 
-// wholeElsewhere says whether another region has a whole copy of the replica's disk.
+// wholeElsewhere says whether another region has a healthy copy of the replica's disk.
 func (e *entry) wholeElsewhere(r *gallery.Replica) bool {
 	return slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool {
-		return o.Key.Region != r.Key.Region && o.Whole()
+		return o.Key.Region != r.Key.Region && e.healthy(o)
 	})
 }
 

@@ -50,6 +50,7 @@ func (e *entry) concludeRepair(repo *gallery.Repository) {
 			row := *r
 			row.Reason = ""
 			state.Put(e.Tx, &row)
+			e.settle(r.Key.Disk)
 		}
 	}
 }
