@@ -56,7 +56,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	}
 	n.serving, n.caughtUp = r.keeper.Faults, settled.CaughtUp
 	n.reloadStores = r.keeper.ReloadCredentials
-	n.reg.MustRegister(prometheus.CollectorFunc(n.collectCertificateExpiry))
+	n.reg.MustRegister(prometheus.CollectorFunc(n.collectCertificateExpiry), healthMetrics{node: n, version: local.Version})
 	n.reg.MustRegister(r.reader.Collectors()...)
 	n.reg.MustRegister(&gauges{view: n.m.View, leading: n.raft.IsLeader, caughtUp: settled.CaughtUp, region: n.id.Region, live: r.live, uploads: r.uploads.Active},
 		linked(n.peers.Linked))

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"loggia/gallery"
+)
+
+var (
+	descNodeInfo   = desc("node_info", "Always 1. The labels identify this node.", "region", "node_id", "version")
+	descHasLeader  = desc("has_leader", "1 if this node knows a Raft leader, else 0.")
+	descIncomplete = desc("replicas_incomplete",
+		"Incomplete replicas of this node's region: pending (queued or copying), failed or paused.", "region", "state")
+	descStoreFull     = desc("store_full", "1 if the store has reached its reserve or quota, else 0.", "region", "store")
+	descStoreCapacity = desc("store_capacity_bytes", "Size of the store. Absent if it is unknown.", "region", "store")
+	descStoreUsed     = desc("store_used_bytes", "Size of the store minus its free space. Absent if it is unknown.",
+		"region", "store")
+)
+
+// healthMetrics exports the gauges that monitoring/alerts.yml needs in addition to those of each component.
+type healthMetrics struct {
+	node    *Node
+	version string
+}
+
+// Describe implements prometheus.Collector.
+func (healthMetrics) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{
+		descNodeInfo, descHasLeader, descIncomplete, descStoreFull, descStoreCapacity, descStoreUsed,
+	} {
+		out <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
+	emit := func(d *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	view, region := h.node.m.View(), h.node.id.Region
+	_, hasLeader := h.node.raft.Leader()
+	emit(descHasLeader, number(hasLeader))
+	emit(descNodeInfo, 1, string(region), string(h.node.id.Node), h.version)
+
+	incomplete := map[string]float64{"pending": 0, "failed": 0, "paused": 0}
+	for _, r := range view.ReplicasOfRegion(region) {
+		switch {
+		case r.Whole():
+		case r.Paused != nil:
+			incomplete["paused"]++
+		case r.State == gallery.ReplicaFailed || r.Store == "":
+			incomplete["failed"]++
+		default:
+			incomplete["pending"]++
+		}
+	}
+	for state, count := range incomplete {
+		emit(descIncomplete, count, string(region), state)
+	}
+	for _, s := range view.Stores("") {
+		emit(descStoreFull, number(s.State == gallery.StoreFull), string(s.Region), s.Name)
+		if s.Capacity.Total > 0 {
+			emit(descStoreCapacity, float64(s.Capacity.Total), string(s.Region), s.Name)
+			emit(descStoreUsed, float64(s.Capacity.Total-s.Capacity.Free), string(s.Region), s.Name)
+		}
+	}
+}
