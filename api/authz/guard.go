@@ -152,7 +152,7 @@ func (g *Guard) scoped(rule *Rule, r *http.Request) (Names, *http.Request, error
 
 func (g *Guard) allowed(rule *Rule, names Names, r *http.Request) error {
 	t := rule.At(names, r)
-	if t.Scope == "" || resource.IsSharedRoute(r.Context()) {
+	if t.Scope == "" {
 		return nil // the route asks by itself: self
 	}
 	if t.Action == "" {
@@ -160,6 +160,13 @@ func (g *Guard) allowed(rule *Rule, names Names, r *http.Request) error {
 	}
 	if strings.HasPrefix(r.PathValue("i"), "@") { // as gallery.ImageRef writes applications
 		t.Action = strings.Replace(t.Action, images, applications, 1)
+	}
+	if resource.IsSharedRoute(r.Context()) {
+		// A consumer needs no role, but its credentials must stay valid during a long download.
+		if err := g.access.Check(r.Context(), t.Action, t.Scope); !errors.Is(err, gallery.ErrForbidden) {
+			return err
+		}
+		return nil
 	}
 	return Check(r.Context(), g.access, t, r.URL.Path)
 }

@@ -75,3 +75,23 @@ func TestTable(t *testing.T) {
 		}
 	}
 }
+
+type refusing struct{ err error }
+
+func (r *refusing) Check(context.Context, string, string) error { return r.err }
+
+func TestSharedRouteNoticesRevokedToken(t *testing.T) {
+	access := &refusing{gallery.ErrForbidden}
+	m := New(access, nowhere{}, func(_ http.ResponseWriter, _ *http.Request, err error) {
+		t.Errorf("a consumer without a role was refused: %v", err)
+	}).Mux()
+	var after error
+	m.HandleFunc("GET", galleryPath+"/images", func(_ http.ResponseWriter, r *http.Request) {
+		access.err = gallery.ErrUnauthenticated
+		after = Still(r.Context())
+	})
+	m.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/galleries/community:g/images", nil))
+	if !errors.Is(after, gallery.ErrUnauthenticated) {
+		t.Errorf("after the revocation: got %v", after)
+	}
+}
