@@ -91,7 +91,7 @@ func (h *handler) withDeployment(serve func(*request, deployment) (answer, error
 	}
 }
 
-func getDeployment(_ *request, d deployment) (answer, error) { return ok(d.show()), nil }
+func getDeployment(r *request, d deployment) (answer, error) { return ok(d.showTo(r)), nil }
 
 func headDeployment(*request, deployment) (answer, error) { return empty(http.StatusNoContent), nil }
 
@@ -144,7 +144,7 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 		if err != nil {
 			return answer{}, err
 		}
-		encoded := template.Encode(d.show())
+		encoded := template.Encode(d.showTo(r))
 		out.Value, size, after = append(out.Value, jsonText(encoded)), size+len(encoded), name
 	}
 	return ok(out), nil

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -101,6 +102,34 @@ func (d deployment) show() schema.Tree {
 	set(properties, "error", d.record.Error)
 	return envelope{id: d.Ref.Scope(), name: d.Ref.Name, kind: gallery.DeploymentType, tags: d.record.Tags}.
 		on(schema.Tree{"properties": properties})
+}
+
+// showTo hides the queries of URLs from callers who may not write the deployment, as render does for its resources.
+func (d deployment) showTo(r *request) schema.Tree {
+	if r.h.o.Access.Check(r.Context(), gallery.DeploymentType+"/write", d.Ref.Scope()) != nil {
+		stripURLQueries(d.record.Parameters)
+		stripURLQueries(d.record.Outputs)
+	}
+	return d.show()
+}
+
+var urlWithQuery = regexp.MustCompile(`(?i)(https?://[^?"\n]*)\?[^\s"]*`)
+
+// stripURLQueries removes the query of every URL in a JSON value. It changes objects and arrays in place.
+func stripURLQueries(value any) any {
+	switch v := value.(type) {
+	case string:
+		return urlWithQuery.ReplaceAllString(v, "$1")
+	case []any:
+		for i := range v {
+			v[i] = stripURLQueries(v[i])
+		}
+	case schema.Tree:
+		for name := range v {
+			v[name] = stripURLQueries(v[name])
+		}
+	}
+	return value
 }
 
 func deploymentStatus(r *request, d deployment) (answer, error) {

@@ -273,3 +273,18 @@ func TestOuterScopeWaitsForTheParentsResources(t *testing.T) {
 		w.contains(w.do("GET", computeInGroup+"/galleries/inner", ""), `"description":"outer"`)
 	})
 }
+
+func TestDeploymentHidesSignedURLsFromReaders(t *testing.T) {
+	deploymentTest(t, func(w *workflow) {
+		body := w.deployment("Incremental", `{parameters: {uri: {type: "string"}}, resources: [],
+			outputs: {o: {type: "array", value: ["[parameters('uri')]"]}}}`, `uri: "https://files.example/a.vhd?sig=hidden"`)
+		w.contains(w.deploy(body, "Succeeded"), "?sig=hidden")
+		reader := w.As("", "Reader", groupID)
+		for _, id := range []string{deploymentID, strings.TrimSuffix(deploymentID, "/d")} {
+			result, err := w.ARM.Do(reader, newCall("GET", id, ""))
+			if got := fmt.Sprint(result.Body); err != nil || strings.Contains(got, "hidden") || strings.Count(got, "a.vhd") != 2 {
+				w.t.Errorf("%s: got %s, %v", id, got, err)
+			}
+		}
+	})
+}
