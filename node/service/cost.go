@@ -20,7 +20,7 @@ const (
 )
 
 // Cost prices the versions of a subscription for a period. A period that ends in the future assumes no further changes.
-func (s *Service) Cost(_ context.Context, sub gallery.SubscriptionID, q v1.CostQuery) (v1.Cost, error) {
+func (s *Service) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQuery) (v1.Cost, error) {
 	v, now := s.o.State(), s.o.Now().UTC()
 	if applied := v.Meta().Time; !now.After(applied) { // this node's clock may be behind the leader's
 		now = applied.Add(time.Millisecond)
@@ -35,6 +35,13 @@ func (s *Service) Cost(_ context.Context, sub gallery.SubscriptionID, q v1.CostQ
 	r := costReport{CostQuery: q, view: v, prices: v.Prices(), rows: map[costKey]*v1.CostRow{}, unpriced: map[string]bool{},
 		previous: map[gallery.VersionRef]*gallery.UsageRecord{}, counted: map[countedWrite]bool{}}
 	records := v.Usage(sub, q.To)
+	if q.All && !isOperator(ctx) { // a role at the root covers only its own tenant
+		readable := map[gallery.SubscriptionID]bool{}
+		for _, row := range v.Subscriptions("") {
+			readable[row.ID] = s.o.Reach(ctx, row.Tenant, "Microsoft.CostManagement/query/read").Covers(row.ID.Scope())
+		}
+		records = slices.DeleteFunc(records, func(u *gallery.UsageRecord) bool { return !readable[u.Version.Subscription] })
+	}
 	// Versions can share a disk. Its writes count for the oldest one.
 	slices.SortStableFunc(records, func(a, b *gallery.UsageRecord) int { return a.Created.Compare(b.Created) })
 	for _, record := range records {

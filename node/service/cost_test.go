@@ -57,3 +57,16 @@ func TestCostOfPastPeriods(t *testing.T) {
 		}
 	})
 }
+
+func TestCostOfAllSubscriptionsStaysWithinTheCallersRoles(t *testing.T) {
+	c := memservice.New(t)
+	putInRegions(c, c.AddImage(), 1, "north")
+	other := c.AddTenant("other")
+	query := v1.CostQuery{All: true, To: time.Now().Add(time.Hour)}
+	if cost, err := c.Cost(c.As("", "Reader", "/"), "", query); err != nil || len(cost.Rows) != 1 {
+		t.Errorf("the gallery's tenant sees %+v, %v", cost.Rows, err)
+	}
+	if cost, err := c.Cost(c.As("other", "Reader", other.Scope()), "", query); err != nil || len(cost.Rows) != 0 {
+		t.Errorf("another tenant sees %+v, %v", cost.Rows, err)
+	}
+}
