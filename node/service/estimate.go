@@ -55,6 +55,10 @@ func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change r
 	for i := range out.Regions {
 		e := &out.Regions[i]
 		region := gallery.RegionName(e.Region)
+		if e.ReplicasBefore == 0 && needsApproval(v, ref.Subscription, region) {
+			return out, errorf(gallery.ErrNotAllowed,
+				"region %q is restricted and the subscription has no approval; run `loggia region access request %s`", region, region)
+		}
 		missing, complete := missingBytes(v, &row, region)
 		if complete || e.Upload {
 			sources = append(sources, region)
@@ -99,6 +103,11 @@ func checkEstimated(ctx context.Context, v *state.View, row, old *gallery.ImageV
 		return row.CheckUpdate(old)
 	}
 	return nil
+}
+
+func needsApproval(v *state.View, sub gallery.SubscriptionID, name gallery.RegionName) bool {
+	region, access := v.Region(name), v.RegionAccess(name, sub)
+	return region != nil && region.Restricted && (access == nil || access.State != gallery.RegionAccessApproved)
 }
 
 // missingBytes sums the compressed sizes of the disks that have no complete replica in the region.

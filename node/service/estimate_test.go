@@ -1,0 +1,29 @@
+package service_test
+
+import (
+	"errors"
+	"testing"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/testing/harness/memservice"
+)
+
+func TestEstimateRefusesNewRestrictedRegions(t *testing.T) {
+	c := memservice.New(t)
+	image := c.AddImage()
+	putInRegions(c, image, 1, "north")
+	ref := gallery.VersionRef{ImageRef: image.Ref, Version: gallery.Version{Major: 1}}
+	addSouth := func(v *gallery.ImageVersion) error {
+		v.Publishing.TargetRegions = append(v.Publishing.TargetRegions, gallery.TargetRegion{Region: "south"})
+		return nil
+	}
+	c.Must(nil, c.RestrictRegion(c.Operator, "north", true)) // an existing target needs no approval
+	c.Must(nil, c.RestrictRegion(c.Operator, "south", true))
+	if _, err := c.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}); !errors.Is(err, gallery.ErrNotAllowed) {
+		t.Errorf("without approval: got %v", err)
+	}
+	c.Must(c.PutRegionAccess(c.Operator, v1.RegionAccess{Region: "south", Subscription: string(memservice.Subscription),
+		State: string(gallery.RegionAccessApproved)}))
+	c.Must(c.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}))
+}
