@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -109,13 +108,9 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 	fatal := make(chan error, len(names))
 	var token string
 	for i, name := range names {
-		conf, err := c.devNode(ctx, o, i, name, nodes, token)
+		n, err := c.startDevNode(ctx, o, i, name, nodes, token)
 		if err != nil {
 			return err
-		}
-		n, err := node.Start(ctx, conf, version, logger(conf.Log, c.err))
-		if err != nil {
-			return fmt.Errorf("region %s: %w", name, err)
 		}
 		nodes = append(nodes, n)
 		go func() { // ends with the process, which the first message ends
@@ -148,6 +143,28 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 		return nil
 	case err := <-fatal:
 		return err
+	}
+}
+
+// startDevNode starts one region. With --port 0, it replaces a gossip port that was taken after it was picked.
+func (c *cli) startDevNode(ctx context.Context, o devOptions, i int, name string, nodes []*node.Node,
+	token string) (*node.Node, error) {
+	for retries := 3; ; retries-- {
+		conf, err := c.devNode(ctx, o, i, name, nodes, token)
+		if err != nil {
+			return nil, err
+		}
+		n, err := node.Start(ctx, conf, version, logger(conf.Log, c.err))
+		if err == nil {
+			return n, nil
+		}
+		// If the API port is taken too, another loggia dev may be using this directory.
+		if o.port != 0 || retries == 0 || probePort(conf.Gossip.Listen) == nil || probePort(conf.Listen) != nil {
+			return nil, fmt.Errorf("region %s: %w", name, err)
+		}
+		if err := os.Remove(filepath.Join(o.data, name, "gossip")); err != nil {
+			return nil, err
+		}
 	}
 }
 
@@ -192,12 +209,8 @@ func devAddress(dir, what string, base, offset int) (string, error) {
 	}
 	addr := fmt.Sprintf("127.0.0.1:%d", base+offset)
 	if base == 0 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return "", err
-		}
-		addr = l.Addr().String()
-		if err := l.Close(); err != nil {
+		var err error
+		if addr, err = freeDevAddress(offset % 2); err != nil {
 			return "", err
 		}
 	}
