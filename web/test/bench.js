@@ -1,4 +1,4 @@
-// Measures the first view, with an empty browser cache, of a cluster that has many versions of one image.
+// Measures the first view, with an empty browser cache, of a cluster that has many versions of one image and disk.
 import { parseArgs } from 'node:util';
 import { launch, newPage } from './browser.js';
 import { Cluster } from './cluster.js';
@@ -18,7 +18,7 @@ async function fill(cluster) {
     loggia publish disk.raw prod/debian/1.0.0 --regions west,east,asia`);
   const { disks, targetRegions } = await cluster.api('GET', `${IMAGE}/versions/1.0.0`);
   let next = 1;
-  await Promise.all(Array.from({ length: 32 }, async () => {
+  await Promise.all(Array.from({ length: 16 }, async () => {
     while (next < versions) await cluster.api('PUT', `${IMAGE}/versions/1.0.${next++}`, { disks, targetRegions });
   }));
 }

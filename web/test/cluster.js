@@ -6,6 +6,7 @@ import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
@@ -43,11 +44,16 @@ export class Cluster {
     return stdout.trim();
   }
 
-  /** Calls /v1 as the operator. */
-  async api(method, path, body) {
-    const options = { method, ca: readFileSync(this.env.LOGGIA_CACERT), headers: { Authorization: `Bearer ${this.env.LOGGIA_TOKEN}` } };
+  /** Calls /v1 as the operator. Like the CLI, it retries during an election. */
+  async api(method, path, body, { id = crypto.randomUUID(), retries = 15 } = {}) {
+    const headers = { 'Authorization': `Bearer ${this.env.LOGGIA_TOKEN}`, 'Loggia-Request-Id': id };
+    const options = { method, ca: readFileSync(this.env.LOGGIA_CACERT), headers };
     const [response] = await once(request(`${this.address()}/v1${path}`, options).end(JSON.stringify(body)), 'response');
     const content = await text(response);
+    if (response.statusCode === 503 && retries > 0) {
+      await sleep(1000);
+      return this.api(method, path, body, { id, retries: retries - 1 });
+    }
     if (response.statusCode >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${content}`);
     return JSON.parse(content || 'null');
   }

@@ -21,7 +21,7 @@ export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '
 /** @param {number} value @param {string} currency */
 export function money(value, currency) {
   const amount = value.toLocaleString('en', { minimumFractionDigits: 2, maximumFractionDigits: value < 1 ? 4 : 2 });
-  return `${amount}\u00a0${currency}`.trim();
+  return `${amount} ${currency}`.trim();
 }
 
 /** Local time as YYYY-MM-DD hh:mm:ss. @param {string} text */
