@@ -1,0 +1,99 @@
+# Prometheus alert rules for Loggia. See docs/operations/monitoring.md.
+# Every node reports on all stores. The store rules use the leader's values, since a partitioned node's are stale.
+groups:
+  - name: loggia
+    rules:
+      - alert: LoggiaNodeDown
+        expr: up{job=~".*loggia.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook_url: docs/operations/monitoring.md#a-node-is-down
+
+      - alert: LoggiaClusterDown
+        expr: max by (job) (up{job=~".*loggia.*"}) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape any node."
+          runbook_url: docs/operations/monitoring.md#a-node-is-down
+
+      - alert: LoggiaNoLeader
+        expr: loggia_has_leader == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no Raft leader and cannot accept writes."
+          runbook_url: docs/operations/monitoring.md#no-leader
+
+      - alert: LoggiaReplicationStuck
+        expr: |
+          max by (job, region) (loggia_replicas_incomplete{state="pending"}) > 0
+          unless on (job, region)
+          (loggia_transfer_bytes_per_second > 0) * on (job, instance) group_left (region) loggia_node_info
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas in {{ $labels.region }} are pending, but no data arrives."
+          runbook_url: docs/operations/monitoring.md#replication-is-stuck
+
+      - alert: LoggiaReplicationFailing
+        expr: max by (job, region) (max_over_time(loggia_replicas_incomplete{state="failed"}[10m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas in {{ $labels.region }} keep failing."
+          runbook_url: docs/troubleshooting.md#replica-errors
+
+      - alert: LoggiaStoreDown
+        expr: max by (job, region, store) (loggia_store_available and on (job, instance) loggia_leader == 1) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Store {{ $labels.region }}/{{ $labels.store }} is unavailable."
+          runbook_url: docs/operations/monitoring.md#a-store-is-down
+
+      - alert: LoggiaStoreNearlyFull
+        expr: |
+          max by (job, region, store) (loggia_store_used_bytes / loggia_store_capacity_bytes and on (job, instance) loggia_leader == 1) > 0.85
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Store {{ $labels.region }}/{{ $labels.store }} is more than 85% full."
+          runbook_url: docs/operations/stores.md#a-store-is-full
+
+      - alert: LoggiaStoreFull
+        expr: max by (job, region, store) (loggia_store_full and on (job, instance) loggia_leader == 1) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Store {{ $labels.region }}/{{ $labels.store }} rejects writes."
+          runbook_url: docs/operations/stores.md#a-store-is-full
+
+      - alert: LoggiaCorruptionFound
+        expr: |
+          max by (job, region, store) (
+            loggia_check_findings{kind=~"lost|damaged"} * on (job, instance) group_left (region) loggia_node_info
+          ) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A scrub found missing or corrupt data in {{ $labels.region }}/{{ $labels.store }}."
+          runbook_url: docs/operations/stores.md#corruption-and-repair
+
+      - alert: LoggiaReplicaDamaged
+        expr: |
+          max by (job, region, store) (loggia_store_replicas{state="damaged"} and on (job, instance) loggia_leader == 1) > 0
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "Damaged replicas in {{ $labels.region }}/{{ $labels.store }} have not been repaired."
+          runbook_url: docs/operations/stores.md#corruption-and-repair
+
+      - alert: LoggiaCertificateExpiring
+        expr: loggia_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} has less than 14 days left."
+          runbook_url: docs/operations/monitoring.md#a-certificate-expires

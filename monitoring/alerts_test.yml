@@ -1,0 +1,193 @@
+# promtool test rules alerts_test.yml
+# Each alert is checked before it fires, while it fires and after recovery.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: LoggiaNodeDown ignores other jobs
+    interval: 1m
+    input_series:
+      - {series: 'up{job="loggia", instance="a"}', values: '0x9 1x9'}
+      - {series: 'up{job="other", instance="b"}', values: '0x20'}
+    alert_rule_test:
+      - {alertname: LoggiaNodeDown, eval_time: 4m, exp_alerts: []}
+      - alertname: LoggiaNodeDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, instance: a}
+            exp_annotations:
+              summary: Prometheus cannot scrape a.
+              runbook_url: docs/operations/monitoring.md#a-node-is-down
+      - {alertname: LoggiaNodeDown, eval_time: 11m, exp_alerts: []}
+
+  - name: LoggiaClusterDown needs every node down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="loggia", instance="a"}', values: '0x20'}
+      - {series: 'up{job="loggia", instance="b"}', values: '1x4 0x4 1x9'}
+    alert_rule_test:
+      - {alertname: LoggiaClusterDown, eval_time: 4m, exp_alerts: []}
+      - alertname: LoggiaClusterDown
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia}
+            exp_annotations:
+              summary: Prometheus cannot scrape any node.
+              runbook_url: docs/operations/monitoring.md#a-node-is-down
+      - {alertname: LoggiaClusterDown, eval_time: 11m, exp_alerts: []}
+
+  - name: LoggiaNoLeader ignores an election
+    interval: 1m
+    input_series:
+      - {series: 'loggia_has_leader{job="loggia", instance="a"}', values: '1 0 1 0x5 1x9'}
+      - {series: 'loggia_has_leader{job="loggia", instance="b"}', values: '1x20'}
+    alert_rule_test:
+      - {alertname: LoggiaNoLeader, eval_time: 1m, exp_alerts: []}
+      - alertname: LoggiaNoLeader
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia, instance: a}
+            exp_annotations:
+              summary: a has no Raft leader and cannot accept writes.
+              runbook_url: docs/operations/monitoring.md#no-leader
+      - {alertname: LoggiaNoLeader, eval_time: 10m, exp_alerts: []}
+
+  - name: LoggiaReplicationStuck ignores paused replicas and slow transfers on another node
+    interval: 1m
+    input_series:
+      - {series: 'loggia_replicas_incomplete{job="loggia", instance="a", region="west", state="pending"}', values: '1x60'}
+      - {series: 'loggia_node_info{job="loggia", instance="a", region="west"}', values: '1x90'}
+      - {series: 'loggia_transfer_bytes_per_second{job="loggia", instance="a", source="east"}', values: '0x39 5x20'}
+      - {series: 'loggia_replicas_incomplete{job="loggia", instance="b", region="east", state="pending"}', values: '1x60'}
+      - {series: 'loggia_node_info{job="loggia", instance="b", region="east"}', values: '1x90'}
+      - {series: 'loggia_node_info{job="loggia", instance="c", region="east"}', values: '1x90'}
+      - {series: 'loggia_transfer_bytes_per_second{job="loggia", instance="c", source="west"}', values: '5x60'}
+      - {series: 'loggia_replicas_incomplete{job="loggia", instance="d", region="north", state="paused"}', values: '1x60'}
+    alert_rule_test:
+      - {alertname: LoggiaReplicationStuck, eval_time: 29m, exp_alerts: []}
+      - alertname: LoggiaReplicationStuck
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, region: west}
+            exp_annotations:
+              summary: Replicas in west are pending, but no data arrives.
+              runbook_url: docs/operations/monitoring.md#replication-is-stuck
+      - {alertname: LoggiaReplicationStuck, eval_time: 41m, exp_alerts: []}
+
+  - name: LoggiaReplicationFailing survives retries and ignores one failure
+    interval: 1m
+    input_series:
+      - {series: 'loggia_replicas_incomplete{job="loggia", instance="a", region="west", state="failed"}', values: '1x9 0 0 1x9 0 0 1x9 0x30'}
+      - {series: 'loggia_replicas_incomplete{job="loggia", instance="b", region="east", state="failed"}', values: '1 0x60'}
+    alert_rule_test:
+      - {alertname: LoggiaReplicationFailing, eval_time: 29m, exp_alerts: []}
+      - alertname: LoggiaReplicationFailing
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, region: west}
+            exp_annotations:
+              summary: Replicas in west keep failing.
+              runbook_url: docs/troubleshooting.md#replica-errors
+      - {alertname: LoggiaReplicationFailing, eval_time: 45m, exp_alerts: []}
+
+  - name: LoggiaStoreDown ignores the stale state of a partitioned node
+    interval: 1m
+    input_series:
+      - {series: 'loggia_leader{job="loggia", instance="a"}', values: '1x90'}
+      - {series: 'loggia_leader{job="loggia", instance="b"}', values: '0x20'}
+      - {series: 'loggia_store_available{job="loggia", instance="a", region="west", store="main"}', values: '0x9 1x9'}
+      - {series: 'loggia_store_available{job="loggia", instance="b", region="west", store="main"}', values: '1x20'}
+    alert_rule_test:
+      - {alertname: LoggiaStoreDown, eval_time: 4m, exp_alerts: []}
+      - alertname: LoggiaStoreDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia, region: west, store: main}
+            exp_annotations:
+              summary: Store west/main is unavailable.
+              runbook_url: docs/operations/monitoring.md#a-store-is-down
+      - {alertname: LoggiaStoreDown, eval_time: 11m, exp_alerts: []}
+
+  - name: LoggiaStoreNearlyFull starts above 85%
+    interval: 1m
+    input_series:
+      - {series: 'loggia_leader{job="loggia", instance="a"}', values: '1x90'}
+      - {series: 'loggia_store_used_bytes{job="loggia", instance="a", region="west", store="main"}', values: '86x19 50x9'}
+      - {series: 'loggia_store_capacity_bytes{job="loggia", instance="a", region="west", store="main"}', values: '100x30'}
+      - {series: 'loggia_store_used_bytes{job="loggia", instance="a", region="west", store="other"}', values: '84x30'}
+      - {series: 'loggia_store_capacity_bytes{job="loggia", instance="a", region="west", store="other"}', values: '100x30'}
+    alert_rule_test:
+      - {alertname: LoggiaStoreNearlyFull, eval_time: 14m, exp_alerts: []}
+      - alertname: LoggiaStoreNearlyFull
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, region: west, store: main}
+            exp_annotations:
+              summary: Store west/main is more than 85% full.
+              runbook_url: docs/operations/stores.md#a-store-is-full
+      - {alertname: LoggiaStoreNearlyFull, eval_time: 21m, exp_alerts: []}
+
+  - name: LoggiaStoreFull needs no capacity
+    interval: 1m
+    input_series:
+      - {series: 'loggia_leader{job="loggia", instance="a"}', values: '1x90'}
+      - {series: 'loggia_store_full{job="loggia", instance="a", region="west", store="main"}', values: '1x9 0x9'}
+    alert_rule_test:
+      - {alertname: LoggiaStoreFull, eval_time: 4m, exp_alerts: []}
+      - alertname: LoggiaStoreFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia, region: west, store: main}
+            exp_annotations:
+              summary: Store west/main rejects writes.
+              runbook_url: docs/operations/stores.md#a-store-is-full
+      - {alertname: LoggiaStoreFull, eval_time: 11m, exp_alerts: []}
+
+  - name: LoggiaCorruptionFound ignores orphaned objects
+    interval: 1m
+    input_series:
+      - {series: 'loggia_node_info{job="loggia", instance="a", region="west"}', values: '1x90'}
+      - {series: 'loggia_check_findings{job="loggia", instance="a", store="main", kind="damaged"}', values: '0x4 2x4 0x9'}
+      - {series: 'loggia_check_findings{job="loggia", instance="a", store="main", kind="orphaned"}', values: '9x20'}
+    alert_rule_test:
+      - {alertname: LoggiaCorruptionFound, eval_time: 4m, exp_alerts: []}
+      - alertname: LoggiaCorruptionFound
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, region: west, store: main}
+            exp_annotations:
+              summary: A scrub found missing or corrupt data in west/main.
+              runbook_url: docs/operations/stores.md#corruption-and-repair
+      - {alertname: LoggiaCorruptionFound, eval_time: 11m, exp_alerts: []}
+
+  - name: LoggiaReplicaDamaged leaves time for a repair
+    interval: 1m
+    input_series:
+      - {series: 'loggia_leader{job="loggia", instance="a"}', values: '1x90'}
+      - {series: 'loggia_store_replicas{job="loggia", instance="a", state="damaged", region="west", store="main"}', values: '1x69 0x9'}
+      - {series: 'loggia_store_replicas{job="loggia", instance="a", state="complete", region="west", store="main"}', values: '5x80'}
+    alert_rule_test:
+      - {alertname: LoggiaReplicaDamaged, eval_time: 59m, exp_alerts: []}
+      - alertname: LoggiaReplicaDamaged
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia, region: west, store: main}
+            exp_annotations:
+              summary: Damaged replicas in west/main have not been repaired.
+              runbook_url: docs/operations/stores.md#corruption-and-repair
+      - {alertname: LoggiaReplicaDamaged, eval_time: 71m, exp_alerts: []}
+
+  - name: LoggiaCertificateExpiring ends with the renewal
+    interval: 1m
+    input_series:
+      - {series: 'loggia_certificate_expiry_timestamp_seconds{job="loggia", instance="a", certificate="api"}', values: '1210200x29 7776000x9'}
+      - {series: 'loggia_certificate_expiry_timestamp_seconds{job="loggia", instance="a", certificate="node"}', values: '2592000x40'}
+    alert_rule_test:
+      - {alertname: LoggiaCertificateExpiring, eval_time: 19m, exp_alerts: []}
+      - alertname: LoggiaCertificateExpiring
+        eval_time: 22m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, instance: a, certificate: api}
+            exp_annotations:
+              summary: The api certificate of a has less than 14 days left.
+              runbook_url: docs/operations/monitoring.md#a-certificate-expires
+      - {alertname: LoggiaCertificateExpiring, eval_time: 31m, exp_alerts: []}
