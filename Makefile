@@ -49,6 +49,7 @@ build: ## build bin/loggia, a static binary
 
 docs: ## regenerate docs/reference and docs/azure-compatibility.md
 	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia ./api/azure
+	document=$$($(GO) run ./scripts/openapi) && printf '%s\n' "$$document" > docs/reference/openapi.json
 
 test: ## quick tests: need only Go, no root
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport

@@ -43,26 +43,25 @@ func (f *CheckFinding) Bad() bool { return f.Kind != "orphaned" }
 
 // RegionCheck sums up the checks that a region makes of its own stores. Findings are those of each repository's newest turn.
 type RegionCheck struct {
-	Ended time.Time `json:"ended,omitzero"` // of the newest turn
-	// Whole is when everything that was there at the time of the last rounds was read: the end of the oldest one; zero while a repository has
-	// had none.
+	Ended time.Time `json:"ended,omitzero"` // end of the latest scrub pass
+	// End of the last full scrub cycle of the least recently scrubbed repository; absent if one has had none.
 	Whole   time.Time `json:"whole,omitzero"`
-	Percent float64   `json:"roundPercent"` // of the round that is furthest behind
-	Rounds  int64     `json:"rounds"`       // that have ended in every repository
+	Percent float64   `json:"roundPercent"` // progress of the slowest scrub cycle
+	Rounds  int64     `json:"rounds"`       // scrub cycles completed in every repository
 
 	Packs     int64     `json:"packs"`
-	ReadBytes int64     `json:"bytesRead"` // by the newest turns
+	ReadBytes int64     `json:"bytesRead"` // by the latest passes
 	Lost      int64     `json:"lost"`
 	Damaged   int64     `json:"damaged"`
 	Unindexed int64     `json:"unindexed"`
 	Unknown   int64     `json:"unknown"`
 	Orphaned  int64     `json:"orphaned"`
-	Repaired  int64     `json:"repaired"` // copies made whole again
-	Repairs   int64     `json:"repairs"`  // by all turns
+	Repaired  int64     `json:"repaired"` // replicas repaired by the latest passes
+	Repairs   int64     `json:"repairs"`  // replicas repaired by all passes
 	LastBad   time.Time `json:"lastBad,omitzero"`
 	Message   string    `json:"message,omitempty"` // why something was not checked, or not repaired
-	Failed    int       `json:"failed,omitempty"`  // repositories whose newest turn failed
-	Running   []string  `json:"running,omitempty"` // the nodes that are at it, with the store
+	Failed    int       `json:"failed,omitempty"`  // repositories whose latest pass failed
+	Running   []string  `json:"running,omitempty"` // nodes and stores with a running scrub
 }
 
 // Bad counts what needs repair or a person.

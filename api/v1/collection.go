@@ -8,7 +8,7 @@ type Collection struct {
 	Store      string `json:"store"` // name
 	Slot       int    `json:"slot"`
 	Domain     string `json:"domain"`
-	Collecting string `json:"collecting,omitempty"` // node that is at it
+	Collecting string `json:"collecting,omitempty"` // node that runs it
 	// State is Never, Waiting (condemned; the grace time runs), Done, DryRun or Stopped.
 	State   string    `json:"state"`
 	Reason  string    `json:"reason,omitempty"` // of Stopped
@@ -41,9 +41,9 @@ type CollectRequest struct {
 	Region string `json:"region"`
 	Store  string `json:"store,omitempty"` // name
 	DryRun bool   `json:"dryRun,omitempty"`
-	// Accept lets garbage go that no delete, ended claim or compaction explains.
+	// Accept also deletes garbage that no delete, ended claim or compaction explains.
 	Accept bool `json:"acceptUnexplained,omitempty"`
-	// Purge has all go that no version needs, and not only where it is worth moving what it shares a pack with.
+	// Purge repacks every pack that contains garbage.
 	Purge bool `json:"purge,omitempty"`
 }
 

@@ -10,11 +10,11 @@ type List[T any] struct {
 // Gallery is a collection of image definitions.
 type Gallery struct {
 	Name        string            `json:"name"`
-	ID          string            `json:"id,omitempty"` // in Azure's terms
+	ID          string            `json:"id,omitempty"` // ARM resource id
 	Location    string            `json:"location"`     // home region
 	Description string            `json:"description,omitempty"`
 	Tags        map[string]string `json:"tags,omitempty"`
-	MaxStale    float64           `json:"maxStaleSeconds,omitempty"` // how old a state a region that is cut off may answer from; 0: any
+	MaxStale    float64           `json:"maxStaleSeconds,omitempty"` // maximum age of the state that a partitioned region serves; 0: unlimited
 	Created     time.Time         `json:"created,omitzero"`
 	Updated     time.Time         `json:"updated,omitzero"`
 	ETag        string            `json:"etag,omitempty"`
@@ -29,11 +29,11 @@ type Image struct {
 	Name             string            `json:"name"`
 	ID               string            `json:"id,omitempty"` // ARM resource id
 	Location         string            `json:"location"`
-	OSType           string            `json:"osType"`           // Linux, Windows
-	OSState          string            `json:"osState"`          // Generalized, Specialized
-	Publisher        string            `json:"publisher"`        // publisher, offer and sku together are
-	Offer            string            `json:"offer"`            // unique in a gallery
-	SKU              string            `json:"sku"`              //
+	OSType           string            `json:"osType"`    // Linux, Windows
+	OSState          string            `json:"osState"`   // Generalized, Specialized
+	Publisher        string            `json:"publisher"` // publisher, offer and sku together are unique in a gallery
+	Offer            string            `json:"offer"`
+	SKU              string            `json:"sku"`
 	HyperVGeneration string            `json:"hyperVGeneration"` // V1, V2
 	Architecture     string            `json:"architecture"`     // x64, Arm64
 	Description      string            `json:"description,omitempty"`
@@ -52,7 +52,7 @@ type Version struct {
 	ID                      string            `json:"id,omitempty"` // ARM resource id
 	Location                string            `json:"location"`
 	Disks                   []Disk            `json:"disks"`
-	Imports                 []Import          `json:"imports,omitempty"`     // disks that a node of its location has yet to make
+	Imports                 []Import          `json:"imports,omitempty"`     // disks still to be imported
 	App                     *App              `json:"application,omitempty"` // of a version of an application
 	TargetRegions           []TargetRegion    `json:"targetRegions"`
 	ReplicaCount            int               `json:"replicaCount,omitempty"`       // where a region has none; default 1
@@ -104,7 +104,7 @@ type Disk struct {
 	LUN    int    `json:"lun"` // -1 is the OS disk
 	Disk   string `json:"disk"`
 	Size   int64  `json:"size,omitempty"`   // guest bytes
-	Data   int64  `json:"data,omitempty"`   // guest bytes that are no hole
+	Data   int64  `json:"data,omitempty"`   // guest bytes, excluding holes
 	Root   string `json:"root,omitempty"`   // identity of the content
 	SHA256 string `json:"sha256,omitempty"` // flat digest, when the publisher gave or asked for one
 
@@ -139,7 +139,7 @@ type Region struct {
 	Nodes  int     `json:"nodes"`
 	Limits []Limit `json:"limits,omitempty"` // that name it, or one of its nodes
 
-	Distances  []Distance        `json:"distances,omitempty"`  // to other regions, as far as they were said
+	Distances  []Distance        `json:"distances,omitempty"`  // configured link costs to other regions
 	Collection *RegionCollection `json:"collection,omitempty"` // nil: none yet, and none under way
 	Check      *RegionCheck      `json:"check,omitempty"`      // of its own; nil: as above
 
@@ -171,7 +171,7 @@ type RegionRemoved struct {
 type Snapshot struct {
 	ResourceGroup string            `json:"resourceGroup"`
 	Name          string            `json:"name"`
-	ID            string            `json:"id,omitempty"` // in Azure's terms
+	ID            string            `json:"id,omitempty"` // ARM resource id
 	Location      string            `json:"location,omitempty"`
 	OSType        string            `json:"osType,omitempty"`           // Linux, Windows
 	Generation    string            `json:"hyperVGeneration,omitempty"` // V1, V2

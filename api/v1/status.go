@@ -12,7 +12,7 @@ type Status struct {
 	Version      string          `json:"version"`
 	Leader       string          `json:"leader,omitempty"` // node id; empty: none known
 	Applied      uint64          `json:"appliedIndex"`
-	StateAge     float64         `json:"stateAge,omitempty"` // seconds since the state was known to be current, where no leader says that it still is
+	StateAge     float64         `json:"stateAge,omitempty"` // seconds since the state was known to be current; set only without a leader
 	Regions      []Region        `json:"regions"`
 	Members      []Member        `json:"members"`
 	Versions     []VersionStatus `json:"versions"`
@@ -37,7 +37,7 @@ type VersionStatus struct {
 
 	StateAge float64 `json:"stateAge,omitempty"` // as that of Status; not in events
 
-	// Why a disk could not be imported: no copy is made before somebody asks again.
+	// Why a disk import failed. Write the version again to retry.
 	Reason    string `json:"reason,omitempty"`
 	LastError string `json:"lastError,omitempty"`
 }
@@ -74,12 +74,12 @@ type Replica struct {
 	Finished  time.Time `json:"finished,omitzero"`
 	Age       float64   `json:"ageSeconds,omitempty"` // of the live detail; 0: fresh
 
-	ETANote  string          `json:"etaNote,omitempty"`     // what the ETA takes for granted
+	ETANote  string          `json:"etaNote,omitempty"`     // assumptions of the ETA
 	Step     string          `json:"step,omitempty"`        // what happens now, or next: "copying", "waiting for a slot", "retry", "paused"
-	StepAt   time.Time       `json:"stepAt,omitzero"`       // when, where that is known
+	StepAt   time.Time       `json:"stepAt,omitzero"`       // time of the step, if known
 	Sources  []ReplicaSource `json:"sources,omitempty"`     // in use, or tried by this attempt
 	Retries  int             `json:"retries,omitempty"`     // requests of this attempt that were made again
-	Wasted   int64           `json:"bytesWasted,omitempty"` // that came and were not kept
+	Wasted   int64           `json:"bytesWasted,omitempty"` // received and discarded
 	Priority string          `json:"priority,omitempty"`    // high, low; empty: normal
 	Paused   *Pause          `json:"paused,omitempty"`
 
