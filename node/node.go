@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
 	"time"
 
@@ -76,6 +77,9 @@ type Node struct {
 // Start brings a node up: it founds or joins its cluster where it has not before. When Start
 // returns, the port is open; Ready says when the node can serve. A failed start ends what it began.
 func Start(ctx context.Context, o config.Options, version string, log *slog.Logger) (*Node, error) {
+	if runtime.GOOS == "windows" {
+		return nil, errors.New("nodes do not run on Windows; use Linux for loggia server and loggia dev")
+	}
 	return StartIn(ctx, World{}, o, version, log)
 }
 

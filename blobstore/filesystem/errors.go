@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"loggia/blobstore"
 )
@@ -37,15 +36,15 @@ func kind(err error, d direction) error {
 		return false
 	}
 	switch {
-	case is(unix.ENOSPC, unix.EDQUOT, unix.EFBIG):
+	case is(syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG):
 		return blobstore.ErrFull
-	case is(fs.ErrPermission, unix.EROFS):
+	case is(fs.ErrPermission, syscall.EROFS):
 		return blobstore.ErrForbidden
-	case d == writing && is(unix.ENOTDIR, unix.EISDIR, unix.ENOTEMPTY, unix.EEXIST):
+	case d == writing && is(syscall.ENOTDIR, syscall.EISDIR, syscall.ENOTEMPTY, syscall.EEXIST):
 		return blobstore.ErrInvalidKey // one key is a folder of another
-	case d == reading && is(unix.ENOTDIR, unix.EISDIR, unix.ELOOP):
+	case d == reading && is(syscall.ENOTDIR, syscall.EISDIR, syscall.ELOOP):
 		return blobstore.ErrNotFound // a folder or a foreign symlink is no object
-	case d == reading && is(unix.EIO, unix.EBADMSG):
+	case d == reading && is(syscall.EIO, syscall.EBADMSG):
 		return blobstore.ErrDamaged // the disk cannot give these bytes back
 	}
 	return blobstore.ErrUnavailable

@@ -7,8 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"loggia/blobstore"
 )
@@ -27,7 +26,7 @@ func (s *Store) openObject(ctx context.Context, op, key string) (*os.File, int64
 		return nil, 0, err
 	}
 	// O_NONBLOCK: a foreign pipe must not hold us up.
-	f, err := os.OpenFile(s.path(key), os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	f, err := os.OpenFile(s.path(key), os.O_RDONLY|noFollow|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, 0, named(op, key, s.readError(err))
 	}

@@ -8,9 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"loggia/blobstore"
+	"loggia/internal/hostfs"
 )
 
 // Options are the few things that a directory leaves open.
@@ -31,7 +30,7 @@ type Store struct {
 	tmp     string // absolute, in the same file system
 	mode    os.FileMode
 	dirMode os.FileMode
-	root    unix.Stat_t // of objects, as Open found it
+	root    os.FileInfo // of objects, as Open found it
 	lock    *os.File    // shared lock on .tmp: "somebody writes here"
 	dirs    *dirs
 }
@@ -68,7 +67,8 @@ func (s *Store) open(dir string) error {
 			return wrap(err, writing)
 		}
 	}
-	if err := unix.Stat(s.objects, &s.root); err != nil {
+	var err error
+	if s.root, err = os.Stat(s.objects); err != nil {
 		return wrap(err, writing)
 	}
 	lock, err := lockAndSweep(s.tmp)
@@ -90,11 +90,11 @@ func (s *Store) path(key string) string {
 // mounted fails with ErrUnavailable when the directory was unmounted or replaced since Open. That
 // must not look like a store that lost everything, nor take new objects.
 func (s *Store) mounted() error {
-	var now unix.Stat_t
-	if err := unix.Stat(s.objects, &now); err != nil {
-		return fmt.Errorf("%w: %s: %w", blobstore.ErrUnavailable, s.objects, err)
+	now, err := os.Stat(s.objects)
+	if err != nil {
+		return fmt.Errorf("%w: %w", blobstore.ErrUnavailable, err)
 	}
-	if now.Dev != s.root.Dev || now.Ino != s.root.Ino {
+	if !os.SameFile(now, s.root) {
 		return fmt.Errorf("%w: directory %s was replaced or unmounted after startup", blobstore.ErrUnavailable, s.objects)
 	}
 	return nil
@@ -116,12 +116,12 @@ func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 	if err := s.mounted(); err != nil {
 		return blobstore.Capacity{}, fmt.Errorf("capacity: %w", err)
 	}
-	var st unix.Statfs_t
-	if err := unix.Statfs(s.objects, &st); err != nil {
+	space, err := hostfs.SpaceOf(s.objects)
+	if err != nil {
 		return blobstore.Capacity{}, fmt.Errorf("capacity: %w: %s: %v", blobstore.ErrUnavailable, s.objects, err)
 	}
-	c := blobstore.Capacity{Known: true, Total: int64(st.Blocks) * unit(&st), Free: int64(st.Bavail) * unit(&st)}
-	if st.Files > 0 && st.Ffree == 0 {
+	c := blobstore.Capacity{Known: true, Total: space.Total, Free: space.Free}
+	if space.OutOfInodes {
 		c.Free = 0 // no inode left: no file can be made
 	}
 	return c, nil

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"loggia/internal/filelock"
 )
 
 // lockAndSweep takes a shared lock on the temporary directory and removes leftovers: all of them
@@ -18,12 +18,12 @@ func lockAndSweep(tmp string) (*os.File, error) {
 		return nil, err
 	}
 	before := time.Now().Add(-leftoverAge)
-	if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+	if alone, _ := filelock.TryLock(lock); alone {
 		before = time.Now().Add(leftoverAge) // alone: whatever their date
 	}
 	err = sweep(tmp, before)
 	if err == nil {
-		err = unix.Flock(int(lock.Fd()), unix.LOCK_SH)
+		err = lockShared(lock)
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())

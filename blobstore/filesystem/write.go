@@ -8,8 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"loggia/blobstore"
 	"loggia/internal/atomicfile"
@@ -49,7 +48,7 @@ func link(tmp, path string) error {
 		return nil
 	case errors.Is(err, fs.ErrExist):
 		return errTaken
-	case errors.Is(err, unix.EPERM), errors.Is(err, errors.ErrUnsupported):
+	case errors.Is(err, syscall.EPERM), errors.Is(err, errors.ErrUnsupported):
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	}
 	return err

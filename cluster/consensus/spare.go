@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/hashicorp/raft"
 )
 
@@ -98,10 +96,7 @@ func alive(c net.Conn) bool {
 		return false
 	}
 	good := false
-	err = raw.Control(func(fd uintptr) {
-		_, _, err := unix.Recvfrom(int(fd), make([]byte, 1), unix.MSG_PEEK|unix.MSG_DONTWAIT)
-		good = errors.Is(err, unix.EAGAIN)
-	})
+	err = raw.Control(func(fd uintptr) { good = socketIdle(fd) })
 	return err == nil && good
 }
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // Write replaces the file at path by data with the given mode (whatever the umask says). When it
@@ -65,6 +66,9 @@ func syncAndClose(f *os.File) error { return errors.Join(f.Sync(), f.Close()) }
 
 // SyncDir makes the names in a folder durable.
 func SyncDir(dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil // it cannot flush a directory
+	}
 	f, err := os.Open(dir)
 	if err != nil {
 		return fmt.Errorf("sync directory: %w", err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"loggia/internal/backoff"
+	"loggia/internal/hostfs"
 )
 
 // The cache of a file that is read by ranges.
@@ -120,16 +121,7 @@ func (f *Blocks) copy() {
 }
 
 // spoolIn makes a file without a name: it goes with the process.
-func spoolIn(dir string) (*os.File, error) {
-	f, err := os.CreateTemp(dir, "import-*")
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return f, nil
-}
+func spoolIn(dir string) (*os.File, error) { return hostfs.CreateUnlinked(dir, "import-") }
 
 // block returns one block; it is fetched once, whoever asks, and again after a failure.
 func (f *Blocks) block(n int64) ([]byte, error) {

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"loggia/internal/hostfs"
 )
 
 // File is a remote file, read at random: by ranges where the server has them, else from a copy on disk.
@@ -134,11 +134,11 @@ func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)
 
 // Room is how much a copy may take in a folder: half of what is free, since others live there, too.
 func Room(dir string) (int64, error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
+	space, err := hostfs.SpaceOf(dir)
+	if err != nil {
 		return 0, fmt.Errorf("free space of %s: %w", dir, err)
 	}
-	return int64(st.Bavail) * int64(st.Bsize) / 2, nil
+	return space.Free / 2, nil
 }
 
 // slowest is how long a server may take for each blockSize of a body: who is slower holds a place that others wait for.

@@ -9,12 +9,11 @@ import (
 	"os"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"loggia/cluster/consensus"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/internal/hostfs"
 	"loggia/node/activity"
 	"loggia/node/member"
 )
@@ -45,12 +44,12 @@ func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
 }
 
 func owned(dir string) error {
-	var st unix.Stat_t
-	if err := unix.Stat(dir, &st); err != nil {
-		return &os.PathError{Op: "stat", Path: dir, Err: err}
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
 	}
-	if me := os.Geteuid(); int(st.Uid) != me {
-		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: dir, Message: fmt.Sprintf("it is owned by user %d, but you are user %d: run this command as the owner", st.Uid, me)}
+	if owner, me := hostfs.Owner(info), os.Geteuid(); owner != me {
+		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: dir, Message: fmt.Sprintf("it is owned by user %d, but you are user %d: run this command as the owner", owner, me)}
 	}
 	return nil
 }

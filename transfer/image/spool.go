@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"loggia/diskformat"
+	"loggia/internal/hostfs"
 )
 
 const (
@@ -67,14 +68,11 @@ func (l *loader) release(s *scratch) {
 
 // spool copies r to a new scratch file.
 func (l *loader) spool(r io.Reader) (*scratch, error) {
-	f, err := os.CreateTemp(l.o.TempDir, ".loggia-unpacked-*")
+	f, err := hostfs.CreateUnlinked(l.o.TempDir, ".loggia-unpacked-")
 	if err != nil {
 		return nil, fmt.Errorf("create scratch file: %w", err)
 	}
 	l.image.files = append(l.image.files, f)
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, err
-	}
 	s, buf := &scratch{file: f}, make([]byte, batch)
 	for {
 		n, readErr := fill(r, buf)

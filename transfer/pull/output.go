@@ -13,10 +13,12 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 
 	"loggia/diskformat"
+	"loggia/internal/atomicfile"
+	"loggia/internal/filelock"
+	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 )
 
@@ -135,7 +137,7 @@ func (o *output) openPartial(size int64) error {
 
 // openOwn opens an unfinished file for writing. One whose pull ended just before it got its name may have a mode that forbids that.
 func openOwn(name string) (*os.File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
+	f, err := hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
 	if !errors.Is(err, fs.ErrPermission) {
 		return f, err
 	}
@@ -148,7 +150,7 @@ func openOwn(name string) (*os.File, error) {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
-	return os.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
+	return hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
 }
 
 // errNoLocks: the file system knows none.
@@ -156,14 +158,13 @@ var errNoLocks = errors.New("file locking is not supported")
 
 // locked locks a file that was opened by that name until it is closed, if nobody else has it and it still has the name.
 func locked(f *os.File, name string) (fs.FileInfo, error) {
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%w: another pull is writing it", ErrOutput)
-		}
-		if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.ENOLCK) || errors.Is(err, unix.EOPNOTSUPP) {
-			return nil, fmt.Errorf("%w: %w", errNoLocks, err)
-		}
+	switch ok, err := filelock.TryLock(f); {
+	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, syscall.ENOLCK):
+		return nil, fmt.Errorf("%w: %w", errNoLocks, err)
+	case err != nil:
 		return nil, fmt.Errorf("lock: %w", err)
+	case !ok:
+		return nil, fmt.Errorf("%w: another pull is writing it", ErrOutput)
 	}
 	st, err := f.Stat()
 	if err != nil {
@@ -348,7 +349,7 @@ func (o *output) close(whole bool) (err error) {
 	if !whole || o.name == "" {
 		return nil
 	}
-	if err = flush(o.file); err == nil {
+	if err = hostfs.Flush(o.file); err == nil {
 		err = o.take()
 	}
 	if err != nil {
@@ -358,20 +359,7 @@ func (o *output) close(whole bool) (err error) {
 	if o.settler.off {
 		return nil
 	}
-	d, err := os.Open(filepath.Dir(o.name))
-	if err != nil {
-		return fmt.Errorf("output: %w", err)
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
-
-// flush has a file system over a network say what closing a file would, before the file takes the place of another one.
-func flush(f *os.File) error {
-	fd, err := unix.Dup(int(f.Fd()))
-	if err != nil {
-		return err
-	}
-	return unix.Close(fd)
+	return atomicfile.SyncDir(filepath.Dir(o.name))
 }
 
 // leftover is the name of an unfinished file, behind that of its output.
@@ -390,7 +378,7 @@ func (o *output) tidy() {
 			continue
 		}
 		name := filepath.Join(dir, e.Name())
-		f, err := os.Open(name)
+		f, err := hostfs.OpenFile(name, os.O_RDONLY, 0)
 		if err != nil {
 			continue
 		}

@@ -7,10 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
-
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/hostfs"
 )
 
 // reservedSpace stays free on the file system, which usually also holds the Raft log.
@@ -59,15 +58,15 @@ func writePages(f *os.File, offset int64, pages []byte) error {
 	if allZero(pages) {
 		return clearPages(context.Background(), f, offset, int64(len(pages)))
 	}
-	var stat unix.Statfs_t
-	if err := unix.Statfs(f.Name(), &stat); err != nil {
+	space, err := hostfs.SpaceOf(filepath.Dir(f.Name()))
+	if err != nil {
 		return err
 	}
-	if int64(stat.Bavail)*int64(stat.Bsize) < reservedSpace {
+	if space.Free < reservedSpace {
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the node has less than 1 GiB free for uploaded pages; " +
 			"ask an operator to free space, or use loggia upload"}
 	}
-	_, err := f.WriteAt(pages, offset)
+	_, err = f.WriteAt(pages, offset)
 	return err
 }
 

@@ -1,4 +1,4 @@
-package filesystem
+package hostfs
 
 import "golang.org/x/sys/unix"
 

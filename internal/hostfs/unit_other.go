@@ -1,6 +1,6 @@
-//go:build !linux
+//go:build unix && !linux
 
-package filesystem
+package hostfs
 
 import "golang.org/x/sys/unix"
 

@@ -1,0 +1,41 @@
+//go:build unix
+
+package hostfs
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// SpaceOf describes the file system that holds dir.
+func SpaceOf(dir string) (Space, error) {
+	var st unix.Statfs_t
+	if err := unix.Statfs(dir, &st); err != nil {
+		return Space{}, err
+	}
+	return Space{Total: int64(st.Blocks) * unit(&st), Free: int64(st.Bavail) * unit(&st),
+		OutOfInodes: st.Files > 0 && st.Ffree == 0}, nil
+}
+
+// OpenFile is os.OpenFile for a file that is renamed or removed while it is open.
+func OpenFile(path string, flag int, mode fs.FileMode) (*os.File, error) {
+	return os.OpenFile(path, flag, mode)
+}
+
+// Flush reports the write errors that a network file system would report on close. f stays open.
+func Flush(f *os.File) error {
+	fd, err := unix.Dup(int(f.Fd()))
+	if err != nil {
+		return err
+	}
+	return unix.Close(fd)
+}
+
+// Owner returns the user id of a file's owner.
+func Owner(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
+
+// Exposed reports whether a file's mode gives other users access.
+func Exposed(info fs.FileInfo) bool { return info.Mode().Perm()&0o077 != 0 }
