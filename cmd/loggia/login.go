@@ -18,6 +18,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/hostfs"
 )
 
 // loginOptions is how a person logs in.
@@ -33,7 +34,7 @@ func (c *cli) loginCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "login", Short: "Log in with your organization's OIDC provider", Args: cobra.NoArgs,
 		Long: `Log in with an OpenID Connect provider that the cluster trusts, using a device code or --browser.
 The token is saved in a private file (mode 0600) until it expires or you log out.
-LOGGIA_TOKEN and --token take precedence over it.`}
+LOGGIA_TOKEN, --token and a context's token take precedence over it.`}
 	f := cmd.Flags()
 	f.StringVar(&o.issuer, "issuer", "", "name of the OIDC provider, if there are several")
 	f.BoolVar(&o.device, "device", false, "log in by entering a code on any device (default)")
@@ -120,6 +121,9 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 
 func (c *cli) logoutCommand() *cobra.Command {
 	return &cobra.Command{Use: "logout", Short: "Delete the saved login", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
+		if err := c.applyContext(); err != nil && !errors.Is(err, errNoAddress) {
+			return err
+		}
 		return saveLogin(nodeURLs(c.address), "", time.Time{})
 	}}
 }
@@ -172,7 +176,7 @@ func readLogins() (logins, string, error) {
 	if err != nil {
 		return all, path, err
 	}
-	if st.Mode().Perm()&0o077 != 0 {
+	if hostfs.Exposed(st) {
 		return all, path, fmt.Errorf("%s: readable by other users (mode %v); set mode 0600, then log out and in again", path, st.Mode().Perm())
 	}
 	b, err := readSmall(path, 1<<20)

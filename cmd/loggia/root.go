@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"loggia/api/client"
 	"loggia/internal/textinput"
@@ -23,6 +24,11 @@ type cli struct {
 
 	tokenFile string
 	zone      string
+
+	globalFlags         *pflag.FlagSet
+	contextName         string
+	contextApplied      bool
+	ignoreTokenVariable bool // set by --context
 }
 
 func newRoot(out, errOut io.Writer) *cobra.Command {
@@ -63,7 +69,11 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 		"file with the access token; a running command picks up a new one (LOGGIA_TOKEN_FILE)")
 	f.StringVar(&c.profile, "profile", "", "write CPU, heap and blocking profiles to this directory")
 	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
+	f.StringVar(&c.contextName, "context", env("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
+	_ = root.RegisterFlagCompletionFunc("context", completeContexts) // fails only for an unknown flag
+	c.globalFlags = f
 	root.AddCommand(
+		c.initCommand(), c.contextCommand(), c.doctorCommand(), manCommand(),
 		c.shareCommand(), c.communityCommand(),
 		c.serverCommand(), c.configCommand(), c.devCommand(),
 		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.encryptionSetCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
@@ -108,6 +118,9 @@ func wrapArgs(cmd *cobra.Command) {
 
 // client returns a client of the cluster that flags and environment name.
 func (c *cli) client() (*client.Client, error) {
+	if err := c.applyContext(); err != nil {
+		return nil, err
+	}
 	token, err := c.currentToken()
 	if err != nil {
 		return nil, err
@@ -116,6 +129,9 @@ func (c *cli) client() (*client.Client, error) {
 }
 
 func (c *cli) clientWith(token string) (*client.Client, error) {
+	if err := c.applyContext(); err != nil {
+		return nil, err
+	}
 	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + version,
 		Zone: cmp.Or(c.zone, env("LOGGIA_ZONE", "")), TokenSource: c.renewing(token), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup})
 	if err != nil {

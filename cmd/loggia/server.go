@@ -69,6 +69,7 @@ func serve(ctx context.Context, load func() (config.Options, error), out io.Writ
 	watched, end := context.WithCancel(ctx)
 	defer end()
 	aside.Go(func() { keepRoom(watched, int64(o.Memory.Limit), log) })
+	aside.Go(func() { notifyWhenReady(watched, n, log) })
 	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise)
 	for {
 		select {
@@ -76,6 +77,7 @@ func serve(ctx context.Context, load func() (config.Options, error), out io.Writ
 			reload(n, load, &level, log)
 		case <-ctx.Done():
 			log.Info("stopping: transferring leadership and releasing claims")
+			notifySystemd("STOPPING=1", log)
 			return n.Stop()
 		case err := <-n.Fatal():
 			// What the node has on disk may no longer be what it says: nothing more is written.

@@ -28,7 +28,7 @@ func (c *cli) currentToken() (string, error) {
 		}
 		return token, nil
 	}
-	if token := env("LOGGIA_TOKEN", ""); token != "" {
+	if token := env("LOGGIA_TOKEN", ""); token != "" && !c.ignoreTokenVariable {
 		return token, nil
 	}
 	return savedToken(nodeURLs(c.address), time.Now())
