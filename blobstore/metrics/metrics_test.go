@@ -87,7 +87,7 @@ func TestWindowOfAStoreThatWasOpenedAgain(t *testing.T) {
 	for n := range 2 {
 		m.Window("a", func() (int, int) { return 8 + n, 16 })
 	}
-	want := `# HELP loggia_store_window_requests Requests that an object store may have in flight now, as its answers allow.
+	want := `# HELP loggia_store_window_requests Current adaptive limit on concurrent requests to an object store.
 # TYPE loggia_store_window_requests gauge
 loggia_store_window_requests{kind="read",store="a"} 9
 loggia_store_window_requests{kind="write",store="a"} 16
