@@ -2,7 +2,7 @@
 
 GO      ?= go
 BIN     := bin
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 
 # All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
 export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
@@ -31,11 +31,14 @@ STATICCHECK := $(LOGGIA_TOOLS)/staticcheck-$(STATICCHECK_VERSION)
 APIDIFF_VERSION := v0.0.0-20261009195045-ca0d7ba23607
 APIDIFF := $(LOGGIA_TOOLS)/apidiff-$(APIDIFF_VERSION)
 
+NFPM_VERSION := v2.45.2
+NFPM := $(LOGGIA_TOOLS)/nfpm-$(NFPM_VERSION)
+
 FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
-.PHONY: help build test test-full test-clients test-terraform test-devices apidiff demo demo-full
+.PHONY: help build dist test-dist test test-full test-clients test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
 .PHONY: lint-web test-browser bench-console
@@ -46,6 +49,15 @@ help: ## this list
 
 build: ## build bin/loggia, a static binary
 	$(GO) build -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
+
+dist: $(NFPM) ## archives, deb, rpm, OCI image and Helm chart in bin/dist (TARGETS=linux/amd64 VERSION=1.2.3)
+	@scripts/setup.sh dist
+	@GO=$(GO) NFPM=$(NFPM) packaging/build.sh
+
+test-dist: ## build and check this platform's packages and the Helm chart
+	@scripts/setup.sh test-dist
+	@$(MAKE) --no-print-directory dist TARGETS=linux/$$($(GO) env GOHOSTARCH)
+	@packaging/check.sh
 
 docs: ## regenerate docs/reference and docs/azure-compatibility.md
 	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia ./api/azure
@@ -191,7 +203,7 @@ lint: $(STATICCHECK) ## gofmt, vet, staticcheck and the architecture rules, incl
 apidiff: $(APIDIFF) ## check the public Go packages for incompatible changes since the last release
 	@scripts/apidiff.sh $(APIDIFF)
 
-tools: $(STATICCHECK) $(APIDIFF) ## install staticcheck, apidiff and the S3 servers in advance
+tools: $(NFPM) $(STATICCHECK) $(APIDIFF) ## install nfpm, staticcheck, apidiff and the S3 servers in advance
 	@$(GO) run ./scripts/s3install
 
 $(STATICCHECK):
@@ -199,6 +211,11 @@ $(STATICCHECK):
 	@mkdir -p $(LOGGIA_TOOLS)
 	@cd $(LOGGIA_TOOLS) && GOFLAGS= GOBIN=$(LOGGIA_TOOLS) $(GO) install honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
 	@mv $(LOGGIA_TOOLS)/staticcheck $@
+
+$(NFPM):
+	@echo "installing nfpm $(NFPM_VERSION) into $(LOGGIA_TOOLS)"
+	@GOBIN=$(LOGGIA_TOOLS) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
+	@mv $(LOGGIA_TOOLS)/nfpm $@
 
 $(APIDIFF):
 	@echo "installing apidiff into $(LOGGIA_TOOLS)"

@@ -4,7 +4,7 @@
 #
 # Peers to be measured beside are no part of all.
 #
-#   setup.sh [build|test|clients|browser|demo|peers|boot|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|demo|peers|boot|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -13,6 +13,10 @@ packages() {
   cat <<'LIST'
 build make make
 build git git
+dist zip zip
+dist /usr/share/ca-certificates/mozilla ca-certificates
+test-dist rpm rpm
+test-dist umoci umoci
 test gcc gcc
 test /usr/include/stdio.h libc6-dev
 test qemu-img qemu-utils

@@ -1,0 +1,43 @@
+image:
+  repository: "" # required: where you pushed the image
+  tag: "" # default: the chart's version
+  pullSecrets: []
+
+# One StatefulSet for each region. All of a region's keys are optional:
+#   west:
+#     replicas: 1      # more than 1 needs stores that all its pods reach
+#     zone: ""
+#     stores: []       # as in loggia.yaml; default: a directory on the pod's volume
+#     nodeSelector: {}
+#     tolerations: []
+regions: {}
+
+# The region whose first pod creates the cluster. Clear it once the cluster exists.
+bootstrap: ""
+
+# A Secret with one join token for each new pod, under the pod's name. Default: RELEASE-join.
+joinSecret: ""
+
+# More keys of loggia.yaml for every node, such as hosts, log, memory or imports.
+config: {}
+
+persistence:
+  size: 100Gi
+  storageClass: ""
+
+service:
+  type: ClusterIP
+  annotations: {}
+  # true keeps pulls working without a quorum, but also sends requests to pods that are starting.
+  publishNotReadyAddresses: false
+
+clusterDomain: cluster.local
+resources:
+  requests: {cpu: 250m, memory: 384Mi}
+podAnnotations: {}
+serviceAccountName: ""
+
+# For S3 credentials, certificates and key files. Mount a credentials file with defaultMode: 288 (0440).
+envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
