@@ -33,4 +33,6 @@ type Source struct {
 	Generation string
 	// Encrypted disks can only be the source of another encrypted version.
 	Encrypted bool
+
+	ExportDisabled bool // by the export policy of a snapshot or managed disk
 }

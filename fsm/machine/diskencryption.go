@@ -44,6 +44,9 @@ func (e *entry) applyEncryption(row, old *gallery.ImageVersion) error {
 				continue
 			}
 			owner := e.EncryptionSet(home)
+			if err := e.checkDataKeyExists(owner); err != nil && old == nil {
+				return err
+			}
 			at := regionOfDomain{owner.Domain, t.Region}
 			if k := owner.KeyIn(t.Region); k == nil || !k.Set.Equal(set) {
 				// With two wrapping keys for one data key, revoking either would protect nothing.
@@ -125,8 +128,30 @@ func (e *entry) assignUploadKey(domain gallery.Domain, region gallery.RegionName
 	if owner == nil {
 		return notFound("encryption set", domain)
 	}
+	if err := e.checkDataKeyExists(owner); err != nil {
+		return err
+	}
 	if owner.KeyIn(region) == nil {
 		e.assignRegionKey(owner, region, owner.Ref)
+	}
+	return nil
+}
+
+// dataKeyRegions returns the regions of the cluster that hold the data key of a set.
+func (e *entry) dataKeyRegions(set *gallery.EncryptionSet) (regions []gallery.RegionName) {
+	for _, k := range set.Keys {
+		if k.Wrapped.Ciphertext != "" && e.Region(k.Region) != nil {
+			regions = append(regions, k.Region)
+		}
+	}
+	return regions
+}
+
+// checkDataKeyExists fails if the data key of a set was lost with a region.
+func (e *entry) checkDataKeyExists(set *gallery.EncryptionSet) error {
+	if !set.Fingerprint.IsZero() && len(e.dataKeyRegions(set)) == 0 {
+		return fail(gallery.ErrNotAllowed, set.Ref.String(),
+			"every region that held the data key of this encryption set was removed; create a new set")
 	}
 	return nil
 }

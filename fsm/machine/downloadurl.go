@@ -1,6 +1,9 @@
 package machine
 
 import (
+	"slices"
+	"strings"
+
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -23,8 +26,8 @@ func downloadURLCreate(e *entry, c *command.DownloadURLCreate) (*gallery.Downloa
 	own := e.DownloadURLsBy(row.CreatedBy)
 	active := len(own)
 	if active >= gallery.MaxDownloadURLs {
-		for _, u := range own { // those of a deleted version cannot be revoked by name
-			if !u.Expires.After(e.Now()) || !u.Matches(e.View.Version(u.Version)) {
+		for _, u := range own {
+			if !u.Expires.After(e.Now()) {
 				state.Delete(e.Tx, u)
 				active--
 			}
@@ -50,4 +53,24 @@ func downloadURLRevoke(e *entry, c *command.DownloadURLRevoke) (*none, error) {
 		return nil, notFound("download URL", c.ID)
 	}
 	return nil, nil
+}
+
+// revokeConsumerURLs deletes the URLs of removed recipients, so that sharing again does not revive them.
+// A URL does not record which recipient gave its creator access, so the creator's tenant decides.
+func (e *entry) revokeConsumerURLs(old *gallery.Gallery, sharing gallery.Sharing) {
+	affected := slices.Clone(old.Sharing.Tenants)
+	for _, id := range old.Sharing.Subscriptions {
+		if sub := e.Subscription(id); sub != nil && !slices.Contains(sharing.Subscriptions, id) {
+			affected = append(affected, sub.Tenant)
+		}
+	}
+	affected = slices.DeleteFunc(affected, func(id gallery.TenantID) bool { return slices.Contains(sharing.Tenants, id) })
+	unshared := !sharing.Public && len(sharing.Subscriptions)+len(sharing.Tenants) == 0
+	for _, u := range e.DownloadURLsOfGallery(old.Ref) {
+		_, consumer := gallery.ParseSharedName(strings.TrimPrefix(u.Path, "/v1/galleries/"))
+		creator := e.View.Principal(u.Principal)
+		if consumer && (unshared || creator != nil && slices.Contains(affected, creator.Tenant)) {
+			state.Delete(e.Tx, u)
+		}
+	}
 }

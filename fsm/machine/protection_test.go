@@ -130,3 +130,22 @@ func TestEventsHaveTheOutcome(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestRegionWithTheOnlyDataKey(t *testing.T) {
+	r := newRig(t)
+	r.found("a", "b", "c")
+	set := gallery.EncryptionSet{Location: "b", KeyURL: "https://v/keys/k", Domain: gallery.EncryptedDomain(tenant, id[string](9, 1)),
+		Ref: gallery.EncryptionSetRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}, Name: "s"}}
+	r.do(&command.EncryptionSetPut{Set: set})
+	r.do(&command.DataKeyReport{Domain: set.Domain, Region: "b", Node: node(2), Fingerprint: root(1),
+		Wrapped: gallery.WrappedKey{Revision: r.index, KeyName: "k", Ciphertext: "file:1:AA"}})
+	r.do(&command.NodeRemove{ID: node(2)})
+	r.do(&command.NodeRemove{ID: node(3)})
+	r.do(&command.RegionRemove{Region: "c"})
+	if err := r.refuse(gallery.ErrInUse, &command.RegionRemove{Region: "b"}); !strings.Contains(err.Message, set.Ref.Scope()) {
+		t.Errorf("the error does not name the set: %v", err)
+	}
+	r.do(&command.RegionRemove{Region: "b", Lost: true})
+	r.refuse(gallery.ErrNotAllowed, &command.UploadOpen{ID: upload(1), Domain: set.Domain, Region: "a", Store: store(1),
+		Node: node(1), Content: gallery.ContentDisk, Size: 1 << 20, Lease: lease, Life: life})
+}

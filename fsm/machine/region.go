@@ -75,6 +75,12 @@ func (e *entry) regionFree(name gallery.RegionName) error {
 			return fail(gallery.ErrInUse, string(name), "it holds the last whole copy of disk %s", r.Key.Disk)
 		}
 	}
+	for _, set := range e.EncryptionSets("") {
+		if slices.Equal(e.dataKeyRegions(set), []gallery.RegionName{name}) {
+			return fail(gallery.ErrInUse, string(name), "it holds the only data key of encryption set %s; "+
+				"delete the set, or replicate one of its versions to another region", set.Ref.Scope())
+		}
+	}
 	return nil
 }
 

@@ -24,6 +24,7 @@ func galleryShare(e *entry, c *command.GalleryShare) (*none, error) {
 	}
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, &row)
+	e.revokeConsumerURLs(old, row.Sharing)
 	if e.started != nil {
 		e.started.Sharing = &c.Update
 	}

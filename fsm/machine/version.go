@@ -300,6 +300,9 @@ func (e *entry) mayDelete(row *gallery.ImageVersion) error {
 func (e *entry) removeVersion(row *gallery.ImageVersion) {
 	e.recordUsage(row, nil)
 	e.retainDeleted(row)
+	for _, u := range e.DownloadURLs(row.Ref) {
+		state.Delete(e.Tx, u)
+	}
 	state.Delete(e.Tx, row)
 	for _, d := range row.Disks {
 		e.release(d.Disk)

@@ -23,6 +23,11 @@ func (v *View) DownloadURLs(ref gallery.VersionRef) []*gallery.DownloadURL {
 	return list(v, downloadURLs, "version", versionKey(ref))
 }
 
+// DownloadURLsOfGallery returns the download URLs of all versions in a gallery.
+func (v *View) DownloadURLsOfGallery(ref gallery.GalleryRef) []*gallery.DownloadURL {
+	return list(v, downloadURLs, "version", galleryKey(ref))
+}
+
 // DownloadURLsBy returns the download URLs of one creator.
 func (v *View) DownloadURLsBy(creator string) []*gallery.DownloadURL {
 	return list(v, downloadURLs, "creator", key(creator))

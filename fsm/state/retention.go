@@ -13,8 +13,8 @@ type Retention struct {
 	view   *View
 	policy gallery.RetentionPolicy
 	now    time.Time
-	// newest are the highest versions that are present in all their regions, in descending order. Only these count
-	// towards the policy's numbers, so a series of failed builds cannot push out the good ones.
+	// newest are the highest versions that are readable in all their regions, in descending order. Only these count
+	// towards the policy's numbers, so failed builds and damaged versions cannot push out the good ones.
 	newest []gallery.Version
 	latest map[gallery.RegionName]*gallery.ImageVersion
 }
@@ -28,7 +28,7 @@ func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, n
 			break
 		}
 		row := next.(*gallery.ImageVersion)
-		if status := v.VersionStatus(row); len(row.Imports) == 0 && len(status) > 0 && !slices.ContainsFunc(status, absent) {
+		if status := v.ObservedStatus(row); len(row.Imports) == 0 && len(status) > 0 && !slices.ContainsFunc(status, absent) {
 			r.newest = append(r.newest, row.Ref.Version)
 		}
 	}
@@ -87,6 +87,8 @@ func (r *Retention) exemption(row *gallery.ImageVersion) string {
 			return "latest in " + string(t.Region)
 		case r.view.Quarantine(latest.Ref) != nil && !r.newerOffered(row, t.Region):
 			return "latest for other tenants in " + string(t.Region)
+		case !r.readableIn(latest, t.Region) && r.newestReadable(row, t.Region):
+			return "newest healthy version in " + string(t.Region)
 		}
 	}
 	return ""
@@ -113,4 +115,20 @@ func (r *Retention) healthyAtHome(row *gallery.ImageVersion) bool {
 	}
 	_, targeted := row.Publishing.Target(row.Location)
 	return targeted && len(row.Imports) == 0
+}
+
+func (r *Retention) readableIn(row *gallery.ImageVersion, region gallery.RegionName) bool {
+	return slices.ContainsFunc(r.view.ObservedStatus(row), func(s gallery.RegionStatus) bool {
+		return s.Region == region && s.Present
+	})
+}
+
+// newestReadable reports whether row is the highest candidate for latest that is readable in the region.
+func (r *Retention) newestReadable(row *gallery.ImageVersion, region gallery.RegionName) bool {
+	for newer := range r.view.VersionsOfImageAfter(row.Ref.ImageRef, &row.Ref.Version) {
+		if !newer.Publishing.ExcludedFromLatest(region) && r.readableIn(newer, region) {
+			return false
+		}
+	}
+	return r.readableIn(row, region)
 }

@@ -10,13 +10,15 @@ import (
 	"loggia/api/console"
 	"loggia/api/peer"
 	"loggia/api/resource"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/status"
 	"loggia/testing/harness/memservice"
 )
 
 // newViews has g/i with the versions 1.0.0 to 1.0.29, which are complete in north. The last one waits for south.
-func newViews(t *testing.T) (*memservice.Cluster, Views, gallery.Image) {
+func newViews(t testing.TB) (*memservice.Cluster, Views, gallery.Image) {
 	c := memservice.New(t)
 	image, disk := c.AddImage(), c.UploadDisk("north")
 	for i := range 30 {
@@ -80,4 +82,35 @@ func TestSearchAndPaging(t *testing.T) {
 			t.Errorf("%+v: %s with latest %v, want %s", q, got, page.Latest, want)
 		}
 	}
+}
+
+func TestFullyReplicatedAgreesWithStatus(t *testing.T) {
+	c, views, _ := newViews(t)
+	before := c.Machine.View()
+	replica := before.ReplicasOfRegion("north")[0]
+	c.Apply(&command.ReplicaDamaged{Replica: replica.Key, Store: replica.Store})
+	for _, v := range []*state.View{before, c.Machine.View()} {
+		describe := views.Board.Describer(c.Operator, v)
+		for _, row := range v.AllVersions() {
+			if got := fullyReplicated(v, row); got != describe(row).Healthy() {
+				t.Errorf("got %v for %+v", got, describe(row))
+			}
+		}
+	}
+}
+
+func BenchmarkHealthyVersion(b *testing.B) {
+	c, views, _ := newViews(b)
+	v := c.Machine.View()
+	row, describe := v.AllVersions()[0], views.Board.Describer(c.Operator, v)
+	b.Run("status", func(b *testing.B) {
+		for b.Loop() {
+			describe(row)
+		}
+	})
+	b.Run("fullyReplicated", func(b *testing.B) {
+		for b.Loop() {
+			fullyReplicated(v, row)
+		}
+	})
 }

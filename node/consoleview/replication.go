@@ -7,6 +7,7 @@ import (
 
 	"loggia/api/console"
 	"loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -17,6 +18,10 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 	var problems, running, waiting []console.Version
 	for row := range r.view.VersionsAfter(nil) {
 		if !r.readsVersion(row) {
+			continue
+		}
+		if fullyReplicated(r.view, row) {
+			out.Healthy++
 			continue
 		}
 		status := describe(row)
@@ -37,6 +42,28 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 	}
 	out.Problems, out.Transfers = paged(problems, 1, same), paged(append(running, waiting...), q.Page, same)
 	return out, nil
+}
+
+// fullyReplicated reports whether every wanted replica is complete and has no fault. It is cheaper than a status.
+func fullyReplicated(v *state.View, row *gallery.ImageVersion) bool {
+	targets := row.Publishing.Targets()
+	for _, d := range row.Disks {
+		healthy := slices.DeleteFunc(v.ReplicasOfDisk(d.Disk), func(r *gallery.Replica) bool {
+			fault, _ := v.ReplicaFault(r)
+			return r.State != gallery.ReplicaCompleted || r.Reason != "" || fault != ""
+		})
+		for _, t := range targets {
+			for _, set := range t.ReplicaSets() {
+				for _, slot := range gallery.SlotNumbers(set.StorageClass, set.ReplicaCount) {
+					fills := func(r *gallery.Replica) bool { return r.Key.Slot == slot && r.Key.Region == t.Region }
+					if !slices.ContainsFunc(healthy, fills) {
+						return false
+					}
+				}
+			}
+		}
+	}
+	return len(row.Imports) == 0 && len(row.Disks) > 0 && len(targets) > 0
 }
 
 // summarize drops the single replicas, so that the size of a page does not depend on replica counts.

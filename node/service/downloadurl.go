@@ -115,7 +115,8 @@ func (s *Service) ValidDownloadURL(id gallery.AccessID) (*gallery.DownloadURL, e
 	u := v.DownloadURL(id)
 	switch {
 	case u == nil:
-		return nil, errorf(gallery.ErrForbidden, "the URL was revoked or has expired; create a new one with loggia url")
+		return nil, errorf(gallery.ErrForbidden,
+			"the URL was revoked or has expired, or its version was deleted or unshared; create a new one with loggia url")
 	case !u.Expires.After(s.o.Now()):
 		return nil, errorf(gallery.ErrForbidden, "the URL expired at %s; create a new one with loggia url",
 			u.Expires.Format(time.RFC3339))

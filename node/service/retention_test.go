@@ -106,3 +106,28 @@ func TestRetentionPolicy(t *testing.T) {
 		enforce("0:2 4:2 6:2")
 	})
 }
+
+func TestRetentionKeepsHealthyVersionBehindDamagedOnes(t *testing.T) {
+	c := memservice.New(t)
+	image := c.AddImage()
+	for major := range uint32(5) {
+		if v := putInRegions(c, image, major, "north"); major >= 3 {
+			r := c.Machine.View().ReplicasOfDisk(v.Disks[0].Disk)[0]
+			c.Apply(&command.ReplicaDamaged{Replica: r.Key, Store: r.Store})
+		}
+	}
+	v := c.Machine.View()
+	for policy, want := range map[gallery.RetentionPolicy]string{
+		{MaxVersions: 2}:    "[delete keep keep keep keep]",
+		{MaxAge: time.Hour}: "[delete delete keep delete keep]",
+	} {
+		var got []gallery.RetentionAction
+		for _, row := range v.Versions(image.Ref) {
+			action, _ := v.Retention(image.Ref, policy, time.Now().Add(2*time.Hour)).Decide(row)
+			got = append(got, action)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("%+v: got %v, want %s", policy, got, want)
+		}
+	}
+}

@@ -57,6 +57,14 @@ func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text 
 		return resource.Source{}, errorf(gallery.ErrConflict,
 			"The source '%s' has no disks: its upload or import is still running or has failed.", id)
 	}
+	if source.ExportDisabled { // a copy does not inherit the policy
+		if err := s.checkLinked(ctx, id, id.Type()+"/write"); errors.Is(err, gallery.ErrForbidden) {
+			return resource.Source{}, errorf(gallery.ErrForbidden,
+				"Export of '%s' is disabled, so using it as a source needs '%s/write' on it.", id, id.Type())
+		} else if err != nil {
+			return resource.Source{}, err
+		}
+	}
 	source.Foreign = from.Tenant != to.Tenant
 	source.Encrypted = anyEncrypted(v, source.Disks)
 	return *source, nil
@@ -91,6 +99,7 @@ func snapshotSource(kind gallery.SnapshotKind) func(*state.View, armid.ID) *reso
 			return nil
 		}
 		source := &resource.Source{OSType: row.OSType, Generation: row.HyperVGeneration}
+		source.ExportDisabled = gallery.ExportPolicyOf(row.Wire).Check() != nil
 		if row.Disk != "" {
 			source.Disks = row.Disks()
 		}

@@ -155,3 +155,26 @@ func TestSourcesNeedPermission(t *testing.T) {
 		}
 	}
 }
+
+func TestSourceWithExportDisabledNeedsWritePermission(t *testing.T) {
+	c := memservice.New(t)
+	c.AddImage()
+	group := gallery.GroupRef{Subscription: memservice.Subscription, Group: gallery.DefaultGroup}
+	reader, writer := c.As("", "Reader", group.Scope()), c.As("", "Contributor", group.Scope())
+	for _, kind := range []gallery.SnapshotKind{gallery.PlainSnapshot, gallery.ManagedDisk} {
+		for _, policy := range []gallery.SnapshotName{"AllowAll", "DenyAll"} {
+			ref, disk := gallery.SnapshotRef{GroupRef: group, Name: policy, Kind: kind}, c.UploadDisk("north")
+			row, err := c.UpdateSnapshot(c.Operator, ref, resource.Write{}, func(s *gallery.Snapshot) error {
+				s.Disk, s.Wire = disk, []byte(`{"properties":{"networkAccessPolicy":"`+policy+`"}}`)
+				return nil
+			})
+			c.Must(nil, err)
+			for ctx, allowed := range map[context.Context]bool{reader: policy == "AllowAll", writer: true} {
+				_, byName := c.Source(ctx, group.Subscription, row.Scope())
+				if byDisk := c.Rights.Disk(ctx, disk); (byName == nil) != allowed || (byDisk == nil) != allowed {
+					t.Errorf("%s: got %v and %v, want allowed = %v", row.Scope(), byName, byDisk, allowed)
+				}
+			}
+		}
+	}
+}

@@ -109,7 +109,7 @@ func TestDownloadURLs(t *testing.T) {
 		url := consumer.ok(t, "url", id+"/Images/i/Versions/1.0.0")
 		c.wantDownload(t, url, 200, content)
 		c.ok(t, "share", "reset", "g")
-		c.wantDownload(t, url, 404, "")
+		c.wantDownload(t, url, 403, "unshared")
 	})
 	t.Run("revoked and deleted during a download", func(t *testing.T) {
 		var url string
@@ -122,7 +122,7 @@ func TestDownloadURLs(t *testing.T) {
 			}
 		}
 		c.ok(t, "publish", disk, "g/i/2.0.0")
-		c.wantDownload(t, url, 404, "deleted")
+		c.wantDownload(t, url, 403, "deleted")
 		c.at("b").ok(t, "url", "revoke", "g/i/1.0.0", pinned)
 		c.wantDownload(t, pinned, 403, "revoked")
 		if _, signature, _ := strings.Cut(url, "?"); strings.Contains(loadText(t, c.proc.log), signature) {

@@ -59,7 +59,7 @@ func TestSharingCommands(t *testing.T) {
 		link := read[v1.DownloadURL](t, consumer, "url", id+"/Images/base").URL
 		before := c.ask(t, "GET", link, "", nil).status
 		c.ok(t, "share", "reset", "g")
-		if after := c.ask(t, "GET", link, "", nil).status; before != 200 || after != 404 {
+		if after := c.ask(t, "GET", link, "", nil).status; before != 200 || after != 403 {
 			t.Errorf("download URL: %d while shared, %d after the reset", before, after)
 		}
 		eventually(t, "the download in the publisher's activity log", func() error {

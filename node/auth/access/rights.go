@@ -77,7 +77,11 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 		}
 	}
 	for _, row := range v.SnapshotsOfDisk(id) {
-		if err := r.Check(ctx, row.Ref.Kind.Type()+"/read", row.Scope()); !errors.Is(err, gallery.ErrForbidden) {
+		err := r.Check(ctx, row.Ref.Kind.Type()+"/read", row.Scope())
+		if err == nil && gallery.ExportPolicyOf(row.Wire).Check() != nil { // a copy does not inherit the policy
+			err = r.Check(ctx, row.Ref.Kind.Type()+"/write", row.Scope())
+		}
+		if !errors.Is(err, gallery.ErrForbidden) {
 			return err
 		}
 	}
