@@ -32,7 +32,7 @@ export VERSION=${VERSION#v}
 repo=$PWD stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 cd "$stage"
-mkdir -p out doc archive/completions image/blobs/sha256
+mkdir -p out doc/monitoring archive/completions image/blobs/sha256
 
 compile() { # OS/ARCH
   [[ -d build/$1 ]] || GOOS=${1%/*} GOARCH=${1#*/} GOAMD64=v1 GOARM64=v8.0 \
@@ -56,6 +56,7 @@ stage_common_files() {
   done
   copy "$repo"/{LICENSE,README.md} archive
   copy "$repo"/{README.md,CHANGELOG.md,docs} doc
+  copy "$repo"/monitoring/{alerts.yml,prometheus.yml,dashboard.json} doc/monitoring
   copy "$repo/LICENSE" doc/copyright
   copy "$repo"/packaging/{linux,helm} .
 }

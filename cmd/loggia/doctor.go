@@ -12,6 +12,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/printable"
 )
@@ -105,21 +106,25 @@ func (d *doctor) run(ctx context.Context, c *cli) error {
 
 func (d *doctor) checkCluster(ctx context.Context, cl *client.Client, status v1.Status) {
 	if status.Leader == "" {
-		d.checkQuorum(status, nil)
+		d.checkQuorum(status, nil, nil)
 		d.add(checkSkipped, "store", "all", "their state is not updated without a leader", "")
 		return
 	}
-	d.fetch(ctx, "quorum", "cluster", func(ctx context.Context) error {
-		peers, err := cl.RaftPeers(ctx)
-		if err == nil {
-			d.checkQuorum(status, peers.Value)
+	var reports []v1.NodeKeys
+	d.fetch(ctx, "certificate", "cluster CA", func(ctx context.Context) error {
+		keys, err := cl.ClusterKeys(ctx)
+		if status.ClusterVersion > command.FirstReleasedVersion { // older nodes send no report
+			reports = keys.Nodes
+		}
+		if len(keys.CAs) > 0 {
+			d.checkExpiry("cluster CA", keys.CAs[0].Expires, caWarningDays, `Rotate it: see "loggia operator ca --help".`)
 		}
 		return err
 	})
-	d.fetch(ctx, "certificate", "cluster CA", func(ctx context.Context) error {
-		keys, err := cl.ClusterKeys(ctx)
-		if len(keys.CAs) > 0 {
-			d.checkExpiry("cluster CA", keys.CAs[0].Expires, caWarningDays, `Rotate it: see "loggia operator ca --help".`)
+	d.fetch(ctx, "quorum", "cluster", func(ctx context.Context) error {
+		peers, err := cl.RaftPeers(ctx)
+		if err == nil {
+			d.checkQuorum(status, peers.Value, reports)
 		}
 		return err
 	})
@@ -160,13 +165,21 @@ func (d *doctor) fetch(ctx context.Context, check, subject string, request func(
 	return false
 }
 
-func (d *doctor) checkQuorum(status v1.Status, peers []v1.RaftPeer) {
+// checkQuorum also looks at which nodes sent their key report, because gossip is slow to declare a node dead.
+func (d *doctor) checkQuorum(status v1.Status, peers []v1.RaftPeer, reports []v1.NodeKeys) {
 	down := map[string]bool{}
 	for _, m := range status.Members {
 		if m.Alive != "alive" && m.ID != status.Node {
 			down[m.ID] = true
 			d.add(checkWarning, "gossip", m.Address, fmt.Sprintf("node %s in %s is %s", m.ID, m.Region, dash(m.Alive)),
 				"Start it, and open its gossip port for TCP and UDP. If it is gone for good: loggia members remove "+m.ID)
+		}
+	}
+	for _, report := range reports {
+		if report.Error != "" && !down[report.ID] {
+			down[report.ID] = true
+			d.add(checkWarning, "connection", report.Region, "node "+report.ID+" does not respond to its peers: "+report.Error,
+				"Start it, and open its TLS port to the other nodes.")
 		}
 	}
 	voters, alive := 0, 0

@@ -48,7 +48,9 @@ func TestDoctorThresholds(t *testing.T) {
 	}
 	peers := []v1.RaftPeer{{ID: "a", Voter: true}, {ID: "b", Voter: true}, {ID: "c", Voter: true}, {ID: "standby"}}
 	for dead, status := range map[string]string{"standby": checkOK, "c": checkWarning} {
-		d.checkQuorum(v1.Status{Leader: "a", Members: []v1.Member{{ID: dead, Alive: "dead"}}}, peers)
+		d.checkQuorum(v1.Status{Leader: "a", Members: []v1.Member{{ID: dead, Alive: "dead"}}}, peers, nil)
 		expect(status)
 	}
+	d.checkQuorum(v1.Status{Leader: "a"}, peers, []v1.NodeKeys{{ID: "c", Error: "connection refused"}})
+	expect(checkWarning)
 }

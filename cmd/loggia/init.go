@@ -240,8 +240,8 @@ func (o *initOptions) write() error {
 		}
 		err = atomicfile.Write(o.file, []byte(text), mode)
 	}
-	if errors.Is(err, os.ErrPermission) {
-		return fmt.Errorf("%w; run as root, or choose a directory with --dir", err)
+	if denied, ok := errors.AsType[*os.PathError](err); ok && errors.Is(denied, os.ErrPermission) {
+		return fmt.Errorf("%w; run as root, or choose a directory with --dir", denied)
 	}
 	return err
 }
