@@ -10,8 +10,9 @@ fail() {
   exit 2
 }
 
-supported="linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64"
-targets=$(tr -s ', ' '\n' <<<"${TARGETS:-$supported}" | sort -u)
+default="linux/amd64 linux/arm64 darwin/arm64 windows/amd64"
+supported="$default darwin/amd64"
+targets=$(tr -s ', ' '\n' <<<"${TARGETS:-$default}" | sort -u)
 for target in $targets; do
   [[ " $supported " == *" $target "* ]] || fail "TARGETS: $target is not one of: $supported"
 done
