@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -44,5 +45,24 @@ func TestCopiesOfOneRegionAreMadeOneAfterTheOther(t *testing.T) {
 				t.Errorf("got %v, want %v", got, c.want)
 			}
 		})
+	}
+}
+
+func TestOnlyOneReplicaOfARegionIsFetchedFromElsewhere(t *testing.T) {
+	row := func(disk gallery.DiskID, region gallery.RegionName, slot int) *gallery.Replica {
+		return &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk, Region: region, Slot: slot}}
+	}
+	s := state.New()
+	tx := s.Begin(1, 1, time.Unix(0, 0))
+	for _, complete := range []*gallery.Replica{row("remote", "q", 1), row("local", "r", 1)} {
+		complete.State = gallery.ReplicaCompleted
+		state.Put(tx, complete)
+	}
+	if err := tx.Commit(); err != nil {
+		t.Fatal(err)
+	}
+	due := []*gallery.Replica{row("remote", "r", 2), row("remote", "r", 1), row("local", "r", 2), row("local", "r", 3)}
+	if got := firstReplicas(s.View(), slices.Clone(due)); !slices.Equal(got, due[1:]) {
+		t.Errorf("%d replicas start, want all but slot 2 of the remote disk", len(got))
 	}
 }

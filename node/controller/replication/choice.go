@@ -49,10 +49,26 @@ func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 		}
 		out = append(out, row)
 	}
+	out = firstReplicas(v, out)
 	slices.SortStableFunc(out, func(a, b *gallery.Replica) int {
 		return cmp.Or(cmp.Compare(b.Priority.Rank(), a.Priority.Rank()), a.Wanted.Compare(b.Wanted), cmp.Compare(l.lot(a), l.lot(b)))
 	})
 	return out
+}
+
+// firstReplicas keeps only the lowest due slot of each disk that the region does not have yet. Replicas that started
+// together would each fetch the disk from another region.
+func firstReplicas(v *state.View, due []*gallery.Replica) []*gallery.Replica {
+	lowest := map[gallery.DiskID]int{}
+	for _, row := range due {
+		if slot, seen := lowest[row.Key.Disk]; !seen || row.Key.Slot < slot {
+			lowest[row.Key.Disk] = row.Key.Slot
+		}
+	}
+	return slices.DeleteFunc(due, func(row *gallery.Replica) bool {
+		localSource := func(r *gallery.Replica) bool { return r.Key.Region == row.Key.Region && r.Whole() }
+		return row.Key.Slot > lowest[row.Key.Disk] && !slices.ContainsFunc(v.ReplicasOfDisk(row.Key.Disk), localSource)
+	})
 }
 
 // lookEvery is how often a source is looked for where there is none: a region may come back.
