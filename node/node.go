@@ -20,6 +20,7 @@ import (
 	"loggia/cluster/consensus"
 	"loggia/cluster/gossip"
 	"loggia/cluster/port"
+	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/logbridge"
@@ -320,6 +321,9 @@ func (n *Node) Ready() error {
 	}
 	if !n.caughtUp() {
 		return errors.New("this node is catching up with the cluster")
+	}
+	if command.Allowed(command.KindSigningKeyPut, v.Cluster().Version) && len(v.SigningKeys()) == 0 {
+		return errors.New("the cluster has no token signing key yet")
 	}
 	for name, why := range n.serving() {
 		return fmt.Errorf("store %s is not in service: %s", name, why)
