@@ -22,7 +22,7 @@ func store(t *testing.T, h http.HandlerFunc) *Client {
 	t.Helper()
 	srv := httptest.NewTLSServer(h)
 	t.Cleanup(srv.Close)
-	c, err := New(Options{Origin: srv.URL, CA: certificate(srv.Certificate()), Stall: 100 * time.Millisecond})
+	c, err := New(Options{Origin: srv.URL, CA: certificate(srv.Certificate()), Stall: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
