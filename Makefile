@@ -12,8 +12,7 @@ ALL_TAGS := full,clients,devices,realimages
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
 # -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
 CPUS      := $(shell getconf _NPROCESSORS_ONLN)
-GO_TEST   := env -u LOGGIA_IMAGES $(GO) test -count=1 -json -vet=off
-RACE_TEST := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -tags full -timeout 35m
+GO_TEST   := env -u LOGGIA_IMAGES $(GO) test -count=1 -json -vet=off -timeout 20m
 
 # Tools and images are kept outside the repository.
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/loggia
@@ -67,14 +66,11 @@ test: ## quick tests: need only Go, no root
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@$(GO_TEST) -p $$(($(CPUS) + 2)) -parallel $$(($(CPUS) + 2)) ./testing/e2e ./... 2>&1 | $(BIN)/testreport
 
-# netlab checks link speeds, so it runs alone.
-test-full: ## all tests, with the race detector, real S3 servers and network namespaces (root)
+test-full: ## all tests, with the race detector, real S3 servers and network namespaces (root; NO_RACE=regexp)
 	@scripts/setup.sh test
 	@$(GO) run ./scripts/s3install
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@packages=$$($(GO) list -tags full ./testing/e2e ./...) && { \
-		$(RACE_TEST) -p $$(($(CPUS) + 1)) -parallel $$(($(CPUS) + 1)) $$(echo "$$packages" | grep -v '/netlab$$'); \
-		$(RACE_TEST) ./testing/harness/netlab; } 2>&1 | $(BIN)/testreport
+	@GO=$(GO) scripts/test-full.sh 2>&1 | $(BIN)/testreport
 
 test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodified, against three regions
 	@scripts/setup.sh test clients
