@@ -165,8 +165,12 @@ func TestTwoNodes(t *testing.T) {
 			u.ok(t, "pull", "g/paused/1.0.0", "-o", out)
 			same(t, out, file)
 		}
-		if now := read[v1.VersionStatus](t, s.user, "status", "g/paused/1.0.0"); !reflect.DeepEqual(replicas(now, "b"), replicas(done, "b")) {
-			t.Errorf("the copy was %+v\nand is %+v", replicas(done, "b"), replicas(now, "b"))
+		now := replicas(read[v1.VersionStatus](t, s.user, "status", "g/paused/1.0.0"), "b")
+		for i := range now {
+			now[i].Reads, now[i].BytesRead = 0, 0 // the pulls above
+		}
+		if !reflect.DeepEqual(now, replicas(done, "b")) {
+			t.Errorf("the copy was %+v\nand is %+v", replicas(done, "b"), now)
 		}
 		counts, _ := check(t, b2, 0, "--region", "b")
 		delete(counts, "orphaned") // what was written under the old claim: the other node took most of it over
