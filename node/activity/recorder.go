@@ -35,7 +35,7 @@ type Recorder struct {
 	now    func() time.Time
 	log    *slog.Logger
 
-	flushing sync.Mutex
+	flushing chan struct{} // held during a flush; not a mutex, so that waiting for it can be canceled
 
 	mu         sync.Mutex
 	queue      []gallery.Event
@@ -48,7 +48,8 @@ type Recorder struct {
 
 // NewRecorder returns an empty recorder.
 func NewRecorder(report Report, now func() time.Time, log *slog.Logger) *Recorder {
-	return &Recorder{report: report, now: now, log: log, repeats: map[gallery.Event]int{}, failuresBy: map[string]int{}}
+	return &Recorder{report: report, now: now, log: log, flushing: make(chan struct{}, 1),
+		repeats: map[gallery.Event]int{}, failuresBy: map[string]int{}}
 }
 
 // Record queues an event. It never waits for I/O.
@@ -136,20 +137,16 @@ func (r *Recorder) Run(ctx context.Context) error {
 // Drain reports everything, including pending repeats, before the node stops.
 func (r *Recorder) Drain(ctx context.Context) {
 	r.endWindow()
-	done := make(chan struct{})
-	go func() { // may wait for a flush of Run, which ends with Run
-		defer close(done)
-		r.flush(ctx)
-	}()
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
+	r.flush(ctx)
 }
 
 func (r *Recorder) flush(ctx context.Context) {
-	r.flushing.Lock()
-	defer r.flushing.Unlock()
+	select {
+	case r.flushing <- struct{}{}:
+		defer func() { <-r.flushing }()
+	case <-ctx.Done():
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	for left, _ := r.Stats(); left > 0 && ctx.Err() == nil; {
