@@ -253,7 +253,11 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) shutdown() error {
-	err := errors.Join(n.raft.Shutdown().Error(), n.transport.Close())
+	stopped := n.raft.Shutdown()
+	if t, ok := n.transport.(*streamTransport); ok {
+		t.stream.abort() // Raft waits for its requests, and one to a silent peer would run into its timeout
+	}
+	err := errors.Join(stopped.Error(), n.transport.Close())
 	n.work.Wait()
 	return errors.Join(err, n.stores.close())
 }

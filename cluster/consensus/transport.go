@@ -39,6 +39,7 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 	return func(o Options) (raft.Transport, io.Closer, error) {
 		s := &stream{Listener: l, dial: dial, self: address(join(o.NodeID, o.Address)), spares: spares{conns: map[raft.ServerAddress][]net.Conn{}},
 			accepted: accepted{conns: map[*acceptedConn]bool{}}}
+		s.running, s.abort = context.WithCancel(context.Background())
 		find := provider{o.Addresses}
 		t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, MaxPool: connections, MaxRPCsInFlight: oneInFlight,
@@ -102,16 +103,33 @@ type stream struct {
 	self     address
 	spares   spares
 	accepted accepted
+	running  context.Context // outbound connections and dials end with it
+	abort    context.CancelFunc
+}
+
+// outboundConn is a connection that the stream closes when it is aborted.
+type outboundConn struct {
+	net.Conn
+	unregister func() bool
+}
+
+func (c outboundConn) Close() error {
+	c.unregister()
+	return c.Conn.Close()
 }
 
 // Dial implements raft.StreamLayer.
 func (s *stream) Dial(a raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	if c := s.spares.take(a); c != nil {
-		return c, nil
+	c := s.spares.take(a)
+	if c == nil {
+		ctx, cancel := context.WithTimeout(s.running, timeout)
+		defer cancel()
+		var err error
+		if c, err = s.connect(ctx, a); err != nil {
+			return nil, err
+		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	return s.connect(ctx, a)
+	return outboundConn{c, context.AfterFunc(s.running, func() { c.Close() })}, nil
 }
 
 func (s *stream) connect(ctx context.Context, a raft.ServerAddress) (net.Conn, error) {
