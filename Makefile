@@ -184,7 +184,7 @@ pace: build ## check bandwidth limits against the kernel's counters (root)
 	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN) -rtt 20ms
 
 simulate: ## simulate clusters with faults in virtual time, with N (20) new seeds
-	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=$(or $(N),20) -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
+	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=$(or $(N),20) -tags full -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
 
 planted: ## mutation tests: the tests must catch each injected bug (ARGS='-only claim')
 	@$(GO) run ./testing/mutation $(ARGS)
