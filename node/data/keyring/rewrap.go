@@ -124,21 +124,21 @@ func (k *Keyring) obtain(ctx context.Context, c keyCopy) ([]byte, error) {
 	if failure == nil || !c.outdated() {
 		return secret, failure
 	}
+	wrappedMeanwhile := func() bool {
+		now, err := copyIn(k.o.State(), c.owner.Domain, k.o.Region)
+		return err == nil && !now.outdated()
+	}
 	for _, other := range c.owner.Keys {
 		if other.Region == k.o.Region || other.Wrapped.Ciphertext == "" {
 			continue
 		}
 		for _, node := range k.o.State().Nodes(other.Region) {
-			ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
-			secret, err := k.o.Fetch(ctx, node.ID, c.owner.Domain)
-			cancel()
+			secret, err := k.fetchFrom(ctx, node.ID, c.owner.Domain, wrappedMeanwhile)
 			switch {
 			case err == nil && fingerprint(secret) == c.owner.Fingerprint:
 				return secret, nil
-			case errors.Is(err, gallery.ErrForbidden): // the copy was wrapped in the meantime
-				if now, err := copyIn(k.o.State(), c.owner.Domain, k.o.Region); err == nil && !now.outdated() {
-					return nil, gallery.ErrConflict
-				}
+			case errors.Is(err, gallery.ErrForbidden) && wrappedMeanwhile():
+				return nil, gallery.ErrConflict
 			}
 			if c.Wrapped.Ciphertext == "" {
 				failure = fetchError(c, other.Region, err)
@@ -146,6 +146,24 @@ func (k *Keyring) obtain(ctx context.Context, c keyCopy) ([]byte, error) {
 		}
 	}
 	return nil, failure
+}
+
+// fetchFrom asks a node for a data key. A refusal means that one of the two nodes is behind on the cluster state, so
+// it is retried until the request is obsolete or times out.
+func (k *Keyring) fetchFrom(ctx context.Context, node gallery.NodeID, domain gallery.Domain, obsolete func() bool) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	for {
+		secret, err := k.o.Fetch(ctx, node, domain)
+		if !errors.Is(err, gallery.ErrForbidden) || obsolete() {
+			return secret, err
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, err
+		}
+	}
 }
 
 // fetchError tells a missing key from an unreachable region, which callers retry.
