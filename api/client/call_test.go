@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
@@ -16,6 +15,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/ports"
 )
 
 // lossy is a node that takes requests in and loses the first answers.
@@ -72,14 +72,11 @@ func TestOutcome(t *testing.T) {
 	if err := c.once(t.Context(), call{method: get, path: "/x"}); !errors.Is(err, gallery.ErrUnavailable) {
 		t.Errorf("a read without an answer: %v", err)
 	}
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	unused, err := ports.Address()
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.bases[0].Host = ln.Addr().String()
-	if err := ln.Close(); err != nil {
-		t.Fatal(err)
-	}
+	c.bases[0].Host = unused
 	if err := c.once(t.Context(), call{method: remove, path: "/x", header: id}); !errors.Is(err, gallery.ErrUnavailable) {
 		t.Errorf("a write to nobody: %v", err)
 	}

@@ -4,19 +4,18 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"net"
 	"testing"
 	"time"
+
+	"loggia/testing/harness/ports"
 )
 
 func start(t *testing.T, name string, key byte, fatal func(error)) (*Gossip, string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	addr, err := ports.Address()
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr := l.Addr().String()
-	l.Close()
 	if fatal == nil {
 		fatal = func(err error) { t.Errorf("fatal: %v", err) }
 	}

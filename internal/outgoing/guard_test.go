@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"loggia/testing/harness/ports"
 )
 
 // TestSecretsStayOut: what signs a URL is never in an error, whatever goes wrong: errors go to logs and to rows that others read.
@@ -124,11 +126,15 @@ func TestContent(t *testing.T) {
 // TestRebinding: a name that leads to an allowed address at first and to a forbidden one later is refused when it is dialled again.
 func TestRebinding(t *testing.T) {
 	var forbidden atomic.Bool
-	allowed, err := net.Listen("tcp", "127.0.0.2:0")
+	address, err := ports.Address()
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, port, _ := net.SplitHostPort(allowed.Addr().String())
+	_, port, _ := net.SplitHostPort(address)
+	allowed, err := net.Listen("tcp", "127.0.0.2:"+port)
+	if err != nil {
+		t.Fatal(err)
+	}
 	inner, err := net.Listen("tcp", "127.0.0.1:"+port)
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/api/v1"
+	"loggia/testing/harness/ports"
 )
 
 // servers is a cluster of separate processes, one `loggia server` a region.
@@ -22,15 +23,14 @@ type servers struct {
 	daemons map[string]*daemon
 }
 
-// port finds a free port of the loopback.
+// port reserves a loopback address.
 func port(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	address, err := ports.Address()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	return l.Addr().String()
+	return address
 }
 
 // federate starts a cluster of processes: the first founds it, the others join by token. store may

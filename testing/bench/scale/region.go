@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,6 +18,7 @@ import (
 	"loggia/api/client"
 	"loggia/internal/digest"
 	"loggia/testing/harness/disks"
+	"loggia/testing/harness/ports"
 	"loggia/testing/harness/s3servers"
 )
 
@@ -37,12 +37,9 @@ func (r *region) path(name string) string { return filepath.Join(r.dir, name) }
 func (r *region) configure(ctx context.Context, s3 *s3servers.Process) (err error) {
 	var addresses [2]string
 	for i := range addresses {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
+		if addresses[i], err = ports.Address(); err != nil {
 			return err
 		}
-		defer l.Close()
-		addresses[i] = l.Addr().String()
 	}
 	r.access = client.Options{Addresses: []string{"https://" + addresses[0]}, CACert: r.path("node/ca.crt")}
 	config := fmt.Sprintf("data: %s\nregion: a\nlisten: %s\ngossip: {listen: '%s'}\ncluster: {bootstrap: true}\n"+

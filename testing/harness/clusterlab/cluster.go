@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"loggia/testing/harness/netlab"
+	"loggia/testing/harness/ports"
 )
 
 // Options describe a cluster.
@@ -40,6 +41,7 @@ type Cluster struct {
 	Lab     *netlab.Lab // nil without Networks
 	nodes   map[string]*Process
 	s3      map[string]*Bucket
+	ports   map[regionPort]int // nil with Networks
 	token   string
 	spawner *spawner
 	peak    int64 // the most memory that a command of Run has had, in bytes
@@ -65,9 +67,11 @@ func (c *Cluster) build(ctx context.Context) (err error) {
 	if c.o.Networks {
 		c.Lab, err = netlab.New(netlab.Options{Regions: append(append([]string(nil), c.o.Regions...), c.o.Extra...),
 			RTT: c.o.RTT, RateMbit: c.o.RateMbit, Hub: c.o.Hub, TCPBuffer: c.o.Buffer})
-		if err != nil {
-			return err
-		}
+	} else {
+		err = c.reservePorts()
+	}
+	if err != nil {
+		return err
 	}
 	for i, r := range c.o.Regions {
 		if c.o.S3 != "" && c.regionOf(r) == r {
@@ -111,21 +115,40 @@ func (c *Cluster) host(region string) netip.Addr {
 	return netip.MustParseAddr("127.0.0.1")
 }
 
+// The ports of a region in its own network namespace. On loopback, reserved ports replace them.
+const apiPort, gossipPort, s3Port = 7443, 7444, 9443
+
+type regionPort struct {
+	region string
+	base   int
+}
+
+func (c *Cluster) reservePorts() (err error) {
+	c.ports = map[regionPort]int{}
+	for _, region := range c.o.Regions {
+		for _, base := range []int{apiPort, gossipPort, s3Port} {
+			if c.ports[regionPort{region, base}], err = ports.Reserve(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (c *Cluster) port(region string, base int) int {
 	if c.Lab != nil {
 		return base
 	}
-	for i, r := range c.o.Regions {
-		if r == region {
-			return base + 20000 + 2*i
-		}
+	port, ok := c.ports[regionPort{region, base}]
+	if !ok {
+		panic("clusterlab: no region " + region)
 	}
-	panic("clusterlab: no region " + region)
+	return port
 }
 
 // Address is a region's https URL.
 func (c *Cluster) Address(region string) string {
-	return fmt.Sprintf("https://%s:%d", c.host(region), c.port(region, 7443))
+	return fmt.Sprintf("https://%s:%d", c.host(region), c.port(region, apiPort))
 }
 
 // CACert is the file with the cluster's CA.
@@ -143,8 +166,8 @@ func (c *Cluster) configure(ctx context.Context, region string, first bool) erro
 	}
 	rtt := max(c.o.RTT, 10*time.Millisecond)
 	var b strings.Builder
-	fmt.Fprintf(&b, "data: %s\nregion: %s\nlisten: %s:%d\n", filepath.Join(c.dir(region), "node"), c.regionOf(region), c.host(region), c.port(region, 7443))
-	fmt.Fprintf(&b, "gossip: {listen: '%s:%d'}\nlog: {level: %s}\n", c.host(region), c.port(region, 7444), c.level())
+	fmt.Fprintf(&b, "data: %s\nregion: %s\nlisten: %s:%d\n", filepath.Join(c.dir(region), "node"), c.regionOf(region), c.host(region), c.port(region, apiPort))
+	fmt.Fprintf(&b, "gossip: {listen: '%s:%d'}\nlog: {level: %s}\n", c.host(region), c.port(region, gossipPort), c.level())
 	cluster := fmt.Sprintf("rtt: %s", rtt)
 	if first {
 		cluster += ", bootstrap: true"

@@ -55,7 +55,7 @@ func (c *Cluster) startS3(ctx context.Context, region string) (*Bucket, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	args := append(append([]string(nil), c.o.S3Helper[1:]...), c.o.S3, dir, fmt.Sprintf("%s:%d", c.host(region), c.port(region, 9443)))
+	args := append(append([]string(nil), c.o.S3Helper[1:]...), c.o.S3, dir, fmt.Sprintf("%s:%d", c.host(region), c.port(region, s3Port)))
 	cmd := c.command(ctx, region, c.o.S3Helper[0], args...)
 	out, in, err := os.Pipe()
 	if err != nil {

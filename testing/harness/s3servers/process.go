@@ -14,6 +14,8 @@ import (
 	"runtime"
 	"syscall"
 	"time"
+
+	"loggia/testing/harness/ports"
 )
 
 // Process is a running server. Its credentials are for tests: everybody may know them.
@@ -241,6 +243,9 @@ func (p *Process) Client() (*http.Client, error) {
 
 // pickPort replaces port 0 by one that is free now.
 func pickPort(addr string) (string, error) {
+	if addr == "127.0.0.1:0" {
+		return ports.Address()
+	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return "", fmt.Errorf("listen on %s: %w", addr, err)
@@ -249,16 +254,13 @@ func pickPort(addr string) (string, error) {
 	return addr, l.Close()
 }
 
-// freePorts returns n different loopback ports that are free now.
-func freePorts(n int) ([]int, error) {
-	var ports []int
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
+// freePorts reserves n loopback ports.
+func freePorts(n int) (reserved []int, err error) {
+	reserved = make([]int, n)
+	for i := range reserved {
+		if reserved[i], err = ports.Reserve(); err != nil {
 			return nil, err
 		}
-		defer l.Close()
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
 	}
-	return ports, nil
+	return reserved, nil
 }
