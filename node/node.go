@@ -220,6 +220,10 @@ func (n *Node) openLog(ctx context.Context) error {
 		NodeID: string(n.id.Node), Address: n.opts.Advertise, Dir: n.dir.Raft(), RTT: n.opts.Cluster.RTT,
 		Transport: consensus.StreamTransport(n.port.Raft(), dial), Machine: stateMachine{n.m}, Logger: n.log.With("component", "raft"),
 		OnFatal: n.die, Addresses: n.address, Begin: n.setClock, Began: n.id.Began,
+		RollbackPossible: func() bool {
+			cluster := n.m.View().Cluster()
+			return cluster == nil || cluster.Version <= 9
+		},
 	})
 	if err != nil {
 		return fmt.Errorf("open the Raft log: %w", err)

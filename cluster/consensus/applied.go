@@ -13,11 +13,15 @@ import (
 //
 // The record is index:u64 term:u64 crc32c:u32, big-endian, overwritten in place. It is not in the log's
 // database, where each update would cost two syncs and block appends. A nil *appliedFile records nothing.
+//
+// A second record holds the last entry that this release appended. The cluster version 9 release does not know the
+// file, so a log that ends later reveals a rollback, during which the first record was not updated.
 type appliedFile struct{ file *os.File }
 
 const (
 	appliedFileName   = "applied"
 	appliedRecordSize = 20
+	appendedOffset    = appliedRecordSize
 )
 
 func openAppliedFile(path string) (*appliedFile, error) {
@@ -29,12 +33,14 @@ func openAppliedFile(path string) (*appliedFile, error) {
 }
 
 // load returns the recorded position; ok is false if the record is missing or damaged.
-func (a *appliedFile) load() (p Position, ok bool, err error) {
+func (a *appliedFile) load() (p Position, ok bool, err error) { return a.read(0) }
+
+func (a *appliedFile) read(offset int64) (p Position, ok bool, err error) {
 	if a == nil {
 		return p, false, nil
 	}
 	var record [appliedRecordSize]byte
-	if _, err := a.file.ReadAt(record[:], 0); errors.Is(err, io.EOF) {
+	if _, err := a.file.ReadAt(record[:], offset); errors.Is(err, io.EOF) {
 		return p, false, nil
 	} else if err != nil {
 		return p, false, err
@@ -50,13 +56,41 @@ func (a *appliedFile) store(p Position) error {
 	if a == nil {
 		return nil
 	}
-	record := binary.BigEndian.AppendUint64(make([]byte, 0, appliedRecordSize), p.Index)
-	record = binary.BigEndian.AppendUint64(record, p.Term)
-	record = binary.BigEndian.AppendUint32(record, crc32.Checksum(record, table))
-	if _, err := a.file.WriteAt(record, 0); err != nil {
+	if err := a.write(0, p); err != nil {
 		return err
 	}
 	return a.file.Sync()
+}
+
+// noteAppended is called before an append. It does not sync: a record lost in a power failure only looks like a
+// rollback, which is safe.
+func (a *appliedFile) noteAppended(p Position) error {
+	if a == nil {
+		return nil
+	}
+	return a.write(appendedOffset, p)
+}
+
+// covers reports whether this release appended the log up to its last entry.
+func (a *appliedFile) covers(last Position) (bool, error) {
+	appended, ok, err := a.read(appendedOffset)
+	return ok && last.Index <= appended.Index && last.Term <= appended.Term, err
+}
+
+// discard durably removes both records.
+func (a *appliedFile) discard() error {
+	if err := a.file.Truncate(0); err != nil {
+		return err
+	}
+	return a.file.Sync()
+}
+
+func (a *appliedFile) write(offset int64, p Position) error {
+	record := binary.BigEndian.AppendUint64(make([]byte, 0, appliedRecordSize), p.Index)
+	record = binary.BigEndian.AppendUint64(record, p.Term)
+	record = binary.BigEndian.AppendUint32(record, crc32.Checksum(record, table))
+	_, err := a.file.WriteAt(record, offset)
+	return err
 }
 
 func (a *appliedFile) close() error { return a.file.Close() }

@@ -68,7 +68,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("%w: %s is unexpectedly empty", ErrState, o.Dir), err, st.close())
 	}
 	machine := &durableFSM{fsm: &fsm{m: o.Machine, fatal: o.OnFatal}, stores: st}
-	resumed, err := machine.replay()
+	resumed, err := machine.replay(o.RollbackPossible)
 	if err != nil {
 		return nil, errors.Join(err, st.close())
 	}

@@ -48,6 +48,9 @@ type Options struct {
 	// Begin runs beside the first barrier of each term in which this node leads, with the ids of the other voters; nil: nothing does. Until it has
 	// returned, Settle waits and Lead's duties do not begin. Its context ends where the barrier fails.
 	Begin func(ctx context.Context, voters []string)
+	// RollbackPossible reports whether the cluster version 9 release could run with the machine's state; nil: it could.
+	// Open then checks whether that release wrote to the log, since it does not record the applied index.
+	RollbackPossible func() bool
 
 	news *news // of the node, for its transport
 }

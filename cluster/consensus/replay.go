@@ -21,7 +21,7 @@ var _ raft.BatchingFSM = (*durableFSM)(nil)
 
 // replay restores the newest snapshot and applies the log up to the recorded position. If no valid position is
 // recorded, it stops at the snapshot, and complete is false unless the log ends there too.
-func (f *durableFSM) replay() (complete bool, err error) {
+func (f *durableFSM) replay(rollbackPossible func() bool) (complete bool, err error) {
 	snapshot, err := f.restoreNewest(f.stores.snapshots)
 	if err != nil {
 		return false, err
@@ -37,7 +37,7 @@ func (f *durableFSM) replay() (complete bool, err error) {
 		return true, f.stores.applied.store(Position{snapshot.Index, snapshot.Term})
 	}
 	if applied.Index <= snapshot.Index {
-		return true, nil
+		return f.survivedRollback(snapshot.Index, rollbackPossible)
 	}
 	var last raft.Log
 	err = f.stores.GetLog(applied.Index, &last)
@@ -57,7 +57,27 @@ func (f *durableFSM) replay() (complete bool, err error) {
 		}
 	}
 	f.replayed = applied.Index
-	return true, nil
+	return f.survivedRollback(applied.Index, rollbackPossible)
+}
+
+// survivedRollback reports whether the replayed state is still the newest that the node has applied. It may not be
+// if an older release appended entries beyond it, and then the record is discarded.
+func (f *durableFSM) survivedRollback(restored uint64, possible func() bool) (bool, error) {
+	if possible != nil && !possible() {
+		return true, nil
+	}
+	index, err := f.stores.LastIndex()
+	if err != nil || index <= restored {
+		return err == nil, err
+	}
+	var last raft.Log
+	if err := f.stores.GetLog(index, &last); err != nil {
+		return false, fmt.Errorf("read entry %d: %w", index, err)
+	}
+	if covered, err := f.stores.applied.covers(Position{last.Index, last.Term}); covered || err != nil {
+		return covered, err
+	}
+	return false, f.stores.applied.discard()
 }
 
 // ApplyBatch implements raft.BatchingFSM. The position is durable before the entries become visible,

@@ -97,3 +97,34 @@ func TestReplayedEntriesAreSkippedAndDeferSnapshots(t *testing.T) {
 		t.Errorf("applied %v, snapshot error %v", machine.all(), err)
 	}
 }
+
+func TestAppliedIndexIsNotTrustedAfterARollback(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newLabIn(t, t.TempDir(), 1, 1)
+		m := l.all[0]
+		l.write("token created")
+		path := filepath.Join(m.dir, appliedFileName)
+		beforeRollback, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.write("token revoked")
+		want := m.m.all()
+		m.end(t)
+		// The older release leaves the file as it found it.
+		if err := os.WriteFile(path, beforeRollback, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l.start(m)
+		if m.Resumed() {
+			t.Errorf("resumed with %v after it had applied %v", m.m.all(), want)
+		}
+		l.settle()
+		want = m.m.all()
+		m.end(t)
+		l.start(m)
+		if got := m.m.all(); !m.Resumed() || !maps.Equal(got, want) {
+			t.Errorf("after catching up: state %v (resumed %v), want %v", got, m.Resumed(), want)
+		}
+	})
+}

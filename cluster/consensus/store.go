@@ -23,6 +23,22 @@ type stores struct {
 	close     func() error
 }
 
+// StoreLog implements raft.LogStore.
+func (s *stores) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
+
+// StoreLogs implements raft.LogStore.
+func (s *stores) StoreLogs(logs []*raft.Log) error {
+	if len(logs) == 0 {
+		return nil
+	}
+	last := logs[len(logs)-1]
+	note := func() error { return s.applied.noteAppended(Position{last.Index, last.Term}) }
+	if err := s.write("record the appended index", note); err != nil {
+		return err
+	}
+	return s.checked.StoreLogs(logs)
+}
+
 // snapshotsKept is how many snapshots stay: the newest and one to fall back on by hand.
 const snapshotsKept = 2
 
