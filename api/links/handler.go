@@ -76,7 +76,11 @@ func serve(w http.ResponseWriter, r *http.Request, f File, log *slog.Logger) {
 	http.ServeContent(w, r, "", f.Made, body)
 	if body.err != nil && r.Context().Err() == nil {
 		// The length was promised: ending the connection is how the other side learns that this is not all.
-		log.Error("failed to read a disk for a SAS URL", "name", f.Name, "error", body.err)
+		level := slog.LevelError
+		if errors.Is(body.err, gallery.ErrNotFound) { // revoked or deleted
+			level = slog.LevelInfo
+		}
+		log.Log(r.Context(), level, "SAS download aborted", "name", f.Name, "error", body.err)
 		panic(http.ErrAbortHandler)
 	}
 }

@@ -21,6 +21,7 @@ func TestManagedDisksAndCost(t *testing.T) {
 	s.bootstrap(t)
 	t.Run("cost and dry runs", func(t *testing.T) { costAndDryRuns(t, s.at("a")) })
 	t.Run("shared references", func(t *testing.T) { disksFromSharedImages(t, s) })
+	t.Run("running downloads", func(t *testing.T) { revocationStopsDownloads(t, s) })
 	t.Run("page upload", func(t *testing.T) { pageUploadWithRestart(t, s) })
 }
 
@@ -182,5 +183,27 @@ func pageUploadWithRestart(t *testing.T, s *servers) {
 	write(405, 0, vhd[:512])
 	if status, got := a.blobRequest(url+"?format=raw", 0, nil); !bytes.Equal(got, vhd[:4*mib]) {
 		t.Errorf("status %d, and the %d exported bytes differ", status, len(got))
+	}
+}
+
+func revocationStopsDownloads(t *testing.T, s *servers) {
+	a := newARM(t, &s.cluster, "a")
+	file := image(t, filepath.Join(t.TempDir(), "disk.raw"), 1, 5)
+	edit(t, file, 96*mib-1, []byte{0}) // more than the socket buffers hold
+	s.at("a").ok(t, "publish", file, "revoked/i/1.0.0")
+	compute := "/subscriptions/" + s.vars["LOGGIA_SUBSCRIPTION"] + "/resourceGroups/default/providers/Microsoft.Compute"
+	disk := compute + "/disks/revoked"
+	a.succeeds(a.want(200, "", "PUT", disk, diskBody("a", map[string]any{"createOption": "FromImage",
+		"galleryImageReference": map[string]any{"id": compute + "/galleries/revoked/images/i/versions/1.0.0"}})))
+	for _, query := range []string{"", "?format=raw"} {
+		resp, err := a.http.Get(a.diskURL(disk, "Read") + query)
+		if err != nil || resp.StatusCode != 200 {
+			t.Fatal(resp, err)
+		}
+		defer resp.Body.Close()
+		a.want(200, "", "POST", disk+"/endGetAccess", nil)
+		if n, err := io.Copy(io.Discard, resp.Body); err == nil {
+			t.Errorf("%q: all %d bytes arrived after the revocation", query, n)
+		}
 	}
 }

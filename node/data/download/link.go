@@ -104,7 +104,7 @@ func (l Links) Open(ctx context.Context, ref gallery.SnapshotRef, access gallery
 	}
 	s := l.Reader.o.State().Snapshot(ref)
 	if s == nil || s.Disk == "" || !s.Granted(access, l.Now()) {
-		return links.File{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "open SAS URL", Message: "the URL is invalid, expired or revoked"}
+		return links.File{}, errNotGranted()
 	}
 	if err := l.Authorize(ctx, s); err != nil {
 		return links.File{}, err
@@ -116,12 +116,12 @@ func (l Links) Open(ctx context.Context, ref gallery.SnapshotRef, access gallery
 	if err != nil {
 		return links.File{}, err
 	}
-	root := l.Reader.o.State().Disk(s.Disk).Root
-	f := links.File{ReaderAt: disk, Size: disk.Size(), Name: string(s.Ref.Name) + ".raw", ETag: root.String() + ".raw", Made: s.Created, Release: disk.release}
+	root, content := disk.disk.Root, l.untilRevoked(disk, s, access)
+	f := links.File{ReaderAt: content, Size: disk.Size(), Name: string(s.Ref.Name) + ".raw", ETag: root.String() + ".raw", Made: s.Created, Release: disk.release}
 	if raw {
 		return f, nil
 	}
-	vhd, err := diskformat.NewFixedVHD(disk, disk.Size(), [16]byte(root[:16]), s.Created)
+	vhd, err := diskformat.NewFixedVHD(content, disk.Size(), [16]byte(root[:16]), s.Created)
 	if err != nil {
 		disk.release()
 		return links.File{}, err
