@@ -26,11 +26,24 @@ var fieldFlags = map[string]string{
 
 var fieldPath = regexp.MustCompile(`^[a-zA-Z][\w.\[\]=-]*$`)
 
+// raftCommandKind matches operations such as "version.put", which mean nothing to users.
+var raftCommandKind = regexp.MustCompile(`^[a-zA-Z]+(\.[a-zA-Z]+)+$`)
+
 // explain returns the message of a failed command, with flags and their values in place of API fields.
 func explain(cmd *cobra.Command, err error) string {
 	text := wording.Plain(errorText(err))
 	var apiErr *gallery.Error
-	if cmd == nil || !errors.As(err, &apiErr) || apiErr.Field == "" {
+	if cmd == nil || !errors.As(err, &apiErr) {
+		return text
+	}
+	if raftCommandKind.MatchString(apiErr.Op) {
+		separator := " "
+		if apiErr.Resource == "" {
+			separator = ": "
+		}
+		text = strings.Replace(text, apiErr.Op+separator, "", 1)
+	}
+	if apiErr.Field == "" {
 		return text
 	}
 	if cmd.Flag("allow-removal") != nil {
@@ -56,6 +69,13 @@ func inputForField(cmd *cobra.Command, path string) string {
 	if args := cmd.Flags().Args(); path == "id" && len(args) > 0 && strings.HasSuffix(cmd.Use, "ID") {
 		return fmt.Sprintf("id %.80q", args[len(args)-1])
 	}
+	if path == "version" {
+		for _, arg := range slices.Backward(cmd.Flags().Args()) {
+			if parts := strings.Split(arg, "/"); len(parts) == 3 && invalidVersion(parts[2]) {
+				return fmt.Sprintf("version %.80q", parts[2])
+			}
+		}
+	}
 	for _, segment := range slices.Backward(strings.Split(path, ".")) {
 		name, _, _ := strings.Cut(segment, "[")
 		flag := flagForField(cmd, name)
@@ -63,11 +83,21 @@ func inputForField(cmd *cobra.Command, path string) string {
 		case flag == nil:
 		case flag.Changed:
 			return flagWithValue(flag)
-		case segment != path: // a bare field, such as "region", may come from an argument instead
+		case segment != path || !mayBeArgument(cmd, name):
 			return "--" + flag.Name
 		}
 	}
 	return path
+}
+
+func invalidVersion(name string) bool {
+	_, err := gallery.ParseVersion(name)
+	return err != nil
+}
+
+// mayBeArgument reports whether a field such as "region" can come from one of the command's arguments.
+func mayBeArgument(cmd *cobra.Command, field string) bool {
+	return field == "name" || strings.Contains(cmd.Use, strings.ToUpper(field))
 }
 
 func flagForField(cmd *cobra.Command, field string) *pflag.Flag {
@@ -92,4 +122,14 @@ func flagWithValue(flag *pflag.Flag) string {
 		value = strings.Join(list.GetSlice(), ",")
 	}
 	return fmt.Sprintf("--%s %.80q", flag.Name, value)
+}
+
+// unknownCommand is the error for a subcommand that parent does not have.
+func unknownCommand(parent *cobra.Command, name string) error {
+	next := fmt.Sprintf("see %s --help", parent.CommandPath())
+	parent.SuggestionsMinimumDistance = 2
+	if similar := parent.SuggestionsFor(name); len(similar) > 0 {
+		next = fmt.Sprintf("did you mean %s?", strings.Join(similar, " or "))
+	}
+	return usageError{fmt.Errorf("unknown command %.80q for %q; %s", name, parent.CommandPath(), next)}
 }

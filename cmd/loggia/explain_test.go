@@ -18,6 +18,9 @@ func TestErrorsNameTheFlag(t *testing.T) {
 		{"token delete abc", "id", "bad", `id "abc": bad`},
 		{"acl issuer add x --client-secret hunter2", "clientSecret", "bad", "--client-secret: bad"},
 		{"gallery create g", "name", "bad", "name: bad"},
+		{"members join-token", "region", "bad", "--region: bad"},
+		{"limit set 1Gbit/s", "from", "bad", "--from: bad"},
+		{"publish a/b/disk.raw g/i/v1", "version", "bad", `version "v1": bad`},
 	} {
 		cmd, args, err := newRoot(io.Discard, io.Discard).Find(strings.Fields(c.args))
 		if err = errors.Join(err, cmd.ParseFlags(args)); err != nil {
@@ -25,6 +28,32 @@ func TestErrorsNameTheFlag(t *testing.T) {
 		}
 		if got := explain(cmd, &gallery.Error{Kind: gallery.ErrInvalid, Field: c.field, Message: c.message}); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.args, got, c.want)
+		}
+	}
+}
+
+func TestErrorsOmitRaftCommandKinds(t *testing.T) {
+	for want, err := range map[string]*gallery.Error{
+		"g: in use":             {Op: "gallery.delete", Resource: "g", Message: "in use"},
+		"in use":                {Op: "gallery.delete", Message: "in use"},
+		"get gallery g: in use": {Op: "get gallery", Resource: "g", Message: "in use"},
+	} {
+		if got := explain(newRoot(io.Discard, io.Discard), err); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestUnknownCommandsGetANextStep(t *testing.T) {
+	for args, want := range map[string]string{
+		"galery list": "did you mean gallery?",
+		"gallery lst": "did you mean list?",
+		"gallery xyz": "see loggia gallery --help",
+	} {
+		root := newRoot(io.Discard, io.Discard)
+		root.SetArgs(strings.Fields(args))
+		if err := root.Execute(); exitCode(err) != exitUsage || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}
 }
