@@ -527,6 +527,12 @@ func (s *Service) Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assign
 	if err != nil {
 		return v1.Assignment{}, err
 	}
+	byID := strings.EqualFold(r.Principal, string(p.ID)) || strings.EqualFold(r.Principal, string(p.AppID))
+	if scope == rbac.Root && p.Tenant != tenant && !byID {
+		return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf(
+			"this scope is the default tenant and the cluster, but %.100q belongs to another tenant; "+
+				"assign the role on one of that tenant's subscriptions, or confirm with the object id %s", r.Principal, p.ID)}
+	}
 	what, err := role(v, tenant, r.Role)
 	if err != nil {
 		return v1.Assignment{}, err

@@ -41,6 +41,7 @@ func TestResourceCommands(t *testing.T) {
 		c.ok(t, "acl", "tenant", "create", "acme")
 		sub := read[v1.Subscription](t, c.user, "acl", "subscription", "create", "prod", "--tenant", "acme")
 		c.ok(t, "acl", "principal", "create", "boss", "--tenant", "acme")
+		c.fails(t, 2, []string{"--scope", "another tenant"}, "acl", "role", "assign", "Owner", "boss", "--scope", "/")
 		c.ok(t, "acl", "role", "assign", "Owner", "boss", "--subscription", "prod")
 		boss := login(t, "boss").with("LOGGIA_ADDRESS=" + c.address("b"))
 		if subs := read[[]v1.Subscription](t, boss, "acl", "subscription", "list"); len(subs) != 1 || subs[0].ID != sub.ID {
