@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -107,8 +109,9 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 	}()
 	fatal := make(chan error, len(names))
 	var token string
+	var running atomic.Bool
 	for i, name := range names {
-		n, err := c.startDevNode(ctx, o, i, name, nodes, token)
+		n, err := c.startDevNode(ctx, o, i, name, nodes, token, &running)
 		if err != nil {
 			return err
 		}
@@ -137,6 +140,8 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 	if err := c.devReady(o, names, nodes, token, owner); err != nil {
 		return err
 	}
+	running.Store(true)
+	defer running.Store(false)
 	c.devConsoleLink(ctx, nodes[0], token)
 	select {
 	case <-ctx.Done():
@@ -148,13 +153,14 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 
 // startDevNode starts one region. With --port 0, it replaces a gossip port that was taken after it was picked.
 func (c *cli) startDevNode(ctx context.Context, o devOptions, i int, name string, nodes []*node.Node,
-	token string) (*node.Node, error) {
+	token string, running *atomic.Bool) (*node.Node, error) {
 	for retries := 3; ; retries-- {
 		conf, err := c.devNode(ctx, o, i, name, nodes, token)
 		if err != nil {
 			return nil, err
 		}
-		n, err := node.Start(ctx, conf, version, logger(conf.Log, c.err))
+		log := slog.New(devLogFilter{Handler: logger(conf.Log, c.err).Handler(), running: running})
+		n, err := node.Start(ctx, conf, version, log)
 		if err == nil {
 			return n, nil
 		}

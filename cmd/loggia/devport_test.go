@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,7 +33,7 @@ func TestDevReplacesTakenGossipPort(t *testing.T) {
 		taken, err := net.ListenPacket("udp", address)
 		must(err)
 		defer taken.Close()
-		n, err := c.startDevNode(ctx, o, i, name, nodes, token)
+		n, err := c.startDevNode(ctx, o, i, name, nodes, token, new(atomic.Bool))
 		must(err)
 		defer func() { must(n.Stop()) }()
 		nodes = append(nodes, n)

@@ -1,0 +1,30 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+)
+
+// devLogFilter hides Raft's warnings while loggia dev starts or stops. It handles one node after another, so
+// elections and requests to a node that is not listening are expected.
+type devLogFilter struct {
+	slog.Handler
+	running *atomic.Bool
+	raft    bool
+}
+
+// Enabled hides nothing if the log level is below warn.
+func (f devLogFilter) Enabled(ctx context.Context, level slog.Level) bool {
+	if f.raft && level == slog.LevelWarn && !f.running.Load() && !f.Handler.Enabled(ctx, slog.LevelInfo) {
+		return false
+	}
+	return f.Handler.Enabled(ctx, level)
+}
+
+func (f devLogFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
+	f.raft = f.raft || slices.ContainsFunc(attrs, slog.String("component", "raft").Equal)
+	f.Handler = f.Handler.WithAttrs(attrs)
+	return f
+}

@@ -1,0 +1,23 @@
+package main
+
+import (
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+func TestDevHidesRaftWarningsUnlessRunning(t *testing.T) {
+	var out strings.Builder
+	var running atomic.Bool
+	log := slog.New(devLogFilter{Handler: newLogger("text", slog.LevelWarn, &out).Handler(), running: &running})
+	raft := log.With("component", "raft").With("node", "a")
+	raft.Warn("hidden")
+	raft.Error("shown")
+	log.With("component", "stores").Warn("shown")
+	running.Store(true)
+	raft.Warn("shown")
+	if got := out.String(); strings.Contains(got, "hidden") || strings.Count(got, "shown") != 3 {
+		t.Errorf("log:\n%s", got)
+	}
+}
