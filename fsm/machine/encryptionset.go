@@ -139,6 +139,25 @@ func (e *entry) removeEncryptionSet(set *gallery.EncryptionSet) {
 	})
 }
 
+// dropRegionKeys forgets a removed region's copies of the data keys, so that a new region with its name does not need
+// its key. The last working copy stays.
+func (e *entry) dropRegionKeys(region gallery.RegionName) {
+	worksElsewhere := func(k gallery.RegionKey) bool {
+		return k.Region != region && k.Wrapped.Ciphertext != "" && k.Error == "" && e.Region(k.Region) != nil
+	}
+	for _, owner := range e.EncryptionSets("") {
+		if owner.KeyIn(region) == nil || !slices.ContainsFunc(owner.Keys, worksElsewhere) {
+			continue
+		}
+		row := *owner
+		row.Keys = slices.DeleteFunc(slices.Clone(owner.Keys), func(k gallery.RegionKey) bool { return k.Region == region })
+		if region == owner.Location || e.regionKeyInUse(owner, region) { // soft-deleted versions keep their targets
+			row.Keys = append(row.Keys, gallery.RegionKey{Region: region, Set: owner.KeyIn(region).Set})
+		}
+		state.Put(e.Tx, &row)
+	}
+}
+
 func dataKeyReport(e *entry, c *command.DataKeyReport) (*none, error) {
 	if err := e.nodeIn(c.Node, c.Region); err != nil {
 		return nil, err

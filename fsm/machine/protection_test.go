@@ -149,3 +149,42 @@ func TestRegionWithTheOnlyDataKey(t *testing.T) {
 	r.refuse(gallery.ErrNotAllowed, &command.UploadOpen{ID: upload(1), Domain: set.Domain, Region: "a", Store: store(1),
 		Node: node(1), Content: gallery.ContentDisk, Size: 1 << 20, Lease: lease, Life: life})
 }
+
+func TestRemovedRegionLeavesNoWrappedKey(t *testing.T) {
+	for _, otherCopyError := range []string{"", "the key is missing"} {
+		r := newRig(t)
+		r.found("a", "b", "c")
+		set := gallery.EncryptionSet{Location: "b", KeyURL: "https://v/keys/k", Domain: gallery.EncryptedDomain(tenant, id[string](9, 1)),
+			Ref: gallery.EncryptionSetRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}, Name: "s"}}
+		r.do(&command.EncryptionSetPut{Set: set})
+		wrapped := gallery.WrappedKey{Revision: r.index, KeyName: "k", Ciphertext: "file:1:AA"}
+		for i, region := range []gallery.RegionName{"a", "b", "c"} {
+			r.do(&command.UploadOpen{ID: upload(i + 1), Domain: set.Domain, Region: region, Store: store(i + 1),
+				Node: node(i + 1), Content: gallery.ContentDisk, Size: 1 << 20, Lease: lease, Life: life})
+			r.do(&command.DataKeyReport{Domain: set.Domain, Region: region, Node: node(i + 1), Fingerprint: root(1), Wrapped: wrapped})
+		}
+		if otherCopyError != "" {
+			r.do(&command.DataKeyReport{Domain: set.Domain, Region: "a", Node: node(1), Previous: wrapped.Ciphertext, Error: otherCopyError})
+		}
+		r.do(&command.RegionRemove{Region: "c", Lost: true})
+		r.do(&command.RegionRemove{Region: "b", Lost: true})
+		got := r.m.View().EncryptionSet(set.Ref)
+		if kept := got.KeyIn("b").Wrapped == wrapped; kept != (otherCopyError != "") || got.KeyIn("c") != nil || got.KeyIn("a").Wrapped != wrapped {
+			t.Errorf("with the error %q in a: %+v", otherCopyError, got.Keys)
+		}
+	}
+}
+
+func TestRestoreAfterARegionWasRestricted(t *testing.T) {
+	r := newRig(t)
+	r.foundAs(command.CurrentVersion, "a", "b", "c")
+	v := version(1, r.publish(1, 1), "a", "a", "b")
+	r.do(&command.VersionPut{Version: v})
+	r.changeGallery(func(g *gallery.Gallery) { g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true} })
+	r.do(&command.VersionDelete{Ref: v.Ref})
+	for _, region := range []gallery.RegionName{"a", "b", "c"} {
+		r.do(&command.RegionRestrict{Region: region, Restricted: true})
+	}
+	r.refuse(gallery.ErrNotAllowed, &command.VersionPut{Version: version(1, disk(1), "a", "a", "b", "c"), Restore: true})
+	r.do(&command.VersionPut{Version: v, Restore: true})
+}

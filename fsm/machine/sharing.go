@@ -41,6 +41,9 @@ func checkSharingRules(e *entry, c command.Command) error {
 	case *command.GroupDelete:
 		return checkNotPublic(e.GalleriesOfGroup(c.Ref)...)
 	case *command.VersionPut:
+		if deleted := e.DeletedVersion(c.Version.Ref); c.Restore && deleted != nil { // its replicas are still in place
+			return e.checkPublishable(&c.Version, &deleted.Version)
+		}
 		return e.checkPublishable(&c.Version, e.Version(c.Version.Ref))
 	case *command.SnapshotPut:
 		if e.Snapshot(c.Snapshot.Ref) == nil {
