@@ -64,6 +64,7 @@ type Deployment struct {
 	Template []byte          `cbor:"6,keyasint,omitempty"` // for export
 	Input    []byte          `cbor:"7,keyasint,omitempty"` // encrypted; removed when the run ends
 	Report   []byte          `cbor:"8,keyasint,omitempty"` // progress and outputs
+	Event    *Event          `cbor:"9,keyasint,omitempty"` // logged again, with the outcome, when the run ends
 }
 
 // StagedDocument is the beginning of a deployment's document that is too large for one command.

@@ -288,3 +288,27 @@ func TestDeploymentHidesSignedURLsFromReaders(t *testing.T) {
 		}
 	})
 }
+
+func TestActivityLogHasTheDeploymentsOutcome(t *testing.T) {
+	deploymentTest(t, func(w *workflow) {
+		good := w.deployment("Incremental", `{resources: []}`, "")
+		w.deploy(good, "Succeeded")
+		w.deploy(w.deployment("Incremental", `{resources: [{type: "Microsoft.Compute/galleries/applications",
+			apiVersion: "2023-07-03", name: "missing/a", location: "north", properties: {supportedOSType: "Linux"}}]}`, ""), "Failed")
+		w.do("PUT", deploymentID, good)
+		w.do("POST", deploymentID+"/cancel", "")
+		w.do("PUT", deploymentID, good)
+		w.do("DELETE", groupID, "")
+		var got []string
+		for _, e := range w.Machine.View().RecentEvents() {
+			if e.Operation == "Microsoft.Resources/deployments/write" {
+				got = append(got, strings.TrimSpace(e.Status+" "+e.Code))
+			}
+		}
+		const want = "Accepted, Succeeded, Accepted, Failed DeploymentFailed, " +
+			"Accepted, Failed DeploymentCanceled, Accepted, Failed DeploymentCanceled"
+		if strings.Join(got, ", ") != want {
+			w.t.Errorf("got %q, want %s", got, want)
+		}
+	})
+}

@@ -73,6 +73,10 @@ func deploymentStart(e *entry, c *command.DeploymentStart) (_ *none, err error) 
 	if row.Report, err = e.takeDocument(c.Report); err != nil {
 		return nil, err
 	}
+	if e.event != nil {
+		e.event.Status = gallery.EventAccepted
+		row.Event = new(*e.event)
+	}
 	state.Put(e.Tx, row)
 	e.pruneStagedDocuments()
 	e.pruneDeployments(group.Ref.Subscription)
@@ -115,9 +119,23 @@ func deploymentReport(e *entry, c *command.DeploymentReport) (_ *none, err error
 func (e *entry) setDeploymentState(row gallery.Deployment, to gallery.DeploymentState) {
 	row.State, row.Updated = to, e.Now()
 	if to != gallery.DeploymentRunning {
-		row.Input = nil
+		e.logDeploymentEnd(&row, to)
+		row.Input, row.Event = nil, nil
 	}
 	state.Put(e.Tx, &row)
+}
+
+// logDeploymentEnd logs the outcome of a run, unless it has ended before.
+func (e *entry) logDeploymentEnd(row *gallery.Deployment, outcome gallery.DeploymentState) {
+	if row.Event == nil {
+		return
+	}
+	event := *row.Event
+	event.Time, event.Status = e.Now(), gallery.EventSucceeded
+	if outcome != gallery.DeploymentSucceeded {
+		event.Status, event.Code = gallery.EventFailed, "Deployment"+string(outcome)
+	}
+	e.appendEvent(event)
 }
 
 func deploymentCancel(e *entry, c *command.DeploymentCancel) (*none, error) {
@@ -149,6 +167,7 @@ func (e *entry) sweepDeployments(ref gallery.GroupRef, out *command.GroupDeleted
 		if !spent(out) {
 			return false
 		}
+		e.logDeploymentEnd(d, gallery.DeploymentCanceled)
 		state.Delete(e.Tx, d)
 	}
 	return true
