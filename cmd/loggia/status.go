@@ -103,7 +103,7 @@ func (c *cli) stream(ctx context.Context, cl *client.Client, version string, fn 
 			return nil
 		})
 		if ctx.Err() != nil || errors.Is(err, stop) || errors.Is(err, gallery.ErrUnauthenticated) ||
-			errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrInvalid) {
+			errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrInvalid) {
 			return err
 		}
 		if broken++; broken > 60 {
