@@ -25,9 +25,13 @@ the new version's home region. The copy remains when the source is unshared or d
 	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.StringSliceVar(&o.tag, "tag", nil, "tag as KEY=VALUE")
 	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	f.String("encryption-set", "", encryptionSetFlagHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
+			return err
+		}
+		if o.encryptionSet, err = c.encryptionSetFlag(cmd, cl); err != nil {
 			return err
 		}
 		v, err := c.intent(n, o)
@@ -65,8 +69,18 @@ func (c *cli) copyVersion(ctx context.Context, cl *client.Client, from string, v
 		return v, err
 	}
 	type object = map[string]any
+	type target struct {
+		v1.TargetRegion
+		Encryption object `json:"encryption,omitempty"`
+	}
+	regions := make([]target, len(v.TargetRegions))
+	for i, t := range v.TargetRegions {
+		if regions[i].TargetRegion = t; o.encryptionSet != "" { // data disks use the set of the OS disk
+			regions[i].Encryption = object{"osDiskImage": object{"diskEncryptionSetId": o.encryptionSet}}
+		}
+	}
 	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
-		"publishingProfile": object{"targetRegions": v.TargetRegions, "excludeFromLatest": v.ExcludeFromLatest},
+		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
 		"storageProfile":    object{"source": object{"id": sourceID}},
 	}}
 	if _, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: sharingAPIVersion, Body: body,

@@ -272,7 +272,10 @@ func TestSnapshotProtectionAndEncryptedRestore(t *testing.T) {
 			"publishingProfile":{"targetRegions":[{"name":"a"` + set + `}]}}}`
 	}
 	owner.succeeds(owner.want(201, "", "PUT", versions+"1.0.0", from(snapshot, "one")))
-	owner.succeeds(owner.want(201, "", "PUT", versions+"2.0.0", from(versions+"1.0.0", "two")))
+	copied := read[v1.Version](t, s.user, "version", "copy", "g/i/1.0.0", "g/i/2.0.0", "--encryption-set", "two")
+	if copied.EncryptionSet != compute+"/diskEncryptionSets/two" {
+		t.Errorf("the copy has the encryption set %q", copied.EncryptionSet)
+	}
 	owner.want(409, "OperationNotAllowed", "PUT", versions+"3.0.0", from(versions+"1.0.0", ""))
 	owner.want(409, "OperationNotAllowed", "PUT", snapshot+"2",
 		`{"location":"a","properties":{"creationData":{"createOption":"Copy","sourceResourceId":"`+versions+`1.0.0"}}}`)
