@@ -7,6 +7,7 @@ import (
 
 	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
 )
@@ -41,6 +42,8 @@ func TestManagedDisksAndImages(t *testing.T) {
 		expect("ReadyToUpload", "PUT", "disks/up", upload)
 		expect("Succeeded", "PUT", "images/x", image)
 	}
+	expect("networkAccessPolicy:AllowAll", "GET", "disks/x", "") // Terraform's provider crashes without it
+	expect("source is required", "PUT", "disks/odd", `"creationData":{"createOption":"Copy"}`)
 	expect("cannot be resized", "PATCH", "disks/x", `"diskSizeGB":2`)
 	expect("cannot be added or removed", "PUT", "images/x", strings.Replace(image, ":3", ":4", 1))
 	expect("multiple of 512", "PUT", "disks/odd", strings.Replace(upload, "808", "809", 1))
@@ -79,4 +82,16 @@ func TestManagedDisksAndImages(t *testing.T) {
 	if n := len(c.Machine.View().Disks()); n != 0 {
 		t.Errorf("%d disks outlive the resource group", n)
 	}
+}
+
+func TestCopiesKeepTheGeneration(t *testing.T) {
+	w := newWorkflow(t, command.CurrentVersion)
+	const copyOf = `{"location":"north","properties":{%s"creationData":{"createOption":"Copy","sourceResourceId":%q}}}`
+	disk, snapshot := computeInGroup+"/disks/d", computeInGroup+"/snapshots/s"
+	w.do("PUT", disk, fmt.Sprintf(copyOf, `"hyperVGeneration":"V2",`, baseSnapshot))
+	for range 2 {
+		w.contains(w.do("PUT", snapshot, fmt.Sprintf(copyOf, "", disk)), `"hyperVGeneration":"V2"`)
+	}
+	w.contains(w.do("PUT", computeInGroup+"/images/i", `{"location":"north","properties":{"storageProfile":`+
+		`{"osDisk":{"osType":"Linux","snapshot":{"id":"`+snapshot+`"}}}}}`), `"hyperVGeneration":"V2"`)
 }

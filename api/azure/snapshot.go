@@ -114,7 +114,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 		} else {
 			s.Disk = src.Disks[i].Disk
 		}
-		s.OSType = orDefault(s.OSType, src.OSType)
+		s.OSType, s.HyperVGeneration = orDefault(s.OSType, src.OSType), orDefault(s.HyperVGeneration, src.Generation)
 		return nil
 	case "Upload":
 		return fault.At(fault.InvalidParameter, creationPath+".createOption", "Use 'loggia upload' to create a snapshot from a local file.")

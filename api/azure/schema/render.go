@@ -14,6 +14,10 @@ func Render(k Kind, _ Version, t Tree) Tree {
 		if p["softDeletePolicy"] == nil {
 			p["softDeletePolicy"] = Tree{"isSoftDeleteEnabled": false}
 		}
+	case ManagedDisk:
+		if p["networkAccessPolicy"] == nil {
+			p["networkAccessPolicy"] = "AllowAll"
+		}
 	case ImageVersion, ApplicationVersion:
 		if p["safetyProfile"] == nil {
 			p["safetyProfile"] = Tree{"allowDeletionOfReplicatedLocations": false}

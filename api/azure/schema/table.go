@@ -94,7 +94,7 @@ var kinds = map[Kind][]field{
 			txt("sourceResourceId").fixed().upTo(2048), long("uploadSizeBytes").fixed(), txt("sourceUniqueId").shown(), opaque("imageReference").fixed().echoed(),
 			opaque("galleryImageReference").fixed().echoed()).fixed().needed().kept(),
 		oneOf("osType", "Linux", "Windows").kept(), oneOf("hyperVGeneration", "V1", "V2").fixed(),
-		boolean("incremental").fixed(), integer("diskSizeGB", 0, 65536).kept(), long("diskSizeBytes").shown(), day("timeCreated").shown(), txt("uniqueId").shown(),
+		boolean("incremental").fixed(), integer("diskSizeGB", 0, 65536).kept().but("ignored: a snapshot has the size of its source"), long("diskSizeBytes").shown(), day("timeCreated").shown(), txt("uniqueId").shown(),
 		txt("diskState").shown(), opaque("failure").shown(),
 		oneOf("networkAccessPolicy", "AllowAll", "AllowPrivate", "DenyAll").kept().but("AllowPrivate acts like DenyAll"),
 		oneOf("publicNetworkAccess", "Enabled", "Disabled").kept(), oneOf("dataAccessAuthMode", "None", "AzureActiveDirectory").kept(),
