@@ -32,10 +32,14 @@ compression. This command also accepts --output csv.`,
 	var q v1.CostQuery
 	f := cmd.Flags()
 	f.StringVar(&q.By, "by", "gallery", "group by subscription, gallery, version or region")
-	f.String("from", "", "start of the period: a date (UTC) or an RFC 3339 time (default: the start of the month)")
+	f.String("from", "", "start of the period: a date (UTC) or an RFC 3339 time (default: the start of its last month)")
 	f.String("to", "", "end of the period, exclusive; a future time gives a forecast (default: now)")
 	f.Bool("all-subscriptions", false, "include all subscriptions instead of the selected one")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) (err error) {
+		if group := changedText(cmd, "resource-group"); group != nil {
+			return usageError{fmt.Errorf("--resource-group %.64q: a cost report covers whole subscriptions; "+
+				"omit the flag and use --by gallery", *group)}
+		}
 		q.All, err = allSubscriptions(cmd)
 		if err := cmp.Or(err, readPeriodFlag(cmd, "from", &q.From), readPeriodFlag(cmd, "to", &q.To)); err != nil {
 			return err

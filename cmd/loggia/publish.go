@@ -50,7 +50,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the connected node's region)")
 	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
 	o.image.add(cmd)
-	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's newest version)")
+	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's 3 newest versions)")
 	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
 	f.StringSliceVar(&o.tag, "tag", nil, "KEY=VALUE")

@@ -26,6 +26,8 @@ func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change r
 		if row, err = deepCopy(old); err != nil {
 			return out, err
 		}
+	} else if other := v.VersionByNumber(ref); other != nil {
+		return out, gallery.SecondSpelling(ref, other.Ref.Version)
 	}
 	if err := change(&row); err != nil {
 		return out, err
@@ -60,7 +62,7 @@ func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change r
 				"region %q is restricted and the subscription has no approval; run `loggia region access request %s`", region, region)
 		}
 		missing, complete := missingBytes(v, &row, region)
-		if complete || e.Upload {
+		if complete && e.Replicas > 0 || e.Upload { // a removed region loses its replicas at once
 			sources = append(sources, region)
 		}
 		if complete || e.Replicas == 0 && !e.Upload {

@@ -79,6 +79,15 @@ func costAndDryRuns(t *testing.T, u user) {
 	if v := read[v1.Version](t, u, "version", "show", "g/i/2.0.0"); len(v.TargetRegions) != 1 {
 		t.Errorf("the dry run changed the regions: %+v", v.TargetRegions)
 	}
+	u.ok(t, "version", "update", "g/i/2.0.0", "--regions", "a,c", "--wait", "all")
+	u.ok(t, "limit", "set", "--from", "a", "512KiB/s")
+	b = read[v1.Estimate](t, u, "version", "update", "g/i/2.0.0", "--regions", "a,b", "--dry-run").Regions[1]
+	if b.Seconds == nil || *b.Seconds != 2*float64(b.Bytes)/mib {
+		t.Errorf("the estimate reads from the region that the update removes: %+v", b)
+	}
+	u.ok(t, "limit", "remove", "--from", "a")
+	u.fails(t, 5, []string{"same number"}, "publish", disk, "g/i/2.00.0", "--dry-run")
+	u.fails(t, 2, []string{"--by gallery"}, "cost", "--resource-group", "default")
 	if preview := u.ok(t, "retention", "set", "g/i", "--max-versions", "1", "--dry-run"); !strings.Contains(preview, "latest in b") {
 		t.Errorf("preview:\n%s", preview)
 	}
