@@ -82,7 +82,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	if err != nil {
 		return err
 	}
-	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: svc, Access: who, Verifier: who, Now: time.Now}, URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
+	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: svc, Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
+		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},
 		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
@@ -93,7 +94,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.serve(n.directory.Handler(peerOf, peers))
 
 	deployLog := n.log.With("component", "deployments")
-	registry := azure.NewRegistry(azure.Options{Service: svc, Access: who, Now: time.Now, Log: deployLog})
+	registry := azure.NewRegistry(azure.Options{Service: svc, Access: who, Now: time.Now, Log: deployLog, Record: n.recordActivity})
 	n.deployer = deployer.Deployer{Watched: n.m.Watched, Deploy: registry.RunDeployment, Log: deployLog}
 
 	loops := map[string]func(context.Context) error{

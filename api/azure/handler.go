@@ -34,6 +34,8 @@ type Options struct {
 	Challenge func(base string) string
 	Now       func() time.Time
 	Log       *slog.Logger
+	// Record queues an event for the activity log. It may be nil.
+	Record func(gallery.Event)
 }
 
 // Handler serves Resource Manager. Owns says which paths are its.
@@ -144,7 +146,13 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 			return answer{}, err
 		}
 	}
-	return route.do(req)
+	ctx, sources := audit.WithSources(req.Context())
+	req.Request = req.WithContext(ctx)
+	a, err := route.do(req)
+	if err == nil && !req.dryRun && h.o.Record != nil {
+		sources.Record(h.o.Record)
+	}
+	return a, err
 }
 
 // settle brings the state up to date, and says how old it is where that could not be done.

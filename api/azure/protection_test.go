@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
+	"loggia/api/azure"
 	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
 )
@@ -89,5 +93,24 @@ func TestProtectionRoutes(t *testing.T) {
 	}
 	if _, err := c.Activity(owner, v1.ActivityQuery{Scope: other}); !errors.Is(err, gallery.ErrForbidden) {
 		t.Errorf("a role at the root reads another tenant's log: %v", err)
+	}
+}
+
+func TestOnlyACopyLogsItsSource(t *testing.T) {
+	w := newWorkflow(t, command.CurrentVersion)
+	var events []gallery.Event
+	w.ARM = azure.NewRegistry(azure.Options{Service: w.Service, Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
+		Record: func(e gallery.Event) { events = append(events, e) }})
+	dryRun := newCall("PUT", w.versions+"1.0.0", fromBase)
+	dryRun.DryRun = true
+	w.Must(w.ARM.Do(w.Operator, dryRun))
+	if _, err := w.ARM.Do(w.Operator, newCall("PUT", w.versions+"1.0.0", strings.Replace(fromBase, "north", "nowhere", 1))); err == nil {
+		t.Fatal("created a version in an unknown region")
+	}
+	w.do("PUT", w.versions+"1.0.0", fromBase)
+	w.do("PUT", w.versions+"1.0.0", fromBase)
+	if len(events) != 1 || events[0].Resource != baseSnapshot || events[0].Category != gallery.CategoryDataAccess ||
+		events[0].Operation != "Microsoft.Compute/snapshots/read" {
+		t.Errorf("got %+v, want one read of the snapshot", events)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"loggia/api/audit"
 	"loggia/gallery"
 )
 
@@ -18,7 +19,10 @@ func (h *handler) sourceReplaced(r *request, a artifact) bool {
 	}
 	stored, err := h.loadVersion(r, a)
 	now := gallery.ImageVersion{Ref: stored.Ref, Location: stored.Location}
-	if err != nil || h.sources(r, a, kept(stored.Wire), &now) != nil {
+	probe := *r
+	ctx, _ := audit.WithSources(r.Context()) // nothing is copied, so nothing is logged
+	probe.Request = r.WithContext(ctx)
+	if err != nil || h.sources(&probe, a, kept(stored.Wire), &now) != nil {
 		return false
 	}
 	for _, i := range now.Imports {

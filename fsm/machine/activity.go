@@ -41,6 +41,8 @@ func (e *entry) newEvent(c command.UserCommand) *gallery.Event {
 		detail = describeAssignment(&c.Assignment)
 	case *command.AssignmentDelete:
 		detail = describeAssignment(e.Assignment(c.Scope, c.ID))
+	case *command.GalleryShare:
+		detail = describeSharing(&c.Update)
 	case *command.LockPut:
 		detail = string(c.Lock.Level)
 	case *command.VersionPut:
@@ -67,6 +69,17 @@ func describeAssignment(a *gallery.RoleAssignment) string {
 		return ""
 	}
 	return fmt.Sprintf("role %s, principal %s", a.Role, a.Principal)
+}
+
+func describeSharing(u *gallery.SharingUpdate) string {
+	text := string(u.Operation)
+	if len(u.Tenants) > 0 { // first, since a long note is truncated
+		text += fmt.Sprintf(", tenants %s", u.Tenants)
+	}
+	if len(u.Subscriptions) > 0 {
+		text += fmt.Sprintf(", subscriptions %s", u.Subscriptions)
+	}
+	return text
 }
 
 // recordEvent logs the outcome of a user command. Failures without an Origin are the cluster's own retries and are skipped.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/azure/armid"
 	"loggia/api/resource"
@@ -162,5 +163,6 @@ func (s *Service) sharedSource(ctx context.Context, into gallery.SubscriptionID,
 		return resource.Source{}, notFound("read source", id)
 	}
 	source.Foreign = from.Tenant != to.Tenant
+	audit.Source(ctx, versionType, row.Scope())
 	return *source, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/audit"
 	"loggia/api/azure/armid"
 	"loggia/api/resource"
 	"loggia/fsm/state"
@@ -67,6 +68,7 @@ func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text 
 	}
 	source.Foreign = from.Tenant != to.Tenant
 	source.Encrypted = anyEncrypted(v, source.Disks)
+	audit.Source(ctx, id.Type(), id.String())
 	return *source, nil
 }
 

@@ -62,12 +62,18 @@ func TestSharingCommands(t *testing.T) {
 		if after := c.ask(t, "GET", link, "", nil).status; before != 200 || after != 403 {
 			t.Errorf("download URL: %d while shared, %d after the reset", before, after)
 		}
-		eventually(t, "the download in the publisher's activity log", func() error {
-			if log := c.ok(t, "activity", first.ID, "-o", "json"); !strings.Contains(log, guest.ID) {
-				return errors.New(log)
-			}
-			return nil
-		})
+		for _, want := range [][]string{
+			{first.ID, guest.ID},
+			{"g/base/2.0.0", "used as a source", "--caller", guest.ID},
+			{"g", "Add, subscriptions [" + sub.ID + "]"},
+		} {
+			eventually(t, want[1]+" in the publisher's activity log", func() error {
+				if log := c.ok(t, append([]string{"activity", want[0], "-o", "json"}, want[2:]...)...); !strings.Contains(log, want[1]) {
+					return errors.New(log)
+				}
+				return nil
+			})
+		}
 		inB.fails(t, 3, nil, "pull", id+"/Images/base", "-o", filepath.Join(dir, "no"))
 		pulls(t, inB, "mine/base/1.0.0")
 	})
