@@ -57,7 +57,7 @@ func Detect(head []byte) Kind {
 }
 
 // Reader unpacks a file: all members, streams or frames that it holds, to its very end. Trailing data is an
-// error, except for padding and firmware trailers after gzip.
+// error, except for zero padding, and firmware trailers after gzip.
 // Errors are codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature,
 // codec.ErrTruncated, or wrap one of the file's reader. It is for one goroutine; Close gives its memory back and leaves the file open.
 type Reader struct {
@@ -77,14 +77,17 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 	case Gzip:
 		out.r, err = newGzipReader(src)
 	case Bzip2:
-		out.r = bzip2.NewReader(src)
+		in := newPaddedInput(src)
+		out.r = paddedReader{bzip2.NewReader(in), in, errBzip2Magic, 2}
 	case LZ4:
-		out.r = lz4.NewReader(src)
+		in := newPaddedInput(src)
+		out.r = paddedReader{lz4.NewReader(in), in, lz4.ErrInvalidFrame, 4}
 	case Zstd:
 		var dec *zstd.Decoder
-		dec, err = zstd.NewReader(src, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
+		in := newPaddedInput(src)
+		dec, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
 		if err == nil {
-			out.r, out.close = dec, dec.Close
+			out.r, out.close = paddedReader{dec, in, zstd.ErrMagicMismatch, 4}, dec.Close
 		}
 	default:
 		return nil, fmt.Errorf("unpack: unknown kind %q", kind)

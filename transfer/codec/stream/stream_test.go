@@ -72,6 +72,7 @@ func TestTools(t *testing.T) {
 }
 
 func TestMembers(t *testing.T) {
+	padding := strings.Repeat("\x00", maxPadding)
 	skippable := []byte("\x50\x2a\x4d\x18\x04\x00\x00\x00skip")
 	for _, kind := range []Kind{XZ, Gzip, Zstd, Bzip2, LZ4} {
 		one, two := pack(t, kind, []byte("one ")), pack(t, kind, []byte("two"))
@@ -79,12 +80,17 @@ func TestMembers(t *testing.T) {
 		if got, err := unpack(kind, both); err != nil || string(got) != "one two" {
 			t.Errorf("%s: two members: %q, %v", kind, got, err)
 		}
-		for _, tail := range []string{"garbage that follows", strings.Repeat("\x00", 510), "x"} {
+		for _, tail := range []string{"garbage that follows", "x", "x" + padding, padding + "xxxx"} {
 			if _, err := unpack(kind, append(bytes.Clone(both), tail...)); !refused(err) {
-				if kind != XZ && kind != Gzip || tail[0] != 0 { // these may be padded with zeros
-					t.Errorf("%s: %q behind: %v", kind, tail[:1], err)
-				}
+				t.Errorf("%s: %.8q behind: %v", kind, tail, err)
 			}
+		}
+		if got, err := unpack(kind, append(bytes.Clone(both), padding...)); err != nil || string(got) != "one two" {
+			t.Errorf("%s: zero padding: %q, %v", kind, got, err)
+		}
+		long := pack(t, kind, text(100_000))
+		if _, err := unpack(kind, append(long[:len(long)/2], padding...)); !refused(err) {
+			t.Errorf("%s: zeros in place of the second half: %v", kind, err)
 		}
 		for n := 1; n < len(one); n++ {
 			if _, err := unpack(kind, both[:len(both)-n]); n < len(two) && !refused(err) {
@@ -94,6 +100,13 @@ func TestMembers(t *testing.T) {
 		if _, err := unpack(kind, nil); !errors.Is(err, codec.ErrTruncated) && err != nil {
 			t.Errorf("%s: nothing: %v", kind, err)
 		}
+	}
+	noise := make([]byte, 200<<10)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	unfinished := pack(t, LZ4, noise, "-B4", "--no-frame-crc")
+	clear(unfinished[len(unfinished)/2:])
+	if _, err := unpack(LZ4, unfinished); !refused(err) {
+		t.Errorf("preallocated download: %v", err)
 	}
 	packed := append(skippable, pack(t, Zstd, []byte("plain"))...)
 	if got, err := unpack(Zstd, packed); err != nil || string(got) != "plain" || Detect(packed) != Zstd {
