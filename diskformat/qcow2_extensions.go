@@ -29,9 +29,9 @@ func qcow2Extensions(first []byte, off int) (map[int]string, error) {
 		}
 		switch kind {
 		case extensionDataFile:
-			return nil, refuse(ErrExternal, "extension %#08x (external data file)", kind)
+			return nil, refuse(ErrExternal, "extension %#08x (external data file): make one file with qemu-img convert", kind)
 		case extensionCrypto:
-			return nil, refuse(ErrEncrypted, "extension %#08x (full disk encryption)", kind)
+			return nil, refuse(ErrEncrypted, "extension %#08x (full disk encryption): decrypt the image with qemu-img convert", kind)
 		case extensionFeatures:
 			nameFeatures(names, first[off:off+int(length)])
 		}

@@ -79,7 +79,7 @@ func readQCOW2Header(src Source, o Options) (*qcow2Header, error) {
 	}
 	h := &qcow2Header{version: be32(fixed, 4)}
 	if h.version != 2 && h.version != 3 {
-		return nil, refuse(ErrUnsupported, "version %d: must be 2 or 3", h.version)
+		return nil, refuse(ErrUnsupported, "version %d: must be 2 or 3: convert an old qcow image with qemu-img convert", h.version)
 	}
 	if err := h.readGeometry(fixed, src.Size()); err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (h *qcow2Header) readFeatures(first []byte, o Options) error {
 func checkIncompatible(features uint64, names map[int]string) error {
 	switch {
 	case features&qcow2DataFile != 0:
-		return refuse(ErrExternal, "incompatible_features: bit 2 (external data file)")
+		return refuse(ErrExternal, "incompatible_features: bit 2 (external data file): make one file with qemu-img convert")
 	case features&qcow2Corrupt != 0:
 		return refuse(ErrInconsistent, "incompatible_features: bit 1 (corrupt): repair the image with qemu-img check -r all")
 	}
@@ -206,7 +206,7 @@ func checkForeign(b []byte) error {
 		return refuse(ErrExternal, "backing_file_offset %d, backing_file_size %d: must be 0: flatten the image with qemu-img convert", off, n)
 	}
 	if m := be32(b, 32); m != 0 {
-		return refuse(ErrEncrypted, "crypt_method %d: must be 0", m)
+		return refuse(ErrEncrypted, "crypt_method %d: must be 0: decrypt the image with qemu-img convert", m)
 	}
 	return nil
 }

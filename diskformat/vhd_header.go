@@ -50,7 +50,7 @@ func decodeVHDFooter(b []byte, o Options) (vhdFooter, error) {
 	switch f.kind {
 	case vhdFixed, vhdDynamic:
 	case vhdDifferencing:
-		return f, refuse(ErrExternal, "disk_type 4 (differencing): must be 2 (fixed) or 3 (dynamic)")
+		return f, refuse(ErrExternal, "disk_type 4 (differencing): must be 2 (fixed) or 3 (dynamic): merge the disk into its parent")
 	default:
 		return f, refuse(ErrUnsupported, "disk_type %d: must be 2 (fixed) or 3 (dynamic)", f.kind)
 	}

@@ -50,7 +50,8 @@ func readVMDKHeader(src Source, o Options) (*vmdkHeader, error) {
 	}
 	switch {
 	case string(b[:4]) == vmdkESXMagic:
-		return nil, inVMDK("header", refuse(ErrExternal, "magic %q (extent of an ESX host's sparse disk): must be %q", vmdkESXMagic, vmdkMagic))
+		return nil, inVMDK("header", refuse(ErrExternal, "magic %q (extent of an ESX host's sparse disk): must be %q: "+
+			"clone the disk with vmkfstools -i", vmdkESXMagic, vmdkMagic))
 	case string(b[:4]) != vmdkMagic: // a text
 		return nil, checkVMDKText(src)
 	case len(b) < SectorSize:
