@@ -62,10 +62,10 @@ func isArchiveName(name string) bool {
 	return slices.Contains([]string{".ova", ".tar", ".tgz", ".txz", ".zip", ".box"}, diskExtension(name))
 }
 
-// candidates returns the members that are disks by content or name. If there are none, it returns
-// those that could be. The extents of a VMDK do not count.
+// candidates returns the members that are disks by content or name, and those that could be disks and are too large
+// to be metadata. The extents of a VMDK do not count.
 func (a *archive) candidates(ctx context.Context) ([]*member, error) {
-	var disks, possible []*member
+	var disks, packed, unknown, others []*member
 	extents := map[*member]bool{}
 	for _, m := range a.list() {
 		if slices.Contains(metadataExtensions, strings.ToLower(path.Ext(m.name))) {
@@ -91,14 +91,25 @@ func (a *archive) candidates(ctx context.Context) ([]*member, error) {
 		case format != diskformat.Raw, structured,
 			slices.Contains(formatExtensions, extension), slices.Contains(rawExtensions, extension):
 			disks = append(disks, m)
-		case isArchive(head), stream.Detect(head) != stream.None, !isForeign && m.size%diskformat.SectorSize == 0:
-			possible = append(possible, m)
+		case isArchive(head), stream.Detect(head) != stream.None:
+			packed = append(packed, m)
+		case !isForeign && m.size%diskformat.SectorSize == 0:
+			unknown = append(unknown, m)
+		default:
+			others = append(others, m)
 		}
 	}
-	if len(disks) == 0 {
-		return possible, nil
-	}
+	disks = slices.Concat(disks, largerThan(packed, disks), largerThan(unknown, slices.Concat(disks, others)))
 	return slices.DeleteFunc(disks, func(m *member) bool { return extents[m] }), nil
+}
+
+// largerThan returns the members that are larger than all others.
+func largerThan(members, others []*member) []*member {
+	var largest int64
+	for _, m := range others {
+		largest = max(largest, m.size)
+	}
+	return slices.DeleteFunc(members, func(m *member) bool { return m.size <= largest })
 }
 
 // markExtents marks the files that a VMDK descriptor names.

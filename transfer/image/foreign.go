@@ -2,6 +2,7 @@ package image
 
 import (
 	"bytes"
+	"math/bits"
 	"unicode/utf8"
 
 	"loggia/diskformat"
@@ -60,7 +61,6 @@ var foreignSignatures = []struct {
 	{0, "MSCF\x00\x00\x00\x00", foreign{"a cabinet archive", "extract it with cabextract"}},
 	{0, "\x89LZO\x00\r\n", foreign{"an lzop file", "decompress it with lzop -d"}},
 	{0, "LZIP\x01", foreign{"an lzip file", "decompress it with lzip -d"}},
-	{0, "\x5d\x00\x00\x80\x00", foreign{"an lzma file", "decompress it with xz -d"}},
 	{0, "age-encryption.org/", foreign{"an encrypted file", "decrypt it with age -d"}},
 	{0, "Salted__", foreign{"an encrypted file", "decrypt it with openssl enc -d"}},
 	{0, "!<arch>\n", foreign{"a Debian package or ar archive", publishAsApp}},
@@ -91,6 +91,8 @@ func identify(head []byte) (foreign, bool) {
 		return foreign{"an XML document", checkDownload}, true
 	case isBinaryCpio(head):
 		return cpioArchive, true
+	case isLZMA(head):
+		return foreign{"an lzma file", "decompress it with xz -d"}, true
 	case isUTF16(head):
 		return foreign{"a UTF-16 text file", checkDownload}, true
 	}
@@ -136,6 +138,16 @@ func isUTF16(b []byte) bool {
 	}
 	narrow := bytes.ReplaceAll(b[2:], []byte{0}, nil)
 	return len(narrow) >= len(b)/3 && isText(narrow)
+}
+
+// isLZMA recognizes the header of a .lzma file, which has no magic: the default properties, a dictionary size that is
+// a power of two, and a length that is unknown or plausible.
+func isLZMA(b []byte) bool {
+	if len(b) < 13 || !hasMagic(b, 0, "\x5d\x00\x00") {
+		return false
+	}
+	length := int64(le.Uint64(b[5:]))
+	return bits.OnesCount32(le.Uint32(b[1:])) == 1 && (length == -1 || length > 0 && length <= diskformat.DefaultMaxSize)
 }
 
 // isBinaryCpio recognizes cpio's default format. Its magic is short, so the first name is checked too.
