@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
@@ -55,7 +54,7 @@ func post(ctx context.Context, hook *config.Webhook, cluster gallery.ClusterID, 
 	}
 	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if hook.CAFile != "" {
-		pem, err := os.ReadFile(hook.CAFile)
+		pem, err := textinput.ReadFile(hook.CAFile)
 		if err != nil {
 			return fmt.Errorf("webhook.ca_file: %w", err)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -25,15 +26,23 @@ type transit struct {
 }
 
 func newTransit(c config.Vault) (*transit, error) {
+	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS12}
+	if c.CAFile != "" {
+		pem, err := textinput.ReadFile(c.CAFile)
+		if err != nil {
+			return nil, fmt.Errorf("encryption.vault.ca_file: %w", err)
+		}
+		tlsConfig.RootCAs = x509.NewCertPool()
+		if !tlsConfig.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("encryption.vault.ca_file: %s contains no PEM certificate", c.CAFile)
+		}
+	}
 	// Not vault.DefaultConfig: it lets the environment change the address or turn off TLS verification.
 	options := &vault.Config{Address: c.Address, MaxRetries: 1, HttpClient: &http.Client{
-		Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, DisableKeepAlives: true},
+		Transport: &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true},
 		// The Vault client follows a standby's redirect itself.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
-	if err := options.ConfigureTLS(&vault.TLSConfig{CACert: c.CAFile}); err != nil {
-		return nil, fmt.Errorf("encryption.vault.ca_file: %w", err)
-	}
 	client, err := vault.NewClient(options)
 	if err != nil {
 		return nil, fmt.Errorf("encryption.vault: %w", err)
