@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -53,9 +54,26 @@ func readPrices(path string) (prices v1.Prices, err error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	if err = decoder.Decode(&prices); errors.Is(err, io.EOF) {
-		err = errors.New("the file is empty; write {} to remove all prices")
+		return prices, errors.New("the file is empty; write {} to remove all prices")
+	} else if err != nil {
+		return prices, err
 	}
-	return prices, err
+	return prices, requirePrices(text)
+}
+
+// requirePrices refuses entries without a price, which would otherwise be read as free.
+func requirePrices(text []byte) error {
+	var table struct{ Storage, Egress []yaml.Node }
+	if err := yaml.Unmarshal(text, &table); err != nil {
+		return err
+	}
+	for _, node := range slices.Concat(table.Storage, table.Egress) {
+		var entry struct{ Price *float64 }
+		if err := node.Decode(&entry); err != nil || entry.Price == nil {
+			return fmt.Errorf("line %d: the entry has no price; write \"price: 0\" if it is free", node.Line)
+		}
+	}
+	return nil
 }
 
 func (c *cli) printPrices(prices v1.Prices, err error) error {
