@@ -54,6 +54,8 @@ func (o *outputFlags) resolve(out string, given bool, warnings io.Writer) error 
 	named := diskformat.Format(extension).Readable()
 	o.implicit = !given
 	switch {
+	case o.format == formatAuto && named && !slices.Contains(outputFormats, extension):
+		return usageError{fmt.Errorf("--format auto: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension)}
 	case o.format == formatAuto && named:
 		o.format = extension
 	case o.format == formatAuto:
