@@ -15,13 +15,42 @@ type durableFSM struct {
 	stores    *stores
 	replayed  uint64 // last index applied by replay
 	delivered uint64 // last index delivered by Raft
+	// mayHaveApplied is the newest command in the log after an incomplete replay. No earlier position is recorded,
+	// or a crash while catching up would resume a state older than one that the node has served.
+	mayHaveApplied Position
 }
 
 var _ raft.BatchingFSM = (*durableFSM)(nil)
 
-// replay restores the newest snapshot and applies the log up to the recorded position. If no valid position is
-// recorded, it stops at the snapshot, and complete is false unless the log ends there too.
+// replay restores what the node had applied. If complete is false, the state may be older than that.
 func (f *durableFSM) replay(rollbackPossible func() bool) (complete bool, err error) {
+	if complete, err = f.replayRecorded(rollbackPossible); complete || err != nil {
+		return complete, err
+	}
+	if f.mayHaveApplied, err = f.newestCommand(); err != nil {
+		return false, err
+	}
+	return false, f.stores.applied.discard()
+}
+
+// newestCommand returns the position of the last command in the log, which is zero if there is none.
+func (f *durableFSM) newestCommand() (Position, error) {
+	index, err := f.stores.LastIndex()
+	for ; index > 0 && err == nil; index-- {
+		var entry raft.Log
+		if err = f.stores.GetLog(index, &entry); err == nil && entry.Type == raft.LogCommand {
+			return Position{entry.Index, entry.Term}, nil
+		}
+	}
+	if errors.Is(err, raft.ErrLogNotFound) {
+		err = nil // the rest is in the snapshot
+	}
+	return Position{}, err
+}
+
+// replayRecorded restores the newest snapshot and applies the log up to the recorded position. If no valid position
+// is recorded, it stops at the snapshot, and complete is false unless the log ends there too.
+func (f *durableFSM) replayRecorded(rollbackPossible func() bool) (complete bool, err error) {
 	snapshot, err := f.restoreNewest(f.stores.snapshots)
 	if err != nil {
 		return false, err
@@ -61,7 +90,7 @@ func (f *durableFSM) replay(rollbackPossible func() bool) (complete bool, err er
 }
 
 // survivedRollback reports whether the replayed state is still the newest that the node has applied. It may not be
-// if an older release appended entries beyond it, and then the record is discarded.
+// if an older release appended entries beyond it.
 func (f *durableFSM) survivedRollback(restored uint64, possible func() bool) (bool, error) {
 	if possible != nil && !possible() {
 		return true, nil
@@ -74,10 +103,7 @@ func (f *durableFSM) survivedRollback(restored uint64, possible func() bool) (bo
 	if err := f.stores.GetLog(index, &last); err != nil {
 		return false, fmt.Errorf("read entry %d: %w", index, err)
 	}
-	if covered, err := f.stores.applied.covers(Position{last.Index, last.Term}); covered || err != nil {
-		return covered, err
-	}
-	return false, f.stores.applied.discard()
+	return f.stores.applied.covers(Position{last.Index, last.Term})
 }
 
 // ApplyBatch implements raft.BatchingFSM. The position is durable before the entries become visible,
@@ -85,7 +111,9 @@ func (f *durableFSM) survivedRollback(restored uint64, possible func() bool) (bo
 func (f *durableFSM) ApplyBatch(entries []*raft.Log) []any {
 	last := entries[len(entries)-1]
 	f.delivered = last.Index
-	if f.failed == nil && last.Index > f.replayed {
+	// A later term at a lower index means that the command was overwritten, so it had never been applied.
+	caughtUp := last.Index >= f.mayHaveApplied.Index || last.Term > f.mayHaveApplied.Term
+	if f.failed == nil && last.Index > f.replayed && caughtUp {
 		f.failed = f.stores.write("record the applied index", func() error {
 			return f.stores.applied.store(Position{last.Index, last.Term})
 		})

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -127,4 +128,45 @@ func TestAppliedIndexIsNotTrustedAfterARollback(t *testing.T) {
 			t.Errorf("after catching up: state %v (resumed %v), want %v", got, m.Resumed(), want)
 		}
 	})
+}
+
+func TestInterruptedCatchUpIsNotResumed(t *testing.T) {
+	log := []*raft.Log{
+		{Index: 1, Term: 1, Data: []byte("token created")},
+		{Index: 2, Term: 1, Data: []byte("token revoked")},
+		{Index: 3, Term: 2, Type: raft.LogNoop},
+	}
+	for name, tc := range map[string]struct {
+		delivered []*raft.Log
+		resumed   bool
+	}{
+		"interrupted": {log[:1], false},
+		"finished":    {log[:2], true},
+	} {
+		st, err := openStores(Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer st.close()
+		start := func() (*durableFSM, bool) {
+			f := &durableFSM{fsm: &fsm{m: newLedger()}, stores: st}
+			resumed, err := f.replay(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return f, resumed
+		}
+		// The older release wrote the commands, and recorded nothing.
+		if err := st.checked.StoreLogs(log[:2]); err != nil {
+			t.Fatal(err)
+		}
+		f, _ := start()
+		if err := st.StoreLog(log[2]); err != nil {
+			t.Fatal(err)
+		}
+		f.ApplyBatch(tc.delivered)
+		if _, resumed := start(); resumed != tc.resumed {
+			t.Errorf("%s: resumed %v", name, resumed)
+		}
+	}
 }
