@@ -46,7 +46,7 @@ type Proposer struct {
 }
 
 // understood refuses what some member might not understand: it would have to stop (M4).
-func (p *Proposer) understood(h command.Header, c command.Command) error {
+func (p *Proposer) understood(h command.Header, c command.Command) *gallery.Error {
 	need, have := command.Needs(h, c), max(p.Version(), 1)
 	if need <= have {
 		return nil
@@ -63,6 +63,8 @@ func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Comm
 	}
 	h.Time = p.Now()
 	if err := p.understood(h, c); err != nil {
+		// Only an operator can change this. Forwarding nodes and Azure clients would retry an ErrUnavailable.
+		err.Kind = gallery.ErrNotAllowed
 		return command.Result{}, err
 	}
 	data, err := command.Encode(h, c)

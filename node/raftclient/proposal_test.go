@@ -52,7 +52,7 @@ func TestUnderstood(t *testing.T) {
 		log := &quiet{}
 		p := &Proposer{Self: "self", Log: log, Now: func() time.Time { return now }, Version: func() uint32 { return x.cluster }}
 		_, err := p.Propose(t.Context(), x.h, x.c)
-		if x.ok != (err == nil) || !x.ok && !errors.Is(err, gallery.ErrUnavailable) || x.ok != (log.taken == 1) {
+		if x.ok != (err == nil) || !x.ok && !errors.Is(err, gallery.ErrNotAllowed) || x.ok != (log.taken == 1) {
 			t.Errorf("%s: %v, %d taken", x.name, err, log.taken)
 		}
 	}
