@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -317,6 +318,8 @@ func (n *Node) Ready() error {
 	switch {
 	case v.Cluster() == nil:
 		return errors.New("the cluster is not bootstrapped yet, or this node has not reached it")
+	case slices.Contains(v.Cluster().Removed, n.id.Node):
+		return errors.New("this node was removed from the cluster; stop it and delete its data directory")
 	case v.Node(n.id.Node) == nil:
 		return errors.New("this node is not a member yet")
 	}

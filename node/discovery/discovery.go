@@ -7,6 +7,7 @@ package discovery
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"net"
@@ -44,6 +45,8 @@ type Directory struct {
 
 	mu        sync.Mutex
 	announced map[gallery.NodeID]string
+
+	rejected sync.Once // limits the warning about this node's certificate
 }
 
 // New returns an empty directory; Run fills it.
@@ -129,6 +132,7 @@ func (r *round) contact(ctx context.Context, address string) {
 		reply, err := r.exchange(ctx, address)
 		if err != nil {
 			r.o.Log.Debug("address exchange failed", "address", address, "error", err)
+			r.warnIfRejected(address, err)
 			return
 		}
 		r.Record(reply.Node, reply.Address)
@@ -139,6 +143,16 @@ func (r *round) contact(ctx context.Context, address string) {
 			}
 		}
 	})
+}
+
+// warnIfRejected reports a TLS alert from a member. It is the only sign that a node gets of having been removed.
+func (d *Directory) warnIfRejected(address string, err error) {
+	if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" {
+		d.rejected.Do(func() {
+			d.o.Log.Warn("a member rejects this node's certificate; if `loggia members` no longer lists this node, "+
+				"stop it and delete its data directory", "address", address, "error", err)
+		})
+	}
 }
 
 func (r *round) contactSeed(ctx context.Context, seed string) {

@@ -2,12 +2,14 @@ package discovery
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,5 +50,27 @@ func TestSearchFollowsSeedsAndSuggestions(t *testing.T) {
 		if got, _ := nodes[id].Address("a"); got != "a:1" {
 			t.Errorf("%s has %q for a", id, got)
 		}
+	}
+}
+
+func TestRejectedCertificateIsLoggedOnce(t *testing.T) {
+	member := httptest.NewUnstartedServer(nil)
+	member.TLS = &tls.Config{VerifyConnection: func(tls.ConnectionState) error { return errors.New("removed") }}
+	member.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+	member.StartTLS()
+	defer member.Close()
+	dialer := tls.Dialer{Config: member.Client().Transport.(*http.Transport).TLSClientConfig}
+	var log strings.Builder
+	d := New(Options{Self: "a", Address: "a:1", Timeout: time.Minute,
+		Members: func() []*gallery.Node { return []*gallery.Node{{ID: "b", Address: member.Listener.Addr().String()}} },
+		Healthy: func(gallery.NodeID) bool { return false },
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			return dialer.DialContext(ctx, "tcp", address)
+		},
+		Log: slog.New(slog.NewTextHandler(&log, nil))})
+	d.search(t.Context())
+	d.search(t.Context())
+	if strings.Count(log.String(), "rejects this node's certificate") != 1 {
+		t.Errorf("log: %s", &log)
 	}
 }
