@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/blobstore/metrics"
+	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
@@ -107,4 +109,17 @@ func TestTwoNodesOpenANewStore(t *testing.T) {
 			nodes.Wait()
 		}
 	})
+}
+
+func TestReasonOfAFullStore(t *testing.T) {
+	for capacity, want := range map[blobstore.Capacity]string{
+		{Known: true, Free: 10}:   "less than 100 bytes",
+		{Known: true, Free: 1000}: "rejected a write",
+		{}:                        "rejected a write",
+	} {
+		_, reason, _ := health(reserve.State{Status: reserve.Full, Capacity: capacity, Floor: 100})
+		if !strings.Contains(reason, want) {
+			t.Errorf("%+v: %q, want %q", capacity, reason, want)
+		}
+	}
 }
