@@ -2,9 +2,11 @@ package router
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -42,7 +44,7 @@ func (f *Front) pass(w http.ResponseWriter, r *http.Request, body []byte, next h
 		select {
 		case <-time.After(askAgain):
 		case <-ctx.Done():
-			return t.refusal("the leader could not be reached in time", err)
+			return t.refusal("the leader did not complete the request in time", err)
 		}
 	}
 }
@@ -61,23 +63,30 @@ func (f *Front) try(ctx context.Context, w http.ResponseWriter, r *http.Request,
 	if resp.StatusCode != http.StatusServiceUnavailable || ctx.Err() != nil {
 		return true, f.relay(w, r, resp)
 	}
-	t.maybe = t.maybe || !leaderless(resp.Body)
+	t.record(resp.Body)
 	return false, nil
 }
 
-// leaderless says whether an answer is that nobody leads there, and so that nothing was done. Azure's words tell no unknown outcome from that: they
-// prove nothing.
-func leaderless(body io.Reader) bool {
-	var e v1.ErrorBody
-	err := json.NewDecoder(io.LimitReader(body, 64<<10)).Decode(&e)
-	return err == nil && e.Error.Code == string(gallery.ErrNoLeader)
+// tries is what is known of a write that was passed on.
+type tries struct {
+	maybe  bool   // some leader may have taken it
+	reason string // the message of the last 503 from a node that was still the leader
 }
 
-// tries is what is known of a write that was passed on.
-type tries struct{ maybe bool } // some leader may have taken it
+// record notes a 503 response. Only "no leader" proves that nothing was written. ARM has one code for all causes.
+func (t *tries) record(body io.Reader) {
+	var e v1.ErrorBody
+	err := json.NewDecoder(io.LimitReader(body, 64<<10)).Decode(&e)
+	if err != nil || e.Error.Code != string(gallery.ErrNoLeader) {
+		t.maybe, t.reason = true, cmp.Or(e.Error.Message, t.reason)
+	}
+}
 
 // refusal is the error where no leader is left to be asked.
 func (t *tries) refusal(what string, err error) error {
+	if t.reason != "" {
+		what += fmt.Sprintf(" (last response: %s)", t.reason)
+	}
 	if t.maybe {
 		return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Message: what + "; the write may or may not have taken effect", Err: err}
 	}

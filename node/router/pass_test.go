@@ -56,7 +56,7 @@ func TestWhatBecameOfAWrite(t *testing.T) {
 		"it does not know": {said(gallery.ErrUnknownOutcome), gallery.ErrUnknownOutcome},
 		"the line is cut":  {func(http.ResponseWriter) { panic(http.ErrAbortHandler) }, gallery.ErrUnknownOutcome},
 		"in azure's words": {func(w http.ResponseWriter) {
-			http.Error(w, `{"error":{"code":"ServiceUnavailable"}}`, http.StatusServiceUnavailable)
+			http.Error(w, `{"error":{"code":"ServiceUnavailable","message":"no store"}}`, http.StatusServiceUnavailable)
 		}, gallery.ErrUnknownOutcome},
 		"it is replaced":    {nil, gallery.ErrUnknownOutcome},
 		"words that are no": {func(w http.ResponseWriter) { w.WriteHeader(http.StatusServiceUnavailable) }, gallery.ErrUnknownOutcome},
@@ -93,6 +93,9 @@ func TestWhatBecameOfAWrite(t *testing.T) {
 			}
 			if changed := !strings.Contains(got.Error.Message, "nothing was changed"); changed != (tc.want == gallery.ErrUnknownOutcome) {
 				t.Errorf("it says %q", got.Error.Message)
+			}
+			if name == "in azure's words" && !strings.Contains(got.Error.Message, "no store") {
+				t.Errorf("%q omits the leader's reason", got.Error.Message)
 			}
 		})
 	}
