@@ -76,7 +76,10 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 	if !c.busy.CompareAndSwap(false, true) {
 		return &gallery.Error{Kind: gallery.ErrConflict, Op: "verify", Resource: region, Message: "a scrub is already running on this node"}
 	}
-	defer c.busy.Store(false)
+	defer func() {
+		c.busy.Store(false)
+		c.Poke() // a repair may have become due meanwhile
+	}()
 	if err := c.o.Settle(ctx); err != nil {
 		return err
 	}

@@ -1,0 +1,34 @@
+package scrub
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/testing/harness/bubble"
+)
+
+func TestRepairStartsWhenAnOperatorsScrubEnds(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r := sound(t)
+		c := r.checker(1)
+		r.do(&command.ReplicaDamaged{Replica: r.replica(1).Key, Store: r.key.Store})
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		started := false
+		r.must(c.Check(ctx, "b", v1.CheckRequest{}, func(v1.CheckEvent) error {
+			if !started {
+				started = true
+				go func() { _ = c.Run(ctx) }()
+				synctest.Wait() // the loop has found nothing to do
+			}
+			return nil
+		}))
+		synctest.Wait()
+		if !started || r.row().RepairQueued() {
+			t.Error("the repair is still queued")
+		}
+	})
+}
