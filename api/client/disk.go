@@ -68,8 +68,10 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 				return nil
 			case ctx.Err() != nil:
 				return err
-			case errors.Is(err, gallery.ErrNotFound), errors.Is(err, errLacks):
-				lacking = err
+			case errors.Is(err, gallery.ErrNotFound), errors.Is(err, errLacks), errors.Is(err, gallery.ErrKeyUnavailable):
+				if !errors.Is(lacking, gallery.ErrKeyUnavailable) { // it says more than a region without a replica
+					lacking = err
+				}
 			case errors.As(err, &overload): // the node is alive, so wait as long as it takes
 				silent, *progress = err, time.Now()
 			case broken(err):

@@ -144,6 +144,7 @@ func TestEncryptedVersions(t *testing.T) {
 		key := loadText(t, keyFile("b"))
 		saveText(t, keyFile("b"), newKeyLine())
 		pullEnds(t, s.at("b"), 8, "g/i/2.0.0", "").failed(8, "encryption set default/prod", "region b")
+		pullEnds(t, s.with("LOGGIA_ADDRESS="+s.address("b")+","+s.address("a")), 0, "g/i/2.0.0", two)
 		if a := s.ask(t, "GET", download, s.vars["LOGGIA_TOKEN"], nil); !strings.Contains(a.body, "EncryptionKeyUnavailable") {
 			t.Errorf("download: %d %.200q", a.status, a.body)
 		}
@@ -192,6 +193,7 @@ func TestEncryptedVersions(t *testing.T) {
 		s.begin("c")
 		s.ready(t, "c")
 		pullEnds(t, s.at("c"), 0, "g/i/2.0.0", two)
+		awaitText(t, s.home("c")+"/log", "repairing replica") // a repair yields to verify, so polling could starve it
 		eventually(t, "the repair", func() error {
 			if r := s.run(t, "verify", "--region", "c"); r.code != 0 {
 				return fmt.Errorf("%s%s", r.out, r.err)
