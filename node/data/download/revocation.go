@@ -25,7 +25,8 @@ type revocable struct {
 
 func (r *revocable) ReadAt(p []byte, off int64) (int, error) {
 	current, now := r.links.Reader.o.State().Snapshot(r.opened.Ref), r.links.Now()
-	if current == nil || r.opened.Granted(r.access, now) && !current.Granted(r.access, now) {
+	// A new grant also drops expired URLs from the list, but only a revocation leaves it empty.
+	if current == nil || len(current.Access) == 0 || r.opened.Granted(r.access, now) && !current.Granted(r.access, now) {
 		return 0, errNotGranted()
 	}
 	return r.content.ReadAt(p, off)

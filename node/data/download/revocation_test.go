@@ -1,0 +1,45 @@
+package download
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+func TestRevocationStopsARunningSASDownload(t *testing.T) {
+	expiry := time.Unix(1000, 0)
+	before, after := expiry.Add(-time.Second), expiry.Add(time.Second)
+	opened := &gallery.Snapshot{Access: []gallery.Access{{ID: "url", Expires: expiry}}}
+	regranted := &gallery.Snapshot{Access: []gallery.Access{{ID: "other", Expires: expiry.Add(time.Hour)}}}
+	for name, c := range map[string]struct {
+		current *gallery.Snapshot
+		now     time.Time
+		stops   bool
+	}{
+		"valid":                       {opened, before, false},
+		"expired":                     {opened, after, false},
+		"expired, and a new URL":      {regranted, after, false},
+		"revoked":                     {&gallery.Snapshot{}, before, true},
+		"revoked, and a new URL":      {regranted, before, true},
+		"revoked after its expiry":    {&gallery.Snapshot{}, after, true},
+		"the snapshot does not exist": {nil, before, true},
+	} {
+		s := state.New()
+		tx := s.Begin(1, 1, c.now)
+		if c.current != nil {
+			state.Put(tx, c.current)
+		}
+		if err := tx.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		l := Links{Reader: New(Options{State: s.View}), Now: func() time.Time { return c.now }}
+		_, err := l.untilRevoked(strings.NewReader("x"), opened, "url").ReadAt(make([]byte, 1), 0)
+		if errors.Is(err, gallery.ErrNotFound) != c.stops {
+			t.Errorf("%s: error %v, want the download stopped: %t", name, err, c.stops)
+		}
+	}
+}
