@@ -100,7 +100,7 @@ func advise(r v1.RegionStatus, vms, scaleSets int) regionAdvice {
 
 	// A replica is complete when all its disks are, in all its zones.
 	requested, incomplete := map[int]bool{}, map[int]bool{}
-	stores := map[string]bool{}
+	stores, addsStore := map[string]bool{}, map[int]bool{}
 	firstZonal := gallery.SlotNumbers(gallery.StandardZRS, 1)[0]
 	for _, p := range r.Replicas {
 		slot := p.Slot
@@ -111,8 +111,8 @@ func advise(r v1.RegionStatus, vms, scaleSets int) regionAdvice {
 		requested[slot] = true
 		if p.State != string(gallery.ReplicaCompleted) {
 			incomplete[slot] = true
-		} else if p.Disk == r.Replicas[0].Disk {
-			stores[p.Store] = true
+		} else if p.Disk == r.Replicas[0].Disk && !stores[p.Store] {
+			stores[p.Store], addsStore[slot] = true, true
 		}
 	}
 	a.Replicas, a.Stores = len(requested)-len(incomplete), len(stores)
@@ -130,8 +130,8 @@ func advise(r v1.RegionStatus, vms, scaleSets int) regionAdvice {
 	if len(incomplete) > 0 {
 		add("incomplete or unavailable replicas: %d; see loggia status", len(incomplete))
 	}
-	if a.Stores < a.Replicas {
-		add("replicas that share a store add no throughput (%d of %d); add stores to the region", a.Replicas-a.Stores, a.Replicas)
+	if sharing := a.Replicas - len(addsStore); sharing > 0 {
+		add("replicas that share a store add no throughput (%d of %d); add stores to the region", sharing, a.Replicas)
 	}
 	if !a.ZoneRedundant && r.Zones >= gallery.ZonesPerReplica {
 		add("the region has %d zones; use Standard_ZRS to survive the loss of one", r.Zones)
