@@ -18,7 +18,10 @@ import (
 	"loggia/internal/appinstall"
 )
 
-const defaultScriptTimeout = 30 * time.Minute
+const (
+	defaultScriptTimeout = 30 * time.Minute
+	shutdownWait         = 5 * time.Second
+)
 
 // agentFlags are shared by the commands that act on the local machine.
 type agentFlags struct {
@@ -84,7 +87,7 @@ func (c *cli) eachApp(o *agentFlags, args []string, parts int, do func(*appinsta
 	case o.dir == "":
 		return usageError{errors.New("--state-dir: must not be empty")}
 	}
-	agent := &appinstall.Agent{Timeout: o.timeout, Progress: c.err}
+	agent := &appinstall.Agent{Timeout: o.timeout, Progress: c.err, ShutdownWait: shutdownWait}
 	if agent.Dir, err = filepath.Abs(o.dir); err == nil {
 		err = os.MkdirAll(agent.Dir, 0o700)
 	}

@@ -25,6 +25,9 @@ type Agent struct {
 	Timeout  time.Duration // of each script
 	BootID   string        // changes with each boot; empty if unknown
 	Progress io.Writer
+	// ShutdownWait is how long ctx may take to end after a script was terminated. If it does not end, the machine is
+	// not shutting down and the script has failed.
+	ShutdownWait time.Duration
 }
 
 // Download writes a verified file to path.
@@ -173,7 +176,7 @@ func (a *Agent) Run(ctx context.Context, name, action string, parameters map[str
 		}
 		s := script{action: action, command: custom.Script, env: env, dir: a.workDir(name, r.Installed),
 			log: filepath.Join(a.dir(name), "custom.log")}
-		if err := s.run(ctx, a.Timeout); err != nil {
+		if err := s.run(ctx, a.Timeout, a.ShutdownWait); err != nil {
 			return err
 		}
 		return s.copyLog(out)
@@ -195,7 +198,7 @@ func (a *Agent) attempt(ctx context.Context, r *Record, next Attempt) error {
 	s := script{action: next.Action, command: commands[next.Action], dir: a.workDir(r.Name, release),
 		log: filepath.Join(a.dir(r.Name), next.Action+".log")}
 	fmt.Fprintf(a.Progress, "%s: running the %s script of version %s\n", r.Name, next.Action, release.Version)
-	err := s.run(ctx, a.Timeout)
+	err := s.run(ctx, a.Timeout, a.ShutdownWait)
 	if errors.Is(err, errTerminated) {
 		return err // the next run can tell whether this was a reboot
 	}

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -20,7 +22,7 @@ type machine struct {
 }
 
 func newMachine(t *testing.T) *machine {
-	m := &machine{Agent{t.TempDir(), time.Minute, "boot", io.Discard}, t, filepath.Join(t.TempDir(), "trace")}
+	m := &machine{Agent{t.TempDir(), time.Minute, "boot", io.Discard, time.Minute}, t, filepath.Join(t.TempDir(), "trace")}
 	t.Setenv("TRACE", m.trace)
 	return m
 }
@@ -39,7 +41,11 @@ func download(_ context.Context, f File, path string) error {
 	return os.WriteFile(path, []byte(f.Root), 0o600)
 }
 
-func (m *machine) install(r *Release) error { return m.Install(m.t.Context(), "g/app", r, download) }
+func (m *machine) install(r *Release) error {
+	ctx, stop := signal.NotifyContext(m.t.Context(), syscall.SIGTERM)
+	defer stop()
+	return m.Install(ctx, "g/app", r, download)
+}
 
 // expect checks an outcome and the scripts that ran since the last call.
 func (m *machine) expect(err error, wantError, wantScripts string) {
@@ -91,8 +97,17 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+func TestATerminatedScriptFailsWithoutAShutdown(t *testing.T) {
+	m, r := newMachine(t), release("1")
+	m.ShutdownWait = 0
+	r.Install += "; echo stopping; kill -TERM $$"
+	m.expect(m.install(r), "code 143", "install1")
+	m.BootID += "+" // a later reboot does not make it a success
+	m.expect(m.install(r), "stopping", "install1")
+}
+
 func TestReboots(t *testing.T) {
-	const shutdown = "kill -TERM $$"
+	const shutdown = "kill -TERM $PPID $$"
 	m, r := newMachine(t), release("1")
 	r.Install += ";" + shutdown
 	m.expect(m.install(r), "terminated", "install1")

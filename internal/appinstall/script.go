@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"loggia/internal/backoff"
 	"loggia/internal/shell"
 )
 
@@ -45,7 +46,7 @@ type script struct {
 	env             []string
 }
 
-func (s script) run(ctx context.Context, timeout time.Duration) error {
+func (s script) run(ctx context.Context, timeout, shutdownWait time.Duration) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
@@ -73,15 +74,18 @@ func (s script) run(ctx context.Context, timeout time.Duration) error {
 	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		code = exitSignal + int(status.Signal())
 	}
-	reason := fmt.Sprintf("exited with code %d", code)
+	reason, timedOut := fmt.Sprintf("exited with code %d", code), limited.Err() != nil
+	if code == exitSignal+int(syscall.SIGTERM) {
+		_ = backoff.Sleep(ctx, shutdownWait) // a shutdown terminates this process too
+	}
 	switch {
 	case code == 0:
 		return nil
 	case len(ctrlC) > 0:
 		code, reason = exitSignal+int(syscall.SIGINT), "was interrupted"
-	case ctx.Err() != nil || code == exitSignal+int(syscall.SIGTERM):
+	case ctx.Err() != nil:
 		return errTerminated
-	case limited.Err() != nil:
+	case timedOut:
 		code, reason = exitTimeout, fmt.Sprintf("timed out after %s", timeout)
 	}
 	return &ScriptError{Reason: "the " + s.action + " script " + reason, ExitCode: code, Output: s.tail(), Log: s.log}
