@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -75,6 +76,8 @@ func (c *cli) urlList() *cobra.Command {
 		})}
 }
 
+var urlVersion = regexp.MustCompile(`/versions/([^/]+)/disks/[^/]+/content/[^/]+$`)
+
 func (c *cli) urlRevoke() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{Use: "revoke GALLERY/IMAGE/VERSION [ID|URL]", Args: cobra.RangeArgs(1, 2),
@@ -93,8 +96,11 @@ func (c *cli) urlRevoke() *cobra.Command {
 			return cl.RevokeDownloadURLs(cmd.Context(), n[0], n[1], n[2])
 		}
 		id := args[1]
-		if _, signature, ok := strings.Cut(id, "?"+v1.SignatureParam+"="); ok {
+		if path, signature, ok := strings.Cut(id, "?"+v1.SignatureParam+"="); ok {
 			id, _, _ = strings.Cut(signature, ".")
+			if pinned := urlVersion.FindStringSubmatch(path); pinned != nil && n[2] == "latest" {
+				n[2] = pinned[1] // latest may have changed since the URL was created
+			}
 		}
 		if !gallery.ValidID(id) {
 			return usageError{fmt.Errorf("%.80q: must be a download URL or an id from loggia url list", id)}

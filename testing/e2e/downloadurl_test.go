@@ -123,8 +123,11 @@ func TestDownloadURLs(t *testing.T) {
 		}
 		c.ok(t, "publish", disk, "g/i/2.0.0")
 		c.wantDownload(t, url, 403, "deleted")
-		c.at("b").ok(t, "url", "revoke", "g/i/1.0.0", pinned)
+		c.ok(t, "url", "revoke", "g/i/latest", pinned) // latest is 2.0.0 by now
 		c.wantDownload(t, pinned, 403, "revoked")
+		other := c.ok(t, "url", "g/i/1.0.0")
+		c.at("b").ok(t, "url", "revoke", "g/i/1.0.0", other)
+		c.wantDownload(t, other, 403, "revoked")
 		if _, signature, _ := strings.Cut(url, "?"); strings.Contains(loadText(t, c.proc.log), signature) {
 			t.Error("the server log has a signature")
 		}
