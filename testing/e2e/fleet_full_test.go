@@ -53,9 +53,9 @@ func TestHypervisorTools(t *testing.T) {
 		for format, driver := range map[string]string{"raw": "raw", "qcow2": "qcow2", "vhd": "vpc"} {
 			u := read[v1.DownloadURL](t, s.user, "url", "g/i/latest", "--format", format)
 			curl(t, u)
-			// QEMU has no option for a CA file.
+			// QEMU has no option for a CA file, and its https driver can hang on parallel requests.
 			remote := fmt.Sprintf(`json:{"driver":%q,"file":{"driver":"https","url":%q,"sslverify":false,"timeout":60}}`, driver, u.URL)
-			bashIn(t, dir, `qemu-img convert -O raw "$1" copy; cmp copy disk; qemu-img compare -f $2 -F raw $3 disk`,
+			bashIn(t, dir, `qemu-img convert -m 1 -O raw "$1" copy; cmp copy disk; qemu-img compare -f $2 -F raw $3 disk`,
 				remote, driver, u.File)
 			if format == "qcow2" {
 				bashIn(t, dir, `qemu-img check "$1"; qemu-img map --output json "$1" | grep '"start": 3145728.*"data": false'`, remote)
