@@ -29,6 +29,7 @@ var (
 	image    = flag.String("image", "", "raw disk that boots with a BIOS to a serial login (scripts/images.sh - boot)")
 	mbit     = flag.Int("mbit", 100, "bandwidth between region and hypervisor")
 	selected = flag.String("methods", "local,nbd,pull,nginx", "what to compare; local must come first")
+	kvm      = flag.Bool("kvm", true, "use KVM where it works; false always emulates")
 	timeout  = flag.Duration("timeout", 15*time.Minute, "limit of each boot")
 )
 
@@ -68,14 +69,17 @@ func run(ctx context.Context) (err error) {
 	return b.compare(ctx, stored)
 }
 
-func (b bench) compare(ctx context.Context, stored int64) (missed error) {
-	fmt.Println("method  to login  against local      received  of stored")
+func (b bench) compare(ctx context.Context, stored int64) (failed error) {
+	fmt.Println("method  to login  against local      received  of stored  accelerator")
 	var local time.Duration
 	for name := range strings.SplitSeq(*selected, ",") {
-		took, received, err := b.measure(ctx, name)
+		r, err := b.measure(ctx, name)
 		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+			fmt.Printf("%-6s failed\n", name)
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err))
+			continue
 		}
+		took, received := r.took, r.received
 		if name == "local" {
 			local = took
 		}
@@ -83,12 +87,14 @@ func (b bench) compare(ctx context.Context, stored int64) (missed error) {
 		if local > 0 {
 			slowdown = fmt.Sprintf("%.2f", took.Seconds()/local.Seconds())
 		}
-		fmt.Printf("%-6s %7.1f s %14s %9.1f MiB %9.1f%%\n", name, took.Seconds(), slowdown, float64(received)/(1<<20), 100*share)
+		fmt.Printf("%-6s %7.1f s %14s %9.1f MiB %9.1f%%  %s\n", name, took.Seconds(), slowdown, float64(received)/(1<<20),
+			100*share, r.accelerator)
 		if name == "nbd" && (share >= maxShare || local > 0 && took.Seconds() > maxSlowdown*local.Seconds()) {
-			missed = fmt.Errorf("nbd must fetch under %.0f%% and take at most %.2f times as long as local", 100*maxShare, maxSlowdown)
+			failed = errors.Join(failed,
+				fmt.Errorf("nbd must fetch under %.0f%% and take at most %.2f times as long as local", 100*maxShare, maxSlowdown))
 		}
 	}
-	return missed
+	return failed
 }
 
 func treeSize(dir string) (total int64, err error) {

@@ -15,13 +15,19 @@ import (
 	"loggia/internal/backoff"
 )
 
+type result struct {
+	took        time.Duration
+	received    int64
+	accelerator string // emulation hides most of the time spent on the network
+}
+
 // measure boots once. It counts everything that the hypervisor receives, with packet headers.
-func (b bench) measure(ctx context.Context, method string) (took time.Duration, received int64, err error) {
+func (b bench) measure(ctx context.Context, method string) (r result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, *timeout)
 	defer cancel()
 	before, err := b.Lab.Counters(hypervisor)
 	if err != nil {
-		return 0, 0, err
+		return r, err
 	}
 	start, backing, format := time.Now(), *image, "raw"
 	switch method {
@@ -40,11 +46,12 @@ func (b bench) measure(ctx context.Context, method string) (took time.Duration, 
 		err = errors.New("-methods takes local, nbd, pull and nginx")
 	}
 	if err == nil {
-		err = b.boot(ctx, backing, format)
+		r.accelerator, err = b.boot(ctx, backing, format)
 	}
-	took = time.Since(start)
+	r.took = time.Since(start)
 	after, countErr := b.Lab.Counters(hypervisor)
-	return took, after.Received - before.Received, errors.Join(err, countErr)
+	r.received = after.Received - before.Received
+	return r, errors.Join(err, countErr)
 }
 
 // startServer runs a command until ctx ends, and waits for it to create a file.
@@ -90,26 +97,33 @@ client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_tem
 	return "http://" + address + "/disk.qcow2", startServer(ctx, nginx, filepath.Join(b.dir, "nginx.pid"))
 }
 
-// boot runs a VM on a qcow2 overlay until it shows the login prompt.
-func (b bench) boot(ctx context.Context, backing, format string) error {
+// boot runs a VM on a qcow2 overlay until it shows the login prompt. It returns the accelerator that QEMU used.
+func (b bench) boot(ctx context.Context, backing, format string) (string, error) {
 	const script = `export no_proxy='*'; qemu-img create -q -f qcow2 -b "$1" -F "$2" "$3" 2>&1 &&
-exec qemu-system-x86_64 -accel kvm -accel tcg -m 1G -nodefaults -nographic -no-reboot -serial stdio \
+exec qemu-system-x86_64 $4 -m 1G -nodefaults -nographic -no-reboot -serial stdio \
 	-drive "file=$3,format=qcow2,if=virtio" 2>&1`
-	vm := b.Lab.CommandContext(ctx, hypervisor, "sh", "-c", script, "sh", backing, format, filepath.Join(b.dir, "overlay"))
+	accel := "-accel tcg"
+	if *kvm {
+		accel = "-accel kvm " + accel
+	}
+	vm := b.Lab.CommandContext(ctx, hypervisor, "sh", "-c", script, "sh", backing, format, filepath.Join(b.dir, "overlay"), accel)
 	console, err := vm.StdoutPipe()
 	if err != nil {
-		return err
+		return "", err
 	}
 	if err := vm.Start(); err != nil {
-		return err
+		return "", err
 	}
 	defer func() { _, _ = vm.Process.Kill(), vm.Wait() }()
 	var seen string
 	for in := bufio.NewReader(console); !strings.HasSuffix(seen, " login:"); {
 		text, err := in.ReadString(':')
 		if seen += text; err != nil {
-			return fmt.Errorf("no login prompt; the console ends with %q", seen[max(0, len(seen)-2000):])
+			return "", fmt.Errorf("no login prompt; the console ends with %q", seen[max(0, len(seen)-2000):])
 		}
 	}
-	return nil
+	if *kvm && !strings.Contains(seen, "falling back to tcg") {
+		return "KVM", nil
+	}
+	return "emulated", nil
 }

@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -67,17 +68,15 @@ func run(ctx context.Context, o options) error {
 	}
 	defer r.stop()
 	var verdicts measure.Verdicts
+	var failed error
 	for _, name := range []string{"replicas", "crowd", "zones"} {
 		if o.only == "" || o.only == name {
 			if err := parts[name](r, ctx, &verdicts); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
+				failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err)) // the other parts still count
 			}
 		}
 	}
-	if err := verdicts.Print(os.Stdout); err != nil {
-		return err
-	}
-	return verdicts.Err()
+	return errors.Join(failed, verdicts.Print(os.Stdout), verdicts.Err())
 }
 
 // pullTogether runs verified pulls, each with its own connections, and returns their durations in seconds, sorted.
@@ -159,15 +158,19 @@ func (r *region) measureCrowd(ctx context.Context, verdicts *measure.Verdicts) e
 	if _, err := r.pullTogether(ctx, v, r.crowd, false); err != nil {
 		return err
 	}
+	fmt.Printf("%d readers %s: no errors\n", r.crowd, paths[false])
 	peak, err := measure.PeakRSS(r.node.Process.Pid)
+	if err != nil {
+		return err
+	}
 	verdicts.AtMost(fmt.Sprint(r.crowd, " readers, node memory"), float64(peak)/(1<<20), 256, "MiB")
 	verdicts.AtMost(fmt.Sprint(r.crowd, " readers, copies sent by stores"), float64(r.sent())/float64(r.size), 2, "")
-	return err
+	return nil
 }
 
 // measureZones kills zone 1 and freezes zone 2 once a quarter of the data has been sent. The added time is what
 // exceeds the time that zone 3 needs for the rest.
-func (r *region) measureZones(ctx context.Context, _ *measure.Verdicts) error {
+func (r *region) measureZones(ctx context.Context, verdicts *measure.Verdicts) error {
 	const readers = 40
 	for _, direct := range []bool{false, true} {
 		if err := r.restart(ctx, "--memory-read-cache", "0"); err != nil {
@@ -195,8 +198,10 @@ func (r *region) measureZones(ctx context.Context, _ *measure.Verdicts) error {
 		if err := <-done; err != nil {
 			return err
 		}
-		fmt.Printf("%d pulls %s, a zone killed and one frozen: no errors, %.1f s added\n", readers, paths[direct],
-			time.Since(failedAt).Seconds()-float64(rest)/float64(bandwidth))
+		added := max(0, time.Since(failedAt).Seconds()-float64(rest)/float64(bandwidth))
+		name := fmt.Sprintf("%d pulls %s, a zone killed and one frozen", readers, paths[direct])
+		fmt.Printf("%s: no errors\n", name)
+		verdicts.AtMost(name+", time added", added, 2, "s")
 		r.limit(rate.Inf)
 	}
 	return nil
