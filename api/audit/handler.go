@@ -50,6 +50,21 @@ func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http
 	})
 }
 
+// InProcess is Handler for a write that runs outside a request, such as one of a deployment. If the write fails, call
+// failed with its status and error code. Inside a request, failed does nothing, since the request is logged.
+func InProcess(ctx context.Context, operation, id string,
+	record func(gallery.Event)) (_ context.Context, failed func(status int, code string)) {
+	if record == nil || ctx.Value(trailKey{}) != nil {
+		return ctx, func(int, string) {}
+	}
+	t := &trail{attempt: newEvent(ctx, gallery.CategoryAdministrative, operation, id)}
+	return context.WithValue(ctx, trailKey{}, t), func(status int, code string) {
+		if event := t.outcome(status, code); event.Category != "" {
+			record(event)
+		}
+	}
+}
+
 // outcome returns the event of a response. Without a category there is nothing to log.
 func (t *trail) outcome(status int, code string) gallery.Event {
 	t.mu.Lock()

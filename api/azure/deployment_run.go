@@ -118,7 +118,30 @@ func (a deploymentARM) List(ctx context.Context, groupID string) (ids []string, 
 	}
 }
 
-func (a deploymentARM) DryRun(ctx context.Context, id, apiVersion string, body schema.Tree) (schema.Tree, string, error) {
+// audited returns the context for a write. Defer done, which logs a refusal that did not come from apply.
+func (a deploymentARM) audited(ctx context.Context, method, id string, err *error) (_ context.Context, done func()) {
+	origin := audit.OriginOf(ctx)
+	origin.Method = method
+	parsed, _ := armid.ParseID(id) // the write reports an invalid id
+	operation := parsed.Type() + "/write"
+	if method == http.MethodDelete {
+		operation = parsed.Type() + "/delete"
+	}
+	ctx, failed := audit.InProcess(audit.WithOrigin(ctx, origin), operation, id, a.h.o.Record)
+	return ctx, func() {
+		if *err == nil {
+			return
+		}
+		if code := toFault(*err).Code; code.Status() < http.StatusInternalServerError { // others are retried
+			failed(code.Status(), string(code))
+		}
+	}
+}
+
+// DryRun precedes every PUT of a running deployment, so its refusal is logged as that of the write.
+func (a deploymentARM) DryRun(ctx context.Context, id, apiVersion string, body schema.Tree) (_ schema.Tree, _ string, err error) {
+	ctx, done := a.audited(ctx, http.MethodPut, id, &err)
+	defer done()
 	call := Call{Method: http.MethodPut, ID: id, APIVersion: apiVersion, Body: body, DryRun: true}
 	if a.Tracked(id) {
 		result, err := a.Do(ctx, call)
@@ -141,10 +164,10 @@ func (a deploymentARM) DryRun(ctx context.Context, id, apiVersion string, body s
 	return nil, "", nil
 }
 
-func (a deploymentARM) Write(ctx context.Context, method, id, apiVersion string, body schema.Tree) (func() (bool, error), error) {
-	origin := audit.OriginOf(ctx)
-	origin.Method = method
-	result, err := a.Do(audit.WithOrigin(ctx, origin), Call{Method: method, ID: id, APIVersion: apiVersion, Body: body})
+func (a deploymentARM) Write(ctx context.Context, method, id, apiVersion string, body schema.Tree) (_ func() (bool, error), err error) {
+	ctx, done := a.audited(ctx, method, id, &err)
+	defer done()
+	result, err := a.Do(ctx, Call{Method: method, ID: id, APIVersion: apiVersion, Body: body})
 	if err != nil {
 		return nil, err
 	}

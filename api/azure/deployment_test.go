@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"loggia/api/authn"
+	"loggia/api/azure"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
 	"loggia/api/v1"
 	"loggia/fsm/command"
+	"loggia/gallery"
 	"loggia/node/controller/deployer"
 	"loggia/testing/harness/bubble"
 )
@@ -190,8 +192,15 @@ func TestDeploymentHasOnlyTheCallersRights(t *testing.T) {
 		assignment := w.Machine.View().AssignmentsOf(who.ID)[0]
 		w.do("DELETE", groupID+"/providers/Microsoft.Authorization/roleAssignments/"+string(assignment.ID), "")
 		w.Must(w.Assign(w.Operator, v1.AssignmentRequest{Principal: string(who.ID), Role: "Reader", Scope: groupID}))
+		var events []gallery.Event
+		w.ARM = azure.NewRegistry(azure.Options{Service: w.Service, Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
+			Record: func(e gallery.Event) { events = append(events, e) }})
 		w.lead()
 		w.contains(w.deploymentIs("Failed"), "AuthorizationFailed")
+		if len(events) != 1 || events[0].Category != gallery.CategorySecurity || events[0].Caller != who.Actor() ||
+			events[0].Code != "AuthorizationFailed" {
+			w.t.Errorf("logged %+v, want the denied write", events)
+		}
 	})
 }
 
