@@ -35,7 +35,7 @@ func targets(list []string) ([]v1.TargetRegion, error) {
 		if len(p) > 1 {
 			n, err := strconv.Atoi(p[1])
 			if err != nil || n < 1 || n > 100 {
-				return nil, usageError{fmt.Errorf("--regions: %q: must be REGION[=COUNT[=CLASS]], with a count of 1 to 100", item)}
+				return nil, usageError{fmt.Errorf("--regions: %q: must be REGION[=COUNT[=CLASS]], with a replica count of 1 to 100", item)}
 			}
 			t.ReplicaCount = n
 		}
