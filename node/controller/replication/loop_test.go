@@ -304,6 +304,10 @@ func TestASourceThatGivesNothing(t *testing.T) {
 		r.start(1)
 		time.Sleep(time.Hour)
 		synctest.Wait()
+		for i := 0; i < 60 && r.replica(1).State == gallery.ReplicaReplicating; i++ { // the hour can end during an attempt
+			time.Sleep(time.Second)
+			synctest.Wait()
+		}
 		if row := r.replica(1); row.State != gallery.ReplicaFailed || row.Reason != gallery.ReasonUnreachable || !strings.Contains(row.LastError, "the store is down") || row.NextRetry.IsZero() || row.Attempts > 30 {
 			t.Errorf("after an hour: %+v", row)
 		}
