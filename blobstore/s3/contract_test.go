@@ -33,7 +33,8 @@ func TestRealServers(t *testing.T) {
 	for _, kind := range s3servers.AllKinds() {
 		t.Run(string(kind), func(t *testing.T) {
 			srv := s3servers.Start(t, kind)
-			suite := storetest.Deviations{IgnoresConditions: kind == s3servers.Garage, RealFolders: kind == s3servers.SeaweedFS}
+			suite := storetest.Deviations{IgnoresConditions: kind == s3servers.Garage, RealFolders: kind == s3servers.SeaweedFS,
+				AbortsOverwrittenReads: kind == s3servers.Garage}
 			if slices.Contains(s3servers.Kinds(), kind) { // the slower servers run the suite once
 				t.Run("Contract", func(t *testing.T) {
 					suite.Run(t, func(t *testing.T) blobstore.Store { return open(t, optionsFor(srv, srv.NewBucket(t))) })

@@ -25,6 +25,8 @@ type Deviations struct {
 	// RealFolders: a folder can be read like an object, and "a/b" is listed before "a-b". No key of Loggia is
 	// a folder's name, or such a name followed by '-' or '.'.
 	RealFolders bool
+	// AbortsOverwrittenReads: a read can fail while its object is overwritten. It never returns other bytes.
+	AbortsOverwrittenReads bool
 }
 
 // Run is like the function Run, but allows for the deviations.
@@ -61,7 +63,7 @@ func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
 		{"Links", testLinks},
 		{"Canceled", testCanceled},
 		{"CanceledOnItsWay", testCanceledOnItsWay},
-		{"Atomic", testAtomic},
+		{"Atomic", d.testAtomic},
 		{"Concurrent", testConcurrent},
 		{"Capacity", testCapacity},
 	} {

@@ -110,7 +110,7 @@ func testCanceledOnItsWay(t *testing.T, s blobstore.Store) {
 }
 
 // testAtomic reads while one key is written again and again with the same bytes.
-func testAtomic(t *testing.T, s blobstore.Store) {
+func (d Deviations) testAtomic(t *testing.T, s blobstore.Store) {
 	data := content("atomic", 2<<20)
 	var done atomic.Bool
 	var g errgroup.Group
@@ -128,6 +128,9 @@ func testAtomic(t *testing.T, s blobstore.Store) {
 		got, err := read(within(t), s, "a/b", 0, -1)
 		if errors.Is(err, blobstore.ErrNotFound) && whole == 0 {
 			continue // not there yet
+		}
+		if err != nil && d.AbortsOverwrittenReads && bytes.HasPrefix(data, got) {
+			continue
 		}
 		if err != nil || !bytes.Equal(got, data) {
 			t.Fatalf("read %d bytes, %v; want the whole object", len(got), err)
