@@ -85,9 +85,10 @@ func TestFailures(t *testing.T) {
 		m.expect(m.install(r), "invalid file name", "")
 	}
 	r.Config, r.Install, r.Remove = File{}, "sleep 600", traced("remove")+"; exit 7"
-	m.Timeout = time.Millisecond
-	if failure, ok := errors.AsType[*ScriptError](m.install(r)); !ok || failure.ExitCode != exitTimeout {
-		t.Errorf("timeout: %v", failure)
+	for _, m.Timeout = range []time.Duration{time.Nanosecond, 50 * time.Millisecond} { // before and after the start
+		if failure, ok := errors.AsType[*ScriptError](m.install(r)); !ok || failure.ExitCode != exitTimeout {
+			t.Errorf("timeout of %s: %v", m.Timeout, failure)
+		}
 	}
 	m.Timeout = time.Minute
 	m.expect(m.Remove(t.Context(), "g/app", false), "code 7", "remove1")

@@ -67,12 +67,14 @@ func (s script) run(ctx context.Context, timeout, shutdownWait time.Duration) er
 	signal.Notify(ctrlC, os.Interrupt)
 	err = cmd.Run()
 	signal.Stop(ctrlC)
-	if cmd.ProcessState == nil {
+	code := exitTimeout // if the timeout expired before the script could start
+	if cmd.ProcessState != nil {
+		code = cmd.ProcessState.ExitCode()
+		if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+			code = exitSignal + int(status.Signal())
+		}
+	} else if !errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("start the %s script: %w", s.action, err)
-	}
-	code := cmd.ProcessState.ExitCode()
-	if status, ok := cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
-		code = exitSignal + int(status.Signal())
 	}
 	reason, timedOut := fmt.Sprintf("exited with code %d", code), limited.Err() != nil
 	if code == exitSignal+int(syscall.SIGTERM) {
