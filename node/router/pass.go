@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"time"
 
+	"loggia/api/authn"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/node/raftclient"
@@ -34,8 +35,7 @@ func (f *Front) pass(w http.ResponseWriter, r *http.Request, body []byte, next h
 				return t.refusal("leadership is changing; try again", err)
 			}
 			r.Body = io.NopCloser(bytes.NewReader(body))
-			next.ServeHTTP(w, r)
-			return nil
+			return f.serveElected(w, r, next, &t)
 		}
 		done, err := f.try(ctx, w, r, leader, body, &t)
 		if done {
@@ -49,6 +49,48 @@ func (f *Front) pass(w http.ResponseWriter, r *http.Request, body []byte, next h
 	}
 }
 
+// serveElected serves a write on this node, which became the leader while forwarding it.
+func (f *Front) serveElected(w http.ResponseWriter, r *http.Request, next http.Handler, t *tries) error {
+	if _, known := authn.From(r.Context()); known {
+		next = f.caller(next) // picks up the request id that the previous leader was given
+	}
+	if !t.maybe {
+		next.ServeHTTP(w, r)
+		return nil
+	}
+	out := &holdUnavailable{ResponseWriter: w}
+	next.ServeHTTP(out, r)
+	if out.held == nil {
+		return nil
+	}
+	t.record(out.held)
+	return t.refusal("the new leader did not complete the request", nil)
+}
+
+// holdUnavailable holds back a 503, which may claim that nothing was changed.
+type holdUnavailable struct {
+	http.ResponseWriter
+	held *bytes.Buffer
+}
+
+func (h *holdUnavailable) WriteHeader(status int) {
+	if status != http.StatusServiceUnavailable {
+		h.ResponseWriter.WriteHeader(status)
+		return
+	}
+	h.held = &bytes.Buffer{}
+	h.Header().Del("Content-Length")
+}
+
+func (h *holdUnavailable) Write(p []byte) (int, error) {
+	if h.held != nil {
+		return h.held.Write(p)
+	}
+	return h.ResponseWriter.Write(p)
+}
+
+func (h *holdUnavailable) Unwrap() http.ResponseWriter { return h.ResponseWriter }
+
 // try asks one leader. Where that has no answer for the caller another may be asked.
 func (f *Front) try(ctx context.Context, w http.ResponseWriter, r *http.Request, leader gallery.NodeID, body []byte, t *tries) (done bool, err error) {
 	// A leader that is cut off does not even refuse: the next one is asked as soon as there is one.
@@ -60,7 +102,7 @@ func (f *Front) try(ctx context.Context, w http.ResponseWriter, r *http.Request,
 		return false, err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusServiceUnavailable || ctx.Err() != nil {
+	if resp.StatusCode != http.StatusServiceUnavailable || ctx.Err() != nil && !t.maybe {
 		return true, f.relay(w, r, resp)
 	}
 	t.record(resp.Body)

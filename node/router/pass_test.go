@@ -11,7 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/api/authn"
 	"loggia/api/peer"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -107,5 +109,56 @@ func said(k gallery.Kind) func(http.ResponseWriter) {
 		status, e := v1.FromError(k)
 		w.WriteHeader(status)
 		_ = json.NewEncoder(w).Encode(v1.ErrorBody{Error: e})
+	}
+}
+
+// elected is a follower that becomes the leader after it has forwarded a write.
+type elected struct {
+	leads
+	asked bool
+}
+
+func (*elected) IsLeader() bool { return false }
+
+func (e *elected) WaitLeader(context.Context) (gallery.NodeID, error) {
+	if e.asked {
+		return "self", nil
+	}
+	e.asked = true
+	return "leader", nil
+}
+
+func (*elected) While(ctx context.Context, _ gallery.NodeID) (context.Context, context.CancelFunc) {
+	return context.WithCancel(ctx)
+}
+
+// A write that the old leader may have committed must keep its idempotency key, and its outcome stays unknown.
+func TestAForwarderThatIsElectedRepeatsTheSameWrite(t *testing.T) {
+	sent := make(chan string, 1)
+	leader := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		sent <- r.Header.Get(v1.RequestIDHeader)
+		panic(http.ErrAbortHandler)
+	}))
+	defer leader.Close()
+	peers := peer.NewClient(func(ctx context.Context, _ gallery.NodeID) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "tcp", leader.Listener.Addr().String())
+	})
+	defer peers.Close()
+	f := &Front{o: Options{Self: "self", Leader: &elected{}, Peers: peers}}
+	var key string
+	var refused error
+	handler := f.caller(f.forwardTo(func(_ http.ResponseWriter, _ *http.Request, err error) { refused = err },
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			key = resource.CallerOf(r.Context()).RequestID
+			said(gallery.ErrNoLeader)(w)
+		})))
+	who := authn.Principal{Name: "admin"}
+	w := httptest.NewRecorder()
+	handler.ServeHTTP(w, httptest.NewRequestWithContext(authn.With(t.Context(), who), http.MethodPut, "/v1/galleries/g", nil))
+	if want := who.Actor() + "/" + <-sent; key != want {
+		t.Errorf("repeated with the key %q, want %q", key, want)
+	}
+	if !errors.Is(refused, gallery.ErrUnknownOutcome) || w.Body.Len() > 0 {
+		t.Errorf("refused with %v and %q, want an unknown outcome", refused, w.Body)
 	}
 }
