@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -75,6 +76,11 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
 	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, changed: make(chan struct{})}
 	n.o.news = &news{work: n.begin, followers: map[raft.ServerID]*follower{}}
+	var started atomic.Pointer[raft.Raft]
+	n.o.follows = func(term uint64) bool {
+		r := started.Load()
+		return r != nil && r.State() == raft.Follower && r.CurrentTerm() == term
+	}
 	t, closer, err := o.Transport(n.o)
 	if err != nil {
 		return nil, errors.Join(err, st.close())
@@ -87,6 +93,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		n.work.Wait()
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), closer.Close(), st.close())
 	}
+	started.Store(n.raft)
 	n.observe()
 	return n, nil
 }

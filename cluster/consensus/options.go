@@ -53,6 +53,8 @@ type Options struct {
 	RollbackPossible func() bool
 
 	news *news // of the node, for its transport
+	// follows reports whether the node is a follower in the term. Open sets it.
+	follows func(term uint64) bool
 }
 
 // The reasons why a proposal or a read did not succeed.

@@ -46,7 +46,8 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 			Timeout: appendTime, Logger: logbridge.HC(o.Logger), ServerAddressProvider: find,
 		})
 		o.news.say = t.AppendEntries
-		st := &streamTransport{NetworkTransport: t, stream: s, find: find, patience: patience(o.RTT), news: o.news}
+		st := &streamTransport{NetworkTransport: t, stream: s, find: find, patience: patience(o.RTT), news: o.news,
+			inbox: newInbox(t.Consumer(), o.follows)}
 		return st, st, nil
 	}
 }
@@ -61,6 +62,15 @@ type streamTransport struct {
 	find     provider
 	patience time.Duration
 	news     *news
+	inbox    *inbox
+}
+
+// Consumer implements raft.Transport.
+func (t *streamTransport) Consumer() <-chan raft.RPC { return t.inbox.requests }
+
+// SetHeartbeatHandler implements raft.Transport. It never calls Raft's handler: see inbox.
+func (t *streamTransport) SetHeartbeatHandler(func(raft.RPC)) {
+	t.NetworkTransport.SetHeartbeatHandler(t.inbox.heartbeat)
 }
 
 // AppendEntries implements raft.Transport.
@@ -75,6 +85,7 @@ func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddr
 // Close ends all connections, too, which raft leaves to the other side.
 func (t *streamTransport) Close() error {
 	err := t.NetworkTransport.Close()
+	t.inbox.close()
 	t.CloseStreams()
 	t.stream.spares.close()
 	t.stream.accepted.close()
