@@ -15,13 +15,16 @@ import (
 	"loggia/internal/textinput"
 )
 
-func (c *cli) aclCommand() *cobra.Command {
+// aclCommands manages identities, tenants and role assignments.
+type aclCommands struct{ *cli }
+
+func (c aclCommands) aclCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "acl", Short: "Manage principals, groups, roles and OIDC providers"}
 	cmd.AddCommand(c.bootstrapCommand(), c.principalCommand(), c.groupCommand(), c.roleCommand(), c.issuerCommand(), c.keysCommand(), c.tenantCommand(), c.subscriptionCommand())
 	return cmd
 }
 
-func (c *cli) keysCommand() *cobra.Command {
+func (c aclCommands) keysCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "keys", Short: "Manage the keys that sign access tokens"}
 	cmd.AddCommand(&cobra.Command{Use: "replace", Short: "Replace all signing keys, for example after a compromise", Args: cobra.NoArgs,
 		Long: `Create a new signing key and delete all others. All tokens signed with the old keys become invalid, so
@@ -30,7 +33,7 @@ users must log in again. Keys also rotate automatically every 30 days.`,
 	return cmd
 }
 
-func (c *cli) bootstrapCommand() *cobra.Command {
+func (c aclCommands) bootstrapCommand() *cobra.Command {
 	r := v1.BootstrapRequest{}
 	cmd := &cobra.Command{Use: "bootstrap", Short: "Create the first service principal with the Owner role", Args: cobra.NoArgs,
 		Long: `Create the cluster's first service principal and make it Owner at the root scope. This works only once.
@@ -101,7 +104,7 @@ func principalKind(s string) (string, error) {
 	return "", usageError{fmt.Errorf("--kind: %q: must be service, user or group", s)}
 }
 
-func (c *cli) principalCommand() *cobra.Command {
+func (c aclCommands) principalCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "principal", Short: "Manage users, groups and service principals", Long: "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id."}
 	var kind string
 	list := &cobra.Command{Use: "list", Short: "List principals", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -124,7 +127,7 @@ func (c *cli) principalCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) createPrincipalCommand() *cobra.Command {
+func (c aclCommands) createPrincipalCommand() *cobra.Command {
 	var r v1.PrincipalRequest
 	var kind, ttl string
 	var secret bool
@@ -167,13 +170,13 @@ type made struct {
 	ClientSecret string `json:"clientSecret"`
 }
 
-func (c *cli) printSecret(p v1.Principal, text string) error {
+func (c aclCommands) printSecret(p v1.Principal, text string) error {
 	t := table{head: []string{"ID", "CLIENT ID", "CLIENT SECRET", "TENANT"}}
 	t.add(p.ID, p.ClientID, text, p.Tenant)
 	return c.print(made{p, text}, t)
 }
 
-func (c *cli) showPrincipalCommand() *cobra.Command {
+func (c aclCommands) showPrincipalCommand() *cobra.Command {
 	return &cobra.Command{Use: "show PRINCIPAL", Short: "Show a principal, its groups and its secrets", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		p, err := cl.Principal(cmd.Context(), args[0])
 		if err != nil {
@@ -193,7 +196,7 @@ func (c *cli) showPrincipalCommand() *cobra.Command {
 	})}
 }
 
-func (c *cli) switchCommand(use, short string, off bool) *cobra.Command {
+func (c aclCommands) switchCommand(use, short string, off bool) *cobra.Command {
 	return &cobra.Command{Use: use + " PRINCIPAL", Short: short, Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		p, err := cl.PatchPrincipal(cmd.Context(), args[0], v1.PrincipalPatch{Disabled: &off})
 		if err != nil {
@@ -203,7 +206,7 @@ func (c *cli) switchCommand(use, short string, off bool) *cobra.Command {
 	})}
 }
 
-func (c *cli) secretCommand() *cobra.Command {
+func (c aclCommands) secretCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "secret", Short: "Manage a service principal's client secrets"}
 	var r v1.SecretRequest
 	add := &cobra.Command{Use: "add PRINCIPAL", Short: "Create a client secret and show it once", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -226,7 +229,7 @@ func (c *cli) secretCommand() *cobra.Command {
 // maxKeyFile bounds a file with a JWK, in bytes.
 const maxKeyFile = 16 << 10
 
-func (c *cli) keyCommand() *cobra.Command {
+func (c aclCommands) keyCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "key", Short: "Manage the public keys that verify a service principal's assertions"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "add PRINCIPAL KEY-ID FILE", Short: "Add a public key from a JWK file", Args: cobra.ExactArgs(3), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -263,7 +266,7 @@ func readSmall(path string, limit int64) ([]byte, error) {
 	return textinput.Normalize(b), err
 }
 
-func (c *cli) groupCommand() *cobra.Command {
+func (c aclCommands) groupCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "group", Short: "Manage group membership"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "add GROUP PRINCIPAL", Short: "Add a principal to a group", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -279,7 +282,7 @@ func (c *cli) groupCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) roleCommand() *cobra.Command {
+func (c aclCommands) roleCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "role", Short: "Manage role assignments"}
 	var principal string
 	assignments := &cobra.Command{Use: "assignments", Short: "List role assignments", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -333,7 +336,7 @@ func issuerTable(list ...v1.Issuer) table {
 	return t
 }
 
-func (c *cli) issuerCommand() *cobra.Command {
+func (c aclCommands) issuerCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "issuer", Short: "Manage external OpenID Connect (OIDC) providers"}
 	var i v1.Issuer
 	var ca string

@@ -24,7 +24,10 @@ const (
 	maxActivityEvents    = 100000
 )
 
-func (c *cli) activityCommand() *cobra.Command {
+// activityCommands reads and exports the activity log.
+type activityCommands struct{ *cli }
+
+func (c activityCommands) activityCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "activity " + targetUsage, Short: "Show who changed or downloaded what", GroupID: groupAccess,
 		Long: `Show the newest events of the activity log that you may read, oldest first.
 The log has the writes, denied requests and downloads of the last 90 days.`,
@@ -102,7 +105,7 @@ func newestEvents(ctx context.Context, cl *client.Client, q v1.ActivityQuery) (v
 }
 
 // followActivity prints the page and then polls. The cursor is valid on every node, so an outage loses no event.
-func (c *cli) followActivity(ctx context.Context, cl *client.Client, q v1.ActivityQuery, page v1.ActivityPage) error {
+func (c activityCommands) followActivity(ctx context.Context, cl *client.Client, q v1.ActivityQuery, page v1.ActivityPage) error {
 	q.OldestFirst, q.Cursor, q.Limit = true, page.Head, v1.MaxActivityLimit
 	for failing := false; ; {
 		err := c.streamEvents(page.Value)
@@ -127,7 +130,7 @@ func (c *cli) followActivity(ctx context.Context, cl *client.Client, q v1.Activi
 	}
 }
 
-func (c *cli) streamEvents(events []gallery.Event) error {
+func (c activityCommands) streamEvents(events []gallery.Event) error {
 	if c.format != "json" && len(events) > 0 {
 		return c.print(events, table{rows: eventTable(events).rows})
 	}
@@ -152,7 +155,7 @@ func eventTable(events []gallery.Event) table {
 	return t
 }
 
-func (c *cli) activityVerify() *cobra.Command {
+func (c activityCommands) activityVerify() *cobra.Command {
 	cmd := &cobra.Command{Use: "verify", Short: "Check the hash chain of a node's activity log (exit 9 if it is broken)",
 		Args: cobra.NoArgs, Example: "  loggia activity verify"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {

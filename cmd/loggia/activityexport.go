@@ -27,7 +27,7 @@ type diagnosticSetting struct {
 	} `json:"properties"`
 }
 
-func (c *cli) activityExportCommand() *cobra.Command {
+func (c activityCommands) activityExportCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "export", Short: "Deliver events to a file, S3 or a webhook (diagnostic settings)",
 		Example: "  loggia activity export create audit --destination siem"}
 	cmd.PersistentFlags().Bool("cluster", false, "exports of the whole cluster instead of the subscription's")
@@ -52,7 +52,7 @@ func diagnosticRequest(cmd *cobra.Command, cl *client.Client, method string, arg
 	return r, err
 }
 
-func (c *cli) activityExportList() *cobra.Command {
+func (c activityCommands) activityExportList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the exports and their state", Args: cobra.NoArgs,
 		Example: "  loggia activity export list --cluster"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -69,7 +69,7 @@ func (c *cli) activityExportList() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) activityExportCreate() *cobra.Command {
+func (c activityCommands) activityExportCreate() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create or replace an export of new events", Args: cobra.ExactArgs(1),
 		Example: "  loggia activity export create audit --destination siem --category Administrative,Security"}
 	destination := cmd.Flags().String("destination", "", "name of an entry of activity.destinations in the server configuration")
@@ -99,7 +99,7 @@ func (c *cli) activityExportCreate() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) activityExportDelete() *cobra.Command {
+func (c activityCommands) activityExportDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete NAME", Short: "Stop and delete an export", Args: cobra.ExactArgs(1),
 		Example: "  loggia activity export delete audit"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

@@ -29,7 +29,7 @@ type regionAdvice struct {
 	Advice        []string `json:"advice"` // empty if the region meets the guidance
 }
 
-func (c *cli) adviseCommand() *cobra.Command {
+func (c statusCommands) adviseCommand() *cobra.Command {
 	var vms, scaleSets int
 	var region string
 	cmd := &cobra.Command{Use: "advise GALLERY/IMAGE/VERSION", GroupID: groupReplication, Args: cobra.ExactArgs(1),

@@ -24,7 +24,10 @@ func appName(arg string, n int) ([]string, error) {
 	return p, nil
 }
 
-func (c *cli) appCommand() *cobra.Command {
+// appCommands publishes and installs VM applications.
+type appCommands struct{ *cli }
+
+func (c appCommands) appCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "app", Short: "Manage VM applications",
 		Long: `A VM application is a package with an optional default configuration. It is published, replicated and
 verified like an image. In status, wait and version commands, refer to it as GALLERY/@APP/VERSION.`}
@@ -40,7 +43,7 @@ verified like an image. In status, wait and version commands, refer to it as GAL
 	return cmd
 }
 
-func (c *cli) appCreate() *cobra.Command {
+func (c appCommands) appCreate() *cobra.Command {
 	var i v1.Image
 	var tag []string
 	cmd := &cobra.Command{Use: "create GALLERY/APP", Short: "Create or change an application definition", Args: cobra.ExactArgs(1)}
@@ -60,7 +63,7 @@ func (c *cli) appCreate() *cobra.Command {
 		}
 		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) {
-			return c.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
+			return galleryCommands{c.cli}.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
 		}
 		if err != nil {
 			return err
@@ -78,7 +81,7 @@ type appOptions struct {
 	osType string
 }
 
-func (c *cli) appPublish() *cobra.Command {
+func (c appCommands) appPublish() *cobra.Command {
 	var o appOptions
 	cmd := &cobra.Command{Use: "publish PACKAGE GALLERY/APP/VERSION", Short: "Publish a package as a version of an application", Args: cobra.ExactArgs(2),
 		Long: `Publish a package (any file) and an optional default configuration as an application version, and wait
@@ -114,8 +117,8 @@ for replication. A missing gallery or application is created. Run the same comma
 	return cmd
 }
 
-func (c *cli) publishApp(ctx context.Context, cl *client.Client, file string, n []string, o appOptions) error {
-	v, err := c.intent(n, o.publishOptions)
+func (c appCommands) publishApp(ctx context.Context, cl *client.Client, file string, n []string, o appOptions) error {
+	v, err := publishCommands{c.cli}.intent(n, o.publishOptions)
 	if err != nil {
 		return err
 	}
@@ -131,8 +134,8 @@ func (c *cli) publishApp(ctx context.Context, cl *client.Client, file string, n 
 		defer blobs[i].disk.Close()
 	}
 	definition := v1.Image{Gallery: v.Gallery, Name: v.Image, OSType: o.osType}
-	return c.publishAll(ctx, cl, &v, blobs, n, &o.publishOptions, string(gallery.ContentBlob), func(ctx context.Context) error {
-		return c.prepareWith(ctx, cl, &v, blobs, &o.publishOptions, definition)
+	return publishCommands{c.cli}.publishAll(ctx, cl, &v, blobs, n, &o.publishOptions, string(gallery.ContentBlob), func(ctx context.Context) error {
+		return publishCommands{c.cli}.prepareWith(ctx, cl, &v, blobs, &o.publishOptions, definition)
 	})
 }
 
@@ -149,7 +152,7 @@ func openBlob(path string) (openDisk, error) {
 	return openDisk{Disk: d, guard: guard}, nil
 }
 
-func (c *cli) appPull() *cobra.Command {
+func (c appCommands) appPull() *cobra.Command {
 	var out, region string
 	var config bool
 	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION", Short: "Download and verify an application package; VERSION may be latest", Args: cobra.ExactArgs(1)}
@@ -171,7 +174,7 @@ func (c *cli) appPull() *cobra.Command {
 		if config {
 			which = gallery.LUNConfig
 		}
-		return c.pull(cmd.Context(), cl, v, pulling{disk: lun(which), out: out, as: outputFlags{format: string(diskformat.OutputRaw)}})
+		return pullCommands{c.cli}.pull(cmd.Context(), cl, v, pulling{disk: lun(which), out: out, as: outputFlags{format: string(diskformat.OutputRaw)}})
 	})
 	return cmd
 }

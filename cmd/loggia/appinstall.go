@@ -57,7 +57,7 @@ type appTarget struct {
 
 func (t appTarget) name() string { return t.parts[0] + "/" + strings.TrimPrefix(t.parts[1], "@") }
 
-func (c *cli) appTargets(args []string, parts int) (targets []appTarget, err error) {
+func (c appCommands) appTargets(args []string, parts int) (targets []appTarget, err error) {
 	for _, arg := range args {
 		t := appTarget{scope: c.scope}
 		if isResourceID(arg) {
@@ -77,7 +77,7 @@ func (c *cli) appTargets(args []string, parts int) (targets []appTarget, err err
 }
 
 // eachApp checks all arguments, then calls do for each in order.
-func (c *cli) eachApp(o *agentFlags, args []string, parts int, do func(*appinstall.Agent, appTarget) error) error {
+func (c appCommands) eachApp(o *agentFlags, args []string, parts int, do func(*appinstall.Agent, appTarget) error) error {
 	targets, err := c.appTargets(args, parts)
 	switch {
 	case err != nil:
@@ -110,7 +110,7 @@ func (c *cli) eachApp(o *agentFlags, args []string, parts int, do func(*appinsta
 
 type applyRelease func(*appinstall.Agent, context.Context, string, *appinstall.Release, appinstall.Download) error
 
-func (c *cli) deployApps(cmd *cobra.Command, o *agentFlags, args []string, apply applyRelease) error {
+func (c appCommands) deployApps(cmd *cobra.Command, o *agentFlags, args []string, apply applyRelease) error {
 	return c.eachApp(o, args, 3, func(agent *appinstall.Agent, t appTarget) error {
 		c.scope = t.scope
 		return c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -123,7 +123,7 @@ func (c *cli) deployApps(cmd *cobra.Command, o *agentFlags, args []string, apply
 	})
 }
 
-func (c *cli) appInstall() *cobra.Command {
+func (c appCommands) appInstall() *cobra.Command {
 	cmd := &cobra.Command{Use: "install GALLERY/APP/VERSION...", Short: "Install applications on this machine",
 		Args: cobra.MinimumNArgs(1),
 		Long: `Download and verify each application, then run its install script, in the order given. VERSION may be
@@ -139,8 +139,8 @@ If a script fails, the command prints its output and exits with its exit code (1
 }
 
 // appUpdate updates this machine if the arguments have versions, and a definition otherwise.
-func (c *cli) appUpdate() *cobra.Command {
-	cmd := c.definitionUpdate("app", appName)
+func (c appCommands) appUpdate() *cobra.Command {
+	cmd := galleryCommands{c.cli}.definitionUpdate("app", appName)
 	updateDefinition := cmd.RunE
 	isDefinitionFlag := map[string]bool{}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { isDefinitionFlag[f.Name] = true })
@@ -173,7 +173,7 @@ Without a VERSION: change the given settings of the definition in the gallery.`
 	return cmd
 }
 
-func (c *cli) appRemove() *cobra.Command {
+func (c appCommands) appRemove() *cobra.Command {
 	cmd := &cobra.Command{Use: "remove GALLERY/APP...", Short: "Remove applications from this machine",
 		Args: cobra.MinimumNArgs(1), Example: "  loggia app remove prod/agent"}
 	o := addAgentFlags(cmd)
@@ -186,7 +186,7 @@ func (c *cli) appRemove() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) appRun() *cobra.Command {
+func (c appCommands) appRun() *cobra.Command {
 	cmd := &cobra.Command{Use: "run GALLERY/APP ACTION", Short: "Run a custom action of an installed application",
 		Args: cobra.ExactArgs(2), Example: "  loggia app run prod/agent rotate-logs --param KEEP=7"}
 	o := addAgentFlags(cmd)
@@ -207,7 +207,7 @@ func (c *cli) appRun() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) appStatus() *cobra.Command {
+func (c appCommands) appStatus() *cobra.Command {
 	cmd := &cobra.Command{Use: "status [GALLERY/APP]", Short: "Show the applications on this machine",
 		Args: cobra.MaximumNArgs(1), Example: "  loggia app status"}
 	var agent appinstall.Agent

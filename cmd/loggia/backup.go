@@ -16,7 +16,7 @@ import (
 	"loggia/node/recovery"
 )
 
-func (c *cli) backupCommand() *cobra.Command {
+func (c operatorCommands) backupCommand() *cobra.Command {
 	return &cobra.Command{Use: "backup FILE", Short: "Back up the cluster state to a file", Args: cobra.ExactArgs(1),
 		Long: `Back up the cluster state: galleries, images, versions, replica locations, roles and tokens. Image data
 stays in the stores. If all nodes are lost, "loggia operator restore" rebuilds the cluster from both.
@@ -42,7 +42,7 @@ The backup is verified before it replaces an existing file.`,
 		})}
 }
 
-func (c *cli) restoreCommand() *cobra.Command {
+func (c operatorCommands) restoreCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "restore FILE", Short: "Restore a cluster from a backup after losing all nodes", Args: cobra.ExactArgs(1),
 		Long: `Create a single-node cluster from a backup. This command takes the options of "loggia server". The data
 directory must be empty and the region must exist in the backup. Then start the node and join others to it.

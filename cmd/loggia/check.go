@@ -20,7 +20,7 @@ type checked struct {
 }
 
 // checkRegion checks a region's stores and fails with exit code 9 where something is wrong.
-func (c *cli) checkRegion(ctx context.Context, cl *client.Client, region string, r v1.CheckRequest) error {
+func (c pullCommands) checkRegion(ctx context.Context, cl *client.Client, region string, r v1.CheckRequest) error {
 	out := checked{Region: region, Findings: []v1.CheckEvent{}, Counts: map[string]int{}, Bytes: map[string]int64{}}
 	b := newBoard(c.err)
 	began := map[string]time.Time{}

@@ -9,7 +9,10 @@ import (
 	"loggia/api/v1"
 )
 
-func (c *cli) regionCommand() *cobra.Command {
+// clusterCommands manages regions and members.
+type clusterCommands struct{ *cli }
+
+func (c clusterCommands) regionCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "region", Short: "Manage regions"}
 	cmd.AddCommand(c.regionAccessCommands()...)
 	var lost bool
@@ -46,7 +49,7 @@ func (c *cli) regionCommand() *cobra.Command {
 }
 
 // printRegion writes a region, and in a table below what is said of it.
-func (c *cli) printRegion(r v1.Region) error {
+func (c clusterCommands) printRegion(r v1.Region) error {
 	if err := c.print(r, regionTable(r)); err != nil || c.format == "json" || c.format == "yaml" {
 		return err
 	}
@@ -92,7 +95,7 @@ func regionTable(list ...v1.Region) table {
 	return t
 }
 
-func (c *cli) membersCommand() *cobra.Command {
+func (c clusterCommands) membersCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		l, err := cl.Members(cmd.Context())
 		if err != nil {
@@ -110,7 +113,7 @@ func (c *cli) membersCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) joinTokenCommand() *cobra.Command {
+func (c clusterCommands) joinTokenCommand() *cobra.Command {
 	var r v1.JoinTokenRequest
 	cmd := &cobra.Command{Use: "join-token", Short: "Create a single-use token for joining a node", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		tok, err := cl.JoinToken(cmd.Context(), r)
@@ -134,7 +137,7 @@ func yes(b bool) string {
 	return "no"
 }
 
-func (c *cli) tokenCommand() *cobra.Command {
+func (c clusterCommands) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "token", Short: "Manage access tokens"}
 	var r v1.TokenRequest
 	create := &cobra.Command{Use: "create NAME", Short: "Create an access token and show its secret once", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -163,32 +166,5 @@ func (c *cli) tokenCommand() *cobra.Command {
 			return cl.DeleteToken(cmd.Context(), args[0])
 		})},
 	)
-	return cmd
-}
-
-func (c *cli) operatorCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "operator", Short: "Maintain the cluster: backup, recovery, garbage collection, keys, Raft"}
-	raft := &cobra.Command{Use: "raft", Short: "Inspect and manage Raft"}
-	raft.AddCommand(
-		&cobra.Command{Use: "list-peers", Short: "List the Raft peers", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			l, err := cl.RaftPeers(cmd.Context())
-			if err != nil {
-				return err
-			}
-			t := table{head: []string{"NODE", "REGION", "ADDRESS", "VOTER", "LEADER"}}
-			for _, p := range l.Value {
-				t.add(p.ID, p.Region, p.Address, yes(p.Voter), yes(p.Leader))
-			}
-			return c.print(l.Value, t)
-		})},
-		&cobra.Command{Use: "transfer-leader", Short: "Transfer leadership to another voter", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			return cl.TransferLeadership(cmd.Context())
-		})},
-		&cobra.Command{Use: "promote NODE", Short: "Promote a standby (non-voter) to voter", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.Promote(cmd.Context(), args[0])
-		})},
-	)
-	cmd.AddCommand(c.caCommand(), c.gossipKeyCommand())
-	cmd.AddCommand(raft, c.collectCommand(), c.recoverCommand(), c.backupCommand(), c.restoreCommand())
 	return cmd
 }

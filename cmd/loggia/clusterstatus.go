@@ -27,7 +27,7 @@ func addStatusFilters(cmd *cobra.Command, q *v1.StatusQuery) {
 }
 
 // clusterStatus prints the cluster and the versions that the flags select.
-func (c *cli) clusterStatus(ctx context.Context, cl *client.Client, flags v1.StatusQuery, limitGiven bool) error {
+func (c statusCommands) clusterStatus(ctx context.Context, cl *client.Client, flags v1.StatusQuery, limitGiven bool) error {
 	q := flags
 	unfiltered := flags == v1.StatusQuery{Limit: flags.Limit, After: flags.After}
 	if unfiltered && (c.format == "table" || c.format == "") {

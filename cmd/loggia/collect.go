@@ -14,7 +14,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) collectCommand() *cobra.Command {
+func (c operatorCommands) collectCommand() *cobra.Command {
 	var r v1.CollectRequest
 	var leave bool
 	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"}, Short: "Run garbage collection and compaction in a region", Args: cobra.NoArgs,
@@ -53,7 +53,7 @@ The command fails if a run aborts. "loggia operator gc status" shows the reason.
 	return cmd
 }
 
-func (c *cli) collectStatusCommand() *cobra.Command {
+func (c operatorCommands) collectStatusCommand() *cobra.Command {
 	var region, store string
 	cmd := &cobra.Command{Use: "status", Short: "Show the garbage collection status of each repository", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		all, err := cl.Collections(cmd.Context(), region, store)
@@ -67,7 +67,7 @@ func (c *cli) collectStatusCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) collectSwitch(use, short string, off bool) *cobra.Command {
+func (c operatorCommands) collectSwitch(use, short string, off bool) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		return cl.SwitchCollection(cmd.Context(), off)
 	})}
@@ -77,7 +77,7 @@ func (c *cli) collectSwitch(use, short string, off bool) *cobra.Command {
 const lookEvery = 200 * time.Millisecond
 
 // collected waits until every repository has answered the request to its end.
-func (c *cli) collected(ctx context.Context, cl *client.Client, r v1.CollectRequest, asked v1.Collecting) (v1.Collections, error) {
+func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1.CollectRequest, asked v1.Collecting) (v1.Collections, error) {
 	told := false
 	for {
 		all, err := cl.Collections(ctx, r.Region, r.Store)

@@ -15,7 +15,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) communityCommand() *cobra.Command {
+func (c shareCommands) communityCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "community", Short: "Browse, report and moderate community images", GroupID: groupImages}
 	dismiss := &cobra.Command{Use: "dismiss ID", Short: "Delete the reports about a version and lift its quarantine (operators)",
 		Args: cobra.ExactArgs(1), Example: `  loggia community dismiss "$VERSION_ID"`}
@@ -33,7 +33,7 @@ func (c *cli) communityCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) catalogCommand(kind gallery.SharedKind, parent, short string) *cobra.Command {
+func (c shareCommands) catalogCommand(kind gallery.SharedKind, parent, short string) *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: short, Args: cobra.NoArgs, Example: "  loggia " + parent + " list --region west"}
 	region := cmd.Flags().String("region", "", "only what is available in this region (default: all regions)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -55,7 +55,7 @@ func (c *cli) catalogCommand(kind gallery.SharedKind, parent, short string) *cob
 	return cmd
 }
 
-func (c *cli) violationCommand(verb, short string,
+func (c shareCommands) violationCommand(verb, short string,
 	send func(*client.Client, context.Context, gallery.SharedRef, v1.Violation) error) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cobra.ExactArgs(1),
 		Example: "  loggia community " + verb + ` "$VERSION_ID" --category ImageFlaggedUnsafe --details "Contains malware"`}
@@ -75,7 +75,7 @@ func (c *cli) violationCommand(verb, short string,
 	return cmd
 }
 
-func (c *cli) communityReports() *cobra.Command {
+func (c shareCommands) communityReports() *cobra.Command {
 	cmd := &cobra.Command{Use: "reports", Short: "List reported and quarantined versions (operators)", Args: cobra.NoArgs,
 		Example: "  loggia community reports"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {

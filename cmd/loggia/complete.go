@@ -16,8 +16,11 @@ const completeFor = 2 * time.Second
 // words are what a shell may put where something was typed. One that ends with / or = may go on.
 type words func(ctx context.Context, cl *client.Client, typed string) []string
 
+// completer offers names from the cluster to a shell.
+type completer struct{ *cli }
+
 // complete lets the shell complete arguments and flags with what the cluster has.
-func (c *cli) complete(root *cobra.Command) {
+func (c completer) complete(root *cobra.Command) {
 	for path, steps := range map[string][]words{
 		"gallery show": {path(1)}, "gallery delete": {path(1)}, "image list": {path(1)}, "image show": {path(2)}, "image delete": {path(2)},
 		"version list": {path(2)}, "version show": {path(3)}, "version update": {path(3)}, "version delete": {path(3)},
@@ -43,7 +46,7 @@ func (c *cli) complete(root *cobra.Command) {
 }
 
 // completeFlags goes through all commands. The daemons' regions are new names: nothing is proposed there.
-func (c *cli) completeFlags(cmd *cobra.Command) {
+func (c completer) completeFlags(cmd *cobra.Command) {
 	fixed := map[string][]string{
 		"format": {"raw", "qcow2", "vhd", "vhdx", "vmdk", "vdi"}, "wait": {"all", "local", "none"}, "for": {"all", "local"}, "seat": {"voter", "standby"},
 		"os-type": {"Linux", "Windows"}, "os-state": {"Generalized", "Specialized"}, "generation": {"V1", "V2"}, "architecture": {"x64", "Arm64"},
@@ -75,7 +78,7 @@ func (c *cli) completeFlags(cmd *cobra.Command) {
 }
 
 // propose asks for words that begin with what was typed. A cluster that cannot be asked has none to offer.
-func (c *cli) propose(ask words, typed string) ([]string, cobra.ShellCompDirective) {
+func (c completer) propose(ask words, typed string) ([]string, cobra.ShellCompDirective) {
 	cl, err := c.client()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

@@ -8,7 +8,7 @@ import (
 	"loggia/node"
 )
 
-func (c *cli) configCommand() *cobra.Command {
+func (c serverCommands) configCommand() *cobra.Command {
 	const example = "  loggia config validate /etc/loggia/loggia.yaml"
 	validate := &cobra.Command{Use: "validate [FILE]", Short: "Check a node's configuration without starting it",
 		Long: `Check the settings that "loggia server" would use, and the certificate, credential and token files that

@@ -76,7 +76,10 @@ func (c *cli) applyContext() error {
 	return nil
 }
 
-func (c *cli) contextCommand() *cobra.Command {
+// contextCommands manages saved contexts.
+type contextCommands struct{ *cli }
+
+func (c contextCommands) contextCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "context", Short: "Save and switch between clusters", GroupID: groupAccess,
 		Long: `A context saves a cluster's addresses, CA certificate and token under a name.
 
@@ -109,7 +112,7 @@ command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN and LOGGIA_TO
 	return cmd
 }
 
-func (c *cli) contextAddCommand() *cobra.Command {
+func (c contextCommands) contextAddCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "add NAME", Short: "Save connection settings as a context", Args: cobra.ExactArgs(1),
 		Long: `Save --address, --cacert, --token or --token-file, --subscription and --resource-group, or their variables.
 Files are saved by path and read at each use. Omit the token to use "loggia login". The first context becomes current.`,
@@ -139,7 +142,7 @@ Files are saved by path and read at each use. Omit the token to use "loggia logi
 	return cmd
 }
 
-func (c *cli) contextFromFlags() (saved savedContext, err error) {
+func (c contextCommands) contextFromFlags() (saved savedContext, err error) {
 	saved = savedContext{Addresses: nodeURLs(c.address), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup}
 	if saved.CACert, err = permanentPath("--cacert", c.cacert); err != nil {
 		return saved, err
@@ -172,14 +175,14 @@ func permanentPath(flag, path string) (string, error) {
 	return filepath.Abs(path)
 }
 
-func (c *cli) changeContexts(change func(*contextFile) error) error {
+func (c contextCommands) changeContexts(change func(*contextFile) error) error {
 	if err := updateContexts(change); err != nil {
 		return err
 	}
 	return c.listContexts()
 }
 
-func (c *cli) listContexts() error {
+func (c contextCommands) listContexts() error {
 	file, err := readContexts()
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 // csvAnnotation marks the commands that accept --output csv.
 const csvAnnotation = "csv"
 
-func (c *cli) costCommand() *cobra.Command {
+func (c usageCommands) costCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "cost", Short: "Show storage and egress costs for a period", Args: cobra.NoArgs,
 		GroupID: groupResources, Annotations: map[string]string{csvAnnotation: "true"},
 		Long: `Show what image and application versions cost at the prices of loggia price. Storage is the occupied

@@ -28,7 +28,10 @@ type deployOptions struct {
 	whatIf, noWait   bool
 }
 
-func (c *cli) deployCommand() *cobra.Command {
+// deployCommands deploys templates and lists deployments.
+type deployCommands struct{ *cli }
+
+func (c deployCommands) deployCommand() *cobra.Command {
 	var o deployOptions
 	cmd := &cobra.Command{Use: "deploy", Short: "Deploy an ARM template to a resource group", GroupID: groupResources, Args: cobra.NoArgs,
 		Long: `Deploy an ARM template, or the JSON that "bicep build" writes, and wait for the result.
@@ -126,7 +129,7 @@ func readTemplateFile(path string, in io.Reader) (template.Object, error) {
 	return document, nil
 }
 
-func (c *cli) deploy(ctx context.Context, cl *client.Client, o deployOptions, body template.Object) error {
+func (c deployCommands) deploy(ctx context.Context, cl *client.Client, o deployOptions, body template.Object) error {
 	request, err := c.deploymentRequest(ctx, cl, o.deploymentName())
 	if err != nil {
 		return err
@@ -151,7 +154,7 @@ func (c *cli) deploy(ctx context.Context, cl *client.Client, o deployOptions, bo
 }
 
 // createGroupForDeployment creates the default resource group on first use, as other commands do.
-func (c *cli) createGroupForDeployment(ctx context.Context, cl *client.Client) error {
+func (c deployCommands) createGroupForDeployment(ctx context.Context, cl *client.Client) error {
 	me, err := cl.Me(ctx)
 	if err != nil {
 		return err
@@ -164,7 +167,7 @@ func (c *cli) createGroupForDeployment(ctx context.Context, cl *client.Client) e
 	return err
 }
 
-func (c *cli) whatIf(ctx context.Context, cl *client.Client, request client.ARMRequest) error {
+func (c deployCommands) whatIf(ctx context.Context, cl *client.Client, request client.ARMRequest) error {
 	var result struct {
 		Properties struct{ Changes []deploy.Change }
 	}
@@ -183,7 +186,7 @@ func (c *cli) whatIf(ctx context.Context, cl *client.Client, request client.ARMR
 }
 
 // idInGroup shortens the id of a resource that is in the selected resource group.
-func (c *cli) idInGroup(id string) string {
+func (c deployCommands) idInGroup(id string) string {
 	prefix := "/resourceGroups/" + cmp.Or(c.scope.resourceGroup, gallery.DefaultGroup) + "/providers/"
 	_, rest, _ := strings.Cut(id, prefix)
 	return cmp.Or(strings.TrimPrefix(rest, "Microsoft.Compute/"), id)

@@ -16,7 +16,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) deploymentCommand() *cobra.Command {
+func (c deployCommands) deploymentCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "deployment", Short: "Inspect, cancel and delete template deployments", GroupID: groupResources,
 		Example: "  loggia deployment list -g images"}
 	send := func(method, suffix string) deploymentAction {
@@ -34,7 +34,7 @@ func (c *cli) deploymentCommand() *cobra.Command {
 
 type deploymentAction func(ctx context.Context, cl *client.Client, id string) error
 
-func (c *cli) deploymentVerb(verb, short string, action deploymentAction) *cobra.Command {
+func (c deployCommands) deploymentVerb(verb, short string, action deploymentAction) *cobra.Command {
 	return &cobra.Command{Use: verb + " NAME", Short: short, Args: cobra.ExactArgs(1),
 		Example: "  loggia deployment " + verb + " gallery -g images",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -46,7 +46,7 @@ func (c *cli) deploymentVerb(verb, short string, action deploymentAction) *cobra
 		})}
 }
 
-func (c *cli) deploymentRequest(ctx context.Context, cl *client.Client, name string) (client.ARMRequest, error) {
+func (c deployCommands) deploymentRequest(ctx context.Context, cl *client.Client, name string) (client.ARMRequest, error) {
 	if name == "" || notInDeploymentName.MatchString(name) {
 		return client.ARMRequest{}, usageError{fmt.Errorf("deployment name %.100q: use letters, digits and -_.()", name)}
 	}
@@ -54,7 +54,7 @@ func (c *cli) deploymentRequest(ctx context.Context, cl *client.Client, name str
 	return client.ARMRequest{Path: group + "/providers/" + gallery.DeploymentType + "/" + name, APIVersion: resourcesAPIVersion}, err
 }
 
-func (c *cli) deploymentList() *cobra.Command {
+func (c deployCommands) deploymentList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the deployments of a resource group", Args: cobra.NoArgs,
 		Example: "  loggia deployment list -g images"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -77,7 +77,7 @@ func (c *cli) deploymentList() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) showDeployment(ctx context.Context, cl *client.Client, id string) error {
+func (c deployCommands) showDeployment(ctx context.Context, cl *client.Client, id string) error {
 	var raw json.RawMessage
 	if _, err := cl.ARM(ctx, client.ARMRequest{Path: id, APIVersion: resourcesAPIVersion}, &raw); err != nil {
 		return err

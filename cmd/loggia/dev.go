@@ -40,7 +40,10 @@ type devOptions struct {
 	premium        bool
 }
 
-func (c *cli) devCommand() *cobra.Command {
+// devCommands runs a development cluster.
+type devCommands struct{ *cli }
+
+func (c devCommands) devCommand() *cobra.Command {
 	o := devOptions{}
 	cmd := &cobra.Command{Use: "dev", Short: "Run a local multi-region cluster for development", Args: cobra.NoArgs,
 		Long: `Run several regions in one process on loopback. Each has a real node with TLS and a filesystem store.
@@ -79,7 +82,7 @@ func regionNames(s string) ([]string, error) {
 	return out, nil
 }
 
-func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
+func (c devCommands) dev(ctx context.Context, o devOptions) (err error) {
 	names, err := regionNames(o.regions)
 	if err != nil {
 		return err
@@ -152,7 +155,7 @@ func (c *cli) dev(ctx context.Context, o devOptions) (err error) {
 }
 
 // startDevNode starts one region. With --port 0, it replaces a gossip port that was taken after it was picked.
-func (c *cli) startDevNode(ctx context.Context, o devOptions, i int, name string, nodes []*node.Node,
+func (c devCommands) startDevNode(ctx context.Context, o devOptions, i int, name string, nodes []*node.Node,
 	token string, running *atomic.Bool) (*node.Node, error) {
 	for retries := 3; ; retries-- {
 		conf, err := c.devNode(ctx, o, i, name, nodes, token)
@@ -175,7 +178,7 @@ func (c *cli) startDevNode(ctx context.Context, o devOptions, i int, name string
 }
 
 // devNode is the configuration of one region.
-func (c *cli) devNode(ctx context.Context, o devOptions, i int, name string, nodes []*node.Node, token string) (config.Options, error) {
+func (c devCommands) devNode(ctx context.Context, o devOptions, i int, name string, nodes []*node.Node, token string) (config.Options, error) {
 	dir := filepath.Join(o.data, name)
 	listen, err := devAddress(dir, "address", o.port, 2*i)
 	if err != nil {
@@ -269,7 +272,7 @@ func pause(ctx context.Context) error {
 }
 
 // devReady writes the environment of clients.
-func (c *cli) devReady(o devOptions, names []string, nodes []*node.Node, token string, owner v1.Bootstrap) error {
+func (c devCommands) devReady(o devOptions, names []string, nodes []*node.Node, token string, owner v1.Bootstrap) error {
 	var all []string
 	var b strings.Builder
 	for _, n := range nodes {

@@ -22,7 +22,7 @@ func TestDevReplacesTakenGossipPort(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	c, defaults := &cli{err: io.Discard}, config.Defaults()
+	c, defaults := devCommands{&cli{err: io.Discard}}, config.Defaults()
 	o := devOptions{data: t.TempDir(), level: "error", zones: 1, period: defaults.Collection.Period,
 		grace: defaults.Collection.Grace, checks: defaults.Checks.Period, quick: defaults.Checks.Quick}
 	var nodes []*node.Node

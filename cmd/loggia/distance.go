@@ -10,7 +10,7 @@ import (
 	"loggia/api/v1"
 )
 
-func (c *cli) distanceCommand() *cobra.Command {
+func (c clusterCommands) distanceCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "distance", Short: "Manage link costs between regions",
 		Long: `Set the link cost (distance) between regions in any consistent unit, such as latency, hops or price.
 Replication prefers low-cost sources until it measures that others are faster. A pair without a

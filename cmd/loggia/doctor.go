@@ -45,7 +45,10 @@ func (d *doctor) add(status, check, subject, detail, advice string) {
 	d.findings = append(d.findings, finding{status, check, subject, detail, advice})
 }
 
-func (c *cli) doctorCommand() *cobra.Command {
+// doctorCommands prints the findings of the cluster checks.
+type doctorCommands struct{ *cli }
+
+func (c doctorCommands) doctorCommand() *cobra.Command {
 	var d doctor
 	cmd := &cobra.Command{Use: "doctor", Short: "Check connectivity, certificates, clocks, quorum and stores",
 		Long: `Check every node from this machine, and say what to do about each problem. Nothing is changed.
@@ -56,7 +59,7 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 		if d.timeout <= 0 {
 			return usageError{fmt.Errorf("--timeout %v: must be positive", d.timeout)}
 		}
-		if err := errors.Join(d.run(cmd.Context(), c), cmd.Context().Err()); err != nil {
+		if err := errors.Join(d.run(cmd.Context(), c.cli), cmd.Context().Err()); err != nil {
 			return err
 		}
 		return c.printFindings(d.findings)
@@ -237,7 +240,7 @@ func (d *doctor) checkStore(s v1.StoreStatus) {
 	}
 }
 
-func (c *cli) printFindings(findings []finding) error {
+func (c doctorCommands) printFindings(findings []finding) error {
 	t := table{head: []string{"STATUS", "CHECK", "SUBJECT", "DETAIL"}}
 	failed, advice := 0, ""
 	for _, f := range findings {

@@ -25,7 +25,7 @@ const (
 )
 
 // dryRunPublish chunks and compresses the disks as a publish would, and sends nothing.
-func (c *cli) dryRunPublish(ctx context.Context, cl *client.Client, v v1.Version, sources []source, o publishOptions) error {
+func (c publishCommands) dryRunPublish(ctx context.Context, cl *client.Client, v v1.Version, sources []source, o publishOptions) error {
 	if _, err := cl.Version(ctx, v.Gallery, v.Image, v.Name, ""); err == nil {
 		if _, err := alreadyPublished(ctx, cl, v, sources); err != nil {
 			return err
@@ -57,7 +57,7 @@ func (c *cli) dryRunPublish(ctx context.Context, cl *client.Client, v v1.Version
 }
 
 // dryRunUpdate compares manifests, and assumes that the missing chunks compress like the whole version.
-func (c *cli) dryRunUpdate(ctx context.Context, cl *client.Client, n []string, patch v1.VersionPatch) error {
+func (c publishCommands) dryRunUpdate(ctx context.Context, cl *client.Client, n []string, patch v1.VersionPatch) error {
 	v, err := cl.Version(ctx, n[0], n[1], n[2], "")
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (discardingRemote) Spans(context.Context, func(manifest.SpanRef) error) err
 
 func (discardingRemote) Send(context.Context, int, []byte) error { return nil }
 
-func (c *cli) printEstimate(estimate v1.Estimate) error {
+func (c publishCommands) printEstimate(estimate v1.Estimate) error {
 	fmt.Fprintln(c.err, dryRunNotice)
 	t := table{head: []string{"REGION", "REPLICAS", "TO SEND", "TIME"}}
 	for _, r := range estimate.Regions {

@@ -55,7 +55,10 @@ func (s *encryptionSet) setKey(name string) error {
 	return nil
 }
 
-func (c *cli) encryptionSetCommand() *cobra.Command {
+// encryptionSetCommands manages disk encryption sets.
+type encryptionSetCommands struct{ *cli }
+
+func (c encryptionSetCommands) encryptionSetCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "encryption-set", Short: "Manage the keys of encrypted versions", GroupID: groupResources,
 		Example: "  loggia encryption-set create prod\n  loggia publish disk.qcow2 base/debian/1.0.0 --encryption-set prod"}
 	cmd.AddCommand(c.encryptionSetCreate(), c.encryptionSetList(), c.encryptionSetShow(), c.encryptionSetRotate(),
@@ -63,7 +66,7 @@ func (c *cli) encryptionSetCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) encryptionSetCreate() *cobra.Command {
+func (c encryptionSetCommands) encryptionSetCreate() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create an encryption set", Args: cobra.ExactArgs(1),
 		Example: "  loggia encryption-set create prod --key images"}
 	var set encryptionSet
@@ -110,7 +113,7 @@ func (c *cli) encryptionSetCreate() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) encryptionSetList() *cobra.Command {
+func (c encryptionSetCommands) encryptionSetList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List encryption sets", Args: cobra.NoArgs, Example: "  loggia encryption-set list"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		parent, err := c.scope.groupID(cmd.Context(), cl)
@@ -130,7 +133,7 @@ func (c *cli) encryptionSetList() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) encryptionSetShow() *cobra.Command {
+func (c encryptionSetCommands) encryptionSetShow() *cobra.Command {
 	cmd := &cobra.Command{Use: "show NAME", Short: "Show the state of an encryption set's key in each region",
 		Args: cobra.ExactArgs(1), Example: "  loggia encryption-set show prod"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -143,7 +146,7 @@ func (c *cli) encryptionSetShow() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) encryptionSetRotate() *cobra.Command {
+func (c encryptionSetCommands) encryptionSetRotate() *cobra.Command {
 	cmd := &cobra.Command{Use: "rotate NAME", Short: "Rewrap the data keys with the newest key version", Args: cobra.ExactArgs(1),
 		Long: `Rewrap the set's data keys with the newest key version of each region's provider. No pack is rewritten.
 
@@ -172,7 +175,7 @@ Add the new version first: append a line to the region's key file, or rotate the
 	return cmd
 }
 
-func (c *cli) encryptionSetDelete() *cobra.Command {
+func (c encryptionSetCommands) encryptionSetDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete NAME", Short: "Delete an unused encryption set and its data key", Args: cobra.ExactArgs(1),
 		Example: "  loggia encryption-set delete prod"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -231,7 +234,7 @@ func (c *cli) encryptionSetFlag(cmd *cobra.Command, cl *client.Client) (string, 
 }
 
 // waitForKeys prints the set once every region has wrapped its data keys or failed to.
-func (c *cli) waitForKeys(ctx context.Context, cl *client.Client, id string) error {
+func (c encryptionSetCommands) waitForKeys(ctx context.Context, cl *client.Client, id string) error {
 	for deadline := time.Now().Add(keyWaitTimeout); ; {
 		set, err := c.getEncryptionSet(ctx, cl, id)
 		if err != nil {

@@ -11,7 +11,10 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) galleryCommand() *cobra.Command {
+// galleryCommands manages galleries and image definitions.
+type galleryCommands struct{ *cli }
+
+func (c galleryCommands) galleryCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "gallery", Short: "Manage galleries"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the galleries", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -36,7 +39,7 @@ func (c *cli) galleryCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) galleryCreate() *cobra.Command {
+func (c galleryCommands) galleryCreate() *cobra.Command {
 	var g v1.Gallery
 	var tag []string
 	var onlyNew bool

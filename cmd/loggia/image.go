@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) imageCommand() *cobra.Command {
+func (c galleryCommands) imageCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "image", Short: "Manage image definitions"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "list GALLERY", Short: "List the image definitions of a gallery", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -45,7 +45,7 @@ func (c *cli) imageCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) imageCreate() *cobra.Command {
+func (c galleryCommands) imageCreate() *cobra.Command {
 	var i v1.Image
 	var tag []string
 	var onlyNew bool

@@ -13,7 +13,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) importCommand() *cobra.Command {
+func (c publishCommands) importCommand() *cobra.Command {
 	var o publishOptions
 	var account string
 	cmd := &cobra.Command{Use: "import URL GALLERY/IMAGE/VERSION", Short: "Import a disk image from a URL as a version", Args: cobra.ExactArgs(2),
@@ -51,7 +51,7 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 }
 
 // fetch makes a version whose disk a node fetches, and waits until it is where it is wanted.
-func (c *cli) fetch(ctx context.Context, cl *client.Client, from v1.Import, n []string, o publishOptions) error {
+func (c publishCommands) fetch(ctx context.Context, cl *client.Client, from v1.Import, n []string, o publishOptions) error {
 	v, err := c.intent(n, o)
 	if err != nil {
 		return err

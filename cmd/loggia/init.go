@@ -39,7 +39,7 @@ type initOptions struct {
 	force                      bool
 }
 
-func (c *cli) initCommand() *cobra.Command {
+func (c serverCommands) initCommand() *cobra.Command {
 	var o initOptions
 	cmd := &cobra.Command{Use: "init", Short: "Write the configuration of a first or a joining node", GroupID: groupCluster,
 		Long: `Write and validate a node's configuration. Without --join, the node creates a new cluster when it starts.

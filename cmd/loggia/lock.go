@@ -27,7 +27,10 @@ type managementLock struct {
 	} `json:"properties"`
 }
 
-func (c *cli) lockCommand() *cobra.Command {
+// lockCommands manages resource locks.
+type lockCommands struct{ *cli }
+
+func (c lockCommands) lockCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "lock", Short: "Protect resources from deletion or change", GroupID: groupAccess,
 		Long: `Protect resources from deletion or change. A lock applies to everything below its scope, and to all users.
 
@@ -38,7 +41,7 @@ Without a gallery, the scope is the resource group given by --resource-group, or
 	return cmd
 }
 
-func (c *cli) lockList() *cobra.Command {
+func (c lockCommands) lockList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list " + targetUsage, Short: "List the locks above, at and below a scope",
 		Args: cobra.MaximumNArgs(1), Example: "  loggia lock list prod"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -56,7 +59,7 @@ func (c *cli) lockList() *cobra.Command {
 }
 
 // lockRequest returns the GET request for the lock that the arguments name.
-func (c *cli) lockRequest(cmd *cobra.Command, cl *client.Client, args []string) (client.ARMRequest, error) {
+func (c lockCommands) lockRequest(cmd *cobra.Command, cl *client.Client, args []string) (client.ARMRequest, error) {
 	if err := gallery.CheckExtensionName(args[0]); err != nil {
 		return client.ARMRequest{}, fmt.Errorf("lock %w", err)
 	}
@@ -64,7 +67,7 @@ func (c *cli) lockRequest(cmd *cobra.Command, cl *client.Client, args []string) 
 	return client.ARMRequest{Path: scope + locksPath + "/" + args[0], APIVersion: lockAPIVersion}, err
 }
 
-func (c *cli) lockCreate() *cobra.Command {
+func (c lockCommands) lockCreate() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME " + targetUsage, Short: "Create a lock, or change the given settings of one",
 		Args: cobra.RangeArgs(1, 2), Example: `  loggia lock create keep prod/debian/1.0.0 --notes "used by the build farm"
   loggia lock create freeze --resource-group images --level ReadOnly`}
@@ -100,7 +103,7 @@ func (c *cli) lockCreate() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) lockDelete() *cobra.Command {
+func (c lockCommands) lockDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete NAME " + targetUsage, Short: "Delete a lock", Args: cobra.RangeArgs(1, 2),
 		Example: "  loggia lock delete keep prod/debian/1.0.0"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

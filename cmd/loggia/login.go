@@ -29,7 +29,10 @@ type loginOptions struct {
 	scopes          []string
 }
 
-func (c *cli) loginCommand() *cobra.Command {
+// loginCommands signs users in to the CLI and the console.
+type loginCommands struct{ *cli }
+
+func (c loginCommands) loginCommand() *cobra.Command {
 	var o loginOptions
 	cmd := &cobra.Command{Use: "login", Short: "Log in with your organization's OIDC provider", Args: cobra.NoArgs,
 		Long: `Log in with an OpenID Connect provider that the cluster trusts, using a device code or --browser.
@@ -59,7 +62,7 @@ LOGGIA_TOKEN, --token and a context's token take precedence over it.`}
 	return cmd
 }
 
-func (c *cli) login(cmd *cobra.Command, cl *client.Client, o loginOptions) error {
+func (c loginCommands) login(cmd *cobra.Command, cl *client.Client, o loginOptions) error {
 	ctx := cmd.Context()
 	where, err := chooseIssuer(cmd, cl, o.issuer)
 	if err != nil {
@@ -119,7 +122,7 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 	return v1.LoginIssuer{}, usageError{fmt.Errorf("--issuer: must be one of %s", strings.Join(names, ", "))}
 }
 
-func (c *cli) logoutCommand() *cobra.Command {
+func (c loginCommands) logoutCommand() *cobra.Command {
 	return &cobra.Command{Use: "logout", Short: "Delete the saved login", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
 		if err := c.applyContext(); err != nil && !errors.Is(err, errNoAddress) {
 			return err
@@ -128,7 +131,7 @@ func (c *cli) logoutCommand() *cobra.Command {
 	}}
 }
 
-func (c *cli) whoamiCommand() *cobra.Command {
+func (c loginCommands) whoamiCommand() *cobra.Command {
 	return &cobra.Command{Use: "whoami", Short: "Show the current principal", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		me, err := cl.Me(cmd.Context())
 		if err != nil {

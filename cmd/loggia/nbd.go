@@ -40,7 +40,7 @@ type nbdOptions struct {
 	lazy         lazy.Options
 }
 
-func (c *cli) nbdCommand() *cobra.Command {
+func (c pullCommands) nbdCommand() *cobra.Command {
 	var o nbdOptions
 	cmd := &cobra.Command{Use: "nbd GALLERY/IMAGE/VERSION", GroupID: groupImages, Args: cobra.ExactArgs(1),
 		Short: "Serve a disk over NBD, so that a VM boots without a full download",

@@ -17,7 +17,7 @@ import (
 	"loggia/internal/textinput"
 )
 
-func (c *cli) priceCommand() *cobra.Command {
+func (c usageCommands) priceCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "price", Short: "Manage the prices that loggia cost uses", GroupID: groupCluster}
 	cmd.AddCommand(
 		&cobra.Command{Use: "set FILE", Short: "Replace the price table", Args: cobra.ExactArgs(1),
@@ -76,7 +76,7 @@ func requirePrices(text []byte) error {
 	return nil
 }
 
-func (c *cli) printPrices(prices v1.Prices, err error) error {
+func (c usageCommands) printPrices(prices v1.Prices, err error) error {
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,10 @@ type publishOptions struct {
 	encryptionSet string // resource id
 }
 
-func (c *cli) publishCommand() *cobra.Command {
+// publishCommands creates versions and snapshots.
+type publishCommands struct{ *cli }
+
+func (c publishCommands) publishCommand() *cobra.Command {
 	var o publishOptions
 	cmd := &cobra.Command{Use: "publish FILE GALLERY/IMAGE/VERSION", Short: "Publish a disk image as a version", Args: cobra.ExactArgs(2),
 		Long: `Publish a disk image as a version and wait until it is replicated. Only data that the base versions lack
@@ -80,7 +83,7 @@ type source struct {
 	disk openDisk
 }
 
-func (c *cli) publish(ctx context.Context, cl *client.Client, file string, n []string, o publishOptions) error {
+func (c publishCommands) publish(ctx context.Context, cl *client.Client, file string, n []string, o publishOptions) error {
 	v, err := c.intent(n, o)
 	if err != nil {
 		return err
@@ -105,7 +108,7 @@ func (c *cli) publish(ctx context.Context, cl *client.Client, file string, n []s
 
 // publishAll uploads the disks of a version, makes it, and waits until it is where it is wanted. prepare is called once, before anything is sent, and may
 // change v and o.
-func (c *cli) publishAll(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, n []string, o *publishOptions, kind string, prepare func(context.Context) error) error {
+func (c publishCommands) publishAll(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, n []string, o *publishOptions, kind string, prepare func(context.Context) error) error {
 	g, err := parseWait(o.wait)
 	if err != nil {
 		return err
@@ -141,7 +144,7 @@ func (c *cli) publishAll(ctx context.Context, cl *client.Client, v *v1.Version, 
 }
 
 // createVersion uploads the disks and creates the version from them.
-func (c *cli) createVersion(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, o *publishOptions,
+func (c publishCommands) createVersion(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, o *publishOptions,
 	request func(context.Context) (v1.UploadRequest, error)) (v1.Version, error) {
 	for _, s := range sources {
 		disk, err := c.send(ctx, cl, sending{name: "publish " + lun(s.lun), source: s, fresh: o.fresh, sha256: o.sha256, request: request})
@@ -171,7 +174,7 @@ func versionID(ctx context.Context, cl *client.Client, v v1.Version) (string, er
 }
 
 // intent is the version as it was asked for, without its disks.
-func (c *cli) intent(n []string, o publishOptions) (v1.Version, error) {
+func (c publishCommands) intent(n []string, o publishOptions) (v1.Version, error) {
 	v := v1.Version{Gallery: n[0], Image: n[1], Name: n[2], Location: o.location, ExcludeFromLatest: o.exclude, Priority: o.priority,
 		EncryptionSet: o.encryptionSet}
 	var err error
@@ -185,7 +188,7 @@ func (c *cli) intent(n []string, o publishOptions) (v1.Version, error) {
 	return v, err
 }
 
-func (c *cli) openSources(ctx context.Context, file string, o publishOptions) ([]source, error) {
+func (c publishCommands) openSources(ctx context.Context, file string, o publishOptions) ([]source, error) {
 	var extra []source
 	for _, item := range o.disks {
 		lun, path, ok := strings.Cut(item, "=")
@@ -227,14 +230,14 @@ func (c *cli) openSources(ctx context.Context, file string, o publishOptions) ([
 }
 
 // prepare makes gallery and image where they are missing, and refuses a version that exists, before a byte is sent.
-func (c *cli) prepare(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, o *publishOptions) error {
+func (c publishCommands) prepare(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, o *publishOptions) error {
 	image := v1.Image{Gallery: v.Gallery, Name: v.Image, OSType: "Linux", OSState: "Generalized", HyperVGeneration: "V2", Architecture: "x64"}
 	identify(&image)
 	return c.prepareWith(ctx, cl, v, sources, o, image)
 }
 
 // prepareWith is prepare for a definition.
-func (c *cli) prepareWith(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, o *publishOptions, definition v1.Image) error {
+func (c publishCommands) prepareWith(ctx context.Context, cl *client.Client, v *v1.Version, sources []source, o *publishOptions, definition v1.Image) error {
 	at, err := here(ctx, cl, "publish")
 	if err != nil {
 		return err

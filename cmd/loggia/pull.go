@@ -20,7 +20,10 @@ import (
 	"loggia/transfer/pull"
 )
 
-func (c *cli) pullCommand() *cobra.Command {
+// pullCommands downloads, serves and verifies versions.
+type pullCommands struct{ *cli }
+
+func (c pullCommands) pullCommand() *cobra.Command {
 	var out, seed, disk, region, links string
 	var noSync bool
 	var as outputFlags
@@ -69,7 +72,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		target := pulling{disk: disk, out: out, seed: seed, seedFlags: seedFlags,
 			links: links, noSync: noSync, as: as}
 		if follow.enabled {
-			return (&follower{cli: c, followFlags: follow, cluster: cl, name: n, region: region, target: target}).run(cmd.Context())
+			return (&follower{pullCommands: c, followFlags: follow, cluster: cl, name: n, region: region, target: target}).run(cmd.Context())
 		}
 		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
 		if err != nil {
@@ -128,7 +131,7 @@ func roomFor(out string) string {
 	return filepath.Dir(out)
 }
 
-func (c *cli) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulling) error {
+func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulling) error {
 	d, err := findDisk(v, q.disk)
 	if err != nil {
 		return err
@@ -198,7 +201,7 @@ func (c *cli) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulli
 	return nil
 }
 
-func (c *cli) verifyCommand() *cobra.Command {
+func (c pullCommands) verifyCommand() *cobra.Command {
 	var flags imageFlags
 	var disk, region string
 	var check v1.CheckRequest
@@ -247,7 +250,7 @@ orphans. --repair rebuilds the affected replicas from healthy ones.`}
 	return cmd
 }
 
-func (c *cli) compare(ctx context.Context, cl *client.Client, args []string, name string, res publish.Result) error {
+func (c pullCommands) compare(ctx context.Context, cl *client.Client, args []string, name string, res publish.Result) error {
 	n, err := names(args[1], 3)
 	if err != nil {
 		return err

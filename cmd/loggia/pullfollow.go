@@ -58,7 +58,7 @@ type followState struct {
 }
 
 type follower struct {
-	*cli
+	pullCommands
 	followFlags
 	cluster *client.Client
 	name    []string

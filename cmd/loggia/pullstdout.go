@@ -14,7 +14,7 @@ import (
 
 // pullToStdout is pull.Run for "-o -". Other formats than raw and seeds need random access, so those
 // pulls go through a temporary file.
-func (c *cli) pullToStdout(ctx context.Context, src pull.Source, o pull.Options) (pull.Progress, error) {
+func (c pullCommands) pullToStdout(ctx context.Context, src pull.Source, o pull.Options) (pull.Progress, error) {
 	if f, ok := c.out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		return pull.Progress{}, usageError{errors.New("--output -: standard output is a terminal; redirect it or name a file")}
 	}

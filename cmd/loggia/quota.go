@@ -13,7 +13,10 @@ import (
 	"loggia/node/config"
 )
 
-func (c *cli) usageCommand() *cobra.Command {
+// usageCommands reports usage and cost, and sets quotas and prices.
+type usageCommands struct{ *cli }
+
+func (c usageCommands) usageCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "usage", Short: "Show a subscription's resource counts and limits", Args: cobra.NoArgs,
 		GroupID: groupResources, Example: "  loggia usage --region west"}
 	region := cmd.Flags().String("region", "", "show only this region")
@@ -38,7 +41,7 @@ func quotaValue(name string, n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-func (c *cli) quotaCommand() *cobra.Command {
+func (c usageCommands) quotaCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "quota", Short: "Change the limits that loggia usage shows", GroupID: groupCluster}
 	set := &cobra.Command{Use: "set QUOTA LIMIT", Short: "Override a limit", Args: cobra.ExactArgs(2),
 		Example: "  loggia quota set DiskSize 1TiB --all-subscriptions\n  loggia quota set Galleries 20 --subscription dev --region west",

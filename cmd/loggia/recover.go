@@ -11,7 +11,7 @@ import (
 	"loggia/node/recovery"
 )
 
-func (c *cli) recoverCommand() *cobra.Command {
+func (c operatorCommands) recoverCommand() *cobra.Command {
 	var data string
 	var lost []string
 	var sure bool
@@ -51,7 +51,7 @@ Writes that reached only the lost nodes are lost.`}
 }
 
 // recovered tells what was done, or what would be.
-func (c *cli) recovered(p recovery.Plan, done bool) error {
+func (c operatorCommands) recovered(p recovery.Plan, done bool) error {
 	t := table{head: []string{"NODE", "REGION", "ADDRESS", "VOTED", "NOW"}}
 	for _, m := range p.Members {
 		t.add(string(m.ID), string(m.Region), m.Address, yes(m.Voter), string(m.Fate))

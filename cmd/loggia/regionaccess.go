@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) regionAccessCommands() []*cobra.Command {
+func (c clusterCommands) regionAccessCommands() []*cobra.Command {
 	access := &cobra.Command{Use: "access", Short: "Request and approve access to restricted regions"}
 	access.AddCommand(c.regionAccessList(), c.regionAccessRequest(),
 		c.regionAccessDecide("approve", "Allow a subscription to use a restricted region (operators)", gallery.RegionAccessApproved),
@@ -18,14 +18,14 @@ func (c *cli) regionAccessCommands() []*cobra.Command {
 		c.regionRestrict("unrestrict", "Open a restricted region to all subscriptions", false)}
 }
 
-func (c *cli) regionRestrict(verb, short string, restricted bool) *cobra.Command {
+func (c clusterCommands) regionRestrict(verb, short string, restricted bool) *cobra.Command {
 	return &cobra.Command{Use: verb + " REGION", Short: short, Args: cobra.ExactArgs(1), Example: "  loggia region " + verb + " east",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.RestrictRegion(cmd.Context(), args[0], restricted)
 		})}
 }
 
-func (c *cli) regionAccessList() *cobra.Command {
+func (c clusterCommands) regionAccessList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the restricted regions and your subscription's access to them",
 		Args: cobra.NoArgs, Example: "  loggia region access list"}
 	all := cmd.Flags().Bool("all", false, "list the requests of all subscriptions (operators)")
@@ -43,7 +43,7 @@ func (c *cli) regionAccessList() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) regionAccessRequest() *cobra.Command {
+func (c clusterCommands) regionAccessRequest() *cobra.Command {
 	cmd := &cobra.Command{Use: "request REGION", Short: "Request a restricted region for your subscription",
 		Args: cobra.ExactArgs(1), Example: `  loggia region access request east --reason "Disaster recovery"`}
 	reason := cmd.Flags().String("reason", "", "explanation for the operator, at most 1024 bytes")
@@ -57,7 +57,7 @@ func (c *cli) regionAccessRequest() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) regionAccessDecide(verb, short string, state gallery.RegionAccessState) *cobra.Command {
+func (c clusterCommands) regionAccessDecide(verb, short string, state gallery.RegionAccessState) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " REGION SUBSCRIPTION", Short: short, Args: cobra.ExactArgs(2),
 		Example: "  loggia region access " + verb + " east staging"}
 	reason := cmd.Flags().String("reason", "", "explanation for the subscription, at most 1024 bytes")

@@ -23,13 +23,16 @@ type resourceGroup struct {
 	Tags     map[string]string `json:"tags,omitempty"`
 }
 
-func (c *cli) resourceGroupCommand() *cobra.Command {
+// resourceGroupCommands manages resource groups.
+type resourceGroupCommands struct{ *cli }
+
+func (c resourceGroupCommands) resourceGroupCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "resource-group", Short: "Manage resource groups", Example: "  loggia resource-group list"}
 	cmd.AddCommand(c.resourceGroupList(), c.resourceGroupCreate(), c.resourceGroupDelete())
 	return cmd
 }
 
-func (c *cli) resourceGroupList() *cobra.Command {
+func (c resourceGroupCommands) resourceGroupList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the resource groups of a subscription", Args: cobra.NoArgs,
 		Example: "  loggia resource-group list --subscription staging"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -47,7 +50,7 @@ func (c *cli) resourceGroupList() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) resourceGroupCreate() *cobra.Command {
+func (c resourceGroupCommands) resourceGroupCreate() *cobra.Command {
 	cmd := &cobra.Command{Use: "create GROUP", Short: "Create a resource group, or change the given settings of one",
 		Args: cobra.ExactArgs(1), Example: "  loggia resource-group create images --tag team=platform"}
 	var group resourceGroup
@@ -82,7 +85,7 @@ func (c *cli) resourceGroupCreate() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) resourceGroupDelete() *cobra.Command {
+func (c resourceGroupCommands) resourceGroupDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete GROUP", Short: "Delete a resource group", Args: cobra.ExactArgs(1),
 		Example: "  loggia resource-group delete scratch --recursive"}
 	recursive := cmd.Flags().Bool("recursive", false, "also delete all galleries, versions and snapshots in it")

@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) retentionCommand() *cobra.Command {
+func (c versionCommands) retentionCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "retention", Short: "Shrink and delete old versions automatically", GroupID: groupResources}
 	cmd.AddCommand(c.retentionSet(),
 		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show the policy and what it does with each version", Args: cobra.ExactArgs(1),
@@ -36,7 +36,7 @@ func (c *cli) retentionCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) retentionSet() *cobra.Command {
+func (c versionCommands) retentionSet() *cobra.Command {
 	cmd := &cobra.Command{Use: "set GALLERY/IMAGE", Short: "Change or preview the policy of a definition", Args: cobra.ExactArgs(1),
 		Long: `Change the given rules of a definition's retention policy; 0 turns a rule off. The policy takes effect
 within a minute, so preview it with --dry-run. It never touches a region's latest version, a locked one,
@@ -80,7 +80,7 @@ or one that is protected until its end of life. Name an application as GALLERY/@
 	return cmd
 }
 
-func (c *cli) printRetention(r v1.Retention, err error) error {
+func (c versionCommands) printRetention(r v1.Retention, err error) error {
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,8 @@ import (
 	"loggia/internal/textinput"
 )
 
-// cli is what every subcommand shares.
+// cli is the environment of every command: output, global flags and the connection to a cluster. Commands are methods of
+// one type per subject, such as lockCommands, which embeds it.
 type cli struct {
 	out, err io.Writer
 	format   string // table, json, yaml
@@ -52,7 +53,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	root.SetErr(errOut)
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Name() == cobra.ShellCompRequestCmd { // a shell asks; no other command pays for it
-			c.complete(root)
+			completer{c}.complete(root)
 		}
 		if err := c.scope.resolveIDs(cmd, args); err != nil {
 			return err
@@ -72,24 +73,65 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	f.StringVar(&c.contextName, "context", env("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
 	_ = root.RegisterFlagCompletionFunc("context", completeContexts) // fails only for an unknown flag
 	c.globalFlags = f
-	root.AddCommand(
-		c.initCommand(), c.contextCommand(), c.doctorCommand(), manCommand(),
-		c.shareCommand(), c.communityCommand(),
-		c.serverCommand(), c.configCommand(), c.devCommand(),
-		c.regionCommand(), c.storeCommand(), c.resourceGroupCommand(), c.encryptionSetCommand(), c.galleryCommand(), c.imageCommand(), c.versionCommand(),
-		c.publishCommand(), c.importCommand(), c.uploadCommand(), c.appCommand(), c.statusCommand(), c.adviseCommand(), c.waitCommand(), c.limitCommand(), c.pauseCommand(), c.resumeCommand(), c.pullCommand(), c.verifyCommand(),
-		c.urlCommand(), c.nbdCommand(),
-		c.deployCommand(), c.deploymentCommand(),
-		c.usageCommand(), c.quotaCommand(), c.costCommand(), c.priceCommand(), c.retentionCommand(),
-		c.membersCommand(), c.tokenCommand(), c.operatorCommand(),
-		c.lockCommand(), c.activityCommand(),
-		c.aclCommand(), c.loginCommand(), c.logoutCommand(), c.whoamiCommand(), c.uiCommand(),
-	)
+	root.AddCommand(c.commands()...)
 	addHelp(root)
 	wrapArgs(root)
 	visitFlags(root, acceptDays)
 	c.profiled(root)
 	return root
+}
+
+// commands returns the top-level commands.
+func (c *cli) commands() []*cobra.Command {
+	return []*cobra.Command{
+		manCommand(),
+		serverCommands{c}.initCommand(),
+		contextCommands{c}.contextCommand(),
+		doctorCommands{c}.doctorCommand(),
+		shareCommands{c}.shareCommand(),
+		shareCommands{c}.communityCommand(),
+		serverCommands{c}.serverCommand(),
+		serverCommands{c}.configCommand(),
+		devCommands{c}.devCommand(),
+		clusterCommands{c}.regionCommand(),
+		storeCommands{c}.storeCommand(),
+		resourceGroupCommands{c}.resourceGroupCommand(),
+		encryptionSetCommands{c}.encryptionSetCommand(),
+		galleryCommands{c}.galleryCommand(),
+		galleryCommands{c}.imageCommand(),
+		versionCommands{c}.versionCommand(),
+		publishCommands{c}.publishCommand(),
+		publishCommands{c}.importCommand(),
+		publishCommands{c}.uploadCommand(),
+		appCommands{c}.appCommand(),
+		statusCommands{c}.statusCommand(),
+		statusCommands{c}.adviseCommand(),
+		statusCommands{c}.waitCommand(),
+		steeringCommands{c}.limitCommand(),
+		steeringCommands{c}.pauseCommand(),
+		steeringCommands{c}.resumeCommand(),
+		pullCommands{c}.pullCommand(),
+		pullCommands{c}.verifyCommand(),
+		urlCommands{c}.urlCommand(),
+		pullCommands{c}.nbdCommand(),
+		deployCommands{c}.deployCommand(),
+		deployCommands{c}.deploymentCommand(),
+		usageCommands{c}.usageCommand(),
+		usageCommands{c}.quotaCommand(),
+		usageCommands{c}.costCommand(),
+		usageCommands{c}.priceCommand(),
+		versionCommands{c}.retentionCommand(),
+		clusterCommands{c}.membersCommand(),
+		clusterCommands{c}.tokenCommand(),
+		operatorCommands{c}.operatorCommand(),
+		lockCommands{c}.lockCommand(),
+		activityCommands{c}.activityCommand(),
+		aclCommands{c}.aclCommand(),
+		loginCommands{c}.loginCommand(),
+		loginCommands{c}.logoutCommand(),
+		loginCommands{c}.whoamiCommand(),
+		loginCommands{c}.uiCommand(),
+	}
 }
 
 // wrapArgs makes every complaint about arguments a usage error, an unknown subcommand too.

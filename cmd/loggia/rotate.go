@@ -12,7 +12,7 @@ import (
 	"loggia/internal/textinput"
 )
 
-func (c *cli) caCommand() *cobra.Command {
+func (c operatorCommands) caCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "ca", Short: "Inspect and rotate the cluster's certificate authority",
 		Long: `Rotate the CA without downtime: prepare a new one, install the exported bundle on every client,
 activate the new CA, then retire the old one.`,
@@ -33,7 +33,7 @@ activate the new CA, then retire the old one.`,
 	return cmd
 }
 
-func (c *cli) keyStatusCommand(use, short, example string, show func(v1.ClusterKeys) error) *cobra.Command {
+func (c operatorCommands) keyStatusCommand(use, short, example string, show func(v1.ClusterKeys) error) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Example: example, Args: cobra.NoArgs,
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			keys, err := cl.ClusterKeys(cmd.Context())
@@ -44,7 +44,7 @@ func (c *cli) keyStatusCommand(use, short, example string, show func(v1.ClusterK
 		})}
 }
 
-func (c *cli) caStepCommand(step, short string) *cobra.Command {
+func (c operatorCommands) caStepCommand(step, short string) *cobra.Command {
 	return &cobra.Command{Use: step, Short: short, Example: "  loggia operator ca " + step, Args: cobra.NoArgs,
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			if step == v1.RotateActivate {
@@ -65,7 +65,7 @@ func (c *cli) caStepCommand(step, short string) *cobra.Command {
 }
 
 // checkTrustsNextCA keeps operators from locking themselves out with a CA file that has only the old CA.
-func (c *cli) checkTrustsNextCA(keys v1.ClusterKeys) error {
+func (c operatorCommands) checkTrustsNextCA(keys v1.ClusterKeys) error {
 	if c.cacert == "" || keys.CAPhase != v1.RotationPrepared {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (c *cli) checkTrustsNextCA(keys v1.ClusterKeys) error {
 	return nil
 }
 
-func (c *cli) gossipKeyCommand() *cobra.Command {
+func (c operatorCommands) gossipKeyCommand() *cobra.Command {
 	const example = "  loggia operator gossip-key rotate"
 	cmd := &cobra.Command{Use: "gossip-key", Short: "Rotate the key that encrypts gossip", Example: example}
 	show := func(keys v1.ClusterKeys) error {
@@ -118,7 +118,7 @@ func (c *cli) gossipKeyCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) printBundle(keys v1.ClusterKeys) error {
+func (c operatorCommands) printBundle(keys v1.ClusterKeys) error {
 	for _, ca := range keys.CAs {
 		if _, err := fmt.Fprint(c.out, ca.PEM); err != nil {
 			return err
@@ -127,7 +127,7 @@ func (c *cli) printBundle(keys v1.ClusterKeys) error {
 	return nil
 }
 
-func (c *cli) printCAs(keys v1.ClusterKeys) error {
+func (c operatorCommands) printCAs(keys v1.ClusterKeys) error {
 	t := table{head: []string{"CA", "SHA-256", "EXPIRES"}}
 	for _, ca := range keys.CAs {
 		t.add(ca.Role, ca.Fingerprint, when(ca.Expires))
@@ -144,7 +144,7 @@ func (c *cli) printCAs(keys v1.ClusterKeys) error {
 }
 
 // printKeys prints a summary, followed by the state of each node.
-func (c *cli) printKeys(keys v1.ClusterKeys, summary table) error {
+func (c operatorCommands) printKeys(keys v1.ClusterKeys, summary table) error {
 	summary.add()
 	summary.add("NODE", "REGION", "CERTIFICATE EXPIRES", "KEYS")
 	for _, node := range keys.Nodes {

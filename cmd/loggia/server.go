@@ -19,7 +19,10 @@ import (
 	"loggia/node/config"
 )
 
-func (c *cli) serverCommand() *cobra.Command {
+// serverCommands configures and runs a node.
+type serverCommands struct{ *cli }
+
+func (c serverCommands) serverCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "server", Short: "Run a region node", Args: cobra.NoArgs,
 		Long: `Run the daemon of one region node until it is told to stop (SIGTERM). Options come from flags, then
 from the environment (LOGGIA_SERVER_...), then from the file, then from defaults.

@@ -41,7 +41,10 @@ type sharingProfile struct {
 	} `json:"communityGalleryInfo,omitzero"`
 }
 
-func (c *cli) shareCommand() *cobra.Command {
+// shareCommands shares galleries and browses shared ones.
+type shareCommands struct{ *cli }
+
+func (c shareCommands) shareCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "share", Short: "Share galleries with subscriptions, tenants or everyone", GroupID: groupAccess}
 	show := &cobra.Command{Use: "show GALLERY", Short: "Show who a gallery is shared with", Args: cobra.ExactArgs(1),
 		Example: "  loggia share show prod"}
@@ -64,7 +67,7 @@ func (c *cli) shareCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) shareRecipients(operation gallery.SharingOperation, short string) *cobra.Command {
+func (c shareCommands) shareRecipients(operation gallery.SharingOperation, short string) *cobra.Command {
 	verb := strings.ToLower(string(operation))
 	cmd := &cobra.Command{Use: verb + " GALLERY", Short: short, Args: cobra.ExactArgs(1),
 		Example: "  loggia share " + verb + ` prod --subscription-ids "$SUBSCRIPTION_ID"`}
@@ -92,7 +95,7 @@ func checkRecipients(flag string, ids []string) error {
 	return nil
 }
 
-func (c *cli) shareCommunity() *cobra.Command {
+func (c shareCommands) shareCommunity() *cobra.Command {
 	cmd := &cobra.Command{Use: "community GALLERY", Short: "Share a gallery with every authenticated principal",
 		Args: cobra.ExactArgs(1), Example: "  loggia share community prod --prefix contoso --publisher-email images@example.org" +
 			" --publisher-url https://example.org --eula https://example.org/terms"}
@@ -117,7 +120,7 @@ func (c *cli) shareCommunity() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) updateSharing(ctx context.Context, cl *client.Client, name string, update sharingUpdate) error {
+func (c shareCommands) updateSharing(ctx context.Context, cl *client.Client, name string, update sharingUpdate) error {
 	if _, err := gallery.ParseGalleryName(name); err != nil {
 		return fmt.Errorf("gallery %.100q: %w", name, err)
 	}
@@ -137,7 +140,7 @@ func (c *cli) updateSharing(ctx context.Context, cl *client.Client, name string,
 	return c.showSharing(ctx, cl, g.ID)
 }
 
-func (c *cli) showSharing(ctx context.Context, cl *client.Client, id string) error {
+func (c shareCommands) showSharing(ctx context.Context, cl *client.Client, id string) error {
 	var g struct {
 		Properties struct {
 			Identifier     struct{ UniqueName string }

@@ -28,7 +28,7 @@ func changedSoftDelete(cmd *cobra.Command) (enabled *bool, days *int, err error)
 	return enabled, days, nil
 }
 
-func (c *cli) versionListDeleted() *cobra.Command {
+func (c versionCommands) versionListDeleted() *cobra.Command {
 	cmd := &cobra.Command{Use: "list-deleted GALLERY/IMAGE", Short: "List the soft-deleted versions of an image",
 		Args: cobra.ExactArgs(1), Example: "  loggia version list-deleted prod/debian"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -49,7 +49,7 @@ func (c *cli) versionListDeleted() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) versionRestore() *cobra.Command {
+func (c versionCommands) versionRestore() *cobra.Command {
 	cmd := &cobra.Command{Use: "restore GALLERY/IMAGE/VERSION", Short: "Restore a soft-deleted version",
 		Args: cobra.ExactArgs(1), Example: "  loggia version restore prod/debian/1.0.0"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -66,7 +66,7 @@ func (c *cli) versionRestore() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) versionPurge() *cobra.Command {
+func (c versionCommands) versionPurge() *cobra.Command {
 	cmd := &cobra.Command{Use: "purge GALLERY/IMAGE/VERSION", Short: "Permanently delete a soft-deleted version",
 		Args: cobra.ExactArgs(1), Example: "  loggia version purge prod/debian/1.0.0"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

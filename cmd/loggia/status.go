@@ -16,7 +16,10 @@ import (
 	"loggia/internal/printable"
 )
 
-func (c *cli) statusCommand() *cobra.Command {
+// statusCommands shows the state of the cluster and of replication.
+type statusCommands struct{ *cli }
+
+func (c statusCommands) statusCommand() *cobra.Command {
 	var watch bool
 	var query v1.StatusQuery
 	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]", Short: "Show the cluster, or the replicas of one version", Args: cobra.MaximumNArgs(1)}
@@ -68,7 +71,7 @@ func (c *cli) aged(age float64) {
 }
 
 // follow prints every change: one JSON object a line for programs, a line per region for people.
-func (c *cli) follow(ctx context.Context, cl *client.Client, version string) error {
+func (c statusCommands) follow(ctx context.Context, cl *client.Client, version string) error {
 	return c.stream(ctx, cl, version, func(e v1.Event) error {
 		if c.format == "json" {
 			return c.line(e)

@@ -11,7 +11,10 @@ import (
 	"loggia/api/v1"
 )
 
-func (c *cli) limitCommand() *cobra.Command {
+// steeringCommands limits, pauses and resumes replication.
+type steeringCommands struct{ *cli }
+
+func (c steeringCommands) limitCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "limit", Short: "Manage bandwidth limits between regions",
 		Long: `Limit replication bandwidth for a pair of regions (--from a --to b), for outbound traffic (--from a,
 --from-node ID) or for inbound traffic (--to b, --to-node ID). Publish and pull are not limited.
@@ -38,7 +41,7 @@ func limitFlags(f *pflag.FlagSet, r *v1.LimitRequest) {
 	f.StringVar(&r.ToNode, "to-node", "", "destination node")
 }
 
-func (c *cli) limitSet() *cobra.Command {
+func (c steeringCommands) limitSet() *cobra.Command {
 	var r v1.LimitRequest
 	cmd := &cobra.Command{Use: "set RATE", Short: "Set or change a bandwidth limit", Args: cobra.ExactArgs(1), Example: "  loggia limit set 100Mbit/s --from west --to east",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -53,7 +56,7 @@ func (c *cli) limitSet() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) limitRemove() *cobra.Command {
+func (c steeringCommands) limitRemove() *cobra.Command {
 	var r v1.LimitRequest
 	cmd := &cobra.Command{Use: "remove", Short: "Remove a bandwidth limit", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		return cl.RemoveLimit(cmd.Context(), r)
@@ -83,15 +86,15 @@ func limitSide(region, node string) string {
 // steerer is a method of the client.
 type steerer func(cl *client.Client, ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error)
 
-func (c *cli) pauseCommand() *cobra.Command {
+func (c steeringCommands) pauseCommand() *cobra.Command {
 	return c.steerCommand("pause", "Pause a version's replication and keep its progress", (*client.Client).Pause)
 }
 
-func (c *cli) resumeCommand() *cobra.Command {
+func (c steeringCommands) resumeCommand() *cobra.Command {
 	return c.steerCommand("resume", "Resume a version's replication", (*client.Client).Resume)
 }
 
-func (c *cli) steerCommand(verb, short string, do steerer) *cobra.Command {
+func (c steeringCommands) steerCommand(verb, short string, do steerer) *cobra.Command {
 	var regions []string
 	cmd := &cobra.Command{Use: verb + " GALLERY/IMAGE/VERSION", Short: short, Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)

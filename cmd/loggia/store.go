@@ -14,13 +14,16 @@ import (
 	"loggia/api/v1"
 )
 
-func (c *cli) storeCommand() *cobra.Command {
+// storeCommands lists, drains and removes stores.
+type storeCommands struct{ *cli }
+
+func (c storeCommands) storeCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "store", Short: "List, drain and remove stores", Example: "  loggia store list"}
 	cmd.AddCommand(c.storeListCommand(), c.storeDrainCommand(), c.storeRemoveCommand())
 	return cmd
 }
 
-func (c *cli) storeListCommand() *cobra.Command {
+func (c storeCommands) storeListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List stores with their state and replicas", Args: cobra.NoArgs,
 		Example: "  loggia store list\n  loggia store list --region west -o json"}
 	region := cmd.Flags().String("region", "", "list only this region's stores")
@@ -34,7 +37,7 @@ func (c *cli) storeListCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) storeDrainCommand() *cobra.Command {
+func (c storeCommands) storeDrainCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "drain REGION/NAME", Short: "Move a store's replicas to the region's other stores",
 		Long: `Stop placing data on a store and move its replicas to the other stores of the region.
 Each replica stays readable until its new copy is complete. The drain runs on the servers and survives restarts.`,
@@ -67,7 +70,7 @@ Each replica stays readable until its new copy is complete. The drain runs on th
 	return cmd
 }
 
-func (c *cli) awaitDrain(ctx context.Context, cl *client.Client, region, name string) error {
+func (c storeCommands) awaitDrain(ctx context.Context, cl *client.Client, region, name string) error {
 	shown := ""
 	for {
 		s, err := cl.Store(ctx, region, name)
@@ -93,7 +96,7 @@ func (c *cli) awaitDrain(ctx context.Context, cl *client.Client, region, name st
 	}
 }
 
-func (c *cli) storeRemoveCommand() *cobra.Command {
+func (c storeCommands) storeRemoveCommand() *cobra.Command {
 	var removal v1.StoreRemoval
 	cmd := &cobra.Command{Use: "remove REGION/NAME", Short: "Remove a drained or lost store from the cluster",
 		Long: `Remove a store that holds no replicas. With --lost, drop its replicas and replicate them again to the

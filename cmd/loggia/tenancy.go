@@ -11,7 +11,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) tenantCommand() *cobra.Command {
+func (c aclCommands) tenantCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "tenant", Short: "Manage tenants (isolated organizations)"}
 	heads := []string{"ID", "NAME", "DEFAULT"}
 	cmd.AddCommand(
@@ -36,7 +36,7 @@ func (c *cli) tenantCommand() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) subscriptionCommand() *cobra.Command {
+func (c aclCommands) subscriptionCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "subscription", Short: "Manage subscriptions, which contain a tenant's resource groups"}
 	heads := []string{"ID", "TENANT", "NAME", "DEFAULT"}
 	s := v1.Subscription{}

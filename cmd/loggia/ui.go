@@ -11,7 +11,7 @@ import (
 	"loggia/node"
 )
 
-func (c *cli) uiCommand() *cobra.Command {
+func (c loginCommands) uiCommand() *cobra.Command {
 	return &cobra.Command{Use: "ui", GroupID: groupAccess, Args: cobra.NoArgs,
 		Short: "Print a one-time login link for the web console",
 		Long: `Print a link that logs a browser in to the web console with your own rights.
@@ -31,7 +31,7 @@ It works once, within 10 minutes. Whoever opens it first acts as you.`,
 }
 
 // devConsoleLink prints a login link on standard error, because scripts read the variables from standard output.
-func (c *cli) devConsoleLink(ctx context.Context, first *node.Node, token string) {
+func (c devCommands) devConsoleLink(ctx context.Context, first *node.Node, token string) {
 	cl, err := client.New(client.Options{Addresses: []string{"https://" + first.Addr()}, Token: token, CACert: first.Dir().CAFile()})
 	var link v1.ConsoleLink
 	if err == nil {

@@ -59,7 +59,7 @@ func (u *updateFlags) add(cmd *cobra.Command) {
 	f.StringVar(&u.ifMatch, "if-match", "", "update only if the etag still has this value (else exit 5)")
 }
 
-func (c *cli) galleryUpdate() *cobra.Command {
+func (c galleryCommands) galleryUpdate() *cobra.Command {
 	cmd := &cobra.Command{Use: "update GALLERY", Short: "Change the given settings of a gallery", Args: cobra.ExactArgs(1),
 		Example: "  loggia gallery update prod --max-stale 10m"}
 	var u updateFlags
@@ -73,7 +73,7 @@ func (c *cli) galleryUpdate() *cobra.Command {
 }
 
 // patchGallery sends the flags that the user gave and prints the gallery.
-func (c *cli) patchGallery(cmd *cobra.Command, cl *client.Client, name string, u updateFlags, maxStale time.Duration) (err error) {
+func (c galleryCommands) patchGallery(cmd *cobra.Command, cl *client.Client, name string, u updateFlags, maxStale time.Duration) (err error) {
 	p := v1.GalleryPatch{Description: changedText(cmd, "description"), Location: changedText(cmd, "location")}
 	if p.Tags, err = changedTags(cmd, u.tags); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (c *cli) patchGallery(cmd *cobra.Command, cl *client.Client, name string, u
 }
 
 // definitionUpdate returns the update command of the parent command "image" or "app".
-func (c *cli) definitionUpdate(parent string, parse func(arg string, parts int) ([]string, error)) *cobra.Command {
+func (c galleryCommands) definitionUpdate(parent string, parse func(arg string, parts int) ([]string, error)) *cobra.Command {
 	cmd := &cobra.Command{Use: "update GALLERY/" + strings.ToUpper(parent), Short: "Change the given settings of a definition",
 		Args: cobra.ExactArgs(1), Example: "  loggia " + parent + ` update prod/web --description "Web server"`}
 	var u updateFlags
@@ -109,7 +109,7 @@ func (c *cli) definitionUpdate(parent string, parse func(arg string, parts int) 
 }
 
 // patchDefinition sends the flags that the user gave and prints the definition.
-func (c *cli) patchDefinition(cmd *cobra.Command, cl *client.Client, n []string, u updateFlags) (err error) {
+func (c galleryCommands) patchDefinition(cmd *cobra.Command, cl *client.Client, n []string, u updateFlags) (err error) {
 	p := v1.ImagePatch{
 		Description:      changedText(cmd, "description"),
 		Location:         changedText(cmd, "location"),

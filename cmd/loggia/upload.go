@@ -17,7 +17,7 @@ import (
 	"loggia/transfer/publish"
 )
 
-func (c *cli) uploadCommand() *cobra.Command {
+func (c publishCommands) uploadCommand() *cobra.Command {
 	s := v1.Snapshot{}
 	var flags imageFlags
 	var tag []string
@@ -48,7 +48,7 @@ Run the same command again to resume an interrupted upload.`}
 	return cmd
 }
 
-func (c *cli) uploadSnapshot(ctx context.Context, cl *client.Client, file string, flags imageFlags, fresh bool, s v1.Snapshot) error {
+func (c publishCommands) uploadSnapshot(ctx context.Context, cl *client.Client, file string, flags imageFlags, fresh bool, s v1.Snapshot) error {
 	disk, err := c.openImage(ctx, file, flags, "")
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ type sending struct {
 const earlySpans = 4
 
 // send uploads one disk and returns it.
-func (c *cli) send(ctx context.Context, cl *client.Client, s sending) (string, error) {
+func (c publishCommands) send(ctx context.Context, cl *client.Client, s sending) (string, error) {
 	var refused error
 	ask := func(ctx context.Context, fresh bool) (r v1.UploadRequest, err error) {
 		defer func() { refused = err }()

@@ -15,7 +15,10 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) urlCommand() *cobra.Command {
+// urlCommands manages download URLs.
+type urlCommands struct{ *cli }
+
+func (c urlCommands) urlCommand() *cobra.Command {
 	var request v1.DownloadURLRequest
 	var ttl time.Duration
 	cmd := &cobra.Command{Use: "url GALLERY/IMAGE/VERSION", GroupID: groupImages, Args: cobra.ExactArgs(1),
@@ -55,7 +58,7 @@ The URL goes to standard output. With --output json you also get the URL of its 
 	return cmd
 }
 
-func (c *cli) urlList() *cobra.Command {
+func (c urlCommands) urlList() *cobra.Command {
 	return &cobra.Command{Use: "list GALLERY/IMAGE/VERSION", Args: cobra.ExactArgs(1),
 		Short:   "List your unexpired URLs of a version, or everyone's if you may write it",
 		Example: `  loggia url list prod/debian/1.0.0`,
@@ -78,7 +81,7 @@ func (c *cli) urlList() *cobra.Command {
 
 var urlVersion = regexp.MustCompile(`/versions/([^/]+)/disks/[^/]+/content/[^/]+$`)
 
-func (c *cli) urlRevoke() *cobra.Command {
+func (c urlCommands) urlRevoke() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{Use: "revoke GALLERY/IMAGE/VERSION [ID|URL]", Args: cobra.RangeArgs(1, 2),
 		Short: "Revoke download URLs and stop their running downloads",

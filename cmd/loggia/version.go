@@ -11,7 +11,10 @@ import (
 	"loggia/api/v1"
 )
 
-func (c *cli) versionCommand() *cobra.Command {
+// versionCommands manages versions and their retention.
+type versionCommands struct{ *cli }
+
+func (c versionCommands) versionCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "version", Short: "Manage image versions"}
 	cmd.AddCommand(
 		&cobra.Command{Use: "list GALLERY/IMAGE", Short: "List the versions of an image", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -25,13 +28,13 @@ func (c *cli) versionCommand() *cobra.Command {
 			}
 			return c.print(l.Value, versionTable(l.Value...))
 		})},
-		c.versionShow(), c.versionCopy(), c.versionUpdate(), c.versionDelete(),
+		c.versionShow(), publishCommands{c.cli}.versionCopy(), c.versionUpdate(), c.versionDelete(),
 		c.versionListDeleted(), c.versionRestore(), c.versionPurge(),
 	)
 	return cmd
 }
 
-func (c *cli) versionShow() *cobra.Command {
+func (c versionCommands) versionShow() *cobra.Command {
 	var region string
 	cmd := &cobra.Command{Use: "show GALLERY/IMAGE/VERSION", Short: "Show a version; VERSION may be latest", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
@@ -48,7 +51,7 @@ func (c *cli) versionShow() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) versionUpdate() *cobra.Command {
+func (c versionCommands) versionUpdate() *cobra.Command {
 	var regions, tag []string
 	var exclude, allow, block bool
 	var ifMatch, priority, wait string
@@ -112,7 +115,7 @@ func (c *cli) versionUpdate() *cobra.Command {
 			return err
 		}
 		if *dryRun {
-			return c.dryRunUpdate(cmd.Context(), cl, n, p)
+			return publishCommands{c.cli}.dryRunUpdate(cmd.Context(), cl, n, p)
 		}
 		v, err := cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
 		if err != nil {
@@ -123,7 +126,7 @@ func (c *cli) versionUpdate() *cobra.Command {
 	return cmd
 }
 
-func (c *cli) versionDelete() *cobra.Command {
+func (c versionCommands) versionDelete() *cobra.Command {
 	var ifMatch string
 	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION", Short: "Delete a version from all regions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)

@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-func (c *cli) versionCopy() *cobra.Command {
+func (c publishCommands) versionCopy() *cobra.Command {
 	cmd := &cobra.Command{Use: "copy SOURCE GALLERY/IMAGE/VERSION", Short: "Create a version from a shared, community or own version",
 		Long: `Create a version with all disks of another one, without downloading them. SOURCE is a version name, an ARM id,
 or a /SharedGalleries or /CommunityGalleries id; its version may be latest. A shared source must be available in
@@ -50,7 +50,7 @@ the new version's home region. The copy remains when the source is unshared or d
 	return cmd
 }
 
-func (c *cli) copyVersion(ctx context.Context, cl *client.Client, from string, v v1.Version, o publishOptions) (v1.Version, error) {
+func (c publishCommands) copyVersion(ctx context.Context, cl *client.Client, from string, v v1.Version, o publishOptions) (v1.Version, error) {
 	sourceID, like, err := c.copySource(ctx, from, o.location)
 	if err == nil && like.OSType == "" {
 		like, err = cl.Image(ctx, v.Gallery, v.Image) // nothing to derive a definition from, so it must exist
@@ -91,8 +91,8 @@ func (c *cli) copyVersion(ctx context.Context, cl *client.Client, from string, v
 }
 
 // copySource resolves SOURCE to the id of one version. The definition is empty if the caller may not read it.
-func (c *cli) copySource(ctx context.Context, arg, region string) (id string, definition v1.Image, err error) {
-	scoped, name := *c, shortSharedName(arg, "GALLERY/IMAGE/VERSION")
+func (c publishCommands) copySource(ctx context.Context, arg, region string) (id string, definition v1.Image, err error) {
+	scoped, name := *c.cli, shortSharedName(arg, "GALLERY/IMAGE/VERSION")
 	scoped.scope.resourceGroup = "" // --resource-group is that of the copy
 	if isResourceID(arg) {
 		if name, scoped.scope, err = parseResourceID(arg); err != nil {

@@ -74,7 +74,7 @@ func (g goal) check(v v1.Version) error {
 	return nil
 }
 
-func (c *cli) waitCommand() *cobra.Command {
+func (c statusCommands) waitCommand() *cobra.Command {
 	var target string
 	var timeout time.Duration
 	var patient bool
