@@ -8,6 +8,7 @@ import (
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
+	"loggia/internal/cli/clierr"
 	"loggia/transfer/image"
 	"loggia/transfer/pull"
 )
@@ -29,8 +30,8 @@ const (
 
 // errUsage marks errors in how the command was called; errSomeFailed that regions failed.
 var (
-	errUsage      = errors.New("usage")
-	errSomeFailed = errors.New("some regions failed")
+	errUsage      = clierr.ErrUsage
+	errSomeFailed = clierr.ErrSomeFailed
 )
 
 // usageError carries a message for people and is errUsage.

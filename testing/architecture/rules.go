@@ -5,17 +5,18 @@ import "strings"
 // layers are the top-level rooms from the outside in. A room imports only rooms that stand below
 // it; rooms of one line do not know each other.
 var layers = [][]string{
-	{"cmd"},        // flags, signals, exit codes
-	{"node"},       // assembly: the only place that knows all the parts
-	{"api"},        // surfaces: they ask for what they need through interfaces
-	{"web"},        // the embedded page
-	{"cluster"},    // carries commands; what they mean is below
-	{"fsm"},        // what the log means
-	{"transfer"},   // large content between two stores
-	{"blobstore"},  // objects of one store
-	{"gallery"},    // words and rules of the domain
-	{"diskformat"}, // guest bytes of disk files
-	{"internal"},   // leaves that know nothing of Loggia
+	{"cmd"},          // flags, signals, exit codes
+	{"internal/cli"}, // the workflows of commands; it comes before "internal", which would match too
+	{"node"},         // assembly: the only place that knows all the parts
+	{"api"},          // surfaces: they ask for what they need through interfaces
+	{"web"},          // the embedded page
+	{"cluster"},      // carries commands; what they mean is below
+	{"fsm"},          // what the log means
+	{"transfer"},     // large content between two stores
+	{"blobstore"},    // objects of one store
+	{"gallery"},      // words and rules of the domain
+	{"diskformat"},   // guest bytes of disk files
+	{"internal"},     // leaves that know nothing of Loggia
 }
 
 // owner is a library that few rooms may import.

@@ -1,4 +1,4 @@
-package main
+package doctor
 
 import (
 	"context"
@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"loggia/internal/cli/clierr"
+	"loggia/internal/cli/display"
 	"loggia/internal/textinput"
 	"loggia/node/auth/tokens"
 )
@@ -33,7 +35,7 @@ func newProbeClient(caFile string, timeout time.Duration) (*http.Client, error) 
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, usageError{fmt.Errorf("--cacert %q: must be a regular file with a certificate", caFile)}
+			return nil, clierr.Usagef("--cacert %q: must be a regular file with a certificate", caFile)
 		}
 	}
 	return &http.Client{
@@ -83,10 +85,10 @@ func (d *doctor) checkNode(ctx context.Context, prober *http.Client, address str
 	received := time.Now()
 	switch resp.StatusCode {
 	case http.StatusOK:
-		d.add(checkOK, "connection", address, fmt.Sprintf("ready, responded in %d ms", received.Sub(sent).Milliseconds()), "")
+		d.add(OK, "connection", address, fmt.Sprintf("ready, responded in %d ms", received.Sub(sent).Milliseconds()), "")
 	case http.StatusServiceUnavailable:
 		reason, _ := io.ReadAll(io.LimitReader(resp.Body, 500)) // part of it is still useful
-		d.add(checkFailed, "connection", address, "not ready: "+strings.TrimSpace(string(reason)),
+		d.add(Failed, "connection", address, "not ready: "+strings.TrimSpace(string(reason)),
 			"Fix quorum and store problems first, then read the node's log: journalctl -u loggia")
 	default:
 		return fmt.Errorf("/readyz returned %s: this may not be a Loggia node", resp.Status)
@@ -111,31 +113,31 @@ func connectionAdvice(err error) (check, advice string) {
 }
 
 func (d *doctor) checkExpiry(subject string, expires time.Time, warningDays int, advice string) {
-	status := checkOK
+	status := OK
 	if now := time.Now(); expires.Before(now) {
-		status = checkFailed
+		status = Failed
 	} else if expires.Before(now.AddDate(0, 0, warningDays)) {
-		status = checkWarning
+		status = Warning
 	}
-	d.add(status, "certificate", subject, "valid until "+when(expires), advice)
+	d.add(status, "certificate", subject, "valid until "+display.Time(expires), advice)
 }
 
 // checkClock reports the part of a clock's offset that neither latency nor the header's 1 s resolution explains.
 func (d *doctor) checkClock(address, dateHeader string, sent, received time.Time) {
 	date, err := http.ParseTime(dateHeader)
 	if err != nil {
-		d.add(checkSkipped, "clock", address, "the response has no Date header", "")
+		d.add(Skipped, "clock", address, "the response has no Date header", "")
 		return
 	}
 	offset, direction := date.Sub(received), "ahead of"
 	if offset < 0 {
 		offset, direction = sent.Sub(date.Add(time.Second)), "behind"
 	}
-	status, detail := checkWarning, fmt.Sprintf("%v %s this machine", offset.Round(time.Second), direction)
+	status, detail := Warning, fmt.Sprintf("%v %s this machine", offset.Round(time.Second), direction)
 	if offset < clockWarning {
-		status, detail = checkOK, "agrees with this machine"
+		status, detail = OK, "agrees with this machine"
 	} else if offset >= tokens.Skew {
-		status = checkFailed
+		status = Failed
 	}
 	d.add(status, "clock", address, detail, "Enable NTP on the node, or on this machine if all nodes differ alike.")
 }

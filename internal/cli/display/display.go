@@ -1,0 +1,37 @@
+// Package display formats sizes and times for the CLI's output.
+package display
+
+import (
+	"fmt"
+	"time"
+)
+
+// Size formats a byte count with a binary unit.
+func Size(n int64) string {
+	const unit = 1024
+	if n < unit {
+		return fmt.Sprintf("%d B", n)
+	}
+	v, i := float64(n), -1
+	for v >= unit && i < 4 {
+		v /= unit
+		i++
+	}
+	return fmt.Sprintf("%.1f %ciB", v, "KMGTP"[i])
+}
+
+// Time formats t in the local zone, or returns "-" for the zero time.
+func Time(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return t.Local().Format("2006-01-02 15:04:05")
+}
+
+// Dash returns "-" in place of an empty string.
+func Dash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}

@@ -1,0 +1,132 @@
+// Package doctor checks a cluster from a client machine and gives advice for each problem.
+package doctor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// The values of Finding.Status.
+const (
+	OK      = "ok"
+	Warning = "warning"
+	Failed  = "failed"
+	Skipped = "skipped"
+)
+
+// Finding is the result of one check.
+type Finding struct {
+	Status  string `json:"status"`
+	Check   string `json:"check"`
+	Subject string `json:"subject"`
+	Detail  string `json:"detail"`
+	Advice  string `json:"advice,omitempty"`
+}
+
+// doctor collects findings.
+type doctor struct {
+	timeout  time.Duration
+	findings []Finding
+}
+
+func (d *doctor) add(status, check, subject, detail, advice string) {
+	if status == OK {
+		advice = ""
+	}
+	d.findings = append(d.findings, Finding{status, check, subject, detail, advice})
+}
+
+// Options say how to reach the cluster.
+type Options struct {
+	Addresses []string      // https URLs
+	CACert    string        // file; empty for the system's roots
+	Timeout   time.Duration // of each request
+	// Connect returns an authenticated client of the nodes that responded.
+	Connect func(reachable []string) (*client.Client, error)
+}
+
+// Run checks a cluster and changes nothing. Problems of the cluster are findings, not errors.
+func Run(ctx context.Context, o Options) ([]Finding, error) {
+	d := doctor{timeout: o.Timeout}
+	err := d.run(ctx, o)
+	return d.findings, errors.Join(err, ctx.Err())
+}
+
+func (d *doctor) run(ctx context.Context, o Options) error {
+	prober, err := newProbeClient(o.CACert, d.timeout)
+	if err != nil {
+		return err
+	}
+	reachable := d.checkNodes(ctx, prober, o.Addresses, Failed)
+	if len(reachable) == 0 {
+		d.add(Skipped, "cluster", "quorum and stores", "no node is reachable", "")
+		return nil
+	}
+	cl, err := o.Connect(reachable)
+	if err != nil {
+		d.add(Failed, "cluster", "token", err.Error(), loginAdvice)
+		return nil
+	}
+	defer cl.Close()
+	var status v1.Status
+	if !d.fetch(ctx, "cluster", "quorum and stores", func(ctx context.Context) (err error) {
+		status, err = cl.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
+		return err
+	}) {
+		return nil
+	}
+	var others []string
+	for _, m := range status.Members {
+		if url := "https://" + m.Address; !slices.Contains(o.Addresses, url) {
+			others = append(others, url)
+		}
+	}
+	d.checkNodes(ctx, prober, others, Warning) // a client need not reach every node
+	d.checkCluster(ctx, cl, status)
+	return nil
+}
+
+// clusterChecks run in this order, if the cluster has a leader.
+var clusterChecks = []func(*doctor, context.Context, *client.Client, v1.Status){
+	(*doctor).checkConsensus,
+	(*doctor).checkStores,
+}
+
+func (d *doctor) checkCluster(ctx context.Context, cl *client.Client, status v1.Status) {
+	if status.Leader == "" {
+		d.checkQuorum(status, nil, nil)
+		d.add(Skipped, "store", "all", "their state is not updated without a leader", "")
+		return
+	}
+	for _, check := range clusterChecks {
+		check(d, ctx, cl, status)
+	}
+}
+
+const loginAdvice = `Run "loggia login", or pass a valid token with --token-file. ` +
+	"The first node's data directory has one in admin.token."
+
+// fetch runs a request within the timeout, and reports its failure as a finding.
+func (d *doctor) fetch(ctx context.Context, check, subject string, request func(context.Context) error) bool {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	switch err := request(ctx); {
+	case err == nil:
+		return true
+	case errors.Is(err, gallery.ErrUnauthenticated):
+		d.add(Failed, check, "token", err.Error(), loginAdvice)
+	case errors.Is(err, gallery.ErrForbidden):
+		d.add(Skipped, check, subject, "your token may not read this", "Run the command with an operator's token.")
+	case errors.Is(err, gallery.ErrNotFound), errors.Is(err, gallery.ErrNotAllowed):
+		d.add(Skipped, check, subject, err.Error(), "Finish upgrading the cluster.")
+	default:
+		d.add(Failed, check, subject, err.Error(), "Read the node's log, or retry with a longer --timeout.")
+	}
+	return false
+}
