@@ -17,6 +17,7 @@ type Status struct {
 	Members      []Member        `json:"members"`
 	Versions     []VersionStatus `json:"versions"`
 	Limits       []Limit         `json:"limits,omitempty"`
+	Problems     []Problem       `json:"problems,omitempty"` // failures first
 
 	Summary *VersionSummary `json:"summary,omitempty"` // on the first page, unless versions=none
 	Next    string          `json:"next,omitempty"`    // StatusQuery.After for the next page; empty on the last

@@ -52,13 +52,15 @@ const run = (command) => [' Run ', h('code', {}, command), '.'];
 const freeFraction = ({ totalBytes, freeBytes = 0 }) => (totalBytes ? freeBytes / totalBytes : 1);
 
 /** @param {Cluster} cluster */
-function clusterProblems({ leader, members, regions, voters, quorum }) {
+function clusterProblems({ leader, members, regions, voters, quorum, problems = [] }) {
   return [
     !leader && notice('bad', 'No leader',
       `Changes need ${quorum} of ${count(voters.length, 'voter')}. Start the stopped nodes or repair the network.`),
     ...members.map((member) => member.gossip !== 'alive' &&
       notice('bad', `Node ${member.address} in ${member.region} is unreachable`, 'Check its process and its network.')),
     ...regions.flatMap((region) => [...region.stores.map((store) => storeProblem(region, store)), scrubProblem(region)]),
+    ...problems.map((problem) =>
+      notice(problem.severity === 'failed' ? 'bad' : 'warn', `${problem.subject}: ${problem.detail}`, problem.advice)),
   ];
 }
 
