@@ -1,0 +1,298 @@
+// Package admission shares a limited resource, such as request slots or bytes of memory, fairly between tenants.
+//
+// Free capacity goes to the waiting tenant that holds the least, round-robin among equals. Within a tenant it goes to
+// the user that holds the least, and then to the oldest request. A request that does not fit yet is not overtaken by
+// those behind it, so large requests do not starve.
+package admission
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+// The reasons for which a request is refused.
+var (
+	ErrBusy     = errors.New("no capacity is free")
+	ErrTooLarge = errors.New("the request exceeds the total capacity")
+)
+
+const (
+	// headroomFactor is the most that a tenant may hold, as a multiple of the capacity that is free. A tenant alone
+	// gets about 8/9 of the capacity, and tenants that all want more converge on equal shares (A. K. Choudhury and
+	// E. L. Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+	headroomFactor = 8
+	// evictInterval is how often a waiting request looks for a stalled holder.
+	evictInterval = time.Second
+)
+
+// Options configures a Limiter. Only Capacity is required.
+type Options struct {
+	Capacity int64
+	// Headroom keeps part of the capacity free for tenants that hold little. Set it if slots can be held for long.
+	Headroom bool
+	// MaxWait limits the time in the queue, and MaxQueued the waiting requests of one Owner. 0 means no limit.
+	MaxWait   time.Duration
+	MaxQueued int
+	// StallTimeout is the idle time after which a holder can be evicted for a waiting request. See Request.Evict.
+	StallTimeout time.Duration
+}
+
+// Owner is who is charged for a slot. User may be empty.
+type Owner struct{ Tenant, User string }
+
+// Request asks for a slot.
+type Request struct {
+	Owner  Owner
+	Weight int64     // values below 1 mean 1
+	Since  time.Time // orders the requests of one Owner; zero means now
+	// Evict, if set, must make the holder release its slot soon. It is called at most once, never after Release, and
+	// with the limiter locked: it must not block or call the limiter.
+	Evict func()
+}
+
+// Limiter hands out slots. It is safe for concurrent use.
+type Limiter struct {
+	o Options
+
+	mu       sync.Mutex
+	free     int64
+	admitted uint64 // counts admissions
+	accounts map[accountKey]*account
+	queue    []*Slot
+	holders  map[*Slot]struct{}
+}
+
+type accountKey struct {
+	Owner
+	wholeTenant bool
+}
+
+// account is the usage of a tenant or a user. It exists while it has slots, held or queued.
+type account struct {
+	key           accountKey
+	held          int64
+	slots, queued int
+	lastAdmitted  uint64
+}
+
+// Slot is a share of the capacity.
+type Slot struct {
+	l            *Limiter
+	request      Request
+	tenant, user *account
+	admitted     chan struct{}
+	idleSince    time.Time
+	evicted      bool
+}
+
+// New returns a Limiter with all capacity free.
+func New(o Options) *Limiter {
+	return &Limiter{o: o, free: o.Capacity, accounts: map[accountKey]*account{}, holders: map[*Slot]struct{}{}}
+}
+
+// Acquire waits for a slot, which the caller releases. It fails with ErrBusy, ErrTooLarge or the error of ctx.
+func (l *Limiter) Acquire(ctx context.Context, r Request) (*Slot, error) {
+	s, err := l.enqueue(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := l.wait(ctx, s); err != nil {
+		s.Release()
+		return nil, err
+	}
+	return s, nil
+}
+
+// TryAcquire is Acquire without waiting.
+func (l *Limiter) TryAcquire(r Request) (*Slot, error) {
+	s, err := l.enqueue(r)
+	if err == nil && !s.isAdmitted() {
+		s.Release()
+		return nil, ErrBusy
+	}
+	return s, err
+}
+
+// Held returns the capacity that is in use.
+func (l *Limiter) Held() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.o.Capacity - l.free
+}
+
+func (l *Limiter) enqueue(r Request) (*Slot, error) {
+	if r.Weight = max(r.Weight, 1); r.Weight > l.o.Capacity {
+		return nil, ErrTooLarge
+	}
+	if r.Since.IsZero() {
+		r.Since = time.Now()
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	userKey := accountKey{Owner: r.Owner}
+	if user := l.accounts[userKey]; user != nil && l.o.MaxQueued > 0 && user.queued >= l.o.MaxQueued {
+		return nil, ErrBusy
+	}
+	s := &Slot{l: l, request: r, admitted: make(chan struct{}), user: l.openAccount(userKey),
+		tenant: l.openAccount(accountKey{Owner{Tenant: r.Owner.Tenant}, true})}
+	s.user.queued++
+	l.queue = append(l.queue, s)
+	l.dispatch()
+	return s, nil
+}
+
+func (l *Limiter) openAccount(key accountKey) *account {
+	a := l.accounts[key]
+	if a == nil {
+		a = &account{key: key}
+		l.accounts[key] = a
+	}
+	a.slots++
+	return a
+}
+
+func (l *Limiter) wait(ctx context.Context, s *Slot) error {
+	if s.isAdmitted() {
+		return nil
+	}
+	var timeout, tick <-chan time.Time
+	if l.o.MaxWait > 0 {
+		timeout = time.After(l.o.MaxWait)
+	}
+	var victim *Slot
+	for {
+		if l.o.StallTimeout > 0 {
+			victim, tick = l.evictFor(s, victim), time.After(evictInterval)
+		}
+		select {
+		case <-s.admitted:
+			return nil
+		case <-timeout:
+			return ErrBusy
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick:
+		}
+	}
+}
+
+// evictFor evicts the holder that has been stalled longest, unless the previous victim has yet to release its slot.
+// A tenant never evicts one that holds less.
+func (l *Limiter) evictFor(waiter, previous *Slot) (victim *Slot) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, pending := l.holders[previous]; pending || waiter.isAdmitted() {
+		return previous
+	}
+	for s := range l.holders {
+		stalled := !s.idleSince.IsZero() && time.Since(s.idleSince) >= l.o.StallTimeout
+		if stalled && s.request.Evict != nil && !s.evicted && s.tenant.held >= waiter.tenant.held &&
+			(victim == nil || s.idleSince.Before(victim.idleSince)) {
+			victim = s
+		}
+	}
+	if victim != nil {
+		victim.evicted = true
+		victim.request.Evict()
+	}
+	return victim
+}
+
+// dispatch admits waiting requests in order, while they fit.
+func (l *Limiter) dispatch() {
+	for len(l.queue) > 0 && l.free > 0 {
+		s := slices.MinFunc(l.queue, func(a, b *Slot) int {
+			return cmp.Or(cmp.Compare(a.tenant.held, b.tenant.held), cmp.Compare(a.tenant.lastAdmitted, b.tenant.lastAdmitted),
+				cmp.Compare(a.user.held, b.user.held), a.request.Since.Compare(b.request.Since))
+		})
+		if !l.fits(s.tenant.held, s.request.Weight) {
+			return
+		}
+		l.dequeue(s)
+		l.charge(s, s.request.Weight)
+		l.holders[s] = struct{}{}
+		l.admitted++
+		s.tenant.lastAdmitted = l.admitted
+		close(s.admitted)
+	}
+}
+
+func (l *Limiter) fits(held, weight int64) bool {
+	left := l.free - weight
+	factor := min(headroomFactor, l.o.Capacity/2) // so that the last of a few slots stays free too
+	return left >= 0 && (!l.o.Headroom || held == 0 || held+weight <= factor*(left+1))
+}
+
+func (l *Limiter) dequeue(s *Slot) bool {
+	i := slices.Index(l.queue, s)
+	if i >= 0 {
+		l.queue = slices.Delete(l.queue, i, i+1)
+		s.user.queued--
+	}
+	return i >= 0
+}
+
+func (l *Limiter) charge(s *Slot, weight int64) {
+	l.free -= weight
+	s.tenant.held += weight
+	s.user.held += weight
+}
+
+func (s *Slot) isAdmitted() bool {
+	select {
+	case <-s.admitted:
+		return true
+	default:
+		return false
+	}
+}
+
+// Release returns the slot. Further calls do nothing.
+func (s *Slot) Release() {
+	l := s.l
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, held := l.holders[s]; held {
+		delete(l.holders, s)
+		l.charge(s, -s.request.Weight)
+	} else if !l.dequeue(s) {
+		return
+	}
+	for _, a := range []*account{s.tenant, s.user} {
+		if a.slots--; a.slots == 0 {
+			delete(l.accounts, a.key)
+		}
+	}
+	l.dispatch()
+}
+
+// Resize changes the weight of a held slot and reports whether that was possible. Shrinking always is. Growing does not
+// wait, because holders that wait for each other's capacity would deadlock.
+func (s *Slot) Resize(weight int64) bool {
+	l := s.l
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	weight = max(weight, 1)
+	_, held := l.holders[s]
+	if !held || weight > s.request.Weight && !l.fits(s.tenant.held, weight-s.request.Weight) {
+		return false
+	}
+	l.charge(s, weight-s.request.Weight)
+	s.request.Weight = weight
+	l.dispatch()
+	return true
+}
+
+// MarkIdle records that the holder has been waiting for its client since the given time.
+func (s *Slot) MarkIdle(since time.Time) {
+	s.l.mu.Lock()
+	defer s.l.mu.Unlock()
+	s.idleSince = since
+}
+
+// MarkActive ends the idle time. A new slot is active.
+func (s *Slot) MarkActive() { s.MarkIdle(time.Time{}) }
