@@ -62,7 +62,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		linked(n.peers.Linked))
 
 	board = status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
-		Metadata: svc, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready,
+		Metadata: svc.Cluster, Barrier: svc.Reads, Find: svc.Galleries.Find, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready,
 		HeldVersion: n.heldVersion, Reads: r.replicaReads, Now: n.clock.Now})
 	door := &member.JoinHandler{Propose: n.reports.Propose, Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
 		Identity: n.id, Now: time.Now, Log: n.log,
@@ -82,10 +82,10 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	if err != nil {
 		return err
 	}
-	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Service: svc, Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
+	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Services: svc.ForARM(), Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
-		Leader: n.raft, Peers: n.peers, Service: svc, Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
-		Files:   files.Options{Service: svc, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},
+		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
+		Files:   files.Options{Service: svc.Downloads, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},
 		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
 		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Activity: n.activity, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
@@ -94,7 +94,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.serve(n.directory.Handler(peerOf, peers))
 
 	deployLog := n.log.With("component", "deployments")
-	registry := azure.NewRegistry(azure.Options{Service: svc, Access: who, Now: time.Now, Log: deployLog, Record: n.recordActivity})
+	registry := azure.NewRegistry(azure.Options{Services: svc.ForARM(), Access: who, Now: time.Now, Log: deployLog, Record: n.recordActivity})
 	n.deployer = deployer.Deployer{Watched: n.m.Watched, Deploy: registry.RunDeployment, Log: deployLog}
 
 	loops := map[string]func(context.Context) error{
@@ -111,9 +111,9 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 }
 
 // lead does what the leader does besides answering, while this node is it.
-func (n *Node) lead(ctx context.Context, svc *service.Service) error {
+func (n *Node) lead(ctx context.Context, svc service.Services) error {
 	tasks := leader.New(leader.Options{Self: n.id.Node, Watched: n.m.Watched, Log: n.reports, Raft: seats{n.raft}, Lease: replication.Lease,
-		Understands: n.understands, Retention: svc.EnforceRetention, Now: n.clock.Now, Logger: n.log.With("component", "upkeep")})
+		Understands: n.understands, Retention: svc.Galleries.EnforceRetention, Now: n.clock.Now, Logger: n.log.With("component", "upkeep")})
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })

@@ -13,13 +13,13 @@ import (
 	"loggia/node/status"
 )
 
-func (n *Node) newConsole(svc *service.Service, who *access.Access, board *status.Board) (*console.Console, error) {
+func (n *Node) newConsole(svc service.Services, who *access.Access, board *status.Board) (*console.Console, error) {
 	proxy, err := outgoing.ParseProxy(n.opts.Issuers.Proxy, n.opts.Issuers.NoProxy)
 	if err != nil {
 		return nil, err
 	}
 	return console.New(console.Options{Node: n.id.Node, Secret: n.id.Secret, Verifier: who, Issuer: n.issuerNamed, Proxy: proxy,
-		Views: consoleview.Views{State: n.m.View, Service: svc, Access: who, Board: board},
+		Views: consoleview.Views{State: n.m.View, Reads: svc.Reads, Roles: svc.Roles, Access: who, Board: board},
 		Now:   time.Now, Log: n.log.With("component", "console")})
 }
 

@@ -33,7 +33,7 @@ import (
 type regional struct {
 	n       *Node
 	settled *raftclient.Reads
-	svc     *service.Service
+	svc     service.Services
 
 	mem     *memory
 	keys    *keyring.Keyring
@@ -57,7 +57,7 @@ type regional struct {
 }
 
 // newRegional makes the parts, each of those before it. Nothing runs yet.
-func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc *service.Service) (*regional, error) {
+func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc service.Services) (*regional, error) {
 	r := &regional{n: n, settled: settled, svc: svc, live: status.NewRegistry(time.Now), seeds: download.NewSeeds()}
 	var err error
 	if r.mem, err = newMemory(int64(n.opts.Memory.Buffers)); err != nil {
@@ -117,11 +117,11 @@ func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 // doors makes what clients send to and read from.
 func (r *regional) doors(rights access.Rights) {
 	n := r.n
-	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Find,
+	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Galleries.Find,
 		Allowed:     rights.Allowed,
 		StoreFaults: func() map[string]string { return r.keeper.Faults() },
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
-	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
+	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
 		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache),
 		Linked: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
 		Settle: func(ctx context.Context) (time.Duration, error) {

@@ -36,11 +36,11 @@ func (h *handler) listActivity(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, badSkipToken()
 	}
-	events, err := h.o.Service.Activity(r.Context(), q)
+	events, err := h.o.Services.Activity.Activity(r.Context(), q)
 	if err != nil {
 		return answer{}, err
 	}
-	sub, err := h.o.Service.Subscription(r.Context(), r.sub())
+	sub, err := h.o.Services.Directory.Subscription(r.Context(), r.sub())
 	if err != nil {
 		return answer{}, err
 	}

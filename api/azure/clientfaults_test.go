@@ -41,7 +41,7 @@ func newWorkflow(t *testing.T, clusterVersion uint32) *workflow {
 func (w *workflow) uploadBase() {
 	w.disk = w.UploadDisk("north")
 	ref := gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: memservice.Subscription, Group: "default"}, Name: "base"}
-	w.Must(w.UpdateSnapshot(w.Operator, ref, resource.Write{}, func(s *gallery.Snapshot) error {
+	w.Must(w.Snapshots.UpdateSnapshot(w.Operator, ref, resource.Write{}, func(s *gallery.Snapshot) error {
 		s.Disk = w.disk
 		return nil
 	}))

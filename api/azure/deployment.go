@@ -79,7 +79,7 @@ func (h *handler) withDeployment(serve func(*request, deployment) (answer, error
 		if err := h.inGroup(r); err != nil {
 			return answer{}, err
 		}
-		row, err := h.o.Service.Deployment(r.Context(), r.deploymentRef())
+		row, err := h.o.Services.Deployments.Deployment(r.Context(), r.deploymentRef())
 		if err != nil {
 			return answer{}, fault.New(fault.DeploymentNotFound, "Deployment '%s' could not be found.", r.vars["deployment"])
 		}
@@ -102,11 +102,11 @@ func exportTemplate(_ *request, d deployment) (answer, error) {
 }
 
 func (h *handler) cancelDeployment(r *request, d deployment) (answer, error) {
-	return empty(http.StatusNoContent), h.o.Service.CancelDeployment(r.Context(), d.Ref)
+	return empty(http.StatusNoContent), h.o.Services.Deployments.CancelDeployment(r.Context(), d.Ref)
 }
 
 func (h *handler) deleteDeployment(r *request) (answer, error) {
-	if err := h.o.Service.DeleteDeployment(r.Context(), r.deploymentRef()); err != nil && !errors.Is(err, gallery.ErrNotFound) {
+	if err := h.o.Services.Deployments.DeleteDeployment(r.Context(), r.deploymentRef()); err != nil && !errors.Is(err, gallery.ErrNotFound) {
 		return answer{}, err
 	}
 	return empty(http.StatusNoContent), nil
@@ -122,7 +122,7 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 	if filter == nil {
 		return answer{}, fault.At(fault.InvalidFilter, "$filter", "The only supported filter is provisioningState eq 'STATE'.")
 	}
-	rows := slices.DeleteFunc(h.o.Service.Deployments(r.Context(), r.group()), func(d gallery.Deployment) bool {
+	rows := slices.DeleteFunc(h.o.Services.Deployments.Deployments(r.Context(), r.group()), func(d gallery.Deployment) bool {
 		return filter[1] != "" && !strings.EqualFold(filter[1], string(d.State))
 	})
 	after, err := skipToken(r.URL.Query())
@@ -213,7 +213,7 @@ const previewSlots = 4
 
 func (h *handler) planDeployment(r *request) (p plannedDeployment, err error) {
 	ctx := r.Context()
-	group, err := h.o.Service.Group(ctx, r.group())
+	group, err := h.o.Services.Resources.Group(ctx, r.group())
 	if err != nil {
 		return p, cmp.Or(h.inGroup(r), err)
 	}
@@ -255,15 +255,15 @@ func (h *handler) putDeployment(r *request) (answer, error) {
 		return answer{}, err
 	}
 	status := http.StatusOK
-	if _, err := h.o.Service.Deployment(r.Context(), p.Ref); err != nil {
+	if _, err := h.o.Services.Deployments.Deployment(r.Context(), p.Ref); err != nil {
 		status = http.StatusCreated
 	}
 	p.Template, p.Input, p.Report = packJSON(p.plan.Template), packJSON(p.input), packJSON(p.record)
-	if err := h.o.Service.StartDeployment(r.Context(), p.Deployment); err != nil {
+	if err := h.o.Services.Deployments.StartDeployment(r.Context(), p.Deployment); err != nil {
 		return answer{}, err
 	}
 	// A repeated request has started no new run, so the id is read back.
-	stored, err := h.o.Service.Deployment(r.Context(), p.Ref)
+	stored, err := h.o.Services.Deployments.Deployment(r.Context(), p.Ref)
 	p.State = gallery.DeploymentRunning
 	link := r.base() + p.Ref.Scope() + "/operationStatuses/" + string(stored.Run) + "?api-version=" + string(r.version)
 	return answer{status: status, body: p.show()}.with("Azure-AsyncOperation", link).with("Retry-After", "1"), err

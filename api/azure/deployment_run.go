@@ -43,7 +43,7 @@ func (h *handler) logDeploymentError(ref gallery.DeploymentRef) func(string) {
 // RunDeployment runs a stored deployment as the principal that started it, and stores the outcome.
 // After an error the deployment is still running, and the call can be repeated on any leader.
 func (g *Registry) RunDeployment(ctx context.Context, row gallery.Deployment) error {
-	service := g.h.o.Service
+	service := g.h.o.Services.Deployments
 	d, err := openDeployment(row)
 	if err != nil {
 		return err

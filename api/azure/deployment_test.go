@@ -191,9 +191,9 @@ func TestDeploymentHasOnlyTheCallersRights(t *testing.T) {
 		w.Must(w.ARM.Do(contributor, newCall("PUT", deploymentID, body)))
 		assignment := w.Machine.View().AssignmentsOf(who.ID)[0]
 		w.do("DELETE", groupID+"/providers/Microsoft.Authorization/roleAssignments/"+string(assignment.ID), "")
-		w.Must(w.Assign(w.Operator, v1.AssignmentRequest{Principal: string(who.ID), Role: "Reader", Scope: groupID}))
+		w.Must(w.Roles.Assign(w.Operator, v1.AssignmentRequest{Principal: string(who.ID), Role: "Reader", Scope: groupID}))
 		var events []gallery.Event
-		w.ARM = azure.NewRegistry(azure.Options{Service: w.Service, Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
+		w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
 			Record: func(e gallery.Event) { events = append(events, e) }})
 		w.lead()
 		w.contains(w.deploymentIs("Failed"), "AuthorizationFailed")

@@ -39,8 +39,10 @@ type diagnosticLog struct {
 var categoriesWithoutEvents = []string{"servicehealth", "alert", "recommendation", "policy", "autoscale", "resourcehealth"}
 
 func (h *handler) diagnosticRoutes() []route {
-	return extensionKind[gallery.DiagnosticSetting]{typ: gallery.DiagnosticSettingType, created: http.StatusOK,
-		load: Service.DiagnosticSetting, save: Service.PutDiagnosticSetting, remove: Service.DeleteDiagnosticSetting,
+	return extensionKind[diagnosticService, gallery.DiagnosticSetting]{typ: gallery.DiagnosticSettingType, created: http.StatusOK,
+		service: h.o.Services.Activity,
+		load:    diagnosticService.DiagnosticSetting, save: diagnosticService.PutDiagnosticSetting,
+		remove: diagnosticService.DeleteDiagnosticSetting,
 		decode: decodeDiagnosticSetting, show: showDiagnosticSetting, list: h.listDiagnosticSettings,
 		etag: func(d gallery.DiagnosticSetting) uint64 { return d.ETag }}.routes()
 }
@@ -95,7 +97,7 @@ func showDiagnosticSetting(d gallery.DiagnosticSetting) any {
 
 func (h *handler) listDiagnosticSettings(r *request) (answer, error) {
 	out := page{Value: []any{}}
-	for _, d := range h.o.Service.DiagnosticSettings(r.Context(), r.scope) {
+	for _, d := range h.o.Services.Activity.DiagnosticSettings(r.Context(), r.scope) {
 		out.Value = append(out.Value, showDiagnosticSetting(d))
 	}
 	return ok(out), nil

@@ -30,7 +30,7 @@ func (h *handler) applyEncryption(r *request, v *gallery.ImageVersion, tree sche
 	if v.Encrypted() && unencrypted != "" {
 		return fault.At(fault.InvalidParameter, unencrypted, "If one target region has an encryption set, all must have one.")
 	}
-	return linkedFault(h.o.Service.CheckEncryptionSets(r.Context(), v, before), targetsPath+".encryption")
+	return linkedFault(h.o.Services.Encryption.CheckEncryptionSets(r.Context(), v, before), targetsPath+".encryption")
 }
 
 func encryptionOf(target schema.Tree, at string) (out []gallery.DiskEncryption, err error) {

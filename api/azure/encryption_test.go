@@ -48,7 +48,7 @@ func TestEncryptionRules(t *testing.T) {
 	// The previous release stored the member and left the disk in plaintext.
 	number, _ := gallery.ParseVersion("0.0.1")
 	disk := c.UploadDisk("north")
-	c.Must(c.UpdateVersion(op, gallery.VersionRef{ImageRef: image.Ref, Version: number}, resource.Write{},
+	c.Must(c.Galleries.UpdateVersion(op, gallery.VersionRef{ImageRef: image.Ref, Version: number}, resource.Write{},
 		func(v *gallery.ImageVersion) error {
 			v.Disks, v.Wire = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}, []byte(body("", north))
 			return nil

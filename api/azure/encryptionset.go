@@ -32,18 +32,18 @@ func (h *handler) encryptionSets() kind {
 	return kind{typ: gallery.EncryptionSetType, path: encryptionSetPath, schema: schema.DiskEncryptionSet,
 		created: http.StatusOK, parent: h.inGroup, list: h.listEncryptionSets,
 		load: func(r *request) (shown, error) {
-			s, err := h.o.Service.EncryptionSet(r.Context(), r.encryptionSetRef())
+			s, err := h.o.Services.Encryption.EncryptionSet(r.Context(), r.encryptionSetRef())
 			return showEncryptionSet(s), err
 		},
 		update: func(r *request, w resource.Write, e edit) (shown, error) {
 			show := func(s gallery.EncryptionSet) shown {
 				return showEncryptionSet(resource.EncryptionSet{EncryptionSet: s})
 			}
-			s, err := h.o.Service.UpdateEncryptionSet(r.Context(), r.encryptionSetRef(), w, translate(e, show, applyEncryptionSet))
+			s, err := h.o.Services.Encryption.UpdateEncryptionSet(r.Context(), r.encryptionSetRef(), w, translate(e, show, applyEncryptionSet))
 			return showEncryptionSet(s), err
 		},
 		remove: func(r *request, w resource.Write) error {
-			return h.o.Service.DeleteEncryptionSet(r.Context(), r.encryptionSetRef(), w)
+			return h.o.Services.Encryption.DeleteEncryptionSet(r.Context(), r.encryptionSetRef(), w)
 		}}
 }
 
@@ -86,7 +86,7 @@ func encryptionSetCursor(s resource.EncryptionSet) string {
 }
 
 func (h *handler) listEncryptionSets(r *request) (answer, error) {
-	sets := h.o.Service.EncryptionSets(r.Context(), r.sub())
+	sets := h.o.Services.Encryption.EncryptionSets(r.Context(), r.sub())
 	if group, ok := r.vars["group"]; ok {
 		if err := h.inGroup(r); err != nil {
 			return answer{}, err
@@ -99,16 +99,16 @@ func (h *handler) listEncryptionSets(r *request) (answer, error) {
 }
 
 func (h *handler) listEncryptionSetUsers(r *request) (answer, error) {
-	if _, err := h.o.Service.EncryptionSet(r.Context(), r.encryptionSetRef()); err != nil {
+	if _, err := h.o.Services.Encryption.EncryptionSet(r.Context(), r.encryptionSetRef()); err != nil {
 		return answer{}, err
 	}
-	return paged(r, h.o.Service.EncryptionSetUsers(r.Context(), r.encryptionSetRef()),
+	return paged(r, h.o.Services.Encryption.EncryptionSetUsers(r.Context(), r.encryptionSetRef()),
 		func(id string) string { return id }, func(id string) (any, error) { return id, nil })
 }
 
 // encryptionSets must run first: its keys sort before those of all other kinds.
 func (l *resourceLister) encryptionSets() {
-	for _, s := range l.h.o.Service.EncryptionSets(l.r.Context(), l.r.sub()) {
+	for _, s := range l.h.o.Services.Encryption.EncryptionSets(l.r.Context(), l.r.sub()) {
 		l.add("diskEncryptionSets "+encryptionSetCursor(s),
 			generic{s.Ref.Scope(), s.Ref.Name, gallery.EncryptionSetType, string(s.Ref.Group), s.Location, s.Tags})
 	}

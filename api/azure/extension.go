@@ -8,7 +8,8 @@ import (
 )
 
 // extensionKind is a kind of resource that is attached to a scope, has no location and is written synchronously.
-type extensionKind[T any] struct {
+type extensionKind[Service, T any] struct {
+	service Service // the subject that load, save and remove are methods of
 	typ     string
 	created int // status of a PUT that creates
 	load    func(s Service, ctx context.Context, scope, name string) (T, error)
@@ -20,7 +21,7 @@ type extensionKind[T any] struct {
 	list    func(*request) (answer, error)
 }
 
-func (k extensionKind[T]) routes() []route {
+func (k extensionKind[Service, T]) routes() []route {
 	collection := scopeSegment + "/providers/" + k.typ
 	return []route{
 		{method: http.MethodGet, path: collection, action: k.typ + "/read", do: k.list},
@@ -31,16 +32,16 @@ func (k extensionKind[T]) routes() []route {
 }
 
 // stored fails only if the resource does not exist.
-func (k extensionKind[T]) stored(r *request) (T, error) {
-	return k.load(r.h.o.Service, r.Context(), r.scope, r.vars["name"])
+func (k extensionKind[Service, T]) stored(r *request) (T, error) {
+	return k.load(k.service, r.Context(), r.scope, r.vars["name"])
 }
 
-func (k extensionKind[T]) get(r *request) (answer, error) {
+func (k extensionKind[Service, T]) get(r *request) (answer, error) {
 	row, err := k.stored(r)
 	return ok(k.show(row)).tagged(k.etag(row)), err
 }
 
-func (k extensionKind[T]) put(r *request) (answer, error) {
+func (k extensionKind[Service, T]) put(r *request) (answer, error) {
 	row, err := k.decode(r)
 	if err != nil {
 		return answer{}, err
@@ -50,7 +51,7 @@ func (k extensionKind[T]) put(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	row, err = k.save(r.h.o.Service, r.Context(), row, w)
+	row, err = k.save(k.service, r.Context(), row, w)
 	a := ok(k.show(row)).tagged(k.etag(row))
 	if missing != nil {
 		a.status = k.created
@@ -58,11 +59,11 @@ func (k extensionKind[T]) put(r *request) (answer, error) {
 	return a, err
 }
 
-func (k extensionKind[T]) delete(r *request) (answer, error) {
+func (k extensionKind[Service, T]) delete(r *request) (answer, error) {
 	row, missing := k.stored(r)
 	w, err := r.conditional(k.etag(row))
 	if err != nil || missing != nil {
 		return empty(http.StatusNoContent), err
 	}
-	return empty(http.StatusOK), k.remove(r.h.o.Service, r.Context(), row, w)
+	return empty(http.StatusOK), k.remove(k.service, r.Context(), row, w)
 }

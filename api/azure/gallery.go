@@ -28,12 +28,12 @@ func (h *handler) galleries() kind {
 		parent: h.inGroup, load: h.loadGallery, list: h.listGalleries, serveGet: h.getGallery,
 		update: h.updateGallery,
 		remove: func(r *request, w resource.Write) error {
-			return h.o.Service.DeleteGallery(r.Context(), r.galleryRef(), w)
+			return h.o.Services.Galleries.DeleteGallery(r.Context(), r.galleryRef(), w)
 		}}
 }
 
 func (h *handler) loadGallery(r *request) (shown, error) {
-	g, err := h.o.Service.Gallery(r.Context(), r.galleryRef())
+	g, err := h.o.Services.Galleries.Gallery(r.Context(), r.galleryRef())
 	if err == nil {
 		err = r.sameGroup(g.ResourceGroup)
 	}
@@ -124,7 +124,7 @@ func (h *handler) listGalleries(r *request) (answer, error) {
 			return answer{}, err
 		}
 	}
-	all, err := h.o.Service.Galleries(r.Context(), r.sub())
+	all, err := h.o.Services.Galleries.Galleries(r.Context(), r.sub())
 	if err != nil {
 		return answer{}, err
 	}

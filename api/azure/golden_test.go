@@ -86,7 +86,7 @@ func goldenSnapshot(r *request, t schema.Tree) (shown, error) {
 
 // TestGolden: each request gives the answer beside it, byte for byte.
 func TestGolden(t *testing.T) {
-	h := &handler{o: Options{Service: golden{}, Now: func() time.Time { return goldenTime }}}
+	h := &handler{o: Options{Services: Services{Directory: golden{}}, Now: func() time.Time { return goldenTime }}}
 	for _, c := range goldenCases {
 		base := filepath.Join("testdata", "golden", c.name+"-"+string(c.version))
 		in, err := os.ReadFile(base + ".request.json")

@@ -29,14 +29,16 @@ func (h *handler) groups() kind {
 		schema:      schema.ResourceGroup,
 		created:     http.StatusCreated,
 		load: func(r *request) (shown, error) {
-			g, err := h.o.Service.Group(r.Context(), r.group())
+			g, err := h.o.Services.Resources.Group(r.Context(), r.group())
 			return showGroup(g), err
 		},
 		update: func(r *request, w resource.Write, e edit) (shown, error) {
-			g, err := h.o.Service.UpdateGroup(r.Context(), r.group(), w, translate(e, showGroup, applyGroup))
+			g, err := h.o.Services.Resources.UpdateGroup(r.Context(), r.group(), w, translate(e, showGroup, applyGroup))
 			return showGroup(g), err
 		},
-		remove: func(r *request, w resource.Write) error { return h.o.Service.DeleteGroup(r.Context(), r.group(), w) },
+		remove: func(r *request, w resource.Write) error {
+			return h.o.Services.Resources.DeleteGroup(r.Context(), r.group(), w)
+		},
 	}
 }
 
@@ -61,7 +63,7 @@ func showGroup(g gallery.ResourceGroup) shown {
 
 // inGroup checks that the group of the path is there.
 func (h *handler) inGroup(r *request) error {
-	_, err := h.o.Service.Group(r.Context(), r.group())
+	_, err := h.o.Services.Resources.Group(r.Context(), r.group())
 	if errors.Is(err, gallery.ErrNotFound) {
 		return fault.New(fault.ResourceGroupNotFound, "Resource group '%s' could not be found.", r.vars["group"])
 	}
@@ -88,7 +90,7 @@ func (h *handler) listGroups(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	all, err := h.o.Service.Groups(r.Context(), r.sub())
+	all, err := h.o.Services.Resources.Groups(r.Context(), r.sub())
 	if err != nil {
 		return answer{}, err
 	}

@@ -21,7 +21,7 @@ import (
 
 // Options is what a handler needs.
 type Options struct {
-	Service  Service
+	Services Services
 	Access   Access
 	Verifier authn.Verifier
 	// Writer wraps the routes that write: the node forwards those to the leader, whole.
@@ -142,7 +142,7 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 		return answer{}, err
 	}
 	if !route.write && !req.onLeader {
-		if err := h.o.Service.Fresh(req.galleryRef()); err != nil {
+		if err := h.o.Services.Reads.Fresh(req.galleryRef()); err != nil {
 			return answer{}, err
 		}
 	}
@@ -157,7 +157,7 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 
 // settle brings the state up to date, and says how old it is where that could not be done.
 func (r *request) settle() error {
-	age, stale, err := r.h.o.Service.Settle(r.Context(), r.URL.Query().Get("consistency"))
+	age, stale, err := r.h.o.Services.Reads.Settle(r.Context(), r.URL.Query().Get("consistency"))
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func (h *handler) images(a artifact) kind {
 	return kind{typ: computeNamespace + "/" + a.typ, path: a.path(), schema: a.definition, created: http.StatusCreated,
 		parent: h.inGallery, list: h.listImages(a),
 		load: func(r *request) (shown, error) {
-			i, err := h.o.Service.Image(r.Context(), r.imageRef(a))
+			i, err := h.o.Services.Galleries.Image(r.Context(), r.imageRef(a))
 			if err == nil {
 				err = r.sameGroup(i.ResourceGroup)
 			}
@@ -73,11 +73,11 @@ func (h *handler) images(a artifact) kind {
 			return showImage(i), nil
 		},
 		update: func(r *request, w resource.Write, e edit) (shown, error) {
-			i, err := h.o.Service.UpdateImage(r.Context(), r.imageRef(a), w, translate(e, showImage, applyImage))
+			i, err := h.o.Services.Galleries.UpdateImage(r.Context(), r.imageRef(a), w, translate(e, showImage, applyImage))
 			return showImage(i), err
 		},
 		remove: func(r *request, w resource.Write) error {
-			return h.o.Service.DeleteImage(r.Context(), r.imageRef(a), w)
+			return h.o.Services.Galleries.DeleteImage(r.Context(), r.imageRef(a), w)
 		}}
 }
 
@@ -201,7 +201,7 @@ func (h *handler) listImages(a artifact) func(*request) (answer, error) {
 		if err := h.inGallery(r); err != nil {
 			return answer{}, err
 		}
-		all, err := h.o.Service.Images(r.Context(), r.galleryRef(), a.kind)
+		all, err := h.o.Services.Galleries.Images(r.Context(), r.galleryRef(), a.kind)
 		if err != nil {
 			return answer{}, err
 		}

@@ -29,8 +29,9 @@ type lockOwner struct {
 }
 
 func (h *handler) lockRoutes() []route {
-	return extensionKind[gallery.Lock]{typ: gallery.LockType, created: http.StatusCreated,
-		load: Service.ManagementLock, save: Service.PutLock, remove: Service.DeleteLock,
+	return extensionKind[lockService, gallery.Lock]{typ: gallery.LockType, created: http.StatusCreated,
+		service: h.o.Services.Resources,
+		load:    lockService.ManagementLock, save: lockService.PutLock, remove: lockService.DeleteLock,
 		decode: decodeLock, show: showLock, list: h.listLocks, etag: func(l gallery.Lock) uint64 { return l.ETag }}.routes()
 }
 
@@ -65,7 +66,7 @@ func (h *handler) listLocks(r *request) (answer, error) {
 		return answer{}, fault.At(fault.InvalidFilter, "$filter", "Only atScope() is supported for locks.")
 	}
 	below := len(f) == 0 && r.scope != gallery.RootScope // other tenants are below the root
-	all := h.o.Service.Locks(r.Context(), r.scope, below)
+	all := h.o.Services.Resources.Locks(r.Context(), r.scope, below)
 	key := func(l gallery.Lock) string { return gallery.FoldScope(l.ID()) }
 	slices.SortFunc(all, func(a, b gallery.Lock) int { return strings.Compare(key(a), key(b)) })
 	return paged(r, all, key, func(l gallery.Lock) (any, error) { return showLock(l), nil })

@@ -19,7 +19,7 @@ func TestManagedDisksAndImages(t *testing.T) {
 	for _, name := range []gallery.SnapshotName{"x", "data"} {
 		ref := gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: memservice.Subscription, Group: "default"}, Name: name}
 		disk := c.UploadDisk("north")
-		c.Must(c.UpdateSnapshot(c.Operator, ref, resource.Write{}, func(s *gallery.Snapshot) error { s.Disk = disk; return nil }))
+		c.Must(c.Snapshots.UpdateSnapshot(c.Operator, ref, resource.Write{}, func(s *gallery.Snapshot) error { s.Disk = disk; return nil }))
 	}
 	caller := c.Operator
 	expect := func(want, method, path, properties string) {
@@ -60,13 +60,13 @@ func TestManagedDisksAndImages(t *testing.T) {
 	caller = c.As("", "Compute Gallery Artifacts Publisher", "") // may write disks, but not read snapshots
 	expect("linked scope", "PUT", "disks/denied", copied)
 	caller = c.Operator
-	c.Must(c.PutQuota(caller, v1.Quota{Name: "disks", Limit: 2}))
+	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "disks", Limit: 2}))
 	expect("at most 2 disks", "PUT", "disks/third", copied)
 	expect("Succeeded", "PUT", "disks/x", copied)
-	c.Must(c.PutQuota(caller, v1.Quota{Name: "disks", Subscription: string(memservice.Subscription), Limit: 9}))
-	c.Must(c.PutQuota(caller, v1.Quota{Name: "DiskSize", Region: "north", Limit: 1 << 30}))
+	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "disks", Subscription: string(memservice.Subscription), Limit: 9}))
+	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "DiskSize", Region: "north", Limit: 1 << 30}))
 	expect("DiskSize", "PUT", "disks/third", upload)
-	c.Must(c.PutQuota(caller, v1.Quota{Name: "Galleries", Limit: 1}))
+	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "Galleries", Limit: 1}))
 	expect("at most 1 galleries", "PUT", "galleries/second", "")
 
 	for _, path := range []string{"snapshots/x", "snapshots/data", "disks/x"} {

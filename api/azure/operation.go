@@ -75,7 +75,7 @@ type operationBody struct {
 
 // getOperation answers for an operation, whichever node is asked. Who started it may see it, and who may read operations or its resource.
 func (h *handler) getOperation(r *request) (answer, error) {
-	op, err := h.o.Service.Operation(r.Context(), r.sub(), gallery.OperationID(r.vars["operation"]))
+	op, err := h.o.Services.Resources.Operation(r.Context(), r.sub(), gallery.OperationID(r.vars["operation"]))
 	if err != nil {
 		return answer{}, fault.New(fault.NotFound, "The operation '%s' was not found.", r.vars["operation"])
 	}

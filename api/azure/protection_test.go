@@ -22,7 +22,7 @@ func TestProtectionRoutes(t *testing.T) {
 	image := c.AddImage()
 	ref := gallery.VersionRef{ImageRef: image.Ref, Version: gallery.Version{Major: 1}}
 	disk := c.UploadDisk("north")
-	c.Must(c.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+	c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
 		v.Disks, v.Tags = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}, map[string]string{"kept": "yes"}
 		return nil
 	}))
@@ -81,7 +81,7 @@ func TestProtectionRoutes(t *testing.T) {
 	}
 
 	for who, scope := range map[context.Context]string{foreign: other, contributor: sub, c.As("", "Reader", version): version} {
-		page, err := c.Activity(who, v1.ActivityQuery{})
+		page, err := c.Activity.Activity(who, v1.ActivityQuery{})
 		if err != nil || len(page.Value) == 0 {
 			t.Errorf("no events in %s: %v", scope, err)
 		}
@@ -91,7 +91,7 @@ func TestProtectionRoutes(t *testing.T) {
 			}
 		}
 	}
-	if _, err := c.Activity(owner, v1.ActivityQuery{Scope: other}); !errors.Is(err, gallery.ErrForbidden) {
+	if _, err := c.Activity.Activity(owner, v1.ActivityQuery{Scope: other}); !errors.Is(err, gallery.ErrForbidden) {
 		t.Errorf("a role at the root reads another tenant's log: %v", err)
 	}
 }
@@ -99,7 +99,7 @@ func TestProtectionRoutes(t *testing.T) {
 func TestOnlyACopyLogsItsSource(t *testing.T) {
 	w := newWorkflow(t, command.CurrentVersion)
 	var events []gallery.Event
-	w.ARM = azure.NewRegistry(azure.Options{Service: w.Service, Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
+	w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
 		Record: func(e gallery.Event) { events = append(events, e) }})
 	dryRun := newCall("PUT", w.versions+"1.0.0", fromBase)
 	dryRun.DryRun = true

@@ -103,7 +103,7 @@ func (g *Registry) Do(ctx context.Context, c Call) (Result, error) {
 
 // Poll reports whether an operation has ended. If it ended in failure, the error is its fault.
 func (g *Registry) Poll(ctx context.Context, sub gallery.SubscriptionID, id gallery.OperationID) (done bool, err error) {
-	op, err := g.h.o.Service.Operation(ctx, sub, id)
+	op, err := g.h.o.Services.Resources.Operation(ctx, sub, id)
 	switch {
 	case err != nil:
 		return false, asFault(err)

@@ -168,7 +168,7 @@ func (r *request) location(name string) (gallery.RegionName, error) {
 	if name == "" {
 		return "", fault.At(fault.LocationRequired, "location", "The location property is required for this definition.")
 	}
-	all, err := r.h.o.Service.RegionRows(r.Context())
+	all, err := r.h.o.Services.Directory.RegionRows(r.Context())
 	if err != nil {
 		return "", err
 	}

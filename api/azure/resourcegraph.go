@@ -69,7 +69,7 @@ func (h *handler) queryResourceGraph(r *request) (answer, error) {
 
 // communityRows lists the community galleries of one region or of all, ordered by region and name.
 func (h *handler) communityRows(r *request, only gallery.RegionName) ([]schema.Tree, error) {
-	regions, err := h.o.Service.RegionRows(r.Context())
+	regions, err := h.o.Services.Directory.RegionRows(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (h *handler) communityRows(r *request, only gallery.RegionName) ([]schema.T
 		if only != "" && only != region.Name {
 			continue
 		}
-		galleries, err := h.o.Service.SharedGalleries(r.Context(), gallery.SharedCommunity, resource.SharedQuery{Region: region.Name})
+		galleries, err := h.o.Services.Sharing.SharedGalleries(r.Context(), gallery.SharedCommunity, resource.SharedQuery{Region: region.Name})
 		if err != nil {
 			return nil, err
 		}

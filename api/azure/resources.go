@@ -65,7 +65,7 @@ func (l *resourceLister) add(key string, g generic) {
 }
 
 func (l *resourceLister) galleries() error {
-	galleries, err := l.h.o.Service.Galleries(l.r.Context(), l.r.sub())
+	galleries, err := l.h.o.Services.Galleries.Galleries(l.r.Context(), l.r.sub())
 	for _, g := range galleries {
 		key := galleriesKey + string(g.Ref.Gallery.Fold()) + " "
 		l.add(key, generic{galleryID(&g), string(g.Ref.Gallery), "Microsoft.Compute/galleries", g.ResourceGroup, g.Location, g.Tags})
@@ -85,7 +85,7 @@ func (l *resourceLister) definitions(parent string, g gallery.Gallery, a artifac
 	if !l.reaches(parent) {
 		return nil
 	}
-	images, err := l.h.o.Service.Images(l.r.Context(), g.Ref, a.kind)
+	images, err := l.h.o.Services.Galleries.Images(l.r.Context(), g.Ref, a.kind)
 	for _, i := range images {
 		key := parent + string(i.Ref.Image.Fold()) + " "
 		if !l.reaches(key) {
@@ -97,7 +97,7 @@ func (l *resourceLister) definitions(parent string, g gallery.Gallery, a artifac
 		if err != nil {
 			return err
 		}
-		versions, _ := l.h.o.Service.VersionsAfter(l.r.Context(), i.Ref, after)
+		versions, _ := l.h.o.Services.Galleries.VersionsAfter(l.r.Context(), i.Ref, after)
 		for v := range versions {
 			if l.full() {
 				break
@@ -114,7 +114,7 @@ func (l *resourceLister) snapshots(of gallery.SnapshotKind) {
 	if !l.reaches(parent) {
 		return
 	}
-	for s := range l.h.o.Service.SnapshotsAfter(l.r.Context(), parseSnapshotCursor(l.r.sub(), of, l.cursorIn(parent))) {
+	for s := range l.h.o.Services.Snapshots.SnapshotsAfter(l.r.Context(), parseSnapshotCursor(l.r.sub(), of, l.cursorIn(parent))) {
 		if l.full() {
 			break
 		}

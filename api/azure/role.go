@@ -104,7 +104,7 @@ func (h *handler) roles(r *request) ([]gallery.RoleDefinition, map[gallery.RoleI
 		d := fromRole(role)
 		all, builtIn[d.ID] = append(all, d), true
 	}
-	custom, err := h.o.Service.RoleDefinitions(r.Context(), subOfScope(r.scope))
+	custom, err := h.o.Services.Roles.RoleDefinitions(r.Context(), subOfScope(r.scope))
 	return append(all, custom...), builtIn, err
 }
 
@@ -201,7 +201,7 @@ func (h *handler) putRole(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if d, err = h.o.Service.PutRoleDefinition(r.Context(), d, w); err != nil {
+	if d, err = h.o.Services.Roles.PutRoleDefinition(r.Context(), d, w); err != nil {
 		return answer{}, err
 	}
 	// Clients accept 201 only, also for an update.
@@ -211,7 +211,7 @@ func (h *handler) putRole(r *request) (answer, error) {
 // writableRole finds the custom role of the path, if there is one, and holds the request's condition against it. Whoever changes or deletes a role does so wherever it can
 // be assigned: that needs the right there, too. The write is good for the role that was looked at alone.
 func (h *handler) writableRole(r *request, action string) (resource.Write, *gallery.RoleDefinition, error) {
-	custom, err := h.o.Service.RoleDefinitions(r.Context(), subOfScope(r.scope))
+	custom, err := h.o.Services.Roles.RoleDefinitions(r.Context(), subOfScope(r.scope))
 	if err != nil {
 		return resource.Write{}, nil, err
 	}
@@ -224,7 +224,7 @@ func (h *handler) writableRole(r *request, action string) (resource.Write, *gall
 	d := &custom[i]
 	for _, scope := range d.AssignableScopes {
 		if sub := subOfScope(scope); sub != "" {
-			if _, err := h.o.Service.Subscription(r.Context(), sub); errors.Is(err, gallery.ErrNotFound) {
+			if _, err := h.o.Services.Directory.Subscription(r.Context(), sub); errors.Is(err, gallery.ErrNotFound) {
 				continue // nobody has rights there any more
 			}
 		}
@@ -238,7 +238,7 @@ func (h *handler) writableRole(r *request, action string) (resource.Write, *gall
 }
 
 func (h *handler) tenantOf(r *request) gallery.TenantID {
-	if sub, err := h.o.Service.Subscription(r.Context(), subOfScope(r.scope)); err == nil {
+	if sub, err := h.o.Services.Directory.Subscription(r.Context(), subOfScope(r.scope)); err == nil {
 		return sub.Tenant
 	}
 	return ""
@@ -252,7 +252,7 @@ func (h *handler) deleteRole(r *request) (answer, error) {
 	if d == nil {
 		return empty(http.StatusNoContent), nil
 	}
-	if err := h.o.Service.DeleteRoleDefinition(r.Context(), d.ID, w); err != nil {
+	if err := h.o.Services.Roles.DeleteRoleDefinition(r.Context(), d.ID, w); err != nil {
 		return answer{}, err
 	}
 	return ok(showRole(subOfScope(r.scope), *d, false)), nil
@@ -277,7 +277,7 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	all, err := h.o.Service.RoleAssignments(r.Context())
+	all, err := h.o.Services.Roles.RoleAssignments(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -300,7 +300,7 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 
 // assignment finds the one of the path; one of another scope is not there.
 func (h *handler) assignment(r *request) (gallery.RoleAssignment, error) {
-	all, err := h.o.Service.RoleAssignments(r.Context())
+	all, err := h.o.Services.Roles.RoleAssignments(r.Context())
 	if err != nil {
 		return gallery.RoleAssignment{}, err
 	}
@@ -349,7 +349,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 	if err := rbac.ValidateScope(r.scope); err != nil {
 		return answer{}, err
 	}
-	who, err := h.o.Service.PrincipalByID(r.Context(), gallery.PrincipalID(strings.ToLower(p.Principal)))
+	who, err := h.o.Services.Roles.PrincipalByID(r.Context(), gallery.PrincipalID(strings.ToLower(p.Principal)))
 	if err != nil {
 		return answer{}, fault.At(fault.PrincipalNotFound, "properties.principalId", "The principal '%s' does not exist in this cluster.", p.Principal)
 	}
@@ -358,7 +358,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	a, err := h.o.Service.PutRoleAssignment(r.Context(), gallery.RoleAssignment{ID: gallery.AssignmentID(id), Tenant: h.tenantOf(r), Scope: r.scope, Principal: who.ID,
+	a, err := h.o.Services.Roles.PutRoleAssignment(r.Context(), gallery.RoleAssignment{ID: gallery.AssignmentID(id), Tenant: h.tenantOf(r), Scope: r.scope, Principal: who.ID,
 		PrincipalKind: who.Kind, Role: role, Description: p.Description, Condition: p.Condition, ConditionVersion: p.ConditionVersion}, w)
 	if err != nil {
 		return answer{}, err
@@ -379,7 +379,7 @@ func (h *handler) deleteAssignment(r *request) (answer, error) {
 	if missing != nil {
 		return empty(http.StatusNoContent), nil
 	}
-	if err := h.o.Service.DeleteRoleAssignment(r.Context(), a, w); err != nil {
+	if err := h.o.Services.Roles.DeleteRoleAssignment(r.Context(), a, w); err != nil {
 		return answer{}, err
 	}
 	return ok(showAssignment(a)), nil

@@ -2,8 +2,8 @@ package azure
 
 import (
 	"context"
-	"time"
 
+	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
@@ -22,28 +22,31 @@ type Access interface {
 	Is(ctx context.Context, principal string) bool
 }
 
-// Service is everything that the routes need of node/service. Each resource declares its own part in its own file.
+// Services is what the routes need of node/service, by subject. Each resource declares its own part in its own file.
 // A missing resource is reported as gallery.ErrNotFound.
-type Service interface {
-	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
-	// Fresh fails if the local state is older than the gallery allows for reads.
-	Fresh(gallery.GalleryRef) error
-
-	directoryService
-	groupService
-	galleryService
-	imageService
-	versionService
-	snapshotService
-	usageService
-	encryptionSetService
-	sourceService
-	operationService
-	roleService
-	deploymentService
-	lockService
-	softDeleteService
-	activityService
-	diagnosticService
-	sharingService
+type Services struct {
+	Reads     resource.Reads
+	Galleries interface {
+		galleryService
+		imageService
+		versionService
+		softDeleteService
+	}
+	Resources interface {
+		groupService
+		lockService
+		operationService
+	}
+	Activity interface {
+		activityService
+		diagnosticService
+	}
+	Sharing     sharingService
+	Snapshots   snapshotService
+	Sources     sourceService
+	Encryption  encryptionSetService
+	Deployments deploymentService
+	Directory   directoryService
+	Roles       roleService
+	Usage       usageService
 }

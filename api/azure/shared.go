@@ -83,7 +83,7 @@ func (c consumer) missingRole() error {
 }
 
 func (c consumer) listGalleries() (answer, error) {
-	all, err := c.h.o.Service.SharedGalleries(c.Context(), gallery.SharedDirect, c.query)
+	all, err := c.h.o.Services.Sharing.SharedGalleries(c.Context(), gallery.SharedDirect, c.query)
 	if err == nil && len(all) == 0 {
 		err = c.missingRole()
 	}
@@ -98,12 +98,12 @@ func (c consumer) listGalleries() (answer, error) {
 }
 
 func (c consumer) getGallery() (answer, error) {
-	g, err := c.h.o.Service.SharedGallery(c.Context(), c.ref, c.query)
+	g, err := c.h.o.Services.Sharing.SharedGallery(c.Context(), c.ref, c.query)
 	return ok(c.showGallery(g)), err
 }
 
 func (c consumer) listImages() (answer, error) {
-	all, err := c.h.o.Service.SharedImages(c.Context(), c.ref, c.query)
+	all, err := c.h.o.Services.Sharing.SharedImages(c.Context(), c.ref, c.query)
 	if err != nil {
 		return answer{}, err
 	}
@@ -112,12 +112,12 @@ func (c consumer) listImages() (answer, error) {
 }
 
 func (c consumer) getImage() (answer, error) {
-	image, err := c.h.o.Service.SharedImage(c.Context(), c.ref, c.query)
+	image, err := c.h.o.Services.Sharing.SharedImage(c.Context(), c.ref, c.query)
 	return ok(c.showImage(image)), err
 }
 
 func (c consumer) listVersions() (answer, error) {
-	all, err := c.h.o.Service.SharedVersions(c.Context(), c.ref, c.query)
+	all, err := c.h.o.Services.Sharing.SharedVersions(c.Context(), c.ref, c.query)
 	if err != nil {
 		return answer{}, err
 	}
@@ -128,7 +128,7 @@ func (c consumer) listVersions() (answer, error) {
 }
 
 func (c consumer) getVersion() (answer, error) {
-	version, err := c.h.o.Service.SharedVersion(c.Context(), c.ref, c.query)
+	version, err := c.h.o.Services.Sharing.SharedVersion(c.Context(), c.ref, c.query)
 	return ok(c.showVersion(version)), err
 }
 

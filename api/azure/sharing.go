@@ -36,7 +36,7 @@ func (h *handler) share(r *request) (answer, error) {
 	if err := h.inGallery(r); err != nil {
 		return answer{}, err
 	}
-	g, err := h.o.Service.Gallery(r.Context(), r.galleryRef())
+	g, err := h.o.Services.Galleries.Gallery(r.Context(), r.galleryRef())
 	if err != nil {
 		return answer{}, err
 	}
@@ -48,7 +48,7 @@ func (h *handler) share(r *request) (answer, error) {
 		return answer{}, err
 	}
 	w.Operation = r.started(gallery.OperationShare, g.Scope(), g.Location)
-	if err := h.o.Service.ShareGallery(r.Context(), g.Ref, update, w); err != nil {
+	if err := h.o.Services.Sharing.ShareGallery(r.Context(), g.Ref, update, w); err != nil {
 		return answer{}, err
 	}
 	return r.accepted(empty(http.StatusAccepted), w.Operation.ID, g.Location), nil
@@ -166,10 +166,10 @@ func (r *request) allowSharingAdmin(route *route, refusal error) error {
 func (h *handler) updateGallery(r *request, w resource.Write, e edit) (shown, error) {
 	change := translate(e, showGallery, applyGallery)
 	if r.writeRefusal == nil {
-		g, err := h.o.Service.UpdateGallery(r.Context(), r.galleryRef(), w, change)
+		g, err := h.o.Services.Galleries.UpdateGallery(r.Context(), r.galleryRef(), w, change)
 		return showGallery(g), err
 	}
-	g, err := h.o.Service.UpdateGallery(r.Context(), r.galleryRef(), w, func(g *gallery.Gallery) error {
+	g, err := h.o.Services.Galleries.UpdateGallery(r.Context(), r.galleryRef(), w, func(g *gallery.Gallery) error {
 		if g.ETag == 0 {
 			return r.writeRefusal
 		}

@@ -105,7 +105,7 @@ func TestSharingTransitions(t *testing.T) {
 		t.Errorf("sharing: %+v, first named %s", s, name)
 	}
 
-	f.Must(nil, f.DeleteImage(owner, f.image.Ref, resource.Write{}))
+	f.Must(nil, f.Galleries.DeleteImage(owner, f.image.Ref, resource.Write{}))
 	f.write(owner, "DELETE", "", fault.OperationNotAllowed)
 	if _, err := f.ARM.Do(owner, newCall("DELETE", groupID, "")); !errors.Is(err, &fault.Fault{Code: fault.OperationNotAllowed}) {
 		t.Errorf("deleting the group: %v", err)
@@ -118,7 +118,7 @@ func TestSharingTransitions(t *testing.T) {
 func TestSharingExcludesEncryption(t *testing.T) {
 	f := newSharingFixture(t, 10)
 	set := gallery.EncryptionSetRef{GroupRef: f.row().Group(), Name: "set"}
-	f.Must(f.UpdateEncryptionSet(f.Operator, set, resource.Write{}, func(s *gallery.EncryptionSet) error {
+	f.Must(f.Encryption.UpdateEncryptionSet(f.Operator, set, resource.Write{}, func(s *gallery.EncryptionSet) error {
 		s.Location, s.KeyURL = "north", "https://vault.example/keys/k"
 		return nil
 	}))
@@ -141,7 +141,7 @@ func TestSharingExcludesEncryption(t *testing.T) {
 func TestSharingProfileOfEarlierRelease(t *testing.T) {
 	for _, version := range []uint32{9, 10} {
 		f := newSharingFixture(t, version)
-		f.Must(f.UpdateGallery(f.Operator, f.row().Ref, resource.Write{}, func(g *gallery.Gallery) error {
+		f.Must(f.Galleries.UpdateGallery(f.Operator, f.row().Ref, resource.Write{}, func(g *gallery.Gallery) error {
 			g.Wire = []byte(toCommunity)
 			return nil
 		}))
@@ -182,15 +182,15 @@ func TestCommunityQueryPages(t *testing.T) {
 func TestSharingNamesNeedASharedRoute(t *testing.T) {
 	f := newSharingFixture(t, 10)
 	ref, disk := gallery.VersionRef{ImageRef: f.image.Ref, Version: gallery.Version{Major: 1}}, f.UploadDisk("north")
-	f.Must(f.UpdateVersion(f.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+	f.Must(f.Galleries.UpdateVersion(f.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
 		v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
 		return nil
 	}))
 	f.write(f.Operator, "PUT", toCommunity, "")
 	f.write(f.Operator, "POST", enableCommunity, "")
 	name, _ := f.row().SharedName()
-	f.Must(f.Find(resource.WithSharedRoute(f.Operator), f.Machine.View(), name.String(), "i", "latest", "north"))
-	if _, err := f.Find(f.Operator, f.Machine.View(), name.String(), "i", "latest", "north"); err == nil {
+	f.Must(f.Galleries.Find(resource.WithSharedRoute(f.Operator), f.Machine.View(), name.String(), "i", "latest", "north"))
+	if _, err := f.Galleries.Find(f.Operator, f.Machine.View(), name.String(), "i", "latest", "north"); err == nil {
 		t.Error("an unmarked request resolved a shared name")
 	}
 }

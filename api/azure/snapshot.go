@@ -44,7 +44,7 @@ func (h *handler) snapshotKind(of gallery.SnapshotKind, fields schema.Kind, show
 			return h.listSnapshots(r, of, func(s resource.Snapshot) (any, error) { return r.render(fields, show(s)), nil })
 		},
 		load: func(r *request) (shown, error) {
-			s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef(of))
+			s, err := h.o.Services.Snapshots.Snapshot(r.Context(), r.snapshotRef(of))
 			if err != nil {
 				return shown{}, err
 			}
@@ -52,11 +52,11 @@ func (h *handler) snapshotKind(of gallery.SnapshotKind, fields schema.Kind, show
 		},
 		update: func(r *request, w resource.Write, e edit) (shown, error) {
 			change := translate(e, showRow, func(s *gallery.Snapshot, tree schema.Tree) error { return apply(r, s, tree) })
-			s, err := h.o.Service.UpdateSnapshot(r.Context(), r.snapshotRef(of), w, change)
+			s, err := h.o.Services.Snapshots.UpdateSnapshot(r.Context(), r.snapshotRef(of), w, change)
 			return show(s), err
 		},
 		remove: func(r *request, w resource.Write) error {
-			return h.o.Service.DeleteSnapshot(r.Context(), r.snapshotRef(of), w)
+			return h.o.Services.Snapshots.DeleteSnapshot(r.Context(), r.snapshotRef(of), w)
 		}}
 }
 
@@ -165,7 +165,7 @@ func (h *handler) listSnapshots(r *request, of gallery.SnapshotKind, render func
 		return answer{}, err
 	}
 	kept := func(yield func(resource.Snapshot) bool) {
-		for s := range h.o.Service.SnapshotsAfter(r.Context(), parseSnapshotCursor(r.sub(), of, token)) {
+		for s := range h.o.Services.Snapshots.SnapshotsAfter(r.Context(), parseSnapshotCursor(r.sub(), of, token)) {
 			if (!inGroup || strings.EqualFold(string(s.Ref.Group), group)) && !yield(s) {
 				return
 			}
@@ -207,12 +207,12 @@ func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, erro
 	if in.GuestState {
 		return answer{}, unsupported("getSecureVMGuestStateSAS", "disks have no VM guest state")
 	}
-	grant := h.o.Service.GrantAccess
+	grant := h.o.Services.Snapshots.GrantAccess
 	if of == gallery.ManagedDisk && strings.EqualFold(in.Access, "Write") {
 		if err := h.o.Access.Check(r.Context(), diskAction+"/write", r.resource()); err != nil {
 			return answer{}, err
 		}
-		grant = h.o.Service.GrantWriteAccess
+		grant = h.o.Services.Snapshots.GrantWriteAccess
 	} else if !strings.EqualFold(in.Access, "Read") {
 		return answer{}, fault.At(fault.InvalidParameter, "access", "The access level must be Read, or Write for a managed disk that was created for upload.")
 	}
@@ -220,7 +220,7 @@ func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, erro
 	if in.Duration < int64(minAccess/time.Second) || in.Duration > int64(maxAccess/time.Second) {
 		return answer{}, fault.At(fault.InvalidParameter, "durationInSeconds", "The duration must be %d to %d seconds.", int64(minAccess/time.Second), int64(maxAccess/time.Second))
 	}
-	s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef(of))
+	s, err := h.o.Services.Snapshots.Snapshot(r.Context(), r.snapshotRef(of))
 	if err != nil {
 		return answer{}, err
 	}
@@ -236,12 +236,12 @@ func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, erro
 }
 
 func (h *handler) endAccess(r *request, of gallery.SnapshotKind) (answer, error) {
-	s, err := h.o.Service.Snapshot(r.Context(), r.snapshotRef(of))
+	s, err := h.o.Services.Snapshots.Snapshot(r.Context(), r.snapshotRef(of))
 	if err != nil {
 		return answer{}, err
 	}
 	w := resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}
-	if err := h.o.Service.RevokeAccess(r.Context(), r.snapshotRef(of), w); err != nil {
+	if err := h.o.Services.Snapshots.RevokeAccess(r.Context(), r.snapshotRef(of), w); err != nil {
 		return answer{}, err
 	}
 	if s.AwaitsUpload() { // the operation ends when the pages are stored

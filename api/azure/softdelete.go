@@ -49,7 +49,7 @@ func (h *handler) softDeletedRoute(a artifact) route {
 			if err := h.inImage(a)(r); err != nil {
 				return answer{}, err
 			}
-			all, err := h.o.Service.DeletedVersions(r.Context(), r.imageRef(a))
+			all, err := h.o.Services.Galleries.DeletedVersions(r.Context(), r.imageRef(a))
 			if err != nil {
 				return answer{}, err
 			}

@@ -153,7 +153,7 @@ func (h *handler) account(r *request, id, at string) error {
 	if id == "" {
 		return nil
 	}
-	return linkedFault(h.o.Service.CheckStorageAccount(r.Context(), id), at)
+	return linkedFault(h.o.Services.Sources.CheckStorageAccount(r.Context(), id), at)
 }
 
 // findSource resolves the id at a member of the body.
@@ -161,7 +161,7 @@ func (h *handler) findSource(r *request, id, at string) (resource.Source, error)
 	if id == "" {
 		return resource.Source{}, fault.At(fault.InvalidParameter, at, "The resource id of the source is required.")
 	}
-	src, err := h.o.Service.Source(r.sourceContext(), r.sub(), id)
+	src, err := h.o.Services.Sources.Source(r.sourceContext(), r.sub(), id)
 	if src.Encrypted && r.vars["version"] == "" {
 		return src, fault.At(fault.OperationNotAllowed, at, "An encrypted version can only be the source of another encrypted version.")
 	}

@@ -22,7 +22,7 @@ func showSubscription(s gallery.Subscription) map[string]any {
 }
 
 func (h *handler) listSubscriptions(r *request) (answer, error) {
-	all, err := h.o.Service.SubscriptionRows(r.Context())
+	all, err := h.o.Services.Directory.SubscriptionRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -36,7 +36,7 @@ func (h *handler) listSubscriptions(r *request) (answer, error) {
 }
 
 func (h *handler) getSubscription(r *request) (answer, error) {
-	s, err := h.o.Service.Subscription(r.Context(), r.sub())
+	s, err := h.o.Services.Directory.Subscription(r.Context(), r.sub())
 	if err != nil {
 		return answer{}, err
 	}
@@ -45,7 +45,7 @@ func (h *handler) getSubscription(r *request) (answer, error) {
 
 // listTenants shows the tenants of the subscriptions that the caller sees.
 func (h *handler) listTenants(r *request) (answer, error) {
-	subs, err := h.o.Service.SubscriptionRows(r.Context())
+	subs, err := h.o.Services.Directory.SubscriptionRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -53,7 +53,7 @@ func (h *handler) listTenants(r *request) (answer, error) {
 	for _, s := range subs {
 		seen[s.Tenant] = seen[s.Tenant] || h.o.Access.Sees(r.Context(), s.ID)
 	}
-	all, err := h.o.Service.TenantRows(r.Context())
+	all, err := h.o.Services.Directory.TenantRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -69,7 +69,7 @@ func (h *handler) listTenants(r *request) (answer, error) {
 }
 
 func (h *handler) listLocations(r *request) (answer, error) {
-	all, err := h.o.Service.RegionRows(r.Context())
+	all, err := h.o.Services.Directory.RegionRows(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -102,7 +102,7 @@ var typeVersions = map[string][]string{
 }
 
 func (h *handler) provider(r *request, i int) (map[string]any, error) {
-	regions, err := h.o.Service.RegionRows(r.Context())
+	regions, err := h.o.Services.Directory.RegionRows(r.Context())
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ func (h *handler) listUsages(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	usages, err := h.o.Service.Usage(r.Context(), r.sub(), region)
+	usages, err := h.o.Services.Usage.Usage(r.Context(), r.sub(), region)
 	var out page
 	for _, u := range usages {
 		if u.Name == string(gallery.QuotaDiskSize) { // ARM's only unit is a 32-bit count

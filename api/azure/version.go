@@ -58,7 +58,7 @@ func (h *handler) versions(a artifact) kind {
 			if err != nil {
 				return err
 			}
-			return h.o.Service.DeleteVersion(r.Context(), ref, w)
+			return h.o.Services.Galleries.DeleteVersion(r.Context(), ref, w)
 		}}
 }
 
@@ -68,7 +68,7 @@ func (h *handler) loadVersion(r *request, a artifact) (resource.Version, error) 
 	if err != nil {
 		return resource.Version{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.path}
 	}
-	v, err := h.o.Service.Version(r.Context(), ref)
+	v, err := h.o.Services.Galleries.Version(r.Context(), ref)
 	if err == nil {
 		err = r.sameGroup(v.ResourceGroup)
 	}
@@ -89,7 +89,7 @@ func (h *handler) updateVersion(r *request, a artifact, w resource.Write, e edit
 	if h.sourceReplaced(r, a) {
 		w.Operation.Warning, ctx = sourceReplacedWarning, audit.WithNote(ctx, sourceReplacedWarning)
 	}
-	v, err := h.o.Service.UpdateVersion(ctx, ref, w, translate(e, show, apply))
+	v, err := h.o.Services.Galleries.UpdateVersion(ctx, ref, w, translate(e, show, apply))
 	return showVersion(v), err
 }
 
@@ -319,7 +319,7 @@ func (h *handler) getVersion(a artifact) func(*request) (answer, error) {
 		}
 		out := r.render(a.version, s)
 		if status {
-			always(out, "properties.replicationStatus", replicationStatus(v, h.o.Service.Notes(r.Context(), v), h.o.Now()))
+			always(out, "properties.replicationStatus", replicationStatus(v, h.o.Services.Galleries.Notes(r.Context(), v), h.o.Now()))
 		}
 		return ok(out).tagged(s.etag), nil
 	}
@@ -338,7 +338,7 @@ func (h *handler) listVersions(a artifact) func(*request) (answer, error) {
 		if err != nil {
 			return answer{}, err
 		}
-		rest, whole := h.o.Service.VersionsAfter(r.Context(), r.imageRef(a), after)
+		rest, whole := h.o.Services.Galleries.VersionsAfter(r.Context(), r.imageRef(a), after)
 		return firstPage(r, rest, versionCursor, func(v *gallery.ImageVersion) (any, error) {
 			return r.render(a.version, showVersion(whole(v))), nil
 		})

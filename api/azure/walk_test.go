@@ -38,7 +38,11 @@ func (*stranger) Permissions(context.Context, string) []rbac.Permission { return
 func (*stranger) Is(context.Context, string) bool                       { return false }
 
 // nothing is a service that must not be asked for more than what the caller may see: anything else panics.
-type nothing struct{ Service }
+type nothing struct {
+	groupService
+	lockService
+	diagnosticService
+}
 
 func (nothing) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
 func (nothing) Fresh(gallery.GalleryRef) error                              { return nil }
@@ -63,7 +67,8 @@ func isConsumerRoute(r route) bool {
 
 func walker(s *stranger) http.Handler {
 	same := func(h http.Handler) http.Handler { return h }
-	return Handler(Options{Service: nothing{}, Access: s, Verifier: s, Writer: same, Caller: same, Base: func(*http.Request) string { return "https://x" },
+	return Handler(Options{Services: Services{Reads: nothing{}, Directory: nothing{}, Resources: nothing{}, Activity: nothing{}},
+		Access: s, Verifier: s, Writer: same, Caller: same, Base: func(*http.Request) string { return "https://x" },
 		Challenge: func(string) string { return "" }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 }
 

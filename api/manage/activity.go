@@ -19,10 +19,10 @@ func (h *handler) activity() {
 		if err != nil {
 			return nil, err
 		}
-		return h.s.Activity(r.Context(), q)
+		return h.s.Activity.Activity(r.Context(), q)
 	})
 	// Not forwarded to the leader: each node verifies its own files.
 	h.mux.HandleFunc(http.MethodPost, "/v1/activity/verify", func(w http.ResponseWriter, r *http.Request) {
-		h.answer(w, r, func(http.ResponseWriter, *http.Request) (any, error) { return h.s.VerifyActivity(r.Context()) })
+		h.answer(w, r, func(http.ResponseWriter, *http.Request) (any, error) { return h.s.Activity.VerifyActivity(r.Context()) })
 	}, h.settled)
 }

@@ -19,20 +19,20 @@ type Collecting interface {
 func (h *handler) collections() {
 	h.read("/v1/collections", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q := r.URL.Query()
-		return h.s.Collections(r.Context(), q.Get("region"), q.Get("store"))
+		return h.s.Cluster.Collections(r.Context(), q.Get("region"), q.Get("store"))
 	})
 	h.write("POST", "/v1/collections", func(w http.ResponseWriter, r *http.Request) (any, error) {
 		var in v1.CollectRequest
 		if err := respond.Decode(w, r, &in); err != nil {
 			return nil, err
 		}
-		return h.s.Collect(r.Context(), in)
+		return h.s.Cluster.Collect(r.Context(), in)
 	})
 	h.write("POST", "/v1/collections/switch", func(w http.ResponseWriter, r *http.Request) (any, error) {
 		var in v1.CollectionSwitch
 		if err := respond.Decode(w, r, &in); err != nil {
 			return nil, err
 		}
-		return nil, h.s.SwitchCollection(r.Context(), in.Off)
+		return nil, h.s.Cluster.SwitchCollection(r.Context(), in.Off)
 	})
 }

@@ -23,21 +23,21 @@ type GalleryService interface {
 
 const galleryPath = "/v1/galleries/{g}"
 
-func (h *handler) galleries(s GalleryService) {
+func (h *handler) galleries() {
 	h.read("/v1/galleries", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		scope := resource.ScopeOf(r.Context())
-		all, err := s.Galleries(r.Context(), scope.Subscription)
+		all, err := h.s.Galleries.Galleries(r.Context(), scope.Subscription)
 		all = slices.DeleteFunc(all, func(g gallery.Gallery) bool {
 			return scope.Group != "" && !strings.EqualFold(g.ResourceGroup, string(scope.Group))
 		})
 		return list(each(all, toGallery)), err
 	})
-	e := endpoint[gallery.GalleryRef, gallery.Gallery, gallery.Gallery]{ref: galleryRef, update: s.UpdateGallery,
+	e := endpoint[gallery.GalleryRef, gallery.Gallery, gallery.Gallery]{ref: galleryRef, update: h.s.Galleries.UpdateGallery,
 		encode: func(g gallery.Gallery) (any, uint64) { return toGallery(g), g.ETag }}
-	h.read(galleryPath, e.get(s.Gallery))
+	h.read(galleryPath, e.get(h.s.Galleries.Gallery))
 	h.write("PUT", galleryPath, updating(e, replaceGallery))
 	h.write("PATCH", galleryPath, updating(e, patchGallery))
-	h.write("DELETE", galleryPath, e.delete(s.DeleteGallery))
+	h.write("DELETE", galleryPath, e.delete(h.s.Galleries.DeleteGallery))
 }
 
 func galleryRef(r *http.Request) (gallery.GalleryRef, error) {

@@ -16,14 +16,14 @@ import (
 
 // Handler serves the routes of package v1 that are metadata. Writer wraps the routes that write:
 // the node forwards those to the leader.
-func Handler(s Service, guard *authz.Guard, writer func(http.Handler) http.Handler, log *slog.Logger) http.Handler {
+func Handler(s Services, guard *authz.Guard, writer func(http.Handler) http.Handler, log *slog.Logger) http.Handler {
 	h := &handler{s: s, log: log, writer: writer, mux: guard.Mux()}
-	h.galleries(s)
-	h.images(s)
-	h.versions(s)
-	h.snapshots(s)
-	h.usage(s)
-	h.retention(s)
+	h.galleries()
+	h.images()
+	h.versions()
+	h.snapshots()
+	h.usage()
+	h.retention()
 	h.deletedVersions()
 	h.activity()
 	h.cluster()
@@ -39,7 +39,7 @@ func Handler(s Service, guard *authz.Guard, writer func(http.Handler) http.Handl
 }
 
 type handler struct {
-	s      Service
+	s      Services
 	log    *slog.Logger
 	writer func(http.Handler) http.Handler
 	mux    *authz.Mux
@@ -52,7 +52,7 @@ type answer func(w http.ResponseWriter, r *http.Request) (any, error)
 func (h *handler) read(pattern string, a answer) {
 	a = h.orShared(pattern, a)
 	fresh := func(w http.ResponseWriter, r *http.Request) (any, error) {
-		if err := h.s.Fresh(resource.ScopeOf(r.Context()).Gallery(r.PathValue("g"))); err != nil {
+		if err := h.s.Reads.Fresh(resource.ScopeOf(r.Context()).Gallery(r.PathValue("g"))); err != nil {
 			return nil, err
 		}
 		return a(w, r)
@@ -62,7 +62,7 @@ func (h *handler) read(pattern string, a answer) {
 
 func (h *handler) settled(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		age, stale, err := h.s.Settle(r.Context(), r.URL.Query().Get("consistency"))
+		age, stale, err := h.s.Reads.Settle(r.Context(), r.URL.Query().Get("consistency"))
 		if err != nil {
 			respond.Error(h.log, w, r, err)
 			return

@@ -27,7 +27,7 @@ type caller func(status int, request, body string, texts ...string) string
 func newCaller(ctx context.Context, t *testing.T, c *memservice.Cluster) caller {
 	log := slog.New(slog.DiscardHandler)
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
-	h := manage.Handler(c.Service, authz.New(c.Rights, c.Rights.Names, refuse), func(h http.Handler) http.Handler { return h }, log)
+	h := manage.Handler(c.ForV1(), authz.New(c.Rights, c.Rights.Names, refuse), func(h http.Handler) http.Handler { return h }, log)
 	return func(status int, request, body string, texts ...string) string {
 		t.Helper()
 		method, path, _ := strings.Cut(request, " ")

@@ -22,24 +22,24 @@ type ImageService interface {
 
 const imagePath = galleryPath + "/images/{i}"
 
-func (h *handler) images(s ImageService) {
+func (h *handler) images() {
 	h.read(galleryPath+"/images", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		ref, err := galleryRef(r)
 		if err != nil {
 			return nil, err
 		}
-		if _, err := s.Gallery(r.Context(), ref); err != nil {
+		if _, err := h.s.Galleries.Gallery(r.Context(), ref); err != nil {
 			return nil, err
 		}
-		all, err := s.Images(r.Context(), ref, gallery.ArtifactImage)
+		all, err := h.s.Galleries.Images(r.Context(), ref, gallery.ArtifactImage)
 		return list(each(all, toImage)), err
 	})
-	e := endpoint[gallery.ImageRef, gallery.Image, gallery.Image]{ref: imageRef, update: s.UpdateImage,
+	e := endpoint[gallery.ImageRef, gallery.Image, gallery.Image]{ref: imageRef, update: h.s.Galleries.UpdateImage,
 		encode: func(i gallery.Image) (any, uint64) { return toImage(i), i.ETag }}
-	h.read(imagePath, e.get(s.Image))
+	h.read(imagePath, e.get(h.s.Galleries.Image))
 	h.write("PUT", imagePath, updating(e, replaceImage))
 	h.write("PATCH", imagePath, updating(e, patchImage))
-	h.write("DELETE", imagePath, e.delete(s.DeleteImage))
+	h.write("DELETE", imagePath, e.delete(h.s.Galleries.DeleteImage))
 }
 
 func imageRef(r *http.Request) (gallery.ImageRef, error) {

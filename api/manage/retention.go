@@ -14,21 +14,21 @@ type RetentionService interface {
 	PutRetention(context.Context, gallery.ImageRef, v1.RetentionPolicy) (v1.Retention, error)
 }
 
-func (h *handler) retention(s RetentionService) {
+func (h *handler) retention() {
 	const path = imagePath + "/retention"
 	evaluate := func(r *http.Request, proposed *v1.RetentionPolicy) (any, error) {
 		ref, err := imageRef(r)
 		if err != nil {
 			return nil, err
 		}
-		return s.Retention(r.Context(), ref, proposed)
+		return h.s.Galleries.Retention(r.Context(), ref, proposed)
 	}
 	replace := func(r *http.Request, policy v1.RetentionPolicy) (any, error) {
 		ref, err := imageRef(r)
 		if err != nil {
 			return nil, err
 		}
-		return s.PutRetention(r.Context(), ref, policy)
+		return h.s.Galleries.PutRetention(r.Context(), ref, policy)
 	}
 	h.read(path, func(_ http.ResponseWriter, r *http.Request) (any, error) { return evaluate(r, nil) })
 	h.preview(path+"/preview", decoding(evaluate))

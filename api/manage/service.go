@@ -2,36 +2,42 @@ package manage
 
 import (
 	"context"
-	"time"
 
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
 
-// Service is what the handlers ask of the node. Reads answer from the node's state as Settle left
+// Services is what the handlers need of node/service, by subject. Reads answer from the node's state as Settle left
 // it; writes have taken effect on this node's state when they return.
-type Service interface {
-	// Settle brings the node's state up to date as the consistency (strong, default or stale)
-	// asks, and says how old it may be otherwise.
-	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
-	// Fresh fails if the local state is older than the gallery allows for reads.
-	Fresh(gallery.GalleryRef) error
-
-	GalleryService
-	ImageService
-	VersionService
-	SnapshotService
-	UsageService
-	RetentionService
-	SoftDeleteService
-	ActivityService
-	ClusterService
-	Identity
-	Steering
-	Collecting
-	StoreAdmin
-	TokenService
-	SharingService
+type Services struct {
+	Reads     resource.Reads
+	Galleries interface {
+		GalleryService
+		ImageService
+		VersionService
+		RetentionService
+		SoftDeleteService
+	}
+	Identity interface {
+		LoginService
+		PrincipalService
+		IssuerService
+		TokenService
+	}
+	Cluster interface {
+		ClusterService
+		RegionAccessService
+		Steering
+		Collecting
+		StoreAdmin
+	}
+	Sharing   SharingService
+	Snapshots SnapshotService
+	Directory DirectoryService
+	Roles     RoleService
+	Usage     UsageService
+	Activity  ActivityService
 }
 
 // ClusterService is what the routes of regions, members and Raft need.

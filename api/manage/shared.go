@@ -26,19 +26,19 @@ func (h *handler) orShared(pattern string, next answer) answer {
 		}
 		switch ref, q := sharedRequest(r); pattern {
 		case galleryPath + "/images":
-			images, err := h.s.SharedImages(ctx, ref, q)
+			images, err := h.s.Sharing.SharedImages(ctx, ref, q)
 			return list(each(images, toSharedImage)), err
 		case imagePath:
-			image, err := h.s.SharedImage(ctx, ref, q)
+			image, err := h.s.Sharing.SharedImage(ctx, ref, q)
 			return toSharedImage(image), err
 		case imagePath + "/versions":
-			versions, err := h.s.SharedVersions(ctx, ref, q)
+			versions, err := h.s.Sharing.SharedVersions(ctx, ref, q)
 			return list(each(versions, toSharedVersion)), err
 		case versionPath:
 			if ref.Latest() {
 				q.Region = cmp.Or(q.Region, resource.CallerOf(ctx).Region)
 			}
-			version, err := h.s.SharedVersion(ctx, ref, q)
+			version, err := h.s.Sharing.SharedVersion(ctx, ref, q)
 			return toSharedVersion(version), err
 		}
 		return next(w, r)
@@ -52,18 +52,18 @@ func (h *handler) catalog(_ http.ResponseWriter, r *http.Request) (any, error) {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "the catalogs are shared and community"}
 	}
 	_, q := sharedRequest(r)
-	galleries, err := h.s.SharedGalleries(ctx, kind, q)
+	galleries, err := h.s.Sharing.SharedGalleries(ctx, kind, q)
 	if err != nil {
 		return nil, err
 	}
 	var out []v1.CatalogImage
 	for _, g := range galleries {
-		images, err := h.s.SharedImages(ctx, gallery.SharedRef{Gallery: g.Name}, q)
+		images, err := h.s.Sharing.SharedImages(ctx, gallery.SharedRef{Gallery: g.Name}, q)
 		if err != nil && !errors.Is(err, gallery.ErrNotFound) { // it may have been unshared just now
 			return nil, err
 		}
 		for _, image := range images {
-			latest, err := h.s.SharedVersion(ctx, image.Ref, q)
+			latest, err := h.s.Sharing.SharedVersion(ctx, image.Ref, q)
 			if errors.Is(err, gallery.ErrNotFound) {
 				continue
 			} else if err != nil {

@@ -18,10 +18,10 @@ type SnapshotService interface {
 	UpdateSnapshot(context.Context, gallery.SnapshotRef, resource.Write, resource.Change[gallery.Snapshot]) (resource.Snapshot, error)
 }
 
-func (h *handler) snapshots(s SnapshotService) {
-	e := endpoint[gallery.SnapshotRef, gallery.Snapshot, resource.Snapshot]{ref: snapshotRef, update: s.UpdateSnapshot,
+func (h *handler) snapshots() {
+	e := endpoint[gallery.SnapshotRef, gallery.Snapshot, resource.Snapshot]{ref: snapshotRef, update: h.s.Snapshots.UpdateSnapshot,
 		encode: func(s resource.Snapshot) (any, uint64) { return toSnapshot(s), s.ETag }}
-	h.read(snapshotPath, e.get(s.Snapshot))
+	h.read(snapshotPath, e.get(h.s.Snapshots.Snapshot))
 	h.write("PUT", snapshotPath, updating(e, replaceSnapshot))
 }
 

@@ -22,7 +22,7 @@ func (h *handler) deletedVersions() {
 		if err != nil {
 			return nil, err
 		}
-		all, err := h.s.DeletedVersions(r.Context(), ref)
+		all, err := h.s.Galleries.DeletedVersions(r.Context(), ref)
 		return list(each(all, toDeletedVersion)), err
 	})
 	h.write("POST", path+"/{v}/restore", func(_ http.ResponseWriter, r *http.Request) (any, error) {
@@ -30,7 +30,7 @@ func (h *handler) deletedVersions() {
 		if err != nil {
 			return nil, err
 		}
-		v, err := h.s.UpdateVersion(r.Context(), ref, resource.Write{Restore: true}, func(v *gallery.ImageVersion) error {
+		v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, resource.Write{Restore: true}, func(v *gallery.ImageVersion) error {
 			if v.ETag == 0 {
 				return &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.String(),
 					Message: "no such soft-deleted version; it may have expired or been purged"}
@@ -44,7 +44,7 @@ func (h *handler) deletedVersions() {
 		if err != nil {
 			return nil, err
 		}
-		return nil, h.s.PurgeVersion(r.Context(), ref, resource.Write{})
+		return nil, h.s.Galleries.PurgeVersion(r.Context(), ref, resource.Write{})
 	})
 }
 

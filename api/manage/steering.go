@@ -19,32 +19,29 @@ type Steering interface {
 	PutDistance(ctx context.Context, r v1.DistanceRequest) (v1.Distance, error)
 	// RemoveDistance takes back what was said of two regions; the request's distance does not count.
 	RemoveDistance(ctx context.Context, r v1.DistanceRequest) error
-	// Pause lets the copies of a version rest, in all its regions where none is named.
-	Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
-	Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
 }
 
 func (h *handler) limits() {
 	h.read("/v1/limits", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Limits(r.Context())
+		all, err := h.s.Cluster.Limits(r.Context())
 		return list(all), err
 	})
-	h.write("PUT", "/v1/limits", body(h.s.PutLimit))
+	h.write("PUT", "/v1/limits", body(h.s.Cluster.PutLimit))
 	h.write("DELETE", "/v1/limits", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q := r.URL.Query()
-		return nil, h.s.RemoveLimit(r.Context(), v1.LimitRequest{From: q.Get("from"), To: q.Get("to"), FromNode: q.Get("fromNode"), ToNode: q.Get("toNode")})
+		return nil, h.s.Cluster.RemoveLimit(r.Context(), v1.LimitRequest{From: q.Get("from"), To: q.Get("to"), FromNode: q.Get("fromNode"), ToNode: q.Get("toNode")})
 	})
 }
 
 func (h *handler) distances() {
 	h.read("/v1/distances", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Distances(r.Context())
+		all, err := h.s.Cluster.Distances(r.Context())
 		return list(all), err
 	})
-	h.write("PUT", "/v1/distances", body(h.s.PutDistance))
+	h.write("PUT", "/v1/distances", body(h.s.Cluster.PutDistance))
 	h.write("DELETE", "/v1/distances", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q := r.URL.Query()
-		return nil, h.s.RemoveDistance(r.Context(), v1.DistanceRequest{A: q.Get("a"), B: q.Get("b")})
+		return nil, h.s.Cluster.RemoveDistance(r.Context(), v1.DistanceRequest{A: q.Get("a"), B: q.Get("b")})
 	})
 }
 

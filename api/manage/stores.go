@@ -19,14 +19,14 @@ type StoreAdmin interface {
 func (h *handler) stores() {
 	const store = "/v1/stores/{region}/{name}"
 	h.read("/v1/stores", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Stores(r.Context(), r.URL.Query().Get("region"))
+		all, err := h.s.Cluster.Stores(r.Context(), r.URL.Query().Get("region"))
 		return list(all), err
 	})
 	h.read(store, func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return h.s.Store(r.Context(), r.PathValue("region"), r.PathValue("name"))
+		return h.s.Cluster.Store(r.Context(), r.PathValue("region"), r.PathValue("name"))
 	})
 	drain := func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.SetDraining(r.Context(), r.PathValue("region"), r.PathValue("name"), r.Method == http.MethodPost)
+		return nil, h.s.Cluster.SetDraining(r.Context(), r.PathValue("region"), r.PathValue("name"), r.Method == http.MethodPost)
 	}
 	h.write("POST", store+"/drain", drain)
 	h.write("DELETE", store+"/drain", drain)
@@ -38,6 +38,6 @@ func (h *handler) stores() {
 			}
 		}
 		removal := v1.StoreRemoval{Lost: q.Get("lost") == "true", Force: q.Get("force") == "true"}
-		return h.s.RemoveStore(r.Context(), r.PathValue("region"), r.PathValue("name"), removal)
+		return h.s.Cluster.RemoveStore(r.Context(), r.PathValue("region"), r.PathValue("name"), removal)
 	})
 }

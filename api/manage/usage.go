@@ -24,32 +24,34 @@ type UsageService interface {
 	Estimate(context.Context, gallery.VersionRef, resource.Change[gallery.ImageVersion], v1.EstimateRequest) (v1.Estimate, error)
 }
 
-func (h *handler) usage(s UsageService) {
+func (h *handler) usage() {
 	h.read("/v1/usage", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		rows, err := s.Usage(r.Context(), resource.ScopeOf(r.Context()).Subscription, gallery.RegionName(r.URL.Query().Get("region")))
+		rows, err := h.s.Usage.Usage(r.Context(), resource.ScopeOf(r.Context()).Subscription, gallery.RegionName(r.URL.Query().Get("region")))
 		return list(rows), err
 	})
-	h.read("/v1/quotas", func(_ http.ResponseWriter, r *http.Request) (any, error) { return list(s.Quotas(r.Context())), nil })
-	h.write("PUT", "/v1/quotas", decoding(func(r *http.Request, in v1.Quota) (any, error) { return s.PutQuota(r.Context(), in) }))
+	h.read("/v1/quotas", func(_ http.ResponseWriter, r *http.Request) (any, error) {
+		return list(h.s.Usage.Quotas(r.Context())), nil
+	})
+	h.write("PUT", "/v1/quotas", decoding(func(r *http.Request, in v1.Quota) (any, error) { return h.s.Usage.PutQuota(r.Context(), in) }))
 	h.write("DELETE", "/v1/quotas", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q := r.URL.Query()
-		return nil, s.RemoveQuota(r.Context(), v1.Quota{Name: q.Get("name"), Subscription: q.Get("subscriptionId"), Region: q.Get("region")})
+		return nil, h.s.Usage.RemoveQuota(r.Context(), v1.Quota{Name: q.Get("name"), Subscription: q.Get("subscriptionId"), Region: q.Get("region")})
 	})
-	h.read("/v1/prices", func(_ http.ResponseWriter, r *http.Request) (any, error) { return s.Prices(r.Context()), nil })
-	h.write("PUT", "/v1/prices", decoding(func(r *http.Request, in v1.Prices) (any, error) { return s.PutPrices(r.Context(), in) }))
+	h.read("/v1/prices", func(_ http.ResponseWriter, r *http.Request) (any, error) { return h.s.Usage.Prices(r.Context()), nil })
+	h.write("PUT", "/v1/prices", decoding(func(r *http.Request, in v1.Prices) (any, error) { return h.s.Usage.PutPrices(r.Context(), in) }))
 	h.read("/v1/cost", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		q := v1.CostQuery{By: r.URL.Query().Get("by"), All: r.URL.Query().Get("all") == "true"}
 		if err := cmp.Or(readTimeParam(r, "from", &q.From), readTimeParam(r, "to", &q.To)); err != nil {
 			return nil, err
 		}
-		return s.Cost(r.Context(), resource.ScopeOf(r.Context()).Subscription, q)
+		return h.s.Usage.Cost(r.Context(), resource.ScopeOf(r.Context()).Subscription, q)
 	})
 	h.preview(versionPath+"/estimate", decoding(func(r *http.Request, in v1.EstimateRequest) (any, error) {
 		ref, err := versionRef(r)
 		if err != nil {
 			return nil, err
 		}
-		return s.Estimate(r.Context(), ref, func(row *gallery.ImageVersion) error {
+		return h.s.Usage.Estimate(r.Context(), ref, func(row *gallery.ImageVersion) error {
 			row.Location = cmp.Or(gallery.RegionName(in.Location), row.Location)
 			return patchVersion(row, in.VersionPatch)
 		}, in)

@@ -12,56 +12,58 @@ import (
 // VersionService is what the version routes need.
 type VersionService interface {
 	Image(context.Context, gallery.ImageRef) (gallery.Image, error)
-	Region(ctx context.Context, name string) (v1.Region, error)
 	Latest(context.Context, gallery.ImageRef, gallery.RegionName) (resource.Version, error)
 	// Versions lists in numeric order; the function adds the status to one row.
 	Versions(context.Context, gallery.ImageRef) ([]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error)
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
+	// Pause lets the copies of a version rest, in all its regions where none is named.
+	Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
+	Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
 }
 
 const versionPath = imagePath + "/versions/{v}"
 
-func (h *handler) versions(s VersionService) {
+func (h *handler) versions() {
 	h.read(imagePath+"/versions", func(_ http.ResponseWriter, r *http.Request) (any, error) {
 		ref, err := imageRef(r)
 		if err != nil {
 			return nil, err
 		}
-		if _, err := s.Image(r.Context(), ref); err != nil {
+		if _, err := h.s.Galleries.Image(r.Context(), ref); err != nil {
 			return nil, err
 		}
-		rows, withStatus, err := s.Versions(r.Context(), ref)
+		rows, withStatus, err := h.s.Galleries.Versions(r.Context(), ref)
 		return list(each(rows, func(row *gallery.ImageVersion) v1.Version { return toVersion(withStatus(row)) })), err
 	})
-	e := endpoint[gallery.VersionRef, gallery.ImageVersion, resource.Version]{ref: versionRef, update: s.UpdateVersion,
+	e := endpoint[gallery.VersionRef, gallery.ImageVersion, resource.Version]{ref: versionRef, update: h.s.Galleries.UpdateVersion,
 		encode: func(v resource.Version) (any, uint64) { return toVersion(v), v.ETag }}
 	h.read(versionPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
 		region := r.URL.Query().Get("region")
 		if region != "" {
-			if _, err := s.Region(r.Context(), region); err != nil {
+			if _, err := h.s.Cluster.Region(r.Context(), region); err != nil {
 				return nil, err
 			}
 		}
 		if r.PathValue("v") != "latest" {
-			return e.get(s.Version)(w, r)
+			return e.get(h.s.Galleries.Version)(w, r)
 		}
 		ref, err := imageRef(r)
 		if err != nil {
 			return nil, err
 		}
-		v, err := s.Latest(r.Context(), ref, gallery.NormalizeRegion(region))
+		v, err := h.s.Galleries.Latest(r.Context(), ref, gallery.NormalizeRegion(region))
 		return e.respond(w, v, err)
 	})
-	h.read(versionPath+"/actions", appActions(s))
+	h.read(versionPath+"/actions", appActions(h.s.Galleries))
 	h.write("PUT", versionPath, updating(e, replaceVersion))
 	h.write("PATCH", versionPath, updating(e, patchVersion, func(w *resource.Write, p v1.VersionPatch) {
 		w.AllowRemoval = p.AllowRemoval
 	}))
-	h.write("DELETE", versionPath, e.delete(s.DeleteVersion))
-	h.write("POST", versionPath+"/pause", h.steer(h.s.Pause))
-	h.write("POST", versionPath+"/resume", h.steer(h.s.Resume))
+	h.write("DELETE", versionPath, e.delete(h.s.Galleries.DeleteVersion))
+	h.write("POST", versionPath+"/pause", h.steer(h.s.Galleries.Pause))
+	h.write("POST", versionPath+"/resume", h.steer(h.s.Galleries.Resume))
 }
 
 func versionRef(r *http.Request) (ref gallery.VersionRef, err error) {

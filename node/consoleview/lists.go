@@ -19,15 +19,16 @@ import (
 
 // Views implements console.Views.
 type Views struct {
-	State   func() *state.View
-	Service *service.Service
-	Access  *access.Access
-	Board   *status.Board
+	State  func() *state.View
+	Reads  *service.Reads
+	Roles  *service.Roles
+	Access *access.Access
+	Board  *status.Board
 }
 
 // Settle implements console.Views.
 func (s Views) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
-	return s.Service.Settle(ctx, consistency)
+	return s.Reads.Settle(ctx, consistency)
 }
 
 // Galleries lists the galleries that the caller may read, or in which it may read a definition.
@@ -84,7 +85,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Page
 	if image == nil || !r.readsImage(image) {
 		return page, notFound(ref.String())
 	}
-	if err := s.Service.Fresh(ref.GalleryRef); err != nil {
+	if err := s.Reads.Fresh(ref.GalleryRef); err != nil {
 		return page, err
 	}
 	versions := slices.DeleteFunc(r.versions(image), func(v *gallery.ImageVersion) bool {
@@ -102,7 +103,7 @@ func (s Views) Assignments(ctx context.Context, q console.Query) (page console.P
 	if err != nil {
 		return page, err
 	}
-	rows, err := s.Service.GalleryAssignments(ctx, g)
+	rows, err := s.Roles.GalleryAssignments(ctx, g)
 	return paged(rows, q.Page, same), err
 }
 
@@ -111,7 +112,7 @@ func (s Views) gallery(r *reader, q console.Query) (*gallery.Gallery, error) {
 	if g == nil || !r.readsGallery(g) && len(r.images(g)) == 0 {
 		return nil, notFound(q.Gallery)
 	}
-	return g, s.Service.Fresh(g.Ref)
+	return g, s.Reads.Fresh(g.Ref)
 }
 
 func notFound(name string) error {

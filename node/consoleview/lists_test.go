@@ -24,7 +24,7 @@ func newViews(t testing.TB) (*memservice.Cluster, Views, gallery.Image) {
 	for i := range 30 {
 		ref, err := gallery.ParseVersionRef(memservice.Subscription, fmt.Sprint("g/i/1.0.", i))
 		c.Must(nil, err)
-		c.Must(c.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+		c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
 			v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
 			if i == 29 {
 				v.Tags = map[string]string{"Channel": "Beta"}
@@ -34,7 +34,7 @@ func newViews(t testing.TB) (*memservice.Cluster, Views, gallery.Image) {
 		}))
 	}
 	board := status.New(status.Options{Own: func() []peer.Live { return nil }, Now: time.Now})
-	return c, Views{State: c.Machine.View, Service: c.Service, Access: c.Rights.Access, Board: board}, image
+	return c, Views{State: c.Machine.View, Reads: c.Reads, Roles: c.Roles, Access: c.Rights.Access, Board: board}, image
 }
 
 func TestListsShowOnlyWhatTheCallerMayRead(t *testing.T) {

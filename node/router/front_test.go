@@ -24,6 +24,7 @@ import (
 	"loggia/api/status"
 	"loggia/api/sts"
 	"loggia/gallery"
+	"loggia/node/service"
 )
 
 // door lets a token in by its name; only "operator" may do anything.
@@ -66,10 +67,17 @@ func (names) Upload(string) authz.Target {
 // reached is what a handler says that came as far as its service: the services here are not there.
 const reached = "reached"
 
-type managed struct{ manage.Service }
+type managed struct{}
 
 func (managed) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
 func (managed) Fresh(gallery.GalleryRef) error                              { return nil }
+
+// absentServices returns services whose use cases panic when they are called.
+func absentServices() manage.Services {
+	s := service.New(service.Options{}).ForV1()
+	s.Reads = managed{}
+	return s
+}
 
 type leads struct{ Leadership }
 
@@ -84,7 +92,7 @@ type disks struct{ data.Disks }
 func (board) Ready() error { return nil }
 
 func newFront(d *door) http.Handler {
-	f := New(Options{Leader: leads{}, Service: managed{}, Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
+	f := New(Options{Leader: leads{}, Services: absentServices(), Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
 		CaughtUp: func() bool { return true }, Status: board{}, Uploads: uploads{}, Disks: disks{}, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler),
 		Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(reached) })})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -134,7 +142,7 @@ func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 				continue
 			}
 			d := &door{}
-			f := New(Options{Leader: lost{}, Service: managed{}, Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
+			f := New(Options{Leader: lost{}, Services: absentServices(), Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
 				CaughtUp: func() bool { return state != "catching up" }, Azure: azure.Options{Verifier: d, Access: everything{}, Now: time.Now}, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler)})
 			r := httptest.NewRequest(test.method, test.path, strings.NewReader("{}"))
 			r.Header.Set("Authorization", "Bearer operator")
@@ -150,7 +158,7 @@ func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 // What is too large to be passed on to the leader is refused for that: a client that is told to come back later would send it for ever.
 func TestBodiesThatAreNotPassedOn(t *testing.T) {
 	d := &door{}
-	f := New(Options{Leader: lost{}, Service: managed{}, Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
+	f := New(Options{Leader: lost{}, Services: absentServices(), Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
 		CaughtUp: func() bool { return true }, Azure: azure.Options{Verifier: d, Access: everything{}, Now: time.Now}, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler)})
 	const path = "/subscriptions/00000000-0000-4000-8000-000000000001/resourceGroups/g?api-version=2021-04-01"
 	for name, test := range map[string]struct {

@@ -83,7 +83,7 @@ func TestWhatBecameOfAWrite(t *testing.T) {
 				return (&net.Dialer{}).DialContext(ctx, "tcp", leader.Listener.Addr().String())
 			})
 			defer peers.Close()
-			f := New(Options{Leader: l, Service: managed{}, Access: &door{}, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: peers,
+			f := New(Options{Leader: l, Services: absentServices(), Access: &door{}, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: peers,
 				CaughtUp: func() bool { return true }, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler)})
 			r := httptest.NewRequest(http.MethodPut, "/v1/galleries/g", strings.NewReader("{}"))
 			r.Header.Set("Authorization", "Bearer operator")

@@ -48,12 +48,12 @@ type Leadership interface {
 
 // Options is what a Front needs.
 type Options struct {
-	Self    gallery.NodeID
-	Region  gallery.RegionName
-	Leader  Leadership
-	Peers   *peer.Client
-	Service manage.Service
-	Access  interface {
+	Self     gallery.NodeID
+	Region   gallery.RegionName
+	Leader   Leadership
+	Peers    *peer.Client
+	Services manage.Services
+	Access   interface {
 		authn.Verifier
 		authz.Access
 	}
@@ -102,7 +102,7 @@ func New(o Options) *Front {
 	backups := backup.Handler(o.Backup, guard, o.Log)
 	stats := status.Handler(o.Status, o.Metrics, guard, o.Log)
 	content := data.Handler(o.Uploads, o.Disks, guard, o.Log)
-	meta := manage.Handler(o.Service, guard, forward, o.Log)
+	meta := manage.Handler(o.Services, guard, forward, o.Log)
 	checks := check.Handler(o.Check, guard, f.regional(refuse), o.Log)
 	downloads := files.New(o.Files, guard, forward, f.Base, o.Log)
 	for pattern, h := range map[string]http.Handler{
@@ -123,7 +123,7 @@ func New(o Options) *Front {
 	outer.Handle("POST /v1/join", forward(o.Join))
 	outer.Handle("GET "+files.ContentPattern, current(downloads.Authenticate(f.caller(inner), guarded)))
 	outer.Handle(links.Path, current(o.Links))
-	outer.Handle("GET /v1/login", current(manage.Login(o.Service)))
+	outer.Handle("GET /v1/login", current(manage.Login(o.Services.Identity)))
 	outer.Handle("/", current(guarded))
 	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(outer)), o.Record, forwarded)
 	return f

@@ -22,7 +22,7 @@ type ActivityLog interface {
 const actionReadActivity = "Microsoft.Insights/eventtypes/values/read"
 
 // Activity returns a page of the events that the caller may read.
-func (s *Service) Activity(ctx context.Context, q v1.ActivityQuery) (v1.ActivityPage, error) {
+func (s *Activity) Activity(ctx context.Context, q v1.ActivityQuery) (v1.ActivityPage, error) {
 	if q.Scope = cmp.Or(strings.TrimRight(q.Scope, "/"), gallery.RootScope); q.Scope[0] != '/' {
 		return v1.ActivityPage{}, errorf(gallery.ErrInvalid, "scope %.100q: must be a resource id", q.Scope)
 	}
@@ -43,7 +43,7 @@ func (s *Service) Activity(ctx context.Context, q v1.ActivityQuery) (v1.Activity
 
 // activityScopes returns the scopes whose events the caller may read. A role at the root covers only its own tenant's
 // subscriptions; in the default tenant it also covers the cluster's resources.
-func (s *Service) activityScopes(ctx context.Context) (scopes []string) {
+func (s *Activity) activityScopes(ctx context.Context) (scopes []string) {
 	if isOperator(ctx) {
 		return []string{gallery.RootScope}
 	}
@@ -70,11 +70,11 @@ func isOperator(ctx context.Context) bool {
 }
 
 // VerifyActivity checks the hash chain of this node's copy of the log.
-func (s *Service) VerifyActivity(ctx context.Context) (v1.ActivityVerified, error) {
+func (s *Activity) VerifyActivity(ctx context.Context) (v1.ActivityVerified, error) {
 	return s.o.Activity.Verify(ctx)
 }
 
-func (s *Service) logsActivity() bool {
+func (s *core) logsActivity() bool {
 	c := s.o.State().Cluster()
 	return c != nil && c.Version >= command.ActivitySince
 }

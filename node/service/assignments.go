@@ -1,16 +1,178 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 
+	"github.com/google/uuid"
+
+	"loggia/api/azure/armid"
+	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
 
+// Roles implements manage.Services.Roles.
+func (s *Roles) Roles(ctx context.Context) ([]v1.Role, error) {
+	tenant, err := s.tenant(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	var out []v1.Role
+	for _, r := range rbac.BuiltIns() {
+		out = append(out, v1.Role{ID: r.ID, Name: r.Name, Description: r.Description, BuiltIn: true})
+	}
+	for _, r := range s.o.State().Roles(tenant) {
+		out = append(out, v1.Role{ID: string(r.ID), Name: r.Name, Description: r.Description})
+	}
+	return out, nil
+}
+
+// role finds a role by its name or id, and says where it may be assigned.
+func role(v *state.View, tenant gallery.TenantID, name string) (rbac.Role, error) {
+	if r, ok := rbac.BuiltInByName(name); ok {
+		return r, nil
+	}
+	if r, ok := rbac.BuiltInByID(name); ok {
+		return r, nil
+	}
+	row := v.RoleByName(tenant, name)
+	if row == nil {
+		row = v.Role(gallery.RoleID(strings.ToLower(name)))
+	}
+	if row == nil || row.Tenant != tenant {
+		return rbac.Role{}, notFound("find role", name)
+	}
+	return rbac.Role{ID: string(row.ID), Name: row.Name, AssignableScopes: row.AssignableScopes}, nil
+}
+
+func (s *Roles) shownAssignment(v *state.View, a *gallery.RoleAssignment) v1.Assignment {
+	out := v1.Assignment{ID: string(a.ID), Principal: string(a.Principal), Role: string(a.Role), RoleID: string(a.Role), Scope: a.Scope, Created: a.Created}
+	if p := v.Principal(a.Principal); p != nil {
+		out.Name = p.Name
+	}
+	if r, err := role(v, a.Tenant, string(a.Role)); err == nil {
+		out.Role = r.Name
+	}
+	return out
+}
+
+// Assignments implements manage.Services.Roles.
+func (s *Roles) Assignments(ctx context.Context, principal string) ([]v1.Assignment, error) {
+	v := s.o.State()
+	rows := v.AssignmentsUnder(gallery.RootScope)
+	if principal != "" {
+		p, err := s.principal(ctx, v, principal)
+		if err != nil {
+			return nil, err
+		}
+		rows = v.AssignmentsOf(p.ID)
+	}
+	out := []v1.Assignment{}
+	for _, a := range rows {
+		if visible(ctx, a.Tenant) {
+			out = append(out, s.shownAssignment(v, a))
+		}
+	}
+	return out, nil
+}
+
+// scope reads a scope and says whose it is; none is the request's subscription or resource group.
+func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, gallery.TenantID, error) {
+	c, err := s.defaults(v)
+	if err != nil {
+		return "", "", err
+	}
+	if text == "" {
+		selected := resource.ScopeOf(ctx)
+		text = cmp.Or(selected.Subscription, c.Subscription).Scope()
+		if selected.Group != "" {
+			text = gallery.GroupRef(selected).Scope()
+		}
+	}
+	id, err := armid.ParseID(text)
+	if err != nil || rbac.ValidateScope(id.String()) != nil {
+		return "", "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "scope", Message: "must be / or the id of a subscription, a resource group or a resource", Err: err}
+	}
+	if id.IsRoot() {
+		return rbac.Root, c.Tenant, nil
+	}
+	sub := v.Subscription(id.Subscription())
+	if sub == nil {
+		return id.String(), c.Tenant, nil // nobody has a right there but the operator, who is told below
+	}
+	return id.String(), sub.Tenant, nil
+}
+
+// Assign implements manage.Services.Roles.
+func (s *Roles) Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assignment, error) {
+	v := s.o.State()
+	scope, tenant, err := s.scope(ctx, v, r.Scope)
+	if err != nil {
+		return v1.Assignment{}, err
+	}
+	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, scope); err != nil {
+		return v1.Assignment{}, err
+	}
+	p, err := s.principal(ctx, v, r.Principal, tenant)
+	if guest := v.Principal(gallery.PrincipalID(strings.ToLower(r.Principal))); guest != nil {
+		p, err = guest, nil // a principal of another tenant can be named by its object id only
+	}
+	if err != nil {
+		return v1.Assignment{}, err
+	}
+	byID := strings.EqualFold(r.Principal, string(p.ID)) || strings.EqualFold(r.Principal, string(p.AppID))
+	if scope == rbac.Root && p.Tenant != tenant && !byID {
+		return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf(
+			"this scope is the default tenant and the cluster, but %.100q belongs to another tenant; "+
+				"assign the role on one of that tenant's subscriptions, or confirm with the object id %s", r.Principal, p.ID)}
+	}
+	what, err := role(v, tenant, r.Role)
+	if err != nil {
+		return v1.Assignment{}, err
+	}
+	if !what.AssignableAt(scope) {
+		return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name)}
+	}
+	made, err := put[gallery.RoleAssignment](ctx, s.core, &command.AssignmentPut{If: command.Precondition{Absent: true},
+		Assignment: gallery.RoleAssignment{ID: gallery.AssignmentID(uuid.NewString()), Tenant: tenant, Scope: scope, Principal: p.ID, PrincipalKind: p.Kind, Role: gallery.RoleID(what.ID)}})
+	if errors.Is(err, gallery.ErrAssignmentExists) {
+		if old := s.o.State().AssignmentOf(p.ID, gallery.RoleID(what.ID), scope); old != nil {
+			return s.shownAssignment(s.o.State(), old), nil
+		}
+	}
+	if err != nil {
+		return v1.Assignment{}, err
+	}
+	return s.shownAssignment(s.o.State(), &made), nil
+}
+
+// Unassign implements manage.Services.Roles. Without the right to see an assignment it does not exist.
+func (s *Roles) Unassign(ctx context.Context, id string) error {
+	for _, a := range s.o.State().AssignmentsUnder(gallery.RootScope) {
+		if string(a.ID) != id || !visible(ctx, a.Tenant) {
+			continue
+		}
+		if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", a.Scope, id); errors.Is(err, gallery.ErrForbidden) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		_, err := s.propose(ctx, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID})
+		return err
+	}
+	return notFound("remove role assignment", id)
+}
+
 // GalleryAssignments lists the role assignments above, at and below a gallery. Principals of other tenants than the
 // caller's have no name.
-func (s *Service) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out []v1.Assignment, err error) {
+func (s *Roles) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out []v1.Assignment, err error) {
 	v, scope := s.o.State(), g.Scope()
 	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/read", scope, string(g.Ref.Gallery)); err != nil {
 		return nil, err

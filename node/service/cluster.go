@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/api/authn"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -19,8 +18,8 @@ import (
 	"loggia/internal/textinput"
 )
 
-// Cluster is what the service asks of consensus and gossip.
-type Cluster interface {
+// Consensus is what the service asks of consensus and gossip.
+type Consensus interface {
 	Leader() (gallery.NodeID, bool)
 	Servers() ([]Server, error)
 	TransferLeadership(ctx context.Context) error
@@ -37,8 +36,8 @@ type Server struct {
 	Voter   bool
 }
 
-// Regions implements manage.Service.
-func (s *Service) Regions(context.Context) ([]v1.Region, error) {
+// Regions implements manage.Services.Cluster.
+func (s *Cluster) Regions(context.Context) ([]v1.Region, error) {
 	v := s.o.State()
 	var out []v1.Region
 	for _, r := range v.Regions() {
@@ -47,8 +46,8 @@ func (s *Service) Regions(context.Context) ([]v1.Region, error) {
 	return out, nil
 }
 
-// Region implements manage.Service.
-func (s *Service) Region(_ context.Context, name string) (v1.Region, error) {
+// Region implements manage.Services.Cluster.
+func (s *Cluster) Region(_ context.Context, name string) (v1.Region, error) {
 	r, err := gallery.ParseRegionName(name)
 	if err != nil {
 		return v1.Region{}, err
@@ -71,13 +70,13 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 	return out
 }
 
-// RemoveRegion implements manage.Service.
-func (s *Service) RemoveRegion(ctx context.Context, name string, lost bool) ([]string, error) {
+// RemoveRegion implements manage.Services.Cluster.
+func (s *Cluster) RemoveRegion(ctx context.Context, name string, lost bool) ([]string, error) {
 	r, err := gallery.ParseRegionName(name)
 	if err != nil {
 		return nil, err
 	}
-	removed, err := put[command.RegionRemoved](ctx, s, &command.RegionRemove{Region: r, Lost: lost})
+	removed, err := put[command.RegionRemoved](ctx, s.core, &command.RegionRemove{Region: r, Lost: lost})
 	if err != nil {
 		return nil, err
 	}
@@ -88,8 +87,8 @@ func (s *Service) RemoveRegion(ctx context.Context, name string, lost bool) ([]s
 	return out, nil
 }
 
-// Members implements manage.Service.
-func (s *Service) Members(context.Context) ([]v1.Member, error) {
+// Members implements manage.Services.Cluster.
+func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 	leader, _ := s.o.Cluster.Leader()
 	out := []v1.Member{}
 	for _, n := range s.o.State().Nodes("") {
@@ -100,9 +99,9 @@ func (s *Service) Members(context.Context) ([]v1.Member, error) {
 	return out, nil
 }
 
-// RemoveMember implements manage.Service. The leader's upkeep takes the node out of the raft
+// RemoveMember implements manage.Services.Cluster. The leader's upkeep takes the node out of the raft
 // configuration. The last voter stays: without it nobody could write any more.
-func (s *Service) RemoveMember(ctx context.Context, name string) error {
+func (s *Cluster) RemoveMember(ctx context.Context, name string) error {
 	id, err := findNode(s.o.State(), name)
 	if err != nil {
 		return err
@@ -119,8 +118,8 @@ func (s *Service) RemoveMember(ctx context.Context, name string) error {
 	return err
 }
 
-// RaftPeers implements manage.Service.
-func (s *Service) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
+// RaftPeers implements manage.Services.Cluster.
+func (s *Cluster) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
 	servers, err := s.o.Cluster.Servers()
 	if err != nil {
 		return nil, err
@@ -138,13 +137,13 @@ func (s *Service) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
 	return out, nil
 }
 
-// TransferLeadership implements manage.Service.
-func (s *Service) TransferLeadership(ctx context.Context) error {
+// TransferLeadership implements manage.Services.Cluster.
+func (s *Cluster) TransferLeadership(ctx context.Context) error {
 	return s.o.Cluster.TransferLeadership(ctx)
 }
 
-// Promote implements manage.Service: the seat is the request, the leader's upkeep carries it out.
-func (s *Service) Promote(ctx context.Context, name string) error {
+// Promote implements manage.Services.Cluster: the seat is the request, the leader's upkeep carries it out.
+func (s *Cluster) Promote(ctx context.Context, name string) error {
 	id, err := findNode(s.o.State(), name)
 	if err != nil {
 		return err
@@ -162,8 +161,8 @@ func (s *Service) Promote(ctx context.Context, name string) error {
 // defaultJoinLife is how long a join token may be used where nothing else is asked.
 const defaultJoinLife = 24 * time.Hour
 
-// CreateJoinToken implements manage.Service.
-func (s *Service) CreateJoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinToken, error) {
+// CreateJoinToken implements manage.Services.Cluster.
+func (s *Cluster) CreateJoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinToken, error) {
 	region, err := gallery.ParseRegionName(r.Region)
 	if err != nil {
 		return v1.JoinToken{}, err
@@ -187,7 +186,7 @@ func (s *Service) CreateJoinToken(ctx context.Context, r v1.JoinTokenRequest) (v
 	if err != nil {
 		return v1.JoinToken{}, err
 	}
-	made, err := put[gallery.JoinToken](ctx, s, &command.JoinTokenPut{Token: t})
+	made, err := put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t})
 	return v1.JoinToken{Token: text, Expires: made.Expires}, err
 }
 
@@ -200,62 +199,4 @@ func lifetime(text string, otherwise time.Duration) (time.Duration, error) {
 		return 0, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: fmt.Sprintf("%q: must be a positive duration such as 24h", text)}
 	}
 	return d, nil
-}
-
-// Tokens implements manage.Service.
-func (s *Service) Tokens(ctx context.Context) ([]gallery.AccessToken, error) {
-	v := s.o.State()
-	return slices.DeleteFunc(values(v.AccessTokens()), func(t gallery.AccessToken) bool { return !s.mayTouch(ctx, v, &t) }), nil
-}
-
-// CreateToken implements manage.Service.
-func (s *Service) CreateToken(ctx context.Context, r v1.TokenRequest) (v1.Token, error) {
-	life, err := lifetime(r.TTL, 0)
-	if err != nil {
-		return v1.Token{}, err
-	}
-	owner, err := s.tokenOwner(ctx, r.Principal)
-	if err != nil {
-		return v1.Token{}, err
-	}
-	id := uuid.NewString()
-	text, hash := authn.NewToken(id)
-	t := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: r.Name, Principal: r.Name, Owner: owner}
-	if life > 0 {
-		t.Expires = s.o.Now().Add(life)
-	}
-	made, err := put[gallery.AccessToken](ctx, s, &command.AccessTokenPut{Token: t})
-	return v1.Token{ID: id, Name: made.Name, Principal: string(made.Owner), Secret: text, Created: made.Created, Expires: made.Expires}, err
-}
-
-// DeleteToken implements manage.Service.
-func (s *Service) DeleteToken(ctx context.Context, id string) error {
-	v := s.o.State()
-	if t := v.AccessToken(gallery.TokenID(id)); t != nil && !s.mayTouch(ctx, v, t) {
-		return notFound("delete token", id)
-	}
-	_, err := s.propose(ctx, &command.AccessTokenDelete{ID: gallery.TokenID(id)})
-	return err
-}
-
-// mayTouch says whether the caller deals with a token: the operator with all, others with those of their tenant.
-func (s *Service) mayTouch(ctx context.Context, v *state.View, t *gallery.AccessToken) bool {
-	if p, ok := authn.From(ctx); ok && p.Operator() {
-		return true
-	}
-	owner := v.Principal(t.Owner)
-	return owner != nil && visible(ctx, owner.Tenant)
-}
-
-// tokenOwner is the principal that a new token stands for. Only the operator makes further tokens of the operator.
-func (s *Service) tokenOwner(ctx context.Context, name string) (gallery.PrincipalID, error) {
-	if name == "" {
-		p, _ := authn.From(ctx)
-		return p.ID, nil
-	}
-	p, err := s.principal(ctx, s.o.State(), name)
-	if err != nil {
-		return "", err
-	}
-	return p.ID, nil
 }

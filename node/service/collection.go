@@ -9,8 +9,8 @@ import (
 	"loggia/gallery"
 )
 
-// Collections implements manage.Service.
-func (s *Service) Collections(_ context.Context, region, store string) (v1.Collections, error) {
+// Collections implements manage.Services.Cluster.
+func (s *Cluster) Collections(_ context.Context, region, store string) (v1.Collections, error) {
 	v := s.o.State()
 	out := v1.Collections{Value: []v1.Collection{}}
 	if c := v.Cluster(); c != nil {
@@ -51,8 +51,8 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 	return out
 }
 
-// Collect implements manage.Service: the request is committed, and the region's nodes carry it out.
-func (s *Service) Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecting, error) {
+// Collect implements manage.Services.Cluster: the request is committed, and the region's nodes carry it out.
+func (s *Cluster) Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecting, error) {
 	region, err := gallery.ParseRegionName(r.Region)
 	if err != nil {
 		return v1.Collecting{}, err
@@ -68,12 +68,12 @@ func (s *Service) Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecti
 			return v1.Collecting{}, notFound("collect", r.Region+"/"+r.Store)
 		}
 	}
-	asked, err := put[command.RepositoriesAsked](ctx, s, c)
+	asked, err := put[command.RepositoriesAsked](ctx, s.core, c)
 	return v1.Collecting{Request: asked.Index, Repositories: asked.Count}, err
 }
 
-// SwitchCollection implements manage.Service.
-func (s *Service) SwitchCollection(ctx context.Context, off bool) error {
+// SwitchCollection implements manage.Services.Cluster.
+func (s *Cluster) SwitchCollection(ctx context.Context, off bool) error {
 	_, err := s.propose(ctx, &command.ClusterSetCollection{Off: off})
 	return err
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // Cost prices the versions of a subscription for a period. A period that ends in the future assumes no further changes.
-func (s *Service) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQuery) (v1.Cost, error) {
+func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQuery) (v1.Cost, error) {
 	v, now := s.o.State(), s.o.Now().UTC()
 	if applied := v.Meta().Time; !now.After(applied) { // this node's clock may be behind the leader's
 		now = applied.Add(time.Millisecond)

@@ -17,9 +17,9 @@ func TestCostOfPastPeriods(t *testing.T) {
 		const month, onePerDisk = 730 * time.Hour, 1 << 30 / 4096
 		c, start := memservice.New(t), time.Now()
 		image := c.AddImage()
-		c.Must(c.PutPrices(c.Operator, v1.Prices{Egress: []v1.EgressPrice{{Price: onePerDisk}}, Storage: []v1.StoragePrice{
+		c.Must(c.Usage.PutPrices(c.Operator, v1.Prices{Egress: []v1.EgressPrice{{Price: onePerDisk}}, Storage: []v1.StoragePrice{
 			{Class: "Standard_LRS", Price: onePerDisk}, {Class: "Standard_LRS", Region: "South", Price: 2 * onePerDisk}}}))
-		c.Must(c.UpdateGallery(c.Operator, image.Ref.GalleryRef, resource.Write{}, func(g *gallery.Gallery) error {
+		c.Must(c.Galleries.UpdateGallery(c.Operator, image.Ref.GalleryRef, resource.Write{}, func(g *gallery.Gallery) error {
 			g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true, Days: 60}
 			return nil
 		}))
@@ -40,13 +40,13 @@ func TestCostOfPastPeriods(t *testing.T) {
 			finishInSouth(c)
 			time.Sleep(month)
 			for past := range time.Duration(now + 1) {
-				cost, err := c.Cost(c.Operator, memservice.Subscription, v1.CostQuery{From: start.Add(past * month), To: start.Add((past + 1) * month)})
+				cost, err := c.Usage.Cost(c.Operator, memservice.Subscription, v1.CostQuery{From: start.Add(past * month), To: start.Add((past + 1) * month)})
 				if r := cost.Total; err != nil || [4]float64{r.StorageCost, r.EgressCost, float64(r.StoredBytes), float64(r.SentBytes)} != months[past].want {
 					t.Errorf("month %d, seen after month %d: %+v, %v", past, now, r, err)
 				}
 			}
 		}
-		if cost, err := c.Cost(c.Operator, c.AddTenant("other"), v1.CostQuery{From: start}); err != nil || len(cost.Rows) > 0 {
+		if cost, err := c.Usage.Cost(c.Operator, c.AddTenant("other"), v1.CostQuery{From: start}); err != nil || len(cost.Rows) > 0 {
 			t.Errorf("another tenant sees %+v, %v", cost.Rows, err)
 		}
 		time.Sleep(gallery.UsageHistory)
@@ -63,10 +63,10 @@ func TestCostOfAllSubscriptionsStaysWithinTheCallersRoles(t *testing.T) {
 	putInRegions(c, c.AddImage(), 1, "north")
 	other := c.AddTenant("other")
 	query := v1.CostQuery{All: true, To: time.Now().Add(time.Hour)}
-	if cost, err := c.Cost(c.As("", "Reader", "/"), "", query); err != nil || len(cost.Rows) != 1 {
+	if cost, err := c.Usage.Cost(c.As("", "Reader", "/"), "", query); err != nil || len(cost.Rows) != 1 {
 		t.Errorf("the gallery's tenant sees %+v, %v", cost.Rows, err)
 	}
-	if cost, err := c.Cost(c.As("other", "Reader", other.Scope()), "", query); err != nil || len(cost.Rows) != 0 {
+	if cost, err := c.Usage.Cost(c.As("other", "Reader", other.Scope()), "", query); err != nil || len(cost.Rows) != 0 {
 		t.Errorf("another tenant sees %+v, %v", cost.Rows, err)
 	}
 }

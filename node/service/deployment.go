@@ -12,22 +12,22 @@ import (
 )
 
 // Deployments lists the deployments of a resource group by name.
-func (s *Service) Deployments(_ context.Context, ref gallery.GroupRef) []gallery.Deployment {
+func (s *Deployments) Deployments(_ context.Context, ref gallery.GroupRef) []gallery.Deployment {
 	return values(s.o.State().DeploymentsOfGroup(ref))
 }
 
 // Deployment returns one deployment.
-func (s *Service) Deployment(_ context.Context, ref gallery.DeploymentRef) (gallery.Deployment, error) {
+func (s *Deployments) Deployment(_ context.Context, ref gallery.DeploymentRef) (gallery.Deployment, error) {
 	return found(s.o.State().Deployment(ref), "get deployment", ref.Name)
 }
 
 // DeploymentInput decrypts the input of a running deployment.
-func (s *Service) DeploymentInput(d gallery.Deployment) ([]byte, error) {
+func (s *Deployments) DeploymentInput(d gallery.Deployment) ([]byte, error) {
 	return pki.OpenDeployment(string(d.Run), d.Input, s.o.ClusterSecret)
 }
 
 // StartDeployment stores a deployment for the leader to run. It encrypts d.Input.
-func (s *Service) StartDeployment(ctx context.Context, d gallery.Deployment) error {
+func (s *Deployments) StartDeployment(ctx context.Context, d gallery.Deployment) error {
 	sealed, err := pki.SealDeployment(string(d.Run), d.Input, s.o.ClusterSecret)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Service) StartDeployment(ctx context.Context, d gallery.Deployment) err
 }
 
 // ReportDeployment stores the State and the Report of a run.
-func (s *Service) ReportDeployment(ctx context.Context, d gallery.Deployment) error {
+func (s *Deployments) ReportDeployment(ctx context.Context, d gallery.Deployment) error {
 	report, err := s.stageDocument(ctx, d.Report)
 	if err == nil {
 		_, err = s.propose(ctx, &command.DeploymentReport{Ref: d.Ref, Run: d.Run, State: d.State, Report: report})
@@ -56,19 +56,19 @@ func (s *Service) ReportDeployment(ctx context.Context, d gallery.Deployment) er
 }
 
 // CancelDeployment stops a running deployment. The resources that it has written stay.
-func (s *Service) CancelDeployment(ctx context.Context, ref gallery.DeploymentRef) error {
+func (s *Deployments) CancelDeployment(ctx context.Context, ref gallery.DeploymentRef) error {
 	_, err := s.propose(ctx, &command.DeploymentCancel{Ref: ref})
 	return err
 }
 
 // DeleteDeployment removes a finished deployment from the history.
-func (s *Service) DeleteDeployment(ctx context.Context, ref gallery.DeploymentRef) error {
+func (s *Deployments) DeleteDeployment(ctx context.Context, ref gallery.DeploymentRef) error {
 	_, err := s.propose(ctx, &command.DeploymentDelete{Ref: ref})
 	return err
 }
 
 // stageDocument commits the beginning of a large document, until the rest fits into a command beside two others.
-func (s *Service) stageDocument(ctx context.Context, data []byte) (command.Document, error) {
+func (s *Deployments) stageDocument(ctx context.Context, data []byte) (command.Document, error) {
 	const inline = command.MaxSize / 4
 	if len(data) > gallery.MaxDeploymentDocument {
 		return command.Document{}, errorf(gallery.ErrInvalid,

@@ -12,17 +12,17 @@ import (
 )
 
 // DiagnosticSettings lists the diagnostic settings of a scope.
-func (s *Service) DiagnosticSettings(_ context.Context, scope string) []gallery.DiagnosticSetting {
+func (s *Activity) DiagnosticSettings(_ context.Context, scope string) []gallery.DiagnosticSetting {
 	return values(s.o.State().DiagnosticSettings(scope))
 }
 
 // DiagnosticSetting returns one diagnostic setting.
-func (s *Service) DiagnosticSetting(_ context.Context, scope, name string) (gallery.DiagnosticSetting, error) {
+func (s *Activity) DiagnosticSetting(_ context.Context, scope, name string) (gallery.DiagnosticSetting, error) {
 	return found(s.o.State().DiagnosticSetting(scope, name), "get diagnostic setting", name)
 }
 
 // PutDiagnosticSetting creates or replaces a diagnostic setting.
-func (s *Service) PutDiagnosticSetting(ctx context.Context, d gallery.DiagnosticSetting,
+func (s *Activity) PutDiagnosticSetting(ctx context.Context, d gallery.DiagnosticSetting,
 	w resource.Write) (gallery.DiagnosticSetting, error) {
 	if err := cmp.Or(s.checkExport(ctx, d.Scope), d.Validate()); err != nil {
 		return d, err
@@ -31,11 +31,11 @@ func (s *Service) PutDiagnosticSetting(ctx context.Context, d gallery.Diagnostic
 		return d, errorf(gallery.ErrInvalid, "unknown destination %q (available: %s); the operator adds them under activity.destinations",
 			d.Destination, cmp.Or(strings.Join(offered, ", "), "none"))
 	}
-	return commit[gallery.DiagnosticSetting](ctx, s, w, &command.DiagnosticPut{Setting: d, If: precondition(w)})
+	return commit[gallery.DiagnosticSetting](ctx, s.core, w, &command.DiagnosticPut{Setting: d, If: precondition(w)})
 }
 
 // DeleteDiagnosticSetting deletes a diagnostic setting.
-func (s *Service) DeleteDiagnosticSetting(ctx context.Context, d gallery.DiagnosticSetting, w resource.Write) error {
+func (s *Activity) DeleteDiagnosticSetting(ctx context.Context, d gallery.DiagnosticSetting, w resource.Write) error {
 	if err := s.checkExport(ctx, d.Scope); err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (s *Service) DeleteDiagnosticSetting(ctx context.Context, d gallery.Diagnos
 }
 
 // checkExport requires the right to read everything that a setting at the scope exports.
-func (s *Service) checkExport(ctx context.Context, scope string) error {
+func (s *Activity) checkExport(ctx context.Context, scope string) error {
 	if scope == gallery.RootScope && !isOperator(ctx) {
 		return errorf(gallery.ErrForbidden, "a diagnostic setting at the root scope covers all tenants and needs an operator token")
 	}

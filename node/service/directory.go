@@ -10,27 +10,27 @@ import (
 )
 
 // TenantRows lists all tenants, whoever asks.
-func (s *Service) TenantRows(context.Context) ([]gallery.Tenant, error) {
+func (s *Directory) TenantRows(context.Context) ([]gallery.Tenant, error) {
 	return values(s.o.State().Tenants()), nil
 }
 
 // SubscriptionRows lists all subscriptions, whoever asks.
-func (s *Service) SubscriptionRows(context.Context) ([]gallery.Subscription, error) {
+func (s *Directory) SubscriptionRows(context.Context) ([]gallery.Subscription, error) {
 	return values(s.o.State().Subscriptions("")), nil
 }
 
 // Subscription returns one subscription.
-func (s *Service) Subscription(_ context.Context, id gallery.SubscriptionID) (gallery.Subscription, error) {
+func (s *Directory) Subscription(_ context.Context, id gallery.SubscriptionID) (gallery.Subscription, error) {
 	return found(s.o.State().Subscription(id), "get subscription", string(id))
 }
 
 // RegionRows lists the regions without their stores and status.
-func (s *Service) RegionRows(context.Context) ([]gallery.Region, error) {
+func (s *Directory) RegionRows(context.Context) ([]gallery.Region, error) {
 	return values(s.o.State().Regions()), nil
 }
 
 // currentSubscription returns the subscription of the request's scope, or else the cluster's default.
-func (s *Service) currentSubscription(ctx context.Context, v *state.View) (gallery.SubscriptionID, error) {
+func (s *core) currentSubscription(ctx context.Context, v *state.View) (gallery.SubscriptionID, error) {
 	c, err := s.defaults(v)
 	if err != nil {
 		return "", err

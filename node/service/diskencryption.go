@@ -13,7 +13,7 @@ import (
 )
 
 // CheckEncryptionSets checks that the caller may use the sets that a version names and did not name before.
-func (s *Service) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVersion, before []gallery.DiskEncryption) error {
+func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVersion, before []gallery.DiskEncryption) error {
 	for _, d := range row.Encryption {
 		if slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
 			continue
@@ -29,7 +29,7 @@ func (s *Service) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVer
 }
 
 // prepareEncryption completes the encryption of a version whose regions are final.
-func (s *Service) prepareEncryption(ctx context.Context, v *state.View, w resource.Write, row, old *gallery.ImageVersion) error {
+func (s *Encryption) prepareEncryption(ctx context.Context, v *state.View, w resource.Write, row, old *gallery.ImageVersion) error {
 	if err := s.CheckEncryptionSets(ctx, row, cmp.Or(old, &gallery.ImageVersion{}).Encryption); err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"loggia/gallery"
 )
 
-// Distances implements manage.Service.
-func (s *Service) Distances(context.Context) ([]v1.Distance, error) {
+// Distances implements manage.Services.Cluster.
+func (s *Cluster) Distances(context.Context) ([]v1.Distance, error) {
 	return distances(s.o.State(), func(gallery.RegionPair) bool { return true }), nil
 }
 
@@ -46,18 +46,18 @@ func pairOf(r v1.DistanceRequest) (gallery.RegionPair, error) {
 	return p, p.Validate()
 }
 
-// PutDistance implements manage.Service.
-func (s *Service) PutDistance(ctx context.Context, r v1.DistanceRequest) (v1.Distance, error) {
+// PutDistance implements manage.Services.Cluster.
+func (s *Cluster) PutDistance(ctx context.Context, r v1.DistanceRequest) (v1.Distance, error) {
 	p, err := pairOf(r)
 	if err != nil {
 		return v1.Distance{}, err
 	}
-	row, err := put[gallery.Distance](ctx, s, &command.DistancePut{Distance: gallery.Distance{Pair: p, Distance: r.Distance}})
+	row, err := put[gallery.Distance](ctx, s.core, &command.DistancePut{Distance: gallery.Distance{Pair: p, Distance: r.Distance}})
 	return distance(&row), err
 }
 
-// RemoveDistance implements manage.Service.
-func (s *Service) RemoveDistance(ctx context.Context, r v1.DistanceRequest) error {
+// RemoveDistance implements manage.Services.Cluster.
+func (s *Cluster) RemoveDistance(ctx context.Context, r v1.DistanceRequest) error {
 	p, err := pairOf(r)
 	if err != nil {
 		return err

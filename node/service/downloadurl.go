@@ -19,10 +19,10 @@ import (
 )
 
 // CreateDownloadURL implements files.Service.
-func (s *Service) CreateDownloadURL(ctx context.Context, g, i, number string,
+func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 	r v1.DownloadURLRequest) (gallery.DownloadURL, error) {
 	v, region := s.o.State(), resource.CallerOf(ctx).Region
-	row, err := s.Find(ctx, v, g, i, number, region)
+	row, err := s.galleries.Find(ctx, v, g, i, number, region)
 	if err != nil {
 		return gallery.DownloadURL{}, err
 	}
@@ -46,7 +46,7 @@ func (s *Service) CreateDownloadURL(ctx context.Context, g, i, number string,
 	}
 	ttl := time.Duration(max(-1, min(r.TTLSeconds, math.MaxInt32))) * time.Second // clamped against overflow
 	ttl = cmp.Or(ttl, gallery.DefaultDownloadTTL)
-	return put[gallery.DownloadURL](ctx, s, &command.DownloadURLCreate{URL: u, TTL: ttl})
+	return put[gallery.DownloadURL](ctx, s.core, &command.DownloadURLCreate{URL: u, TTL: ttl})
 }
 
 // downloadFile returns the requested disk and the path of its file below the version.
@@ -77,7 +77,7 @@ func downloadFile(row *gallery.ImageVersion, r v1.DownloadURLRequest) (gallery.D
 }
 
 // managesURLs reports whether the caller may see and revoke the URLs of other creators.
-func (s *Service) managesURLs(ctx context.Context, row *gallery.ImageVersion) bool {
+func (s *Downloads) managesURLs(ctx context.Context, row *gallery.ImageVersion) bool {
 	action := "Microsoft.Compute/galleries/images/versions/write"
 	if row.App != nil {
 		action = "Microsoft.Compute/galleries/applications/versions/write"
@@ -86,9 +86,9 @@ func (s *Service) managesURLs(ctx context.Context, row *gallery.ImageVersion) bo
 }
 
 // DownloadURLs implements files.Service.
-func (s *Service) DownloadURLs(ctx context.Context, g, i, number string) ([]gallery.DownloadURL, error) {
+func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]gallery.DownloadURL, error) {
 	v, caller := s.o.State(), resource.CallerOf(ctx)
-	row, err := s.Find(ctx, v, g, i, number, caller.Region)
+	row, err := s.galleries.Find(ctx, v, g, i, number, caller.Region)
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +101,8 @@ func (s *Service) DownloadURLs(ctx context.Context, g, i, number string) ([]gall
 }
 
 // RevokeDownloadURLs implements files.Service.
-func (s *Service) RevokeDownloadURLs(ctx context.Context, g, i, number string, id gallery.AccessID) error {
-	row, err := s.Find(ctx, s.o.State(), g, i, number, resource.CallerOf(ctx).Region)
+func (s *Downloads) RevokeDownloadURLs(ctx context.Context, g, i, number string, id gallery.AccessID) error {
+	row, err := s.galleries.Find(ctx, s.o.State(), g, i, number, resource.CallerOf(ctx).Region)
 	if err == nil {
 		_, err = s.propose(ctx, &command.DownloadURLRevoke{Version: row.Ref, ID: id, AnyCreator: s.managesURLs(ctx, row)})
 	}
@@ -110,7 +110,7 @@ func (s *Service) RevokeDownloadURLs(ctx context.Context, g, i, number string, i
 }
 
 // ValidDownloadURL implements files.Service.
-func (s *Service) ValidDownloadURL(id gallery.AccessID) (*gallery.DownloadURL, error) {
+func (s *Downloads) ValidDownloadURL(id gallery.AccessID) (*gallery.DownloadURL, error) {
 	v := s.o.State()
 	u := v.DownloadURL(id)
 	switch {

@@ -19,10 +19,10 @@ func TestDownloadURLsStayRevokedAfterReshareAndRestore(t *testing.T) {
 	g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
 	c.Apply(&command.GalleryPut{Gallery: g})
 	share := func(op gallery.SharingOperation, subs ...gallery.SubscriptionID) {
-		c.Must(nil, c.ShareGallery(c.Operator, g.Ref, gallery.SharingUpdate{Operation: op, Subscriptions: subs}, resource.Write{}))
+		c.Must(nil, c.Sharing.ShareGallery(c.Operator, g.Ref, gallery.SharingUpdate{Operation: op, Subscriptions: subs}, resource.Write{}))
 	}
 	create := func(ctx context.Context, name string) gallery.AccessID {
-		u, err := c.CreateDownloadURL(resource.WithSharedRoute(ctx), name, "i", "1.0.0", v1.DownloadURLRequest{})
+		u, err := c.Downloads.CreateDownloadURL(resource.WithSharedRoute(ctx), name, "i", "1.0.0", v1.DownloadURLRequest{})
 		c.Must(nil, err)
 		return u.ID
 	}
@@ -34,7 +34,7 @@ func TestDownloadURLsStayRevokedAfterReshareAndRestore(t *testing.T) {
 		t.Helper()
 		var got []bool
 		for _, id := range urls {
-			_, err := c.ValidDownloadURL(id)
+			_, err := c.Downloads.ValidDownloadURL(id)
 			got = append(got, err == nil)
 		}
 		if !slices.Equal(got, want) {

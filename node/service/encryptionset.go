@@ -25,7 +25,7 @@ func withDataKeys(v *state.View, row *gallery.EncryptionSet) resource.Encryption
 }
 
 // EncryptionSets lists the encryption sets of a subscription by group and name.
-func (s *Service) EncryptionSets(_ context.Context, sub gallery.SubscriptionID) (out []resource.EncryptionSet) {
+func (s *Encryption) EncryptionSets(_ context.Context, sub gallery.SubscriptionID) (out []resource.EncryptionSet) {
 	v := s.o.State()
 	for _, row := range v.EncryptionSets(sub) {
 		out = append(out, withDataKeys(v, row))
@@ -34,7 +34,7 @@ func (s *Service) EncryptionSets(_ context.Context, sub gallery.SubscriptionID) 
 }
 
 // EncryptionSet returns one encryption set.
-func (s *Service) EncryptionSet(_ context.Context, ref gallery.EncryptionSetRef) (resource.EncryptionSet, error) {
+func (s *Encryption) EncryptionSet(_ context.Context, ref gallery.EncryptionSetRef) (resource.EncryptionSet, error) {
 	v := s.o.State()
 	row := v.EncryptionSet(ref)
 	if row == nil {
@@ -44,7 +44,7 @@ func (s *Service) EncryptionSet(_ context.Context, ref gallery.EncryptionSetRef)
 }
 
 // EncryptionSetUsers returns the sorted ARM ids of the versions that use a set and that the caller may read.
-func (s *Service) EncryptionSetUsers(ctx context.Context, ref gallery.EncryptionSetRef) (ids []string) {
+func (s *Encryption) EncryptionSetUsers(ctx context.Context, ref gallery.EncryptionSetRef) (ids []string) {
 	for _, v := range s.o.State().EncryptedVersions(ref.Subscription) {
 		if slices.ContainsFunc(v.Encryption, func(d gallery.DiskEncryption) bool { return d.Set.Equal(ref) }) &&
 			s.o.Allowed(ctx, versionType+"/read", v.Scope(), v.Scope()) == nil {
@@ -56,13 +56,13 @@ func (s *Service) EncryptionSetUsers(ctx context.Context, ref gallery.Encryption
 }
 
 // UpdateEncryptionSet creates or changes an encryption set.
-func (s *Service) UpdateEncryptionSet(ctx context.Context, ref gallery.EncryptionSetRef, w resource.Write,
+func (s *Encryption) UpdateEncryptionSet(ctx context.Context, ref gallery.EncryptionSetRef, w resource.Write,
 	change resource.Change[gallery.EncryptionSet]) (resource.EncryptionSet, error) {
-	sub, err := s.Subscription(ctx, ref.Subscription)
+	sub, err := s.directory.Subscription(ctx, ref.Subscription)
 	if err != nil {
 		return resource.EncryptionSet{}, err
 	}
-	row, err := update(ctx, s, target[gallery.EncryptionSet]{
+	row, err := update(ctx, s.core, target[gallery.EncryptionSet]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
 		blank:        gallery.EncryptionSet{Ref: ref, Domain: gallery.EncryptedDomain(sub.Tenant, uuid.NewString())},
@@ -80,7 +80,7 @@ func (s *Service) UpdateEncryptionSet(ctx context.Context, ref gallery.Encryptio
 }
 
 // DeleteEncryptionSet deletes an encryption set that no version uses.
-func (s *Service) DeleteEncryptionSet(ctx context.Context, ref gallery.EncryptionSetRef, w resource.Write) error {
+func (s *Encryption) DeleteEncryptionSet(ctx context.Context, ref gallery.EncryptionSetRef, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.EncryptionSetDelete{Ref: ref, If: precondition(w)})
 	return err
 }

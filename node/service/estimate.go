@@ -18,7 +18,7 @@ const estimateBases = 3
 
 // Estimate says what a change of a version would transfer. If the version does not exist, its disks are assumed to be
 // uploaded to the caller's region. change applies the patch of the request.
-func (s *Service) Estimate(ctx context.Context, ref gallery.VersionRef, change resource.Change[gallery.ImageVersion],
+func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change resource.Change[gallery.ImageVersion],
 	request v1.EstimateRequest) (out v1.Estimate, err error) {
 	v := s.o.State()
 	old, row := v.Version(ref), gallery.ImageVersion{Ref: ref, ResourceGroup: gallery.DefaultGroup}
@@ -125,7 +125,7 @@ func missingBytes(v *state.View, row *gallery.ImageVersion, region gallery.Regio
 }
 
 // basesIn names the newest readable versions in a region that have the same encryption set, and so can share data.
-func (s *Service) basesIn(ctx context.Context, v *state.View, image gallery.ImageRef, encryptionSet string,
+func (s *Usage) basesIn(ctx context.Context, v *state.View, image gallery.ImageRef, encryptionSet string,
 	region gallery.RegionName) (names []string) {
 	for _, base := range slices.Backward(v.Versions(image)) {
 		if _, complete := missingBytes(v, base, region); !complete ||

@@ -18,12 +18,12 @@ func TestEstimateRefusesNewRestrictedRegions(t *testing.T) {
 		v.Publishing.TargetRegions = append(v.Publishing.TargetRegions, gallery.TargetRegion{Region: "south"})
 		return nil
 	}
-	c.Must(nil, c.RestrictRegion(c.Operator, "north", true)) // an existing target needs no approval
-	c.Must(nil, c.RestrictRegion(c.Operator, "south", true))
-	if _, err := c.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}); !errors.Is(err, gallery.ErrNotAllowed) {
+	c.Must(nil, c.Cluster.RestrictRegion(c.Operator, "north", true)) // an existing target needs no approval
+	c.Must(nil, c.Cluster.RestrictRegion(c.Operator, "south", true))
+	if _, err := c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}); !errors.Is(err, gallery.ErrNotAllowed) {
 		t.Errorf("without approval: got %v", err)
 	}
-	c.Must(c.PutRegionAccess(c.Operator, v1.RegionAccess{Region: "south", Subscription: string(memservice.Subscription),
+	c.Must(c.Cluster.PutRegionAccess(c.Operator, v1.RegionAccess{Region: "south", Subscription: string(memservice.Subscription),
 		State: string(gallery.RegionAccessApproved)}))
-	c.Must(c.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}))
+	c.Must(c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}))
 }

@@ -13,30 +13,30 @@ import (
 )
 
 // Galleries lists the galleries of a subscription, ordered by name.
-func (s *Service) Galleries(_ context.Context, sub gallery.SubscriptionID) ([]gallery.Gallery, error) {
+func (s *Galleries) Galleries(_ context.Context, sub gallery.SubscriptionID) ([]gallery.Gallery, error) {
 	return values(s.o.State().Galleries(sub)), nil
 }
 
 // Gallery returns one gallery.
-func (s *Service) Gallery(_ context.Context, ref gallery.GalleryRef) (gallery.Gallery, error) {
+func (s *Galleries) Gallery(_ context.Context, ref gallery.GalleryRef) (gallery.Gallery, error) {
 	return found(s.o.State().Gallery(ref), "get gallery", ref.String())
 }
 
 // UpdateGallery creates or changes a gallery.
-func (s *Service) UpdateGallery(ctx context.Context, ref gallery.GalleryRef, w resource.Write,
+func (s *Galleries) UpdateGallery(ctx context.Context, ref gallery.GalleryRef, w resource.Write,
 	change resource.Change[gallery.Gallery]) (gallery.Gallery, error) {
-	sub, err := s.Subscription(ctx, ref.Subscription)
+	sub, err := s.directory.Subscription(ctx, ref.Subscription)
 	if err != nil {
 		return gallery.Gallery{}, err
 	}
-	return update(ctx, s, target[gallery.Gallery]{
+	return update(ctx, s.core, target[gallery.Gallery]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
 		blank:        gallery.Gallery{Ref: ref, Tenant: sub.Tenant, ResourceGroup: groupOf(w)},
 		load:         func(v *state.View) *gallery.Gallery { return inGroup(v, ref, w, v.Gallery(ref)) },
 		meta:         func(g *gallery.Gallery) (uint64, gallery.RegionName) { return g.ETag, g.Location },
 		command: func(v *state.View, g, old *gallery.Gallery, unchanged command.Precondition) (command.Command, error) {
-			if err := s.admitSharing(ctx, g, old); err != nil {
+			if err := s.sharing.admitSharing(ctx, g, old); err != nil {
 				return nil, err
 			}
 			if err := checkGroup(v, ref, w); err != nil {
@@ -49,12 +49,12 @@ func (s *Service) UpdateGallery(ctx context.Context, ref gallery.GalleryRef, w r
 }
 
 // DeleteGallery deletes an empty gallery.
-func (s *Service) DeleteGallery(ctx context.Context, ref gallery.GalleryRef, w resource.Write) error {
+func (s *Galleries) DeleteGallery(ctx context.Context, ref gallery.GalleryRef, w resource.Write) error {
 	return s.deleteIn(ctx, ref, w, &command.GalleryDelete{Ref: ref, If: precondition(w)})
 }
 
 // deleteIn submits the deletion of a gallery or of something in it.
-func (s *Service) deleteIn(ctx context.Context, ref gallery.GalleryRef, w resource.Write, c command.Command) error {
+func (s *Galleries) deleteIn(ctx context.Context, ref gallery.GalleryRef, w resource.Write, c command.Command) error {
 	if err := checkGroup(s.o.State(), ref, w); err != nil {
 		return err
 	}

@@ -11,19 +11,19 @@ import (
 )
 
 // Groups lists the resource groups of a subscription.
-func (s *Service) Groups(_ context.Context, sub gallery.SubscriptionID) ([]gallery.ResourceGroup, error) {
+func (s *Resources) Groups(_ context.Context, sub gallery.SubscriptionID) ([]gallery.ResourceGroup, error) {
 	return values(s.o.State().Groups(sub)), nil
 }
 
 // Group returns one resource group.
-func (s *Service) Group(_ context.Context, ref gallery.GroupRef) (gallery.ResourceGroup, error) {
+func (s *Resources) Group(_ context.Context, ref gallery.GroupRef) (gallery.ResourceGroup, error) {
 	return found(s.o.State().Group(ref), "get resource group", ref.String())
 }
 
 // UpdateGroup creates or changes a resource group.
-func (s *Service) UpdateGroup(ctx context.Context, ref gallery.GroupRef, w resource.Write,
+func (s *Resources) UpdateGroup(ctx context.Context, ref gallery.GroupRef, w resource.Write,
 	change resource.Change[gallery.ResourceGroup]) (gallery.ResourceGroup, error) {
-	return update(ctx, s, target[gallery.ResourceGroup]{
+	return update(ctx, s.core, target[gallery.ResourceGroup]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
 		blank:        gallery.ResourceGroup{Ref: ref},
@@ -37,7 +37,7 @@ func (s *Service) UpdateGroup(ctx context.Context, ref gallery.GroupRef, w resou
 }
 
 // DeleteGroup starts deleting a resource group and everything in it.
-func (s *Service) DeleteGroup(ctx context.Context, ref gallery.GroupRef, w resource.Write) error {
+func (s *Resources) DeleteGroup(ctx context.Context, ref gallery.GroupRef, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.GroupDelete{Ref: ref, If: precondition(w)})
 	return err
 }

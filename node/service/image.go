@@ -10,7 +10,7 @@ import (
 )
 
 // Images lists the image or application definitions of a gallery.
-func (s *Service) Images(_ context.Context, ref gallery.GalleryRef, kind gallery.ArtifactKind) ([]gallery.Image, error) {
+func (s *Galleries) Images(_ context.Context, ref gallery.GalleryRef, kind gallery.ArtifactKind) ([]gallery.Image, error) {
 	v := s.o.State()
 	if kind == gallery.ArtifactApplication {
 		return values(v.Applications(ref)), nil
@@ -19,14 +19,14 @@ func (s *Service) Images(_ context.Context, ref gallery.GalleryRef, kind gallery
 }
 
 // Image returns one image or application definition.
-func (s *Service) Image(_ context.Context, ref gallery.ImageRef) (gallery.Image, error) {
+func (s *Galleries) Image(_ context.Context, ref gallery.ImageRef) (gallery.Image, error) {
 	return found(s.o.State().Image(ref), "get image", ref.String())
 }
 
 // UpdateImage creates or changes a definition. Its location defaults to the gallery's.
-func (s *Service) UpdateImage(ctx context.Context, ref gallery.ImageRef, w resource.Write,
+func (s *Galleries) UpdateImage(ctx context.Context, ref gallery.ImageRef, w resource.Write,
 	change resource.Change[gallery.Image]) (gallery.Image, error) {
-	return update(ctx, s, target[gallery.Image]{
+	return update(ctx, s.core, target[gallery.Image]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
 		blank:        gallery.Image{Ref: ref, ResourceGroup: groupOf(w)},
@@ -47,6 +47,6 @@ func (s *Service) UpdateImage(ctx context.Context, ref gallery.ImageRef, w resou
 }
 
 // DeleteImage deletes a definition that has no versions.
-func (s *Service) DeleteImage(ctx context.Context, ref gallery.ImageRef, w resource.Write) error {
+func (s *Galleries) DeleteImage(ctx context.Context, ref gallery.ImageRef, w resource.Write) error {
 	return s.deleteIn(ctx, ref.GalleryRef, w, &command.ImageDelete{Ref: ref, If: precondition(w)})
 }

@@ -9,22 +9,22 @@ import (
 )
 
 // Locks lists the locks that apply to a scope, and optionally those below it.
-func (s *Service) Locks(_ context.Context, scope string, below bool) []gallery.Lock {
+func (s *Resources) Locks(_ context.Context, scope string, below bool) []gallery.Lock {
 	return values(s.o.State().Locks(scope, below))
 }
 
 // ManagementLock returns one lock.
-func (s *Service) ManagementLock(_ context.Context, scope, name string) (gallery.Lock, error) {
+func (s *Resources) ManagementLock(_ context.Context, scope, name string) (gallery.Lock, error) {
 	return found(s.o.State().Lock(scope, name), "get lock", name)
 }
 
 // PutLock creates or replaces a lock.
-func (s *Service) PutLock(ctx context.Context, l gallery.Lock, w resource.Write) (gallery.Lock, error) {
-	return commit[gallery.Lock](ctx, s, w, &command.LockPut{Lock: l, If: precondition(w)})
+func (s *Resources) PutLock(ctx context.Context, l gallery.Lock, w resource.Write) (gallery.Lock, error) {
+	return commit[gallery.Lock](ctx, s.core, w, &command.LockPut{Lock: l, If: precondition(w)})
 }
 
 // DeleteLock deletes a lock.
-func (s *Service) DeleteLock(ctx context.Context, l gallery.Lock, w resource.Write) error {
+func (s *Resources) DeleteLock(ctx context.Context, l gallery.Lock, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.LockDelete{Scope: l.Scope, Name: l.Name, If: precondition(w)})
 	return err
 }

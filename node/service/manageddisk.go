@@ -11,7 +11,7 @@ import (
 )
 
 // GrantWriteAccess creates a SAS URL for uploading a managed disk and returns its path.
-func (s *Service) GrantWriteAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
+func (s *Snapshots) GrantWriteAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
 	v := s.o.State()
 	row, err := found(v.Snapshot(ref), "grant access", ref.String())
 	if err != nil {

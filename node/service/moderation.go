@@ -13,7 +13,7 @@ import (
 )
 
 // ReportVersion files the caller's report about a community version.
-func (s *Service) ReportVersion(ctx context.Context, ref gallery.SharedRef, report v1.Violation) error {
+func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, report v1.Violation) error {
 	if ref.Gallery.Kind != gallery.SharedCommunity {
 		return errorf(gallery.ErrInvalid, "only community images can be reported; use an id from `loggia community list`")
 	}
@@ -35,7 +35,7 @@ func (s *Service) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 }
 
 // Reports lists the reported and the quarantined versions.
-func (s *Service) Reports(ctx context.Context) []v1.ReportedVersion {
+func (s *Sharing) Reports(ctx context.Context) []v1.ReportedVersion {
 	v := s.o.State()
 	caller, authenticated := authn.From(ctx)
 	var out []v1.ReportedVersion
@@ -53,7 +53,7 @@ func (s *Service) Reports(ctx context.Context) []v1.ReportedVersion {
 }
 
 // DecideReports quarantines a community version. With a nil reason it dismisses the reports and lifts any quarantine.
-func (s *Service) DecideReports(ctx context.Context, id string, reason *v1.Violation) error {
+func (s *Sharing) DecideReports(ctx context.Context, id string, reason *v1.Violation) error {
 	ref, ok := armid.ParseShared(id)
 	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || ref.Latest() {
 		return errorf(gallery.ErrInvalid, "%.200q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/NUMBER", id)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/api/authn"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -52,7 +53,7 @@ func findNode(v *state.View, name string) (gallery.NodeID, error) {
 // principal resolves an object id, client id, user name or name. It searches the caller's tenant and those in also;
 // for the operator it then searches all others. A name that several principals have is an error, because users of an
 // external issuer choose their own names and must not be mistaken for a group or service principal.
-func (s *Service) principal(ctx context.Context, v *state.View, name string, also ...gallery.TenantID) (*gallery.Principal, error) {
+func (s *core) principal(ctx context.Context, v *state.View, name string, also ...gallery.TenantID) (*gallery.Principal, error) {
 	own, err := s.tenant(ctx, "")
 	if err != nil {
 		return nil, err
@@ -101,4 +102,28 @@ func onlyMatch[ID ~string](noun, name, listCommand string, ids []ID) (ID, error)
 	const shownIDs = 5
 	return "", errorf(gallery.ErrConflict, "%d %ss have the name %q; use an id, such as one of %v",
 		len(ids), noun, name, ids[:min(len(ids), shownIDs)])
+}
+
+// tenant is whose principals the caller deals with: its own, or for the operator the one that is asked for, or the default one.
+func (s *core) tenant(ctx context.Context, asked string) (gallery.TenantID, error) {
+	v := s.o.State()
+	c, err := s.defaults(v)
+	if err != nil {
+		return "", err
+	}
+	p, _ := authn.From(ctx)
+	own := p.Tenant
+	if p.Operator() {
+		own = c.Tenant
+	}
+	if asked == "" || asked == string(own) {
+		return own, nil
+	}
+	return findTenant(v, asked, func(t gallery.TenantID) bool { return visible(ctx, t) })
+}
+
+// visible says whether the caller deals with a tenant: the operator with all.
+func visible(ctx context.Context, t gallery.TenantID) bool {
+	p, ok := authn.From(ctx)
+	return ok && (p.Operator() || p.Tenant == t)
 }

@@ -14,12 +14,12 @@ func TestNodesByName(t *testing.T) {
 	c := memservice.New(t)
 	id := string(c.Machine.View().Nodes("south")[0].ID)
 	for _, name := range []string{id, strings.ToUpper(id), id[:8], "south", "south-1", "south-1.example", "south-1.example:7443"} {
-		if limit, err := c.PutLimit(c.Operator, v1.LimitRequest{FromNode: name, Rate: "10MB/s"}); err != nil || limit.FromNode != id {
+		if limit, err := c.Cluster.PutLimit(c.Operator, v1.LimitRequest{FromNode: name, Rate: "10MB/s"}); err != nil || limit.FromNode != id {
 			t.Errorf("%s: got %+v, %v", name, limit, err)
 		}
 	}
 	for _, name := range []string{"west", id[:3]} {
-		if err := c.Promote(c.Operator, name); !errors.Is(err, gallery.ErrNotFound) {
+		if err := c.Cluster.Promote(c.Operator, name); !errors.Is(err, gallery.ErrNotFound) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -29,25 +29,25 @@ func TestPrincipalsAndTenantsByName(t *testing.T) {
 	c := memservice.New(t)
 	other := c.AddTenant("other")
 	request := v1.PrincipalRequest{Kind: "ServicePrincipal", Name: "ci", Tenant: "Other"}
-	ci, err := c.CreatePrincipal(c.Operator, request)
+	ci, err := c.Identity.CreatePrincipal(c.Operator, request)
 	c.Must(nil, err)
-	if got, err := c.Principal(c.Operator, "CI"); err != nil || got.ID != ci.ID {
+	if got, err := c.Identity.Principal(c.Operator, "CI"); err != nil || got.ID != ci.ID {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	owner := c.As("", "Owner", "/")
-	if _, err := c.Principal(owner, "ci"); !errors.Is(err, gallery.ErrNotFound) {
+	if _, err := c.Identity.Principal(owner, "ci"); !errors.Is(err, gallery.ErrNotFound) {
 		t.Errorf("another tenant's principal: %v", err)
 	}
-	if _, err := c.CreatePrincipal(owner, request); !errors.Is(err, gallery.ErrNotFound) {
+	if _, err := c.Identity.CreatePrincipal(owner, request); !errors.Is(err, gallery.ErrNotFound) {
 		t.Errorf("another tenant: %v", err)
 	}
-	c.Must(c.CreatePrincipal(c.Operator, v1.PrincipalRequest{Kind: "Group", Name: "ci"}))
-	_, err = c.Assign(c.Operator, v1.AssignmentRequest{Principal: "ci", Role: "Owner", Scope: other.Scope()})
+	c.Must(c.Identity.CreatePrincipal(c.Operator, v1.PrincipalRequest{Kind: "Group", Name: "ci"}))
+	_, err = c.Roles.Assign(c.Operator, v1.AssignmentRequest{Principal: "ci", Role: "Owner", Scope: other.Scope()})
 	if !errors.Is(err, gallery.ErrConflict) {
 		t.Errorf("ambiguous principal: %v", err)
 	}
-	c.Must(c.CreateTenant(c.Operator, v1.Tenant{Name: "other"}))
-	if _, err := c.CreatePrincipal(c.Operator, request); !errors.Is(err, gallery.ErrConflict) {
+	c.Must(c.Directory.CreateTenant(c.Operator, v1.Tenant{Name: "other"}))
+	if _, err := c.Identity.CreatePrincipal(c.Operator, request); !errors.Is(err, gallery.ErrConflict) {
 		t.Errorf("ambiguous tenant: %v", err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Operation returns an operation of the subscription with its progress.
-func (s *Service) Operation(_ context.Context, sub gallery.SubscriptionID, id gallery.OperationID) (resource.Operation, error) {
+func (s *Resources) Operation(_ context.Context, sub gallery.SubscriptionID, id gallery.OperationID) (resource.Operation, error) {
 	v := s.o.State()
 	row := v.Operation(id)
 	if row == nil || row.Subscription != sub {

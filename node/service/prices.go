@@ -11,7 +11,7 @@ import (
 )
 
 // Prices returns the price table.
-func (s *Service) Prices(context.Context) v1.Prices {
+func (s *Usage) Prices(context.Context) v1.Prices {
 	t := s.o.State().Prices()
 	out := v1.Prices{Currency: t.Currency, Storage: []v1.StoragePrice{}, Egress: []v1.EgressPrice{}}
 	for _, p := range t.Storage {
@@ -26,7 +26,7 @@ func (s *Service) Prices(context.Context) v1.Prices {
 }
 
 // PutPrices replaces the price table.
-func (s *Service) PutPrices(ctx context.Context, in v1.Prices) (v1.Prices, error) {
+func (s *Usage) PutPrices(ctx context.Context, in v1.Prices) (v1.Prices, error) {
 	var invalid error
 	region := func(name string) gallery.RegionName {
 		r, err := optionalRegion(s.o.State(), name, "prices")

@@ -10,7 +10,7 @@ import (
 )
 
 // submit commits a command in the caller's name. Every write of this package goes through it.
-func (s *Service) submit(ctx context.Context, w resource.Write, c command.Command) (command.Result, error) {
+func (s *core) submit(ctx context.Context, w resource.Write, c command.Command) (command.Result, error) {
 	if w.DryRun {
 		return command.Result{}, c.Check()
 	}
@@ -31,7 +31,7 @@ func (s *Service) submit(ctx context.Context, w resource.Write, c command.Comman
 }
 
 // commit submits a command whose result is a T.
-func commit[T any](ctx context.Context, s *Service, w resource.Write, c command.Command) (T, error) {
+func commit[T any](ctx context.Context, s *core, w resource.Write, c command.Command) (T, error) {
 	var zero T
 	result, err := s.submit(ctx, w, c)
 	if err != nil {
@@ -45,12 +45,12 @@ func commit[T any](ctx context.Context, s *Service, w resource.Write, c command.
 }
 
 // propose is submit without options.
-func (s *Service) propose(ctx context.Context, c command.Command) (command.Result, error) {
+func (s *core) propose(ctx context.Context, c command.Command) (command.Result, error) {
 	return s.submit(ctx, resource.Write{}, c)
 }
 
 // put is commit without options.
-func put[T any](ctx context.Context, s *Service, c command.Command) (T, error) {
+func put[T any](ctx context.Context, s *core, c command.Command) (T, error) {
 	return commit[T](ctx, s, resource.Write{}, c)
 }
 

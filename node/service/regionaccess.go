@@ -12,13 +12,13 @@ import (
 )
 
 // RestrictRegion sets whether subscriptions need approval for a region.
-func (s *Service) RestrictRegion(ctx context.Context, region string, restricted bool) error {
+func (s *Cluster) RestrictRegion(ctx context.Context, region string, restricted bool) error {
 	_, err := s.propose(ctx, &command.RegionRestrict{Region: gallery.NormalizeRegion(region), Restricted: restricted})
 	return err
 }
 
 // RegionAccess lists the restricted regions with the state of one subscription's request.
-func (s *Service) RegionAccess(sub gallery.SubscriptionID) (out []v1.RegionAccess) {
+func (s *Cluster) RegionAccess(sub gallery.SubscriptionID) (out []v1.RegionAccess) {
 	v := s.o.State()
 	for _, region := range v.Regions() {
 		if region.Restricted {
@@ -30,7 +30,7 @@ func (s *Service) RegionAccess(sub gallery.SubscriptionID) (out []v1.RegionAcces
 }
 
 // RegionRequests lists the requests of all subscriptions.
-func (s *Service) RegionRequests() (out []v1.RegionAccess) {
+func (s *Cluster) RegionRequests() (out []v1.RegionAccess) {
 	v := s.o.State()
 	for _, row := range v.RegionAccesses() {
 		out = append(out, toRegionAccess(v, row))
@@ -39,7 +39,7 @@ func (s *Service) RegionRequests() (out []v1.RegionAccess) {
 }
 
 // PutRegionAccess records a request or a decision. The subscription is an id or a name.
-func (s *Service) PutRegionAccess(ctx context.Context, in v1.RegionAccess) (v1.RegionAccess, error) {
+func (s *Cluster) PutRegionAccess(ctx context.Context, in v1.RegionAccess) (v1.RegionAccess, error) {
 	v := s.o.State()
 	sub := gallery.SubscriptionID(strings.ToLower(in.Subscription))
 	if !gallery.ValidID(string(sub)) {
@@ -54,7 +54,7 @@ func (s *Service) PutRegionAccess(ctx context.Context, in v1.RegionAccess) (v1.R
 			return v1.RegionAccess{}, err
 		}
 	}
-	row, err := put[gallery.RegionAccess](ctx, s, &command.RegionAccessPut{Access: gallery.RegionAccess{
+	row, err := put[gallery.RegionAccess](ctx, s.core, &command.RegionAccessPut{Access: gallery.RegionAccess{
 		Region: gallery.NormalizeRegion(in.Region), Subscription: sub, State: gallery.RegionAccessState(in.State), Reason: in.Reason}})
 	return toRegionAccess(v, &row), err
 }

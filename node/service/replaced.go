@@ -7,7 +7,7 @@ const operationWarningsSince = 10
 
 // SourceReplaced reports whether source, the disk that a version's source has now, differs from the version's disk.
 // It is false while the cluster version is too low to record a warning.
-func (s *Service) SourceReplaced(version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
+func (s *Galleries) SourceReplaced(version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
 	v := s.o.State()
 	now := v.Disk(source)
 	if now == nil || v.Cluster().Version < operationWarningsSince {

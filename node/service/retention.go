@@ -22,7 +22,7 @@ func versionTypeOf(ref gallery.ImageRef) string {
 }
 
 // Retention says what a policy would do now. If proposed is nil, it uses the definition's own.
-func (s *Service) Retention(_ context.Context, ref gallery.ImageRef, proposed *v1.RetentionPolicy) (v1.Retention, error) {
+func (s *Galleries) Retention(_ context.Context, ref gallery.ImageRef, proposed *v1.RetentionPolicy) (v1.Retention, error) {
 	v := s.o.State()
 	image, err := found(v.Image(ref), "get retention policy", ref.String())
 	policy := image.Retention
@@ -53,7 +53,7 @@ func parseRetention(in v1.RetentionPolicy) (gallery.RetentionPolicy, error) {
 
 // PutRetention replaces a definition's policy; the zero policy removes it. The caller must be allowed to do by hand
 // what a policy does.
-func (s *Service) PutRetention(ctx context.Context, ref gallery.ImageRef, in v1.RetentionPolicy) (v1.Retention, error) {
+func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, in v1.RetentionPolicy) (v1.Retention, error) {
 	policy, err := parseRetention(in)
 	if err != nil {
 		return v1.Retention{}, err
@@ -74,7 +74,7 @@ func (s *Service) PutRetention(ctx context.Context, ref gallery.ImageRef, in v1.
 }
 
 // EnforceRetention applies all policies once. It runs on the leader.
-func (s *Service) EnforceRetention(ctx context.Context) error {
+func (s *Galleries) EnforceRetention(ctx context.Context) error {
 	ctx = resource.WithCaller(ctx, resource.Caller{Principal: "retention"})
 	v := s.o.State()
 	var failure error

@@ -18,7 +18,7 @@ import (
 // putInRegions creates version MAJOR.0.0 at home in north, or changes its regions.
 func putInRegions(c *memservice.Cluster, image gallery.Image, major uint32, regions ...gallery.RegionName) resource.Version {
 	ref, disk := gallery.VersionRef{ImageRef: image.Ref, Version: gallery.Version{Major: major}}, c.UploadDisk("north")
-	out, err := c.UpdateVersion(c.Operator, ref, resource.Write{AllowRemoval: true}, func(v *gallery.ImageVersion) error {
+	out, err := c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{AllowRemoval: true}, func(v *gallery.ImageVersion) error {
 		if v.ETag == 0 {
 			v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
 		}
@@ -56,13 +56,13 @@ func TestRetentionPolicy(t *testing.T) {
 		putInRegions(c, image, 5, "north")
 		putInRegions(c, image, 6, "north", "south") // never arrives in south, so it does not count
 		c.Apply(&command.LockPut{Lock: gallery.Lock{Scope: versions[0].Scope(), Name: "l", Level: "CanNotDelete"}})
-		c.Must(c.UpdateVersion(c.Operator, versions[1].Ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+		c.Must(c.Galleries.UpdateVersion(c.Operator, versions[1].Ref, resource.Write{}, func(v *gallery.ImageVersion) error {
 			v.Safety.BlockDeletionBeforeEndOfLife, v.Publishing.EndOfLife = true, time.Now().Add(48*time.Hour)
 			return nil
 		}))
 		enforce := func(want string) { // MAJOR:REGIONS ...
 			t.Helper()
-			c.Must(nil, c.EnforceRetention(t.Context()))
+			c.Must(nil, c.Galleries.EnforceRetention(t.Context()))
 			var got []string
 			for _, v := range c.Machine.View().Versions(image.Ref) {
 				got = append(got, fmt.Sprint(v.Ref.Version.Major, ":", len(v.Publishing.TargetRegions)))
@@ -73,29 +73,29 @@ func TestRetentionPolicy(t *testing.T) {
 		}
 
 		policy := v1.RetentionPolicy{Keep: 1, MaxVersions: 3}
-		preview, err := c.Retention(c.Operator, image.Ref, &policy)
+		preview, err := c.Galleries.Retention(c.Operator, image.Ref, &policy)
 		c.Must(nil, err)
 		for i, want := range []string{"keep among", "keep among", "keep latest in south", "shrink", "delete", "keep protected", "keep locked"} {
 			if d := preview.Versions[i]; !strings.HasPrefix(d.Action+" "+d.Reason, want) {
 				t.Errorf("%+v, want %s", d, want)
 			}
 		}
-		if _, err := c.PutRetention(c.As("", "Reader", ""), image.Ref, policy); !errors.Is(err, gallery.ErrForbidden) {
+		if _, err := c.Galleries.PutRetention(c.As("", "Reader", ""), image.Ref, policy); !errors.Is(err, gallery.ErrForbidden) {
 			t.Errorf("a reader sets a policy: %v", err)
 		}
 		for _, bad := range []v1.RetentionPolicy{{Keep: -1}, {Keep: 3, MaxVersions: 2}, {MaxAgeSeconds: 1}, {MaxAgeSeconds: 1 << 62}} {
-			if _, err := c.PutRetention(c.Operator, image.Ref, bad); !errors.Is(err, gallery.ErrInvalid) {
+			if _, err := c.Galleries.PutRetention(c.Operator, image.Ref, bad); !errors.Is(err, gallery.ErrInvalid) {
 				t.Errorf("%+v: %v", bad, err)
 			}
 		}
 		enforce("0:2 1:2 2:2 3:2 4:2 5:1 6:2")
-		c.Must(c.PutRetention(c.Operator, image.Ref, policy))
+		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, policy))
 		outdated := &command.RetentionApply{Ref: versions[4].Ref, Do: gallery.RetentionDelete}
 		if result, _ := c.Propose(c.Operator, command.Header{Time: time.Now()}, outdated); !errors.Is(result.Failure(), gallery.ErrPrecondition) {
 			t.Errorf("an outdated decision: %v", result.Failure())
 		}
 		enforce("0:2 1:2 3:1 4:2 5:1 6:2")
-		c.Must(c.PutRetention(c.Operator, image.Ref, v1.RetentionPolicy{MaxAgeSeconds: 3600}))
+		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, v1.RetentionPolicy{MaxAgeSeconds: 3600}))
 		enforce("0:2 1:2 3:1 4:2 5:1 6:2")
 		time.Sleep(72 * time.Hour)
 		const publicID = "/CommunityGalleries/p/Images/i/Versions/4.0.0"

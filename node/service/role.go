@@ -9,7 +9,7 @@ import (
 )
 
 // RoleDefinitions lists the custom roles of the subscription's tenant. The root scope has none.
-func (s *Service) RoleDefinitions(_ context.Context, id gallery.SubscriptionID) ([]gallery.RoleDefinition, error) {
+func (s *Roles) RoleDefinitions(_ context.Context, id gallery.SubscriptionID) ([]gallery.RoleDefinition, error) {
 	v := s.o.State()
 	sub := v.Subscription(id)
 	if sub == nil {
@@ -19,33 +19,33 @@ func (s *Service) RoleDefinitions(_ context.Context, id gallery.SubscriptionID) 
 }
 
 // PutRoleDefinition creates or replaces a custom role.
-func (s *Service) PutRoleDefinition(ctx context.Context, d gallery.RoleDefinition, w resource.Write) (gallery.RoleDefinition, error) {
-	return commit[gallery.RoleDefinition](ctx, s, w, &command.RolePut{Role: d, If: precondition(w)})
+func (s *Roles) PutRoleDefinition(ctx context.Context, d gallery.RoleDefinition, w resource.Write) (gallery.RoleDefinition, error) {
+	return commit[gallery.RoleDefinition](ctx, s.core, w, &command.RolePut{Role: d, If: precondition(w)})
 }
 
 // DeleteRoleDefinition deletes a custom role.
-func (s *Service) DeleteRoleDefinition(ctx context.Context, id gallery.RoleID, w resource.Write) error {
+func (s *Roles) DeleteRoleDefinition(ctx context.Context, id gallery.RoleID, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.RoleDelete{ID: id, If: precondition(w)})
 	return err
 }
 
 // RoleAssignments lists the role assignments of all tenants.
-func (s *Service) RoleAssignments(context.Context) ([]gallery.RoleAssignment, error) {
+func (s *Roles) RoleAssignments(context.Context) ([]gallery.RoleAssignment, error) {
 	return values(s.o.State().AssignmentsUnder(gallery.RootScope)), nil
 }
 
 // PutRoleAssignment creates a role assignment.
-func (s *Service) PutRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) (gallery.RoleAssignment, error) {
-	return commit[gallery.RoleAssignment](ctx, s, w, &command.AssignmentPut{Assignment: a, If: precondition(w)})
+func (s *Roles) PutRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) (gallery.RoleAssignment, error) {
+	return commit[gallery.RoleAssignment](ctx, s.core, w, &command.AssignmentPut{Assignment: a, If: precondition(w)})
 }
 
 // DeleteRoleAssignment deletes a role assignment.
-func (s *Service) DeleteRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) error {
+func (s *Roles) DeleteRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID, If: precondition(w)})
 	return err
 }
 
 // PrincipalByID returns a principal of any tenant.
-func (s *Service) PrincipalByID(_ context.Context, id gallery.PrincipalID) (gallery.Principal, error) {
+func (s *Roles) PrincipalByID(_ context.Context, id gallery.PrincipalID) (gallery.Principal, error) {
 	return found(s.o.State().Principal(id), "get principal", string(id))
 }

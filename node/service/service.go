@@ -18,11 +18,11 @@ type Log interface {
 	Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
 }
 
-// Options is what a Service needs.
+// Options is what the services need.
 type Options struct {
 	State   func() *state.View
 	Log     Log
-	Cluster Cluster
+	Cluster Consensus
 	Settle  func(ctx context.Context, consistency string) (time.Duration, bool, error)
 	Age     func() time.Duration // since the state was last known to be current
 	// ClusterSecret encrypts the parameters of running deployments.
@@ -50,27 +50,25 @@ type Options struct {
 	Destinations func(scope string) []string
 }
 
-// Service holds the use cases. It is safe for concurrent use.
-type Service struct {
+// core is what all subjects share: the state, the write path and the resolution of names.
+type core struct {
 	o        Options
 	updating sync.Map // resource key -> channel that is closed when its update ends
 }
 
-// New returns a service.
-func New(o Options) *Service { return &Service{o: o} }
-
-// Settle implements manage.Service.
-func (s *Service) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
+// Settle brings the local state up to date as far as the consistency (strong, default or stale) requires.
+// For a stale read it returns the age of the state.
+func (s *Reads) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
 	return s.o.Settle(ctx, consistency)
 }
 
 // Fresh fails if the local state is older than the gallery allows for reads. The gallery need not exist.
-func (s *Service) Fresh(ref gallery.GalleryRef) error {
+func (s *Reads) Fresh(ref gallery.GalleryRef) error {
 	return s.o.State().Gallery(ref).Fresh(s.o.Age())
 }
 
 // defaults returns the cluster row, which names the default subscription and tenant.
-func (s *Service) defaults(v *state.View) (*gallery.Cluster, error) {
+func (s *core) defaults(v *state.View) (*gallery.Cluster, error) {
 	c := v.Cluster()
 	if c == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}

@@ -24,7 +24,7 @@ func notShared(ref gallery.SharedRef) error {
 
 // consumerView returns a gallery as the caller sees it, and false if it is not shared with the caller.
 // A subscription, if given, must be a recipient or belong to one.
-func (s *Service) consumerView(ctx context.Context, v *state.View, g *gallery.Gallery,
+func (s *Sharing) consumerView(ctx context.Context, v *state.View, g *gallery.Gallery,
 	only gallery.SubscriptionID) (resource.SharedGallery, bool) {
 	name, shared := g.SharedName()
 	caller, authenticated := authn.From(ctx)
@@ -44,7 +44,7 @@ func (s *Service) consumerView(ctx context.Context, v *state.View, g *gallery.Ga
 	return out, shared && authenticated && (g.Sharing.Public || out.ToSubscription || out.ToTenant)
 }
 
-func (s *Service) sharedGallery(ctx context.Context, v *state.View, ref gallery.SharedRef,
+func (s *Sharing) sharedGallery(ctx context.Context, v *state.View, ref gallery.SharedRef,
 	q resource.SharedQuery) (*gallery.Gallery, resource.SharedGallery, error) {
 	g := v.SharedGallery(ref.Gallery)
 	if g == nil {
@@ -68,7 +68,7 @@ func checkRegionExists(v *state.View, region gallery.RegionName) error {
 	return nil
 }
 
-func (s *Service) sharedImage(ctx context.Context, v *state.View, ref gallery.SharedRef,
+func (s *Sharing) sharedImage(ctx context.Context, v *state.View, ref gallery.SharedRef,
 	q resource.SharedQuery) (*gallery.Image, error) {
 	g, _, err := s.sharedGallery(ctx, v, ref, q)
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Service) sharedImage(ctx context.Context, v *state.View, ref gallery.Sh
 
 // sharedVersion resolves a version. A reference without one means latest.
 // The error for a version that is only missing in the region has the Field "region".
-func (s *Service) sharedVersion(ctx context.Context, v *state.View, ref gallery.SharedRef,
+func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.SharedRef,
 	q resource.SharedQuery) (*gallery.ImageVersion, error) {
 	image, err := s.sharedImage(ctx, v, ref, q)
 	if err != nil {
@@ -138,7 +138,7 @@ func galleryOfferedIn(v *state.View, g *gallery.Gallery, region gallery.RegionNa
 
 // SharedVersionByID resolves a /SharedGalleries or /CommunityGalleries id for the caller. The id of an image means
 // its latest version in the region. The row is the publisher's and must not be shown to the caller.
-func (s *Service) SharedVersionByID(ctx context.Context, id string, region gallery.RegionName) (*gallery.ImageVersion, error) {
+func (s *Sharing) SharedVersionByID(ctx context.Context, id string, region gallery.RegionName) (*gallery.ImageVersion, error) {
 	ref, ok := armid.ParseShared(id)
 	if !ok || ref.Image == "" {
 		return nil, errorf(gallery.ErrInvalid,
@@ -148,7 +148,7 @@ func (s *Service) SharedVersionByID(ctx context.Context, id string, region galle
 }
 
 // sharedSource is Source for the id of a shared version, which must be available in the caller's region.
-func (s *Service) sharedSource(ctx context.Context, into gallery.SubscriptionID, id string) (resource.Source, error) {
+func (s *Sharing) sharedSource(ctx context.Context, into gallery.SubscriptionID, id string) (resource.Source, error) {
 	row, err := s.SharedVersionByID(ctx, id, resource.CallerOf(ctx).Region)
 	if err != nil {
 		return resource.Source{}, err

@@ -9,7 +9,7 @@ import (
 )
 
 // SharedGalleries lists the galleries of one kind that are shared with the caller, by lower-case name.
-func (s *Service) SharedGalleries(ctx context.Context, kind gallery.SharedKind, q resource.SharedQuery) ([]resource.SharedGallery, error) {
+func (s *Sharing) SharedGalleries(ctx context.Context, kind gallery.SharedKind, q resource.SharedQuery) ([]resource.SharedGallery, error) {
 	v := s.o.State()
 	var out []resource.SharedGallery
 	for _, g := range v.SharedGalleries(kind) {
@@ -22,7 +22,7 @@ func (s *Service) SharedGalleries(ctx context.Context, kind gallery.SharedKind, 
 }
 
 // SharedGallery returns one gallery that is shared with the caller.
-func (s *Service) SharedGallery(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedGallery, error) {
+func (s *Sharing) SharedGallery(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedGallery, error) {
 	v := s.o.State()
 	g, view, err := s.sharedGallery(ctx, v, ref, q)
 	if err == nil && !galleryOfferedIn(v, g, q.Region) {
@@ -32,7 +32,7 @@ func (s *Service) SharedGallery(ctx context.Context, ref gallery.SharedRef, q re
 }
 
 // SharedImages lists the image definitions of a shared gallery, by lower-case name.
-func (s *Service) SharedImages(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) ([]resource.SharedImage, error) {
+func (s *Sharing) SharedImages(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) ([]resource.SharedImage, error) {
 	v := s.o.State()
 	g, _, err := s.sharedGallery(ctx, v, ref, q)
 	if err != nil {
@@ -48,7 +48,7 @@ func (s *Service) SharedImages(ctx context.Context, ref gallery.SharedRef, q res
 }
 
 // SharedImage returns one image definition of a shared gallery.
-func (s *Service) SharedImage(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedImage, error) {
+func (s *Sharing) SharedImage(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedImage, error) {
 	v := s.o.State()
 	image, err := s.sharedImage(ctx, v, ref, q)
 	if err != nil {
@@ -61,7 +61,7 @@ func (s *Service) SharedImage(ctx context.Context, ref gallery.SharedRef, q reso
 }
 
 // SharedVersions lists the versions of a shared image in numeric order.
-func (s *Service) SharedVersions(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) ([]resource.SharedVersion, error) {
+func (s *Sharing) SharedVersions(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) ([]resource.SharedVersion, error) {
 	v := s.o.State()
 	image, err := s.sharedImage(ctx, v, ref, q)
 	if err != nil {
@@ -77,7 +77,7 @@ func (s *Service) SharedVersions(ctx context.Context, ref gallery.SharedRef, q r
 }
 
 // SharedVersion returns one version of a shared image, which may be the latest.
-func (s *Service) SharedVersion(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedVersion, error) {
+func (s *Sharing) SharedVersion(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedVersion, error) {
 	v := s.o.State()
 	row, err := s.sharedVersion(ctx, v, ref, q)
 	if err != nil {

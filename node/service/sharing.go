@@ -12,7 +12,7 @@ import (
 )
 
 // ShareGallery changes who a gallery is shared with.
-func (s *Service) ShareGallery(ctx context.Context, ref gallery.GalleryRef, u gallery.SharingUpdate, w resource.Write) error {
+func (s *Sharing) ShareGallery(ctx context.Context, ref gallery.GalleryRef, u gallery.SharingUpdate, w resource.Write) error {
 	if err := u.Validate(); err != nil {
 		return err
 	}
@@ -22,7 +22,7 @@ func (s *Service) ShareGallery(ctx context.Context, ref gallery.GalleryRef, u ga
 
 // admitSharing requires the right to share for an update that changes a gallery's sharing. A new gallery may have any
 // mode, as in Azure: it has no consumers before ShareGallery.
-func (s *Service) admitSharing(ctx context.Context, g, old *gallery.Gallery) error {
+func (s *Sharing) admitSharing(ctx context.Context, g, old *gallery.Gallery) error {
 	if old == nil || reflect.DeepEqual(g.Sharing, old.Sharing) {
 		return nil
 	}

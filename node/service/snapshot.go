@@ -21,7 +21,7 @@ func snapshot(v *state.View, row *gallery.Snapshot) resource.Snapshot {
 }
 
 // Snapshot returns one snapshot.
-func (s *Service) Snapshot(_ context.Context, ref gallery.SnapshotRef) (resource.Snapshot, error) {
+func (s *Snapshots) Snapshot(_ context.Context, ref gallery.SnapshotRef) (resource.Snapshot, error) {
 	v := s.o.State()
 	row := v.Snapshot(ref)
 	if row == nil {
@@ -31,24 +31,24 @@ func (s *Service) Snapshot(_ context.Context, ref gallery.SnapshotRef) (resource
 }
 
 // UpdateSnapshot creates or changes a snapshot. Its location defaults to the region where its disk was uploaded.
-func (s *Service) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef, w resource.Write,
+func (s *Snapshots) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef, w resource.Write,
 	change resource.Change[gallery.Snapshot]) (resource.Snapshot, error) {
-	sub, err := s.Subscription(ctx, ref.Subscription)
+	sub, err := s.directory.Subscription(ctx, ref.Subscription)
 	if err != nil {
 		return resource.Snapshot{}, err
 	}
-	row, err := update(ctx, s, target[gallery.Snapshot]{
+	row, err := update(ctx, s.core, target[gallery.Snapshot]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
 		blank:        gallery.Snapshot{Ref: ref, Tenant: sub.Tenant, UniqueID: uuid.NewString()},
 		load:         func(v *state.View) *gallery.Snapshot { return v.Snapshot(ref) },
 		meta:         func(row *gallery.Snapshot) (uint64, gallery.RegionName) { return row.ETag, row.Location },
 		command: func(v *state.View, row, old *gallery.Snapshot, unchanged command.Precondition) (command.Command, error) {
-			if err := s.admitImport(ctx, ref.Subscription, row.Import); err != nil {
+			if err := s.sources.admitImport(ctx, ref.Subscription, row.Import); err != nil {
 				return nil, err
 			}
 			if row.Disk != "" && (old == nil || old.Disk != row.Disk) {
-				if err := s.admitDisk(ctx, w, row.Disk, "disk"); err != nil {
+				if err := s.sources.admitDisk(ctx, w, row.Disk, "disk"); err != nil {
 					return nil, err
 				}
 			}
@@ -63,24 +63,24 @@ func (s *Service) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef, w
 }
 
 // DeleteSnapshot deletes a snapshot.
-func (s *Service) DeleteSnapshot(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
+func (s *Snapshots) DeleteSnapshot(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.SnapshotDelete{Ref: ref, If: precondition(w)})
 	return err
 }
 
 // GrantAccess creates a SAS URL for the snapshot's disk and returns its path.
-func (s *Service) GrantAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
+func (s *Snapshots) GrantAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
 	return s.grantAccess(ctx, &command.SnapshotGrant{Ref: ref, Life: life}, w)
 }
 
-func (s *Service) grantAccess(ctx context.Context, c *command.SnapshotGrant, w resource.Write) (string, error) {
+func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w resource.Write) (string, error) {
 	if row := s.o.State().Snapshot(c.Ref); row != nil { // checked again for every download
 		if err := gallery.ExportPolicyOf(row.Wire).Check(); err != nil {
 			return "", err
 		}
 	}
 	c.Access = gallery.AccessID(uuid.NewString())
-	row, err := commit[gallery.Snapshot](ctx, s, w, c)
+	row, err := commit[gallery.Snapshot](ctx, s.core, w, c)
 	if err != nil {
 		return "", err
 	}
@@ -93,7 +93,7 @@ func (s *Service) grantAccess(ctx context.Context, c *command.SnapshotGrant, w r
 }
 
 // RevokeAccess revokes all SAS URLs of the snapshot.
-func (s *Service) RevokeAccess(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
+func (s *Snapshots) RevokeAccess(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.SnapshotRevoke{Ref: ref})
 	return err
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // DeletedVersions lists the soft-deleted versions of a definition in numeric order.
-func (s *Service) DeletedVersions(_ context.Context, ref gallery.ImageRef) ([]gallery.DeletedVersion, error) {
+func (s *Galleries) DeletedVersions(_ context.Context, ref gallery.ImageRef) ([]gallery.DeletedVersion, error) {
 	v := s.o.State()
 	if v.Image(ref) == nil {
 		return nil, notFound("list deleted versions", ref.String())
@@ -20,7 +20,7 @@ func (s *Service) DeletedVersions(_ context.Context, ref gallery.ImageRef) ([]ga
 }
 
 // PurgeVersion permanently deletes a soft-deleted version.
-func (s *Service) PurgeVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
+func (s *Galleries) PurgeVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
 	return s.deleteIn(ctx, ref.GalleryRef, w, &command.VersionPurge{Ref: ref})
 }
 

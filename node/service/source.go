@@ -24,9 +24,9 @@ const (
 
 // Source resolves the ARM id of an image version or snapshot that a resource in the subscription into is built from.
 // The caller must be allowed to read it. A source in a subscription that the caller cannot see is not found.
-func (s *Service) Source(ctx context.Context, into gallery.SubscriptionID, text string) (resource.Source, error) {
+func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text string) (resource.Source, error) {
 	if _, shared := armid.ParseShared(text); shared {
-		return s.sharedSource(ctx, into, text)
+		return s.sharing.sharedSource(ctx, into, text)
 	}
 	id, err := armid.ParseID(text)
 	if err != nil {
@@ -111,7 +111,7 @@ func snapshotSource(kind gallery.SnapshotKind) func(*state.View, armid.ID) *reso
 
 // CheckStorageAccount checks that the caller may import from the storage account with this ARM id.
 // Such imports use the operator's credentials.
-func (s *Service) CheckStorageAccount(ctx context.Context, text string) error {
+func (s *Sources) CheckStorageAccount(ctx context.Context, text string) error {
 	id, err := armid.ParseID(text)
 	if err != nil || !strings.EqualFold(id.Type(), accountType) || id.Name() == "" {
 		return errorf(gallery.ErrInvalid, "'%.200s' is not the id of a storage account.", text)
@@ -120,7 +120,7 @@ func (s *Service) CheckStorageAccount(ctx context.Context, text string) error {
 }
 
 // checkLinked checks an action on a resource that the request body refers to.
-func (s *Service) checkLinked(ctx context.Context, id armid.ID, action string) error {
+func (s *Sources) checkLinked(ctx context.Context, id armid.ID, action string) error {
 	if !s.o.Sees(ctx, id.Subscription()) {
 		return sourceNotFound(id)
 	}
@@ -137,7 +137,7 @@ func sourceNotFound(id armid.ID) error {
 }
 
 // admitVersionSources checks the caller's right to every import and disk that the version does not have yet.
-func (s *Service) admitVersionSources(ctx context.Context, w resource.Write, row, old *gallery.ImageVersion) error {
+func (s *Sources) admitVersionSources(ctx context.Context, w resource.Write, row, old *gallery.ImageVersion) error {
 	for i := range row.Imports {
 		if err := s.admitImport(ctx, row.Ref.Subscription, &row.Imports[i].Import); err != nil {
 			return err
@@ -155,7 +155,7 @@ func (s *Service) admitVersionSources(ctx context.Context, w resource.Write, row
 }
 
 // admitImport gives a new import its id and checks its storage account. A bare account name is in the default group.
-func (s *Service) admitImport(ctx context.Context, sub gallery.SubscriptionID, i *gallery.Import) error {
+func (s *Sources) admitImport(ctx context.Context, sub gallery.SubscriptionID, i *gallery.Import) error {
 	if i == nil || i.ID != "" {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (s *Service) admitImport(ctx context.Context, sub gallery.SubscriptionID, i
 }
 
 // admitDisk checks a disk id. A disk that the caller may not use is reported like a missing one.
-func (s *Service) admitDisk(ctx context.Context, w resource.Write, id gallery.DiskID, field string) error {
+func (s *Sources) admitDisk(ctx context.Context, w resource.Write, id gallery.DiskID, field string) error {
 	if w.DisksFromSource {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 	"loggia/gallery"
 )
 
-// Limits implements manage.Service.
-func (s *Service) Limits(context.Context) ([]v1.Limit, error) {
+// Limits implements manage.Services.Cluster.
+func (s *Cluster) Limits(context.Context) ([]v1.Limit, error) {
 	return limits(s.o.State(), func(gallery.LimitKey) bool { return true }), nil
 }
 
@@ -59,8 +59,8 @@ func limitKey(v *state.View, r v1.LimitRequest) (k gallery.LimitKey, err error) 
 	return k, k.Validate()
 }
 
-// PutLimit implements manage.Service.
-func (s *Service) PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, error) {
+// PutLimit implements manage.Services.Cluster.
+func (s *Cluster) PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, error) {
 	k, err := limitKey(s.o.State(), r)
 	if err != nil {
 		return v1.Limit{}, err
@@ -69,12 +69,12 @@ func (s *Service) PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, er
 	if err != nil {
 		return v1.Limit{}, err
 	}
-	row, err := put[gallery.Limit](ctx, s, &command.LimitPut{Limit: gallery.Limit{Key: k, Rate: rate}})
+	row, err := put[gallery.Limit](ctx, s.core, &command.LimitPut{Limit: gallery.Limit{Key: k, Rate: rate}})
 	return limit(&row), err
 }
 
-// RemoveLimit implements manage.Service.
-func (s *Service) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
+// RemoveLimit implements manage.Services.Cluster.
+func (s *Cluster) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
 	k, err := limitKey(s.o.State(), r)
 	if err != nil {
 		return err
@@ -83,21 +83,21 @@ func (s *Service) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
 	return err
 }
 
-// Pause implements manage.Service.
-func (s *Service) Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
+// Pause implements manage.Services.Galleries.
+func (s *Galleries) Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
 	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferPause{Version: ref, Regions: r}
 	})
 }
 
-// Resume implements manage.Service.
-func (s *Service) Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
+// Resume implements manage.Services.Galleries.
+func (s *Galleries) Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
 	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferResume{Version: ref, Regions: r}
 	})
 }
 
-func (s *Service) steer(ctx context.Context, ref gallery.VersionRef, regions []string, of func(gallery.VersionRef, []gallery.RegionName) command.Command) (v1.Steered, error) {
+func (s *Galleries) steer(ctx context.Context, ref gallery.VersionRef, regions []string, of func(gallery.VersionRef, []gallery.RegionName) command.Command) (v1.Steered, error) {
 	var names []gallery.RegionName
 	for _, text := range regions {
 		name, err := gallery.ParseRegionName(text)
@@ -106,6 +106,6 @@ func (s *Service) steer(ctx context.Context, ref gallery.VersionRef, regions []s
 		}
 		names = append(names, name)
 	}
-	done, err := put[command.Steered](ctx, s, of(ref, names))
+	done, err := put[command.Steered](ctx, s.core, of(ref, names))
 	return v1.Steered{Replicas: done.Replicas}, err
 }

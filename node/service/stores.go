@@ -15,7 +15,7 @@ import (
 )
 
 // Stores implements manage.StoreAdmin.
-func (s *Service) Stores(_ context.Context, region string) (out []v1.StoreStatus, err error) {
+func (s *Cluster) Stores(_ context.Context, region string) (out []v1.StoreStatus, err error) {
 	v := s.o.State()
 	var name gallery.RegionName
 	if region != "" {
@@ -36,7 +36,7 @@ func (s *Service) Stores(_ context.Context, region string) (out []v1.StoreStatus
 }
 
 // Store implements manage.StoreAdmin.
-func (s *Service) Store(_ context.Context, region, name string) (v1.StoreStatus, error) {
+func (s *Cluster) Store(_ context.Context, region, name string) (v1.StoreStatus, error) {
 	v := s.o.State()
 	row, err := findStore(v, region, name)
 	if err != nil {
@@ -46,7 +46,7 @@ func (s *Service) Store(_ context.Context, region, name string) (v1.StoreStatus,
 }
 
 // SetDraining implements manage.StoreAdmin.
-func (s *Service) SetDraining(ctx context.Context, region, name string, draining bool) error {
+func (s *Cluster) SetDraining(ctx context.Context, region, name string, draining bool) error {
 	row, err := findStore(s.o.State(), region, name)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (s *Service) SetDraining(ctx context.Context, region, name string, draining
 }
 
 // RemoveStore implements manage.StoreAdmin.
-func (s *Service) RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error) {
+func (s *Cluster) RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error) {
 	v := s.o.State()
 	// A retry gets its first result, although the name is now free or belongs to the replacement.
 	if q := v.Request(resource.CallerOf(ctx).RequestID); q != nil && command.Kind(q.Kind) == command.KindStoreRemove {
@@ -77,7 +77,7 @@ func (s *Service) RemoveStore(ctx context.Context, region, name string, r v1.Sto
 	if err != nil {
 		return v1.StoreRemoved{}, err
 	}
-	removed, err := put[command.RegionRemoved](ctx, s, &command.StoreRemove{ID: row.ID, Lost: r.Lost,
+	removed, err := put[command.RegionRemoved](ctx, s.core, &command.StoreRemove{ID: row.ID, Lost: r.Lost,
 		KeepLastCopies: r.Lost && !r.Force && v.Cluster().Version >= command.StoreOperationsSince})
 	return v1.StoreRemoved{Replicas: removed.Replicas, LastCopies: v.LastCopies(row.ID)}, err
 }

@@ -11,8 +11,8 @@ import (
 	"loggia/gallery"
 )
 
-// Tenants implements manage.Identity.
-func (s *Service) Tenants(context.Context) ([]v1.Tenant, error) {
+// Tenants implements manage.Services.Directory.
+func (s *Directory) Tenants(context.Context) ([]v1.Tenant, error) {
 	v := s.o.State()
 	c, err := s.defaults(v)
 	if err != nil {
@@ -25,17 +25,17 @@ func (s *Service) Tenants(context.Context) ([]v1.Tenant, error) {
 	return out, nil
 }
 
-// CreateTenant implements manage.Identity. An id that is not given is made.
-func (s *Service) CreateTenant(ctx context.Context, t v1.Tenant) (v1.Tenant, error) {
+// CreateTenant implements manage.Services.Directory. An id that is not given is made.
+func (s *Directory) CreateTenant(ctx context.Context, t v1.Tenant) (v1.Tenant, error) {
 	if t.ID == "" {
 		t.ID = uuid.NewString()
 	}
-	row, err := put[gallery.Tenant](ctx, s, &command.TenantPut{Tenant: gallery.Tenant{ID: gallery.TenantID(t.ID), Name: t.Name}, If: command.Precondition{Absent: true}})
+	row, err := put[gallery.Tenant](ctx, s.core, &command.TenantPut{Tenant: gallery.Tenant{ID: gallery.TenantID(t.ID), Name: t.Name}, If: command.Precondition{Absent: true}})
 	return v1.Tenant{ID: string(row.ID), Name: row.Name, Created: row.Created}, err
 }
 
-// Subscriptions implements manage.Identity.
-func (s *Service) Subscriptions(context.Context) ([]v1.Subscription, error) {
+// Subscriptions implements manage.Services.Directory.
+func (s *Directory) Subscriptions(context.Context) ([]v1.Subscription, error) {
 	v := s.o.State()
 	c, err := s.defaults(v)
 	if err != nil {
@@ -48,8 +48,8 @@ func (s *Service) Subscriptions(context.Context) ([]v1.Subscription, error) {
 	return out, nil
 }
 
-// CreateSubscription implements manage.Identity. A tenant that is not given is the default one, an id that is not given is made.
-func (s *Service) CreateSubscription(ctx context.Context, x v1.Subscription) (v1.Subscription, error) {
+// CreateSubscription implements manage.Services.Directory. A tenant that is not given is the default one, an id that is not given is made.
+func (s *Directory) CreateSubscription(ctx context.Context, x v1.Subscription) (v1.Subscription, error) {
 	v := s.o.State()
 	c, err := s.defaults(v)
 	if err != nil {
@@ -62,7 +62,7 @@ func (s *Service) CreateSubscription(ctx context.Context, x v1.Subscription) (v1
 	if x.ID == "" {
 		x.ID = uuid.NewString()
 	}
-	row, err := put[gallery.Subscription](ctx, s, &command.SubscriptionPut{Subscription: gallery.Subscription{ID: gallery.SubscriptionID(x.ID), Tenant: tenant, Name: x.Name},
+	row, err := put[gallery.Subscription](ctx, s.core, &command.SubscriptionPut{Subscription: gallery.Subscription{ID: gallery.SubscriptionID(x.ID), Tenant: tenant, Name: x.Name},
 		If: command.Precondition{Absent: true}})
 	return v1.Subscription{ID: string(row.ID), Tenant: string(row.Tenant), Name: row.Name, Created: row.Created}, err
 }

@@ -32,7 +32,7 @@ type target[T any] struct {
 
 // update is the one read-modify-write loop. The change edits a copy of the stored row, so fields that it does not
 // know are preserved, and the command is conditional on the etag that was read, so no concurrent write is lost.
-func update[T any](ctx context.Context, s *Service, t target[T], w resource.Write, change resource.Change[T]) (T, error) {
+func update[T any](ctx context.Context, s *core, t target[T], w resource.Write, change resource.Change[T]) (T, error) {
 	var zero T
 	unlock, err := s.lock(ctx, fmt.Sprintf("%T/%s/%s", zero, t.subscription, strings.ToLower(t.name)))
 	if err != nil {
@@ -100,7 +100,7 @@ func deepCopy[T any](row *T) (T, error) {
 }
 
 // lock queues this node's updates of one resource, so that they do not use up each other's attempts.
-func (s *Service) lock(ctx context.Context, key string) (unlock func(), err error) {
+func (s *core) lock(ctx context.Context, key string) (unlock func(), err error) {
 	done := make(chan struct{})
 	for {
 		holder, held := s.updating.LoadOrStore(key, done)

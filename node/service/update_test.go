@@ -31,7 +31,7 @@ func TestConcurrentUpdatesAllTakeEffect(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range writers {
 		wg.Go(func() {
-			if _, err := c.UpdateGallery(c.Operator, galleryRef, resource.Write{}, addTag(strconv.Itoa(i))); err != nil {
+			if _, err := c.Galleries.UpdateGallery(c.Operator, galleryRef, resource.Write{}, addTag(strconv.Itoa(i))); err != nil {
 				t.Error(err)
 			}
 		})
@@ -54,7 +54,7 @@ func TestUpdateAfterLosingARace(t *testing.T) {
 		}
 		overtake := sync.OnceFunc(func() { c.Apply(&command.GalleryPut{Gallery: rival}) })
 		ctx := resource.WithCaller(c.Operator, resource.Caller{RequestID: "r"})
-		_, err := c.UpdateGallery(ctx, galleryRef, w, func(g *gallery.Gallery) error {
+		_, err := c.Galleries.UpdateGallery(ctx, galleryRef, w, func(g *gallery.Gallery) error {
 			overtake()
 			return addTag("mine")(g)
 		})
@@ -69,9 +69,9 @@ func TestRepeatedCreateReturnsTheFirstResult(t *testing.T) {
 	c := memservice.New(t)
 	ctx := resource.WithCaller(c.Operator, resource.Caller{RequestID: "r", Region: "south"})
 	w := resource.Write{If: resource.Condition{Absent: true}}
-	first, err := c.UpdateGallery(ctx, galleryRef, w, addTag("a"))
+	first, err := c.Galleries.UpdateGallery(ctx, galleryRef, w, addTag("a"))
 	c.Must(nil, err)
-	again, err := c.UpdateGallery(ctx, galleryRef, w, addTag("a"))
+	again, err := c.Galleries.UpdateGallery(ctx, galleryRef, w, addTag("a"))
 	if err != nil || again.ETag != first.ETag || again.Location != "south" {
 		t.Errorf("got %+v, %v; want %+v", again, err, first)
 	}
@@ -79,7 +79,7 @@ func TestRepeatedCreateReturnsTheFirstResult(t *testing.T) {
 
 func TestUpdatesThatChangeNothing(t *testing.T) {
 	c := memservice.New(t)
-	c.Must(c.UpdateGallery(c.Operator, galleryRef, resource.Write{}, addTag("a")))
+	c.Must(c.Galleries.UpdateGallery(c.Operator, galleryRef, resource.Write{}, addTag("a")))
 	for _, tc := range []struct {
 		write resource.Write
 		want  error
@@ -90,7 +90,7 @@ func TestUpdatesThatChangeNothing(t *testing.T) {
 		{resource.Write{Group: "other"}, gallery.ErrConflict},
 		{resource.Write{Group: "other", MustExist: true}, gallery.ErrNotFound},
 	} {
-		_, err := c.UpdateGallery(c.Operator, galleryRef, tc.write, addTag("b"))
+		_, err := c.Galleries.UpdateGallery(c.Operator, galleryRef, tc.write, addTag("b"))
 		if tags := c.Machine.View().Gallery(galleryRef).Tags; !errors.Is(err, tc.want) || len(tags) != 1 {
 			t.Errorf("%+v: error %v, want %v; tags %v", tc.write, err, tc.want, tags)
 		}
@@ -102,7 +102,7 @@ func TestAllowRemovalIsNotStored(t *testing.T) {
 		c := memservice.NewAt(t, clusterVersion)
 		ref := gallery.VersionRef{ImageRef: c.AddImage().Ref, Version: gallery.Version{Major: 1}}
 		disk := c.UploadDisk("south")
-		c.Must(c.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+		c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
 			v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
 			v.Publishing.TargetRegions = []gallery.TargetRegion{{Region: "north"}, {Region: "South"}}
 			return nil
@@ -111,11 +111,11 @@ func TestAllowRemovalIsNotStored(t *testing.T) {
 			v.Publishing.TargetRegions = v.Publishing.TargetRegions[:1]
 			return nil
 		}
-		if _, err := c.UpdateVersion(c.Operator, ref, resource.Write{}, dropSouth); !errors.Is(err, gallery.ErrNotAllowed) {
+		if _, err := c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, dropSouth); !errors.Is(err, gallery.ErrNotAllowed) {
 			t.Errorf("cluster version %d, without permission: %v", clusterVersion, err)
 		}
 		ctx := resource.WithCaller(c.Operator, resource.Caller{RequestID: "r"})
-		c.Must(c.UpdateVersion(ctx, ref, resource.Write{AllowRemoval: true}, dropSouth))
+		c.Must(c.Galleries.UpdateVersion(ctx, ref, resource.Write{AllowRemoval: true}, dropSouth))
 		if v := c.Machine.View().Version(ref); v.Safety.AllowDeletionOfReplicatedLocations || len(v.Publishing.TargetRegions) != 1 {
 			t.Errorf("cluster version %d: %+v", clusterVersion, v)
 		}
@@ -126,7 +126,7 @@ func TestSourcesNeedPermission(t *testing.T) {
 	c := memservice.New(t)
 	image, disk, other := c.AddImage(), c.UploadDisk("north"), c.AddTenant("other")
 	group := gallery.GroupRef{Subscription: memservice.Subscription, Group: gallery.DefaultGroup}
-	snapshot, err := c.UpdateSnapshot(c.Operator, gallery.SnapshotRef{GroupRef: group, Name: "s"}, resource.Write{},
+	snapshot, err := c.Snapshots.UpdateSnapshot(c.Operator, gallery.SnapshotRef{GroupRef: group, Name: "s"}, resource.Write{},
 		func(s *gallery.Snapshot) error { s.Disk = disk; return nil })
 	c.Must(nil, err)
 	publisher := c.As("", "Contributor", image.Scope())
@@ -135,7 +135,7 @@ func TestSourcesNeedPermission(t *testing.T) {
 		c.As("other", "Owner", other.Scope()):  gallery.ErrNotFound,
 		c.As("other", "Reader", group.Scope()): nil,
 	} {
-		source, err := c.Source(ctx, other, snapshot.Scope())
+		source, err := c.Sources.Source(ctx, other, snapshot.Scope())
 		if !errors.Is(err, want) || err == nil && (!source.Foreign || source.Disks[0].Disk != disk) {
 			t.Errorf("got %+v, %v; want %v", source, err, want)
 		}
@@ -146,7 +146,7 @@ func TestSourcesNeedPermission(t *testing.T) {
 		gallery.ErrForbidden: {Imports: []gallery.DiskImport{{LUN: gallery.LUNOS, Import: fromAccount}}},
 	} {
 		ref := gallery.VersionRef{ImageRef: image.Ref, Version: gallery.Version{Major: 1}}
-		_, err := c.UpdateVersion(publisher, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+		_, err := c.Galleries.UpdateVersion(publisher, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
 			v.Disks, v.Imports = given.Disks, given.Imports
 			return nil
 		})
@@ -164,13 +164,13 @@ func TestSourceWithExportDisabledNeedsWritePermission(t *testing.T) {
 	for _, kind := range []gallery.SnapshotKind{gallery.PlainSnapshot, gallery.ManagedDisk} {
 		for _, policy := range []gallery.SnapshotName{"AllowAll", "DenyAll"} {
 			ref, disk := gallery.SnapshotRef{GroupRef: group, Name: policy, Kind: kind}, c.UploadDisk("north")
-			row, err := c.UpdateSnapshot(c.Operator, ref, resource.Write{}, func(s *gallery.Snapshot) error {
+			row, err := c.Snapshots.UpdateSnapshot(c.Operator, ref, resource.Write{}, func(s *gallery.Snapshot) error {
 				s.Disk, s.Wire = disk, []byte(`{"properties":{"networkAccessPolicy":"`+policy+`"}}`)
 				return nil
 			})
 			c.Must(nil, err)
 			for ctx, allowed := range map[context.Context]bool{reader: policy == "AllowAll", writer: true} {
-				_, byName := c.Source(ctx, group.Subscription, row.Scope())
+				_, byName := c.Sources.Source(ctx, group.Subscription, row.Scope())
 				if byDisk := c.Rights.Disk(ctx, disk); (byName == nil) != allowed || (byDisk == nil) != allowed {
 					t.Errorf("%s: got %v and %v, want allowed = %v", row.Scope(), byName, byDisk, allowed)
 				}

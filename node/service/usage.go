@@ -12,7 +12,7 @@ import (
 )
 
 // Usage returns the quotas of a subscription in one region, or in all if the name is empty.
-func (s *Service) Usage(_ context.Context, sub gallery.SubscriptionID, region gallery.RegionName) ([]v1.Usage, error) {
+func (s *Usage) Usage(_ context.Context, sub gallery.SubscriptionID, region gallery.RegionName) ([]v1.Usage, error) {
 	v := s.o.State()
 	region, err := optionalRegion(v, string(region), "region")
 	if err != nil {
@@ -46,7 +46,7 @@ func optionalRegion(v *state.View, name, field string) (gallery.RegionName, erro
 }
 
 // Quotas lists the overrides of default limits.
-func (s *Service) Quotas(context.Context) (out []v1.Quota) {
+func (s *Usage) Quotas(context.Context) (out []v1.Quota) {
 	for _, q := range s.o.State().Quotas() {
 		out = append(out, toQuota(*q))
 	}
@@ -54,17 +54,17 @@ func (s *Service) Quotas(context.Context) (out []v1.Quota) {
 }
 
 // PutQuota overrides a default limit. Existing resources above the new limit stay.
-func (s *Service) PutQuota(ctx context.Context, in v1.Quota) (v1.Quota, error) {
+func (s *Usage) PutQuota(ctx context.Context, in v1.Quota) (v1.Quota, error) {
 	key, err := quotaKey(in)
 	if err != nil {
 		return v1.Quota{}, err
 	}
-	row, err := put[gallery.Quota](ctx, s, &command.QuotaPut{Quota: gallery.Quota{Key: key, Limit: in.Limit}})
+	row, err := put[gallery.Quota](ctx, s.core, &command.QuotaPut{Quota: gallery.Quota{Key: key, Limit: in.Limit}})
 	return toQuota(row), err
 }
 
 // RemoveQuota removes an override.
-func (s *Service) RemoveQuota(ctx context.Context, in v1.Quota) error {
+func (s *Usage) RemoveQuota(ctx context.Context, in v1.Quota) error {
 	key, err := quotaKey(in)
 	if err == nil {
 		_, err = s.propose(ctx, &command.QuotaRemove{Key: key})

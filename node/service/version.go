@@ -13,7 +13,7 @@ import (
 )
 
 // Find looks up a version by its /v1 names, in the scope of the request. The number may be "latest" in the region.
-func (s *Service) Find(ctx context.Context, v *state.View, g, i, number string,
+func (s *Galleries) Find(ctx context.Context, v *state.View, g, i, number string,
 	region gallery.RegionName) (version *gallery.ImageVersion, _ error) {
 	defer func() {
 		if version != nil {
@@ -22,7 +22,7 @@ func (s *Service) Find(ctx context.Context, v *state.View, g, i, number string,
 	}()
 	if name, shared := gallery.ParseSharedName(g); shared && resource.IsSharedRoute(ctx) {
 		ref := gallery.SharedRef{Gallery: name, Image: i, Version: number}
-		return s.sharedVersion(ctx, v, ref, resource.SharedQuery{Region: region})
+		return s.sharing.sharedVersion(ctx, v, ref, resource.SharedQuery{Region: region})
 	}
 	sub, err := s.currentSubscription(ctx, v)
 	if err != nil {
@@ -68,14 +68,14 @@ func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
 
 // Versions lists the versions of a definition in numeric order. The function adds the status to one of them,
 // so that a page of a long list pays only for its own rows.
-func (s *Service) Versions(_ context.Context, ref gallery.ImageRef) (
+func (s *Galleries) Versions(_ context.Context, ref gallery.ImageRef) (
 	[]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error) {
 	v := s.o.State()
 	return v.Versions(ref), func(row *gallery.ImageVersion) resource.Version { return withStatus(v, row) }, nil
 }
 
 // Version returns one version.
-func (s *Service) Version(_ context.Context, ref gallery.VersionRef) (resource.Version, error) {
+func (s *Galleries) Version(_ context.Context, ref gallery.VersionRef) (resource.Version, error) {
 	v := s.o.State()
 	row := v.Version(ref)
 	if row == nil {
@@ -85,7 +85,7 @@ func (s *Service) Version(_ context.Context, ref gallery.VersionRef) (resource.V
 }
 
 // Latest resolves "latest" in a region, by default the one that received the request.
-func (s *Service) Latest(ctx context.Context, ref gallery.ImageRef, region gallery.RegionName) (resource.Version, error) {
+func (s *Galleries) Latest(ctx context.Context, ref gallery.ImageRef, region gallery.RegionName) (resource.Version, error) {
 	v := s.o.State()
 	row, err := latest(v, ref, cmp.Or(region, resource.CallerOf(ctx).Region))
 	if err != nil {
@@ -95,18 +95,18 @@ func (s *Service) Latest(ctx context.Context, ref gallery.ImageRef, region galle
 }
 
 // Notes describes the running transfers of a version.
-func (s *Service) Notes(ctx context.Context, v resource.Version) map[gallery.ReplicaKey]string {
+func (s *Galleries) Notes(ctx context.Context, v resource.Version) map[gallery.ReplicaKey]string {
 	return s.o.Notes(ctx, &v.ImageVersion)
 }
 
 // UpdateVersion creates or changes a version. The target regions default to its location.
 // An import without an id is a new request to fetch a disk.
-func (s *Service) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write,
+func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write,
 	change resource.Change[gallery.ImageVersion]) (resource.Version, error) {
 	if c := s.o.State().Cluster(); w.AllowRemoval && c != nil && c.Version < allowRemovalSince {
 		return s.updateWithStoredAllowance(ctx, ref, w, change)
 	}
-	row, err := update(ctx, s, target[gallery.ImageVersion]{
+	row, err := update(ctx, s.core, target[gallery.ImageVersion]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
 		blank:        gallery.ImageVersion{Ref: ref, ResourceGroup: groupOf(w)},
@@ -121,13 +121,13 @@ func (s *Service) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w r
 			if other := v.VersionByNumber(ref); other != nil && other.Ref.Version != ref.Version {
 				return nil, gallery.SecondSpelling(ref, other.Ref.Version) // also in a dry run
 			}
-			if err := s.admitVersionSources(ctx, w, row, old); err != nil {
+			if err := s.sources.admitVersionSources(ctx, w, row, old); err != nil {
 				return nil, err
 			}
 			if err := setRegions(ctx, row); err != nil {
 				return nil, err
 			}
-			if err := s.prepareEncryption(ctx, v, w, row, old); err != nil {
+			if err := s.encryption.prepareEncryption(ctx, v, w, row, old); err != nil {
 				return nil, err
 			}
 			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
@@ -150,7 +150,7 @@ const allowRemovalSince = 10
 
 // updateWithStoredAllowance implements Write.AllowRemoval for older cluster versions: it sets the flag of the
 // safety profile with the change, and clears it in a second write.
-func (s *Service) updateWithStoredAllowance(ctx context.Context, ref gallery.VersionRef, w resource.Write,
+func (s *Galleries) updateWithStoredAllowance(ctx context.Context, ref gallery.VersionRef, w resource.Write,
 	change resource.Change[gallery.ImageVersion]) (resource.Version, error) {
 	w.AllowRemoval = false
 	wasAllowed := false
@@ -189,6 +189,6 @@ func setRegions(ctx context.Context, row *gallery.ImageVersion) error {
 }
 
 // DeleteVersion deletes a version in all regions.
-func (s *Service) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
+func (s *Galleries) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
 	return s.deleteIn(ctx, ref.GalleryRef, w, &command.VersionDelete{Ref: ref, If: precondition(w)})
 }

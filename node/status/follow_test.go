@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"loggia/api/peer"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -48,7 +49,7 @@ func TestAChangeIsToldAtOnce(t *testing.T) {
 
 // aged is a state that no leader has confirmed for a while; it holds at most one version.
 type aged struct {
-	Metadata
+	resource.Reads
 	age time.Duration
 	row *gallery.ImageVersion
 }
@@ -77,7 +78,7 @@ func TestAnOldStateSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	board := func(m aged) *Board {
-		return New(Options{Metadata: m, State: s.View, Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Own: func() []peer.Live { return nil }, Now: time.Now})
+		return New(Options{Barrier: m, Find: m.Find, State: s.View, Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Own: func() []peer.Live { return nil }, Now: time.Now})
 	}
 	for _, age := range []time.Duration{0, 90 * time.Second} {
 		var got []v1.Event

@@ -28,9 +28,6 @@ type Metadata interface {
 	Regions(ctx context.Context) ([]v1.Region, error)
 	Members(ctx context.Context) ([]v1.Member, error)
 	Limits(ctx context.Context) ([]v1.Limit, error)
-	Find(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
-	Settle(ctx context.Context, consistency string) (time.Duration, bool, error)
-	Fresh(ref gallery.GalleryRef) error
 }
 
 // Options is what a Board needs.
@@ -41,11 +38,14 @@ type Options struct {
 	Watched  func() (*state.View, *state.Watch)
 	State    func() *state.View
 	Metadata Metadata
-	Leader   func() (gallery.NodeID, bool)
-	Own      func() []peer.Live
-	Peers    Peers
-	Ready    func() error
-	Now      func() time.Time
+	Barrier  resource.Reads
+	// Find looks up a version by its /v1 names.
+	Find   func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
+	Leader func() (gallery.NodeID, bool)
+	Own    func() []peer.Live
+	Peers  Peers
+	Ready  func() error
+	Now    func() time.Time
 
 	HeldVersion func(gallery.NodeID) uint32 // a member's cluster.hold_version; 0 or a nil function: no hold
 
@@ -125,7 +125,7 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 	if err != nil {
 		return v1.VersionStatus{}, err
 	}
-	if err := b.o.Metadata.Fresh(resource.ScopeOf(ctx).Gallery(g)); err != nil {
+	if err := b.o.Barrier.Fresh(resource.ScopeOf(ctx).Gallery(g)); err != nil {
 		return v1.VersionStatus{}, err
 	}
 	v := b.o.State()
@@ -140,7 +140,7 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 
 // settle brings the state up to date. Where no leader says in time that it is, it returns how old it may be, in seconds.
 func (b *Board) settle(ctx context.Context) (age float64, err error) {
-	old, stale, err := b.o.Metadata.Settle(ctx, "")
+	old, stale, err := b.o.Barrier.Settle(ctx, "")
 	if err != nil || !stale {
 		return 0, err
 	}
@@ -149,7 +149,7 @@ func (b *Board) settle(ctx context.Context) (age float64, err error) {
 
 // find returns a version. What an old state lacks may be there.
 func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, age float64) (*gallery.ImageVersion, error) {
-	row, err := b.o.Metadata.Find(ctx, v, g, i, number, b.o.Region)
+	row, err := b.o.Find(ctx, v, g, i, number, b.o.Region)
 	if age > 0 && errors.Is(err, gallery.ErrNotFound) {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Resource: g + "/" + i + "/" + number,
 			Message: fmt.Sprintf("not found on this node, which has no leader; its state is %.0f s old", age)}

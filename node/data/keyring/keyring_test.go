@@ -30,7 +30,7 @@ func FuzzParseKeys(f *testing.F) {
 func TestDataKeyIsGeneratedOnceAndStaysInItsRegions(t *testing.T) {
 	c, ctx := memservice.New(t), t.Context()
 	group := gallery.GroupRef{Subscription: memservice.Subscription, Group: gallery.DefaultGroup}
-	set, err := c.UpdateEncryptionSet(c.Operator, gallery.EncryptionSetRef{GroupRef: group, Name: "s"}, resource.Write{},
+	set, err := c.Encryption.UpdateEncryptionSet(c.Operator, gallery.EncryptionSetRef{GroupRef: group, Name: "s"}, resource.Write{},
 		func(s *gallery.EncryptionSet) error {
 			s.Location, s.KeyURL = "north", "https://vault.example/keys/k"
 			return nil

@@ -34,7 +34,7 @@ const (
 
 // Cluster has the regions north and south, each with one node, a standard store and a premium store.
 type Cluster struct {
-	*service.Service
+	service.Services
 	Machine  *machine.Machine
 	Rights   access.Rights
 	Events   *activity.Log
@@ -59,14 +59,14 @@ func NewAt(t testing.TB, version uint32) *Cluster {
 	c.Rights = access.Rights{Names: access.Names{State: view},
 		Access: access.New(access.Options{State: view, Now: time.Now, Log: slog.New(slog.DiscardHandler)})}
 	c.Events = &activity.Log{State: c.Machine.View, Archive: archive, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
-	c.Service = service.New(service.Options{ClusterSecret: make([]byte, pki.SecretSize), State: c.Machine.View, Log: c, Now: time.Now,
+	c.Services = service.New(service.Options{ClusterSecret: make([]byte, pki.SecretSize), State: c.Machine.View, Log: c, Now: time.Now,
 		Activity: c.Events, Reach: c.Rights.Reach, Destinations: func(string) []string { return []string{"siem"} },
 		Allowed: c.Rights.Allowed, Disk: c.Rights.Disk, Sees: c.Rights.Sees, AllowedWithin: c.Rights.AllowedWithin,
 		Age:    func() time.Duration { return 0 },
 		Settle: func(context.Context, string) (time.Duration, bool, error) { return 0, false, nil },
 		Notes:  func(context.Context, *gallery.ImageVersion) map[gallery.ReplicaKey]string { return nil },
 	})
-	c.ARM = azure.NewRegistry(azure.Options{Service: c.Service, Access: c.Rights.Access, Log: slog.Default(), Now: time.Now})
+	c.ARM = azure.NewRegistry(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Log: slog.Default(), Now: time.Now})
 	c.Apply(&command.ClusterInit{Cluster: gallery.Cluster{
 		ID: newID[gallery.ClusterID](), Tenant: Tenant, Subscription: Subscription, Version: version}})
 	c.addRegion("north")
@@ -140,8 +140,8 @@ func (c *Cluster) UploadDisk(region gallery.RegionName) gallery.DiskID {
 func (c *Cluster) AddImage() gallery.Image {
 	c.t.Helper()
 	ref := gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: Subscription, Gallery: "g"}, Image: "i"}
-	c.Must(c.UpdateGallery(c.Operator, ref.GalleryRef, resource.Write{}, func(*gallery.Gallery) error { return nil }))
-	image, err := c.UpdateImage(c.Operator, ref, resource.Write{}, func(i *gallery.Image) error {
+	c.Must(c.Galleries.UpdateGallery(c.Operator, ref.GalleryRef, resource.Write{}, func(*gallery.Gallery) error { return nil }))
+	image, err := c.Galleries.UpdateImage(c.Operator, ref, resource.Write{}, func(i *gallery.Image) error {
 		i.OSType, i.OSState, i.HyperVGeneration, i.Architecture = "Linux", "Generalized", "V2", "x64"
 		i.Identifier = gallery.Identifier{Publisher: "p", Offer: "o", SKU: "s"}
 		return nil
@@ -153,8 +153,8 @@ func (c *Cluster) AddImage() gallery.Image {
 // AddTenant creates a tenant and a subscription, both with the given name.
 func (c *Cluster) AddTenant(name string) gallery.SubscriptionID {
 	c.t.Helper()
-	c.Must(c.CreateTenant(c.Operator, v1.Tenant{Name: name}))
-	sub, err := c.CreateSubscription(c.Operator, v1.Subscription{Name: name, Tenant: name})
+	c.Must(c.Directory.CreateTenant(c.Operator, v1.Tenant{Name: name}))
+	sub, err := c.Directory.CreateSubscription(c.Operator, v1.Subscription{Name: name, Tenant: name})
 	c.Must(nil, err)
 	return gallery.SubscriptionID(sub.ID)
 }
@@ -162,9 +162,9 @@ func (c *Cluster) AddTenant(name string) gallery.SubscriptionID {
 // As returns a request of a new service principal with one role. An empty tenant is the default one.
 func (c *Cluster) As(tenant, role, scope string) context.Context {
 	c.t.Helper()
-	p, err := c.CreatePrincipal(c.Operator, v1.PrincipalRequest{Kind: "ServicePrincipal", Name: role, Tenant: tenant})
+	p, err := c.Identity.CreatePrincipal(c.Operator, v1.PrincipalRequest{Kind: "ServicePrincipal", Name: role, Tenant: tenant})
 	c.Must(nil, err)
-	c.Must(c.Assign(c.Operator, v1.AssignmentRequest{Principal: p.ID, Role: role, Scope: scope}))
+	c.Must(c.Roles.Assign(c.Operator, v1.AssignmentRequest{Principal: p.ID, Role: role, Scope: scope}))
 	return c.requestOf(authn.Principal{ID: gallery.PrincipalID(p.ID), Tenant: gallery.TenantID(p.Tenant), Name: p.Name})
 }
 

@@ -1,0 +1,72 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"github.com/google/uuid"
+
+	"loggia/api/authn"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Tokens implements manage.Services.Identity.
+func (s *Identity) Tokens(ctx context.Context) ([]gallery.AccessToken, error) {
+	v := s.o.State()
+	return slices.DeleteFunc(values(v.AccessTokens()), func(t gallery.AccessToken) bool { return !s.mayTouch(ctx, v, &t) }), nil
+}
+
+// CreateToken implements manage.Services.Identity.
+func (s *Identity) CreateToken(ctx context.Context, r v1.TokenRequest) (v1.Token, error) {
+	life, err := lifetime(r.TTL, 0)
+	if err != nil {
+		return v1.Token{}, err
+	}
+	owner, err := s.tokenOwner(ctx, r.Principal)
+	if err != nil {
+		return v1.Token{}, err
+	}
+	id := uuid.NewString()
+	text, hash := authn.NewToken(id)
+	t := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: r.Name, Principal: r.Name, Owner: owner}
+	if life > 0 {
+		t.Expires = s.o.Now().Add(life)
+	}
+	made, err := put[gallery.AccessToken](ctx, s.core, &command.AccessTokenPut{Token: t})
+	return v1.Token{ID: id, Name: made.Name, Principal: string(made.Owner), Secret: text, Created: made.Created, Expires: made.Expires}, err
+}
+
+// DeleteToken implements manage.Services.Identity.
+func (s *Identity) DeleteToken(ctx context.Context, id string) error {
+	v := s.o.State()
+	if t := v.AccessToken(gallery.TokenID(id)); t != nil && !s.mayTouch(ctx, v, t) {
+		return notFound("delete token", id)
+	}
+	_, err := s.propose(ctx, &command.AccessTokenDelete{ID: gallery.TokenID(id)})
+	return err
+}
+
+// mayTouch says whether the caller deals with a token: the operator with all, others with those of their tenant.
+func (s *Identity) mayTouch(ctx context.Context, v *state.View, t *gallery.AccessToken) bool {
+	if p, ok := authn.From(ctx); ok && p.Operator() {
+		return true
+	}
+	owner := v.Principal(t.Owner)
+	return owner != nil && visible(ctx, owner.Tenant)
+}
+
+// tokenOwner is the principal that a new token stands for. Only the operator makes further tokens of the operator.
+func (s *Identity) tokenOwner(ctx context.Context, name string) (gallery.PrincipalID, error) {
+	if name == "" {
+		p, _ := authn.From(ctx)
+		return p.ID, nil
+	}
+	p, err := s.principal(ctx, s.o.State(), name)
+	if err != nil {
+		return "", err
+	}
+	return p.ID, nil
+}
