@@ -16,12 +16,19 @@ import (
 // fixture is a private copy of one stage of the archive.
 type fixture string
 
-// eachFixture runs test on a data directory with a Raft log only, and on one that also has a Raft snapshot.
+// eachFixture runs test on the fixtures of every release.
 func eachFixture(t *testing.T, test func(*testing.T, fixture)) {
+	for _, release := range []string{"1972e91", "73016d7"} {
+		t.Run(release, func(t *testing.T) { eachStage(t, release, test) })
+	}
+}
+
+// eachStage runs test on a data directory with a Raft log only, and on one that also has a Raft snapshot.
+func eachStage(t *testing.T, release string, test func(*testing.T, fixture)) {
 	for _, stage := range []string{"log", "snapshot"} {
 		t.Run(stage, func(t *testing.T) {
 			dir := t.TempDir()
-			out, err := exec.Command("tar", "-xzf", "testdata/1972e91.tar.gz", "-C", dir, stage).CombinedOutput()
+			out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", dir, stage).CombinedOutput()
 			if err != nil {
 				t.Fatalf("extract the fixture: %v\n%s", err, out)
 			}

@@ -1,14 +1,12 @@
 package compat
 
 import (
-	"bytes"
 	"log/slog"
 	"testing"
 
 	"loggia/cluster/consensus"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
-	"loggia/node"
 	"loggia/testing/harness/bubble"
 )
 
@@ -16,22 +14,21 @@ func TestHoldKeepsTheReleasedClusterVersion(t *testing.T) {
 	eachFixture(t, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
-			s.options.Cluster.HoldVersion = 9
-			s.runAndCheckVersion(9, 1)
-			if needs := s.versionNeededByLog(); needs > 9 {
+			s.options.Cluster.HoldVersion = int(s.released)
+			s.runAndCheckVersion(s.released, 1)
+			if needs := s.versionNeededByLog(); needs > s.released {
 				t.Errorf("the log of a held cluster needs version %d", needs)
 			}
 
 			s.options.Cluster.HoldVersion = 0
 			s.runAndCheckVersion(command.CurrentVersion, 0)
-			if s.versionNeededByLog() <= 9 {
+			if s.versionNeededByLog() <= s.released {
 				t.Error("nothing in the log stops the released binary after the version was raised")
 			}
 
-			s.options.Cluster.HoldVersion, s.options.Data = 9, f.path("restored")
-			_, err := node.Restore(s.options, buildVersion, bytes.NewReader(f.read(t, "backup")), s.log)
-			check(t, err)
-			s.runAndCheckVersion(9, 1)
+			s.options.Cluster.HoldVersion = int(s.released)
+			s.restore()
+			s.runAndCheckVersion(s.released, 1)
 		})
 	})
 }
@@ -61,6 +58,9 @@ func (v *versionScanner) Apply(_, _ uint64, data []byte) any {
 		return &command.FatalError{Err: err}
 	}
 	v.needs = max(v.needs, command.Needs(entry.Header, entry.Body))
+	if raise, ok := entry.Body.(*command.ClusterSetVersion); ok && raise.Version > 10 {
+		v.needs = max(v.needs, raise.Version) // releases from version 10 on stop at a version they do not know
+	}
 	return nil
 }
 

@@ -40,9 +40,7 @@ func TestReleasedBackupRestores(t *testing.T) {
 	eachFixture(t, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
-			s.options.Data = f.path("restored")
-			_, err := node.Restore(s.options, buildVersion, bytes.NewReader(f.read(t, "backup")), s.log)
-			check(t, err)
+			s.restore()
 			defer s.start()()
 			s.checkContent()
 		})
@@ -58,6 +56,8 @@ type server struct {
 	host    *simnet.Host
 	options config.Options
 	log     *slog.Logger
+
+	released uint32 // cluster version of the fixture
 }
 
 // newServer sets the clock to just after the fixture was written, so that its certificates never expire.
@@ -68,7 +68,14 @@ func newServer(t *testing.T, f fixture) *server {
 	check(t, err)
 	options.Stores[0].Reserve = 1 << 20
 	return &server{fixture: f, t: t, host: simnet.New(1, 0).Host("127.0.0.1"), options: options,
-		log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+		log: slog.New(slog.NewTextHandler(t.Output(), nil)), released: f.state(t).Cluster().Version}
+}
+
+// restore makes a new data directory from the backup. The key file is not part of a backup.
+func (s *server) restore() {
+	s.options.Data, s.options.Encryption.KeyFile = s.path("restored"), s.path("data/encryption.key")
+	_, err := node.Restore(s.options, buildVersion, bytes.NewReader(s.read(s.t, "backup")), s.log)
+	check(s.t, err)
 }
 
 // virtualTimeStore reports the test's clock. File times are real, so the probe would take them for clock skew.
@@ -122,14 +129,10 @@ func (s *server) checkContent() {
 		t.Errorf("%d versions, the release listed %d", len(got.Value), len(want))
 	}
 	for _, version := range want {
-		root, err := digest.Parse(version.Disks[0].Root)
-		check(t, err)
-		_, err = pull.Run(ctx, reader.Disk("g", "i", version.Name, gallery.LUNOS),
-			pull.Options{Root: root, Out: s.path(version.Name), NoSync: true, TempDir: t.TempDir()})
-		check(t, err)
-		if fmt.Sprintf("%x", sha256.Sum256(s.read(t, version.Name))) != s.line(t, "sha256/"+version.Name) {
-			t.Errorf("%s differs from the published image", version.Name)
-		}
+		s.checkPull(reader, "g", "i", version, s.line(t, "sha256/"+version.Name))
+	}
+	if s.released >= 10 {
+		s.checkFeatures()
 	}
 	check(t, admin.Check(ctx, "west", v1.CheckRequest{}, func(e v1.CheckEvent) error {
 		if e.Finding != nil && e.Finding.Bad() {
@@ -146,4 +149,16 @@ func (s *server) checkContent() {
 	}
 	_, err = admin.PutGallery(ctx, added, client.Precondition{})
 	check(t, err)
+}
+
+func (s *server) checkPull(c *client.Client, g, image string, version v1.Version, wantSHA256 string) {
+	root, err := digest.Parse(version.Disks[0].Root)
+	check(s.t, err)
+	file := image + "-" + version.Name
+	_, err = pull.Run(s.t.Context(), c.Disk(g, image, version.Name, gallery.LUNOS),
+		pull.Options{Root: root, Out: s.path(file), NoSync: true, TempDir: s.t.TempDir()})
+	check(s.t, err)
+	if fmt.Sprintf("%x", sha256.Sum256(s.read(s.t, file))) != wantSHA256 {
+		s.t.Errorf("%s/%s/%s differs from the published image", g, image, version.Name)
+	}
 }

@@ -6,9 +6,10 @@
 # the CLI's list of versions and the SHA-256 of their images:
 #   log/       a Raft log that starts at bootstrap
 #   snapshot/  a Raft snapshot (written by "operator restore") and the log entries after it
+# A release with cluster version 10 or later also gets the resources of features.sh.
 set -euo pipefail
 loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid=
-work=$(mktemp -d)
+here=$(dirname "$(realpath "$0")") work=$(mktemp -d)
 trap '[ -z "$pid" ] || kill "$pid"; rm -rf "$work"' EXIT
 cd "$work"
 export XDG_CACHE_HOME=$work/home XDG_CONFIG_HOME=$work/home XDG_STATE_HOME=$work/home
@@ -45,6 +46,7 @@ publish() {
 save() {
 	mkdir "$1"
 	"$loggia" version list g/i -o json >"$1/versions.json"
+	[ -z "$features" ] || save_features "$1"
 	"$loggia" operator backup "$1/backup"
 	kill "$pid"
 	wait "$pid"
@@ -69,12 +71,18 @@ reader=$("$loggia" acl principal create reader -o json | jq -er .clientId)
 "$loggia" token create revoked -o json >revoked.json
 jq -er '.secret // .token' revoked.json >revoked.token
 "$loggia" token delete "$(jq -er .id revoked.json)"
+features=$("$loggia" status -o json | jq 'select(.clusterVersion >= 10) | true')
+if [ -n "$features" ]; then
+	. "$here/features.sh"
+	create_features
+fi
 "$loggia" operator collect --region west
 save log
 
 rm -r data
 "$loggia" operator restore log/backup --config loggia.yaml
 cp log/data/admin.token data
+[ -z "$features" ] || cp log/data/encryption.key data
 start
 publish 2.0.0
 save snapshot
