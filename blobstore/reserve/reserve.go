@@ -51,6 +51,8 @@ type State struct {
 	Reserved int64              `json:"reserved"` // bytes promised and not yet released
 	Checked  time.Time          `json:"checked"`  // of the last look
 	Err      string             `json:"err,omitempty"`
+	// AtFloor means that the floor, and not the store below, is what makes the status Full.
+	AtFloor bool `json:"atFloor,omitempty"`
 }
 
 // Store guards the floor of the store below. Reservations are promises among those who ask: a Put
@@ -66,6 +68,7 @@ type Store struct {
 	pending  int64 // bytes of puts under way: the look may or may not have seen them
 	written  int64 // bytes of puts that ended since checked
 	reserved int64 // >= 0
+	denied   int64 // size of the last write that the floor refused; 0 once it would fit
 	refused  bool  // the store itself said full since checked, whatever its capacity
 	err      error // of the last look
 	status   Status
@@ -156,6 +159,9 @@ func (s *Store) writtenSoFar() int64 {
 func (s *Store) update(change func()) {
 	s.mu.Lock()
 	change()
+	if s.denied <= s.roomLocked() {
+		s.denied = 0
+	}
 	old := s.status
 	s.status = s.statusLocked()
 	state := s.stateLocked()
@@ -175,10 +181,15 @@ func (s *Store) statusLocked() Status {
 		return Unavailable
 	case s.checked.IsZero():
 		return Unknown
-	case s.capacity.Known && s.roomLocked() <= 0:
+	case s.atFloorLocked():
 		return Full
 	}
 	return OK
+}
+
+// atFloorLocked counts a refused write too: writes stop before the floor, so they never bring the room down to 0.
+func (s *Store) atFloorLocked() bool {
+	return s.capacity.Known && (s.roomLocked() <= 0 || s.denied > 0)
 }
 
 // roomLocked is what may still be put, in bytes, reservations aside.
@@ -188,7 +199,8 @@ func (s *Store) roomLocked() int64 { return s.freeLocked() - s.o.Floor }
 func (s *Store) freeLocked() int64 { return s.capacity.Free - s.written - s.pending }
 
 func (s *Store) stateLocked() State {
-	st := State{Status: s.status, Capacity: s.capacity, Floor: s.o.Floor, Reserved: s.reserved, Checked: s.checked}
+	st := State{Status: s.status, Capacity: s.capacity, Floor: s.o.Floor, Reserved: s.reserved, Checked: s.checked,
+		AtFloor: s.atFloorLocked()}
 	if st.Capacity.Known {
 		st.Capacity.Free = max(0, s.freeLocked())
 	}

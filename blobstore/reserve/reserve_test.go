@@ -52,8 +52,10 @@ func TestFullBeforeTheDiskIs(t *testing.T) {
 	if err := put("b", 201); !errors.Is(err, blobstore.ErrFull) {
 		t.Errorf("into the floor: got %v, want ErrFull", err)
 	}
-	want(t, s, OK) // a smaller object still fits
-	if err := put("b", 200); err != nil {
+	if st := s.Check(t.Context()); st.Status != Full || !st.AtFloor {
+		t.Errorf("after a refused write: %+v, want full", st)
+	}
+	if err := put("b", 200); err != nil { // a smaller object still fits
 		t.Errorf("up to the floor: %v", err)
 	}
 	want(t, s, Full)

@@ -73,6 +73,8 @@ func (s *Store) claim(n int64, useFloor bool) error {
 		}
 		if refused == nil {
 			s.pending += n
+		} else if !s.refused {
+			s.denied = n
 		}
 	})
 	return refused

@@ -69,7 +69,7 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 		if err := c.print(r, t); err != nil {
 			return err
 		}
-		fmt.Fprintln(c.err, "done: start the node. Garbage collection is off until you run: loggia operator collect on")
+		fmt.Fprintf(c.err, afterRecovery, r.TokenFile)
 		return nil
 	}
 	return cmd

@@ -45,13 +45,13 @@ Writes that reached only the lost nodes are lost.`}
 				return fmt.Errorf("recover: %w", err)
 			}
 		}
-		return c.recovered(p, sure)
+		return c.recovered(p, sure, member.Dir(data))
 	}
 	return cmd
 }
 
 // recovered tells what was done, or what would be.
-func (c operatorCommands) recovered(p recovery.Plan, done bool) error {
+func (c operatorCommands) recovered(p recovery.Plan, done bool, dir member.Dir) error {
 	t := table{head: []string{"NODE", "REGION", "ADDRESS", "VOTED", "NOW"}}
 	for _, m := range p.Members {
 		t.add(string(m.ID), string(m.Region), m.Address, yes(m.Voter), string(m.Fate))
@@ -64,6 +64,12 @@ func (c operatorCommands) recovered(p recovery.Plan, done bool) error {
 		fmt.Fprintln(c.err, "nothing was changed; add --yes to apply this plan")
 		return nil
 	}
-	fmt.Fprintln(c.err, "done: start the node. Garbage collection is off until you run: loggia operator collect on")
+	fmt.Fprintf(c.err, afterRecovery, dir.TokenFile())
 	return nil
 }
+
+// afterRecovery takes the path of the operator token.
+const afterRecovery = `done: start the node. An operator token is in %s
+Retention and expiry are on hold. Repeat any lost locks, then run: loggia operator expiry resume
+Garbage collection is off until you run: loggia operator gc on
+`

@@ -249,6 +249,10 @@ func statusTable(s v1.Status) table {
 	t.add("cluster version", clusterVersionText(s))
 	t.add("applied index", fmt.Sprint(s.Applied))
 	t.add("members", fmt.Sprint(len(s.Members)))
+	for _, p := range s.Problems {
+		t.add(p.Severity, p.Subject+": "+p.Detail)
+		t.add("", p.Advice)
+	}
 	for _, r := range s.Regions {
 		t.add("region "+r.Name, fmt.Sprintf("%d nodes, %d stores", r.Nodes, len(r.Stores)))
 		addStoreProblems(&t, r)

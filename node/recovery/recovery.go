@@ -20,6 +20,7 @@ import (
 
 // Survivor is a node that does not run, with all that it has of the log. It is for one goroutine.
 type Survivor struct {
+	dir member.Dir
 	id  member.Identity
 	log *consensus.Recovery
 	m   *machine.Machine
@@ -40,7 +41,7 @@ func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Survivor{id: id, log: r, m: m}, nil
+	return &Survivor{dir: dir, id: id, log: r, m: m}, nil
 }
 
 func owned(dir string) error {
@@ -82,7 +83,14 @@ func (s *Survivor) Recover(p Plan) error {
 			steps = append(steps, &command.NodeRemove{ID: m.ID})
 		}
 	}
-	return s.goOn(steps, self.Address)
+	if _, err := os.Stat(s.dir.TokenFile()); err == nil {
+		return s.goOn(steps, self.Address)
+	}
+	token := newAdminToken() // only the first node had one, and it may be among the lost
+	if err := s.goOn(append(steps, token.put), self.Address); err != nil {
+		return err
+	}
+	return token.save(s.dir)
 }
 
 // renewed are the commands that say that the log went on from an earlier state.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -166,6 +167,11 @@ func TestAStandbyGoesOn(t *testing.T) {
 			c, me := m.View().Cluster(), m.View().Node(east)
 			if c.Generation != p.Generation || c.Generation <= 1 || !c.CollectionOff || me == nil || me.Seat != gallery.SeatVoter {
 				t.Errorf("cluster %+v, node %+v", c, me)
+			}
+			text, err := os.ReadFile(dir.TokenFile())
+			tokens := m.View().AccessTokens()
+			if err != nil || len(tokens) != 1 || tokens[0].Owner != "" || !strings.Contains(string(text), string(tokens[0].ID)) {
+				t.Errorf("no operator token was left: %v, %+v", err, tokens)
 			}
 			if all, err := n.Servers(); err != nil || len(all) != 1 || all[0].Address != "east:7443" {
 				t.Errorf("servers %+v, %v", all, err)

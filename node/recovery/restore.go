@@ -25,6 +25,7 @@ type Restored struct {
 	Node       gallery.NodeID    `json:"node"`       // the new one
 	Written    time.Time         `json:"written"`    // when the backup's last command was
 	Removed    []gallery.NodeID  `json:"removed"`    // the nodes of before
+	TokenFile  string            `json:"tokenFile"`  // holds a new operator token
 }
 
 // Restore makes a new node, the only one of a cluster that goes on from a backup, in a folder that is empty or not there. Errors: those of backup.Read; gallery.ErrConflict where the
@@ -60,7 +61,11 @@ func Restore(l member.Local, from io.Reader) (out Restored, err error) {
 	if err := keys(l, id, c); err != nil {
 		return out, err
 	}
-	if out.Generation, err = refound(l, id, m, out.Removed); err != nil {
+	token := newAdminToken()
+	if out.Generation, err = refound(l, id, m, out.Removed, token.put); err != nil {
+		return out, err
+	}
+	if out.TokenFile, err = l.Dir.TokenFile(), token.save(l.Dir); err != nil {
 		return out, err
 	}
 	id.Generation = out.Generation
@@ -113,7 +118,7 @@ func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 }
 
 // refound writes the new node's log, in which it takes the place of all others, and returns the cluster's generation.
-func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID) (uint64, error) {
+func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, token command.Command) (uint64, error) {
 	log, err := consensus.Refound(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
 	if err != nil {
 		return 0, err
@@ -125,6 +130,6 @@ func refound(l member.Local, id member.Identity, m *machine.Machine, others []ga
 	}
 	self := l.Node
 	self.ID, self.Seat = id.Node, gallery.SeatVoter
-	steps = append(steps, &command.NodeJoin{Node: self}) // the first one needs no token
+	steps = append(steps, &command.NodeJoin{Node: self}, token) // the first one needs no join token
 	return generation, errors.Join(s.goOn(steps, l.Node.Address), s.Close())
 }

@@ -89,6 +89,9 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 	}
 	d.checkNodes(ctx, prober, others, Warning) // a client need not reach every node
 	d.checkCluster(ctx, cl, status)
+	for _, p := range status.Problems {
+		d.add(p.Severity, p.Check, p.Subject, p.Detail, p.Advice)
+	}
 	return nil
 }
 

@@ -256,8 +256,8 @@ func health(s reserve.State) (gallery.StoreState, string, gallery.Capacity) {
 	reason := gallery.ErrorText(s.Err)
 	switch s.Status {
 	case reserve.Full:
-		if reason == "" && s.Capacity.Known && s.Capacity.Free <= s.Floor {
-			reason = fmt.Sprintf("less than %d bytes are left", s.Floor)
+		if reason == "" && s.AtFloor {
+			reason = fmt.Sprintf("writes would use its reserve of %d bytes", s.Floor)
 		} else if reason == "" {
 			reason = "the store rejected a write for lack of space; check its quota"
 		}
