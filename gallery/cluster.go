@@ -24,6 +24,8 @@ type Cluster struct {
 	Removed []NodeID `cbor:"11,keyasint,omitempty" since:"8"`
 	// Recovered is when the log went on from an earlier state last (C8). A copy that was finished by then may lack what was deleted since.
 	Recovered time.Time `cbor:"12,keyasint,omitzero" since:"9"`
+	// ExpiryHold is nil unless expiry is held. Read it through state.View.ExpiryHold.
+	ExpiryHold *ExpiryHold `cbor:"13,keyasint,omitempty" since:"11"`
 	// Keys is nil until the first key rotation; see CurrentKeys. CACert and CAKey always hold the active CA.
 	Keys *ClusterKeys `cbor:"20,keyasint,omitempty" since:"10"`
 }

@@ -14,7 +14,7 @@ var internalKinds = []string{
 	"store.put", "store.setState", "store.served", "dataKey.report", "deployment.stage", "deployment.report",
 	"upload.", "activity.", "replica.", "upkeep.", "operations.expire", "group.sweep",
 	"repository.compact", "repository.condemn", "repository.sweep", "repository.swept",
-	"repository.claim", "repository.release", "repository.checked",
+	"repository.claim", "repository.release", "repository.checked", "repository.doubt",
 	"snapshot.complete", "snapshot.fail", "version.imported", "version.importFailed",
 }
 

@@ -159,6 +159,9 @@ func activityReport(e *entry, c *command.ActivityReport) (*none, error) {
 }
 
 func expireActivity(e *entry, _ *command.ExpireActivity) (*command.Expired, error) {
+	if e.expiryHeld() {
+		return &command.Expired{}, nil
+	}
 	segments, events := e.ExpiredActivity(e.Now())
 	for _, s := range segments {
 		state.Delete(e.Tx, s)

@@ -13,7 +13,7 @@ func clusterInit(e *entry, c *command.ClusterInit) (*gallery.Cluster, error) {
 	row := c.Cluster
 	row.Created = e.Now()
 	row.Version = max(row.Version, 1)
-	row.Bootstrapped, row.CollectionOff, row.Recovered = zeroTime, false, zeroTime
+	row.Bootstrapped, row.CollectionOff, row.Recovered, row.ExpiryHold = zeroTime, false, zeroTime, nil
 	state.Put(e.Tx, &row)
 	if row.Version >= 2 {
 		e.introduce(&row)
@@ -32,6 +32,9 @@ func clusterSetVersion(e *entry, c *command.ClusterSetVersion) (*none, error) {
 		if row.Version < 9 && c.Version >= 9 && row.Generation > 1 { // it was recovered by nodes that knew nothing of doubts
 			e.doubt(row)
 		}
+		if c.Version >= command.ExpiryHoldSince {
+			row.ExpiryHold = e.ExpiryHold() // older versions only imply it
+		}
 		row.Version = c.Version
 		return nil
 	})
@@ -46,6 +49,9 @@ func clusterSetGeneration(e *entry, c *command.ClusterSetGeneration) (*none, err
 		row.CollectionOff = row.CollectionOff || e.knows(3)
 		if e.knows(9) {
 			e.doubt(row)
+		}
+		if e.knows(command.ExpiryHoldSince) {
+			row.ExpiryHold = &gallery.ExpiryHold{Reason: gallery.HoldRecovery, Since: e.Now()}
 		}
 		return nil
 	})

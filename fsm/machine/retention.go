@@ -12,6 +12,9 @@ func retentionApply(e *entry, c *command.RetentionApply) (*none, error) {
 	if image == nil || old == nil {
 		return nil, notFound("version", c.Ref)
 	}
+	if e.expiryHeld() {
+		return nil, fail(gallery.ErrPrecondition, c.Ref.String(), "expiry is held")
+	}
 	if action, reason := e.Retention(image.Ref, image.Retention, e.Now()).Decide(old); action != c.Do {
 		return nil, fail(gallery.ErrPrecondition, c.Ref.String(), "the retention policy now says %s: %s", action, reason)
 	}

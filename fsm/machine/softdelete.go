@@ -29,7 +29,7 @@ func (e *entry) resolveDeleted(c *command.VersionPut) error {
 	ref := c.Version.Ref
 	deleted := e.DeletedVersion(ref)
 	switch {
-	case c.Restore && (deleted == nil || !e.Now().Before(deleted.Expires)):
+	case c.Restore && (deleted == nil || !e.Now().Before(deleted.Expires) && !e.expiryHeld()):
 		return notFound("soft-deleted version", ref)
 	case c.Restore:
 		state.Put(e.Tx, &deleted.Version)
@@ -71,6 +71,9 @@ func versionPurge(e *entry, c *command.VersionPurge) (*none, error) {
 }
 
 func expireDeletedVersions(e *entry, _ *command.ExpireDeletedVersions) (*command.Expired, error) {
+	if e.expiryHeld() {
+		return &command.Expired{}, nil
+	}
 	due := e.ExpiredVersions(e.Now())
 	out := &command.Expired{Count: min(len(due), command.MaxExpired), More: len(due) > command.MaxExpired}
 	for _, d := range due[:out.Count] {

@@ -29,6 +29,9 @@ func expireClaims(e *entry, _ *command.ExpireClaims) (*command.Expired, error) {
 }
 
 func expireUploads(e *entry, _ *command.ExpireUploads) (*command.Expired, error) {
+	if e.expiryHeld() {
+		return &command.Expired{}, nil
+	}
 	due := e.UploadsBefore(e.Now(), command.MaxExpired+1)
 	out := &command.Expired{More: len(due) > command.MaxExpired}
 	for _, u := range due[:min(len(due), command.MaxExpired)] {

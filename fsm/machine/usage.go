@@ -31,7 +31,7 @@ func (e *entry) recordUsage(old, next *gallery.ImageVersion) {
 		part.Writes, writes, record.Sets = append([]gallery.ReplicaWrite(nil), writes[:n]...), writes[n:], nil
 		state.Put(e.Tx, &part)
 		for range 2 { // expired records leave faster than new ones arrive
-			if oldest := e.OldestUsageRecord(); e.Now().Sub(oldest.Until) > gallery.UsageHistory {
+			if oldest := e.OldestUsageRecord(); e.Now().Sub(oldest.Until) > gallery.UsageHistory && !e.expiryHeld() {
 				state.Delete(e.Tx, oldest)
 			}
 		}

@@ -22,6 +22,8 @@ type Clock struct {
 	astray bool          // others have said that the machine's time is wrong: the clock does not go towards it until it is near
 	heard  time.Time     // the floor when it last rose
 	since  time.Duration // of count, when that was seen
+	// confirmed is the latest time that the floor or other machines vouch for, plus what has passed since.
+	confirmed time.Time
 }
 
 // New returns a clock. wall is the machine's time, which may jump, and count what passed since some moment, which does not. The clock is never behind floor:
@@ -30,18 +32,27 @@ func New(wall func() time.Time, count func() time.Duration, floor func() time.Ti
 	return &Clock{wall: wall, count: count, floor: floor, last: count(), at: wall().Round(0)}
 }
 
-// Now returns the time; it never goes backwards, but where the methods below put it back.
+// Now returns the time; it never goes backwards, but where the methods below put it back, or the floor is lowered.
 func (c *Clock) Now() time.Time {
-	wall, floor := c.wall().Round(0), c.floor()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	wall, floor := c.wall().Round(0), c.floor()
 	now := c.count()
 	passed := max(0, now-c.last)
 	c.last = now
-	if floor.After(c.heard) {
+	c.at, c.confirmed = c.at.Add(passed), c.confirmed.Add(passed)
+	if floor.Before(c.heard) { // an operator corrected the time, or the cluster was recovered
+		c.confirmed = floor
+		if c.at.After(wall) {
+			c.at = wall
+		}
+	}
+	if !floor.Equal(c.heard) {
 		c.heard, c.since = floor, now
 	}
-	c.at = c.at.Add(passed)
+	if c.confirmed.Before(floor) {
+		c.confirmed = floor
+	}
 	off := wall.Sub(c.at)
 	c.astray = c.astray && off.Abs() > Apart
 	if !c.astray {
@@ -51,6 +62,27 @@ func (c *Clock) Now() time.Time {
 		c.at = floor
 	}
 	return c.at
+}
+
+// Unconfirmed returns the latest time that is vouched for, and the time that the clock has or is moving towards.
+// They are far apart after the machine's clock has jumped forward, or the process was down, with no other machine
+// to confirm it.
+func (c *Clock) Unconfirmed() (from, to time.Time) {
+	to = c.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if wall := c.wall().Round(0); !c.astray && wall.After(to) {
+		to = wall
+	}
+	return c.confirmed, to
+}
+
+// Disputed reports whether other machines have found this machine's time wrong, and it still is.
+func (c *Clock) Disputed() bool {
+	c.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.astray
 }
 
 // Confirm tells the clock that the machine's time is right, before it counts for others: only then may it jump. It goes back where it is ahead, as when the machine
@@ -69,6 +101,9 @@ func (c *Clock) begin(right time.Time, astray bool) {
 	defer c.mu.Unlock()
 	if c.astray = astray; astray || c.at.Sub(right) > Apart {
 		c.at = right
+	}
+	if c.confirmed.Before(right) {
+		c.confirmed = right
 	}
 	if least := c.heard.Add(c.last - c.since); c.at.Before(least) {
 		c.at = least

@@ -43,6 +43,7 @@ type Proposer struct {
 	Now func() time.Time
 	// Version is what every member of the cluster understands, as far as this node knows; 0 before the founding.
 	Version func() uint32
+	Guard   *ClockGuard // optional
 }
 
 // understood refuses what some member might not understand: it would have to stop (M4).
@@ -61,12 +62,17 @@ func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Comm
 	if err := p.Log.Settle(ctx); err != nil {
 		return command.Result{}, err
 	}
-	h.Time = p.Now()
 	if err := p.understood(h, c); err != nil {
 		// Only an operator can change this. Forwarding nodes and Azure clients would retry an ErrUnavailable.
 		err.Kind = gallery.ErrNotAllowed
 		return command.Result{}, err
 	}
+	return p.appendGuarded(ctx, h, c)
+}
+
+// append timestamps a command and puts it into the log.
+func (p *Proposer) append(ctx context.Context, h command.Header, c command.Command) (command.Result, error) {
+	h.Time = p.Now()
 	data, err := command.Encode(h, c)
 	if err != nil {
 		return command.Result{}, err
@@ -131,6 +137,7 @@ var reports = map[command.Kind]bool{
 	command.KindReplicaFail: true, command.KindReplicaRelease: true, command.KindReplicaMarkLost: true,
 	command.KindRepositoryCompact: true, command.KindRepositoryCondemn: true, command.KindRepositorySwept: true,
 	command.KindRepositoryClaim: true, command.KindRepositoryRelease: true, command.KindRepositoryChecked: true, command.KindRepositorySweep: true,
+	command.KindRepositoryDoubt:  true,
 	command.KindSnapshotComplete: true, command.KindSnapshotFail: true, command.KindVersionImported: true, command.KindVersionImportFailed: true,
 	command.KindActivityReport:       true,
 	command.KindVersionImportedDisks: true,
@@ -155,11 +162,7 @@ func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte)
 	if err := p.Log.Settle(ctx); err != nil {
 		return nil, err
 	}
-	e.Time = p.Now()
-	if data, err = command.Encode(e.Header, e.Body); err != nil {
-		return nil, err
-	}
-	res, err := p.Log.Propose(ctx, data)
+	res, err := p.appendGuarded(ctx, e.Header, e.Body)
 	if err != nil {
 		return nil, err
 	}

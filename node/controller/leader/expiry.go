@@ -6,6 +6,19 @@ import (
 	"loggia/fsm/command"
 )
 
+// unlessHeld skips a task that deletes data while expiry is held.
+func (l *Leader) unlessHeld(task func(context.Context) error) func(context.Context) error {
+	if l.o.ExpiryHeld == nil {
+		return task
+	}
+	return func(ctx context.Context) error {
+		if held, err := l.o.ExpiryHeld(ctx); held || err != nil {
+			return err
+		}
+		return task(ctx)
+	}
+}
+
 // purgeDeletedVersions ends the retention of soft-deleted versions.
 func (l *Leader) purgeDeletedVersions(ctx context.Context) error {
 	if v, _ := l.o.Watched(); len(v.ExpiredVersions(l.o.Now())) == 0 {

@@ -45,7 +45,8 @@ type Options struct {
 	Unreachable time.Duration                                                // after which a replica that nobody works on counts as failed; default 24 h
 	Understands func(ctx context.Context, id gallery.NodeID) (uint32, error) // newest cluster version of a node's binary
 	Now         func() time.Time
-	Retention   func(context.Context) error // applies the retention policies once; optional
+	Retention   func(context.Context) error         // applies the retention policies once; optional
+	ExpiryHeld  func(context.Context) (bool, error) // true: nothing is deleted by age or policy; optional
 	Logger      *slog.Logger
 }
 
@@ -65,17 +66,17 @@ func (l *Leader) Lead(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.seats(ctx) })
 	g.Go(func() error { return l.every(ctx, 5*time.Second, l.claims) })
-	g.Go(func() error { return l.every(ctx, time.Minute, l.uploads) })
+	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.uploads)) })
 	g.Go(func() error { return l.every(ctx, 10*time.Minute, l.requests) })
 	g.Go(func() error { return l.every(ctx, time.Minute, l.unreachable) })
 	g.Go(func() error { return l.every(ctx, 30*time.Second, l.operations) })
 	g.Go(func() error { return l.every(ctx, time.Second, l.groups) })
 	g.Go(func() error { return l.every(ctx, 2*time.Second, l.version) })
-	g.Go(func() error { return l.every(ctx, time.Minute, l.purgeDeletedVersions) })
-	g.Go(func() error { return l.every(ctx, time.Hour, l.expireActivity) })
+	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.purgeDeletedVersions)) })
+	g.Go(func() error { return l.every(ctx, time.Hour, l.unlessHeld(l.expireActivity)) })
 	g.Go(func() error { return l.monitorStores(ctx) })
 	if l.o.Retention != nil {
-		g.Go(func() error { return l.every(ctx, time.Minute, l.o.Retention) })
+		g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.o.Retention)) })
 	}
 	return g.Wait()
 }
