@@ -98,7 +98,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.deployer = deployer.Deployer{Watched: n.m.Watched, Deploy: registry.RunDeployment, Log: deployLog}
 
 	loops := map[string]func(context.Context) error{
-		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.compare,
+		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.checkStateHashes,
 		"upkeep":       func(ctx context.Context) error { return n.lead(ctx, svc) },
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
@@ -113,7 +113,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 // lead does what the leader does besides answering, while this node is it.
 func (n *Node) lead(ctx context.Context, svc service.Services) error {
 	tasks := leader.New(leader.Options{Self: n.id.Node, Watched: n.m.Watched, Log: n.reports, Raft: seats{n.raft}, Lease: replication.Lease,
-		Understands: n.understands, Retention: svc.Galleries.EnforceRetention, Now: n.clock.Now, Logger: n.log.With("component", "upkeep")})
+		Understands: n.understands, ExpiryHeld: n.reports.ExpiryHeld, Retention: svc.Galleries.EnforceRetention, Now: n.clock.Now, Logger: n.log.With("component", "upkeep")})
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })

@@ -9,6 +9,7 @@ import (
 var (
 	descNodeInfo   = desc("node_info", "Always 1. The labels identify this node.", "region", "node_id", "version")
 	descHasLeader  = desc("has_leader", "1 if this node knows a Raft leader, else 0.")
+	descExpiryHeld = desc("expiry_held", "1 while retention and other expiry wait for an operator, else 0.")
 	descIncomplete = desc("replicas_incomplete",
 		"Incomplete replicas of this node's region: pending (queued or copying), failed or paused.", "region", "state")
 	descStoreFull     = desc("store_full", "1 if the store has reached its reserve or quota, else 0.", "region", "store")
@@ -26,7 +27,7 @@ type healthMetrics struct {
 // Describe implements prometheus.Collector.
 func (healthMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		descNodeInfo, descHasLeader, descIncomplete, descStoreFull, descStoreCapacity, descStoreUsed,
+		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descStoreFull, descStoreCapacity, descStoreUsed,
 	} {
 		out <- d
 	}
@@ -40,6 +41,7 @@ func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
 	view, region := h.node.m.View(), h.node.id.Region
 	_, hasLeader := h.node.raft.Leader()
 	emit(descHasLeader, number(hasLeader))
+	emit(descExpiryHeld, number(view.ExpiryHold() != nil))
 	emit(descNodeInfo, 1, string(region), string(h.node.id.Node), h.version)
 
 	incomplete := map[string]float64{"pending": 0, "failed": 0, "paused": 0}

@@ -233,7 +233,8 @@ func (n *Node) openLog(ctx context.Context) error {
 	n.starting.Lock()
 	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.m, peers: n.peers}
 	n.starting.Unlock()
-	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Door: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion}
+	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Door: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
+		Guard: raftclient.NewClockGuard(n.clock, n.m.View, n.log)}
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {
 		return err
 	}

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"strconv"
 	"sync"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
-	"loggia/internal/digest"
 	"loggia/node/status"
 )
 
@@ -111,44 +109,6 @@ func (n *Node) keepWarm(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-// compareEvery is how often the state's hash is held against the leader's (M3).
-const compareEvery = time.Minute
-
-// compare holds this node's state against the leader's. A difference means that the machine is not the
-// same on both: this node stops serving and says so.
-func (n *Node) compare(ctx context.Context) error {
-	t := time.NewTicker(compareEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return nil
-		}
-		index, mine, ok := n.m.LatestHash()
-		leader, known := n.raft.Leader()
-		if !ok || !known || leader == n.id.Node {
-			continue
-		}
-		bounded, cancel := context.WithTimeout(ctx, 10*time.Second)
-		theirs, err := n.peers.HashAt(bounded, leader, index)
-		cancel()
-		if err == nil && theirs != mine {
-			n.die(&differs{index, mine, theirs, leader})
-		}
-	}
-}
-
-type differs struct {
-	index        uint64
-	mine, theirs digest.Digest
-	leader       gallery.NodeID
-}
-
-func (d *differs) Error() string {
-	return "the state differs from that of the leader " + string(d.leader) + ": at index " + strconv.FormatUint(d.index, 10) + " it is " + d.mine.Short() + ", the leader has " + d.theirs.Short()
 }
 
 // ownLive tells what this node's transfers do.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -68,6 +67,9 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	if has, err := raft.HasExistingState(st, st, st.snapshots); o.Began && (err != nil || !has) {
 		return nil, errors.Join(fmt.Errorf("%w: %s is unexpectedly empty", ErrState, o.Dir), err, st.close())
 	}
+	if err := errors.Join(st.checkNotFenced(), st.checkNothingLost()); err != nil {
+		return nil, errors.Join(err, st.close())
+	}
 	machine := &durableFSM{fsm: &fsm{m: o.Machine, fatal: o.OnFatal}, stores: st}
 	resumed, err := machine.replay(o.RollbackPossible)
 	if err != nil {
@@ -76,9 +78,8 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
 	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, changed: make(chan struct{})}
 	n.o.news = &news{work: n.begin, followers: map[raft.ServerID]*follower{}}
-	var started atomic.Pointer[raft.Raft]
 	n.o.follows = func(term uint64) bool {
-		r := started.Load()
+		r := st.raft.Load()
 		return r != nil && r.State() == raft.Follower && r.CurrentTerm() == term
 	}
 	t, closer, err := o.Transport(n.o)
@@ -93,7 +94,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		n.work.Wait()
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), closer.Close(), st.close())
 	}
-	started.Store(n.raft)
+	st.raft.Store(n.raft)
 	n.observe()
 	return n, nil
 }

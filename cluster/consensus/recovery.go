@@ -155,6 +155,9 @@ func (r *Recovery) Commit(address string) error {
 	if err := state.Persist(sink); err != nil {
 		return fmt.Errorf("write the snapshot: %w", err)
 	}
+	if err := r.stores.liftFence(); err != nil {
+		return err
+	}
 	// A crash here leaves a log that ends before its snapshot, which the next start drops.
 	first, err := r.stores.FirstIndex()
 	if err != nil || first == 0 {

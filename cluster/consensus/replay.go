@@ -68,14 +68,6 @@ func (f *durableFSM) replayRecorded(rollbackPossible func() bool) (complete bool
 	if applied.Index <= snapshot.Index {
 		return f.survivedRollback(snapshot.Index, rollbackPossible)
 	}
-	var last raft.Log
-	err = f.stores.GetLog(applied.Index, &last)
-	if errors.Is(err, raft.ErrLogNotFound) || err == nil && last.Term != applied.Term {
-		return false, nil // the record belongs to another log
-	}
-	if err != nil {
-		return false, fmt.Errorf("read entry %d: %w", applied.Index, err)
-	}
 	for index := snapshot.Index + 1; index <= applied.Index; index++ {
 		var entry raft.Log
 		if err := f.stores.GetLog(index, &entry); err != nil {
@@ -86,6 +78,7 @@ func (f *durableFSM) replayRecorded(rollbackPossible func() bool) (complete bool
 		}
 	}
 	f.replayed = applied.Index
+	f.stores.resumedAt.Store(applied.Index)
 	return f.survivedRollback(applied.Index, rollbackPossible)
 }
 
@@ -139,6 +132,7 @@ func (f *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 // Restore implements raft.FSM. The leader's snapshot replaces the replayed state.
 func (f *durableFSM) Restore(r io.ReadCloser) error {
 	f.replayed = 0
+	f.stores.resumedAt.Store(0)
 	return f.fsm.Restore(r)
 }
 

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"maps"
 	"os"
@@ -46,23 +45,12 @@ func TestRestartWithoutQuorumResumesAppliedState(t *testing.T) {
 }
 
 func TestRestartWithoutValidAppliedIndexIsNotResumed(t *testing.T) {
-	record := func(p Position) func(string) error {
-		return func(path string) error {
-			file, err := openAppliedFile(path)
-			if err != nil {
-				return err
-			}
-			return errors.Join(file.store(p), file.close())
-		}
-	}
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 1)
 		m := l.all[0]
 		for name, damage := range map[string]func(string) error{
-			"missing":        os.Remove,
-			"zeroed":         func(path string) error { return os.WriteFile(path, make([]byte, 20), 0o600) },
-			"beyond the log": record(Position{1000, 2}),
-			"wrong term":     record(Position{3, 1000}),
+			"missing": os.Remove,
+			"zeroed":  func(path string) error { return os.WriteFile(path, make([]byte, 20), 0o600) },
 		} {
 			m.end(t)
 			if err := damage(filepath.Join(m.dir, appliedFileName)); err != nil {

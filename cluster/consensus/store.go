@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -21,6 +22,11 @@ type stores struct {
 	snapshots raft.SnapshotStore
 	applied   *appliedFile
 	close     func() error
+
+	dir       string                    // empty: in memory
+	raft      atomic.Pointer[raft.Raft] // nil until it has started
+	resumedAt atomic.Uint64             // last index applied at startup, which Raft does not know
+	fenceOnce sync.Once
 }
 
 // StoreLog implements raft.LogStore.
@@ -56,7 +62,11 @@ func openStores(o Options) (*stores, error) {
 	if err := private(o.Dir); err != nil {
 		return nil, fmt.Errorf("create the Raft directory: %w", err)
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(o.Dir, "log.db"), BoltOptions: &bbolt.Options{Timeout: lockTime}})
+	path := filepath.Join(o.Dir, "log.db")
+	if err := verifyDatabase(path); err != nil {
+		return nil, err
+	}
+	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockTime}})
 	if err != nil {
 		return nil, fmt.Errorf("open Raft log (is another process using it?): %w", err)
 	}
@@ -73,7 +83,7 @@ func openStores(o Options) (*stores, error) {
 		return nil, errors.Join(err, bolt.Close())
 	}
 	closeAll := sync.OnceValue(func() error { return errors.Join(applied.close(), bolt.Close()) })
-	return &stores{checked: c, snapshots: snaps, applied: applied, close: closeAll}, nil
+	return &stores{checked: c, snapshots: snaps, applied: applied, close: closeAll, dir: o.Dir}, nil
 }
 
 // private makes a directory for its owner only. Raft's snapshots in it are readable by all but for that.
@@ -86,7 +96,8 @@ func private(dir string) error {
 
 // ErrState is returned by Open where log and snapshots don't make a whole state.
 var ErrState = errors.New("this node's Raft log and snapshots are unusable: remove the node " +
-	"with `loggia members remove`, then join it again with an empty data directory")
+	"with `loggia members remove`, then join it again with an empty data directory. If it is the only voter, " +
+	"run `loggia operator recover` to continue from what is left, or `loggia operator restore` if that fails")
 
 // examine holds log and snapshots against each other. raft passes a damaged snapshot over in silence and
 // panics where an entry is missing or damaged; here both are errors that say what to do.

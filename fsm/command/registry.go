@@ -23,6 +23,7 @@ type Def struct {
 var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(), usageDefs(),
 	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), upkeepDefs(), downloadURLDefs(), encryptionSetDefs(),
 	deploymentDefs(),
+	expiryHoldDefs(),
 	protectionDefs(), activityDefs(),
 	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), steeringDefs(), distanceDefs(),
 	sharingDefs())

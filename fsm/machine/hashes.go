@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"slices"
+
 	"loggia/fsm/state"
 	"loggia/internal/digest"
 )
@@ -10,6 +12,10 @@ const HashInterval = 1000
 
 // keptHashes is how many of them are remembered: a node that lags by more finds none to compare.
 const keptHashes = 64
+
+// recentHashes is the number of latest commands whose hashes are remembered too, so that an idle cluster finds a
+// difference without waiting for the next multiple.
+const recentHashes = 1024
 
 type hashPoint struct {
 	index uint64
@@ -21,10 +27,13 @@ type hashPoint struct {
 type hashes struct {
 	ring [keptHashes]hashPoint
 	next int
+
+	recent []hashPoint // by index
 }
 
 // passed notes the multiples between two states; of several, the last one is enough.
 func (h *hashes) passed(before, after *state.View) {
+	h.recent = append(h.recent[max(0, len(h.recent)+1-recentHashes):], hashPoint{after.Index(), after.Hash()})
 	if last := (after.Index() - 1) / HashInterval * HashInterval; last > before.Index() {
 		h.put(last, before.Hash())
 	}
@@ -43,6 +52,13 @@ func (h *hashes) at(index uint64) (digest.Digest, bool) {
 		if p.index == index && index != 0 {
 			return p.hash, true
 		}
+	}
+	after := slices.IndexFunc(h.recent, func(p hashPoint) bool { return p.index >= index })
+	switch {
+	case after >= 0 && h.recent[after].index == index:
+		return h.recent[after].hash, true
+	case after > 0:
+		return h.recent[after-1].hash, true
 	}
 	return digest.Digest{}, false
 }

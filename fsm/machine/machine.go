@@ -67,14 +67,14 @@ func (m *Machine) Hash() (index uint64, hash digest.Digest) {
 	return v.Index(), v.Hash()
 }
 
-// HashAt returns the state's hash at a multiple of HashInterval, for the latest few that this machine passed.
+// HashAt returns the state's hash at a recent index, or at one of the latest multiples of HashInterval.
 func (m *Machine) HashAt(index uint64) (digest.Digest, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.hashes.at(index)
 }
 
-// LatestHash returns the newest index that HashAt knows, and its hash.
+// LatestHash returns the newest multiple of HashInterval that HashAt knows, and its hash.
 func (m *Machine) LatestHash() (index uint64, hash digest.Digest, ok bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -156,7 +156,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	}
 	m.mu.Lock()
 	old := m.state
-	m.state, m.fatal, m.hashes = next, nil, hashes{}
+	m.state, m.fatal, m.hashes = next, nil, hashes{recent: []hashPoint{{next.View().Index(), next.View().Hash()}}}
 	m.mu.Unlock()
 	old.Abandon()
 	return nil

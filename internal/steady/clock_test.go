@@ -52,7 +52,6 @@ func TestNeverBehindTheFloor(t *testing.T) {
 	if got := c.Now(); !got.Equal(m.floor) {
 		t.Errorf("%s, want the floor", got)
 	}
-	m.floor = time.Time{}
 	m.passed = time.Minute
 	if got := c.Now().Sub(start); got < time.Hour+45*time.Second || got > time.Hour+time.Minute {
 		t.Errorf("it goes on to %s", got)
@@ -60,6 +59,16 @@ func TestNeverBehindTheFloor(t *testing.T) {
 	m.passed = 0 // even a count that goes back does no harm
 	if a, b := c.Now(), c.Now(); b.Before(a) || a.Sub(start) < time.Hour {
 		t.Errorf("%s, then %s", a, b)
+	}
+}
+
+func TestFollowsALoweredFloor(t *testing.T) {
+	m := &machine{floor: start.Add(time.Hour)}
+	c := m.clock()
+	c.Now()
+	m.floor = start.Add(-time.Minute)
+	if got := c.Now(); !got.Equal(start) {
+		t.Errorf("%s, want the machine's time", got)
 	}
 }
 

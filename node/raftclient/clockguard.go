@@ -106,6 +106,7 @@ func (p *Proposer) appendGuarded(ctx context.Context, h command.Header, c comman
 		return command.Result{}, err
 	}
 	defer g.proposals.Release(1)
+	defer g.clock.Now() // the clock notes this entry's time now, so that idle time after it is no jump
 	return p.append(ctx, h, c)
 }
 
