@@ -39,28 +39,57 @@ FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test test-full test-clients test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity profiles
-.PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace simulate planted tools clean
+.PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: lint-web test-browser bench-console
 .DEFAULT_GOAL := help
 
+##@ Build and try
+
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' Makefile
 
 build: ## build bin/loggia, a static binary
 	$(GO) build -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
+
+demo: build ## three regions on this machine: publish, delta, region loss, verified pull (IMAGE=file)
+	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) $(if $(IMAGE),-image "$$IMAGE")
+
+demo-full: build ## the demo with Debian images and network namespaces (root; LOGGIA_STORE=minio)
+	@scripts/setup.sh demo
+	@scripts/images.sh - v1 v2
+	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) -namespaces -images $(LOGGIA_IMAGES) -store $(or $(LOGGIA_STORE),filesystem)
 
 dist: $(NFPM) ## archives, deb, rpm, OCI image and Helm chart in bin/dist (TARGETS=linux/amd64 VERSION=1.2.3)
 	@scripts/setup.sh dist
 	@GO=$(GO) NFPM=$(NFPM) packaging/build.sh
 
-test-dist: ## build and check this platform's packages and the Helm chart
-	@scripts/setup.sh test-dist
-	@$(MAKE) --no-print-directory dist TARGETS=linux/$$($(GO) env GOHOSTARCH)
-	@packaging/check.sh
-
-docs: ## regenerate docs/reference and docs/azure-compatibility.md
+docs: ## regenerate docs/reference, docs/azure-compatibility.md and the Helm chart's schema
 	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia ./api/azure
 	document=$$($(GO) run ./scripts/openapi) && printf '%s\n' "$$document" > docs/reference/openapi.json
+	schema=$$($(GO) run ./scripts/helmschema) && printf '%s\n' "$$schema" > packaging/helm/loggia/values.schema.json
+
+tools: $(NFPM) $(STATICCHECK) $(APIDIFF) ## install nfpm, staticcheck, apidiff and the S3 servers in advance
+	@$(GO) run ./scripts/s3install
+
+clean: ## remove what was built here
+	rm -rf $(BIN)
+
+##@ Checks
+
+lint: $(STATICCHECK) ## gofmt, vet, staticcheck and the architecture rules, including tagged files
+	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "gofmt would change:"; echo "$$bad"; exit 1; }
+	$(GO) vet -tags $(ALL_TAGS) ./...
+	$(STATICCHECK) -tags $(ALL_TAGS) ./...
+	$(GO) test -count=1 ./testing/architecture
+	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/loggia
+
+lint-web: web/node_modules ## ESLint and tsc on the console
+	cd web && npx --no eslint . && npx --no tsc
+
+apidiff: $(APIDIFF) ## check the public Go packages for incompatible changes since the last release
+	@scripts/apidiff.sh $(APIDIFF)
+
+##@ Tests
 
 test: ## quick tests: need only Go, no root
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
@@ -84,28 +113,52 @@ test-browser: build web/node_modules ## the web console in Chromium, with axe-co
 	@$(GO) -C testing/harness/oidcop build -o $(CURDIR)/$(BIN)/oidcop .
 	node --test-reporter=spec web/test/console.test.js
 
-lint-web: web/node_modules ## ESLint and tsc on the console
-	cd web && npx --no eslint . && npx --no tsc
-
-bench-console: build web/node_modules ## size and time of the console's first view with 10,000 versions
-	@node web/test/bench.js $(ARGS)
-
-# One npm package ships Go files, which ./... would pick up.
-web/node_modules: web/package-lock.json
-	@scripts/setup.sh browser
-	cd web && npm ci && find node_modules -name '*.go' -delete
-	@touch $@
+test-dist: ## build and check this platform's packages and the Helm chart
+	@scripts/setup.sh test-dist
+	@$(MAKE) --no-print-directory dist TARGETS=linux/$$($(GO) env GOHOSTARCH)
+	@packaging/check.sh
 
 test-devices: ## pull to a real block device (root)
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull
 
-demo: build ## three regions on this machine: publish, delta, region loss, verified pull (IMAGE=file)
-	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) $(if $(IMAGE),-image "$$IMAGE")
+fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FUZZSEED: a date)
+	@scripts/setup.sh test
+	@$(GO) run ./scripts/fuzz -time $(FUZZTIME) -total $(FUZZTOTAL) -seed "$(FUZZSEED)"
 
-demo-full: build ## the demo with Debian images and network namespaces (root; LOGGIA_STORE=minio)
+##@ Fault injection
+
+simulate: ## simulate clusters with faults in virtual time, with N (20) new seeds
+	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=$(or $(N),20) -tags full -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
+
+planted: test-mutation
+test-mutation: ## the tests must catch each injected bug (ARGS='-only claim'; alias: planted)
+	@$(GO) run ./testing/mutation $(ARGS)
+
+linearizability: build ## check 20 client histories under kill -9, SIGSTOP and partitions (root)
+	@scripts/setup.sh test
+	$(GO) test -tags full -count=1 -v -timeout 60m ./testing/system/linearizability -loggia $(LOGGIA_BIN) -histories 20 $(ARGS)
+
+faults: build ## kill processes and partition the network, many times each
 	@scripts/setup.sh demo
-	@scripts/images.sh - v1 v2
-	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) -namespaces -images $(LOGGIA_IMAGES) -store $(or $(LOGGIA_STORE),filesystem)
+	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -json $(BENCH_OUT)/faults/faults.json $(ARGS)
+
+faults-ci: build ## each kind of fault once
+	@scripts/setup.sh demo
+	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -once
+
+faults-sources: build ## kill a source or the target of a replication with two sources
+	@scripts/setup.sh demo
+	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -only many-source,many-target $(ARGS)
+
+pace: test-bandwidth
+test-bandwidth: build ## check bandwidth limits against the kernel's counters (root; alias: pace)
+	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN)
+	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN) -rtt 20ms
+
+##@ Benchmarks
+
+bench-console: build web/node_modules ## size and time of the console's first view with 10,000 versions
+	@node web/test/bench.js $(ARGS)
 
 bench: build ## throughput compared with zstd and a plain copy
 	@scripts/setup.sh demo
@@ -121,9 +174,6 @@ bench-peers: build ## compare with other tools and the last release (STORE=minio
 	@scripts/images.sh - v1 v2 v2b rand sparse
 	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
 	@$(GO) run ./testing/bench/peers -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
-
-profiles: ## CPU, heap and blocking profiles of each job (STORE as above)
-	@$(MAKE) --no-print-directory bench-peers ARGS='-profiles -tools loggia -jobs pull-v1-links,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'
 
 bench-fanout: build ## replicate from one origin to four regions
 	@scripts/setup.sh demo
@@ -163,44 +213,16 @@ bench-pageblob: build ## peak memory of a node during a 4 GiB page-blob upload
 bench-many: build ## CPU time and memory at 1,000 and 10,000 versions
 	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)
 
-faults: build ## kill processes and partition the network, many times each
-	@scripts/setup.sh demo
-	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -json $(BENCH_OUT)/faults/faults.json $(ARGS)
+profiles: ## CPU, heap and blocking profiles of each job (STORE as above)
+	@$(MAKE) --no-print-directory bench-peers ARGS='-profiles -tools loggia -jobs pull-v1-links,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'
 
-linearizability: build ## check 20 client histories under kill -9, SIGSTOP and partitions (root)
-	@scripts/setup.sh test
-	$(GO) test -tags full -count=1 -v -timeout 60m ./testing/system/linearizability -loggia $(LOGGIA_BIN) -histories 20 $(ARGS)
+# Tools and dependencies
 
-faults-ci: build ## each kind of fault once
-	@scripts/setup.sh demo
-	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -once
-
-faults-sources: build ## kill a source or the target of a replication with two sources
-	@scripts/setup.sh demo
-	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -only many-source,many-target $(ARGS)
-
-pace: build ## check bandwidth limits against the kernel's counters (root)
-	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN)
-	@$(GO) run ./testing/system/bandwidth -loggia $(LOGGIA_BIN) -rtt 20ms
-
-simulate: ## simulate clusters with faults in virtual time, with N (20) new seeds
-	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=$(or $(N),20) -tags full -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
-
-planted: ## mutation tests: the tests must catch each injected bug (ARGS='-only claim')
-	@$(GO) run ./testing/mutation $(ARGS)
-
-lint: $(STATICCHECK) ## gofmt, vet, staticcheck and the architecture rules, including tagged files
-	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "gofmt would change:"; echo "$$bad"; exit 1; }
-	$(GO) vet -tags $(ALL_TAGS) ./...
-	$(STATICCHECK) -tags $(ALL_TAGS) ./...
-	$(GO) test -count=1 ./testing/architecture
-	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/loggia
-
-apidiff: $(APIDIFF) ## check the public Go packages for incompatible changes since the last release
-	@scripts/apidiff.sh $(APIDIFF)
-
-tools: $(NFPM) $(STATICCHECK) $(APIDIFF) ## install nfpm, staticcheck, apidiff and the S3 servers in advance
-	@$(GO) run ./scripts/s3install
+# One npm package ships Go files, which ./... would pick up.
+web/node_modules: web/package-lock.json
+	@scripts/setup.sh browser
+	cd web && npm ci && find node_modules -name '*.go' -delete
+	@touch $@
 
 $(STATICCHECK):
 	@echo "installing staticcheck $(STATICCHECK_VERSION) into $(LOGGIA_TOOLS)"
@@ -217,10 +239,3 @@ $(APIDIFF):
 	@echo "installing apidiff into $(LOGGIA_TOOLS)"
 	@GOBIN=$(LOGGIA_TOOLS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 	@mv $(LOGGIA_TOOLS)/apidiff $@
-
-fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FUZZSEED: a date)
-	@scripts/setup.sh test
-	@$(GO) run ./scripts/fuzz -time $(FUZZTIME) -total $(FUZZTOTAL) -seed "$(FUZZSEED)"
-
-clean: ## remove what was built here
-	rm -rf $(BIN)

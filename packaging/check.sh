@@ -32,7 +32,16 @@ values=(--set 'image.repository=localhost/loggia,bootstrap=west,regions.west.zon
 grep -q '^kind: PodDisruptionBudget' rendered.yaml
 sed -n '/loggia-west-0.yaml: |/,/^---/s/^    //p' rendered.yaml >pod.yaml
 "$loggia" config validate pod.yaml --data "$work/data" --gossip-advertise 127.0.0.1:7946
-for invalid in regions.east.replicas=2 bootstrap=north regoins.a=1 config.region=a; do
+"$helm" template loggia "$chart" "${values[@]}" --set config.log.level=debug,config.memory.limit=1GiB \
+  --set regions.west.persistence.size=7Gi,regions.west.affinity.nodeAffinity.marker=1 \
+  --set 'regions.west.advertise[0].address=west0.example.org:443,regions.west.advertise[0].gossip=192.0.2.10:7946' >rendered.yaml
+for once in 'storage: 7Gi' 'storage: 100Gi' nodeAffinity podAntiAffinity --gossip-advertise 'advertise: west0.example.org:443'; do
+  [[ $(grep -c -- "$once" rendered.yaml) == 1 ]]
+done
+sed -n '/loggia-west-0.yaml: |/,/^---/s/^    //p' rendered.yaml >pod.yaml
+"$loggia" config validate pod.yaml --data "$work/data"
+for invalid in regions.east.replicas=2 bootstrap=north regoins.a=1 config.region=a config.log.levle=debug config.memroy.limit=1G \
+  config.checks.repair=often config.collection.period=daily 'regions.west.stores[0].knid=s3' 'regions.west.advertise[0].address=a:1'; do
   if "$helm" template loggia "$chart" "${values[@]}" --set $invalid &>/dev/null; then
     echo "the chart accepts $invalid" >&2
     exit 1

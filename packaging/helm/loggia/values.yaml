@@ -10,6 +10,10 @@ image:
 #     stores: []       # as in loggia.yaml; default: a directory on the pod's volume
 #     nodeSelector: {}
 #     tolerations: []
+#     affinity: {}     # replaces the top-level affinity
+#     persistence: {}  # size and storageClass; default: the top-level values
+#     advertise:       # one entry for each pod, for nodes outside this release; default: the pod's name and IP
+#       - {address: "west0.example.org:7443", gossip: "192.0.2.10:7946"}
 regions: {}
 
 # The region whose first pod creates the cluster. Clear it once the cluster exists.
@@ -18,7 +22,7 @@ bootstrap: ""
 # A Secret with one join token for each new pod, under the pod's name. Default: RELEASE-join.
 joinSecret: ""
 
-# More keys of loggia.yaml for every node, such as hosts, log, memory or imports.
+# More keys of loggia.yaml for every node, such as hosts, log, memory or imports. Helm refuses unknown keys.
 config: {}
 
 persistence:
@@ -34,6 +38,8 @@ service:
 clusterDomain: cluster.local
 resources:
   requests: {cpu: 250m, memory: 384Mi}
+# Default: pods prefer different machines.
+affinity: {}
 podAnnotations: {}
 serviceAccountName: ""
 

@@ -20,6 +20,9 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
     {{- if and (gt (int $region.replicas) 1) (not $region.stores) }}
       {{- fail (printf "regions.%s: several replicas must share their stores; set stores to an S3 bucket" $name) }}
     {{- end }}
+    {{- if and $region.advertise (ne (len ($region.advertise | default list)) (int ($region.replicas | default 1))) }}
+      {{- fail (printf "regions.%s.advertise: must have one entry for each of the region's pods" $name) }}
+    {{- end }}
     {{- if or (eq $name "nodes") (gt (len (print $.Release.Name $name)) 51) }}
       {{- fail (printf "regions.%s: must not be 'nodes', or exceed 51 characters together with the release name" $name) }}
     {{- end }}

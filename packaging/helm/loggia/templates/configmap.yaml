@@ -24,9 +24,16 @@ data:
     {{- if and (eq $name $.Values.bootstrap) (eq $ordinal 0) }}
       {{- $cluster = dict "bootstrap" true }}
     {{- end }}
+    {{- $gossip := dict "listen" "0.0.0.0:7946" }}
+    {{- $podHosts := $hosts }}
+    {{- with $region.advertise }}
+      {{- $podHosts = append $hosts (trimSuffix ":7443" $address) }}
+      {{- $address = (index . $ordinal).address }}
+      {{- $_ := set $gossip "advertise" (index . $ordinal).gossip }}
+    {{- end }}
     {{- $node := dict "data" "/var/lib/loggia/data" "region" $name "zone" $zone "cluster" $cluster
-      "listen" "0.0.0.0:7443" "advertise" $address "gossip" (dict "listen" "0.0.0.0:7946")
-      "hosts" (concat $hosts ($.Values.config.hosts | default list))
+      "listen" "0.0.0.0:7443" "advertise" $address "gossip" $gossip
+      "hosts" (concat $podHosts ($.Values.config.hosts | default list))
       "stores" ($region.stores | default (list $localStore)) }}
   {{ $pod }}.yaml: |
     {{- mergeOverwrite (deepCopy $.Values.config) $node | toYaml | nindent 4 }}

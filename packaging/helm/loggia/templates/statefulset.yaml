@@ -1,5 +1,6 @@
 {{- range $name, $region := .Values.regions }}
 {{- $repository := required "image.repository: say where you pushed the image" $.Values.image.repository }}
+{{- $persistence := merge (deepCopy ($region.persistence | default dict)) $.Values.persistence }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -29,6 +30,9 @@ spec:
       imagePullSecrets: {{ toJson $.Values.image.pullSecrets }}
       nodeSelector: {{ $region.nodeSelector | default dict | toJson }}
       tolerations: {{ $region.tolerations | default list | toJson }}
+      {{- with $region.affinity | default $.Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- else }}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -37,6 +41,7 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: {{- include "loggia.labels" $ | nindent 20 }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         fsGroup: 65532
@@ -45,7 +50,12 @@ spec:
       containers:
         - name: loggia
           image: "{{ $repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}"
-          args: [server, "--config=/etc/loggia/config/$(POD_NAME).yaml", "--gossip-advertise=[$(POD_IP)]:7946"]
+          args:
+            - server
+            - --config=/etc/loggia/config/$(POD_NAME).yaml
+            {{- if not $region.advertise }}
+            - --gossip-advertise=[$(POD_IP)]:7946
+            {{- end }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
@@ -100,10 +110,10 @@ spec:
     - metadata: {name: data}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with $.Values.persistence.storageClass }}
+        {{- with $persistence.storageClass }}
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
           requests:
-            storage: {{ $.Values.persistence.size }}
+            storage: {{ $persistence.size }}
 {{- end }}
