@@ -221,6 +221,9 @@ func (n *Node) foundOnce(ctx context.Context) error {
 		return res.Failure()
 	}
 	if n.m.View().Cluster() == nil {
+		if err := n.refuseIfDialed(); err != nil {
+			return err
+		}
 		c, err := n.newCluster()
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -71,6 +72,9 @@ type Node struct {
 	serving   func() map[string]string // stores that are not in service, and why
 
 	caughtUp func() bool
+
+	dialedBy     atomic.Pointer[net.Addr] // the first node that connected
+	soleWriterAt uint64                   // see soleWriterIndex
 
 	activity *activity.Log
 	recorder *activity.Recorder
@@ -151,7 +155,7 @@ func (n *Node) who(ctx context.Context, local member.Local) (member.Identity, er
 	case err == nil || !errors.Is(err, member.ErrNone):
 		return id, err
 	case n.opts.Cluster.Bootstrap:
-		return member.Found(local)
+		return n.bootstrap(ctx, local)
 	}
 	token, err := n.opts.JoinToken()
 	if err != nil {
@@ -199,7 +203,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		return err
 	}
 	n.port, err = port.Listen(ctx, n.opts.Listen, port.Options{Credentials: n.cred.Current, CertificateFor: n.certificateFor,
-		Expelled: n.expelled, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
+		Expelled: n.expelled, NodeHello: n.notePeer, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
 	if err != nil {
 		return err
 	}
@@ -233,6 +237,7 @@ func (n *Node) openLog(ctx context.Context) error {
 	n.starting.Lock()
 	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.m, peers: n.peers}
 	n.starting.Unlock()
+	n.soleWriterAt = n.soleWriterIndex()
 	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Door: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
 		Guard: raftclient.NewClockGuard(n.clock, n.m.View, n.log)}
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {

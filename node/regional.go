@@ -82,6 +82,7 @@ func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc 
 	r.duties()
 	r.loop = r.replication()
 	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.opts.Stores, State: n.m.View, Settle: r.strong, Reports: n.reports, Metrics: counted,
+		Fence: n.raft.raft.Fence, SoleWriterAt: n.soleWriterAt,
 		Self: n.id.Node, Ready: r.ready, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
 	r.importing, err = r.imports()
 	return r, err

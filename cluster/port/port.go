@@ -47,6 +47,8 @@ type Options struct {
 	Network     Network
 	// CertificateFor selects the certificate for an HTTP client. If it is nil or returns nil, the node's is used.
 	CertificateFor func(*tls.ClientHelloInfo) *tls.Certificate
+	// NodeHello, if set, is called when a client asks for a node protocol, before it has proven who it is.
+	NodeHello func(from net.Addr)
 }
 
 // Network makes streams. The zero value is the machine's.
@@ -172,6 +174,9 @@ func (p *Port) serverConfig() *tls.Config {
 			conf := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cr.Cert}, NextProtos: []string{protoH2, protoH1}}
 			for _, proto := range h.SupportedProtos {
 				if proto == ProtoRaft || proto == ProtoPeer {
+					if p.o.NodeHello != nil {
+						p.o.NodeHello(h.Conn.RemoteAddr())
+					}
 					conf.NextProtos = []string{proto}
 					conf.MinVersion = tls.VersionTLS13
 					conf.SessionTicketsDisabled = true // nothing comes over a new connection unasked

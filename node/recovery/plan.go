@@ -74,7 +74,8 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 			return Plan{}, invalid("%q: not a known node id or region name", l)
 		}
 	}
-	if all := voters(servers); 2*left > all {
+	// A sole voter recovers from its own damaged or rolled-back log.
+	if all := voters(servers); 2*left > all && (all > 1 || !votes[self]) {
 		return p, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("%d of %d voters are not listed in --lost and still form a quorum: start them instead of recovering. Voters: %s",
 			left, all, strings.Join(p.voters(), ", "))}
 	}

@@ -42,6 +42,10 @@ type Options struct {
 	Metrics  *metrics.Metrics
 	Now      func() time.Time
 	Log      *slog.Logger
+	// Fence stops the node for good. It is called if a store is newer than the cluster state.
+	Fence func(error)
+	// SoleWriterAt is the applied index at startup if this node was the only voter and its region's only node, or else 0.
+	SoleWriterAt uint64
 	// Dial opens a configured store; nil: the real one.
 	Dial func(config.Store) (blobstore.Store, error)
 }
@@ -57,6 +61,7 @@ type Keeper struct {
 	served map[string]gallery.StoreID       // by store name; empty: not served; absent: the first attempt is running
 
 	servedChanged chan struct{}
+	everServed    sync.Map // of store ids, since the process started
 }
 
 // New returns a keeper; Run does the work.

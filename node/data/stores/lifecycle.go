@@ -77,9 +77,19 @@ func (k *Keeper) operate(ctx context.Context, c config.Store, s *store) error {
 			k.o.Withdraw(s.id)
 		}
 	}()
+	written, err := k.readHistory(ctx, s)
+	if err != nil {
+		return err
+	}
+	if err := k.checkAgainstStart(c, s, written); err != nil {
+		return err
+	}
 	known := k.o.State().Store(s.id) != nil
 	if known { // reads must not wait for a leader
 		k.o.Ready(s.id, s.store)
+	}
+	if err := k.checkAgainstCluster(ctx, c, written); err != nil {
+		return err
 	}
 	if err := k.registerWithRetry(ctx, c, s); err != nil {
 		return err

@@ -1,0 +1,118 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"loggia/blobstore"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/node/config"
+	"loggia/transfer/repository"
+)
+
+// history is what a store's index segments say about the Raft log. A segment's key holds the index of the entry
+// under which it was written, and garbage collection deletes only segments that the log has dropped.
+type history struct {
+	newest  uint64 // highest Raft index in a key
+	missing map[gallery.RepositoryKey][]gallery.Segment
+}
+
+func (k *Keeper) readHistory(ctx context.Context, s *store) (history, error) {
+	h, v := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}, k.o.State()
+	for _, key := range v.RepositoryKeys(s.id) {
+		keys, err := repository.NewKeys(string(key.Domain), key.Slot)
+		if err != nil {
+			return h, err
+		}
+		prefix, found := keys.Prefix()+"i/", map[string]bool{}
+		err = s.store.List(ctx, prefix, "", func(object blobstore.Info) error {
+			found[object.Key] = true
+			digits, _, _ := strings.Cut(strings.TrimPrefix(object.Key, prefix), "/")
+			if epoch, err := strconv.ParseUint(digits, 16, 64); err == nil && strings.HasPrefix(object.Key, keys.Segments(epoch)) {
+				h.newest = max(h.newest, epoch)
+			}
+			return nil
+		})
+		if err != nil {
+			return h, fmt.Errorf("list index segments: %w", err)
+		}
+		for _, segment := range v.Repository(key).Segments {
+			if !found[keys.Segment(segment.Epoch, segment.ID)] {
+				h.missing[key] = append(h.missing[key], segment)
+			}
+		}
+	}
+	return h, nil
+}
+
+// checkAgainstStart stops a sole writer that was rolled back. It needs no leader, and it is exact where
+// checkAgainstCluster is not, because every start adds entries to the log.
+func (k *Keeper) checkAgainstStart(c config.Store, s *store, h history) error {
+	_, servedBefore := k.everServed.Load(s.id)
+	if at := k.o.SoleWriterAt; at > 0 && h.newest > at && !servedBefore && len(k.o.State().Nodes(k.o.Region)) == 1 {
+		return k.storeIsNewer(c, h, at)
+	}
+	k.everServed.Store(s.id, true)
+	return nil
+}
+
+// checkAgainstCluster waits for a leader if the local state does not explain the store, since it may just be behind.
+func (k *Keeper) checkAgainstCluster(ctx context.Context, c config.Store, h history) error {
+	if h.newest <= k.o.State().Index() && len(h.missing) == 0 {
+		return nil
+	}
+	for {
+		err := k.o.Settle(ctx)
+		if index := k.o.State().Index(); err == nil && h.newest > index {
+			return k.storeIsNewer(c, h, index)
+		}
+		if err == nil {
+			err = k.reportMissing(ctx, c, h)
+		}
+		if err == nil || errors.Is(err, gallery.ErrNotFound) {
+			return err
+		}
+		k.note(c.Name, err)
+		select {
+		case <-time.After(firstPause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// reportMissing keeps writers from deduplicating against live segments that are gone. Their packs may be gone too,
+// while the node's cache still has the segments.
+func (k *Keeper) reportMissing(ctx context.Context, c config.Store, h history) error {
+	v := k.o.State()
+	for key, missing := range h.missing {
+		row := v.Repository(key)
+		if row.Unsure || !slices.ContainsFunc(missing, func(s gallery.Segment) bool { return slices.Contains(row.Segments, s) }) {
+			continue
+		}
+		log := k.o.Log.With("store", c.Name, "domain", key.Domain, "slot", key.Slot)
+		if !command.Allowed(command.KindRepositoryDoubt, v.Cluster().Version) {
+			log.Error("index segments are missing from the store; run `loggia verify --repair --region " + string(k.o.Region) + "`")
+			continue
+		}
+		log.Error("index segments are missing from the store, or this node was rolled back; rebuilding the index")
+		if _, err := k.o.Reports.Report(ctx, &command.RepositoryDoubt{Repository: key}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k *Keeper) storeIsNewer(c config.Store, h history, index uint64) error {
+	err := fmt.Errorf("store %s/%s was written at Raft index %d, but the cluster state ends at %d: the data directory was rolled back, "+
+		"for example from a VM snapshot. Put the newest data directory back, or accept the loss of the later writes with "+
+		"`loggia operator recover`", k.o.Region, c.Name, h.newest, index)
+	k.o.Fence(err)
+	return err
+}
