@@ -59,6 +59,8 @@ type Node struct {
 	// MaxClusterVersion is the newest cluster version that its binary supports. The version 9 release does not check
 	// the cluster version; this field, which it cannot decode, is what stops it in a newer cluster.
 	MaxClusterVersion uint32 `cbor:"9,keyasint,omitempty" json:"-" since:"10"`
+
+	Health NodeHealth `cbor:"10,keyasint,omitzero" json:"-" since:"11"`
 }
 
 // AccessToken lets its bearer in. Only the hash of its secret is kept.

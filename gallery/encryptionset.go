@@ -94,6 +94,8 @@ type RegionKey struct {
 	Rotated   time.Time  `cbor:"4,keyasint,omitzero"` // when Wrapped was last replaced
 	Error     string     `cbor:"5,keyasint,omitempty"`
 	ErrorNode NodeID     `cbor:"6,keyasint,omitempty"` // which reported Error
+	// Unreadable means that Error is about unwrapping, so reads fail. Other errors only block a rotation.
+	Unreadable bool `cbor:"7,keyasint,omitempty" since:"11"`
 }
 
 // WrappedKey is a data key that a key provider has encrypted.

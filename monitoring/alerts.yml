@@ -97,3 +97,27 @@ groups:
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} has less than 14 days left."
           runbook_url: docs/operations/monitoring.md#a-certificate-expires
+
+      - alert: LoggiaEncryptionKeyUnavailable
+        expr: max by (job, region) (loggia_encryption_keys_unreadable and on (job, instance) loggia_leader == 1) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Encrypted versions cannot be read in {{ $labels.region }}."
+          runbook_url: docs/encryption.md#when-a-key-is-unavailable
+
+      - alert: LoggiaBackupOverdue
+        expr: time() - max by (job) (loggia_backup_last_timestamp_seconds) > 2 * min by (job) (loggia_backup_interval_seconds)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup is older than twice the backup interval."
+          runbook_url: docs/operations/recovery.md#scheduled-backups
+
+      - alert: LoggiaDataDiskNearlyFull
+        expr: loggia_data_disk_free_bytes / loggia_data_disk_size_bytes < 0.15 and loggia_data_disk_free_bytes < 10 * 2^30
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The data disk of {{ $labels.instance }} is more than 85% full."
+          runbook_url: docs/operations/monitoring.md#a-data-disk-is-nearly-full

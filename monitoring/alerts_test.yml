@@ -191,3 +191,51 @@ tests:
               summary: The api certificate of a has less than 14 days left.
               runbook_url: docs/operations/monitoring.md#a-certificate-expires
       - {alertname: LoggiaCertificateExpiring, eval_time: 31m, exp_alerts: []}
+
+  - name: LoggiaEncryptionKeyUnavailable ends when the key is back
+    interval: 1m
+    input_series:
+      - {series: 'loggia_leader{job="loggia", instance="a"}', values: '1x20'}
+      - {series: 'loggia_encryption_keys_unreadable{job="loggia", instance="a", region="east"}', values: '1x9 0x9'}
+    alert_rule_test:
+      - alertname: LoggiaEncryptionKeyUnavailable
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia, region: east}
+            exp_annotations:
+              summary: Encrypted versions cannot be read in east.
+              runbook_url: docs/encryption.md#when-a-key-is-unavailable
+      - {alertname: LoggiaEncryptionKeyUnavailable, eval_time: 11m, exp_alerts: []}
+
+  - name: LoggiaBackupOverdue goes by the newest backup of any node
+    interval: 1m
+    input_series:
+      - {series: 'loggia_backup_interval_seconds{job="loggia", instance="a"}', values: '600x50'}
+      - {series: 'loggia_backup_last_timestamp_seconds{job="loggia", instance="a"}', values: '0x50'}
+      - {series: 'loggia_backup_last_timestamp_seconds{job="loggia", instance="b"}', values: '0x39 2400x9'}
+    alert_rule_test:
+      - {alertname: LoggiaBackupOverdue, eval_time: 30m, exp_alerts: []}
+      - alertname: LoggiaBackupOverdue
+        eval_time: 38m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: The newest backup is older than twice the backup interval.
+              runbook_url: docs/operations/recovery.md#scheduled-backups
+      - {alertname: LoggiaBackupOverdue, eval_time: 41m, exp_alerts: []}
+
+  - name: LoggiaDataDiskNearlyFull ignores a large disk with much room
+    interval: 1m
+    input_series:
+      - {series: 'loggia_data_disk_size_bytes{job="loggia", instance="a"}', values: '10000000000x10'}
+      - {series: 'loggia_data_disk_free_bytes{job="loggia", instance="a"}', values: '1000000000x10'}
+      - {series: 'loggia_data_disk_size_bytes{job="loggia", instance="b"}', values: '1000000000000x10'}
+      - {series: 'loggia_data_disk_free_bytes{job="loggia", instance="b"}', values: '100000000000x10'}
+    alert_rule_test:
+      - alertname: LoggiaDataDiskNearlyFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, instance: a}
+            exp_annotations:
+              summary: The data disk of a is more than 85% full.
+              runbook_url: docs/operations/monitoring.md#a-data-disk-is-nearly-full

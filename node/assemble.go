@@ -20,6 +20,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/controller/backup"
 	"loggia/node/controller/deployer"
 	"loggia/node/controller/leader"
 	"loggia/node/controller/replication"
@@ -46,14 +47,24 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	notes := func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string {
 		return board.Notes(ctx, v)
 	}
+	var r *regional // likewise
+	checkKeys := func(ctx context.Context, node *gallery.Node) error { return r.keys.CheckRemoval(ctx, node) }
 	svc := service.New(service.Options{ClusterSecret: n.id.Secret, Sees: who.Sees, AllowedWithin: who.AllowedWithin, Link: signer.Sign, Notes: notes,
 		Activity: n.activity, Reach: who.Reach, Destinations: n.activityDestinations,
 		NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
-		Cluster: group{r: n.raft, gossip: n.gossip}})
-	r, err := n.newRegional(settled, rights, svc)
+		CheckKeys: checkKeys, Cluster: group{r: n.raft, gossip: n.gossip}})
+	if r, err = n.newRegional(settled, rights, svc); err != nil {
+		return err
+	}
+	source := recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip},
+		Machine: n.m, Activity: n.activity, Settle: settled.Settle}
+	backups, err := backup.New(backup.Options{Self: n.id.Node, Config: n.opts.Backups, TempDir: n.dir.Temp(), State: n.m.View,
+		Backup: source.Backup, Log: n.log.With("component", "backups")})
 	if err != nil {
 		return err
 	}
+	health := machineHealth{node: n, backups: backups}
+	n.reg.MustRegister(health)
 	n.serving, n.caughtUp = r.keeper.Faults, settled.CaughtUp
 	n.reloadStores = r.keeper.ReloadCredentials
 	n.reg.MustRegister(prometheus.CollectorFunc(n.collectCertificateExpiry), healthMetrics{node: n, version: local.Version})
@@ -87,9 +98,10 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc.Downloads, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},
 		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
-		Backup: recovery.BackupSource{Secrets: recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip}, Machine: n.m, Activity: n.activity, Settle: settled.Settle}, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
+		Backup: source, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
 	peers = peer.DataKeyHandler(r.exportDataKey, peers, n.log.With("component", "peers"))
+	peers = peer.UsableKeysHandler(r.keys.UsableKeys, peers)
 	peers = peer.ActivityHandler(n.segmentForPeer, peers)
 	n.serve(n.directory.Handler(peerOf, peers))
 
@@ -99,7 +111,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 
 	loops := map[string]func(context.Context) error{
 		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.checkStateHashes,
-		"upkeep":       func(ctx context.Context) error { return n.lead(ctx, svc) },
+		"upkeep":  func(ctx context.Context) error { return n.lead(ctx, svc) },
+		"backups": n.afterFounding(backups.Run), "health": health.report,
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
 	}

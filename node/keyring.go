@@ -10,7 +10,8 @@ import (
 func (r *regional) newKeyring() (*keyring.Keyring, error) {
 	n := r.n
 	return keyring.New(keyring.Options{Self: n.id.Node, Region: n.id.Region, Config: n.opts.Encryption, DataDir: n.opts.Data,
-		State: n.m.View, Watched: n.m.Watched, Report: n.reports.Report, Fetch: n.peers.DataKey, Log: r.log("encryption")})
+		State: n.m.View, Watched: n.m.Watched, Report: n.reports.Report, Fetch: n.peers.DataKey, Probe: n.peers.UsableKeys,
+		Log: r.log("encryption")})
 }
 
 // exportDataKey decides on the current state, so that a node that was just removed gets no key.

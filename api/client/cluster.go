@@ -44,6 +44,11 @@ func (c *Client) RemoveMember(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "members", id)})
 }
 
+// ForceRemoveMember is RemoveMember, even if the node may have the only usable encryption key.
+func (c *Client) ForceRemoveMember(ctx context.Context, id string) error {
+	return c.do(ctx, call{method: remove, path: escape("v1", "members", id), query: url.Values{"force": {"true"}}})
+}
+
 // JoinToken makes a token with which one node may join.
 func (c *Client) JoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinToken, error) {
 	var out v1.JoinToken

@@ -39,3 +39,22 @@ func DataKeyHandler(export func(*http.Request, gallery.Domain) ([]byte, error), 
 		respond.JSON(w, http.StatusOK, dataKey{key})
 	})
 }
+
+const usableKeysPath = "/peer/v1/usable-keys"
+
+// UsableKeys asks a node for the domains whose data key it can unwrap now.
+func (c *Client) UsableKeys(ctx context.Context, node gallery.NodeID) (domains []gallery.Domain, err error) {
+	err = c.json(ctx, http.MethodGet, node, usableKeysPath, &domains)
+	return domains, err
+}
+
+// UsableKeysHandler serves Client.UsableKeys and passes other requests to next.
+func UsableKeysHandler(usable func(context.Context) []gallery.Domain, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != usableKeysPath || r.Method != http.MethodGet {
+			next.ServeHTTP(w, r)
+			return
+		}
+		respond.JSON(w, http.StatusOK, usable(r.Context()))
+	})
+}

@@ -107,9 +107,20 @@ func (c clusterCommands) membersCommand() *cobra.Command {
 		}
 		return c.print(l.Value, t)
 	})}
-	cmd.AddCommand(&cobra.Command{Use: "remove NODE", Short: "Remove a node permanently; its id cannot be reused", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		return cl.RemoveMember(cmd.Context(), args[0])
-	})}, c.joinTokenCommand())
+	cmd.AddCommand(c.removeMemberCommand(), c.joinTokenCommand())
+	return cmd
+}
+
+func (c clusterCommands) removeMemberCommand() *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node permanently; its id cannot be reused", Args: cobra.ExactArgs(1),
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			if force {
+				return cl.ForceRemoveMember(cmd.Context(), args[0])
+			}
+			return cl.RemoveMember(cmd.Context(), args[0])
+		})}
+	cmd.Flags().BoolVar(&force, "force", false, "remove it even if no other node can use its encryption key")
 	return cmd
 }
 

@@ -57,7 +57,11 @@ type DataKeyReport struct {
 	Wrapped     gallery.WrappedKey `cbor:"5,keyasint,omitzero"`
 	Fingerprint digest.Digest      `cbor:"6,keyasint,omitzero"` // of the key in Wrapped
 	Error       string             `cbor:"7,keyasint,omitempty"`
+	Unreadable  bool               `cbor:"8,keyasint,omitempty" since:"11"` // see gallery.RegionKey
 }
+
+// KeyHealthSince is the cluster version that records whether a region can unwrap its data keys.
+const KeyHealthSince = 11
 
 // Kind implements Command.
 func (*DataKeyReport) Kind() Kind { return KindDataKeyReport }

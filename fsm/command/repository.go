@@ -50,7 +50,11 @@ type RepositoryCondemn struct {
 	Marked     uint64                `cbor:"7,keyasint,omitempty" since:"3"` // index of the newest state that was marked
 	Began      uint64                `cbor:"8,keyasint,omitempty" since:"3"` // and of the first: deletes up to it are accounted for
 	Report     *gallery.Collection   `cbor:"9,keyasint,omitempty" since:"3"`
+	Keys       []string              `cbor:"10,keyasint,omitempty" since:"11"` // see gallery.Condemnation
 }
+
+// InlineListSince is the cluster version from which garbage collection works without writing to the store.
+const InlineListSince = 11
 
 // RepositorySwept ends a collection: its keys are deleted. Tombstones up to the Condemn's index go with it.
 type RepositorySwept struct {
@@ -175,6 +179,9 @@ func (c *RepositoryCompact) Check() error {
 func (c *RepositoryCondemn) Check() error {
 	if c.List.IsZero() {
 		return invalid("list", "required")
+	}
+	if len(c.Keys) > gallery.MaxInlineKeys {
+		return invalid("keys", "at most %d", gallery.MaxInlineKeys)
 	}
 	return first(checkRepository(c.Repository), checkSegments(c.Add, c.Remove), checkReport(c.Report))
 }

@@ -35,6 +35,9 @@ func clusterSetVersion(e *entry, c *command.ClusterSetVersion) (*none, error) {
 		if c.Version >= command.ExpiryHoldSince {
 			row.ExpiryHold = e.ExpiryHold() // older versions only imply it
 		}
+		if row.Version < command.AdoptionSince && c.Version >= command.AdoptionSince && !row.Recovered.IsZero() {
+			e.doubtUnknownRepositories(e.Stores("")...)
+		}
 		row.Version = c.Version
 		return nil
 	})
@@ -49,6 +52,9 @@ func clusterSetGeneration(e *entry, c *command.ClusterSetGeneration) (*none, err
 		row.CollectionOff = row.CollectionOff || e.knows(3)
 		if e.knows(9) {
 			e.doubt(row)
+		}
+		if e.knows(command.AdoptionSince) {
+			e.doubtUnknownRepositories(e.Stores("")...)
 		}
 		if e.knows(command.ExpiryHoldSince) {
 			row.ExpiryHold = &gallery.ExpiryHold{Reason: gallery.HoldRecovery, Since: e.Now()}

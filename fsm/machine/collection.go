@@ -83,7 +83,7 @@ func (e *entry) mayCondemn(c *command.RepositoryCondemn, old *gallery.Repository
 	if e.Cluster().CollectionOff {
 		return fail(gallery.ErrNotAllowed, name, "collection is off until an operator turns it on")
 	}
-	if old.Unsure {
+	if old.Unsure && len(c.Keys) == 0 { // an inline list has only packs without a live chunk
 		return fail(gallery.ErrNotAllowed, name, "the cluster went on from an earlier state, and the store was not looked through since")
 	}
 	if old.Changed > c.Marked {

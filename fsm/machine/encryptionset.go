@@ -32,7 +32,7 @@ func encryptionSetPut(e *entry, c *command.EncryptionSetPut) (*gallery.Encryptio
 	state.Put(e.Tx, &row)
 	if rotated {
 		e.editKeysWrappedBy(row.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
-			k.Error, k.ErrorNode = "", ""
+			k.Error, k.ErrorNode, k.Unreadable = "", "", false
 			return k.Wrapped.Ciphertext != "" || k.Region == owner.Location || e.regionKeyInUse(owner, k.Region)
 		})
 	}
@@ -139,6 +139,15 @@ func (e *entry) removeEncryptionSet(set *gallery.EncryptionSet) {
 	})
 }
 
+// onlyDataKeyIn reports whether removing a region would leave no usable copy of a set's data key.
+func (e *entry) onlyDataKeyIn(set *gallery.EncryptionSet, region gallery.RegionName) bool {
+	regions := e.dataKeyRegions(set)
+	usableElsewhere := func(other gallery.RegionName) bool {
+		return other != region && (!e.knows(command.KeyHealthSince) || !set.KeyIn(other).Unreadable && len(e.Nodes(other)) > 0)
+	}
+	return slices.Contains(regions, region) && !slices.ContainsFunc(regions, usableElsewhere)
+}
+
 // dropRegionKeys forgets a removed region's copies of the data keys, so that a new region with its name does not need
 // its key. The last working copy stays.
 func (e *entry) dropRegionKeys(region gallery.RegionName) {
@@ -184,6 +193,7 @@ func dataKeyReport(e *entry, c *command.DataKeyReport) (*none, error) {
 	if k.Error, k.ErrorNode = c.Error, ""; c.Error != "" {
 		k.ErrorNode = c.Node
 	}
+	k.Unreadable = c.Unreadable && c.Error != ""
 	state.Put(e.Tx, &row)
 	return nil, nil
 }

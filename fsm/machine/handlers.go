@@ -115,6 +115,8 @@ var handlers = map[command.Kind]handler{
 	command.KindDeploymentDelete:      of(deploymentDelete),
 	command.KindEncryptionSetPut:      of(encryptionSetPut),
 	command.KindEncryptionSetDelete:   of(encryptionSetDelete),
+	command.KindReplicaAdopt:          of(replicaAdopt),
+	command.KindNodeReportHealth:      of(nodeReportHealth),
 	command.KindDataKeyReport:         of(dataKeyReport),
 	command.KindLockPut:               of(lockPut),
 	command.KindLockDelete:            of(lockDelete),

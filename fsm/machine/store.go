@@ -27,6 +27,9 @@ func storePut(e *entry, c *command.StorePut) (*gallery.Store, error) {
 	if row.State == "" {
 		row.State = gallery.StoreOK
 	}
+	if e.knows(command.AdoptionSince) && !e.Cluster().Recovered.IsZero() && e.Store(row.ID) == nil {
+		e.doubtUnknownRepositories(&row)
+	}
 	state.Put(e.Tx, &row)
 	for _, r := range e.ReplicasOfRegion(row.Region) {
 		if r.Store == "" && !e.knows(10) {

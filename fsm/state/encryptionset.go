@@ -67,3 +67,26 @@ func (v *View) DiskDomain(version *gallery.ImageVersion, lun int, plain gallery.
 	}
 	return "" // matches no disk
 }
+
+// UnreadableKeys returns the sets whose data key a node of the region cannot unwrap.
+func (v *View) UnreadableKeys(region gallery.RegionName) (out []*gallery.EncryptionSet) {
+	for _, set := range v.EncryptionSets("") {
+		if key := set.KeyIn(region); key != nil && key.Unreadable {
+			out = append(out, set)
+		}
+	}
+	return out
+}
+
+// keyFault says why the region of an encrypted replica cannot decrypt it, or returns "".
+func (v *View) keyFault(r *gallery.Replica) string {
+	if !r.Domain.Encrypted() {
+		return ""
+	}
+	if set := v.EncryptionSetOfDomain(r.Domain); set != nil {
+		if key := set.KeyIn(r.Key.Region); key != nil && key.Unreadable {
+			return key.Error
+		}
+	}
+	return ""
+}

@@ -31,6 +31,9 @@ func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
 		}
 		return reason, fmt.Sprintf("store %s is %s: %s", s.Path(), condition, why)
 	}
+	if fault := v.keyFault(r); fault != "" {
+		return gallery.ReasonKeyUnavailable, fault
+	}
 	switch {
 	case r.Reason != gallery.ReasonDamaged:
 		return "", ""

@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"regexp"
 	"time"
+
+	"loggia/internal/outgoing"
 )
 
 // Encryption configures the provider that wraps the data keys of encrypted versions in this region.
@@ -22,6 +24,7 @@ type Vault struct {
 	Namespace string `yaml:"namespace"`  // Vault Enterprise namespace
 	KeyPrefix string `yaml:"key_prefix"` // prepended to key names; {tenant} is replaced by the tenant's id
 	Insecure  bool   `yaml:"insecure"`   // allow an http:// address
+	Proxy     string `yaml:"proxy"`      // proxy for Vault: http://[user:password@]host:port; default none
 }
 
 var keyPrefix = regexp.MustCompile(`^([\w-]|\{tenant}){0,64}$`)
@@ -40,6 +43,9 @@ func (e *Encryption) validate(bad func(string, string, ...any)) {
 	}
 	if v.TokenFile == "" {
 		bad("encryption.vault.token_file", "must name a file that holds a Vault token")
+	}
+	if _, err := outgoing.ParseProxy(v.Proxy, nil); err != nil {
+		bad("encryption.vault", "%v", err)
 	}
 	if !keyPrefix.MatchString(v.KeyPrefix) {
 		bad("encryption.vault.key_prefix", "%.80q: must be at most 64 letters, digits, '_', '-' and {tenant}", v.KeyPrefix)

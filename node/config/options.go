@@ -40,6 +40,7 @@ type Options struct {
 	Checks     Checks     `yaml:"checks"`
 	Encryption Encryption `yaml:"encryption"` // key provider for encrypted versions
 	Activity   Activity   `yaml:"activity"`
+	Backups    Backups    `yaml:"backups"` // scheduled backups of the cluster state
 }
 
 // Debug says where profiles of the node can be had. By default nowhere.
@@ -198,6 +199,7 @@ func Defaults() Options {
 // complete fills in what follows from other options.
 func (o *Options) complete() {
 	o.API.URL = strings.TrimRight(o.API.URL, "/")
+	o.Backups.complete()
 	if o.Imports.MaxSize == 0 {
 		o.Imports.MaxSize = 2 << 40
 	}
@@ -299,6 +301,7 @@ func (o *Options) Validate() error {
 	o.Imports.validate(bad)
 	o.Activity.validate(bad)
 	o.Encryption.validate(bad)
+	o.Backups.validate(o.Data, bad)
 	if _, err := outgoing.ParseProxy(o.Issuers.Proxy, o.Issuers.NoProxy); err != nil {
 		bad("issuers", "%v", err)
 	}

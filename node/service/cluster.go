@@ -106,6 +106,20 @@ func (s *Cluster) RemoveMember(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	if node := s.o.State().Node(id); node != nil && s.o.CheckKeys != nil {
+		if err := s.o.CheckKeys(ctx, node); err != nil {
+			return err
+		}
+	}
+	return s.ForceRemoveMember(ctx, name)
+}
+
+// ForceRemoveMember is RemoveMember without the check for encryption keys.
+func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
+	id, err := findNode(s.o.State(), name)
+	if err != nil {
+		return err
+	}
 	servers, err := s.o.Cluster.Servers()
 	if err != nil {
 		return err

@@ -27,6 +27,8 @@ type Options struct {
 	Age     func() time.Duration // since the state was last known to be current
 	// ClusterSecret encrypts the parameters of running deployments.
 	ClusterSecret []byte
+	// CheckKeys fails if removing a node could lose the only usable encryption key. It may be nil.
+	CheckKeys func(context.Context, *gallery.Node) error
 	// NewSigningKey makes a key that signs from now on.
 	NewSigningKey func() (gallery.SigningKey, error)
 	// Allowed says whether the caller of a context may do action at scope; named is what the caller called it.

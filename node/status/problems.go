@@ -13,6 +13,9 @@ import (
 var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	expiryProblems,
 	gcProblems,
+	keyProblems,
+	dataDiskProblems,
+	backupProblems,
 }
 
 // Problems lists the conditions in a cluster state that need an operator, failures first.

@@ -18,6 +18,7 @@ const (
 	stepRetry     = "retry"              // at StepAt
 	stepSource    = "waiting for source" // no byte comes
 	stepStore     = "waiting for a store"
+	stepKey       = "waiting for a key"
 	stepRepair    = "waiting for repair"
 	stepSlot      = "waiting for a slot" // of a node of the region
 )
@@ -38,6 +39,8 @@ func (b *Board) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Rep
 	switch {
 	case wasComplete && p.Reason == gallery.ReasonDamaged:
 		out.Step = stepRepair
+	case wasComplete && p.Reason == gallery.ReasonKeyUnavailable:
+		out.Step = stepKey
 	case wasComplete, p.Store == "", store != nil && store.Unserved != "" && d == nil:
 		out.Step = stepStore
 	case d != nil && d.Total == 0:

@@ -54,6 +54,8 @@ type Condemned struct {
 	Remove []digest.Digest
 	Marked uint64 // index of the newest state that was marked
 	Began  uint64 // and of the first; 0 where a bound was reached: the deletes up to it have yet to explain what is left for the next run
+
+	Keys []string // only from Evict: the list, which is not in the store
 }
 
 // Run is one run over one repository. It is for one goroutine. Whatever it writes lies under its own epoch: a run that is given up, or dies,

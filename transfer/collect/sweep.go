@@ -26,6 +26,7 @@ type SweepOptions struct {
 	Claim      uint64                  // of the collector that wrote the list
 	List       digest.Digest           // as the log has it
 	Segments   []repository.SegmentRef // live ones, from after the Condemn
+	Keys       []string                // the result of Run.Evict, in place of a stored list
 }
 
 // ErrKept: the store does not let go of some objects. The others are deleted, and the collection is to end: no live segment names what is left, so that the
@@ -36,11 +37,8 @@ var ErrKept = errors.New("the store refuses to delete objects")
 // that names a live segment, or a pack that a live segment lists, is refused as a whole (ErrList). ErrNoList: nothing was deleted, nothing will
 // be, and the collection is to end. ErrKept: some was not.
 func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
-	list, err := ReadList(ctx, o.Repository, o.Claim, o.List)
+	list, err := o.list(ctx)
 	if err != nil {
-		return 0, err
-	}
-	if err := guard(ctx, o, list); err != nil {
 		return 0, err
 	}
 	var n, kept atomic.Int64
@@ -71,6 +69,18 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 		err = fmt.Errorf("%w: %d of %d: %w", ErrKept, kept.Load(), len(list.keys), *first.Load())
 	}
 	return int(n.Load()), err
+}
+
+// list returns the keys to delete. Those of Run.Evict are exempt from the guard, because segments may still list them.
+func (o SweepOptions) list(ctx context.Context) (List, error) {
+	if len(o.Keys) > 0 {
+		return DecodeList(NewList(o.Keys).Encode(), o.Repository.Keys)
+	}
+	list, err := ReadList(ctx, o.Repository, o.Claim, o.List)
+	if err != nil {
+		return list, err
+	}
+	return list, guard(ctx, o, list)
 }
 
 // passing says whether a delete that failed may succeed soon.

@@ -90,6 +90,14 @@ func (c *check) late(ctx context.Context, root digest.Digest) error {
 type List struct {
 	Claim uint64
 	ID    digest.Digest
+	Keys  []string // the list itself, if it is not in the store
+}
+
+func (l *List) read(ctx context.Context, r *repository.Repository) (collect.List, error) {
+	if len(l.Keys) > 0 {
+		return collect.NewList(l.Keys), nil
+	}
+	return collect.ReadList(ctx, r, l.Claim, l.ID)
 }
 
 // condemned reads the list of a collection that waits, if one does. Without it what the list names is orphaned.
@@ -97,7 +105,7 @@ func (c *check) condemned(ctx context.Context) error {
 	if c.List == nil {
 		return nil
 	}
-	list, err := collect.ReadList(ctx, c.Repository, c.List.Claim, c.List.ID)
+	list, err := c.List.read(ctx, c.Repository)
 	if err == nil {
 		c.list = list
 		return nil

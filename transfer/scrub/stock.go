@@ -21,6 +21,7 @@ type Stock struct {
 	Unknown []repository.SegmentRef
 
 	repository *repository.Repository
+	condemned  collect.List
 	packs      *idset.Set             // that are there: their lengths, and whether an index lists them
 	known      map[digest.Digest]bool // segments that the log knows, and whether they are there
 }
@@ -48,8 +49,11 @@ func TakeStock(ctx context.Context, o Options) (*Stock, error) {
 // Close frees memory and temporary files.
 func (s *Stock) Close() error { return s.packs.Close() }
 
-// Has says whether a pack that an index lists is there, with its whole length.
+// Has says whether a pack that an index lists is there, with its whole length, and is not marked for deletion.
 func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
+	if keys := s.repository.Keys; s.condemned.Contains(strings.TrimPrefix(keys.Pack(p.Kind, p.Epoch, p.ID), keys.Prefix())) {
+		return false, nil
+	}
 	v, ok, err := s.packs.Get(placeOf(p))
 	if err != nil {
 		return false, err
@@ -92,10 +96,9 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	for _, ref := range o.State.Segments {
 		s.known[ref.ID] = false
 	}
-	var condemned collect.List
 	if o.List != nil {
 		var err error
-		condemned, err = collect.ReadList(ctx, o.Repository, o.List.Claim, o.List.ID)
+		s.condemned, err = o.List.read(ctx, o.Repository)
 		if err != nil && !errors.Is(err, collect.ErrList) { // without its list nobody deletes what is on it
 			return err
 		}
@@ -103,7 +106,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	prefix := o.Repository.Keys.Prefix()
 	err := o.Repository.Store.List(ctx, prefix, "", func(i blobstore.Info) error {
 		at, err := o.Repository.Keys.Parse(i.Key)
-		if err != nil || at.Epoch > o.State.Index || condemned.Contains(strings.TrimPrefix(i.Key, prefix)) {
+		if err != nil || at.Epoch > o.State.Index || s.condemned.Contains(strings.TrimPrefix(i.Key, prefix)) {
 			return nil
 		}
 		switch at.Kind {

@@ -75,11 +75,7 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	if j.asked != nil {
 		report.Asked = j.asked.Index
 	}
-	counted, condemned, err := j.condemn(ctx, report, true)
-	if errors.Is(err, blobstore.ErrFull) && !j.purging() {
-		j.log.Warn("the store is full: collecting without repacking, using its reserved space")
-		counted, condemned, err = j.condemn(reserve.WithFloorAccess(ctx), report, false)
-	}
+	counted, condemned, err := j.condemnInAnyMode(ctx, report)
 	if len(counted.Damaged) > 0 {
 		j.damaged(ctx, counted.Damaged)
 	}
@@ -92,7 +88,7 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	fill(report, counted)
 	if err != nil {
 		report.State, report.Reason = gallery.CollectionStopped, reason(err)
-		report.Message = gallery.ErrorText(err.Error())
+		report.Message = gallery.ErrorText(j.explain(err))
 		return report, err
 	}
 	j.log.Info("collected", "condemned", condemned, "objects", report.Objects, "bytes", report.Bytes, "live", report.Live,
@@ -101,6 +97,32 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 		return nil, nil
 	}
 	return report, nil
+}
+
+// mode is how much a run may write to the store.
+type mode int
+
+const (
+	repacking    mode = iota
+	metadataOnly      // the deletion list and index segments
+	noWrites
+)
+
+// condemnInAnyMode falls back to modes that write less while the store is full.
+func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) (collect.Report, bool, error) {
+	if j.o.State().Repository(j.key).Unsure { // the reindex is failing: see Loop.due
+		return j.condemn(ctx, report, noWrites)
+	}
+	counted, condemned, err := j.condemn(ctx, report, repacking)
+	if errors.Is(err, blobstore.ErrFull) && !j.purging() {
+		j.log.Warn("the store is full: collecting without repacking, using its reserved space")
+		counted, condemned, err = j.condemn(reserve.WithFloorAccess(ctx), report, metadataOnly)
+	}
+	if errors.Is(err, blobstore.ErrFull) && !j.purging() && j.o.Claims.Version() >= command.InlineListSince {
+		j.log.Warn("the store rejects every write: deleting unreferenced packs first, and updating the index later")
+		counted, condemned, err = j.condemn(ctx, report, noWrites)
+	}
+	return counted, condemned, err
 }
 
 // damaged has the region's own check read packs, and repair what needs them, as soon as it can: it reads again what it knows to be damaged.
@@ -139,7 +161,7 @@ func fill(to *gallery.Collection, r collect.Report) {
 }
 
 // condemn makes a run as far as the log's word.
-func (j *job) condemn(ctx context.Context, report *gallery.Collection, repack bool) (counted collect.Report, condemned bool, err error) {
+func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (counted collect.Report, condemned bool, err error) {
 	if err := j.identity(ctx); err != nil {
 		return counted, false, err
 	}
@@ -150,13 +172,13 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, repack bo
 		return counted, false, err
 	}
 	defer w.Close()
-	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder, Compact: repack && !dry,
+	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder, Compact: m == repacking && !dry,
 		Accept: open && j.asked.Accept, Purge: j.purging(), Reached: j.reached})
 	if err != nil {
 		return counted, false, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	if err := r.Survey(ctx, State(j.o.State(), j.key)); err != nil {
+	if err := r.Survey(ctx, j.state()); err != nil {
 		return r.Report(), false, err
 	}
 	report.State = gallery.CollectionDone
@@ -164,7 +186,7 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, repack bo
 		report.State = gallery.CollectionDryRun
 		return r.Report(), false, nil
 	}
-	condemned, err = j.commit(ctx, r, report)
+	condemned, err = j.commit(ctx, r, report, m)
 	return r.Report(), condemned, err
 }
 
@@ -180,9 +202,16 @@ func (j *job) answered() uint64 {
 }
 
 // commit has the log condemn what the run found. Where a copy was completed meanwhile, the run looks at that, too.
-func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collection) (bool, error) {
+func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collection, m mode) (bool, error) {
+	choose := r.Condemn
+	if m == noWrites {
+		indexed := !j.o.State().Repository(j.key).Unsure
+		choose = func(ctx context.Context) (collect.Condemned, error) {
+			return r.Evict(ctx, gallery.MaxInlineKeys, indexed)
+		}
+	}
 	for range attempts {
-		c, err := r.Condemn(ctx)
+		c, err := choose(ctx)
 		if err != nil || c.List.IsZero() {
 			return false, err
 		}
@@ -190,14 +219,14 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 		fill(&told, r.Report())
 		told.State = gallery.CollectionWaiting
 		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: j.o.State().Repository(j.key).Epoch, List: c.List,
-			Claim: j.epoch, Add: stores.Segments(c.Add), Remove: c.Remove, Marked: c.Marked, Began: c.Began, Report: &told})
+			Claim: j.epoch, Add: stores.Segments(c.Add), Remove: c.Remove, Marked: c.Marked, Began: c.Began, Report: &told, Keys: c.Keys})
 		if !errors.Is(err, gallery.ErrStaleRepository) {
 			return err == nil, err
 		}
 		if err := j.o.Settle(ctx); err != nil {
 			return false, err
 		}
-		if err := r.Renew(ctx, State(j.o.State(), j.key)); err != nil {
+		if err := r.Renew(ctx, j.state()); err != nil {
 			return false, err
 		}
 	}
@@ -246,13 +275,13 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		return err
 	}
 	live := stores.Refs(j.o.State().Repository(j.key).Segments)
-	n, err := collect.Sweep(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live})
+	n, err := collect.Sweep(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live, Keys: c.Keys})
 	if errors.Is(err, collect.ErrNoList) {
 		j.log.Warn("leaving marked objects to the next garbage collection", "error", err)
 		err = nil
 	}
 	var kept error
-	if errors.Is(err, collect.ErrKept) {
+	if errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would take a pack that is left for a live one
 		kept, err = err, nil
 	}
 	if err != nil {
@@ -310,6 +339,34 @@ func reason(err error) gallery.CollectionReason {
 		}
 	}
 	return gallery.CollectionFailed
+}
+
+// explain adds the next step to the error of a run that found an unreadable disk.
+func (j *job) explain(err error) string {
+	if !errors.Is(err, collect.ErrUnreadable) {
+		return err.Error()
+	}
+	return "repair or delete the damaged versions that loggia status lists: " + err.Error()
+}
+
+// state is State, except that a soft-deleted disk from before a recovery need not be readable: it may have been
+// purged since the backup. Whatever is left of it is kept.
+func (j *job) state() collect.State {
+	v := j.o.State()
+	s := State(v, j.key)
+	optional := map[string]bool{}
+	for _, r := range v.ReplicasOfStore(j.key.Store) {
+		if d := v.Disk(r.Key.Disk); d != nil && !d.Created.After(v.Cluster().Recovered) {
+			optional[r.Key.String()] = len(v.VersionsOfDisk(d.ID))+len(v.SnapshotsOfDisk(d.ID)) == 0 && v.Referred(d.ID)
+		}
+	}
+	s.Whole = slices.DeleteFunc(s.Whole, func(d collect.Disk) bool {
+		if optional[d.Name] {
+			s.Wanted = append(s.Wanted, d)
+		}
+		return optional[d.Name]
+	})
+	return s
 }
 
 // State is what a state of the log says of a repository to a collector.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
@@ -67,8 +68,11 @@ const firstPart = 24
 
 // due says when a repository's next step is, if there is one for this node.
 func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.Time, bool) {
+	// A full store can keep a reindex from ending. An operator may then ask for a run that writes nothing.
+	unblocking := r.Condemned == nil && r.Due() && !r.Asked.Purge && r.Checked != nil && r.Checked.Failed &&
+		l.o.Claims.Version() >= command.InlineListSince
 	switch {
-	case r.Claim != nil && r.Claim.Node != l.o.Self, r.Unsure:
+	case r.Claim != nil && r.Claim.Node != l.o.Self, r.Unsure && !r.Condemned.Inline() && !unblocking:
 		return time.Time{}, false
 	case off && (r.Condemned != nil || !r.Due() || !r.Asked.DryRun):
 		return time.Time{}, false

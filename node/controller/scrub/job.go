@@ -122,7 +122,7 @@ func condemned(r *gallery.Repository) *scrub.List {
 	if r.Condemned == nil {
 		return nil
 	}
-	return &scrub.List{Claim: r.Condemned.Claim, ID: r.Condemned.List}
+	return &scrub.List{Claim: r.Condemned.Claim, ID: r.Condemned.List, Keys: r.Condemned.Keys}
 }
 
 // found passes a finding on, unless the state says by now that it is none: the check looks at a state that gets older.

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"slices"
 
+	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/gc"
 	"loggia/node/data/stores"
+	"loggia/transfer/collect"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
@@ -18,6 +20,7 @@ import (
 // reindex makes the index what lies in the store, after the log went on from an earlier state: what is gone leaves the live segments, and what the log does not know
 // comes in. Then it may be relied on, and copies that lack something are made whole again.
 func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
+	ctx = reserve.WithFloorAccess(ctx) // it writes only index segments, and garbage collection waits for it
 	j = newJob(j.Checker, j.key, j.repo, j.emit)
 	v := j.o.State()
 	if err := gc.Identity(ctx, v, j.key.Store, j.repo.Store); err != nil {
@@ -49,11 +52,41 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 		return err
 	}
 	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot, "packs gone", len(j.packs), "packs found", found)
-	if j.o.Period > 0 || len(j.packs) == 0 { // the check that follows sees to the copies
+	if j.o.Period == 0 && len(j.packs) > 0 { // otherwise the scrub that follows sees to the replicas
+		j.spare = true
+		if err := j.mark(ctx); err != nil {
+			return err
+		}
+	}
+	return j.flagIncomplete(ctx)
+}
+
+// flagIncomplete reports the last replicas whose data is gone as damaged. No repair touches them, so they would
+// otherwise look healthy.
+func (j *job) flagIncomplete(ctx context.Context) error {
+	v := j.o.State()
+	if !command.Allowed(command.KindReplicaDamaged, v.Cluster().Version) {
 		return nil
 	}
-	j.spare = true
-	return j.mark(ctx)
+	view, err := j.o.Depot.Open(ctx, v.Repository(j.key))
+	if err != nil {
+		return err
+	}
+	defer view.Release()
+	for _, r := range v.ReplicasOfStore(j.key.Store) {
+		if r.Repository() != j.key || !r.Whole() || r.Reason == gallery.ReasonDamaged || elsewhere(v, r) {
+			continue
+		}
+		d := v.Disk(r.Key.Disk)
+		complete, _, err := scrub.Whole(ctx, view.View, collect.Disk{Root: d.Root, Table: d.Table})
+		if err == nil && !complete {
+			_, err = j.o.Reports.Report(ctx, &command.ReplicaDamaged{Replica: r.Key, Store: r.Store})
+		}
+		if err != nil && !errors.Is(err, gallery.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
 }
 
 // gone notes the packs that the live segments list and that are not there, and the segments of which only this node has a copy.

@@ -41,6 +41,8 @@ func (c *Checker) due(r *gallery.Repository, b schedule.Beginning) (time.Time, b
 	switch {
 	case r.Claim != nil && r.Claim.Node != c.o.Self, c.busy.Load():
 		return time.Time{}, false
+	case r.Unsure && last != nil && last.Failed && r.Condemned.Inline(): // the store is full until the sweep
+		return last.Ended.Add(turnLimit), true
 	case r.Unsure && last != nil && last.Failed:
 		return last.Ended.Add(lookAgain), true
 	case r.Unsure:

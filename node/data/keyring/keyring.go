@@ -39,6 +39,8 @@ type Options struct {
 	Report  func(context.Context, command.Command) (command.Result, error)
 	// Fetch calls Export on another node.
 	Fetch func(context.Context, gallery.NodeID, gallery.Domain) ([]byte, error)
+	// Probe calls UsableKeys on another node.
+	Probe func(context.Context, gallery.NodeID) ([]gallery.Domain, error)
 	Log   *slog.Logger
 }
 
@@ -64,7 +66,8 @@ func New(o Options) (*Keyring, error) {
 	return &Keyring{o: o, provider: p, cacheTTL: cmp.Or(o.Config.CacheTTL, defaultCacheTTL)}, err
 }
 
-// DataKey returns the verified key of an encrypted domain. A provider's failure is a gallery.ErrKeyUnavailable.
+// DataKey returns the verified key of an encrypted domain. A provider's refusal is a gallery.ErrKeyUnavailable,
+// and its outage a gallery.ErrUnavailable, which callers retry.
 // Once the region has its wrapped copy, no leader and no other region is needed.
 func (k *Keyring) DataKey(ctx context.Context, domain gallery.Domain) (*frame.Key, error) {
 	entry, _ := k.cache.Load(domain)
@@ -133,6 +136,10 @@ func (c keyCopy) outdated() bool { return c.Wrapped.Revision != c.wrapper.Revisi
 
 // unavailable keeps only the text of the cause, so that no caller mistakes a provider's error for a store's.
 func (c keyCopy) unavailable(cause error) error {
+	if isOutage(cause) {
+		return outageError{&gallery.Error{Kind: gallery.ErrUnavailable,
+			Message: fmt.Sprintf("the key provider of region %s is unreachable: %v", c.Region, cause)}}
+	}
 	return &gallery.Error{Kind: gallery.ErrKeyUnavailable,
 		Message: fmt.Sprintf("the key of encryption set %s is unavailable in region %s: %v", c.Set, c.Region, cause)}
 }

@@ -10,6 +10,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
+	"loggia/transfer/frame"
 )
 
 const (
@@ -34,7 +35,7 @@ func (k *Keyring) Run(ctx context.Context) error {
 			}
 			t := task{set.Domain, c.wrapper.Revision, c.Wrapped}
 			if next[t] = due[t]; !time.Now().Before(due[t]) {
-				interval := k.cacheTTL
+				interval := k.cacheTTL / 2 // the other half bridges an outage of the provider
 				if !k.check(ctx, c) {
 					interval = min(interval, retryInterval)
 				}
@@ -61,24 +62,58 @@ func (k *Keyring) evictExpired() {
 func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 	attempt, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	failure := k.refresh(attempt, c)
+	failure := k.renewCached(attempt, c)
+	unreadable := failure != nil
+	if c.outdated() || c.wrapper.AutoRotate && !unreadable {
+		if failure = k.refresh(attempt, c); failure == nil && c.outdated() {
+			return true // the report of the new copy has cleared the error
+		}
+	}
 	report := k.reportOn(c)
+	report.Unreadable = unreadable && k.o.State().Cluster().Version >= command.KeyHealthSince
+	mayClear := c.ErrorNode == k.o.Self || k.o.State().Node(c.ErrorNode) == nil
+	known := c.Error != "" && (report.Unreadable == c.Unreadable || c.Unreadable && !mayClear)
 	switch {
 	case ctx.Err() != nil:
 		return false
-	case errors.Is(failure, gallery.ErrKeyUnavailable) && c.Error == "":
+	case isOutage(failure) && !c.outdated() && k.cached(c.owner.Domain):
+		k.o.Log.Warn("using the cached data key until it expires; retrying", "set", c.owner.Ref, "error", failure)
+		return false
+	case (isOutage(failure) || errors.Is(failure, gallery.ErrKeyUnavailable)) && !known:
 		k.o.Log.Error("an encryption key is unavailable", "error", failure)
 		report.Error = gallery.ErrorText(failure.Error())
 	case failure != nil:
 		k.o.Log.Debug("could not refresh a data key; retrying", "set", c.owner.Ref, "error", failure)
 		return false
-	case c.Error == "" || c.ErrorNode != k.o.Self && k.o.State().Node(c.ErrorNode) != nil:
+	case c.Error == "" || !mayClear:
 		return true
 	}
 	ctx, cancelReport := context.WithTimeout(ctx, loadTimeout)
 	defer cancelReport()
 	_, err := k.o.Report(ctx, report)
 	return err == nil && failure == nil
+}
+
+// renewCached unwraps the region's copy, if it has one, and restarts the time for which the key is cached.
+func (k *Keyring) renewCached(ctx context.Context, c keyCopy) error {
+	if c.Wrapped.Ciphertext == "" {
+		return nil
+	}
+	secret, err := k.unwrap(ctx, c)
+	if err != nil {
+		return err
+	}
+	key, err := frame.NewKey(secret)
+	if err == nil {
+		k.cache.Store(c.owner.Domain, cachedKey{key: key, expires: time.Now().Add(k.cacheTTL)})
+	}
+	return err
+}
+
+func (k *Keyring) cached(domain gallery.Domain) bool {
+	entry, _ := k.cache.Load(domain)
+	c, _ := entry.(cachedKey)
+	return c.key != nil && time.Now().Before(c.expires)
 }
 
 func (k *Keyring) reportOn(c keyCopy) *command.DataKeyReport {

@@ -15,6 +15,7 @@ import (
 	vault "github.com/hashicorp/vault/api"
 
 	"loggia/gallery"
+	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/node/config"
 )
@@ -37,9 +38,13 @@ func newTransit(c config.Vault) (*transit, error) {
 			return nil, fmt.Errorf("encryption.vault.ca_file: %s contains no PEM certificate", c.CAFile)
 		}
 	}
+	proxy, err := outgoing.ParseProxy(c.Proxy, nil)
+	if err != nil {
+		return nil, fmt.Errorf("encryption.vault: %w", err)
+	}
 	// Not vault.DefaultConfig: it lets the environment change the address or turn off TLS verification.
 	options := &vault.Config{Address: c.Address, MaxRetries: 1, HttpClient: &http.Client{
-		Transport: &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true},
+		Transport: &http.Transport{Proxy: proxy, TLSClientConfig: tlsConfig, DisableKeepAlives: true},
 		// The Vault client follows a standby's redirect itself.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
@@ -79,10 +84,17 @@ func (t *transit) call(ctx context.Context, operation string, domain gallery.Dom
 	}
 	if refused, ok := errors.AsType[*vault.ResponseError](err); ok {
 		reason := strings.Join(strings.Fields(strings.Join(refused.Errors, "; ")), " ")
-		return "", fmt.Errorf("vault %s: status %d: %.200s", endpoint, refused.StatusCode, reason)
+		err = fmt.Errorf("vault %s: status %d: %.200s", endpoint, refused.StatusCode, reason)
+		if retryable(refused.StatusCode) {
+			err = outageError{err}
+		}
+		return "", err
+	}
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		return "", fmt.Errorf("vault %s: %w", endpoint, err)
 	}
 	if err != nil {
-		return "", fmt.Errorf("vault %s: %w", endpoint, err)
+		return "", outageError{fmt.Errorf("vault %s: %w", endpoint, err)}
 	}
 	if response == nil {
 		return "", fmt.Errorf("vault %s: no such key; create it in Vault", endpoint)
@@ -108,4 +120,16 @@ func (t *transit) unwrap(ctx context.Context, domain gallery.Domain, w gallery.W
 		return nil, err
 	}
 	return base64.StdEncoding.DecodeString(encoded)
+}
+
+// outageError is a failure of the provider that says nothing about the key.
+type outageError struct{ error }
+
+func (e outageError) Unwrap() error { return e.error }
+
+func isOutage(err error) bool { return errors.As(err, new(outageError)) }
+
+// retryable reports whether a status comes from a Vault that is sealed, overloaded, failing over or behind its leader.
+func retryable(status int) bool {
+	return status >= 500 || status == http.StatusTooManyRequests || status == http.StatusPreconditionFailed
 }

@@ -126,7 +126,10 @@ func (d *Depot) Condemned(ctx context.Context, row *gallery.Repository) (func(ke
 	if err != nil {
 		return nil, err
 	}
-	list, err := collect.ReadList(ctx, r, row.Condemned.Claim, row.Condemned.List)
+	list := collect.NewList(row.Condemned.Keys)
+	if !row.Condemned.Inline() {
+		list, err = collect.ReadList(ctx, r, row.Condemned.Claim, row.Condemned.List)
+	}
 	if errors.Is(err, collect.ErrList) {
 		return func(string) bool { return true }, nil
 	}

@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+
+	"loggia/blobstore"
+	"loggia/blobstore/s3"
+	"loggia/internal/atomicfile"
+	"loggia/node/config"
+)
+
+// destination holds backup files. A file has its name only once it is complete.
+type destination interface {
+	list(ctx context.Context) ([]string, error)
+	write(ctx context.Context, name string, fill func(io.Writer) error) error
+	remove(ctx context.Context, name string) error
+}
+
+// open returns the configured destination and its description.
+func open(c config.Backups, tempDir string) (destination, string, error) {
+	if c.S3 == nil {
+		return directory(c.Directory), c.Directory, nil
+	}
+	store, err := s3.Open(c.S3.Options())
+	return bucket{store, tempDir}, c.S3.Endpoint + "/" + c.S3.Bucket + "/" + c.S3.Prefix, err
+}
+
+// directory is never created, because that would hide a missing mount.
+type directory string
+
+func (d directory) list(context.Context) (names []string, err error) {
+	entries, err := os.ReadDir(string(d))
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names, err
+}
+
+func (d directory) write(_ context.Context, name string, fill func(io.Writer) error) error {
+	return atomicfile.WriteFunc(filepath.Join(string(d), name), 0o600, fill)
+}
+
+func (d directory) remove(_ context.Context, name string) error {
+	if err := os.Remove(filepath.Join(string(d), name)); !os.IsNotExist(err) {
+		return err
+	}
+	return nil // another node was faster
+}
+
+type bucket struct {
+	store   *s3.Store
+	tempDir string
+}
+
+func (b bucket) list(ctx context.Context) (names []string, err error) {
+	err = b.store.List(ctx, "", "", func(i blobstore.Info) error {
+		if fileName.MatchString(i.Key) {
+			names = append(names, i.Key)
+		}
+		return nil
+	})
+	return names, err
+}
+
+// write spools the backup to a file, since S3 needs its size in advance.
+func (b bucket) write(ctx context.Context, name string, fill func(io.Writer) error) error {
+	spool, err := os.CreateTemp(b.tempDir, "backup-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(spool.Name())
+	defer spool.Close()
+	if err := fill(spool); err != nil {
+		return err
+	}
+	size, err := spool.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	return b.store.Upload(ctx, name, io.NewSectionReader(spool, 0, size), size)
+}
+
+func (b bucket) remove(ctx context.Context, name string) error { return b.store.Delete(ctx, name) }

@@ -1,0 +1,139 @@
+// Package backup writes backups of the cluster state to a directory or a bucket, at an interval and after changes of
+// the topology.
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/node/config"
+)
+
+const (
+	pollInterval  = 5 * time.Second // of the cluster state; changes within it share one backup
+	retryInterval = time.Minute
+	timeout       = 30 * time.Minute
+	// stagger delays each further node that has the same destination, so that it finds the backup of the first.
+	stagger = 5 * time.Second
+)
+
+// Options holds the dependencies of a Scheduler.
+type Options struct {
+	Self    gallery.NodeID
+	Config  config.Backups
+	TempDir string
+	State   func() *state.View
+	Backup  func(context.Context, io.Writer) error
+	Log     *slog.Logger
+}
+
+// Scheduler makes one node's backups. It needs no leader.
+type Scheduler struct {
+	o           Options
+	destination destination
+
+	mu     sync.Mutex
+	status gallery.BackupStatus
+}
+
+// New returns a scheduler, which does nothing if no destination is configured. It opens no connection.
+func New(o Options) (*Scheduler, error) {
+	if !o.Config.Enabled() {
+		return &Scheduler{}, nil
+	}
+	d, description, err := open(o.Config, o.TempDir)
+	if err != nil {
+		return nil, fmt.Errorf("backups.s3: %w", err)
+	}
+	status := gallery.BackupStatus{Destination: gallery.ErrorText(description), Interval: o.Config.Interval}
+	return &Scheduler{o: o, destination: d, status: status}, nil
+}
+
+// Status returns the result of the last attempt.
+func (s *Scheduler) Status() gallery.BackupStatus {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+// Run makes backups until ctx ends.
+func (s *Scheduler) Run(ctx context.Context) error {
+	var next time.Time
+	var topology string
+	for s.destination != nil && backoff.Sleep(ctx, min(pollInterval, s.o.Config.Interval)) == nil {
+		current := topologyOf(s.o.State())
+		if current == topology && time.Now().Before(next) {
+			continue
+		}
+		if backoff.Sleep(ctx, s.delay()) != nil {
+			break
+		}
+		newest, err := s.backUpIfDue(ctx)
+		if ctx.Err() != nil {
+			break
+		}
+		s.record(newest, err)
+		topology, next = current, newest.time.Add(s.o.Config.Interval)
+		if left := time.Until(next); err != nil || left <= 0 || left > s.o.Config.Interval {
+			next = time.Now().Add(min(retryInterval, s.o.Config.Interval))
+		}
+	}
+	return nil
+}
+
+func (s *Scheduler) delay() (d time.Duration) {
+	for _, n := range s.o.State().Nodes("") {
+		if n.ID < s.o.Self && n.Health.Backups.Destination == s.Status().Destination {
+			d += stagger
+		}
+	}
+	return min(d, s.o.Config.Interval/2)
+}
+
+func (s *Scheduler) record(newest file, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.status.Error = ""; err != nil {
+		s.o.Log.Error("the scheduled backup failed; retrying", "destination", s.status.Destination, "error", err)
+		s.status.Error = gallery.ErrorText(err.Error())
+	}
+	if !newest.time.IsZero() {
+		s.status.Last = newest.time.Unix()
+	}
+}
+
+// backUpIfDue returns the newest backup in the destination, also with an error.
+func (s *Scheduler) backUpIfDue(ctx context.Context) (newest file, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	names, err := s.destination.list(ctx)
+	if err != nil {
+		return newest, err
+	}
+	v := s.o.State()
+	next := file{fmt.Sprintf("%.8s", v.Cluster().ID), time.Now().Truncate(time.Second), v.Index(), topologyOf(v)}
+	files := filesOf(next.cluster, names)
+	if len(files) > 0 {
+		newest = files[len(files)-1]
+	}
+	fresh := next.time.Sub(newest.time).Abs() < s.o.Config.Interval && newest.topology == next.topology
+	if fresh || newest.index > next.index { // a node that is behind must not push out newer backups
+		return newest, nil
+	}
+	if err := s.destination.write(ctx, next.name(), func(w io.Writer) error { return s.o.Backup(ctx, w) }); err != nil {
+		return newest, err
+	}
+	s.o.Log.Info("wrote a backup", "file", next.name())
+	for _, old := range files[:max(0, len(files)+1-s.o.Config.Keep)] {
+		err = errors.Join(err, s.destination.remove(ctx, old.name()))
+	}
+	return next, err
+}
