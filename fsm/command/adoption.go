@@ -24,4 +24,6 @@ type ReplicaAdopt struct {
 func (*ReplicaAdopt) Kind() Kind { return KindReplicaAdopt }
 
 // Check implements Command.
-func (c *ReplicaAdopt) Check() error { return first(checkReplica(c.Replica), checkID("store", c.Store)) }
+func (c *ReplicaAdopt) Check() error {
+	return first(checkReplica(c.Replica), checkID("store", c.Store))
+}

@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/config"
+	"loggia/testing/harness/bubble"
+)
+
+func TestSchedule(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s, dir := state.New(), t.TempDir()
+		tx := s.Begin(1, 1, time.Now())
+		state.Put(tx, &gallery.Cluster{ID: "0123abcd-0000"})
+		foreign := filepath.Join(dir, file{"ffffffff", time.Now(), 1, "00000000"}.name())
+		if err := errors.Join(tx.Commit(), os.WriteFile(foreign, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		var written atomic.Int32
+		var failing atomic.Bool
+		start := func() *Scheduler {
+			b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 2}, State: s.View,
+				Log: slog.New(slog.DiscardHandler), Backup: func(context.Context, io.Writer) error {
+					if failing.Load() {
+						return errors.New("broken")
+					}
+					written.Add(1)
+					return nil
+				}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			go b.Run(t.Context())
+			return b
+		}
+		after := func(d time.Duration, what string, wantWritten int32, wantFiles int) {
+			t.Helper()
+			<-time.After(d)
+			if files, _ := os.ReadDir(dir); written.Load() != wantWritten || len(files) != wantFiles+1 {
+				t.Fatalf("%s: %d written, files %v", what, written.Load(), files)
+			}
+		}
+		b := start()
+		after(61*time.Second, "first start", 1, 1)
+		start()
+		after(time.Minute, "a second node with the same destination", 1, 1)
+		tx = s.Begin(2, 1, time.Now())
+		state.Put(tx, &gallery.Region{Name: "east"})
+		if err := tx.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		after(time.Minute, "a new region", 2, 2)
+		after(time.Hour, "the interval", 3, 2)
+		failing.Store(true)
+		if after(3*time.Hour, "failures", 3, 2); b.Status().Error == "" || b.Status().Last == 0 {
+			t.Errorf("status during failures: %+v", b.Status())
+		}
+		failing.Store(false)
+		if after(2*time.Minute, "a retry", 4, 2); b.Status().Error != "" {
+			t.Errorf("status after a retry: %+v", b.Status())
+		}
+		if _, err := os.Stat(foreign); err != nil {
+			t.Errorf("another cluster's backup: %v", err)
+		}
+	})
+}
+
+func FuzzFilesOf(f *testing.F) {
+	f.Add("loggia-0123abcd-20260101t000000z-7-00000000.backup")
+	f.Add("loggia-0123abcd-20261301t000000z-99999999999999999999999-00000000.backup")
+	f.Fuzz(func(t *testing.T, name string) {
+		if files := filesOf("0123abcd", []string{name}); len(files) > 0 && files[0].name() != name {
+			t.Errorf("%q would be deleted as %q", name, files[0].name())
+		}
+	})
+}
