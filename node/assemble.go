@@ -85,7 +85,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			}
 			return 0
 		}}
-	shown := links.Handler(signer, download.Links{Reader: r.reader, Allowed: rights.Allowed, Now: n.clock.Now}, n.clock.Now, n.log.With("component", "links"))
+	disks, fileServer := download.NewFiles(r.reader), files.NewServer(r.log("files"))
+	shown := links.Handler(signer, download.Links{Files: disks, Allowed: rights.Allowed, Now: n.clock.Now}, fileServer, n.clock.Now, n.log.With("component", "links"))
 	shown = links.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
 		Now: n.clock.Now, Log: r.log("links")}.Handler(shown)
 	shown = authn.Optional(who, shown)
@@ -96,7 +97,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Services: svc.ForARM(), Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
-		Files:   files.Options{Service: svc.Downloads, Open: download.NewFiles(r.reader).Open, Sign: signer.SignDownload, Creator: who.URLCreator},
+		Files:   files.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
 		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
 		Backup: source, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))

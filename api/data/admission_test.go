@@ -7,45 +7,34 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"loggia/api/authn"
 	"loggia/gallery"
 	"loggia/testing/harness/bubble"
 )
 
-func TestAdmissionPrefersThePrincipalWithFewerSlots(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		a := newAdmission(2)
-		admitted := make(chan gallery.PrincipalID, 4)
-		for _, principal := range []gallery.PrincipalID{"fleet", "fleet", "fleet", "single"} {
-			go func() {
-				if a.acquire(t.Context(), principal) {
-					admitted <- principal
-				}
-			}()
-			synctest.Wait()
-		}
-		for i, want := range []gallery.PrincipalID{"fleet", "fleet", "single", "fleet"} {
-			if got := <-admitted; got != want {
-				t.Fatalf("admission %d went to %s, want %s", i, got, want)
-			}
-			a.release(want)
-			synctest.Wait()
-		}
-	})
-}
-
-func TestOverloadGets429(t *testing.T) {
+func TestOnlyTheOverloadingTenantGets429(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		done := make(chan struct{})
 		defer close(done)
 		h := &handler{log: slog.New(slog.DiscardHandler)}
-		serve := h.admit(func(http.ResponseWriter, *http.Request) { <-done })
-		for range maxActiveReads {
-			go serve(httptest.NewRecorder(), httptest.NewRequest("POST", "/", nil))
+		serve := h.admit(func(_ http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/slow" {
+				<-done
+			}
+		})
+		request := func(tenant gallery.TenantID, path string) *httptest.ResponseRecorder {
+			w := httptest.NewRecorder()
+			serve(w, httptest.NewRequestWithContext(authn.With(t.Context(), authn.Principal{Tenant: tenant}), "POST", path, nil))
+			return w
+		}
+		for range readLimits.Capacity {
+			go request("a", "/slow")
 		}
 		synctest.Wait()
-		w := httptest.NewRecorder()
-		serve(w, httptest.NewRequest("POST", "/", nil))
-		if w.Code != http.StatusTooManyRequests || w.Header().Get("Retry-After") == "" {
+		if w := request("b", "/"); w.Code != http.StatusOK {
+			t.Errorf("another tenant: status %d", w.Code)
+		}
+		if w := request("a", "/"); w.Code != http.StatusTooManyRequests || w.Header().Get("Retry-After") == "" {
 			t.Errorf("status %d, headers %v", w.Code, w.Header())
 		}
 	})

@@ -114,6 +114,7 @@ func workerOf(r *http.Request) (int, error) {
 }
 
 func (h *handler) batch(w http.ResponseWriter, r *http.Request) {
+	w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
 	worker, err := workerOf(r)
 	if err != nil {
 		respond.Error(h.log, w, r, err)

@@ -6,6 +6,7 @@ import (
 	"hash"
 	"io"
 
+	"loggia/internal/admission"
 	"loggia/internal/digest"
 )
 
@@ -22,12 +23,11 @@ type checksum struct {
 	hashed int64
 }
 
-func (h *Handler) checksum(ctx context.Context, f File, check func() error) (digest.Digest, error) {
-	if !f.SHA256.IsZero() {
-		return f.SHA256, nil
-	}
+// SHA256 hashes the file as it is served. It never relies on a digest that the publisher supplied.
+func (d *Download) SHA256() (digest.Digest, error) {
+	s, f, ctx := d.server, d.File, d.request.Context()
 	c := &checksum{lock: make(chan struct{}, 1), hash: sha256.New()}
-	if earlier, ok, _ := h.checksums.PeekOrAdd(string(f.Disk)+f.ETag, c); ok {
+	if earlier, ok, _ := s.checksums.PeekOrAdd(string(f.Disk)+f.ETag, c); ok {
 		c = earlier.(*checksum)
 	}
 	select {
@@ -36,25 +36,24 @@ func (h *Handler) checksum(ctx context.Context, f File, check func() error) (dig
 	case <-ctx.Done():
 		return digest.Digest{}, ctx.Err()
 	}
-	buffer := make([]byte, min(h.bufferSize(), f.Size-c.hashed))
+	buffer := make([]byte, min(s.bufferSize(), f.Size-c.hashed))
 	for c.hashed < f.Size {
-		if err := check(); err != nil {
+		if err := d.check(); err != nil {
 			return digest.Digest{}, err
 		}
-		if err := h.hashBlock(ctx, c, f, buffer[:min(int64(len(buffer)), f.Size-c.hashed)]); err != nil {
+		if err := s.hashBlock(ctx, c, f, buffer[:min(int64(len(buffer)), f.Size-c.hashed)]); err != nil {
 			return digest.Digest{}, err
 		}
 	}
 	return digest.FromBytes(c.hash.Sum(nil))
 }
 
-func (h *Handler) hashBlock(ctx context.Context, c *checksum, f io.ReaderAt, block []byte) error {
-	select {
-	case h.hashing <- struct{}{}:
-		defer func() { <-h.hashing }()
-	case <-ctx.Done():
-		return ctx.Err()
+func (s *Server) hashBlock(ctx context.Context, c *checksum, f io.ReaderAt, block []byte) error {
+	slot, err := s.hashing.Acquire(ctx, admission.RequestFor(ctx, 1))
+	if err != nil {
+		return err
 	}
+	defer slot.Release()
 	if n, err := f.ReadAt(block, c.hashed); n < len(block) {
 		return err
 	}

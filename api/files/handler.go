@@ -3,12 +3,9 @@ package files
 
 import (
 	"context"
-	"io"
 	"log/slog"
 	"net/http"
 	"time"
-
-	lru "github.com/hashicorp/golang-lru"
 
 	"loggia/api/authn"
 	"loggia/api/authz"
@@ -16,7 +13,6 @@ import (
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/digest"
 )
 
 // The route patterns.
@@ -25,17 +21,6 @@ const (
 	ContentPattern = versionPattern + "/disks/{lun}/content/{file}"
 	URLsPattern    = versionPattern + "/urls"
 )
-
-// File is an open disk in one format.
-type File struct {
-	io.ReaderAt
-	io.Closer
-	Size   int64
-	Disk   gallery.DiskID
-	ETag   string        // without quotes; equal tags mean equal bytes
-	SHA256 digest.Digest // zero if unknown
-	Check  func() error  // fails once the version is deleted
-}
 
 // Service manages download URLs. Versions are named as in the request path.
 type Service interface {
@@ -51,7 +36,8 @@ type Service interface {
 // Options connects a Handler to the node.
 type Options struct {
 	Service Service
-	Open    func(ctx context.Context, disk data.Version, format string) (File, error)
+	Server  *Server
+	Resolve func(ctx context.Context, disk data.Version, format string) (Source, error)
 	Sign    func(id gallery.AccessID, path string) string
 	Creator func(*gallery.DownloadURL) (authn.Principal, error)
 }
@@ -59,21 +45,16 @@ type Options struct {
 // Handler serves ContentPattern and the routes at and below URLsPattern.
 type Handler struct {
 	http.Handler
-	o         Options
-	base      func(*http.Request) string
-	log       *slog.Logger
-	downloads chan struct{} // semaphore
-	hashing   chan struct{} // semaphore
-	checksums *lru.Cache    // disk id and ETag -> *checksum
+	o    Options
+	base func(*http.Request) string
+	log  *slog.Logger
 }
 
 // New returns a Handler. writer forwards a request to the leader, and base returns the origin that the client used.
 func New(o Options, guard *authz.Guard, writer func(http.Handler) http.Handler, base func(*http.Request) string,
 	log *slog.Logger) *Handler {
 	mux := guard.Mux()
-	h := &Handler{Handler: mux, o: o, base: base, log: log,
-		downloads: make(chan struct{}, maxDownloads), hashing: make(chan struct{}, maxHashing)}
-	h.checksums, _ = lru.New(maxChecksums) // fails only for a size below 1
+	h := &Handler{Handler: mux, o: o, base: base, log: log}
 	mux.Handle("GET", ContentPattern, h.route(h.content))
 	mux.Handle("GET", URLsPattern, h.route(h.list))
 	mux.Handle("POST", URLsPattern, h.route(h.create), writer)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"loggia/gallery"
+	"loggia/internal/admission"
 )
 
 func requestedRange(h http.Header) string { return cmp.Or(h.Get("X-Ms-Range"), h.Get("Range")) }
@@ -18,12 +19,6 @@ func describePageBlob(w http.ResponseWriter, size int64) {
 	w.Header().Set("X-Ms-Blob-Type", "PageBlob")
 	w.Header().Set("X-Ms-Blob-Content-Length", strconv.FormatInt(size, 10))
 	w.Header().Set("X-Ms-Blob-Sequence-Number", "0")
-}
-
-// writePageList reports the whole blob as one range. Clients use the list only to skip zeros.
-func writePageList(w http.ResponseWriter, size int64) {
-	w.Header().Set("Content-Type", "application/xml")
-	fmt.Fprintf(w, "%s<PageList><PageRange><Start>0</Start><End>%d</End></PageRange></PageList>", xml.Header, size-1)
 }
 
 // blobError is an error response of the Blob API.
@@ -49,7 +44,11 @@ func writeBlobError(w http.ResponseWriter, err error, log *slog.Logger) {
 		e = blobErrorf(http.StatusUnauthorized, "NoAuthenticationInformation", "%v", err)
 	case errors.Is(err, gallery.ErrForbidden):
 		e = blobErrorf(http.StatusForbidden, "AuthorizationFailure", "%v", err)
-	case errors.Is(err, gallery.ErrUnavailable), errors.Is(err, gallery.ErrNoLeader):
+	case errors.Is(err, gallery.ErrLocked):
+		e = blobErrorf(http.StatusConflict, "ScopeLocked", "%v", err)
+	case errors.Is(err, admission.ErrBusy):
+		e = blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "the node is serving too many requests; try again")
+	case errors.Is(err, gallery.ErrLimit), errors.Is(err, gallery.ErrUnavailable), errors.Is(err, gallery.ErrNoLeader):
 		e = blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "%v", err)
 	default:
 		log.Error("failed to write uploaded pages", "error", err)

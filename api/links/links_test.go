@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/api/files"
 	"loggia/gallery"
 )
 
@@ -64,24 +65,29 @@ func FuzzRead(f *testing.F) {
 
 // shelf is one file, or why there is none.
 type shelf struct {
-	data     []byte
-	err      error
-	released int
+	data []byte
+	err  error
 }
 
-func (s *shelf) Open(_ context.Context, got gallery.SnapshotRef, access gallery.AccessID, raw bool) (File, error) {
+func sourceOf(f files.File) files.Source {
+	return files.Source{Check: func() error { return nil }, Open: func(context.Context) (files.File, error) { return f, nil }}
+}
+
+var server = files.NewServer(slog.New(slog.DiscardHandler))
+
+func (s *shelf) Resolve(_ context.Context, got gallery.SnapshotRef, access gallery.AccessID, raw bool) (files.Source, error) {
 	if s.err != nil {
-		return File{}, s.err
+		return files.Source{}, s.err
 	}
 	if got != ref || access != "access" || !raw {
-		return File{}, &gallery.Error{Kind: gallery.ErrNotFound}
+		return files.Source{}, &gallery.Error{Kind: gallery.ErrNotFound}
 	}
-	return File{ReaderAt: bytes.NewReader(s.data), Size: int64(len(s.data)), Name: "snap.raw", ETag: "tag", Made: now, Release: func() { s.released++ }}, nil
+	return sourceOf(files.File{ReaderAt: bytes.NewReader(s.data), Size: int64(len(s.data)), Name: "snap.raw", ETag: "tag", Modified: now}), nil
 }
 
 func TestHandler(t *testing.T) {
 	s, disk := signer(t, 1), &shelf{data: []byte("0123456789")}
-	h := Handler(s, disk, func() time.Time { return now }, slog.New(slog.DiscardHandler))
+	h := Handler(s, disk, server, func() time.Time { return now }, slog.New(slog.DiscardHandler))
 	good := Path + token(s, time.Hour) + "?format=raw"
 	for _, test := range []struct {
 		name, method, path, ranges string
@@ -113,16 +119,13 @@ func TestHandler(t *testing.T) {
 			t.Errorf("%s: says %q", test.name, w.Body)
 		}
 	}
-	if disk.released != 4 {
-		t.Errorf("%d files were given back, want 4", disk.released)
-	}
 }
 
 // broken fails in the middle.
 type broken struct{}
 
-func (broken) Open(context.Context, gallery.SnapshotRef, gallery.AccessID, bool) (File, error) {
-	return File{ReaderAt: failing{}, Size: 1 << 20, Name: "x", ETag: "t", Release: func() {}}, nil
+func (broken) Resolve(context.Context, gallery.SnapshotRef, gallery.AccessID, bool) (files.Source, error) {
+	return sourceOf(files.File{ReaderAt: failing{}, Size: 1 << 20, Name: "x", ETag: "t"}), nil
 }
 
 type failing struct{}
@@ -137,7 +140,7 @@ func (failing) ReadAt(p []byte, off int64) (int, error) {
 // TestBrokenOff: a disk that fails on its way is never taken for a whole one.
 func TestBrokenOff(t *testing.T) {
 	s := signer(t, 1)
-	srv := httptest.NewServer(Handler(s, broken{}, func() time.Time { return now }, slog.New(slog.DiscardHandler)))
+	srv := httptest.NewServer(Handler(s, broken{}, server, func() time.Time { return now }, slog.New(slog.DiscardHandler)))
 	defer srv.Close()
 	resp, err := http.Get(srv.URL + Path + token(s, time.Hour))
 	if err != nil {
@@ -152,7 +155,7 @@ func TestBrokenOff(t *testing.T) {
 // TestLinkStaysOut: a link is a right, so it is not in the log when its disk cannot be opened.
 func TestLinkStaysOut(t *testing.T) {
 	s, log := signer(t, 1), bytes.Buffer{}
-	h := Handler(s, &shelf{err: errors.New("broken")}, func() time.Time { return now }, slog.New(slog.NewTextHandler(&log, nil)))
+	h := Handler(s, &shelf{err: errors.New("broken")}, server, func() time.Time { return now }, slog.New(slog.NewTextHandler(&log, nil)))
 	good := token(s, time.Hour)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, Path+good, nil))

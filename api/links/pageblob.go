@@ -16,10 +16,10 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
+	"loggia/api/files"
 	"loggia/api/respond"
 	"loggia/gallery"
+	"loggia/internal/admission"
 )
 
 const (
@@ -27,12 +27,16 @@ const (
 	// bufferedWrites bounds the request bodies in memory. Forwarded writes have their own budget, so that two nodes
 	// that forward to each other cannot deadlock.
 	bufferedWrites = 4
-	// spooledWrites bounds the request bodies in temporary files. Clients retry the requests beyond it.
-	spooledWrites = 128
 )
+
+// spoolLimits bound the request bodies in temporary files. The wait is short because the body is still unread; clients
+// retry.
+var spoolLimits = admission.Options{Capacity: 128, Headroom: true, MaxQueued: 128, MaxWait: time.Second,
+	StallTimeout: admission.StallTimeout}
 
 // Route says who serves a SAS URL of a managed disk. If it is empty, this node serves a download.
 type Route struct {
+	Tenant gallery.TenantID // owns the disk
 	Nodes  []gallery.NodeID // other nodes to try, in order
 	Upload *Upload
 }
@@ -43,8 +47,9 @@ type Upload struct {
 	ETag     string
 	Modified time.Time
 	// Write and Clear return once the change is durable.
-	Write func(offset int64, pages []byte) error
-	Clear func(offset, length int64) error
+	Write   func(offset int64, pages []byte) error
+	Clear   func(offset, length int64) error
+	Extents Extents
 }
 
 // PageBlobs serves managed disks with the part of Azure's Blob API that uploads need.
@@ -57,18 +62,22 @@ type PageBlobs struct {
 	Now     func() time.Time
 	Log     *slog.Logger
 
-	spooled *semaphore.Weighted
+	spooled, bodiless *admission.Limiter
 }
 
 // Handler serves uploads and forwards requests for other nodes. It leaves the rest to downloads.
 func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
-	b.spooled = semaphore.NewWeighted(spooledWrites)
-	local, forwarded := semaphore.NewWeighted(bufferedWrites), semaphore.NewWeighted(bufferedWrites)
+	b.spooled, b.bodiless = admission.New(spoolLimits), admission.New(files.DownloadLimits)
+	buffers := admission.Options{Capacity: bufferedWrites}
+	local, forwarded := admission.New(buffers), admission.New(buffers)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ref, access, err := b.Signer.Read(strings.TrimPrefix(r.URL.Path, Path), b.Now())
 		var route Route
 		if err == nil && ref.Kind == gallery.ManagedDisk {
 			route, err = b.Route(r.Context(), ref, access)
+		}
+		if route.Upload != nil || len(route.Nodes) > 0 {
+			w, r = respond.Watch(w, r, admission.Owner{Tenant: string(route.Tenant), User: ref.Scope()})
 		}
 		switch {
 		case err != nil:
@@ -88,9 +97,15 @@ func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
 // withBody reads the whole body of a PUT first, so that an interrupted request changes nothing.
 // The body goes to a file before the request waits for memory: an unread body would use up the HTTP/2 flow control
 // window that the running requests need, and a slow client would hold up the others.
-func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *semaphore.Weighted, use func([]byte) error) error {
+func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *admission.Limiter, use func([]byte) error) error {
+	request := admission.RequestFor(r.Context(), 1)
 	switch {
 	case r.Method != http.MethodPut || r.ContentLength == 0:
+		slot, err := b.bodiless.Acquire(r.Context(), request)
+		if err != nil {
+			return err
+		}
+		defer slot.Release()
 		return use(nil)
 	case r.ContentLength < 0:
 		return blobErrorf(http.StatusLengthRequired, "MissingContentLengthHeader", "Content-Length is required")
@@ -98,10 +113,11 @@ func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *sema
 		return blobErrorf(http.StatusRequestEntityTooLarge, "RequestBodyTooLarge",
 			"the body has %d bytes; upload a page blob in requests of at most 4 MiB", r.ContentLength)
 	}
-	if !b.spooled.TryAcquire(1) {
-		return blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "the node accepts %d concurrent writes; try again", spooledWrites)
+	slot, err := b.spooled.Acquire(r.Context(), request)
+	if err != nil {
+		return err
 	}
-	defer b.spooled.Release(1)
+	defer slot.Release()
 	spool, err := os.CreateTemp(b.TempDir, "pages-")
 	if err != nil {
 		return err
@@ -115,10 +131,11 @@ func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *sema
 	} else if err != nil {
 		return err
 	}
-	if err := budget.Acquire(r.Context(), 1); err != nil {
+	memory, err := budget.Acquire(r.Context(), request)
+	if err != nil {
 		return err
 	}
-	defer budget.Release(1)
+	defer memory.Release()
 	body := make([]byte, r.ContentLength)
 	if _, err := spool.ReadAt(body, 0); err != nil {
 		return err
@@ -155,8 +172,9 @@ func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) (err
 		w.Header().Set("Content-Length", strconv.FormatInt(u.Size, 10))
 		return nil
 	case r.Method == http.MethodGet && comp == "pagelist":
-		writePageList(w, u.Size)
-		return nil
+		return writePageList(w, r, u.Size, u.Extents)
+	case r.Method == http.MethodPut && comp == "properties":
+		return u.setProperties(r.Header)
 	case r.Method == http.MethodPut && r.Header.Get("X-Ms-Copy-Source") != "":
 		return blobErrorf(http.StatusBadRequest, "UnsupportedHeader", "copying from a URL is not supported; create the disk with Copy or Import")
 	case r.Method == http.MethodPut && comp == "page":
@@ -170,6 +188,17 @@ func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) (err
 		w.WriteHeader(http.StatusCreated)
 	}
 	return err
+}
+
+// setProperties accepts the call with which AzCopy ends an upload. A disk has no content headers, so none are stored.
+func (u *Upload) setProperties(h http.Header) error {
+	if size := h.Get("X-Ms-Blob-Content-Length"); size != "" && size != strconv.FormatInt(u.Size, 10) {
+		return blobErrorf(http.StatusBadRequest, "InvalidHeaderValue", "the size %.32q differs from the disk's upload size %d", size, u.Size)
+	}
+	if h.Get("X-Ms-Sequence-Number-Action") != "" {
+		return blobErrorf(http.StatusBadRequest, "UnsupportedHeader", "sequence numbers are not supported")
+	}
+	return nil
 }
 
 // putBlob restarts the upload. The SDKs' functions that upload a whole file begin with it.

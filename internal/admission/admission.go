@@ -37,7 +37,7 @@ type Options struct {
 	// MaxWait limits the time in the queue, and MaxQueued the waiting requests of one Owner. 0 means no limit.
 	MaxWait   time.Duration
 	MaxQueued int
-	// StallTimeout is the idle time after which a holder can be evicted for a waiting request. See Request.Evict.
+	// StallTimeout is the idle time after which a holder can be evicted for a waiting request. See Client.
 	StallTimeout time.Duration
 }
 
@@ -49,9 +49,7 @@ type Request struct {
 	Owner  Owner
 	Weight int64     // values below 1 mean 1
 	Since  time.Time // orders the requests of one Owner; zero means now
-	// Evict, if set, must make the holder release its slot soon. It is called at most once, never after Release, and
-	// with the limiter locked: it must not block or call the limiter.
-	Evict func()
+	Client *Client   // nil if the holder cannot be evicted
 }
 
 // Limiter hands out slots. It is safe for concurrent use.
@@ -85,8 +83,6 @@ type Slot struct {
 	request      Request
 	tenant, user *account
 	admitted     chan struct{}
-	idleSince    time.Time
-	evicted      bool
 }
 
 // New returns a Limiter with all capacity free.
@@ -96,7 +92,7 @@ func New(o Options) *Limiter {
 
 // Acquire waits for a slot, which the caller releases. It fails with ErrBusy, ErrTooLarge or the error of ctx.
 func (l *Limiter) Acquire(ctx context.Context, r Request) (*Slot, error) {
-	s, err := l.enqueue(r)
+	s, err := l.enqueue(r, true)
 	if err != nil {
 		return nil, err
 	}
@@ -107,9 +103,9 @@ func (l *Limiter) Acquire(ctx context.Context, r Request) (*Slot, error) {
 	return s, nil
 }
 
-// TryAcquire is Acquire without waiting.
+// TryAcquire is Acquire without waiting. It fails while other requests wait.
 func (l *Limiter) TryAcquire(r Request) (*Slot, error) {
-	s, err := l.enqueue(r)
+	s, err := l.enqueue(r, false)
 	if err == nil && !s.isAdmitted() {
 		s.Release()
 		return nil, ErrBusy
@@ -124,7 +120,7 @@ func (l *Limiter) Held() int64 {
 	return l.o.Capacity - l.free
 }
 
-func (l *Limiter) enqueue(r Request) (*Slot, error) {
+func (l *Limiter) enqueue(r Request, mayWait bool) (*Slot, error) {
 	if r.Weight = max(r.Weight, 1); r.Weight > l.o.Capacity {
 		return nil, ErrTooLarge
 	}
@@ -133,6 +129,9 @@ func (l *Limiter) enqueue(r Request) (*Slot, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if !mayWait && len(l.queue) > 0 {
+		return nil, ErrBusy
+	}
 	userKey := accountKey{Owner: r.Owner}
 	if user := l.accounts[userKey]; user != nil && l.o.MaxQueued > 0 && user.queued >= l.o.MaxQueued {
 		return nil, ErrBusy
@@ -188,16 +187,14 @@ func (l *Limiter) evictFor(waiter, previous *Slot) (victim *Slot) {
 	if _, pending := l.holders[previous]; pending || waiter.isAdmitted() {
 		return previous
 	}
+	var longest time.Duration
 	for s := range l.holders {
-		stalled := !s.idleSince.IsZero() && time.Since(s.idleSince) >= l.o.StallTimeout
-		if stalled && s.request.Evict != nil && !s.evicted && s.tenant.held >= waiter.tenant.held &&
-			(victim == nil || s.idleSince.Before(victim.idleSince)) {
-			victim = s
+		if idle := s.request.Client.idleTime(); idle > longest && s.tenant.held >= waiter.tenant.held {
+			victim, longest = s, idle
 		}
 	}
-	if victim != nil {
-		victim.evicted = true
-		victim.request.Evict()
+	if longest < l.o.StallTimeout || !victim.request.Client.evictIfIdle() {
+		return nil
 	}
 	return victim
 }
@@ -286,13 +283,3 @@ func (s *Slot) Resize(weight int64) bool {
 	l.dispatch()
 	return true
 }
-
-// MarkIdle records that the holder has been waiting for its client since the given time.
-func (s *Slot) MarkIdle(since time.Time) {
-	s.l.mu.Lock()
-	defer s.l.mu.Unlock()
-	s.idleSince = since
-}
-
-// MarkActive ends the idle time. A new slot is active.
-func (s *Slot) MarkActive() { s.MarkIdle(time.Time{}) }

@@ -140,16 +140,17 @@ func TestEviction(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{Capacity: 4, MaxWait: time.Minute, StallTimeout: 10 * time.Second})
 		var evicted []string
-		idle := func(owner string) (s *Slot) {
+		idle := func(owner string) *Client {
+			var s *Slot
 			r := by(owner, 1)
-			r.Evict = func() {
+			r.Client = &Client{Evict: func() {
 				evicted = append(evicted, owner)
 				go s.Release()
-			}
+			}}
 			s = hold(t, l, r)
-			s.MarkIdle(time.Now())
+			r.Client.MarkIdle(time.Now())
 			time.Sleep(time.Second)
-			return s
+			return r.Client
 		}
 		idle("small")
 		idle("big/resumed").MarkActive()

@@ -1,8 +1,11 @@
 package buffer
 
+import "loggia/internal/admission"
+
 // Buffer is lent by a Pool to one owner at a time, who may hand it on.
 type Buffer struct {
 	pool  *Pool
+	slot  *admission.Slot
 	whole []byte // nil once released
 	n     int
 }
@@ -36,5 +39,5 @@ func (b *Buffer) Release() {
 	whole := b.whole
 	b.whole = nil
 	p.put(whole)
-	p.serve()
+	b.slot.Release()
 }

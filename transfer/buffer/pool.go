@@ -3,12 +3,13 @@
 package buffer
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"fmt"
 	"math/bits"
 	"sync"
+
+	"loggia/internal/admission"
 )
 
 // DefaultBudget is the memory of one process's transfers, in bytes.
@@ -20,24 +21,19 @@ const minClass = 4 << 10
 // ErrTooLarge is returned for a buffer that the pool could never lend.
 var ErrTooLarge = errors.New("buffer is larger than the pool's budget")
 
-// Pool lends buffers of at most its budget together. Who waits is served in the order of asking, so
-// a large request is not starved by small ones. It is safe for many goroutines.
+// Pool lends buffers of at most its budget together. Tenants share it fairly, and a large request is not
+// starved by small ones. It is safe for many goroutines.
 //
 // A goroutine that waits for a buffer while it holds one can wait for ever, if all the others do the
 // same: ask for all that a step needs at once, or in an order that ends.
 type Pool struct {
 	budget int64
+	shares *admission.Limiter // holds at least the lent bytes
 
-	mu      sync.Mutex
-	lent    int64            // bytes of the buffers that are out; lent + idle <= budget
-	idle    int64            // bytes of the buffers in free
-	free    map[int][][]byte // by class
-	waiters *list.List       // of *waiter, oldest first
-}
-
-type waiter struct {
-	class int
-	ready chan []byte // one buffer, sent under mu
+	mu   sync.Mutex
+	lent int64            // bytes of the buffers that are out; lent + idle <= budget
+	idle int64            // bytes of the buffers in free
+	free map[int][][]byte // by class
 }
 
 // New makes a pool; it allocates nothing before it is asked. A budget of 0 is
@@ -47,7 +43,8 @@ func New(budget int64) *Pool {
 		budget = DefaultBudget
 	}
 	budget = max(budget, minClass)
-	return &Pool{budget: budget, free: make(map[int][][]byte), waiters: list.New()}
+	return &Pool{budget: budget, free: make(map[int][][]byte),
+		shares: admission.New(admission.Options{Capacity: budget, StallTimeout: admission.StallTimeout})}
 }
 
 // Budget is the most bytes that the pool holds, lent or idle.
@@ -73,22 +70,11 @@ func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	p.mu.Lock()
-	if p.waiters.Len() == 0 && p.lent+int64(c) <= p.budget {
-		b := p.take(c)
-		p.mu.Unlock()
-		return p.lend(b, n), nil
+	slot, err := p.shares.Acquire(ctx, admission.RequestFor(ctx, int64(c)))
+	if err != nil {
+		return nil, err
 	}
-	w := &waiter{class: c, ready: make(chan []byte, 1)}
-	place := p.waiters.PushBack(w)
-	p.mu.Unlock()
-	select {
-	case b := <-w.ready:
-		return p.lend(b, n), nil
-	case <-ctx.Done():
-		p.giveUp(place, w)
-		return nil, ctx.Err()
-	}
+	return p.lend(slot, c, n), nil
 }
 
 // Try is Get for who would rather do something else than wait: nil means that there is no room now, or that others wait for it.
@@ -97,26 +83,11 @@ func (p *Pool) Try(n int) *Buffer {
 	if n < 0 || int64(c) > p.budget {
 		return nil
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.waiters.Len() > 0 || p.lent+int64(c) > p.budget {
+	slot, err := p.shares.TryAcquire(admission.Request{Weight: int64(c)})
+	if err != nil {
 		return nil
 	}
-	return p.lend(p.take(c), n)
-}
-
-// giveUp takes a waiter out of the queue, or gives back what it was handed meanwhile. Those behind
-// it may be served now.
-func (p *Pool) giveUp(place *list.Element, w *waiter) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	select {
-	case b := <-w.ready:
-		p.put(b)
-	default:
-		p.waiters.Remove(place)
-	}
-	p.serve()
+	return p.lend(slot, c, n)
 }
 
 // class is the length that a request of n bytes is rounded up to: a quarter of a power of two, so
@@ -129,10 +100,9 @@ func class(n int) int {
 	return (n + step - 1) &^ (step - 1)
 }
 
-// take makes room for a buffer of class c or somewhat above and counts it as lent. p.mu is held, and
-// lent + c <= budget.
-func (p *Pool) take(c int) []byte {
-	if fit := p.fitting(c); fit > 0 {
+// take makes room for a buffer of class c or somewhat above and counts it as lent. p.mu is held, and slot weighs c.
+func (p *Pool) take(c int, slot *admission.Slot) []byte {
+	if fit := p.fitting(c); fit == c || fit > 0 && slot.Resize(int64(fit)) {
 		idle := p.free[fit]
 		b := idle[len(idle)-1]
 		idle[len(idle)-1] = nil
@@ -185,16 +155,8 @@ func (p *Pool) put(b []byte) {
 	p.free[cap(b)] = append(p.free[cap(b)], b)
 }
 
-// serve hands buffers to those who waited longest, as long as the budget allows. p.mu is held.
-func (p *Pool) serve() {
-	for e := p.waiters.Front(); e != nil; e = p.waiters.Front() {
-		w := e.Value.(*waiter)
-		if p.lent+int64(w.class) > p.budget {
-			return
-		}
-		p.waiters.Remove(e)
-		w.ready <- p.take(w.class)
-	}
+func (p *Pool) lend(slot *admission.Slot, c, n int) *Buffer {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return &Buffer{pool: p, slot: slot, whole: p.take(c, slot), n: n}
 }
-
-func (p *Pool) lend(b []byte, n int) *Buffer { return &Buffer{pool: p, whole: b, n: n} }

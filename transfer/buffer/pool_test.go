@@ -91,8 +91,8 @@ func TestCancelledWaiterLetsOthersPass(t *testing.T) {
 		}
 		(<-small).Release()
 		held.Release()
-		if p.Lent() != 0 || p.waiters.Len() != 0 {
-			t.Fatalf("%d bytes lent, %d waiters", p.Lent(), p.waiters.Len())
+		if p.Lent() != 0 || p.shares.Held() != 0 {
+			t.Fatalf("%d bytes lent, %d held", p.Lent(), p.shares.Held())
 		}
 	})
 }

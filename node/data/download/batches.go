@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"loggia/internal/admission"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
@@ -71,12 +72,13 @@ func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
 	return batches, err
 }
 
-// sendBatch waits for a slot, in arrival order, and only then picks a replica, so that the choice reflects current load.
+// sendBatch waits for a slot, and only then picks a replica, so that the choice reflects current load.
 func (s *replicaSet) sendBatch(ctx context.Context, want []chunk.ID, cached bool, o serve.Options, w serve.FrameWriter) error {
-	if err := s.reader.batchSlots.Acquire(ctx, 1); err != nil {
+	slot, err := s.reader.batchSlots.Acquire(ctx, admission.RequestFor(ctx, 1))
+	if err != nil {
 		return err
 	}
-	defer s.reader.batchSlots.Release(1)
+	defer slot.Release()
 	out := &recordingWriter{next: w}
 	return s.withReplica(ctx, demand{chunks: len(want)}, func(ctx context.Context, local *replica) error {
 		return local.sendFrames(ctx, out.unsent(want), cached, o, out)

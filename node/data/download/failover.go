@@ -20,9 +20,10 @@ const maxStallTimeout = 16 * stallTimeout
 // replicaSet reads a disk from all replicas that this node can reach. It holds nothing open between reads and is
 // safe for concurrent use.
 type replicaSet struct {
-	reader *Reader
-	disk   *gallery.Disk
-	hints  data.Hints
+	reader  *Reader
+	disk    *gallery.Disk
+	hints   data.Hints
+	version *gallery.ImageVersion // through which the disk was found, if any
 }
 
 // replicas fails if this node has no replica of the disk.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	lru "github.com/hashicorp/golang-lru"
 
@@ -41,59 +42,80 @@ func (d unbuffered) ReadAt(p []byte, off int64) (int, error) {
 	return n, damaged(err)
 }
 
-// Open opens a disk. The file is usable until ctx ends, and the caller closes it.
-func (fs *Files) Open(ctx context.Context, d data.Version, format string) (files.File, error) {
-	r := fs.reader
-	local, err := r.open(ctx, d)
+// Resolve finds a disk of a version.
+func (fs *Files) Resolve(ctx context.Context, d data.Version, format string) (files.Source, error) {
+	local, err := fs.reader.open(ctx, d)
 	if err != nil {
-		return files.File{}, err
+		return files.Source{}, err
 	}
-	version, err := r.o.Find(ctx, r.o.State(), d.Gallery, d.Image, d.Number, r.o.Region)
-	if err == nil && version.App != nil && format != string(diskformat.OutputRaw) {
-		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
+	version, output := local.version, diskformat.Output(format)
+	source := files.Source{Type: "Microsoft.Compute/galleries/images/versions", ID: version.Scope()}
+	if sub := fs.reader.o.State().Subscription(version.Ref.Subscription); sub != nil {
+		source.Tenant = sub.Tenant
 	}
-	if err != nil {
-		return files.File{}, err
+	if version.Ref.Kind == gallery.ArtifactApplication {
+		source.Type = "Microsoft.Compute/galleries/applications/versions"
+		if output != diskformat.OutputRaw {
+			return files.Source{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
+		}
 	}
 	d.Number = version.Ref.Version.String() // pins "latest"
-	disk := unbuffered{&Disk{ctx: ctx, replicaSet: local}}
-	f := files.File{ReaderAt: disk, Closer: disk, Size: local.disk.Size, Disk: local.disk.ID,
-		ETag: local.disk.Root.String() + "." + format}
-	f.Check = func() error {
-		current, err := r.find(ctx, d, 0)
+	source.Check = func() error {
+		_, current, err := fs.reader.find(ctx, d, 0)
 		if err == nil && current.ID != local.disk.ID {
 			return &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the version was replaced; start the download again"}
 		}
 		return err
 	}
-	if disk.root, err = manifest.Open(ctx, local, local.disk.Root); err == nil {
-		err = fs.convert(&f, disk, version, diskformat.Output(format))
+	source.Open = func(ctx context.Context) (files.File, error) {
+		f, err := fs.open(ctx, local, output, version.Created)
+		if output == diskformat.OutputVHD {
+			f.ETag += fmt.Sprint(".", version.Created.Unix()) // the footer has this time
+		}
+		return f, err
 	}
+	return source, nil
+}
+
+// open presents a disk as a file. created goes into the footer of a VHD.
+func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.Output, created time.Time) (files.File, error) {
+	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {
 		return files.File{}, damaged(err)
+	}
+	d := unbuffered{&Disk{ctx: ctx, replicaSet: local, root: root}}
+	f := files.File{ReaderAt: d, Size: d.Size(), Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format),
+		Extents: d.extents}
+	switch format {
+	case diskformat.OutputVHD:
+		vhd, err := diskformat.NewFixedVHD(d, d.Size(), [16]byte(d.disk.Root[:16]), created)
+		if err != nil {
+			return f, damaged(err)
+		}
+		f.ReaderAt, f.Size = vhd, vhd.Size()
+	case diskformat.OutputQCOW2:
+		view, err := fs.layout(d)
+		if err != nil {
+			return f, damaged(err)
+		}
+		f.ReaderAt, f.Size, f.Extents = view.Reader(d), view.Size(), nil
 	}
 	return f, nil
 }
 
-func (fs *Files) convert(f *files.File, d unbuffered, version *gallery.ImageVersion, format diskformat.Output) error {
-	switch format {
-	case diskformat.OutputVHD:
-		vhd, err := diskformat.NewFixedVHD(d, d.Size(), [16]byte(d.disk.Root[:16]), version.Created)
-		if err != nil {
-			return err
+// extents lists the parts of a range that are not holes. Bytes past the disk's end, a VHD's footer, count as data.
+func (d unbuffered) extents(offset, length int64, add func(offset, length int64) error) error {
+	start, end := min(offset, d.Size()), min(offset+length, d.Size())
+	err := manifest.Extents(d.ctx, d, d.root, start, end-start, func(x manifest.Extent) error {
+		if x.Entry.Hole() {
+			return nil
 		}
-		f.ReaderAt, f.Size = vhd, vhd.Size()
-		f.ETag += fmt.Sprint(".", version.Created.Unix()) // the footer has this time
-	case diskformat.OutputQCOW2:
-		view, err := fs.layout(d)
-		if err != nil {
-			return err
-		}
-		f.ReaderAt, f.Size = view.Reader(d), view.Size()
-	default:
-		f.SHA256 = d.disk.FlatSHA256
+		return add(x.Offset, x.Length)
+	})
+	if footer := max(offset, end); err == nil && footer < offset+length {
+		return add(footer, offset+length-footer)
 	}
-	return nil
+	return err
 }
 
 func (fs *Files) layout(d unbuffered) (*diskformat.QCOW2View, error) {
@@ -101,12 +123,7 @@ func (fs *Files) layout(d unbuffered) (*diskformat.QCOW2View, error) {
 		return view.(*diskformat.QCOW2View), nil
 	}
 	view, err := diskformat.NewQCOW2View(d.Size(), func(add func(at, n int64) error) error {
-		return manifest.Extents(d.ctx, d, d.root, 0, d.Size(), func(x manifest.Extent) error {
-			if x.Entry.Hole() {
-				return nil
-			}
-			return add(x.Offset, x.Length)
-		})
+		return d.extents(0, d.Size(), add)
 	})
 	if err == nil {
 		fs.layouts.Add(d.disk.ID, view)

@@ -3,13 +3,12 @@ package download
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"loggia/api/data"
+	"loggia/api/files"
 	"loggia/api/links"
 	"loggia/diskformat"
 	"loggia/gallery"
@@ -60,14 +59,10 @@ func (d *Disk) ReadAt(p []byte, off int64) (int, error) {
 
 // Close frees the read-ahead buffer.
 func (d *Disk) Close() error {
-	d.release()
-	return nil
-}
-
-func (d *Disk) release() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.window = nil
+	return nil
 }
 
 // Disk opens a disk of which this region has a whole copy.
@@ -89,44 +84,45 @@ func (r *Reader) Disk(ctx context.Context, id gallery.DiskID) (*Disk, error) {
 
 // Links opens what links to snapshots lead to.
 type Links struct {
-	Reader *Reader
-	Now    func() time.Time
+	Files *Files
+	Now   func() time.Time
 	// Allowed checks an action of the caller at a scope.
 	Allowed func(ctx context.Context, action, scope, named string) error
 }
 
 var _ links.Disks = Links{}
 
-// Open implements links.Disks. The snapshot must still grant the access, so that a link can be taken back.
-func (l Links) Open(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID, raw bool) (links.File, error) {
-	if _, err := l.Reader.o.Settle(ctx); err != nil {
-		return links.File{}, err
+// Resolve implements links.Disks. The snapshot must still grant the access, so that a URL can be revoked.
+func (l Links) Resolve(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID, raw bool) (files.Source, error) {
+	r := l.Files.reader
+	if _, err := r.o.Settle(ctx); err != nil {
+		return files.Source{}, err
 	}
-	s := l.Reader.o.State().Snapshot(ref)
-	if s == nil || s.Disk == "" || !s.Granted(access, l.Now()) {
-		return links.File{}, errNotGranted()
+	v := r.o.State()
+	s := v.Snapshot(ref)
+	if s == nil || s.Disk == "" || v.Disk(s.Disk) == nil || !s.Granted(access, l.Now()) {
+		return files.Source{}, errNotGranted()
 	}
 	if err := l.Authorize(ctx, s); err != nil {
-		return links.File{}, err
+		return files.Source{}, err
 	}
-	disk, err := l.Reader.Disk(ctx, s.Disk)
-	if kind := gallery.KindOf(err); kind == gallery.ErrNotFound {
-		return links.File{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open SAS URL", Resource: string(s.Ref.Name), Message: "this region has no replica; use region " + string(s.Location)}
+	local, err := r.readable(ctx, v.Disk(s.Disk), data.Hints{})
+	if gallery.KindOf(err) == gallery.ErrNotFound {
+		err = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open SAS URL", Resource: string(s.Ref.Name),
+			Message: "this region has no replica; use region " + string(s.Location)}
 	}
 	if err != nil {
-		return links.File{}, err
+		return files.Source{}, err
 	}
-	root, content := disk.disk.Root, l.untilRevoked(disk, s, access)
-	f := links.File{ReaderAt: content, Size: disk.Size(), Name: string(s.Ref.Name) + ".raw", ETag: root.String() + ".raw", Made: s.Created, Release: disk.release}
+	format := diskformat.OutputVHD
 	if raw {
-		return f, nil
+		format = diskformat.OutputRaw
 	}
-	vhd, err := diskformat.NewFixedVHD(content, disk.Size(), [16]byte(root[:16]), s.Created)
-	if err != nil {
-		disk.release()
-		return links.File{}, err
-	}
-	f.ReaderAt, f.Size = io.ReaderAt(vhd), vhd.Size()
-	f.Name, f.ETag = strings.TrimSuffix(f.Name, ".raw")+".vhd", root.String()+".vhd"
-	return f, nil
+	return files.Source{Type: ref.Kind.Type(), ID: ref.Scope(), Tenant: s.Tenant,
+		Check: func() error { return l.checkRevoked(s, access) },
+		Open: func(ctx context.Context) (files.File, error) {
+			f, err := l.Files.open(ctx, local, format, s.Created)
+			f.Name, f.Modified = string(s.Ref.Name)+"."+string(format), s.Created
+			return f, err
+		}}, nil
 }

@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
 	"golang.org/x/sync/singleflight"
 
 	"loggia/api/data"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/admission"
 	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
@@ -46,20 +46,23 @@ type Options struct {
 	CacheBytes int64
 }
 
+// maxSending limits the responses to other nodes, which regions share. Each reads through some MiB of the pool.
+const maxSending = 24
+
 // busyFor is when a node is to ask again that got no place.
 const busyFor = 300 * time.Millisecond
 
 // Reader is safe for use by many goroutines.
 type Reader struct {
 	o         Options
-	sending   *places
+	sending   *admission.Limiter
 	fallbacks chan struct{} // semaphore
 
 	balancer   *balancer
 	cache      *frameCache
 	stats      *readStats
 	nodeReads  singleflight.Group
-	batchSlots *semaphore.Weighted
+	batchSlots *admission.Limiter
 	requests   atomic.Int64 // client requests for frames in progress
 }
 
@@ -69,8 +72,9 @@ func New(o Options) *Reader {
 	if o.Serve.Pool != nil {
 		slots = max(slots, o.Serve.Pool.Budget()/batchBytes)
 	}
-	r := &Reader{o: o, sending: newPlaces(), fallbacks: make(chan struct{}, maxFallbacks),
-		cache: newFrameCache(o.CacheBytes), stats: newReadStats(), batchSlots: semaphore.NewWeighted(slots)}
+	r := &Reader{o: o, sending: admission.New(admission.Options{Capacity: maxSending, Headroom: true}), fallbacks: make(chan struct{}, maxFallbacks),
+		cache: newFrameCache(o.CacheBytes), stats: newReadStats(),
+		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout})}
 	r.balancer = &balancer{probe: r.probeStore, stores: map[gallery.StoreID]*storeLoad{}}
 	return r
 }
@@ -125,10 +129,11 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 	if disk == nil {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
 	}
-	if !r.sending.take(to) {
+	slot, err := r.sending.TryAcquire(admission.Request{Owner: admission.Owner{Tenant: string(to)}})
+	if err != nil {
 		return &replicate.Busy{After: busyFor}
 	}
-	defer r.sending.give(to)
+	defer slot.Release()
 	local, err := r.openComplete(ctx, disk)
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {
@@ -183,32 +188,34 @@ func (r *Reader) open(ctx context.Context, d data.Version) (*replicaSet, error) 
 
 // held is open in a state of some age.
 func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*replicaSet, error) {
-	disk, err := r.find(ctx, d, age)
+	version, disk, err := r.find(ctx, d, age)
 	if err != nil {
 		return nil, err
 	}
-	return r.readable(ctx, disk, d.Hints)
+	set, err := r.readable(ctx, disk, d.Hints)
+	set.version = version
+	return set, err
 }
 
 // find resolves a disk of a version that this region holds.
-func (r *Reader) find(ctx context.Context, d data.Version, age time.Duration) (*gallery.Disk, error) {
+func (r *Reader) find(ctx context.Context, d data.Version, age time.Duration) (*gallery.ImageVersion, *gallery.Disk, error) {
 	v := r.o.State()
 	row, err := r.o.Find(ctx, v, d.Gallery, d.Image, d.Number, r.o.Region)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := v.Gallery(row.Ref.GalleryRef).Fresh(age); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, vd := range row.Disks {
 		if vd.LUN != d.LUN {
 			continue
 		}
 		if disk := v.Disk(vd.Disk); disk != nil {
-			return disk, nil
+			return row, disk, nil
 		}
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: d.Gallery + "/" + d.Image + "/" + d.Number,
+	return nil, nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: d.Gallery + "/" + d.Image + "/" + d.Number,
 		Message: fmt.Sprintf("has no disk at LUN %d", d.LUN)}
 }
 

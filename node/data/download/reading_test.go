@@ -41,6 +41,7 @@ func (slow) ReadFrames(context.Context, []index.Location, repository.ReadOptions
 // A node that sends to as many others as it can says when to ask again, and sends when one of them is done.
 func TestAFullNodeSaysThatItIsBusy(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
+		const alone = 22 // of maxSending, for one region
 		const disk = gallery.DiskID("d")
 		s := state.New()
 		tx := s.Begin(1, 1, time.Now())

@@ -2,7 +2,6 @@ package download
 
 import (
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,8 +35,8 @@ func TestRevocationStopsARunningSASDownload(t *testing.T) {
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		l := Links{Reader: New(Options{State: s.View}), Now: func() time.Time { return c.now }}
-		_, err := l.untilRevoked(strings.NewReader("x"), opened, "url").ReadAt(make([]byte, 1), 0)
+		l := Links{Files: NewFiles(New(Options{State: s.View})), Now: func() time.Time { return c.now }}
+		err := l.checkRevoked(opened, "url")
 		if errors.Is(err, gallery.ErrNotFound) != c.stops {
 			t.Errorf("%s: error %v, want the download stopped: %t", name, err, c.stops)
 		}

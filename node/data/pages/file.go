@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -42,6 +43,29 @@ func (s sparseFile) update(change func(*os.File) error) (err error) {
 		return err
 	}
 	return errors.Join(change(f), f.Sync())
+}
+
+// extents implements links.Extents with the file's allocated blocks.
+func (s sparseFile) extents(offset, length int64, add func(offset, length int64) error) error {
+	if info, err := os.Stat(s.path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() != s.size {
+		return nil // nothing was written yet
+	}
+	blob, err := diskformat.OpenBlob(s.path)
+	if err != nil {
+		return err
+	}
+	defer blob.Close()
+	for limit := offset + length; offset < limit; {
+		start, end, err := blob.NextData(offset)
+		if err != nil || start >= limit {
+			return err
+		}
+		if err := add(start, min(end, limit)-start); err != nil {
+			return err
+		}
+		offset = end
+	}
+	return nil
 }
 
 func syncDir(path string) error {

@@ -68,9 +68,9 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 		if row.Location == s.Region || slices.ContainsFunc(s.State().ReplicasOfDisk(row.Disk), here) {
 			return links.Route{}, nil
 		}
-		return links.Route{Nodes: s.Nodes(row.Location)}, nil
+		return links.Route{Tenant: row.Tenant, Nodes: s.Nodes(row.Location)}, nil
 	case row.Staging.Node != s.Self:
-		return links.Route{Nodes: []gallery.NodeID{row.Staging.Node}}, nil
+		return links.Route{Tenant: row.Tenant, Nodes: []gallery.NodeID{row.Staging.Node}}, nil
 	}
 	file := sparseFile{s.path(row), row.Staging.Size + gallery.PageSize}
 	whileGranted := func(change func(*os.File) error) error {
@@ -79,9 +79,13 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 		if _, err := s.granted(ref, access); err != nil {
 			return err
 		}
+		if locks := s.State().BlockingLocks(row.Scope(), false); len(locks) > 0 {
+			return &gallery.Error{Kind: gallery.ErrLocked, Message: "a ReadOnly lock protects the disk; remove the lock and try again"}
+		}
 		return file.update(change)
 	}
-	return links.Route{Upload: &links.Upload{Size: file.size, ETag: row.UniqueID, Modified: row.Created,
+	return links.Route{Tenant: row.Tenant, Upload: &links.Upload{Size: file.size, ETag: row.UniqueID, Modified: row.Created,
+		Extents: file.extents,
 		Write: func(offset int64, pages []byte) error {
 			return whileGranted(func(f *os.File) error { return writePages(f, offset, pages) })
 		},

@@ -158,12 +158,7 @@ func (u *Uploads) grant(ctx context.Context, row *gallery.Upload) (command.Uploa
 
 // use calls fn with the open session of an upload.
 func (u *Uploads) use(id string, fn func(*session) error) error {
-	u.mu.Lock()
-	s := u.sessions[gallery.UploadID(id)]
-	if s != nil {
-		s.users++
-	}
-	u.mu.Unlock()
+	s := u.enter(gallery.UploadID(id))
 	if s == nil {
 		return elsewhere(id)
 	}

@@ -14,11 +14,11 @@ import (
 func TestNothingIsOpenedInASessionThatIsOver(t *testing.T) {
 	const id = "6f6b5c9e-0000-4000-8000-000000000001"
 	u := New(Options{Now: time.Now})
-	first, err := u.claim(id)
+	first, err := u.await(t.Context(), id, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := u.claim(id)
+	second, err := u.await(t.Context(), id, time.Now())
 	if err != nil || second != first {
 		t.Fatalf("another session, or %v", err)
 	}
@@ -26,7 +26,7 @@ func TestNothingIsOpenedInASessionThatIsOver(t *testing.T) {
 	if err := u.begin(t.Context(), second, v1.UploadRequest{ID: id}, &gallery.Upload{ID: id}); !errors.Is(err, gallery.ErrElsewhere) {
 		t.Errorf("got %v, want ErrElsewhere", err)
 	}
-	if third, err := u.claim(id); err != nil || third == first {
+	if third, err := u.await(t.Context(), id, time.Now()); err != nil || third == first {
 		t.Errorf("the upload cannot be opened again: %v", err)
 	}
 }

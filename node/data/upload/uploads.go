@@ -16,6 +16,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/admission"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
@@ -78,14 +79,13 @@ const (
 
 // Uploads is safe for use by many goroutines.
 type Uploads struct {
-	o Options
+	o     Options
+	slots *admission.Limiter
 
 	mu       sync.Mutex
 	sessions map[gallery.UploadID]*session
-	granted  map[gallery.UploadID]grant     // claims of this process that no session uses yet
-	renewing map[gallery.UploadID]bool      // claims that are being replaced
-	waiting  map[gallery.UploadID]time.Time // for a place: when they were opened
-	freed    chan struct{}                  // closed, and made anew, when a session has left, or none is opened any more
+	granted  map[gallery.UploadID]grant // claims of this process that no session uses yet
+	renewing map[gallery.UploadID]bool  // claims that are being replaced
 	closed   bool
 	closing  sync.WaitGroup // sessions that ended aside
 }
@@ -104,6 +104,9 @@ type session struct {
 	lease  *stores.Lease
 	over   bool // it was taken out of the uploads: nobody would close what is opened in it now
 
+	slot   *admission.Slot
+	client admission.Client
+
 	// Guarded by Uploads.mu.
 	users int
 	used  time.Time
@@ -112,7 +115,7 @@ type session struct {
 // New returns no uploads; Run tends them.
 func New(o Options) *Uploads {
 	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{}, renewing: map[gallery.UploadID]bool{},
-		waiting: map[gallery.UploadID]time.Time{}, freed: make(chan struct{})}
+		slots: admission.New(sessionLimits)}
 }
 
 // Run closes sessions that nobody uses, until ctx ends; then it closes them all.
@@ -128,7 +131,6 @@ func (u *Uploads) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			u.mu.Lock()
 			u.closed = true
-			u.freeLocked()
 			u.mu.Unlock()
 			u.sweep(0)
 			u.closing.Wait()

@@ -1,0 +1,163 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru"
+
+	"loggia/api/audit"
+	"loggia/api/authn"
+	"loggia/api/respond"
+	"loggia/gallery"
+	"loggia/internal/admission"
+)
+
+// Downloads divide bufferBudget among themselves, within these bounds. Larger reads need fewer store requests.
+const (
+	bufferBudget = 32 << 20
+	minBuffer    = 256 << 10
+	maxBuffer    = 4 << 20
+)
+
+// DownloadLimits are the limits of one node's file downloads.
+var DownloadLimits = admission.Options{Capacity: 256, Headroom: true, MaxQueued: 1024, MaxWait: 30 * time.Second,
+	StallTimeout: admission.StallTimeout}
+
+// Source is a resolved disk that the caller may read. It holds no resources until it is opened.
+type Source struct {
+	Type, ID string           // of the ARM resource, for the activity log
+	Tenant   gallery.TenantID // charged if the caller is anonymous
+	Check    func() error     // fails once access has ended
+	// Open returns a file that is usable until ctx ends.
+	Open func(ctx context.Context) (File, error)
+}
+
+// File is an open disk in one format.
+type File struct {
+	io.ReaderAt
+	Name     string
+	Size     int64
+	Disk     gallery.DiskID
+	ETag     string    // without quotes; equal tags mean equal bytes
+	Modified time.Time // zero if the URL can go back to older content
+	// Extents calls add, in order, for the parts of a range that may hold data. It is nil for qcow2.
+	Extents func(offset, length int64, add func(offset, length int64) error) error
+}
+
+// Server sends disks as files, for every protocol of a node.
+type Server struct {
+	log                *slog.Logger
+	downloads, hashing *admission.Limiter
+	checksums          *lru.Cache // disk id and ETag -> *checksum
+}
+
+// NewServer returns a Server.
+func NewServer(log *slog.Logger) *Server {
+	checksums, _ := lru.New(maxChecksums) // fails only for a size below 1
+	return &Server{log: log, checksums: checksums, downloads: admission.New(DownloadLimits),
+		hashing: admission.New(admission.Options{Capacity: maxHashing})}
+}
+
+// Download is an admitted request for a file.
+type Download struct {
+	File
+	Writer  http.ResponseWriter
+	request *http.Request
+	server  *Server
+	check   func() error
+}
+
+// Serve admits a request, checks the access again, opens the file, records the download and calls send.
+// The caller writes the error in the form of its protocol. Overload is a gallery.ErrLimit.
+func (s *Server) Serve(w http.ResponseWriter, r *http.Request, source Source, send func(*Download) error) error {
+	owner := respond.OwnerOf(r.Context())
+	if _, ok := authn.From(r.Context()); !ok {
+		owner = admission.Owner{Tenant: string(source.Tenant), User: source.ID}
+	}
+	w, r = respond.Watch(w, r, owner)
+	ctx := r.Context()
+	slot, err := s.downloads.Acquire(ctx, admission.RequestFor(ctx, 1))
+	if errors.Is(err, admission.ErrBusy) {
+		w.Header().Set("Retry-After", "5")
+		return &gallery.Error{Kind: gallery.ErrLimit, Message: "the node is serving too many downloads; retry shortly"}
+	} else if err != nil {
+		return err
+	}
+	defer slot.Release()
+	d := &Download{Writer: w, request: r, server: s, check: func() error { return cmp.Or(ctx.Err(), source.Check()) }}
+	if err := d.check(); err != nil {
+		return err
+	}
+	if d.File, err = source.Open(ctx); err != nil {
+		return err
+	}
+	audit.Download(ctx, source.Type, source.ID)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Cache-Control", "private, no-cache")
+	return send(d)
+}
+
+// Send responds with the file or the requested range. If reading fails midway, it aborts the connection.
+func (d *Download) Send() error {
+	header, r := d.Writer.Header(), d.request
+	header.Set("Content-Type", "application/octet-stream")
+	header.Set("Content-Disposition", `attachment; filename="`+d.Name+`"`)
+	header.Set("ETag", `"`+d.ETag+`"`)
+	if strings.Contains(r.Header.Get("Range"), ",") { // each part would cost a store request; RFC 9110 allows ignoring them
+		r.Header.Del("Range")
+	}
+	out := &bodyWriter{ResponseWriter: d.Writer, download: d}
+	http.ServeContent(out, r, "", d.Modified, io.NewSectionReader(d, 0, d.Size))
+	if out.readErr != nil {
+		if r.Context().Err() == nil { // the path is not logged, because it can be a secret
+			d.server.log.Warn("download aborted", "name", d.Name, "disk", d.Disk, "error", out.readErr)
+		}
+		panic(http.ErrAbortHandler) // the status is already sent, so the client learns from the short body
+	}
+	return nil
+}
+
+func (s *Server) bufferSize() int64 {
+	size, downloads := int64(maxBuffer), s.downloads.Held()
+	for size > minBuffer && size*downloads > bufferBudget {
+		size /= 2
+	}
+	return size
+}
+
+// bodyWriter makes http.ServeContent copy in large reads, with a check before each.
+type bodyWriter struct {
+	http.ResponseWriter
+	download *Download
+	readErr  error
+}
+
+// ReadFrom implements io.ReaderFrom.
+func (w *bodyWriter) ReadFrom(body io.Reader) (sent int64, err error) {
+	length, err := strconv.ParseInt(w.Header().Get("Content-Length"), 10, 64)
+	out := respond.Stream(w.ResponseWriter)
+	var buffer []byte
+	for sent < length && err == nil {
+		if size := min(w.download.server.bufferSize(), length-sent); size != int64(len(buffer)) {
+			buffer = make([]byte, size)
+		}
+		if w.readErr = w.download.check(); w.readErr == nil {
+			_, w.readErr = io.ReadFull(body, buffer)
+		}
+		err = w.readErr
+		for rest := buffer; len(rest) > 0 && err == nil; { // each write has its own deadline
+			var n int
+			n, err = out.Write(rest[:min(len(rest), minBuffer)])
+			rest, sent = rest[n:], sent+int64(n)
+		}
+	}
+	return sent, err
+}

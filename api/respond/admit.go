@@ -1,0 +1,76 @@
+package respond
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"loggia/api/authn"
+	"loggia/internal/admission"
+)
+
+// progressBytes is how much of a body a client must move within the stall timeout.
+const progressBytes = 64 << 10
+
+var errEvicted = errors.New("the client stalled while other requests were waiting")
+
+// OwnerOf returns who is charged for the requests of the context's caller.
+func OwnerOf(ctx context.Context) admission.Owner {
+	p, _ := authn.From(ctx)
+	return admission.Owner{Tenant: string(p.Tenant), User: p.Actor()}
+}
+
+// Watch makes a request evictable. Slots and buffers that are acquired with the context of the returned request are
+// charged to owner. If the client stalls while others wait for them, its reads and writes fail.
+func Watch(w http.ResponseWriter, r *http.Request, owner admission.Owner) (http.ResponseWriter, *http.Request) {
+	control := http.NewResponseController(w)
+	client := &admission.Client{Evict: func() { // both fail only without a connection
+		_ = control.SetReadDeadline(time.Unix(1, 0))
+		_ = control.SetWriteDeadline(time.Unix(1, 0))
+	}}
+	r = r.WithContext(admission.WithClient(r.Context(), owner, client))
+	r.Body = &watchedBody{ReadCloser: r.Body, client: client}
+	return &watchedWriter{ResponseWriter: w, client: client}, r
+}
+
+type watchedWriter struct {
+	http.ResponseWriter
+	client *admission.Client
+}
+
+func (w *watchedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w *watchedWriter) Write(p []byte) (sent int, err error) {
+	for sent < len(p) && err == nil {
+		var n int
+		w.client.MarkIdle(time.Now())
+		n, err = w.ResponseWriter.Write(p[sent:min(len(p), sent+4*progressBytes)])
+		if sent += n; !w.client.MarkActive() {
+			err = errEvicted
+		}
+	}
+	return sent, err
+}
+
+// watchedBody adds up the waits for a body, so that single bytes do not count as progress.
+type watchedBody struct {
+	io.ReadCloser
+	client   *admission.Client
+	received int
+	waited   time.Duration
+}
+
+func (b *watchedBody) Read(p []byte) (int, error) {
+	since := time.Now().Add(-b.waited)
+	b.client.MarkIdle(since)
+	n, err := b.ReadCloser.Read(p)
+	if !b.client.MarkActive() {
+		return n, errEvicted
+	}
+	if b.received, b.waited = b.received+n, time.Since(since); b.received >= progressBytes {
+		b.received, b.waited = 0, 0
+	}
+	return n, err
+}
