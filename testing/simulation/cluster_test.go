@@ -2,6 +2,8 @@ package simulation
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,7 +42,8 @@ type cluster struct {
 
 	addressMu sync.Mutex // guards changes of machine.ip against clients that read it
 	moves     int
-	lost      []string // versions whose last copy was on a lost store
+	lastStop  atomic.Int64 // when a node last stopped or was killed, in Unix nanoseconds
+	lost      []string     // versions whose last copy was on a lost store
 }
 
 // region is what outlives its nodes.
@@ -64,6 +68,8 @@ const (
 	distance = 40 * time.Millisecond // round trip
 	apiPort  = "7443"
 	rumours  = 7946
+
+	keyCacheTTL = 20 * time.Second
 )
 
 // found starts a cluster of nodes, each with the name of its region and a number.
@@ -94,6 +100,9 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 		if m.conf, err = config.Load("", func(string) (string, bool) { return "", false }, flags); err != nil {
 			t.Fatal(err)
 		}
+		m.conf.Encryption = config.Encryption{KeyFile: filepath.Join(c.dir, m.region+".key"), CacheTTL: keyCacheTTL}
+		key := sha256.Sum256([]byte(m.region))
+		c.require(os.WriteFile(m.conf.Encryption.KeyFile, []byte(base64.StdEncoding.EncodeToString(key[:])+"\n"), 0o600))
 		c.nodes = append(c.nodes, m)
 		c.start(m)
 		if i == 0 {
@@ -121,6 +130,13 @@ func (c *cluster) keys(dir member.Dir) {
 // start starts a node with what its folder holds.
 func (c *cluster) start(m *machine) {
 	c.t.Helper()
+	if err := c.tryStart(m); err != nil {
+		c.t.Fatalf("start %s: %v", m.name, err)
+	}
+}
+
+func (c *cluster) tryStart(m *machine) error {
+	c.t.Helper()
 	host := m.host
 	gossip, err := host.Gossip(rumours)
 	if err != nil {
@@ -140,8 +156,10 @@ func (c *cluster) start(m *machine) {
 			return host.Listen(port)
 		}}}
 	if m.Node, err = node.StartIn(c.t.Context(), w, m.conf, "simulated", slog.New(slog.NewTextHandler(m.log, nil))); err != nil {
-		c.t.Fatalf("start %s: %v", m.name, err)
+		_ = gossip.Shutdown()
+		m.log.Close()
 	}
+	return err
 }
 
 // stop ends a node as a planned stop does.
@@ -151,6 +169,7 @@ func (c *cluster) stop(m *machine) {
 		c.t.Errorf("stop %s: %v", m.name, err)
 	}
 	m.log.Close()
+	c.lastStop.Store(time.Now().UnixNano())
 }
 
 // close ends all that runs.
@@ -204,6 +223,7 @@ func (c *cluster) client(region string) *client.Client {
 
 // note writes what happens into the test's log, with the time since the beginning.
 func (c *cluster) note(format string, args ...any) {
+	c.t.Helper()
 	c.t.Logf("%8s  "+format, append([]any{time.Since(c.began).Round(time.Second)}, args...)...)
 }
 

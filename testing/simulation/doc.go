@@ -1,3 +1,13 @@
-// Package simulation runs whole clusters in virtual time: region nodes as `loggia server` runs them, with raft, gossip, TLS and HTTP, over a simulated network
-// and stores in memory that fail by rule. Ten quiet minutes take less than a second.
+// Package simulation runs whole clusters in virtual time: nodes as `loggia server` runs them, with Raft, gossip, TLS and
+// HTTP, over a simulated network and in-memory stores that fail by rule.
+//
+// TestModel lets two tenants run seeded random operations, mixed with faults, and compares the cluster with a reference
+// model. A failure prints the broken property, the seed and the operations. The seed fixes the choices but not the
+// goroutine schedule, so a failure can take a few runs to repeat.
+//
+// To cover a new feature, add one op_SUBJECT_test.go file (op_locks_test.go is a short one):
+//
+//   - Declare what the cluster acknowledges as a fact, keep it in sim.model, and verify it in its check method.
+//   - Register the operations in init. Send writes through sim.write, with the refusals that the model predicts.
+//   - Send downloads through sim.read, sim.deny or sim.readIf, which also check the bytes and the activity log.
 package simulation

@@ -20,12 +20,14 @@ type mishap struct {
 	end   func(c *cluster, m *machine, n int)
 }
 
+const storeLoss = "loses its store"
+
 var mishaps = []mishap{
 	{"is cut off", func(c *cluster, m *machine, _ int) { c.net.Isolate(m.ip) }, func(c *cluster, m *machine, _ int) { c.net.Rise(m.ip) }},
 	{"does not hear one of the others", func(c *cluster, m *machine, n int) { c.net.Cut(m.ip, c.beside(m, n).ip) }, func(c *cluster, m *machine, n int) { c.net.Heal(m.ip, c.beside(m, n).ip) }},
 	{"is killed", func(c *cluster, m *machine, _ int) { c.kill(m) }, func(c *cluster, m *machine, _ int) { c.start(m) }},
 	{"is stopped", func(c *cluster, m *machine, _ int) { c.stop(m) }, func(c *cluster, m *machine, _ int) { c.start(m) }},
-	{"loses its store", loseStore, removeLostStore},
+	{storeLoss, loseStore, removeLostStore},
 	{"restarts without quorum", restartWithoutQuorum, restoreQuorum},
 	{"changes its address", changeAddress, func(c *cluster, m *machine, _ int) { c.start(m); c.waitForAddresses() }},
 	{"and all others change their addresses", changeAllAddresses, startWithOneSeed},
@@ -41,7 +43,7 @@ func mendStore(c *cluster, m *machine, _ int) { c.regions[m.region].store.Heal()
 
 // beside is another node.
 func (c *cluster) beside(m *machine, n int) *machine {
-	return c.nodes[(slices.Index(c.nodes, m)+1+n%(len(c.nodes)-1))%len(c.nodes)]
+	return c.nodes[(slices.Index(c.nodes, m)+1+n%max(1, len(c.nodes)-1))%len(c.nodes)]
 }
 
 // trouble has things go wrong for a while, one after the other, and mends each.
@@ -72,6 +74,7 @@ func (c *cluster) kill(m *machine) {
 	c.net.Fall(m.ip)
 	_ = m.Stop()
 	m.log.Close()
+	c.lastStop.Store(time.Now().UnixNano())
 	if err := errors.Join(os.RemoveAll(data), os.Rename(kept, data)); err != nil {
 		c.t.Fatal(err)
 	}

@@ -1,0 +1,69 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// eventLimit is how long an event may take to reach the log. Repeated requests are logged once a minute.
+const eventLimit = 3 * time.Minute
+
+// download is a read of a disk whose event has not been seen yet.
+type download struct {
+	content
+	what, caller string
+	began        time.Time
+}
+
+// expectEvent notes a download that the owner's activity log must show.
+func (s *sim) expectEvent(r reader, c content, began time.Time) {
+	d := download{content: c, what: r.what, caller: r.by.id, began: began}
+	if r.anonymous {
+		d.caller = ""
+	}
+	s.unlogged = append(s.unlogged, d)
+}
+
+// checkEvents looks for the events of earlier downloads. A node that stops may lose the events in its queue.
+func (s *sim) checkEvents() {
+	s.unlogged = slices.DeleteFunc(s.unlogged, func(d download) bool { return d.began.UnixNano() <= s.lastStop.Load() })
+	if s.disturbed() {
+		return
+	}
+	for _, t := range s.tenants {
+		i := slices.IndexFunc(s.unlogged, func(d download) bool { return d.owner == t })
+		if i < 0 || time.Since(s.unlogged[i].began) < 2*time.Second {
+			continue
+		}
+		oldest := s.unlogged[i]
+		var page v1.ActivityPage
+		s.eventually(logged, t.user, s.nodes[0], "query the activity log", func(ctx context.Context, c *session) (err error) {
+			page, err = c.Activity(ctx, v1.ActivityQuery{Scope: t.scope(), Category: gallery.CategoryDataAccess,
+				Status: gallery.EventSucceeded, Since: oldest.began.Add(-time.Second), Limit: 1000})
+			return err
+		})
+		s.unlogged = slices.DeleteFunc(s.unlogged, func(d download) bool { return slices.ContainsFunc(page.Value, d.matches) })
+	}
+	if len(s.unlogged) > 0 && time.Since(s.unlogged[0].began) > eventLimit {
+		s.violate(logged, "%s, %v ago, is not in the log of %s", s.unlogged[0].what, time.Since(s.unlogged[0].began),
+			s.unlogged[0].owner.name)
+	}
+}
+
+func (d download) matches(e gallery.Event) bool {
+	return strings.EqualFold(e.Resource, d.id) && e.Caller == d.caller && !e.Time.Before(d.began.Add(-time.Second))
+}
+
+// awaitEvents returns when every download has its event.
+func (s *sim) awaitEvents() {
+	for s.checkEvents(); len(s.unlogged) > 0; s.checkEvents() {
+		time.Sleep(5 * time.Second)
+	}
+}

@@ -1,0 +1,70 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+)
+
+func init() {
+	register(
+		operation{"upload a snapshot", 2, (*sim).uploadSnapshot},
+		operation{"export a version to a managed disk", 2, with((*sim).exportVersion, version.copyable)},
+		operation{"download through a SAS URL", 3, with(func(s *sim, d disk) { d.check(s) })},
+		operation{"delete a disk", 2, with((*sim).deleteDisk)},
+	)
+}
+
+// disk is a snapshot or a managed disk.
+type disk struct{ content }
+
+func (s *sim) newDisk(t *tenant, kind, region string, data []byte) disk {
+	return disk{content{owner: t, id: t.group("disks") + compute + "/" + kind + "/" + s.name("d"), data: data, regions: []string{region}}}
+}
+
+// check grants a SAS URL, downloads through it, and revokes it.
+func (d disk) check(s *sim) {
+	if d.lost {
+		return
+	}
+	var access struct{ AccessSAS string }
+	s.eventually(identical, d.owner.user, s.nodeIn(d.regions...), "grant access to "+d.id,
+		armInto(&access, http.MethodPost, d.id+"/beginGetAccess", disksAPI, object{"access": "Read", "durationInSeconds": 3600}))
+	r := reader{by: d.owner.user, what: "use a SAS URL of " + path.Base(d.id), get: fetch(access.AccessSAS + "?format=raw"), anonymous: true}
+	s.read(r, d.content, d.regions[0])
+	s.must(d.owner.user, "revoke access", arm(http.MethodPost, d.id+"/endGetAccess", disksAPI, nil))
+	s.deny(r, d.content, true)
+}
+
+func (s *sim) uploadSnapshot() {
+	d := s.newDisk(pick(s, s.tenants), "snapshots", pick(s, s.regionNames()), s.newData())
+	body := v1.Snapshot{ResourceGroup: "disks", Name: path.Base(d.id), Location: d.regions[0], OSType: "Linux", Generation: "V2",
+		Disk: s.upload(d.content, v1.UploadRequest{}, nil)}
+	s.must(d.owner.user, "create snapshot "+body.Name, func(ctx context.Context, c *session) error {
+		_, err := c.PutSnapshot(ctx, body, client.Precondition{})
+		return err
+	})
+	s.model[d.id] = d
+}
+
+func (s *sim) exportVersion(v version) {
+	d := s.newDisk(v.owner, "disks", v.regions[0], v.data)
+	began := time.Now()
+	s.must(v.owner.user, fmt.Sprintf("export %s to %s", v, path.Base(d.id)), arm(http.MethodPut, d.id, disksAPI, object{
+		"location":   d.regions[0],
+		"properties": object{"creationData": object{"createOption": "FromImage", "galleryImageReference": object{"id": v.id}}}}))
+	s.model[d.id] = d
+	s.expectEvent(reader{by: v.owner.user, what: "export of " + v.String()}, v.content, began)
+}
+
+func (s *sim) deleteDisk(d disk) {
+	s.must(d.owner.user, "delete "+path.Base(d.id), arm(http.MethodDelete, d.id, disksAPI, nil))
+	delete(s.model, d.id)
+}

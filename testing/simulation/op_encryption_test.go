@@ -1,0 +1,35 @@
+//go:build full
+
+package simulation
+
+import (
+	"net/http"
+	"os"
+	"time"
+)
+
+func init() {
+	register(operation{"lose a key", 1, with((*sim).loseKey, version.live, func(v version) bool { return v.encrypted && !v.lost })})
+	tenantSetup = append(tenantSetup, func(s *sim, t *tenant) {
+		s.must(t.user, "create an encryption set", arm(http.MethodPut, t.encryptionSet(), disksAPI,
+			object{"location": "a", "properties": object{"activeKey": object{"keyUrl": "https://loggia.invalid/keys/key/1"}}}))
+	})
+}
+
+func (t *tenant) encryptionSet() string {
+	return t.group("images") + compute + "/diskEncryptionSets/set"
+}
+
+// loseKey takes a region's key file away for a while.
+func (s *sim) loseKey(v version) {
+	s.awaitCalm()
+	v.check(s)
+	m := s.nodeIn(v.regions...)
+	file := m.conf.Encryption.KeyFile
+	s.note("FAULT: region %s loses its key file", m.region)
+	s.require(os.Rename(file, file+".lost"))
+	time.Sleep(2 * keyCacheTTL)
+	s.read(s.ownPull(v), content{owner: v.owner, id: v.id, data: v.data, lost: true}, m.region)
+	s.require(os.Rename(file+".lost", file))
+	v.check(s)
+}

@@ -1,0 +1,63 @@
+//go:build full
+
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+)
+
+func init() { register(operation{"apply a retention policy", 1, with((*sim).retain)}) }
+
+// retain keeps a policy of one version in effect for a pass of the leader. It must spare locked versions and the newest.
+func (s *sim) retain(g galleryState) {
+	s.awaitCalm()
+	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1}) {
+		return
+	}
+	time.Sleep(retentionPass)
+	s.endRetention(g)
+}
+
+// retentionPass is a little more than the interval at which the leader applies policies.
+const retentionPass = 70 * time.Second
+
+// endRetention removes the policy, checks what it has deleted, and returns the number of those versions.
+func (s *sim) endRetention(g galleryState) (deleted int) {
+	s.setRetention(g, v1.RetentionPolicy{})
+	left := s.listVersions(g, "os", s.nodeIn())
+	versions := all(s, g.holds("os"), version.live)
+	for _, v := range versions {
+		if slices.Contains(left, v.name) {
+			continue
+		}
+		newest := !slices.ContainsFunc(versions, func(o version) bool {
+			return cmp.Or(len(o.name)-len(v.name), strings.Compare(o.name, v.name)) > 0
+		})
+		if newest || len(s.deleteLocks(v.id)) > 0 {
+			s.violate(protected, "retention deleted %s", v)
+		}
+		s.note("    retention deleted %s", v)
+		s.markDeleted(v)
+		deleted++
+	}
+	return deleted
+}
+
+// setRetention sets the policy of the image definition, or removes it if it is empty.
+func (s *sim) setRetention(g galleryState, p v1.RetentionPolicy) bool {
+	return s.write(request{by: g.owner.user, what: fmt.Sprintf("set the retention of %s to %+v", g, p),
+		refused: s.writeLocks(g.id()), do: func(ctx context.Context, c *session) error {
+			if p == (v1.RetentionPolicy{}) {
+				return c.RemoveRetention(ctx, g.name, "os")
+			}
+			_, err := c.PutRetention(ctx, g.name, "os", p)
+			return err
+		}})
+}
