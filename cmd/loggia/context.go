@@ -5,20 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/gallery"
+	"loggia/internal/cli/contexts"
+	"loggia/internal/cli/setup"
 	"loggia/internal/textinput"
 )
-
-var contextName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`)
 
 var errNoAddress error = usageError{errors.New("address: none given; set LOGGIA_ADDRESS or --address, or see loggia context --help")}
 
@@ -47,7 +43,7 @@ func (c *cli) applyContext() error {
 	case len(c.address) > 0:
 		return usageError{errors.New("LOGGIA_CONTEXT and LOGGIA_ADDRESS are both set; unset one, or pass --context")}
 	}
-	file, err := readContexts()
+	file, err := contexts.Read()
 	if err != nil {
 		return err
 	}
@@ -55,7 +51,7 @@ func (c *cli) applyContext() error {
 	if name == "" {
 		return errNoAddress
 	}
-	saved, err := file.find(name)
+	saved, err := file.Find(name)
 	if err != nil {
 		return err
 	}
@@ -88,23 +84,12 @@ command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN and LOGGIA_TO
 	use := &cobra.Command{Use: "use NAME", Short: "Make a context the current one", Example: "  loggia context use prod",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: completeContexts}
 	use.RunE = func(_ *cobra.Command, args []string) error {
-		return c.changeContexts(func(file *contextFile) error {
-			_, err := file.find(args[0])
-			file.Current = args[0]
-			return err
-		})
+		return c.listAfter(contexts.Use(args[0]))
 	}
 	remove := &cobra.Command{Use: "remove NAME", Short: "Delete a context; its token stays valid",
 		Example: "  loggia context remove staging", Args: cobra.ExactArgs(1), ValidArgsFunction: completeContexts}
 	remove.RunE = func(_ *cobra.Command, args []string) error {
-		return c.changeContexts(func(file *contextFile) error {
-			_, err := file.find(args[0])
-			delete(file.Contexts, args[0])
-			if file.Current == args[0] {
-				file.Current = ""
-			}
-			return err
-		})
+		return c.listAfter(contexts.Remove(args[0]))
 	}
 	list := &cobra.Command{Use: "list", Short: "List the contexts, without their tokens", Example: "  loggia context list",
 		Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error { return c.listContexts() }}
@@ -120,31 +105,21 @@ Files are saved by path and read at each use. Omit the token to use "loggia logi
 	force := cmd.Flags().Bool("force", false, "replace a context of the same name")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		name := args[0]
-		if !contextName.MatchString(name) {
-			return usageError{fmt.Errorf("context name %.80q: must be 1 to 64 letters, digits, '.', '_' or '-', "+
-				"beginning with a letter or digit", name)}
+		if err := contexts.CheckName(name); err != nil {
+			return err
 		}
 		saved, err := c.contextFromFlags()
 		if err != nil {
 			return usageError{err}
 		}
-		return c.changeContexts(func(file *contextFile) error {
-			if _, exists := file.Contexts[name]; exists && !*force {
-				return &gallery.Error{Kind: gallery.ErrConflict, Message: "context " + name + " exists; --force replaces it"}
-			}
-			if len(file.Contexts) == 0 {
-				file.Current = name
-			}
-			file.Contexts[name] = saved
-			return nil
-		})
+		return c.listAfter(contexts.Add(name, saved, *force))
 	}
 	return cmd
 }
 
-func (c contextCommands) contextFromFlags() (saved savedContext, err error) {
-	saved = savedContext{Addresses: nodeURLs(c.address), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup}
-	if saved.CACert, err = permanentPath("--cacert", c.cacert); err != nil {
+func (c contextCommands) contextFromFlags() (saved contexts.Context, err error) {
+	saved = contexts.Context{Addresses: nodeURLs(c.address), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup}
+	if saved.CACert, err = setup.PermanentPath("--cacert", c.cacert); err != nil {
 		return saved, err
 	}
 	cl, err := client.New(client.Options{Addresses: saved.Addresses, CACert: saved.CACert})
@@ -154,43 +129,29 @@ func (c contextCommands) contextFromFlags() (saved savedContext, err error) {
 	cl.Close()
 	if c.token != "" || c.tokenFile == "" {
 		saved.Token = cmp.Or(textinput.Trim(c.token), env("LOGGIA_TOKEN", ""))
-	} else if saved.TokenFile, err = permanentPath("--token-file", c.tokenFile); err == nil {
+	} else if saved.TokenFile, err = setup.PermanentPath("--token-file", c.tokenFile); err == nil {
 		_, err = c.currentToken()
 	}
 	return saved, err
 }
 
-// permanentPath returns a path that works from any directory and more than once.
-func permanentPath(flag, path string) (string, error) {
-	if path == "" {
-		return "", nil
-	}
-	info, err := os.Stat(path)
+// listAfter lists the contexts after a successful change.
+func (c contextCommands) listAfter(err error) error {
 	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	if !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s %q: must be a regular file, because it is read again later", flag, path)
-	}
-	return filepath.Abs(path)
-}
-
-func (c contextCommands) changeContexts(change func(*contextFile) error) error {
-	if err := updateContexts(change); err != nil {
 		return err
 	}
 	return c.listContexts()
 }
 
 func (c contextCommands) listContexts() error {
-	file, err := readContexts()
+	file, err := contexts.Read()
 	if err != nil {
 		return err
 	}
 	type entry struct {
 		Name    string `json:"name"`
 		Current bool   `json:"current"`
-		savedContext
+		contexts.Context
 	}
 	entries := []entry{}
 	t := table{head: []string{"NAME", "CURRENT", "ADDRESS", "TOKEN", "SUBSCRIPTION", "RESOURCE GROUP"}}
@@ -212,6 +173,6 @@ func (c contextCommands) listContexts() error {
 }
 
 func completeContexts(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	file, _ := readContexts() // an unreadable file offers no names
+	file, _ := contexts.Read() // an unreadable file offers no names
 	return slices.Sorted(maps.Keys(file.Contexts)), cobra.ShellCompDirectiveNoFileComp
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"loggia/internal/cli/dev"
 	"loggia/node"
 )
 
@@ -20,7 +21,7 @@ func notifyWhenReady(ctx context.Context, n *node.Node, log *slog.Logger) {
 	}
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	err := ready(limited, n)
+	err := dev.WaitReady(limited, n)
 	if ctx.Err() != nil {
 		return
 	}

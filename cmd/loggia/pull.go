@@ -72,7 +72,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		target := pulling{disk: disk, out: out, seed: seed, seedFlags: seedFlags,
 			links: links, noSync: noSync, as: as}
 		if follow.enabled {
-			return (&follower{pullCommands: c, followFlags: follow, cluster: cl, name: n, region: region, target: target}).run(cmd.Context())
+			return c.follow(cmd.Context(), cl, n, region, target, follow)
 		}
 		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
 		if err != nil {

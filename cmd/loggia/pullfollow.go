@@ -2,25 +2,16 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/atomicfile"
-	"loggia/internal/backoff"
-	"loggia/internal/filelock"
-	"loggia/internal/shell"
+	"loggia/internal/cli/follow"
 )
-
-// pollTimeout limits one lookup of "latest".
-const pollTimeout = time.Minute
 
 type followFlags struct {
 	enabled  bool
@@ -50,120 +41,47 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 	return nil
 }
 
-// followState is stored beside the output, so that a restart repeats neither the pull nor a successful hook.
-type followState struct {
-	Content  string `json:"content"` // version, root and format
-	Stamp    string `json:"stamp"`   // size and modification time of the output
-	HookDone bool   `json:"hookDone"`
+// follow keeps the output of a pull at the latest version of an image until ctx ends.
+func (c pullCommands) follow(ctx context.Context, cl *client.Client, n []string, region string, target pulling, flags followFlags) error {
+	as := target.as
+	return follow.Run(ctx, followedImage{c, cl, n, region, target}, follow.Options{
+		File: target.out, Format: fmt.Sprintf("%s compress=%t round-up=%t", as.format, as.compress, as.roundUp),
+		Hook: flags.hook, Interval: flags.interval, Stdout: c.out, Stderr: c.err,
+		Fatal: func(err error) bool { return exitCode(err) == exitUsage || exitCode(err) == exitDenied },
+		Warn:  func(err error) { fmt.Fprintf(c.err, "warning: %s; retrying in %s\n", errorText(err), flags.interval) },
+	})
 }
 
-type follower struct {
-	pullCommands
-	followFlags
-	cluster *client.Client
-	name    []string
-	region  string
-	target  pulling
-	state   followState
+// followedImage implements follow.Source.
+type followedImage struct {
+	commands pullCommands
+	cluster  *client.Client
+	name     []string
+	region   string
+	target   pulling
 }
 
-func (f *follower) sidecar(suffix string) string {
-	dir, name := filepath.Split(f.target.out)
-	return filepath.Join(dir, "."+name+".follow"+suffix)
-}
-
-// run keeps the output at "latest" until ctx ends. Only errors that point to a wrong command line stop it.
-func (f *follower) run(ctx context.Context) error {
-	lock, err := os.OpenFile(f.sidecar(".lock"), os.O_RDWR|os.O_CREATE, 0o600)
+func (f followedImage) Latest(ctx context.Context) (v1.Version, v1.Disk, error) {
+	v, err := f.cluster.Version(ctx, f.name[0], f.name[1], f.name[2], f.region)
 	if err != nil {
-		return usageError{fmt.Errorf("--output: %w", err)}
-	}
-	defer lock.Close()
-	if locked, err := filelock.TryLock(lock); err != nil {
-		return err
-	} else if !locked {
-		return usageError{fmt.Errorf("--output %s: another loggia pull --follow is updating this file", f.target.out)}
-	}
-	if saved, err := readSmall(f.sidecar(""), 1<<16); err == nil {
-		_ = json.Unmarshal(saved, &f.state) // a corrupt state costs one more pull
-	}
-	for first := true; ; first = false {
-		err := f.update(ctx)
-		if code := exitCode(err); first && (code == exitUsage || code == exitDenied) {
-			return err
-		}
-		if err != nil && ctx.Err() == nil {
-			fmt.Fprintf(f.err, "warning: %s; retrying in %s\n", errorText(err), f.interval)
-		}
-		if backoff.Sleep(ctx, f.interval) != nil {
-			return nil
-		}
-	}
-}
-
-func (f *follower) update(ctx context.Context) error {
-	poll, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
-	v, err := f.cluster.Version(poll, f.name[0], f.name[1], f.name[2], f.region)
-	if err != nil {
-		if poll.Err() != nil {
+		if ctx.Err() != nil {
 			f.cluster.Next()
 		}
-		return err
+		return v, v1.Disk{}, err
 	}
 	d, err := findDisk(v, f.target.disk)
-	if err != nil {
-		return err
-	}
-	as := f.target.as
-	content := fmt.Sprintf("%s %s %s compress=%t round-up=%t", v.Name, d.Root, as.format, as.compress, as.roundUp)
-	if f.state.Content != content || f.state.Stamp != f.stamp() {
-		if err := f.replace(ctx, v); err != nil {
-			return err
-		}
-		fmt.Fprintf(f.err, "%s is now version %s\n", f.target.out, v.Name)
-		if err := f.save(content, false); err != nil {
-			return err
-		}
-	}
-	if f.hook == "" || f.state.HookDone {
-		return nil
-	}
-	hook := shell.Command(ctx, f.hook)
-	hook.Env = append(os.Environ(), "LOGGIA_FILE="+f.target.out, "LOGGIA_VERSION="+v.Name)
-	hook.Stdout, hook.Stderr = f.out, f.err
-	if err := hook.Run(); err != nil {
-		return fmt.Errorf("--exec failed for version %s: %w", v.Name, err)
-	}
-	return f.save(content, true) // with a new stamp, since the hook may customize or move the file
+	return v, d, err
 }
 
-// replace pulls a version, with the current output as the seed if that is readable.
-func (f *follower) replace(ctx context.Context, v v1.Version) error {
+// Pull uses the current output as the seed if that is readable. --seed applies to the first pull only.
+func (f followedImage) Pull(ctx context.Context, v v1.Version, first bool) error {
 	q := f.target
-	if q.seed == "" || f.state.Content != "" {
+	if q.seed == "" || !first {
 		flags := imageFlags{asIs: true}
-		if current, err := f.openImage(ctx, q.out, flags, q.disk); err == nil {
+		if current, err := f.commands.openImage(ctx, q.out, flags, q.disk); err == nil {
 			current.Close()
 			q.seed, q.seedFlags = q.out, flags
 		}
 	}
-	return f.pull(ctx, f.cluster, v, q)
-}
-
-func (f *follower) stamp() string {
-	info, err := os.Stat(f.target.out)
-	if err != nil {
-		return ""
-	}
-	return fmt.Sprint(info.Size(), info.ModTime().UnixNano())
-}
-
-func (f *follower) save(content string, hookDone bool) error {
-	f.state = followState{Content: content, Stamp: f.stamp(), HookDone: hookDone}
-	encoded, err := json.Marshal(f.state)
-	if err != nil {
-		return err
-	}
-	return atomicfile.Write(f.sidecar(""), encoded, 0o600)
+	return f.commands.pull(ctx, f.cluster, v, q)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -108,8 +107,6 @@ func reload(n *node.Node, load func() (config.Options, error), level *slog.Level
 	level.Set(logLevel(o.Log))
 }
 
-func logger(o config.Log, out io.Writer) *slog.Logger { return newLogger(o.Format, logLevel(o), out) }
-
 func logLevel(o config.Log) slog.Level {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(o.Level)); err != nil {
@@ -124,17 +121,4 @@ func newLogger(format string, level slog.Leveler, out io.Writer) *slog.Logger {
 		return slog.New(slog.NewJSONHandler(out, opts))
 	}
 	return slog.New(slog.NewTextHandler(out, opts))
-}
-
-// ready waits until a node serves.
-func ready(ctx context.Context, n *node.Node) error {
-	for {
-		err := n.Ready()
-		if err == nil {
-			return nil
-		}
-		if e := pause(ctx); e != nil {
-			return errors.Join(err, e)
-		}
-	}
 }

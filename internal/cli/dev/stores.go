@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"os"
@@ -6,16 +6,16 @@ import (
 	"loggia/node/config"
 )
 
-// devStores returns a development region's main store and those of --zones and --premium. Stores of an earlier run
+// regionStores returns a development region's main store and those of --zones and --premium. Stores of an earlier run
 // are kept without the flags, because they may hold replicas.
-func devStores(o devOptions, first config.Store) ([]config.Store, error) {
+func regionStores(o Options, first config.Store) ([]config.Store, error) {
 	exists := func(path string) bool {
 		_, err := os.Stat(path)
 		return err == nil
 	}
 	// A store's zone cannot change, so the main store is in zone 1 only if it was created with --zones.
 	marker := first.Path + ".zoned"
-	if !exists(first.Path) && o.zones > 1 {
+	if !exists(first.Path) && o.Zones > 1 {
 		if err := os.WriteFile(marker, nil, 0o600); err != nil {
 			return nil, err
 		}
@@ -31,8 +31,8 @@ func devStores(o devOptions, first config.Store) ([]config.Store, error) {
 			stores = append(stores, s)
 		}
 	}
-	add(o.zones >= 2, "zone2", "2", "standard")
-	add(o.zones >= 3, "zone3", "3", "standard")
-	add(o.premium, "premium", "1", "premium")
+	add(o.Zones >= 2, "zone2", "2", "standard")
+	add(o.Zones >= 3, "zone3", "3", "standard")
+	add(o.Premium, "premium", "1", "premium")
 	return stores, nil
 }

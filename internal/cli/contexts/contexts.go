@@ -1,4 +1,5 @@
-package main
+// Package contexts stores named connection settings in the user's configuration directory.
+package contexts
 
 import (
 	"cmp"
@@ -8,17 +9,20 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"time"
 
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/cli/clierr"
+	"loggia/internal/cli/display"
 	"loggia/internal/filelock"
 	"loggia/internal/hostfs"
 	"loggia/internal/textinput"
 )
 
-// savedContext says how to reach one cluster.
-type savedContext struct {
+// Context says how to reach one cluster.
+type Context struct {
 	Addresses     []string `json:"addresses"`
 	CACert        string   `json:"cacert,omitempty"`
 	Token         string   `json:"token,omitempty"`
@@ -27,12 +31,14 @@ type savedContext struct {
 	ResourceGroup string   `json:"resourceGroup,omitempty"`
 }
 
-type contextFile struct {
-	Current  string                  `json:"current,omitempty"`
-	Contexts map[string]savedContext `json:"contexts"`
+// File holds all contexts of a user.
+type File struct {
+	Current  string             `json:"current,omitempty"`
+	Contexts map[string]Context `json:"contexts"`
 }
 
-func (f *contextFile) find(name string) (savedContext, error) {
+// Find returns a context, or gallery.ErrNotFound.
+func (f *File) Find(name string) (Context, error) {
 	saved, ok := f.Contexts[name]
 	if !ok {
 		return saved, &gallery.Error{Kind: gallery.ErrNotFound,
@@ -41,13 +47,14 @@ func (f *contextFile) find(name string) (savedContext, error) {
 	return saved, nil
 }
 
-func contextsPath() (string, error) {
+func filePath() (string, error) {
 	dir, err := os.UserConfigDir()
 	return filepath.Join(dir, "loggia", "contexts.json"), err
 }
 
-func readContexts() (file contextFile, err error) {
-	path, err := contextsPath()
+// Read returns the saved contexts. A missing file has none.
+func Read() (file File, err error) {
+	path, err := filePath()
 	if err != nil {
 		return file, nil // a user without a home directory has no contexts
 	}
@@ -70,9 +77,9 @@ func readContexts() (file contextFile, err error) {
 	return file, nil
 }
 
-// updateContexts changes the file under a lock, so that concurrent commands lose nothing.
-func updateContexts(change func(*contextFile) error) error {
-	path, err := contextsPath()
+// update changes the file under a lock, so that concurrent commands lose nothing.
+func update(change func(*File) error) error {
+	path, err := filePath()
 	if err != nil {
 		return fmt.Errorf("locate saved contexts: %w", err)
 	}
@@ -93,12 +100,12 @@ func updateContexts(change func(*contextFile) error) error {
 			return fmt.Errorf("lock %s: %w", path, cmp.Or(err, errors.New("another command is changing it")))
 		}
 	}
-	file, err := readContexts()
+	file, err := Read()
 	if err != nil {
 		return err
 	}
 	if file.Contexts == nil {
-		file.Contexts = map[string]savedContext{}
+		file.Contexts = map[string]Context{}
 	}
 	if err := change(&file); err != nil {
 		return err
@@ -108,7 +115,53 @@ func updateContexts(change func(*contextFile) error) error {
 		return err
 	}
 	if len(content) >= textinput.MaxFileSize {
-		return fmt.Errorf("%s would exceed %s; remove unused contexts", path, size(textinput.MaxFileSize))
+		return fmt.Errorf("%s would exceed %s; remove unused contexts", path, display.Size(textinput.MaxFileSize))
 	}
 	return atomicfile.Write(path, append(content, '\n'), 0o600)
+}
+
+var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`)
+
+// CheckName rejects a name that a new context cannot have.
+func CheckName(name string) error {
+	if !validName.MatchString(name) {
+		return clierr.Usagef("context name %.80q: must be 1 to 64 letters, digits, '.', '_' or '-', "+
+			"beginning with a letter or digit", name)
+	}
+	return nil
+}
+
+// Add saves a context. The first one becomes current.
+func Add(name string, saved Context, replace bool) error {
+	return update(func(file *File) error {
+		if _, exists := file.Contexts[name]; exists && !replace {
+			return &gallery.Error{Kind: gallery.ErrConflict, Message: "context " + name + " exists; --force replaces it"}
+		}
+		if len(file.Contexts) == 0 {
+			file.Current = name
+		}
+		file.Contexts[name] = saved
+		return nil
+	})
+}
+
+// Use makes a context the current one.
+func Use(name string) error {
+	return update(func(file *File) error {
+		_, err := file.Find(name)
+		file.Current = name
+		return err
+	})
+}
+
+// Remove deletes a context. If it was the current one, none is current afterwards.
+func Remove(name string) error {
+	return update(func(file *File) error {
+		_, err := file.Find(name)
+		delete(file.Contexts, name)
+		if file.Current == name {
+			file.Current = ""
+		}
+		return err
+	})
 }

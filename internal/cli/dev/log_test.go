@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"log/slog"
@@ -10,7 +10,7 @@ import (
 func TestDevHidesRaftWarningsUnlessRunning(t *testing.T) {
 	var out strings.Builder
 	var running atomic.Bool
-	log := slog.New(devLogFilter{Handler: newLogger("text", slog.LevelWarn, &out).Handler(), running: &running})
+	log := slog.New(logFilter{Handler: slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}), running: &running})
 	raft := log.With("component", "raft").With("node", "a")
 	raft.Warn("hidden")
 	raft.Error("shown")

@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"context"
@@ -14,17 +14,18 @@ import (
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
 	"loggia/internal/clientsecret"
+	"loggia/internal/textinput"
 	"loggia/node"
 )
 
-// devOwner makes the owner that programs log in as, once in a directory's life. Its secret is written down before the
+// ensureOwner makes the owner that programs log in as, once in a directory's life. Its secret is written down before the
 // cluster hears of it, so that no crash leaves one that nobody knows.
-func devOwner(ctx context.Context, dir string, first *node.Node, token string) (v1.Bootstrap, error) {
+func ensureOwner(ctx context.Context, dir string, first *node.Node, token string) (v1.Bootstrap, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	file := filepath.Join(dir, "owner.json")
 	var b v1.Bootstrap
-	raw, err := readSmall(file, 64<<10)
+	raw, err := textinput.ReadFile(file)
 	if err == nil {
 		err = json.Unmarshal(raw, &b)
 	}

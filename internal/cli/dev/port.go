@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"fmt"
@@ -8,12 +8,12 @@ import (
 
 // loggia dev picks a port some time before it binds it. These ports are below the usual ephemeral range,
 // so that no outgoing connection takes one in between.
-const firstDevPort, endDevPort = 20000, 32768
+const firstPort, endPort = 20000, 32768
 
-// freeDevAddress picks a free loopback port that is even (parity 0) or odd (1), which keeps a node's two ports apart.
-func freeDevAddress(parity int) (address string, err error) {
+// freeAddress picks a free loopback port that is even (parity 0) or odd (1), which keeps a node's two ports apart.
+func freeAddress(parity int) (address string, err error) {
 	for range 100 {
-		address = fmt.Sprintf("127.0.0.1:%d", firstDevPort+2*rand.IntN((endDevPort-firstDevPort)/2)+parity)
+		address = fmt.Sprintf("127.0.0.1:%d", firstPort+2*rand.IntN((endPort-firstPort)/2)+parity)
 		if err = probePort(address); err == nil {
 			return address, nil
 		}

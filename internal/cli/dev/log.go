@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"context"
@@ -7,23 +7,23 @@ import (
 	"sync/atomic"
 )
 
-// devLogFilter hides Raft's warnings while loggia dev starts or stops. It handles one node after another, so
+// logFilter hides Raft's warnings while loggia dev starts or stops. It handles one node after another, so
 // elections and requests to a node that is not listening are expected.
-type devLogFilter struct {
+type logFilter struct {
 	slog.Handler
 	running *atomic.Bool
 	raft    bool
 }
 
 // Enabled hides nothing if the log level is below warn.
-func (f devLogFilter) Enabled(ctx context.Context, level slog.Level) bool {
+func (f logFilter) Enabled(ctx context.Context, level slog.Level) bool {
 	if f.raft && level == slog.LevelWarn && !f.running.Load() && !f.Handler.Enabled(ctx, slog.LevelInfo) {
 		return false
 	}
 	return f.Handler.Enabled(ctx, level)
 }
 
-func (f devLogFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (f logFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
 	f.raft = f.raft || slices.ContainsFunc(attrs, slog.String("component", "raft").Equal)
 	f.Handler = f.Handler.WithAttrs(attrs)
 	return f

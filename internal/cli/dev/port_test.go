@@ -1,4 +1,4 @@
-package main
+package dev
 
 import (
 	"context"
@@ -22,23 +22,23 @@ func TestDevReplacesTakenGossipPort(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	c, defaults := devCommands{&cli{err: io.Discard}}, config.Defaults()
-	o := devOptions{data: t.TempDir(), level: "error", zones: 1, period: defaults.Collection.Period,
-		grace: defaults.Collection.Grace, checks: defaults.Checks.Period, quick: defaults.Checks.Quick}
+	defaults := config.Defaults()
+	o := Options{Log: io.Discard, Data: t.TempDir(), LogLevel: "error", Zones: 1, GCPeriod: defaults.Collection.Period,
+		GCGrace: defaults.Collection.Grace, ScrubPeriod: defaults.Checks.Period, ScrubInterval: defaults.Checks.Quick}
 	var nodes []*node.Node
 	var token string
 	for i, name := range []string{"first", "joining"} {
-		address, err := devAddress(filepath.Join(o.data, name), "gossip", 0, 1)
+		address, err := savedAddress(filepath.Join(o.Data, name), "gossip", 0, 1)
 		must(err)
 		taken, err := net.ListenPacket("udp", address)
 		must(err)
 		defer taken.Close()
-		n, err := c.startDevNode(ctx, o, i, name, nodes, token, new(atomic.Bool))
+		n, err := startNode(ctx, o, i, name, nodes, token, new(atomic.Bool))
 		must(err)
 		defer func() { must(n.Stop()) }()
 		nodes = append(nodes, n)
 		token, err = firstToken(ctx, nodes[0])
 		must(err)
-		must(ready(ctx, n))
+		must(WaitReady(ctx, n))
 	}
 }
