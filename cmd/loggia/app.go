@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,6 +11,7 @@ import (
 	"loggia/api/v1"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/cli/localimage"
 )
 
 // appName turns GALLERY/APP[/VERSION] into what the API calls it: applications are written with @ before the name.
@@ -128,7 +128,7 @@ func (c appCommands) publishApp(ctx context.Context, cl *client.Client, file str
 		blobs = append(blobs, source{lun: gallery.LUNConfig, path: o.config})
 	}
 	for i := range blobs {
-		if blobs[i].disk, err = openBlob(blobs[i].path); err != nil {
+		if blobs[i].disk, err = localimage.OpenBlob(blobs[i].path); err != nil {
 			return err
 		}
 		defer blobs[i].disk.Close()
@@ -137,19 +137,6 @@ func (c appCommands) publishApp(ctx context.Context, cl *client.Client, file str
 	return publishCommands{c.cli}.publishAll(ctx, cl, &v, blobs, n, &o.publishOptions, string(gallery.ContentBlob), func(ctx context.Context) error {
 		return publishCommands{c.cli}.prepareWith(ctx, cl, &v, blobs, &o.publishOptions, definition)
 	})
-}
-
-// openBlob opens a file whose bytes are taken as they are, and watches over it.
-func openBlob(path string) (openDisk, error) {
-	guard, err := diskformat.Watch(path)
-	if err != nil {
-		return openDisk{}, fmt.Errorf("%s: %w", path, err)
-	}
-	d, err := diskformat.OpenBlob(path)
-	if err != nil {
-		return openDisk{}, err
-	}
-	return openDisk{Disk: d, guard: guard}, nil
 }
 
 func (c appCommands) appPull() *cobra.Command {

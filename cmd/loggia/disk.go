@@ -8,33 +8,21 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/google/uuid"
 
 	"loggia/internal/atomicfile"
+	"loggia/internal/cli/userdir"
 )
-
-// folder is where the command keeps what it knows from one call to the next; variable names it, or else it is the home's default.
-func folder(variable string, fallback ...string) (string, error) {
-	if dir := os.Getenv(variable); dir != "" {
-		return filepath.Join(dir, "loggia"), nil
-	}
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return "", err
-	}
-	return filepath.Join(append(append([]string{home}, fallback...), "loggia")...), nil
-}
 
 // uploadFile is where the id of an interrupted publish of this very file is kept; "" for a pipe or block device. Nothing tells of a write to one, and a publish that
 // went on would mix what it held then with what it holds now.
-func uploadFile(s source, n []string) (string, error) {
-	stamp := s.disk.stamp()
+func uploadFile(s source, target string) (string, error) {
+	stamp := s.disk.Stamp()
 	if stamp.Size == 0 {
 		return "", nil
 	}
-	dir, err := folder("XDG_STATE_HOME", ".local", "state")
+	dir, err := userdir.State()
 	if err != nil {
 		return "", fmt.Errorf("directory for resume state: %w", err)
 	}
@@ -43,14 +31,14 @@ func uploadFile(s source, n []string) (string, error) {
 		return "", err
 	}
 	what := fmt.Sprintf("%s\n%d %d %d %d %d\n%s\n%d", path, stamp.Device, stamp.Inode, stamp.Size, stamp.Modified.UnixNano(), stamp.Changed.UnixNano(),
-		strings.Join(n, "/"), s.lun)
-	sum := sha256.Sum256([]byte(what + s.disk.variant()))
+		target, s.lun)
+	sum := sha256.Sum256([]byte(what + s.disk.Variant()))
 	return filepath.Join(dir, "uploads", hex.EncodeToString(sum[:16])), nil
 }
 
 // uploadID returns the id of this publish: the same one until it has ended.
-func uploadID(s source, n []string, fresh bool) (string, error) {
-	file, err := uploadFile(s, n)
+func uploadID(s source, target string, fresh bool) (string, error) {
+	file, err := uploadFile(s, target)
 	if err != nil {
 		return "", err
 	}
@@ -74,8 +62,8 @@ func uploadID(s source, n []string, fresh bool) (string, error) {
 }
 
 // forgetUpload drops the id once its publish has ended.
-func forgetUpload(s source, n []string) error {
-	file, err := uploadFile(s, n)
+func forgetUpload(s source, target string) error {
+	file, err := uploadFile(s, target)
 	if err != nil {
 		return err
 	}

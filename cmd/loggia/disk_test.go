@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/cli/localimage"
 )
 
 // TestAnInterruptedPublishIsOfTheseBytes: another file under the same name, with the same length and time, as builds that can be repeated make it, does not go
@@ -29,11 +29,12 @@ func TestAnInterruptedPublishIsOfTheseBytes(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		guard, err := diskformat.Watch(path)
+		disk, err := localimage.OpenBlob(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := uploadID(source{lun: gallery.LUNOS, path: path, disk: openDisk{guard: guard}}, []string{"g", "i", "1.0.0"}, false)
+		defer disk.Close()
+		got, err := uploadID(source{lun: gallery.LUNOS, path: path, disk: disk}, "g/i/1.0.0", false)
 		if err != nil {
 			t.Fatal(err)
 		}

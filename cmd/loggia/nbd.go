@@ -20,6 +20,7 @@ import (
 	"loggia/api/client"
 	"loggia/internal/backoff"
 	"loggia/internal/chunkcache"
+	"loggia/internal/cli/userdir"
 	"loggia/internal/digest"
 	"loggia/internal/nbd"
 	"loggia/node/config"
@@ -87,7 +88,7 @@ func (o *nbdOptions) resolve(modeText, sizeText string) error {
 	case o.timeout < 0:
 		return fmt.Errorf("--timeout %s: must not be negative", o.timeout)
 	case o.lazy.CacheDir == "":
-		dir, err := folder("XDG_CACHE_HOME", ".cache")
+		dir, err := userdir.Cache()
 		if err != nil {
 			return fmt.Errorf("--cache is required: %w", err)
 		}

@@ -15,6 +15,7 @@ import (
 	"loggia/api/manage"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/cli/localimage"
 )
 
 // publishOptions is what the user asked of a publish.
@@ -80,7 +81,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 type source struct {
 	lun  int
 	path string
-	disk openDisk
+	disk localimage.Disk
 }
 
 func (c publishCommands) publish(ctx context.Context, cl *client.Client, file string, n []string, o publishOptions) error {
@@ -135,7 +136,7 @@ func (c publishCommands) publishAll(ctx context.Context, cl *client.Client, v *v
 		return err
 	}
 	for _, s := range sources {
-		if err := forgetUpload(s, []string{target + o.encryptionSet}); err != nil {
+		if err := forgetUpload(s, target+o.encryptionSet); err != nil {
 			return err
 		}
 	}
@@ -203,11 +204,11 @@ func (c publishCommands) openSources(ctx context.Context, file string, o publish
 		return nil, err
 	}
 	list := []source{{lun: gallery.LUNOS, path: file, disk: disks[0]}}
-	if disks[0].member != "" {
-		fmt.Fprintf(c.err, "%s: %q is the OS disk\n", file, disks[0].member)
+	if disks[0].Member != "" {
+		fmt.Fprintf(c.err, "%s: %q is the OS disk\n", file, disks[0].Member)
 	}
 	for n, d := range disks[1:] {
-		fmt.Fprintf(c.err, "%s: %q is the data disk at LUN %d\n", file, d.member, n)
+		fmt.Fprintf(c.err, "%s: %q is the data disk at LUN %d\n", file, d.Member, n)
 		list = append(list, source{lun: n, path: file, disk: d})
 	}
 	for _, s := range extra {

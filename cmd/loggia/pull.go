@@ -13,6 +13,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/cli/localimage"
 	"loggia/internal/digest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/known"
@@ -140,7 +141,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 	if err != nil {
 		return fmt.Errorf("root of the disk: %w", err)
 	}
-	var older *openDisk
+	var older *localimage.Disk
 	if q.seed != "" {
 		if isDevice(q.seed) { // it may hold anything, such as a stale partition table
 			q.seedFlags.asIs = true
@@ -165,7 +166,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 		b.set(shown)
 	}}
 	if older != nil {
-		opts.Seed, opts.Known = older, knownChunks(older.cacheKey())
+		opts.Seed, opts.Known = older, localimage.KnownChunks(older.CacheKey())
 	}
 	q.as.apply(&opts, v, root)
 	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)
@@ -187,7 +188,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 		return err
 	}
 	if q.out != stdio {
-		rememberFile(ctx, nodes, q.out, root)
+		localimage.RememberFile(ctx, nodes, q.out, root)
 	}
 	took, wire := time.Since(started), size(p.Wire)+" on the wire"
 	if direct != nil && (p.Direct > 0 || q.links == linksAlways) {

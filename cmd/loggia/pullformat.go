@@ -16,6 +16,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/diskformat"
+	"loggia/internal/cli/localimage"
 	"loggia/internal/digest"
 	"loggia/transfer/codec"
 	"loggia/transfer/pull"
@@ -82,12 +83,12 @@ func isDevice(path string) bool {
 }
 
 // checkOverwrite refuses to replace a seed in another format with a raw disk, unless that was requested.
-func (o *outputFlags) checkOverwrite(out, seedPath string, seed openDisk) error {
+func (o *outputFlags) checkOverwrite(out, seedPath string, seed localimage.Disk) error {
 	outInfo, outErr := os.Stat(out)
 	seedInfo, seedErr := os.Stat(seedPath)
 	switch {
 	case !o.implicit || outErr != nil || seedErr != nil || !os.SameFile(outInfo, seedInfo):
-	case seed.image.Unpacked:
+	case seed.Image.Unpacked:
 		return usageError{fmt.Errorf("%s is compressed or an archive; choose another output, or --format raw to replace it", out)}
 	case seed.Format() != diskformat.Raw:
 		return usageError{fmt.Errorf("%s is a %s image and would become raw; choose the output format with --format", out, seed.Format())}

@@ -12,6 +12,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/cli/localimage"
 	"loggia/transfer/buffer"
 	"loggia/transfer/known"
 	"loggia/transfer/publish"
@@ -77,7 +78,7 @@ func (c publishCommands) uploadSnapshot(ctx context.Context, cl *client.Client, 
 	if err != nil {
 		return err
 	}
-	if err := forgetUpload(src, []string{target}); err != nil {
+	if err := forgetUpload(src, target); err != nil {
 		return err
 	}
 	return c.print(made, snapshotTable(made))
@@ -110,7 +111,7 @@ func (c publishCommands) send(ctx context.Context, cl *client.Client, s sending)
 			return r, err
 		}
 		r.Size = s.source.disk.Size()
-		r.ID, err = uploadID(s.source, []string{r.Target + r.EncryptionSet}, s.fresh || fresh)
+		r.ID, err = uploadID(s.source, r.Target+r.EncryptionSet, s.fresh || fresh)
 		return r, err
 	}
 	b := newBoard(c.err)
@@ -130,7 +131,7 @@ func (c publishCommands) send(ctx context.Context, cl *client.Client, s sending)
 		return "", fmt.Errorf("%s %s: %w", s.name, s.source.path, err)
 	}
 	if !res.Root.IsZero() { // else an earlier call had done it all
-		remember(ctx, nodes, s.source.disk.cacheKey(), res.Root)
+		localimage.Remember(ctx, nodes, s.source.disk.CacheKey(), res.Root)
 	}
 	fmt.Fprintf(c.err, "%s: %s of data, sent %s in %s\n", s.source.path, size(res.Data), size(res.SentStored), time.Since(started).Round(100*time.Millisecond))
 	return u.Disk, nil

@@ -1,0 +1,25 @@
+// Package userdir locates the directories in which the CLI keeps files between runs.
+package userdir
+
+import (
+	"os"
+	"path/filepath"
+)
+
+// Cache returns the directory for files that can be fetched or computed again.
+func Cache() (string, error) { return folder("XDG_CACHE_HOME", ".cache") }
+
+// State returns the directory for the state of interrupted commands.
+func State() (string, error) { return folder("XDG_STATE_HOME", ".local", "state") }
+
+// folder is where the command keeps what it knows from one call to the next; variable names it, or else it is the home's default.
+func folder(variable string, fallback ...string) (string, error) {
+	if dir := os.Getenv(variable); dir != "" {
+		return filepath.Join(dir, "loggia"), nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(append(append([]string{home}, fallback...), "loggia")...), nil
+}
