@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/cli/localimage"
+	"loggia/internal/cli/publish"
 )
 
 // appName turns GALLERY/APP[/VERSION] into what the API calls it: applications are written with @ before the name.
@@ -112,31 +112,30 @@ for replication. A missing gallery or application is created. Run the same comma
 		if err := o.checkFileNames(n[1]); err != nil {
 			return err
 		}
-		return c.publishApp(cmd.Context(), cl, args[0], n, o)
+		return c.publishApp(cmd, cl, args[0], n, o)
 	})
 	return cmd
 }
 
-func (c appCommands) publishApp(ctx context.Context, cl *client.Client, file string, n []string, o appOptions) error {
-	v, err := publishCommands{c.cli}.intent(n, o.publishOptions)
+func (c appCommands) publishApp(cmd *cobra.Command, cl *client.Client, file string, n []string, o appOptions) error {
+	commands := publishCommands(c)
+	request, goal, err := commands.request(cmd, cl, n, o.publishOptions)
 	if err != nil {
 		return err
 	}
-	v.App = &o.app
-	blobs := []source{{lun: gallery.LUNPackage, path: file}}
+	request.Version.App, request.Definition = &o.app, v1.Image{OSType: o.osType}
+	blobs := []publish.Source{{LUN: gallery.LUNPackage, Path: file}}
 	if o.config != "" {
-		blobs = append(blobs, source{lun: gallery.LUNConfig, path: o.config})
+		blobs = append(blobs, publish.Source{LUN: gallery.LUNConfig, Path: o.config})
 	}
-	for i := range blobs {
-		if blobs[i].disk, err = localimage.OpenBlob(blobs[i].path); err != nil {
+	for _, blob := range blobs {
+		if blob.Disk, err = localimage.OpenBlob(blob.Path); err != nil {
 			return err
 		}
-		defer blobs[i].disk.Close()
+		defer blob.Disk.Close()
+		request.Sources = append(request.Sources, blob)
 	}
-	definition := v1.Image{Gallery: v.Gallery, Name: v.Image, OSType: o.osType}
-	return publishCommands{c.cli}.publishAll(ctx, cl, &v, blobs, n, &o.publishOptions, string(gallery.ContentBlob), func(ctx context.Context) error {
-		return publishCommands{c.cli}.prepareWith(ctx, cl, &v, blobs, &o.publishOptions, definition)
-	})
+	return commands.publishAndWait(cmd.Context(), cl, request, goal)
 }
 
 func (c appCommands) appPull() *cobra.Command {

@@ -15,6 +15,7 @@ import (
 	"loggia/api/client"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/cli/publish"
 )
 
 const (
@@ -94,7 +95,7 @@ func (c encryptionSetCommands) encryptionSetCreate() *cobra.Command {
 		set.Location = cmp.Or(set.Location, me.Region)
 		onlyNew := client.Precondition{OnlyNew: true}
 		if ref.IsDefault() { // created on first use, as by publish
-			if err := ignoreConflict(cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: ref.GroupRef.Scope(),
+			if err := publish.IgnoreConflict(cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: ref.GroupRef.Scope(),
 				APIVersion: resourcesAPIVersion, Body: resourceGroup{Location: set.Location}, If: onlyNew}, nil)); err != nil {
 				return err
 			}

@@ -1,15 +1,14 @@
 package main
 
 import (
-	"cmp"
 	"errors"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/cli/publish"
 )
 
 func (c galleryCommands) imageCommand() *cobra.Command {
@@ -58,7 +57,7 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 		if i.Tags, err = tags(tag); err != nil {
 			return err
 		}
-		identify(&i)
+		publish.Identify(&i)
 		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
 			return c.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
@@ -81,22 +80,6 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&onlyNew, "only-new", false, "fail if it exists (exit 5)")
 	return cmd
-}
-
-// maxOffer is how long an offer may be, in bytes; an image's name may be longer.
-const maxOffer = 64
-
-// identify gives an image what it lacks of publisher, offer and sku: together they say its gallery's name and its own.
-func identify(i *v1.Image) {
-	i.Publisher = cmp.Or(i.Publisher, i.Gallery)
-	if i.Offer == "" {
-		i.Offer = i.Name
-		if len(i.Offer) > maxOffer {
-			i.Offer = strings.TrimRight(i.Offer[:maxOffer], ".")
-			i.SKU = cmp.Or(i.SKU, i.Name[len(i.Offer):])
-		}
-	}
-	i.SKU = cmp.Or(i.SKU, "default")
 }
 
 func imageTable(list ...v1.Image) table {

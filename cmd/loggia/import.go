@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -40,44 +39,19 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		if u, err := url.Parse(args[0]); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 			return usageError{errors.New("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")}
 		}
-		if o.encryptionSet, err = c.encryptionSetFlag(cmd, cl); err != nil {
+		request, goal, err := c.request(cmd, cl, n, o)
+		if err != nil {
 			return err
 		}
 		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
 			Checksum: o.image.checksum, Member: o.image.member, AsIs: o.image.asIs}
-		return c.fetch(cmd.Context(), cl, from, n, o)
+		v, err := c.publisher(cl).Import(cmd.Context(), request, from)
+		if err != nil {
+			return err
+		}
+		return c.afterwards(cmd.Context(), cl, v, goal)
 	})
 	return cmd
-}
-
-// fetch makes a version whose disk a node fetches, and waits until it is where it is wanted.
-func (c publishCommands) fetch(ctx context.Context, cl *client.Client, from v1.Import, n []string, o publishOptions) error {
-	v, err := c.intent(n, o)
-	if err != nil {
-		return err
-	}
-	g, err := parseWait(o.wait)
-	if err != nil {
-		return err
-	}
-	if err := c.prepare(ctx, cl, &v, []source{{lun: from.LUN}}, &o); errors.Is(err, gallery.ErrConflict) {
-		old, failed := cl.Version(ctx, n[0], n[1], n[2], "")
-		if failed != nil || len(old.Imports) == 0 {
-			return errors.Join(err, failed)
-		}
-		if v.EncryptionSet != "" && v.EncryptionSet != old.EncryptionSet {
-			return versionExists(v, "already exists without this --encryption-set")
-		}
-		v = old // of which only a failed import changes
-	} else if err != nil {
-		return err
-	}
-	v.Imports = []v1.Import{from}
-	made, err := cl.PutVersion(ctx, v, client.Precondition{})
-	if err != nil {
-		return err
-	}
-	return c.afterwards(ctx, cl, made, g)
 }
 
 // importFailure is invalid input if the source is at fault, and a failed region after an outage.

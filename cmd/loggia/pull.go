@@ -14,10 +14,11 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/cli/localimage"
+	"loggia/internal/cli/publish"
 	"loggia/internal/digest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/known"
-	"loggia/transfer/publish"
+	transfer "loggia/transfer/publish"
 	"loggia/transfer/pull"
 )
 
@@ -233,7 +234,7 @@ orphans. --repair rebuilds the affected replicas from healthy ones.`}
 			return err
 		}
 		defer d.Close()
-		res, err := publish.Root(cmd.Context(), d, publish.Options{Pool: buffer.New(clientBuffers), TempDir: os.TempDir()})
+		res, err := transfer.Root(cmd.Context(), d, transfer.Options{Pool: buffer.New(publish.BufferSize), TempDir: os.TempDir()})
 		if err != nil {
 			return err
 		}
@@ -251,7 +252,7 @@ orphans. --repair rebuilds the affected replicas from healthy ones.`}
 	return cmd
 }
 
-func (c pullCommands) compare(ctx context.Context, cl *client.Client, args []string, name string, res publish.Result) error {
+func (c pullCommands) compare(ctx context.Context, cl *client.Client, args []string, name string, res transfer.Result) error {
 	n, err := names(args[1], 3)
 	if err != nil {
 		return err

@@ -87,24 +87,27 @@ func resourceGroupID(ctx context.Context, cl *client.Client, name string) (strin
 	return gallery.GroupRef{Subscription: sub, Group: group}.Scope(), err
 }
 
-// resolveBases replaces ARM ids among the values of --base by short names.
-func resolveBases(ctx context.Context, cl *client.Client, bases []string) error {
-	for i, base := range bases {
-		if !isResourceID(base) {
-			continue
+// resolveBases returns the values of --base as short names. An empty list stays distinct from nil: it means no base.
+func resolveBases(ctx context.Context, cl *client.Client, values []string) ([]string, error) {
+	bases := slices.Clone(values)
+	for i, base := range values {
+		if isResourceID(base) {
+			name, of, err := parseResourceID(base)
+			if err != nil {
+				return nil, fmt.Errorf("--base: %w", err)
+			}
+			sub, err := cl.SubscriptionID(ctx)
+			if err != nil {
+				return nil, err
+			}
+			if of.subscription != string(sub) {
+				return nil, usageError{fmt.Errorf("--base: %q must be in the subscription of the new version, %s", base, sub)}
+			}
+			bases[i] = name
 		}
-		name, of, err := parseResourceID(base)
-		if err != nil {
-			return fmt.Errorf("--base: %w", err)
+		if _, err := names(bases[i], 3); err != nil {
+			return nil, fmt.Errorf("--base: %w", err)
 		}
-		sub, err := cl.SubscriptionID(ctx)
-		if err != nil {
-			return err
-		}
-		if of.subscription != string(sub) {
-			return usageError{fmt.Errorf("--base: %q must be in the subscription of the new version, %s", base, sub)}
-		}
-		bases[i] = name
 	}
-	return nil
+	return bases, nil
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -12,10 +11,8 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/cli/localimage"
-	"loggia/transfer/buffer"
-	"loggia/transfer/known"
-	"loggia/transfer/publish"
+	"loggia/internal/cli/publish"
+	transfer "loggia/transfer/publish"
 )
 
 func (c publishCommands) uploadCommand() *cobra.Command {
@@ -55,30 +52,13 @@ func (c publishCommands) uploadSnapshot(ctx context.Context, cl *client.Client, 
 		return err
 	}
 	defer disk.Close()
-	at, err := here(ctx, cl, "upload")
-	if err != nil {
-		return err
-	}
-	if s.Location == "" {
-		s.Location = at.region
-	}
 	s.ResourceGroup = cmp.Or(c.scope.resourceGroup, gallery.DefaultGroup)
 	group, err := c.scope.groupID(ctx, cl)
 	if err != nil {
 		return err
 	}
-	src := source{lun: gallery.LUNOS, path: file, disk: disk}
-	target := group + "/providers/Microsoft.Compute/snapshots/" + s.Name
-	if s.Disk, err = c.send(ctx, cl, sending{name: "upload", source: src, fresh: fresh, request: func(context.Context) (v1.UploadRequest, error) {
-		return v1.UploadRequest{Target: target}, nil
-	}}); err != nil {
-		return err
-	}
-	made, err := cl.PutSnapshot(ctx, s, client.Precondition{})
+	made, err := c.publisher(cl).Snapshot(ctx, s, group, publish.Source{LUN: gallery.LUNOS, Path: file, Disk: disk}, fresh)
 	if err != nil {
-		return err
-	}
-	if err := forgetUpload(src, target); err != nil {
 		return err
 	}
 	return c.print(made, snapshotTable(made))
@@ -89,50 +69,25 @@ func snapshotTable(s v1.Snapshot) table {
 		rows: [][]string{{s.ResourceGroup, s.Name, s.Location, size(s.Size), s.State}}}
 }
 
-// sending is one disk on its way to a node.
-type sending struct {
-	name   string // what is shown before its progress
-	source source
-	fresh  bool
-	sha256 bool
-	// request makes what is needed for the upload and returns it without its id and size. The disk is read meanwhile, and nothing of it is sent before.
-	request func(context.Context) (v1.UploadRequest, error)
+// uploadBar shows the upload of one disk. It implements publish.Tracker.
+type uploadBar struct {
+	board      *board
+	name, path string
+	started    time.Time
 }
 
-// earlySpans is how many spans of a disk each worker may cut while the upload is opened: a quarter of a second's work.
-const earlySpans = 4
+func (u uploadBar) Progress(p transfer.Progress) {
+	shown := bar{name: u.name, done: p.AllocatedRead, total: p.Allocated, note: size(p.SentStored) + " sent"}
+	shown.pace(time.Since(u.started))
+	u.board.set(shown)
+}
 
-// send uploads one disk and returns it.
-func (c publishCommands) send(ctx context.Context, cl *client.Client, s sending) (string, error) {
-	var refused error
-	ask := func(ctx context.Context, fresh bool) (r v1.UploadRequest, err error) {
-		defer func() { refused = err }()
-		if r, err = s.request(ctx); err != nil {
-			return r, err
-		}
-		r.Size = s.source.disk.Size()
-		r.ID, err = uploadID(s.source, r.Target+r.EncryptionSet, s.fresh || fresh)
-		return r, err
+func (u uploadBar) Note(text string) { u.board.set(bar{name: u.name, note: text}) }
+
+func (u uploadBar) Done(result transfer.Result, err error) {
+	u.board.close()
+	if err == nil {
+		fmt.Fprintf(u.board.out, "%s: %s of data, sent %s in %s\n", u.path, size(result.Data), size(result.SentStored),
+			time.Since(u.started).Round(100*time.Millisecond))
 	}
-	b := newBoard(c.err)
-	started := time.Now()
-	nodes := known.NewRecorder()
-	opts := publish.Options{Pool: buffer.New(clientBuffers), SHA256: s.sha256, Early: earlySpans, Nodes: nodes.Put, Progress: func(p publish.Progress) {
-		shown := bar{name: s.name, done: p.AllocatedRead, total: p.Allocated, note: size(p.SentStored) + " sent"}
-		shown.pace(time.Since(started))
-		b.set(shown)
-	}}
-	u, res, err := cl.PublishDisk(ctx, ask, s.source.disk, opts, func(note string) { b.set(bar{name: s.name, note: note}) })
-	b.close()
-	if refused != nil && errors.Is(err, refused) {
-		return "", refused
-	}
-	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", s.name, s.source.path, err)
-	}
-	if !res.Root.IsZero() { // else an earlier call had done it all
-		localimage.Remember(ctx, nodes, s.source.disk.CacheKey(), res.Root)
-	}
-	fmt.Fprintf(c.err, "%s: %s of data, sent %s in %s\n", s.source.path, size(res.Data), size(res.SentStored), time.Since(started).Round(100*time.Millisecond))
-	return u.Disk, nil
 }

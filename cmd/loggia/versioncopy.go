@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -31,63 +30,21 @@ the new version's home region. The copy remains when the source is unshared or d
 		if err != nil {
 			return err
 		}
-		if o.encryptionSet, err = c.encryptionSetFlag(cmd, cl); err != nil {
-			return err
-		}
-		v, err := c.intent(n, o)
+		request, goal, err := c.request(cmd, cl, n, o)
 		if err != nil {
 			return err
 		}
-		goal, err := parseWait(o.wait)
+		sourceID, like, err := c.copySource(cmd.Context(), args[0], o.location)
 		if err != nil {
 			return err
 		}
-		if v, err = c.copyVersion(cmd.Context(), cl, args[0], v, o); err != nil {
+		v, err := c.publisher(cl).Copy(cmd.Context(), request, sourceID, like)
+		if err != nil {
 			return err
 		}
 		return c.afterwards(cmd.Context(), cl, v, goal)
 	})
 	return cmd
-}
-
-func (c publishCommands) copyVersion(ctx context.Context, cl *client.Client, from string, v v1.Version, o publishOptions) (v1.Version, error) {
-	sourceID, like, err := c.copySource(ctx, from, o.location)
-	if err == nil && like.OSType == "" {
-		like, err = cl.Image(ctx, v.Gallery, v.Image) // nothing to derive a definition from, so it must exist
-	}
-	if err != nil {
-		return v, err
-	}
-	definition := v1.Image{Gallery: v.Gallery, Name: v.Image, OSType: like.OSType, OSState: like.OSState,
-		HyperVGeneration: like.HyperVGeneration, Architecture: like.Architecture}
-	identify(&definition)
-	if err := c.prepareWith(ctx, cl, &v, []source{{lun: gallery.LUNOS}}, &o, definition); err != nil {
-		return v, err
-	}
-	id, err := versionID(ctx, cl, v)
-	if err != nil {
-		return v, err
-	}
-	type object = map[string]any
-	type target struct {
-		v1.TargetRegion
-		Encryption object `json:"encryption,omitempty"`
-	}
-	regions := make([]target, len(v.TargetRegions))
-	for i, t := range v.TargetRegions {
-		if regions[i].TargetRegion = t; o.encryptionSet != "" { // data disks use the set of the OS disk
-			regions[i].Encryption = object{"osDiskImage": object{"diskEncryptionSetId": o.encryptionSet}}
-		}
-	}
-	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
-		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
-		"storageProfile":    object{"source": object{"id": sourceID}},
-	}}
-	if _, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: sharingAPIVersion, Body: body,
-		If: client.Precondition{OnlyNew: true}}, nil); err != nil {
-		return v, err
-	}
-	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
 }
 
 // copySource resolves SOURCE to the id of one version. The definition is empty if the caller may not read it.

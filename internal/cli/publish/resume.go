@@ -1,4 +1,4 @@
-package main
+package publish
 
 import (
 	"crypto/sha256"
@@ -17,8 +17,8 @@ import (
 
 // uploadFile is where the id of an interrupted publish of this very file is kept; "" for a pipe or block device. Nothing tells of a write to one, and a publish that
 // went on would mix what it held then with what it holds now.
-func uploadFile(s source, target string) (string, error) {
-	stamp := s.disk.Stamp()
+func uploadFile(s Source, target string) (string, error) {
+	stamp := s.Disk.Stamp()
 	if stamp.Size == 0 {
 		return "", nil
 	}
@@ -26,18 +26,18 @@ func uploadFile(s source, target string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("directory for resume state: %w", err)
 	}
-	path, err := filepath.Abs(s.path)
+	path, err := filepath.Abs(s.Path)
 	if err != nil {
 		return "", err
 	}
 	what := fmt.Sprintf("%s\n%d %d %d %d %d\n%s\n%d", path, stamp.Device, stamp.Inode, stamp.Size, stamp.Modified.UnixNano(), stamp.Changed.UnixNano(),
-		target, s.lun)
-	sum := sha256.Sum256([]byte(what + s.disk.Variant()))
+		target, s.LUN)
+	sum := sha256.Sum256([]byte(what + s.Disk.Variant()))
 	return filepath.Join(dir, "uploads", hex.EncodeToString(sum[:16])), nil
 }
 
 // uploadID returns the id of this publish: the same one until it has ended.
-func uploadID(s source, target string, fresh bool) (string, error) {
+func uploadID(s Source, target string, fresh bool) (string, error) {
 	file, err := uploadFile(s, target)
 	if err != nil {
 		return "", err
@@ -62,7 +62,7 @@ func uploadID(s source, target string, fresh bool) (string, error) {
 }
 
 // forgetUpload drops the id once its publish has ended.
-func forgetUpload(s source, target string) error {
+func forgetUpload(s Source, target string) error {
 	file, err := uploadFile(s, target)
 	if err != nil {
 		return err

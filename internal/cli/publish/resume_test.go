@@ -1,4 +1,4 @@
-package main
+package publish
 
 import (
 	"os"
@@ -34,7 +34,7 @@ func TestAnInterruptedPublishIsOfTheseBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer disk.Close()
-		got, err := uploadID(source{lun: gallery.LUNOS, path: path, disk: disk}, "g/i/1.0.0", false)
+		got, err := uploadID(Source{LUN: gallery.LUNOS, Path: path, Disk: disk}, "g/i/1.0.0", false)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,10 +1,9 @@
-package main
+package publish
 
 import (
 	"strings"
 	"testing"
 
-	"loggia/api/manage"
 	"loggia/api/v1"
 )
 
@@ -13,8 +12,8 @@ func TestIdentify(t *testing.T) {
 	for n := 1; n <= 80; n++ {
 		for _, name := range []string{strings.Repeat("i", n), "i" + strings.Repeat(".", max(0, n-2)) + "i"} {
 			i := v1.Image{Gallery: "g", Name: name, OSType: "Linux", OSState: "Generalized", HyperVGeneration: "V2", Architecture: "x64"}
-			identify(&i)
-			if err := manage.CheckImage(i); err != nil && !strings.Contains(name, "..") {
+			Identify(&i)
+			if err := checkDefinition(i); err != nil && !strings.Contains(name, "..") {
 				t.Errorf("%q: %v", name, err)
 			}
 			if rest := strings.TrimPrefix(i.Name, i.Offer); rest != "" && rest != i.SKU {
@@ -29,7 +28,7 @@ func TestIdentify(t *testing.T) {
 	} {
 		i := x.given
 		i.Gallery, i.Name = "g", "i"
-		identify(&i)
+		Identify(&i)
 		if i.Publisher != x.want.Publisher || i.Offer != x.want.Offer || i.SKU != x.want.SKU {
 			t.Errorf("%+v became %s/%s/%s", x.given, i.Publisher, i.Offer, i.SKU)
 		}

@@ -1,19 +1,17 @@
-package main
+package publish
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"reflect"
 	"slices"
 
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/transfer/buffer"
-	"loggia/transfer/publish"
+	transfer "loggia/transfer/publish"
 )
 
 // errVersionExists marks the conflict of a publish whose version exists.
@@ -26,7 +24,7 @@ func versionExists(v v1.Version, message string) error {
 
 // alreadyPublished returns the existing version if it is what this publish would have created, so that repeating an
 // interrupted publish succeeds. It reads the local disks and uploads nothing.
-func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, sources []source) (v1.Version, error) {
+func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, sources []Source) (v1.Version, error) {
 	have, err := cl.Version(ctx, want.Gallery, want.Image, want.Name, "")
 	if err != nil {
 		return have, err
@@ -35,14 +33,14 @@ func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, s
 		return have, versionExists(want, "already exists without this --encryption-set")
 	}
 	otherContent := versionExists(want, "already exists with different content")
-	sameShape := func(d v1.Disk, s source) bool { return d.LUN == s.lun && d.Size == s.disk.Size() }
+	sameShape := func(d v1.Disk, s Source) bool { return d.LUN == s.LUN && d.Size == s.Disk.Size() }
 	if !slices.EqualFunc(have.Disks, sources, sameShape) || !reflect.DeepEqual(have.App, want.App) {
 		return have, otherContent
 	}
 	for i, s := range sources {
-		local, err := publish.Root(ctx, s.disk, publish.Options{Pool: buffer.New(clientBuffers), TempDir: os.TempDir()})
+		local, err := transfer.Root(ctx, s.Disk, transferOptions())
 		if err != nil {
-			return have, fmt.Errorf("%s: %w", s.path, err)
+			return have, fmt.Errorf("%s: %w", s.Path, err)
 		}
 		if local.Root.String() != have.Disks[i].Root {
 			return have, otherContent

@@ -1,0 +1,122 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/transfer/chunk"
+	"loggia/transfer/idset"
+	"loggia/transfer/manifest"
+	transfer "loggia/transfer/publish"
+)
+
+// Estimate chunks and compresses the sources as Publish would, and sends nothing.
+func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error) {
+	v := r.Version
+	if _, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, ""); err == nil {
+		if v, err = alreadyPublished(ctx, p.Client, v, r.Sources); err != nil {
+			return v1.Estimate{}, err
+		}
+		return p.EstimateUpdate(ctx, v, v1.VersionPatch{})
+	} else if !errors.Is(err, gallery.ErrNotFound) {
+		return v1.Estimate{}, err
+	}
+	request := v1.EstimateRequest{Location: v.Location, EncryptionSet: v.EncryptionSet,
+		VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags}}
+	return refineEstimate(ctx, p.Client, v, request, r.Bases, func(known *idset.Set, _ int64) (bytes int64, err error) {
+		for _, s := range r.Sources {
+			result, err := transfer.Run(ctx, discardingRemote{known}, s.Disk, transferOptions())
+			if err != nil {
+				return 0, fmt.Errorf("%s: %w", s.Path, err)
+			}
+			bytes += result.SentStored
+		}
+		return bytes, nil
+	})
+}
+
+// EstimateUpdate compares manifests, and assumes that the missing chunks compress like the whole version.
+func (p Publisher) EstimateUpdate(ctx context.Context, v v1.Version, patch v1.VersionPatch) (v1.Estimate, error) {
+	cl := p.Client
+	return refineEstimate(ctx, cl, v, v1.EstimateRequest{VersionPatch: patch}, nil, func(known *idset.Set, whole int64) (int64, error) {
+		var total, missing float64
+		err := cl.Chunks(ctx, v, func(ref chunk.Ref) error {
+			_, present, err := known.Get(ref.ID)
+			if total += float64(ref.Length); !present {
+				missing += float64(ref.Length)
+			}
+			return err
+		})
+		return int64(math.Round(float64(whole) * missing / max(total, 1))), err
+	})
+}
+
+// missingFunc returns the compressed bytes that a region with the known chunks lacks. whole is the server's upper bound.
+type missingFunc func(known *idset.Set, whole int64) (int64, error)
+
+// refineEstimate asks which versions each region has, measures what it lacks, and asks for the times.
+// uploadBases is the value of --base.
+func refineEstimate(ctx context.Context, cl *client.Client, v v1.Version, request v1.EstimateRequest, uploadBases []string,
+	missing missingFunc) (v1.Estimate, error) {
+	estimate, err := cl.Estimate(ctx, v.Gallery, v.Image, v.Name, request)
+	if err != nil {
+		return estimate, err
+	}
+	request.Bytes = map[string]int64{}
+	measured := map[string]int64{} // most regions have the same bases
+	for _, r := range estimate.Regions {
+		if len(v.Disks) > 0 && r.Bytes == 0 {
+			continue
+		}
+		if r.Upload && uploadBases != nil {
+			r.Bases = uploadBases
+		}
+		key := fmt.Sprint(r.Bases, r.Bytes)
+		bytes, done := measured[key]
+		if !done {
+			if bytes, err = measureRegion(ctx, cl, r, missing); errors.Is(err, gallery.ErrNotFound) {
+				continue // the connected region lacks the manifest, so the upper bound stays
+			} else if err != nil {
+				return estimate, err
+			}
+		}
+		measured[key], request.Bytes[r.Region] = bytes, bytes
+	}
+	return cl.Estimate(ctx, v.Gallery, v.Image, v.Name, request)
+}
+
+func measureRegion(ctx context.Context, cl *client.Client, r v1.RegionEstimate, missing missingFunc) (int64, error) {
+	known := idset.New("", 0)
+	defer known.Close()
+	for _, name := range r.Bases {
+		n := strings.Split(name, "/")
+		if len(n) != 3 {
+			return 0, fmt.Errorf("base %q: must be GALLERY/IMAGE/VERSION", name)
+		}
+		base, err := cl.Version(ctx, n[0], n[1], n[2], "")
+		if err == nil {
+			err = cl.Chunks(ctx, base, func(ref chunk.Ref) error { return known.Add(ref.ID, 0) })
+		}
+		if err != nil && !errors.Is(err, gallery.ErrNotFound) { // without a base, the estimate is only higher
+			return 0, err
+		}
+	}
+	return missing(known, r.Bytes)
+}
+
+// discardingRemote is an upload that has the known chunks and discards the others.
+type discardingRemote struct{ known *idset.Set }
+
+func (r discardingRemote) Known(_ context.Context, fn func(chunk.ID) error) error {
+	return r.known.Each(fn)
+}
+
+func (discardingRemote) Spans(context.Context, func(manifest.SpanRef) error) error { return nil }
+
+func (discardingRemote) Send(context.Context, int, []byte) error { return nil }

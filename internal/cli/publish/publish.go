@@ -1,0 +1,101 @@
+// Package publish creates versions and snapshots from local disks, URLs and other versions.
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/cli/localimage"
+)
+
+// Publisher writes to one cluster.
+type Publisher struct {
+	Client *client.Client
+	// Track is called before each disk is uploaded. name is "upload", or "publish" and the disk's LUN.
+	Track func(name, path string) Tracker
+}
+
+// Request describes the version to create. No method changes it.
+type Request struct {
+	// Version has no disks. Its home region defaults to the connected node's, and its targets to the home region.
+	Version v1.Version
+	// Definition is created if it is missing. The zero value stands for a generalized Linux V2 x64 image.
+	Definition v1.Image
+	// Validate, if set, can refuse the version once its regions are known, before anything is created.
+	Validate func(v1.Version) error
+
+	Sources []Source // in LUN order
+	Bases   []string // GALLERY/IMAGE/VERSION to deduplicate against; nil lets the cluster choose
+	Fresh   bool     // do not resume an interrupted upload
+	SHA256  bool
+}
+
+// Source is one local disk of a version.
+type Source struct {
+	LUN  int
+	Path string
+	Disk localimage.Disk
+}
+
+// Publish uploads the sources and creates the version. It does not wait for replication.
+// If the version exists with the same content and settings, Publish returns it, so that a command can be repeated.
+func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
+	v, id, err := p.prepare(ctx, r)
+	if err == nil {
+		v, err = p.create(ctx, v, id, r)
+	}
+	if errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition) {
+		v, err = alreadyPublished(ctx, p.Client, r.Version, r.Sources)
+	}
+	if err != nil {
+		return v, err
+	}
+	for _, s := range r.Sources {
+		if err := forgetUpload(s, id+r.Version.EncryptionSet); err != nil {
+			return v, err
+		}
+	}
+	return v, nil
+}
+
+// create uploads the sources for the prepared version v, whose ARM id is id, and writes it.
+func (p Publisher) create(ctx context.Context, v v1.Version, id string, r Request) (v1.Version, error) {
+	request := v1.UploadRequest{Base: r.Bases, Target: id, EncryptionSet: v.EncryptionSet}
+	if v.App != nil {
+		request.Kind = string(gallery.ContentBlob)
+	}
+	for _, s := range r.Sources {
+		name := "publish os"
+		if s.LUN >= 0 {
+			name = fmt.Sprint("publish ", s.LUN)
+		}
+		disk, err := p.send(ctx, upload{name: name, source: s, request: request, fresh: r.Fresh, sha256: r.SHA256})
+		if err != nil {
+			return v, err
+		}
+		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: disk})
+	}
+	return p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
+}
+
+// Snapshot uploads a disk and creates or replaces a snapshot of it in the resource group with the ARM id groupID.
+func (p Publisher) Snapshot(ctx context.Context, s v1.Snapshot, groupID string, from Source, fresh bool) (v1.Snapshot, error) {
+	connected, _, err := p.regions(ctx, "upload")
+	if err != nil {
+		return s, err
+	}
+	s.Location = cmp.Or(s.Location, connected)
+	id := groupID + "/providers/Microsoft.Compute/snapshots/" + s.Name
+	if s.Disk, err = p.send(ctx, upload{name: "upload", source: from, request: v1.UploadRequest{Target: id}, fresh: fresh}); err != nil {
+		return s, err
+	}
+	if s, err = p.Client.PutSnapshot(ctx, s, client.Precondition{}); err != nil {
+		return s, err
+	}
+	return s, forgetUpload(from, id)
+}

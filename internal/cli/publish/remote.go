@@ -1,0 +1,69 @@
+package publish
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+)
+
+// copyAPIVersion is an ARM api-version that accepts shared and community versions as sources.
+const copyAPIVersion = "2024-03-03"
+
+// Import creates a version whose disk a node downloads. If the version exists as an import, it is retried if it failed.
+func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (v1.Version, error) {
+	v, _, err := p.prepare(ctx, r)
+	if errors.Is(err, errVersionExists) {
+		old, failed := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
+		if failed != nil || len(old.Imports) == 0 {
+			return v, errors.Join(err, failed)
+		}
+		if v.EncryptionSet != "" && v.EncryptionSet != old.EncryptionSet {
+			return v, versionExists(v, "already exists without this --encryption-set")
+		}
+		v = old
+	} else if err != nil {
+		return v, err
+	}
+	v.Imports = []v1.Import{from}
+	return p.Client.PutVersion(ctx, v, client.Precondition{})
+}
+
+// Copy creates a version from the one with the ARM id sourceID. A missing definition is created with the settings of
+// like, the source's definition. If like is empty, because the caller may not read it, the definition must exist.
+func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1.Image) (v v1.Version, err error) {
+	cl := p.Client
+	if like.OSType == "" {
+		if like, err = cl.Image(ctx, r.Version.Gallery, r.Version.Image); err != nil {
+			return v, err
+		}
+	}
+	r.Definition = v1.Image{OSType: like.OSType, OSState: like.OSState, HyperVGeneration: like.HyperVGeneration,
+		Architecture: like.Architecture}
+	v, id, err := p.prepare(ctx, r)
+	if err != nil {
+		return v, err
+	}
+	type object = map[string]any
+	type target struct {
+		v1.TargetRegion
+		Encryption object `json:"encryption,omitempty"`
+	}
+	regions := make([]target, len(v.TargetRegions))
+	for i, t := range v.TargetRegions {
+		if regions[i].TargetRegion = t; v.EncryptionSet != "" { // data disks use the set of the OS disk
+			regions[i].Encryption = object{"osDiskImage": object{"diskEncryptionSetId": v.EncryptionSet}}
+		}
+	}
+	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
+		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
+		"storageProfile":    object{"source": object{"id": sourceID}},
+	}}
+	if _, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: copyAPIVersion, Body: body,
+		If: client.Precondition{OnlyNew: true}}, nil); err != nil {
+		return v, err
+	}
+	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
+}

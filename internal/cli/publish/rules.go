@@ -1,0 +1,75 @@
+package publish
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// These checks refuse what the cluster would refuse only after the upload. What passes them may still be refused.
+
+// checkTargets refuses target regions that the cluster would refuse after the upload.
+func checkTargets(v v1.Version, regions []v1.Region) error {
+	var known []string
+	for _, r := range regions {
+		known = append(known, r.Name)
+	}
+	home := false
+	for i, t := range v.TargetRegions {
+		field := fmt.Sprintf("targetRegions[%d].name", i)
+		name, err := gallery.ParseRegionName(t.Name)
+		if err != nil {
+			return err
+		}
+		if len(known) > 0 && !slices.Contains(known, string(name)) {
+			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: field, Message: fmt.Sprintf("%q is not a region of this cluster (%s)", t.Name, strings.Join(known, ", "))}
+		}
+		home = home || name == gallery.NormalizeRegion(v.Location)
+	}
+	if !home {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: "targetRegions", Message: fmt.Sprintf("must include the version's home region %q", v.Location)}
+	}
+	return nil
+}
+
+// placeholderID stands for the ids that the cluster assigns.
+func placeholderID(n int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", n) }
+
+// checkVersion applies the cluster's validation to the fields that the CLI sets.
+func checkVersion(v v1.Version, sources []Source) (err error) {
+	row := gallery.ImageVersion{}
+	if row.Ref.Version, err = gallery.ParseVersion(v.Name); err != nil {
+		return err
+	}
+	if row.Ref.ImageRef, err = gallery.ParseImageRef(gallery.SubscriptionID(placeholderID(0)), v.Gallery+"/"+v.Image); err != nil {
+		return err
+	}
+	row.ResourceGroup, row.Location, row.Tags = gallery.DefaultGroup, gallery.NormalizeRegion(v.Location), v.Tags
+	row.Publishing.Priority = gallery.Priority(v.Priority)
+	for _, t := range v.TargetRegions {
+		row.Publishing.TargetRegions = append(row.Publishing.TargetRegions, gallery.TargetRegion{
+			Region: gallery.NormalizeRegion(t.Name), ReplicaCount: t.ReplicaCount, StorageClass: gallery.StorageClass(t.StorageClass)})
+	}
+	for i, s := range sources {
+		row.Disks = append(row.Disks, gallery.VersionDisk{LUN: s.LUN, Disk: gallery.DiskID(placeholderID(i))})
+	}
+	if a := v.App; a != nil {
+		row.App = &gallery.AppVersion{Install: a.Install, Remove: a.Remove, Update: a.Update,
+			PackageFile: a.PackageFile, ConfigFile: a.ConfigFile}
+	}
+	return row.Validate()
+}
+
+// checkDefinition is checkVersion for a definition.
+func checkDefinition(d v1.Image) (err error) {
+	row := gallery.Image{OSType: d.OSType, OSState: d.OSState, HyperVGeneration: d.HyperVGeneration, Architecture: d.Architecture,
+		Identifier: gallery.Identifier{Publisher: d.Publisher, Offer: d.Offer, SKU: d.SKU}}
+	row.ResourceGroup, row.Location = gallery.DefaultGroup, "anywhere" // it gets the location of its gallery
+	if row.Ref, err = gallery.ParseImageRef(gallery.SubscriptionID(placeholderID(0)), d.Gallery+"/"+d.Name); err != nil {
+		return err
+	}
+	return row.Validate()
+}
