@@ -16,12 +16,10 @@ func noteAttempt(rule *Rule, names Names, r *http.Request) {
 		operation = strings.Replace(operation, images, applications, 1)
 	}
 	resourceType, read := strings.CutSuffix(operation, "/read")
-	if read && strings.Contains(rule.Pattern, "/disks/{lun}/") {
+	if read && strings.Contains(rule.Path, "/disks/{lun}/") {
 		audit.Download(r.Context(), resourceType, t.Scope)
 		return
 	}
-	// An upload changes no resource until a version or a snapshot uses it, and an estimate is a dry run.
-	write := r.Method != http.MethodGet && r.Method != http.MethodHead && !read &&
-		!strings.HasPrefix(rule.Pattern, "/v1/uploads") && !strings.HasSuffix(rule.Pattern, "/estimate")
+	write := r.Method != http.MethodGet && r.Method != http.MethodHead && !read && !rule.NoChange
 	audit.Attempt(r.Context(), operation, t.Scope, write)
 }

@@ -1,2 +1,2 @@
-// Package authz holds the one table of what the native routes need, and starts no route that is not in it.
+// Package authz checks that the caller of a /v1 route has the permission that the route requires.
 package authz

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 
@@ -31,12 +30,17 @@ func (n nowhere) In(context.Context, string, string) (Names, resource.Scope, err
 func (nowhere) CheckGroup(string) error { return nil }
 func (nowhere) Gallery(string) string   { return "/subscriptions/s/secret" }
 
+func serve(g *Guard, rule Rule, h http.HandlerFunc) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle(rule.Path, g.Protect(rule, h))
+	return mux
+}
+
 func TestStill(t *testing.T) {
 	a := &switchable{}
 	g := New(a, nowhere{}, func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusForbidden) })
-	m := g.Mux()
 	var before, after error
-	m.HandleFunc("GET", galleryPath, func(_ http.ResponseWriter, r *http.Request) {
+	m := serve(g, Rule{Path: "/v1/galleries/{g}", Action: "x/read", At: Gallery}, func(_ http.ResponseWriter, r *http.Request) {
 		before = Still(r.Context())
 		a.no = true
 		after = Still(r.Context())
@@ -53,27 +57,6 @@ func TestStill(t *testing.T) {
 	if err := Still(context.Background()); err != nil {
 		t.Errorf("a context of no route: %v", err)
 	}
-	if slices.Contains(g.Unused(), "GET "+galleryPath) || !slices.Contains(g.Unused(), "GET /v1/status") {
-		t.Errorf("unused %v", g.Unused())
-	}
-}
-
-// TestTable holds the shape of the table: each route once, each with an action where it does not ask by itself.
-func TestTable(t *testing.T) {
-	seen := map[string]bool{}
-	for _, r := range table {
-		name := r.Method + " " + r.Pattern
-		if seen[name] || r.At == nil || !strings.HasPrefix(r.Pattern, "/") {
-			t.Errorf("%s stands twice, or has no scope", name)
-		}
-		seen[name] = true
-		if r.Action != "" && !strings.HasSuffix(r.Action, "/read") && !strings.HasSuffix(r.Action, "/write") && !strings.HasSuffix(r.Action, "/delete") && !strings.HasSuffix(r.Action, "/action") {
-			t.Errorf("%s: the action %q ends in no verb of Azure", name, r.Action)
-		}
-		if r.Method == "GET" && r.Action != "" && !strings.HasSuffix(r.Action, "/read") {
-			t.Errorf("%s needs %s", name, r.Action)
-		}
-	}
 }
 
 type refusing struct{ err error }
@@ -82,11 +65,12 @@ func (r *refusing) Check(context.Context, string, string) error { return r.err }
 
 func TestSharedRouteNoticesRevokedToken(t *testing.T) {
 	access := &refusing{gallery.ErrForbidden}
-	m := New(access, nowhere{}, func(_ http.ResponseWriter, _ *http.Request, err error) {
+	g := New(access, nowhere{}, func(_ http.ResponseWriter, _ *http.Request, err error) {
 		t.Errorf("a consumer without a role was refused: %v", err)
-	}).Mux()
+	})
 	var after error
-	m.HandleFunc("GET", galleryPath+"/images", func(_ http.ResponseWriter, r *http.Request) {
+	rule := Rule{Path: "/v1/galleries/{g}/images", Action: "x/read", At: Gallery, Shared: true}
+	m := serve(g, rule, func(_ http.ResponseWriter, r *http.Request) {
 		access.err = gallery.ErrUnauthenticated
 		after = Still(r.Context())
 	})

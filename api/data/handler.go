@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"loggia/api/authz"
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -18,32 +17,32 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Handler serves the routes of package v1 that carry bytes.
-func Handler(u Uploads, d Disks, guard *authz.Guard, log *slog.Logger) http.Handler {
-	h := &handler{u: u, d: d, log: log}
-	mux := guard.Mux()
-	mux.HandleFunc("POST", "/v1/uploads", h.open)
-	mux.HandleFunc("GET", "/v1/uploads/{id}", h.get)
-	mux.HandleFunc("POST", "/v1/uploads/{id}/open", h.take)
-	mux.HandleFunc("GET", "/v1/uploads/{id}/known", h.known)
-	mux.HandleFunc("GET", "/v1/uploads/{id}/spans", h.spans)
-	mux.HandleFunc("POST", "/v1/uploads/{id}/batches", h.batch)
-	mux.HandleFunc("POST", "/v1/uploads/{id}/commit", h.commit)
-	mux.HandleFunc("DELETE", "/v1/uploads/{id}", h.abandon)
-	mux.HandleFunc("GET", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/tree", h.tree)
-	mux.HandleFunc("POST", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/frames", h.admit(h.frames))
-	mux.HandleFunc("POST", "/v1/galleries/{g}/images/{i}/versions/{v}/disks/{lun}/links", h.admit(h.links))
-	return mux
+// New returns a Handler.
+func New(u Uploads, d Disks, log *slog.Logger) *Handler {
+	h := &Handler{u: u, d: d, log: log}
+	h.admittedFrames, h.admittedLinks = h.admit(h.frames), h.admit(h.links)
+	return h
 }
 
-type handler struct {
+type handler = Handler
+
+// Handler serves the /v1 routes that carry bytes.
+type Handler struct {
 	u   Uploads
 	d   Disks
 	log *slog.Logger
+
+	admittedFrames, admittedLinks http.HandlerFunc
 }
 
+// ReadFrames serves POST .../{v}/disks/{lun}/frames.
+func (h *Handler) ReadFrames(w http.ResponseWriter, r *http.Request) { h.admittedFrames(w, r) }
+
+// PresignFrames serves POST .../{v}/disks/{lun}/links.
+func (h *Handler) PresignFrames(w http.ResponseWriter, r *http.Request) { h.admittedLinks(w, r) }
+
 // reply answers an upload or the error.
-func (h *handler) reply(w http.ResponseWriter, r *http.Request, u v1.Upload, err error) {
+func (h *Handler) reply(w http.ResponseWriter, r *http.Request, u v1.Upload, err error) {
 	if err != nil {
 		respond.Error(h.log, w, r, err)
 		return
@@ -51,7 +50,8 @@ func (h *handler) reply(w http.ResponseWriter, r *http.Request, u v1.Upload, err
 	respond.JSON(w, http.StatusOK, u)
 }
 
-func (h *handler) open(w http.ResponseWriter, r *http.Request) {
+// CreateUpload serves POST /v1/uploads.
+func (h *Handler) CreateUpload(w http.ResponseWriter, r *http.Request) {
 	var in v1.UploadRequest
 	err := respond.Decode(w, r, &in)
 	var u v1.Upload
@@ -61,7 +61,8 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request) {
 	h.reply(w, r, u, err)
 }
 
-func (h *handler) take(w http.ResponseWriter, r *http.Request) {
+// ResumeUpload serves POST /v1/uploads/{id}/open.
+func (h *Handler) ResumeUpload(w http.ResponseWriter, r *http.Request) {
 	var in v1.UploadRequest
 	err := respond.Decode(w, r, &in)
 	if err == nil && in.ID != r.PathValue("id") {
@@ -74,12 +75,14 @@ func (h *handler) take(w http.ResponseWriter, r *http.Request) {
 	h.reply(w, r, u, err)
 }
 
-func (h *handler) get(w http.ResponseWriter, r *http.Request) {
+// GetUpload serves GET /v1/uploads/{id}.
+func (h *Handler) GetUpload(w http.ResponseWriter, r *http.Request) {
 	u, err := h.u.Get(r.PathValue("id"))
 	h.reply(w, r, u, err)
 }
 
-func (h *handler) commit(w http.ResponseWriter, r *http.Request) {
+// CommitUpload serves POST /v1/uploads/{id}/commit.
+func (h *Handler) CommitUpload(w http.ResponseWriter, r *http.Request) {
 	var in v1.UploadCommit
 	err := respond.Decode(w, r, &in)
 	var u v1.Upload
@@ -89,7 +92,8 @@ func (h *handler) commit(w http.ResponseWriter, r *http.Request) {
 	h.reply(w, r, u, err)
 }
 
-func (h *handler) abandon(w http.ResponseWriter, r *http.Request) {
+// AbandonUpload serves DELETE /v1/uploads/{id}.
+func (h *Handler) AbandonUpload(w http.ResponseWriter, r *http.Request) {
 	if err := h.u.Abandon(r.Context(), r.PathValue("id")); err != nil {
 		respond.Error(h.log, w, r, err)
 		return
@@ -113,7 +117,8 @@ func workerOf(r *http.Request) (int, error) {
 	return n, nil
 }
 
-func (h *handler) batch(w http.ResponseWriter, r *http.Request) {
+// SendBatch serves POST /v1/uploads/{id}/batches.
+func (h *Handler) SendBatch(w http.ResponseWriter, r *http.Request) {
 	w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
 	worker, err := workerOf(r)
 	if err != nil {
@@ -130,7 +135,8 @@ func (h *handler) batch(w http.ResponseWriter, r *http.Request) {
 // gather collects ids into records of a good size.
 const gather = 4096
 
-func (h *handler) known(w http.ResponseWriter, r *http.Request) {
+// ListKnownChunks serves GET /v1/uploads/{id}/known.
+func (h *Handler) ListKnownChunks(w http.ResponseWriter, r *http.Request) {
 	h.stream(w, r, func(out *wire.Writer) error {
 		ids := make([]chunk.ID, 0, gather)
 		err := h.u.Known(r.Context(), r.PathValue("id"), func(id chunk.ID) error {
@@ -145,7 +151,8 @@ func (h *handler) known(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-func (h *handler) spans(w http.ResponseWriter, r *http.Request) {
+// ListUploadedSpans serves GET /v1/uploads/{id}/spans.
+func (h *Handler) ListUploadedSpans(w http.ResponseWriter, r *http.Request) {
 	h.stream(w, r, func(out *wire.Writer) error {
 		return h.u.Spans(r.Context(), r.PathValue("id"), func(s manifest.SpanRef) error {
 			return out.Spans([]manifest.SpanRef{s})
@@ -155,7 +162,7 @@ func (h *handler) spans(w http.ResponseWriter, r *http.Request) {
 
 // stream answers records. An error before the first record is an answer of its own, a later one
 // ends the stream.
-func (h *handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire.Writer) error) {
+func (h *Handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire.Writer) error) {
 	late := &lateWriter{w: w, out: respond.Stream(w)}
 	out := wire.NewWriter(late)
 	err := fill(out)
@@ -201,7 +208,8 @@ func version(r *http.Request) (Version, error) {
 	return v, nil
 }
 
-func (h *handler) tree(w http.ResponseWriter, r *http.Request) {
+// GetManifest serves GET .../{v}/disks/{lun}/tree.
+func (h *Handler) GetManifest(w http.ResponseWriter, r *http.Request) {
 	v, err := version(r)
 	if err != nil {
 		respond.Error(h.log, w, r, err)
@@ -224,7 +232,7 @@ func asked(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
 }
 
 // links answers secrets: they go to the client and nowhere else.
-func (h *handler) links(w http.ResponseWriter, r *http.Request) {
+func (h *Handler) links(w http.ResponseWriter, r *http.Request) {
 	v, asks, err := asked(w, r)
 	var l v1.Links
 	if err == nil {
@@ -238,7 +246,7 @@ func (h *handler) links(w http.ResponseWriter, r *http.Request) {
 	respond.JSON(w, http.StatusOK, l)
 }
 
-func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
+func (h *Handler) frames(w http.ResponseWriter, r *http.Request) {
 	v, asks, err := asked(w, r)
 	if err != nil {
 		respond.Error(h.log, w, r, err)

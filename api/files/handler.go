@@ -8,18 +8,10 @@ import (
 	"time"
 
 	"loggia/api/authn"
-	"loggia/api/authz"
 	"loggia/api/data"
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
-)
-
-// The route patterns.
-const (
-	versionPattern = "/v1/galleries/{g}/images/{i}/versions/{v}"
-	ContentPattern = versionPattern + "/disks/{lun}/content/{file}"
-	URLsPattern    = versionPattern + "/urls"
 )
 
 // Service manages download URLs. Versions are named as in the request path.
@@ -42,25 +34,26 @@ type Options struct {
 	Creator func(*gallery.DownloadURL) (authn.Principal, error)
 }
 
-// Handler serves ContentPattern and the routes at and below URLsPattern.
+// Handler serves disks as files, and the routes of download URLs.
 type Handler struct {
-	http.Handler
 	o    Options
 	base func(*http.Request) string
 	log  *slog.Logger
 }
 
-// New returns a Handler. writer forwards a request to the leader, and base returns the origin that the client used.
-func New(o Options, guard *authz.Guard, writer func(http.Handler) http.Handler, base func(*http.Request) string,
-	log *slog.Logger) *Handler {
-	mux := guard.Mux()
-	h := &Handler{Handler: mux, o: o, base: base, log: log}
-	mux.Handle("GET", ContentPattern, h.route(h.content))
-	mux.Handle("GET", URLsPattern, h.route(h.list))
-	mux.Handle("POST", URLsPattern, h.route(h.create), writer)
-	mux.Handle("DELETE", URLsPattern, h.route(h.revoke), writer)
-	mux.Handle("DELETE", URLsPattern+"/{id}", h.route(h.revoke), writer)
-	return h
+// New returns a Handler. base returns the origin that the client used.
+func New(o Options, base func(*http.Request) string, log *slog.Logger) *Handler {
+	return &Handler{o: o, base: base, log: log}
+}
+
+// DownloadDisk serves GET .../{v}/disks/{lun}/content/{file}.
+func (h *Handler) DownloadDisk(w http.ResponseWriter, r *http.Request) {
+	h.route(h.content).ServeHTTP(w, r)
+}
+
+// CreateDownloadURL serves POST .../{v}/urls.
+func (h *Handler) CreateDownloadURL(w http.ResponseWriter, r *http.Request) {
+	h.route(h.create).ServeHTTP(w, r)
 }
 
 func (h *Handler) route(serve func(http.ResponseWriter, *http.Request) error) http.Handler {

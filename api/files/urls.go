@@ -38,29 +38,23 @@ func (h *Handler) create(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (h *Handler) list(w http.ResponseWriter, r *http.Request) error {
+// ListDownloadURLs serves GET .../{v}/urls.
+func (h *Handler) ListDownloadURLs(r *http.Request) (out v1.List[v1.DownloadURL], err error) {
 	if _, _, err := h.o.Service.Settle(r.Context(), r.URL.Query().Get("consistency")); err != nil {
-		return err
+		return out, err
 	}
 	rows, err := h.o.Service.DownloadURLs(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"))
-	if err != nil {
-		return err
-	}
-	out := make([]v1.DownloadURL, len(rows))
+	out.Value = make([]v1.DownloadURL, len(rows))
 	for i, u := range rows {
-		out[i] = describe(u)
+		out.Value[i] = describe(u)
 	}
-	respond.JSON(w, http.StatusOK, v1.List[v1.DownloadURL]{Value: out})
-	return nil
+	return out, err
 }
 
-func (h *Handler) revoke(w http.ResponseWriter, r *http.Request) error {
+// RevokeDownloadURLs revokes the URL in the path, or all of the version's if the path has no id.
+func (h *Handler) RevokeDownloadURLs(r *http.Request) error {
 	id := gallery.AccessID(r.PathValue("id"))
-	err := h.o.Service.RevokeDownloadURLs(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"), id)
-	if err == nil {
-		w.WriteHeader(http.StatusNoContent)
-	}
-	return err
+	return h.o.Service.RevokeDownloadURLs(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"), id)
 }
 
 type urlKey struct{}

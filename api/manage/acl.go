@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"loggia/api/respond"
 	"loggia/api/v1"
 )
 
@@ -60,103 +59,138 @@ type RoleService interface {
 	Unassign(ctx context.Context, id string) error
 }
 
-// Login answers where people log in; it needs no token.
-func Login(s IssuerService) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		respond.JSON(w, http.StatusOK, list(s.LoginIssuers(r.URL.Query().Get("issuer"))))
-	})
+// ListLoginIssuers serves GET /v1/login.
+func (h *Handler) ListLoginIssuers(r *http.Request) (v1.List[v1.LoginIssuer], error) {
+	return list(h.s.Identity.LoginIssuers(r.URL.Query().Get("issuer"))), nil
 }
 
-func (h *handler) acl() {
-	h.read("/v1/acl/me", func(_ http.ResponseWriter, r *http.Request) (any, error) { return h.s.Identity.Me(r.Context()) })
-	h.write("POST", "/v1/acl/bootstrap", body(h.s.Identity.Bootstrap))
-	h.write("POST", "/v1/acl/keys/replace", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Identity.ReplaceKeys(r.Context())
-	})
-	h.read("/v1/acl/tenants", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Directory.Tenants(r.Context())
-		return list(all), err
-	})
-	h.write("POST", "/v1/acl/tenants", body(h.s.Directory.CreateTenant))
-	h.read("/v1/acl/subscriptions", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Directory.Subscriptions(r.Context())
-		return list(all), err
-	})
-	h.write("POST", "/v1/acl/subscriptions", body(h.s.Directory.CreateSubscription))
-	h.principals()
-	h.read("/v1/acl/issuers", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Identity.Issuers(r.Context())
-		return list(all), err
-	})
-	h.write("POST", "/v1/acl/issuers", body(h.s.Identity.CreateIssuer))
-	h.write("DELETE", "/v1/acl/issuers/{issuer}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Identity.DeleteIssuer(r.Context(), r.PathValue("issuer"))
-	})
-	h.read("/v1/acl/roles", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Roles.Roles(r.Context())
-		return list(all), err
-	})
-	h.read("/v1/acl/assignments", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Roles.Assignments(r.Context(), r.URL.Query().Get("principal"))
-		return list(all), err
-	})
-	h.write("POST", "/v1/acl/assignments", body(h.s.Roles.Assign))
-	h.write("DELETE", "/v1/acl/assignments/{id}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Roles.Unassign(r.Context(), r.PathValue("id"))
-	})
+// GetIdentity serves GET /v1/acl/me.
+func (h *Handler) GetIdentity(r *http.Request) (v1.Identity, error) {
+	return h.s.Identity.Me(r.Context())
 }
 
-// body makes an answer of a use case that takes the request's body.
-func body[In, Out any](use func(context.Context, In) (Out, error)) answer {
-	return func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in In
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		return use(r.Context(), in)
-	}
+// BootstrapOwner serves POST /v1/acl/bootstrap.
+func (h *Handler) BootstrapOwner(r *http.Request, in v1.BootstrapRequest) (v1.Bootstrap, error) {
+	return h.s.Identity.Bootstrap(r.Context(), in)
 }
 
-const principalPath = "/v1/acl/principals/{principal}"
+// ReplaceSigningKeys serves POST /v1/acl/keys/replace.
+func (h *Handler) ReplaceSigningKeys(r *http.Request) error {
+	return h.s.Identity.ReplaceKeys(r.Context())
+}
 
-func (h *handler) principals() {
-	named := func(r *http.Request) string { return r.PathValue("principal") }
-	h.read("/v1/acl/principals", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Identity.Principals(r.Context(), r.URL.Query().Get("kind"))
-		return list(all), err
-	})
-	h.write("POST", "/v1/acl/principals", body(h.s.Identity.CreatePrincipal))
-	h.read(principalPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return h.s.Identity.Principal(r.Context(), named(r))
-	})
-	h.write("PATCH", principalPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return body(func(ctx context.Context, p v1.PrincipalPatch) (v1.Principal, error) {
-			return h.s.Identity.PatchPrincipal(ctx, named(r), p)
-		})(w, r)
-	})
-	h.write("DELETE", principalPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Identity.DeletePrincipal(r.Context(), named(r))
-	})
-	h.write("POST", principalPath+"/secrets", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return body(func(ctx context.Context, s v1.SecretRequest) (v1.Secret, error) {
-			return h.s.Identity.AddSecret(ctx, named(r), s)
-		})(w, r)
-	})
-	h.write("DELETE", principalPath+"/secrets/{secret}", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Identity.RemoveSecret(r.Context(), named(r), r.PathValue("secret"))
-	})
-	h.write("PUT", principalPath+"/keys/{key}", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return body(func(ctx context.Context, k v1.KeyRequest) (v1.Principal, error) {
-			return h.s.Identity.PutKey(ctx, named(r), r.PathValue("key"), k)
-		})(w, r)
-	})
-	h.write("DELETE", principalPath+"/keys/{key}", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Identity.RemoveKey(r.Context(), named(r), r.PathValue("key"))
-	})
-	h.write("PUT", principalPath+"/groups/{group}", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return h.s.Identity.Join(r.Context(), named(r), r.PathValue("group"))
-	})
-	h.write("DELETE", principalPath+"/groups/{group}", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Identity.Leave(r.Context(), named(r), r.PathValue("group"))
-	})
+// ListTenants serves GET /v1/acl/tenants.
+func (h *Handler) ListTenants(r *http.Request) (v1.List[v1.Tenant], error) {
+	all, err := h.s.Directory.Tenants(r.Context())
+	return list(all), err
+}
+
+// CreateTenant serves POST /v1/acl/tenants.
+func (h *Handler) CreateTenant(r *http.Request, in v1.Tenant) (v1.Tenant, error) {
+	return h.s.Directory.CreateTenant(r.Context(), in)
+}
+
+// ListSubscriptions serves GET /v1/acl/subscriptions.
+func (h *Handler) ListSubscriptions(r *http.Request) (v1.List[v1.Subscription], error) {
+	all, err := h.s.Directory.Subscriptions(r.Context())
+	return list(all), err
+}
+
+// CreateSubscription serves POST /v1/acl/subscriptions.
+func (h *Handler) CreateSubscription(r *http.Request, in v1.Subscription) (v1.Subscription, error) {
+	return h.s.Directory.CreateSubscription(r.Context(), in)
+}
+
+// ListIssuers serves GET /v1/acl/issuers.
+func (h *Handler) ListIssuers(r *http.Request) (v1.List[v1.Issuer], error) {
+	all, err := h.s.Identity.Issuers(r.Context())
+	return list(all), err
+}
+
+// CreateIssuer serves POST /v1/acl/issuers.
+func (h *Handler) CreateIssuer(r *http.Request, in v1.Issuer) (v1.Issuer, error) {
+	return h.s.Identity.CreateIssuer(r.Context(), in)
+}
+
+// DeleteIssuer serves DELETE /v1/acl/issuers/{issuer}.
+func (h *Handler) DeleteIssuer(r *http.Request) error {
+	return h.s.Identity.DeleteIssuer(r.Context(), r.PathValue("issuer"))
+}
+
+// ListRoles serves GET /v1/acl/roles.
+func (h *Handler) ListRoles(r *http.Request) (v1.List[v1.Role], error) {
+	all, err := h.s.Roles.Roles(r.Context())
+	return list(all), err
+}
+
+// ListAssignments serves GET /v1/acl/assignments.
+func (h *Handler) ListAssignments(r *http.Request) (v1.List[v1.Assignment], error) {
+	all, err := h.s.Roles.Assignments(r.Context(), r.URL.Query().Get("principal"))
+	return list(all), err
+}
+
+// CreateAssignment serves POST /v1/acl/assignments.
+func (h *Handler) CreateAssignment(r *http.Request, in v1.AssignmentRequest) (v1.Assignment, error) {
+	return h.s.Roles.Assign(r.Context(), in)
+}
+
+// DeleteAssignment serves DELETE /v1/acl/assignments/{id}.
+func (h *Handler) DeleteAssignment(r *http.Request) error {
+	return h.s.Roles.Unassign(r.Context(), r.PathValue("id"))
+}
+
+// ListPrincipals serves GET /v1/acl/principals.
+func (h *Handler) ListPrincipals(r *http.Request) (v1.List[v1.Principal], error) {
+	all, err := h.s.Identity.Principals(r.Context(), r.URL.Query().Get("kind"))
+	return list(all), err
+}
+
+// CreatePrincipal serves POST /v1/acl/principals.
+func (h *Handler) CreatePrincipal(r *http.Request, in v1.PrincipalRequest) (v1.Principal, error) {
+	return h.s.Identity.CreatePrincipal(r.Context(), in)
+}
+
+// GetPrincipal serves GET /v1/acl/principals/{principal}.
+func (h *Handler) GetPrincipal(r *http.Request) (v1.Principal, error) {
+	return h.s.Identity.Principal(r.Context(), r.PathValue("principal"))
+}
+
+// PatchPrincipal serves PATCH /v1/acl/principals/{principal}.
+func (h *Handler) PatchPrincipal(r *http.Request, in v1.PrincipalPatch) (v1.Principal, error) {
+	return h.s.Identity.PatchPrincipal(r.Context(), r.PathValue("principal"), in)
+}
+
+// DeletePrincipal serves DELETE /v1/acl/principals/{principal}.
+func (h *Handler) DeletePrincipal(r *http.Request) error {
+	return h.s.Identity.DeletePrincipal(r.Context(), r.PathValue("principal"))
+}
+
+// CreateSecret serves POST /v1/acl/principals/{principal}/secrets.
+func (h *Handler) CreateSecret(r *http.Request, in v1.SecretRequest) (v1.Secret, error) {
+	return h.s.Identity.AddSecret(r.Context(), r.PathValue("principal"), in)
+}
+
+// DeleteSecret serves DELETE /v1/acl/principals/{principal}/secrets/{secret}.
+func (h *Handler) DeleteSecret(r *http.Request) error {
+	return h.s.Identity.RemoveSecret(r.Context(), r.PathValue("principal"), r.PathValue("secret"))
+}
+
+// PutPublicKey serves PUT /v1/acl/principals/{principal}/keys/{key}.
+func (h *Handler) PutPublicKey(r *http.Request, in v1.KeyRequest) (v1.Principal, error) {
+	return h.s.Identity.PutKey(r.Context(), r.PathValue("principal"), r.PathValue("key"), in)
+}
+
+// DeletePublicKey serves DELETE /v1/acl/principals/{principal}/keys/{key}.
+func (h *Handler) DeletePublicKey(r *http.Request) error {
+	return h.s.Identity.RemoveKey(r.Context(), r.PathValue("principal"), r.PathValue("key"))
+}
+
+// JoinGroup serves PUT /v1/acl/principals/{principal}/groups/{group}.
+func (h *Handler) JoinGroup(r *http.Request) (v1.Principal, error) {
+	return h.s.Identity.Join(r.Context(), r.PathValue("principal"), r.PathValue("group"))
+}
+
+// LeaveGroup serves DELETE /v1/acl/principals/{principal}/groups/{group}.
+func (h *Handler) LeaveGroup(r *http.Request) error {
+	return h.s.Identity.Leave(r.Context(), r.PathValue("principal"), r.PathValue("group"))
 }

@@ -7,21 +7,19 @@ import (
 	"loggia/api/v1"
 )
 
-// appActions includes the definition's custom actions, so that a role on the version is enough to install it.
-func appActions(s VersionService) answer {
-	return func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		ref, err := versionRef(r)
-		if err != nil {
-			return nil, err
-		}
-		version, err := s.Version(r.Context(), ref)
-		if err != nil {
-			return nil, err
-		}
-		definition, err := s.Image(r.Context(), ref.ImageRef)
-		return v1.AppActions{OSType: string(definition.OSType),
-			CustomActions: append(customActions(definition.Wire), customActions(version.Wire)...)}, err
+// GetAppActions includes the definition's custom actions, so that a role on the version is enough to install it.
+func (h *Handler) GetAppActions(r *http.Request) (out v1.AppActions, err error) {
+	ref, err := versionRef(r)
+	if err != nil {
+		return out, err
 	}
+	version, err := h.s.Galleries.Version(r.Context(), ref)
+	if err != nil {
+		return out, err
+	}
+	definition, err := h.s.Galleries.Image(r.Context(), ref.ImageRef)
+	return v1.AppActions{OSType: string(definition.OSType),
+		CustomActions: append(customActions(definition.Wire), customActions(version.Wire)...)}, err
 }
 
 // customActions reads the stored ARM body of a definition or version.

@@ -3,68 +3,73 @@ package manage
 import (
 	"net/http"
 
-	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
 
-func (h *handler) cluster() {
-	h.read("/v1/regions", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Cluster.Regions(r.Context())
-		return list(all), err
-	})
-	h.read("/v1/regions/{region}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return h.s.Cluster.Region(r.Context(), r.PathValue("region"))
-	})
-	h.write("DELETE", "/v1/regions/{region}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		lost, err := h.s.Cluster.RemoveRegion(r.Context(), r.PathValue("region"), r.URL.Query().Get("lost") == "true")
-		return v1.RegionRemoved{NoSource: lost}, err
-	})
-	h.read("/v1/members", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Cluster.Members(r.Context())
-		return list(all), err
-	})
-	h.write("DELETE", "/v1/members/{id}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Cluster.RemoveMember(r.Context(), r.PathValue("id"))
-	})
-	h.write("POST", "/v1/join-tokens", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in v1.JoinTokenRequest
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		return h.s.Cluster.CreateJoinToken(r.Context(), in)
-	})
-	h.read("/v1/raft/peers", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Cluster.RaftPeers(r.Context())
-		return list(all), err
-	})
-	h.write("POST", "/v1/raft/transfer", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Cluster.TransferLeadership(r.Context())
-	})
-	h.write("POST", "/v1/raft/promote", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in v1.PromoteRequest
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		return nil, h.s.Cluster.Promote(r.Context(), in.ID)
-	})
+// ListRegions serves GET /v1/regions.
+func (h *Handler) ListRegions(r *http.Request) (v1.List[v1.Region], error) {
+	all, err := h.s.Cluster.Regions(r.Context())
+	return list(all), err
 }
 
-func (h *handler) tokens() {
-	h.read("/v1/tokens", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Identity.Tokens(r.Context())
-		return list(each(all, func(t gallery.AccessToken) v1.Token {
-			return v1.Token{ID: string(t.ID), Name: t.Name, Principal: string(t.Owner), Created: t.Created, Expires: t.Expires}
-		})), err
-	})
-	h.write("POST", "/v1/tokens", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in v1.TokenRequest
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		return h.s.Identity.CreateToken(r.Context(), in)
-	})
-	h.write("DELETE", "/v1/tokens/{id}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Identity.DeleteToken(r.Context(), r.PathValue("id"))
-	})
+// GetRegion serves GET /v1/regions/{region}.
+func (h *Handler) GetRegion(r *http.Request) (v1.Region, error) {
+	return h.s.Cluster.Region(r.Context(), r.PathValue("region"))
+}
+
+// RemoveRegion serves DELETE /v1/regions/{region}.
+func (h *Handler) RemoveRegion(r *http.Request) (v1.RegionRemoved, error) {
+	lost, err := h.s.Cluster.RemoveRegion(r.Context(), r.PathValue("region"), r.URL.Query().Get("lost") == "true")
+	return v1.RegionRemoved{NoSource: lost}, err
+}
+
+// ListMembers serves GET /v1/members.
+func (h *Handler) ListMembers(r *http.Request) (v1.List[v1.Member], error) {
+	all, err := h.s.Cluster.Members(r.Context())
+	return list(all), err
+}
+
+// RemoveMember serves DELETE /v1/members/{id}.
+func (h *Handler) RemoveMember(r *http.Request) error {
+	return h.s.Cluster.RemoveMember(r.Context(), r.PathValue("id"))
+}
+
+// CreateJoinToken serves POST /v1/join-tokens.
+func (h *Handler) CreateJoinToken(r *http.Request, in v1.JoinTokenRequest) (v1.JoinToken, error) {
+	return h.s.Cluster.CreateJoinToken(r.Context(), in)
+}
+
+// ListRaftPeers serves GET /v1/raft/peers.
+func (h *Handler) ListRaftPeers(r *http.Request) (v1.List[v1.RaftPeer], error) {
+	all, err := h.s.Cluster.RaftPeers(r.Context())
+	return list(all), err
+}
+
+// TransferLeadership serves POST /v1/raft/transfer.
+func (h *Handler) TransferLeadership(r *http.Request) error {
+	return h.s.Cluster.TransferLeadership(r.Context())
+}
+
+// PromoteMember serves POST /v1/raft/promote.
+func (h *Handler) PromoteMember(r *http.Request, in v1.PromoteRequest) error {
+	return h.s.Cluster.Promote(r.Context(), in.ID)
+}
+
+// ListTokens serves GET /v1/tokens.
+func (h *Handler) ListTokens(r *http.Request) (v1.List[v1.Token], error) {
+	all, err := h.s.Identity.Tokens(r.Context())
+	return list(each(all, func(t gallery.AccessToken) v1.Token {
+		return v1.Token{ID: string(t.ID), Name: t.Name, Principal: string(t.Owner), Created: t.Created, Expires: t.Expires}
+	})), err
+}
+
+// CreateToken serves POST /v1/tokens.
+func (h *Handler) CreateToken(r *http.Request, in v1.TokenRequest) (v1.Token, error) {
+	return h.s.Identity.CreateToken(r.Context(), in)
+}
+
+// RevokeToken serves DELETE /v1/tokens/{id}.
+func (h *Handler) RevokeToken(r *http.Request) error {
+	return h.s.Identity.DeleteToken(r.Context(), r.PathValue("id"))
 }

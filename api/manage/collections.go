@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"loggia/api/respond"
 	"loggia/api/v1"
 )
 
@@ -16,23 +15,17 @@ type Collecting interface {
 	SwitchCollection(ctx context.Context, off bool) error
 }
 
-func (h *handler) collections() {
-	h.read("/v1/collections", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		q := r.URL.Query()
-		return h.s.Cluster.Collections(r.Context(), q.Get("region"), q.Get("store"))
-	})
-	h.write("POST", "/v1/collections", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in v1.CollectRequest
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		return h.s.Cluster.Collect(r.Context(), in)
-	})
-	h.write("POST", "/v1/collections/switch", func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in v1.CollectionSwitch
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		return nil, h.s.Cluster.SwitchCollection(r.Context(), in.Off)
-	})
+// GetGC serves GET /v1/collections.
+func (h *Handler) GetGC(r *http.Request) (v1.Collections, error) {
+	return h.s.Cluster.Collections(r.Context(), r.URL.Query().Get("region"), r.URL.Query().Get("store"))
+}
+
+// StartGC serves POST /v1/collections.
+func (h *Handler) StartGC(r *http.Request, in v1.CollectRequest) (v1.Collecting, error) {
+	return h.s.Cluster.Collect(r.Context(), in)
+}
+
+// SwitchGC serves POST /v1/collections/switch.
+func (h *Handler) SwitchGC(r *http.Request, in v1.CollectionSwitch) error {
+	return h.s.Cluster.SwitchCollection(r.Context(), in.Off)
 }

@@ -5,74 +5,76 @@ import (
 	"net/http"
 
 	"loggia/api/resource"
-	"loggia/api/respond"
+	"loggia/api/v1"
 )
 
-// endpoint serves one kind of resource. Ref identifies it, Row is what a change edits and View is what the
-// service returns.
-type endpoint[Ref, Row, View any] struct {
-	ref    func(*http.Request) (Ref, error)
-	update func(context.Context, Ref, resource.Write, resource.Change[Row]) (View, error)
-	encode func(View) (body any, etag uint64)
-}
+// The helpers below serve the kinds that have etags. Ref identifies a resource, Row is what a change edits, View is what
+// the service returns and Body is the response.
 
-func (e endpoint[Ref, Row, View]) respond(w http.ResponseWriter, view View, err error) (any, error) {
+func get[Ref, View, Body any](r *http.Request, refOf func(*http.Request) (Ref, error),
+	load func(context.Context, Ref) (View, error), encode func(View) Body) (out Body, err error) {
+	ref, err := refOf(r)
 	if err != nil {
-		return nil, err
+		return out, err
 	}
-	body, tag := e.encode(view)
-	w.Header().Set("ETag", `"`+etag(tag)+`"`)
-	return body, nil
+	view, err := load(r.Context(), ref)
+	if err != nil {
+		return out, err
+	}
+	return encode(view), nil
 }
 
-func (e endpoint[Ref, Row, View]) get(load func(context.Context, Ref) (View, error)) answer {
-	return func(w http.ResponseWriter, r *http.Request) (any, error) {
-		ref, err := e.ref(r)
-		if err != nil {
-			return nil, err
-		}
-		view, err := load(r.Context(), ref)
-		return e.respond(w, view, err)
+// update serves PUT and PATCH.
+func update[Ref, Row, View, Body any](r *http.Request, refOf func(*http.Request) (Ref, error),
+	save func(context.Context, Ref, resource.Write, resource.Change[Row]) (View, error),
+	change resource.Change[Row], encode func(View) Body) (out Body, err error) {
+	ref, write, err := parseWrite(r, refOf)
+	if err != nil {
+		return out, err
 	}
+	view, err := save(r.Context(), ref, write, change)
+	if err != nil {
+		return out, err
+	}
+	return encode(view), nil
 }
 
-func (e endpoint[Ref, Row, View]) delete(remove func(context.Context, Ref, resource.Write) error) answer {
-	return func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		ref, write, err := e.parseWrite(r)
-		if err != nil {
-			return nil, err
-		}
-		return nil, remove(r.Context(), ref, write)
-	}
+// with returns the change that applies a request body to a row.
+func with[Row, Body any](apply func(*Row, Body) error, in Body) resource.Change[Row] {
+	return func(row *Row) error { return apply(row, in) }
 }
 
-// updating serves PUT or PATCH: apply copies the request body into the row, and options read write options from it.
-func updating[Ref, Row, View, Body any](e endpoint[Ref, Row, View], apply func(*Row, Body) error,
-	options ...func(*resource.Write, Body)) answer {
-	return func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in Body
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		ref, write, err := e.parseWrite(r)
-		if err != nil {
-			return nil, err
-		}
-		for _, option := range options {
-			option(&write, in)
-		}
-		view, err := e.update(r.Context(), ref, write, func(row *Row) error { return apply(row, in) })
-		return e.respond(w, view, err)
+func remove[Ref any](r *http.Request, refOf func(*http.Request) (Ref, error),
+	drop func(context.Context, Ref, resource.Write) error) error {
+	ref, write, err := parseWrite(r, refOf)
+	if err != nil {
+		return err
 	}
+	return drop(r.Context(), ref, write)
 }
 
-func (e endpoint[Ref, Row, View]) parseWrite(r *http.Request) (Ref, resource.Write, error) {
+func parseWrite[Ref any](r *http.Request, refOf func(*http.Request) (Ref, error)) (Ref, resource.Write, error) {
 	write := resource.Write{Group: resource.ScopeOf(r.Context()).Group, MustExist: r.Method == http.MethodPatch}
-	ref, err := e.ref(r)
+	ref, err := refOf(r)
 	if err == nil {
 		write.If, err = condition(r)
 	}
 	return ref, write, err
+}
+
+// ETagOf returns the etag of a response body whose kind supports conditional writes, or else "".
+func ETagOf(body any) string {
+	switch body := body.(type) {
+	case v1.Gallery:
+		return body.ETag
+	case v1.Image:
+		return body.ETag
+	case v1.Version:
+		return body.ETag
+	case v1.Snapshot:
+		return body.ETag
+	}
+	return ""
 }
 
 // assign copies a field of a patch if it is present.

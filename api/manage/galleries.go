@@ -21,23 +21,34 @@ type GalleryService interface {
 	DeleteGallery(context.Context, gallery.GalleryRef, resource.Write) error
 }
 
-const galleryPath = "/v1/galleries/{g}"
-
-func (h *handler) galleries() {
-	h.read("/v1/galleries", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		scope := resource.ScopeOf(r.Context())
-		all, err := h.s.Galleries.Galleries(r.Context(), scope.Subscription)
-		all = slices.DeleteFunc(all, func(g gallery.Gallery) bool {
-			return scope.Group != "" && !strings.EqualFold(g.ResourceGroup, string(scope.Group))
-		})
-		return list(each(all, toGallery)), err
+// ListGalleries serves GET /v1/galleries.
+func (h *Handler) ListGalleries(r *http.Request) (v1.List[v1.Gallery], error) {
+	scope := resource.ScopeOf(r.Context())
+	all, err := h.s.Galleries.Galleries(r.Context(), scope.Subscription)
+	all = slices.DeleteFunc(all, func(g gallery.Gallery) bool {
+		return scope.Group != "" && !strings.EqualFold(g.ResourceGroup, string(scope.Group))
 	})
-	e := endpoint[gallery.GalleryRef, gallery.Gallery, gallery.Gallery]{ref: galleryRef, update: h.s.Galleries.UpdateGallery,
-		encode: func(g gallery.Gallery) (any, uint64) { return toGallery(g), g.ETag }}
-	h.read(galleryPath, e.get(h.s.Galleries.Gallery))
-	h.write("PUT", galleryPath, updating(e, replaceGallery))
-	h.write("PATCH", galleryPath, updating(e, patchGallery))
-	h.write("DELETE", galleryPath, e.delete(h.s.Galleries.DeleteGallery))
+	return list(each(all, toGallery)), err
+}
+
+// GetGallery serves GET /v1/galleries/{g}.
+func (h *Handler) GetGallery(r *http.Request) (v1.Gallery, error) {
+	return get(r, galleryRef, h.s.Galleries.Gallery, toGallery)
+}
+
+// PutGallery serves PUT /v1/galleries/{g}.
+func (h *Handler) PutGallery(r *http.Request, in v1.Gallery) (v1.Gallery, error) {
+	return update(r, galleryRef, h.s.Galleries.UpdateGallery, with(replaceGallery, in), toGallery)
+}
+
+// PatchGallery serves PATCH /v1/galleries/{g}.
+func (h *Handler) PatchGallery(r *http.Request, in v1.GalleryPatch) (v1.Gallery, error) {
+	return update(r, galleryRef, h.s.Galleries.UpdateGallery, with(patchGallery, in), toGallery)
+}
+
+// DeleteGallery serves DELETE /v1/galleries/{g}.
+func (h *Handler) DeleteGallery(r *http.Request) error {
+	return remove(r, galleryRef, h.s.Galleries.DeleteGallery)
 }
 
 func galleryRef(r *http.Request) (gallery.GalleryRef, error) {

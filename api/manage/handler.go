@@ -7,89 +7,28 @@ import (
 	"strconv"
 	"strings"
 
-	"loggia/api/authz"
 	"loggia/api/resource"
-	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
 
-// Handler serves the routes of package v1 that are metadata. Writer wraps the routes that write:
-// the node forwards those to the leader.
-func Handler(s Services, guard *authz.Guard, writer func(http.Handler) http.Handler, log *slog.Logger) http.Handler {
-	h := &handler{s: s, log: log, writer: writer, mux: guard.Mux()}
-	h.galleries()
-	h.images()
-	h.versions()
-	h.snapshots()
-	h.usage()
-	h.retention()
-	h.deletedVersions()
-	h.activity()
-	h.cluster()
-	h.stores()
-	h.limits()
-	h.distances()
-	h.tokens()
-	h.collections()
-	h.acl()
-	h.sharing()
-	h.regionAccess()
-	return h.mux
+// Options connects a Handler to the node.
+type Options struct {
+	Services Services
+	Keys     KeyService
+	Backup   BackupService
+	Scrub    ScrubService
+	Log      *slog.Logger
 }
 
-type handler struct {
-	s      Services
-	log    *slog.Logger
-	writer func(http.Handler) http.Handler
-	mux    *authz.Mux
+// Handler has one method for each /v1 route that manages resources or the cluster. node/routes lists them.
+type Handler struct {
+	s Services
+	o Options
 }
 
-// answer computes what a route says; a nil value is 204.
-type answer func(w http.ResponseWriter, r *http.Request) (any, error)
-
-// read adds a route whose state is settled first, so that rights are checked as they are now.
-func (h *handler) read(pattern string, a answer) {
-	a = h.orShared(pattern, a)
-	fresh := func(w http.ResponseWriter, r *http.Request) (any, error) {
-		if err := h.s.Reads.Fresh(resource.ScopeOf(r.Context()).Gallery(r.PathValue("g"))); err != nil {
-			return nil, err
-		}
-		return a(w, r)
-	}
-	h.mux.HandleFunc(http.MethodGet, pattern, func(w http.ResponseWriter, r *http.Request) { h.answer(w, r, fresh) }, h.settled)
-}
-
-func (h *handler) settled(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		age, stale, err := h.s.Reads.Settle(r.Context(), r.URL.Query().Get("consistency"))
-		if err != nil {
-			respond.Error(h.log, w, r, err)
-			return
-		}
-		if stale {
-			w.Header().Set(v1.AgeHeader, strconv.FormatFloat(age.Seconds(), 'f', 3, 64))
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// write adds a route that changes something.
-func (h *handler) write(method, pattern string, a answer) {
-	h.mux.HandleFunc(method, pattern, func(w http.ResponseWriter, r *http.Request) { h.answer(w, r, a) }, h.writer)
-}
-
-func (h *handler) answer(w http.ResponseWriter, r *http.Request, a answer) {
-	v, err := a(w, r)
-	switch {
-	case err != nil:
-		respond.Error(h.log, w, r, err)
-	case v == nil:
-		w.WriteHeader(http.StatusNoContent)
-	default:
-		respond.JSON(w, http.StatusOK, v)
-	}
-}
+// New returns a Handler.
+func New(o Options) *Handler { return &Handler{s: o.Services, o: o} }
 
 // condition reads If-Match and If-None-Match (RFC 9110, section 13).
 func condition(r *http.Request) (resource.Condition, error) {

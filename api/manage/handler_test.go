@@ -18,6 +18,7 @@ import (
 	"loggia/api/respond"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/node/routes"
 	"loggia/testing/harness/memservice"
 )
 
@@ -27,7 +28,10 @@ type caller func(status int, request, body string, texts ...string) string
 func newCaller(ctx context.Context, t *testing.T, c *memservice.Cluster) caller {
 	log := slog.New(slog.DiscardHandler)
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
-	h := manage.Handler(c.ForV1(), authz.New(c.Rights, c.Rights.Names, refuse), func(h http.Handler) http.Handler { return h }, log)
+	here := func(h http.Handler) http.Handler { return h }
+	table := routes.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log})}.Table()
+	h := routes.NewMux(table, routes.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
+		ToLeader: here, ToRegion: here, Refuse: refuse})
 	return func(status int, request, body string, texts ...string) string {
 		t.Helper()
 		method, path, _ := strings.Cut(request, " ")

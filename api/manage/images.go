@@ -20,26 +20,45 @@ type ImageService interface {
 	DeleteImage(context.Context, gallery.ImageRef, resource.Write) error
 }
 
-const imagePath = galleryPath + "/images/{i}"
+// ListImages serves GET /v1/galleries/{g}/images.
+func (h *Handler) ListImages(r *http.Request) (out v1.List[v1.Image], err error) {
+	if ref, q, shared := sharedRequest(r); shared {
+		all, err := h.s.Sharing.SharedImages(r.Context(), ref, q)
+		return list(each(all, toSharedImage)), err
+	}
+	ref, err := galleryRef(r)
+	if err != nil {
+		return out, err
+	}
+	if _, err := h.s.Galleries.Gallery(r.Context(), ref); err != nil {
+		return out, err
+	}
+	all, err := h.s.Galleries.Images(r.Context(), ref, gallery.ArtifactImage)
+	return list(each(all, toImage)), err
+}
 
-func (h *handler) images() {
-	h.read(galleryPath+"/images", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		ref, err := galleryRef(r)
-		if err != nil {
-			return nil, err
-		}
-		if _, err := h.s.Galleries.Gallery(r.Context(), ref); err != nil {
-			return nil, err
-		}
-		all, err := h.s.Galleries.Images(r.Context(), ref, gallery.ArtifactImage)
-		return list(each(all, toImage)), err
-	})
-	e := endpoint[gallery.ImageRef, gallery.Image, gallery.Image]{ref: imageRef, update: h.s.Galleries.UpdateImage,
-		encode: func(i gallery.Image) (any, uint64) { return toImage(i), i.ETag }}
-	h.read(imagePath, e.get(h.s.Galleries.Image))
-	h.write("PUT", imagePath, updating(e, replaceImage))
-	h.write("PATCH", imagePath, updating(e, patchImage))
-	h.write("DELETE", imagePath, e.delete(h.s.Galleries.DeleteImage))
+// GetImage serves GET /v1/galleries/{g}/images/{i}.
+func (h *Handler) GetImage(r *http.Request) (v1.Image, error) {
+	if ref, q, shared := sharedRequest(r); shared {
+		image, err := h.s.Sharing.SharedImage(r.Context(), ref, q)
+		return toSharedImage(image), err
+	}
+	return get(r, imageRef, h.s.Galleries.Image, toImage)
+}
+
+// PutImage serves PUT /v1/galleries/{g}/images/{i}.
+func (h *Handler) PutImage(r *http.Request, in v1.Image) (v1.Image, error) {
+	return update(r, imageRef, h.s.Galleries.UpdateImage, with(replaceImage, in), toImage)
+}
+
+// PatchImage serves PATCH /v1/galleries/{g}/images/{i}.
+func (h *Handler) PatchImage(r *http.Request, in v1.ImagePatch) (v1.Image, error) {
+	return update(r, imageRef, h.s.Galleries.UpdateImage, with(patchImage, in), toImage)
+}
+
+// DeleteImage serves DELETE /v1/galleries/{g}/images/{i}.
+func (h *Handler) DeleteImage(r *http.Request) error {
+	return remove(r, imageRef, h.s.Galleries.DeleteImage)
 }
 
 func imageRef(r *http.Request) (gallery.ImageRef, error) {

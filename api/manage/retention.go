@@ -14,27 +14,35 @@ type RetentionService interface {
 	PutRetention(context.Context, gallery.ImageRef, v1.RetentionPolicy) (v1.Retention, error)
 }
 
-func (h *handler) retention() {
-	const path = imagePath + "/retention"
-	evaluate := func(r *http.Request, proposed *v1.RetentionPolicy) (any, error) {
-		ref, err := imageRef(r)
-		if err != nil {
-			return nil, err
-		}
-		return h.s.Galleries.Retention(r.Context(), ref, proposed)
+// GetRetention serves GET .../{i}/retention.
+func (h *Handler) GetRetention(r *http.Request) (out v1.Retention, err error) {
+	ref, err := imageRef(r)
+	if err != nil {
+		return out, err
 	}
-	replace := func(r *http.Request, policy v1.RetentionPolicy) (any, error) {
-		ref, err := imageRef(r)
-		if err != nil {
-			return nil, err
-		}
-		return h.s.Galleries.PutRetention(r.Context(), ref, policy)
+	return h.s.Galleries.Retention(r.Context(), ref, nil)
+}
+
+// PreviewRetention serves POST .../{i}/retention/preview.
+func (h *Handler) PreviewRetention(r *http.Request, in v1.RetentionPolicy) (out v1.Retention, err error) {
+	ref, err := imageRef(r)
+	if err != nil {
+		return out, err
 	}
-	h.read(path, func(_ http.ResponseWriter, r *http.Request) (any, error) { return evaluate(r, nil) })
-	h.preview(path+"/preview", decoding(evaluate))
-	h.write("PUT", path, decoding(replace))
-	h.write("DELETE", path, func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		_, err := replace(r, v1.RetentionPolicy{})
-		return nil, err
-	})
+	return h.s.Galleries.Retention(r.Context(), ref, &in)
+}
+
+// PutRetention serves PUT .../{i}/retention.
+func (h *Handler) PutRetention(r *http.Request, in v1.RetentionPolicy) (out v1.Retention, err error) {
+	ref, err := imageRef(r)
+	if err != nil {
+		return out, err
+	}
+	return h.s.Galleries.PutRetention(r.Context(), ref, in)
+}
+
+// DeleteRetention serves DELETE .../{i}/retention.
+func (h *Handler) DeleteRetention(r *http.Request) error {
+	_, err := h.PutRetention(r, v1.RetentionPolicy{})
+	return err
 }

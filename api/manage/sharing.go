@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"loggia/api/resource"
-	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -26,51 +25,54 @@ type RegionAccessService interface {
 	PutRegionAccess(context.Context, v1.RegionAccess) (v1.RegionAccess, error)
 }
 
-func (h *handler) sharing() {
-	h.read("/v1/catalog/{kind}", h.catalog)
-	h.write("POST", versionPath+"/report", decoding(func(r *http.Request, in v1.Violation) (any, error) {
-		ref, _ := sharedRequest(r)
-		return nil, h.s.Sharing.ReportVersion(r.Context(), ref, in)
-	}))
-	h.read("/v1/reports", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return list(h.s.Sharing.Reports(r.Context())), nil
-	})
-	h.write("POST", "/v1/reports/quarantine", decoding(func(r *http.Request, in v1.Violation) (any, error) {
-		return nil, h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), &in)
-	}))
-	h.write("DELETE", "/v1/reports", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), nil)
-	})
+// ReportVersion serves POST .../{v}/report.
+func (h *Handler) ReportVersion(r *http.Request, in v1.Violation) error {
+	ref, _, _ := sharedRequest(r)
+	return h.s.Sharing.ReportVersion(r.Context(), ref, in)
 }
 
-func (h *handler) regionAccess() {
-	restrict := func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Cluster.RestrictRegion(r.Context(), r.PathValue("region"), r.Method == http.MethodPut)
-	}
-	h.write("PUT", "/v1/regions/{region}/restriction", restrict)
-	h.write("DELETE", "/v1/regions/{region}/restriction", restrict)
-	h.read("/v1/region-access", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return list(h.s.Cluster.RegionAccess(resource.ScopeOf(r.Context()).Subscription)), nil
-	})
-	h.write("POST", "/v1/region-access", decoding(func(r *http.Request, in v1.RegionAccess) (any, error) {
-		in.Subscription, in.State = string(resource.ScopeOf(r.Context()).Subscription), string(gallery.RegionAccessPending)
-		return h.s.Cluster.PutRegionAccess(r.Context(), in)
-	}))
-	h.read("/v1/region-requests", func(http.ResponseWriter, *http.Request) (any, error) {
-		return list(h.s.Cluster.RegionRequests()), nil
-	})
-	h.write("PUT", "/v1/region-requests", decoding(func(r *http.Request, in v1.RegionAccess) (any, error) {
-		return h.s.Cluster.PutRegionAccess(r.Context(), in)
-	}))
+// ListReports serves GET /v1/reports.
+func (h *Handler) ListReports(r *http.Request) (v1.List[v1.ReportedVersion], error) {
+	return list(h.s.Sharing.Reports(r.Context())), nil
 }
 
-// decoding adapts a route that takes a JSON body.
-func decoding[Body any](serve func(*http.Request, Body) (any, error)) answer {
-	return func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in Body
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		return serve(r, in)
-	}
+// QuarantineVersion serves POST /v1/reports/quarantine.
+func (h *Handler) QuarantineVersion(r *http.Request, in v1.Violation) error {
+	return h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), &in)
+}
+
+// DismissReports serves DELETE /v1/reports.
+func (h *Handler) DismissReports(r *http.Request) error {
+	return h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), nil)
+}
+
+// RestrictRegion serves PUT /v1/regions/{region}/restriction.
+func (h *Handler) RestrictRegion(r *http.Request) error {
+	return h.s.Cluster.RestrictRegion(r.Context(), r.PathValue("region"), true)
+}
+
+// UnrestrictRegion serves DELETE /v1/regions/{region}/restriction.
+func (h *Handler) UnrestrictRegion(r *http.Request) error {
+	return h.s.Cluster.RestrictRegion(r.Context(), r.PathValue("region"), false)
+}
+
+// ListRegionAccess serves GET /v1/region-access.
+func (h *Handler) ListRegionAccess(r *http.Request) (v1.List[v1.RegionAccess], error) {
+	return list(h.s.Cluster.RegionAccess(resource.ScopeOf(r.Context()).Subscription)), nil
+}
+
+// RequestRegionAccess serves POST /v1/region-access.
+func (h *Handler) RequestRegionAccess(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
+	in.Subscription, in.State = string(resource.ScopeOf(r.Context()).Subscription), string(gallery.RegionAccessPending)
+	return h.s.Cluster.PutRegionAccess(r.Context(), in)
+}
+
+// ListRegionRequests serves GET /v1/region-requests.
+func (h *Handler) ListRegionRequests(r *http.Request) (v1.List[v1.RegionAccess], error) {
+	return list(h.s.Cluster.RegionRequests()), nil
+}
+
+// DecideRegionRequest serves PUT /v1/region-requests.
+func (h *Handler) DecideRegionRequest(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
+	return h.s.Cluster.PutRegionAccess(r.Context(), in)
 }

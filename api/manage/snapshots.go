@@ -10,19 +10,20 @@ import (
 	"loggia/gallery"
 )
 
-const snapshotPath = "/v1/groups/{group}/snapshots/{name}"
-
 // SnapshotService is what the snapshot routes need.
 type SnapshotService interface {
 	Snapshot(context.Context, gallery.SnapshotRef) (resource.Snapshot, error)
 	UpdateSnapshot(context.Context, gallery.SnapshotRef, resource.Write, resource.Change[gallery.Snapshot]) (resource.Snapshot, error)
 }
 
-func (h *handler) snapshots() {
-	e := endpoint[gallery.SnapshotRef, gallery.Snapshot, resource.Snapshot]{ref: snapshotRef, update: h.s.Snapshots.UpdateSnapshot,
-		encode: func(s resource.Snapshot) (any, uint64) { return toSnapshot(s), s.ETag }}
-	h.read(snapshotPath, e.get(h.s.Snapshots.Snapshot))
-	h.write("PUT", snapshotPath, updating(e, replaceSnapshot))
+// GetSnapshot serves GET /v1/groups/{group}/snapshots/{name}.
+func (h *Handler) GetSnapshot(r *http.Request) (v1.Snapshot, error) {
+	return get(r, snapshotRef, h.s.Snapshots.Snapshot, toSnapshot)
+}
+
+// PutSnapshot serves PUT /v1/groups/{group}/snapshots/{name}.
+func (h *Handler) PutSnapshot(r *http.Request, in v1.Snapshot) (v1.Snapshot, error) {
+	return update(r, snapshotRef, h.s.Snapshots.UpdateSnapshot, with(replaceSnapshot, in), toSnapshot)
 }
 
 func snapshotRef(r *http.Request) (ref gallery.SnapshotRef, err error) {

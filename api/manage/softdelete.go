@@ -15,37 +15,39 @@ type SoftDeleteService interface {
 	PurgeVersion(context.Context, gallery.VersionRef, resource.Write) error
 }
 
-func (h *handler) deletedVersions() {
-	const path = galleryPath + "/images/{i}/deleted-versions"
-	h.read(path, func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		ref, err := imageRef(r)
-		if err != nil {
-			return nil, err
+// ListDeletedVersions serves GET .../{i}/deleted-versions.
+func (h *Handler) ListDeletedVersions(r *http.Request) (out v1.List[v1.DeletedVersion], err error) {
+	ref, err := imageRef(r)
+	if err != nil {
+		return out, err
+	}
+	all, err := h.s.Galleries.DeletedVersions(r.Context(), ref)
+	return list(each(all, toDeletedVersion)), err
+}
+
+// RestoreVersion serves POST .../{i}/deleted-versions/{v}/restore.
+func (h *Handler) RestoreVersion(r *http.Request) (out v1.Version, err error) {
+	ref, err := versionRef(r)
+	if err != nil {
+		return out, err
+	}
+	v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, resource.Write{Restore: true}, func(v *gallery.ImageVersion) error {
+		if v.ETag == 0 {
+			return &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.String(),
+				Message: "no such soft-deleted version; it may have expired or been purged"}
 		}
-		all, err := h.s.Galleries.DeletedVersions(r.Context(), ref)
-		return list(each(all, toDeletedVersion)), err
+		return nil
 	})
-	h.write("POST", path+"/{v}/restore", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		ref, err := versionRef(r)
-		if err != nil {
-			return nil, err
-		}
-		v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, resource.Write{Restore: true}, func(v *gallery.ImageVersion) error {
-			if v.ETag == 0 {
-				return &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.String(),
-					Message: "no such soft-deleted version; it may have expired or been purged"}
-			}
-			return nil
-		})
-		return toVersion(v), err
-	})
-	h.write("DELETE", path+"/{v}", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		ref, err := versionRef(r)
-		if err != nil {
-			return nil, err
-		}
-		return nil, h.s.Galleries.PurgeVersion(r.Context(), ref, resource.Write{})
-	})
+	return toVersion(v), err
+}
+
+// PurgeVersion serves DELETE .../{i}/deleted-versions/{v}.
+func (h *Handler) PurgeVersion(r *http.Request) error {
+	ref, err := versionRef(r)
+	if err != nil {
+		return err
+	}
+	return h.s.Galleries.PurgeVersion(r.Context(), ref, resource.Write{})
 }
 
 func toDeletedVersion(d gallery.DeletedVersion) v1.DeletedVersion {

@@ -4,9 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"loggia/api/respond"
 	"loggia/api/v1"
-	"loggia/gallery"
 )
 
 // Steering is what the handlers ask of the node about the traffic between regions.
@@ -21,40 +19,55 @@ type Steering interface {
 	RemoveDistance(ctx context.Context, r v1.DistanceRequest) error
 }
 
-func (h *handler) limits() {
-	h.read("/v1/limits", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Cluster.Limits(r.Context())
-		return list(all), err
-	})
-	h.write("PUT", "/v1/limits", body(h.s.Cluster.PutLimit))
-	h.write("DELETE", "/v1/limits", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		q := r.URL.Query()
-		return nil, h.s.Cluster.RemoveLimit(r.Context(), v1.LimitRequest{From: q.Get("from"), To: q.Get("to"), FromNode: q.Get("fromNode"), ToNode: q.Get("toNode")})
-	})
+// ListLimits serves GET /v1/limits.
+func (h *Handler) ListLimits(r *http.Request) (v1.List[v1.Limit], error) {
+	all, err := h.s.Cluster.Limits(r.Context())
+	return list(all), err
 }
 
-func (h *handler) distances() {
-	h.read("/v1/distances", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Cluster.Distances(r.Context())
-		return list(all), err
-	})
-	h.write("PUT", "/v1/distances", body(h.s.Cluster.PutDistance))
-	h.write("DELETE", "/v1/distances", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		q := r.URL.Query()
-		return nil, h.s.Cluster.RemoveDistance(r.Context(), v1.DistanceRequest{A: q.Get("a"), B: q.Get("b")})
-	})
+// PutLimit serves PUT /v1/limits.
+func (h *Handler) PutLimit(r *http.Request, in v1.LimitRequest) (v1.Limit, error) {
+	return h.s.Cluster.PutLimit(r.Context(), in)
 }
 
-func (h *handler) steer(do func(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)) answer {
-	return func(w http.ResponseWriter, r *http.Request) (any, error) {
-		var in v1.PauseRequest
-		if err := respond.Decode(w, r, &in); err != nil {
-			return nil, err
-		}
-		ref, err := versionRef(r)
-		if err != nil {
-			return nil, err
-		}
-		return do(r.Context(), ref, in.Regions)
+// DeleteLimit serves DELETE /v1/limits.
+func (h *Handler) DeleteLimit(r *http.Request) error {
+	q := r.URL.Query()
+	return h.s.Cluster.RemoveLimit(r.Context(), v1.LimitRequest{
+		From: q.Get("from"), To: q.Get("to"), FromNode: q.Get("fromNode"), ToNode: q.Get("toNode")})
+}
+
+// ListDistances serves GET /v1/distances.
+func (h *Handler) ListDistances(r *http.Request) (v1.List[v1.Distance], error) {
+	all, err := h.s.Cluster.Distances(r.Context())
+	return list(all), err
+}
+
+// PutDistance serves PUT /v1/distances.
+func (h *Handler) PutDistance(r *http.Request, in v1.DistanceRequest) (v1.Distance, error) {
+	return h.s.Cluster.PutDistance(r.Context(), in)
+}
+
+// DeleteDistance serves DELETE /v1/distances.
+func (h *Handler) DeleteDistance(r *http.Request) error {
+	q := r.URL.Query()
+	return h.s.Cluster.RemoveDistance(r.Context(), v1.DistanceRequest{A: q.Get("a"), B: q.Get("b")})
+}
+
+// PauseVersion serves POST .../{v}/pause.
+func (h *Handler) PauseVersion(r *http.Request, in v1.PauseRequest) (out v1.Steered, err error) {
+	ref, err := versionRef(r)
+	if err != nil {
+		return out, err
 	}
+	return h.s.Galleries.Pause(r.Context(), ref, in.Regions)
+}
+
+// ResumeVersion serves POST .../{v}/resume.
+func (h *Handler) ResumeVersion(r *http.Request, in v1.PauseRequest) (out v1.Steered, err error) {
+	ref, err := versionRef(r)
+	if err != nil {
+		return out, err
+	}
+	return h.s.Galleries.Resume(r.Context(), ref, in.Regions)
 }

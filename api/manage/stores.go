@@ -16,28 +16,35 @@ type StoreAdmin interface {
 	RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error)
 }
 
-func (h *handler) stores() {
-	const store = "/v1/stores/{region}/{name}"
-	h.read("/v1/stores", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		all, err := h.s.Cluster.Stores(r.Context(), r.URL.Query().Get("region"))
-		return list(all), err
-	})
-	h.read(store, func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return h.s.Cluster.Store(r.Context(), r.PathValue("region"), r.PathValue("name"))
-	})
-	drain := func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return nil, h.s.Cluster.SetDraining(r.Context(), r.PathValue("region"), r.PathValue("name"), r.Method == http.MethodPost)
-	}
-	h.write("POST", store+"/drain", drain)
-	h.write("DELETE", store+"/drain", drain)
-	h.write("DELETE", store, func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		q := r.URL.Query()
-		for _, name := range []string{"lost", "force"} {
-			if v := q.Get(name); q.Has(name) && v != "true" && v != "false" {
-				return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: name, Message: "must be true or false"}
-			}
+// ListStores serves GET /v1/stores.
+func (h *Handler) ListStores(r *http.Request) (v1.List[v1.StoreStatus], error) {
+	all, err := h.s.Cluster.Stores(r.Context(), r.URL.Query().Get("region"))
+	return list(all), err
+}
+
+// GetStore serves GET /v1/stores/{region}/{name}.
+func (h *Handler) GetStore(r *http.Request) (v1.StoreStatus, error) {
+	return h.s.Cluster.Store(r.Context(), r.PathValue("region"), r.PathValue("name"))
+}
+
+// DrainStore serves POST /v1/stores/{region}/{name}/drain.
+func (h *Handler) DrainStore(r *http.Request) error {
+	return h.s.Cluster.SetDraining(r.Context(), r.PathValue("region"), r.PathValue("name"), true)
+}
+
+// CancelDrain serves DELETE /v1/stores/{region}/{name}/drain.
+func (h *Handler) CancelDrain(r *http.Request) error {
+	return h.s.Cluster.SetDraining(r.Context(), r.PathValue("region"), r.PathValue("name"), false)
+}
+
+// RemoveStore serves DELETE /v1/stores/{region}/{name}.
+func (h *Handler) RemoveStore(r *http.Request) (out v1.StoreRemoved, err error) {
+	q := r.URL.Query()
+	for _, name := range []string{"lost", "force"} {
+		if v := q.Get(name); q.Has(name) && v != "true" && v != "false" {
+			return out, &gallery.Error{Kind: gallery.ErrInvalid, Field: name, Message: "must be true or false"}
 		}
-		removal := v1.StoreRemoval{Lost: q.Get("lost") == "true", Force: q.Get("force") == "true"}
-		return h.s.Cluster.RemoveStore(r.Context(), r.PathValue("region"), r.PathValue("name"), removal)
-	})
+	}
+	removal := v1.StoreRemoval{Lost: q.Get("lost") == "true", Force: q.Get("force") == "true"}
+	return h.s.Cluster.RemoveStore(r.Context(), r.PathValue("region"), r.PathValue("name"), removal)
 }

@@ -24,43 +24,59 @@ type UsageService interface {
 	Estimate(context.Context, gallery.VersionRef, resource.Change[gallery.ImageVersion], v1.EstimateRequest) (v1.Estimate, error)
 }
 
-func (h *handler) usage() {
-	h.read("/v1/usage", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		rows, err := h.s.Usage.Usage(r.Context(), resource.ScopeOf(r.Context()).Subscription, gallery.RegionName(r.URL.Query().Get("region")))
-		return list(rows), err
-	})
-	h.read("/v1/quotas", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		return list(h.s.Usage.Quotas(r.Context())), nil
-	})
-	h.write("PUT", "/v1/quotas", decoding(func(r *http.Request, in v1.Quota) (any, error) { return h.s.Usage.PutQuota(r.Context(), in) }))
-	h.write("DELETE", "/v1/quotas", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		q := r.URL.Query()
-		return nil, h.s.Usage.RemoveQuota(r.Context(), v1.Quota{Name: q.Get("name"), Subscription: q.Get("subscriptionId"), Region: q.Get("region")})
-	})
-	h.read("/v1/prices", func(_ http.ResponseWriter, r *http.Request) (any, error) { return h.s.Usage.Prices(r.Context()), nil })
-	h.write("PUT", "/v1/prices", decoding(func(r *http.Request, in v1.Prices) (any, error) { return h.s.Usage.PutPrices(r.Context(), in) }))
-	h.read("/v1/cost", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		q := v1.CostQuery{By: r.URL.Query().Get("by"), All: r.URL.Query().Get("all") == "true"}
-		if err := cmp.Or(readTimeParam(r, "from", &q.From), readTimeParam(r, "to", &q.To)); err != nil {
-			return nil, err
-		}
-		return h.s.Usage.Cost(r.Context(), resource.ScopeOf(r.Context()).Subscription, q)
-	})
-	h.preview(versionPath+"/estimate", decoding(func(r *http.Request, in v1.EstimateRequest) (any, error) {
-		ref, err := versionRef(r)
-		if err != nil {
-			return nil, err
-		}
-		return h.s.Usage.Estimate(r.Context(), ref, func(row *gallery.ImageVersion) error {
-			row.Location = cmp.Or(gallery.RegionName(in.Location), row.Location)
-			return patchVersion(row, in.VersionPatch)
-		}, in)
-	}))
+// ListUsage serves GET /v1/usage.
+func (h *Handler) ListUsage(r *http.Request) (v1.List[v1.Usage], error) {
+	region := gallery.RegionName(r.URL.Query().Get("region"))
+	all, err := h.s.Usage.Usage(r.Context(), resource.ScopeOf(r.Context()).Subscription, region)
+	return list(all), err
 }
 
-// preview adds a POST route that changes nothing, so that any node can serve it.
-func (h *handler) preview(pattern string, a answer) {
-	h.mux.HandleFunc(http.MethodPost, pattern, func(w http.ResponseWriter, r *http.Request) { h.answer(w, r, a) }, h.settled)
+// ListQuotas serves GET /v1/quotas.
+func (h *Handler) ListQuotas(r *http.Request) (v1.List[v1.Quota], error) {
+	return list(h.s.Usage.Quotas(r.Context())), nil
+}
+
+// PutQuota serves PUT /v1/quotas.
+func (h *Handler) PutQuota(r *http.Request, in v1.Quota) (v1.Quota, error) {
+	return h.s.Usage.PutQuota(r.Context(), in)
+}
+
+// DeleteQuota serves DELETE /v1/quotas.
+func (h *Handler) DeleteQuota(r *http.Request) error {
+	q := r.URL.Query()
+	return h.s.Usage.RemoveQuota(r.Context(), v1.Quota{
+		Name: q.Get("name"), Subscription: q.Get("subscriptionId"), Region: q.Get("region")})
+}
+
+// GetPrices serves GET /v1/prices.
+func (h *Handler) GetPrices(r *http.Request) (v1.Prices, error) {
+	return h.s.Usage.Prices(r.Context()), nil
+}
+
+// PutPrices serves PUT /v1/prices.
+func (h *Handler) PutPrices(r *http.Request, in v1.Prices) (v1.Prices, error) {
+	return h.s.Usage.PutPrices(r.Context(), in)
+}
+
+// GetCost serves GET /v1/cost.
+func (h *Handler) GetCost(r *http.Request) (out v1.Cost, err error) {
+	q := v1.CostQuery{By: r.URL.Query().Get("by"), All: r.URL.Query().Get("all") == "true"}
+	if err := cmp.Or(readTimeParam(r, "from", &q.From), readTimeParam(r, "to", &q.To)); err != nil {
+		return out, err
+	}
+	return h.s.Usage.Cost(r.Context(), resource.ScopeOf(r.Context()).Subscription, q)
+}
+
+// EstimateVersion serves POST .../{v}/estimate.
+func (h *Handler) EstimateVersion(r *http.Request, in v1.EstimateRequest) (out v1.Estimate, err error) {
+	ref, err := versionRef(r)
+	if err != nil {
+		return out, err
+	}
+	return h.s.Usage.Estimate(r.Context(), ref, func(row *gallery.ImageVersion) error {
+		row.Location = cmp.Or(gallery.RegionName(in.Location), row.Location)
+		return patchVersion(row, in.VersionPatch)
+	}, in)
 }
 
 func readTimeParam(r *http.Request, name string, into *time.Time) error {

@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -23,47 +24,65 @@ type VersionService interface {
 	Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
 }
 
-const versionPath = imagePath + "/versions/{v}"
+// ListVersions serves GET .../{i}/versions.
+func (h *Handler) ListVersions(r *http.Request) (out v1.List[v1.Version], err error) {
+	if ref, q, shared := sharedRequest(r); shared {
+		all, err := h.s.Sharing.SharedVersions(r.Context(), ref, q)
+		return list(each(all, toSharedVersion)), err
+	}
+	ref, err := imageRef(r)
+	if err != nil {
+		return out, err
+	}
+	if _, err := h.s.Galleries.Image(r.Context(), ref); err != nil {
+		return out, err
+	}
+	rows, withStatus, err := h.s.Galleries.Versions(r.Context(), ref)
+	return list(each(rows, func(row *gallery.ImageVersion) v1.Version { return toVersion(withStatus(row)) })), err
+}
 
-func (h *handler) versions() {
-	h.read(imagePath+"/versions", func(_ http.ResponseWriter, r *http.Request) (any, error) {
-		ref, err := imageRef(r)
-		if err != nil {
-			return nil, err
+// GetVersion serves GET .../{i}/versions/{v}.
+func (h *Handler) GetVersion(r *http.Request) (out v1.Version, err error) {
+	if ref, q, shared := sharedRequest(r); shared {
+		if ref.Latest() {
+			q.Region = cmp.Or(q.Region, resource.CallerOf(r.Context()).Region)
 		}
-		if _, err := h.s.Galleries.Image(r.Context(), ref); err != nil {
-			return nil, err
+		version, err := h.s.Sharing.SharedVersion(r.Context(), ref, q)
+		return toSharedVersion(version), err
+	}
+	region := r.URL.Query().Get("region")
+	if region != "" {
+		if _, err := h.s.Cluster.Region(r.Context(), region); err != nil {
+			return out, err
 		}
-		rows, withStatus, err := h.s.Galleries.Versions(r.Context(), ref)
-		return list(each(rows, func(row *gallery.ImageVersion) v1.Version { return toVersion(withStatus(row)) })), err
-	})
-	e := endpoint[gallery.VersionRef, gallery.ImageVersion, resource.Version]{ref: versionRef, update: h.s.Galleries.UpdateVersion,
-		encode: func(v resource.Version) (any, uint64) { return toVersion(v), v.ETag }}
-	h.read(versionPath, func(w http.ResponseWriter, r *http.Request) (any, error) {
-		region := r.URL.Query().Get("region")
-		if region != "" {
-			if _, err := h.s.Cluster.Region(r.Context(), region); err != nil {
-				return nil, err
-			}
-		}
-		if r.PathValue("v") != "latest" {
-			return e.get(h.s.Galleries.Version)(w, r)
-		}
-		ref, err := imageRef(r)
-		if err != nil {
-			return nil, err
-		}
-		v, err := h.s.Galleries.Latest(r.Context(), ref, gallery.NormalizeRegion(region))
-		return e.respond(w, v, err)
-	})
-	h.read(versionPath+"/actions", appActions(h.s.Galleries))
-	h.write("PUT", versionPath, updating(e, replaceVersion))
-	h.write("PATCH", versionPath, updating(e, patchVersion, func(w *resource.Write, p v1.VersionPatch) {
-		w.AllowRemoval = p.AllowRemoval
-	}))
-	h.write("DELETE", versionPath, e.delete(h.s.Galleries.DeleteVersion))
-	h.write("POST", versionPath+"/pause", h.steer(h.s.Galleries.Pause))
-	h.write("POST", versionPath+"/resume", h.steer(h.s.Galleries.Resume))
+	}
+	if r.PathValue("v") != "latest" {
+		return get(r, versionRef, h.s.Galleries.Version, toVersion)
+	}
+	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.Version, error) {
+		return h.s.Galleries.Latest(ctx, ref, gallery.NormalizeRegion(region))
+	}, toVersion)
+}
+
+// PutVersion serves PUT .../{i}/versions/{v}.
+func (h *Handler) PutVersion(r *http.Request, in v1.Version) (v1.Version, error) {
+	return update(r, versionRef, h.s.Galleries.UpdateVersion, with(replaceVersion, in), toVersion)
+}
+
+// PatchVersion serves PATCH .../{i}/versions/{v}.
+func (h *Handler) PatchVersion(r *http.Request, in v1.VersionPatch) (out v1.Version, err error) {
+	ref, write, err := parseWrite(r, versionRef)
+	if err != nil {
+		return out, err
+	}
+	write.AllowRemoval = in.AllowRemoval
+	v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, write, with(patchVersion, in))
+	return toVersion(v), err
+}
+
+// DeleteVersion serves DELETE .../{i}/versions/{v}.
+func (h *Handler) DeleteVersion(r *http.Request) error {
+	return remove(r, versionRef, h.s.Galleries.DeleteVersion)
 }
 
 func versionRef(r *http.Request) (ref gallery.VersionRef, err error) {

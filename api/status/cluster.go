@@ -14,8 +14,8 @@ import (
 	"loggia/gallery"
 )
 
-// cluster serves GET /v1/status.
-func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
+// GetStatus serves GET /v1/status.
+func (h *Handler) GetStatus(w http.ResponseWriter, r *http.Request) {
 	query, err := parseQuery(r.URL.Query())
 	if err != nil {
 		respond.Error(h.log, w, r, err)

@@ -13,7 +13,6 @@ import (
 	"loggia/api/authz"
 	"loggia/api/respond"
 	"loggia/api/v1"
-	"loggia/gallery"
 )
 
 // Service is what the handlers ask of the node.
@@ -51,41 +50,29 @@ func text(w http.ResponseWriter, status int, s string) {
 	fmt.Fprintln(w, s)
 }
 
-// Handler serves the routes of package v1 that tell how things stand.
-func Handler(s Service, metrics http.Handler, guard *authz.Guard, log *slog.Logger) http.Handler {
-	h := &handler{s: s, log: log}
-	mux := guard.Mux()
-	mux.Handle("GET", "/metrics", metrics)
-	mux.HandleFunc("GET", "/v1/status", h.cluster)
-	mux.HandleFunc("GET", "/v1/galleries/{g}/images/{i}/versions/{v}/status", func(w http.ResponseWriter, r *http.Request) {
-		v, err := s.Version(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"))
-		if err == nil && r.URL.Query().Get("reads") == "true" {
-			s.AddReads(r.Context(), &v)
-		}
-		h.answer(w, r, v, err)
-	})
-	mux.HandleFunc("GET", "/v1/events", h.events)
-	return mux
-}
-
-type handler struct {
+// Handler serves the /v1 routes that report status.
+type Handler struct {
 	s   Service
 	log *slog.Logger
 }
 
-func (h *handler) answer(w http.ResponseWriter, r *http.Request, v any, err error) {
-	if err != nil {
-		respond.Error(h.log, w, r, err)
-		return
+// New returns a Handler.
+func New(s Service, log *slog.Logger) *Handler { return &Handler{s: s, log: log} }
+
+// GetVersionStatus serves GET .../{v}/status.
+func (h *Handler) GetVersionStatus(r *http.Request) (v1.VersionStatus, error) {
+	v, err := h.s.Version(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"))
+	if err == nil && r.URL.Query().Get("reads") == "true" {
+		h.s.AddReads(r.Context(), &v)
 	}
-	respond.JSON(w, http.StatusOK, v)
+	return v, err
 }
 
 // writeTimeout is how long a reader of events may take for one of them.
 const writeTimeout = 30 * time.Second
 
-// events streams server-sent events (HTML standard, section 9.2).
-func (h *handler) events(w http.ResponseWriter, r *http.Request) {
+// WatchEvents streams server-sent events (HTML standard, section 9.2).
+func (h *Handler) WatchEvents(w http.ResponseWriter, r *http.Request) {
 	out := http.NewResponseController(w)
 	begun := false
 	err := h.s.Follow(r.Context(), r.URL.Query().Get("version"), func(e v1.Event) error {
@@ -116,11 +103,4 @@ func (h *handler) events(w http.ResponseWriter, r *http.Request) {
 	if err != nil && !begun && r.Context().Err() == nil {
 		respond.Error(h.log, w, r, err)
 	}
-}
-
-// NotFound answers a route that is not there.
-func NotFound(log *slog.Logger) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		respond.Error(log, w, r, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "no such route"})
-	})
 }

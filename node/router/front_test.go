@@ -24,6 +24,7 @@ import (
 	"loggia/api/status"
 	"loggia/api/sts"
 	"loggia/gallery"
+	"loggia/node/routes"
 	"loggia/node/service"
 )
 
@@ -111,11 +112,12 @@ func (tokens) Names() (sts.Names, error) { return sts.Names{Audience: "a"}, nil 
 
 var variable = regexp.MustCompile(`\{\w+\}`)
 
-func ask(h http.Handler, token string, rule authz.Rule) *httptest.ResponseRecorder {
-	path := variable.ReplaceAllStringFunc(rule.Pattern, func(v string) string {
+func ask(h http.Handler, token string, pattern string) *httptest.ResponseRecorder {
+	method, path, _ := strings.Cut(pattern, " ")
+	path = variable.ReplaceAllStringFunc(path, func(v string) string {
 		return map[string]string{"{v}": "1.0.0", "{lun}": "os"}[v] + strings.Repeat("x", map[bool]int{true: 0, false: 1}[v == "{v}" || v == "{lun}"])
 	})
-	r := httptest.NewRequest(rule.Method, path, strings.NewReader("{}"))
+	r := httptest.NewRequest(method, path, strings.NewReader("{}"))
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -191,9 +193,12 @@ type everything struct{ azure.Access }
 
 // TestEveryRoute walks the table with somebody who has no role, with the operator, and with nobody at all (S1).
 func TestEveryRoute(t *testing.T) {
-	for _, rule := range authz.Rules() {
-		name := rule.Method + " " + rule.Pattern
-		rule.Pattern = strings.Replace(rule.Pattern, "catalog/{kind}", "catalog/community", 1)
+	for _, route := range (routes.Handlers{}).Table() {
+		if route.Public() {
+			continue
+		}
+		name := route.Pattern
+		rule := strings.Replace(name, "catalog/{kind}", "catalog/community", 1)
 		d := &door{}
 		h := newFront(d)
 		if w := ask(h, "", rule); w.Code != http.StatusUnauthorized || w.Header().Get("Test") != "" {
@@ -222,22 +227,13 @@ func TestEveryRoute(t *testing.T) {
 func TestRefusalsAreAlike(t *testing.T) {
 	h := newFront(&door{})
 	for _, path := range []string{"/v1/nothing", "/v1/galleries/g/nothing", "/v2"} {
-		if w := ask(h, "nobody", authz.Rule{Method: "GET", Pattern: path}); w.Code != http.StatusNotFound {
+		if w := ask(h, "nobody", "GET "+path); w.Code != http.StatusNotFound {
 			t.Errorf("%s: %d, want 404", path, w.Code)
 		}
-		if w := ask(h, "", authz.Rule{Method: "GET", Pattern: path}); w.Code != http.StatusUnauthorized {
+		if w := ask(h, "", "GET "+path); w.Code != http.StatusUnauthorized {
 			t.Errorf("%s without a token: %d, want 401", path, w.Code)
 		}
 	}
-}
-
-func TestARouteThatIsNotInTheTableDoesNotStart(t *testing.T) {
-	defer func() {
-		if recover() == nil {
-			t.Error("it started")
-		}
-	}()
-	authz.New(&door{}, names{}, nil).Mux().HandleFunc("GET", "/v1/galleries/{g}/secrets", func(http.ResponseWriter, *http.Request) {})
 }
 
 // TestOpenPaths need no token, and are not redirected.

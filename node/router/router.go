@@ -16,12 +16,9 @@ import (
 	"loggia/api/authn"
 	"loggia/api/authz"
 	"loggia/api/azure"
-	"loggia/api/backup"
-	"loggia/api/check"
 	"loggia/api/console"
 	"loggia/api/data"
 	"loggia/api/files"
-	"loggia/api/keys"
 	"loggia/api/links"
 	"loggia/api/manage"
 	"loggia/api/peer"
@@ -31,6 +28,7 @@ import (
 	"loggia/api/sts"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/node/routes"
 )
 
 // Leadership is what the front asks of consensus.
@@ -72,9 +70,9 @@ type Options struct {
 	Files    files.Options
 	Links    http.Handler  // GET and HEAD below links.Path: the link is the right
 	Azure    azure.Options // of Resource Manager; what is the front's own is filled in here
-	Check    check.Service
-	Backup   backup.Service
-	Keys     keys.Service
+	Check    manage.ScrubService
+	Backup   manage.BackupService
+	Keys     manage.KeyService
 	Console  *console.Console
 	// Nodes lists the nodes of a region, those first that are likely to answer.
 	Nodes   func(gallery.RegionName) []gallery.NodeID
@@ -96,34 +94,33 @@ func New(o Options) *Front {
 	f := &Front{o: o}
 	refuse := refusal(func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(o.Log, w, r, err) })
 	forward, current := f.forward(refuse), f.current(refuse)
-	inner := http.NewServeMux()
-	guard := authz.New(o.Access, o.Names, refuse)
-	rotation := keys.Handler(o.Keys, guard, forward, o.Log)
-	backups := backup.Handler(o.Backup, guard, o.Log)
-	stats := status.Handler(o.Status, o.Metrics, guard, o.Log)
-	content := data.Handler(o.Uploads, o.Disks, guard, o.Log)
-	meta := manage.Handler(o.Services, guard, forward, o.Log)
-	checks := check.Handler(o.Check, guard, f.regional(refuse), o.Log)
-	downloads := files.New(o.Files, guard, forward, f.Base, o.Log)
-	for pattern, h := range map[string]http.Handler{
-		"/v1/regions/{region}/verify": checks, "/v1/backup": backups, "/v1/keys": rotation, "/v1/keys/rotate": rotation,
-		"/metrics": stats, "/v1/status": stats, "/v1/events": stats, "/v1/galleries/{g}/images/{i}/versions/{v}/status": stats,
-		"/v1/uploads": content, "/v1/uploads/": content, "/v1/galleries/{g}/images/{i}/versions/{v}/disks/": content,
-		files.ContentPattern: downloads, files.URLsPattern: downloads, files.URLsPattern + "/": downloads,
-		"/v1/": meta,
-	} {
-		inner.Handle(pattern, h)
-	}
-	inner.Handle("/", status.NotFound(o.Log))
+	downloads := files.New(o.Files, f.Base, o.Log)
+	table := routes.Handlers{
+		Manage:  manage.New(manage.Options{Services: o.Services, Keys: o.Keys, Backup: o.Backup, Scrub: o.Check, Log: o.Log}),
+		Data:    data.New(o.Uploads, o.Disks, o.Log),
+		Files:   downloads,
+		Status:  status.New(o.Status, o.Log),
+		Metrics: func(w http.ResponseWriter, r *http.Request) { o.Metrics.ServeHTTP(w, r) },
+		Join:    func(w http.ResponseWriter, r *http.Request) { o.Join.ServeHTTP(w, r) },
+	}.Table()
+	inner := routes.NewMux(table, routes.Options{Guard: authz.New(o.Access, o.Names, refuse), Reads: o.Services.Reads,
+		ToLeader: forward, ToRegion: f.regional(refuse), Refuse: refuse})
 	guarded := authn.Require(o.Access, f.caller(inner), refuse)
 	outer := http.NewServeMux()
+	for _, route := range table {
+		switch route.Auth {
+		case routes.TokenOrSignature:
+			outer.Handle(route.Pattern, current(downloads.Authenticate(f.caller(inner), guarded)))
+		case routes.Anonymous:
+			outer.Handle(route.Pattern, current(inner.Handler(route)))
+		case routes.OwnToken:
+			outer.Handle(route.Pattern, inner.Handler(route))
+		}
+	}
 	health := status.Health(o.Status)
 	outer.Handle("GET /livez", health)
 	outer.Handle("GET /readyz", health)
-	outer.Handle("POST /v1/join", forward(o.Join))
-	outer.Handle("GET "+files.ContentPattern, current(downloads.Authenticate(f.caller(inner), guarded)))
 	outer.Handle(links.Path, current(o.Links))
-	outer.Handle("GET /v1/login", current(manage.Login(o.Services.Identity)))
 	outer.Handle("/", current(guarded))
 	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(outer)), o.Record, forwarded)
 	return f

@@ -1,12 +1,11 @@
 // Command openapi prints the OpenAPI document of /v1. Run it from the repository's root, or use make docs.
-// Routes and permissions come from api/authz, schemas from the Go types, and the rest from operations.go.
+// Operations come from node/routes, and schemas from the Go types.
 package main
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"log"
+	"maps"
 	"net/http"
 	"os"
 	"regexp"
@@ -15,8 +14,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"loggia/api/authz"
 	"loggia/api/v1"
+	"loggia/node/routes"
 )
 
 func main() {
@@ -29,7 +28,6 @@ func main() {
 	}
 }
 
-// generate fails unless the operations match the authorization table, without which no guarded route can be served.
 func generate(root string) ([]byte, error) {
 	comments, err := fieldComments(root + "/api/v1")
 	if err != nil {
@@ -37,38 +35,28 @@ func generate(root string) ([]byte, error) {
 	}
 	types := newSchemas(comments)
 	doc := newDocument(types)
-	permissions := map[string]string{}
-	for _, rule := range authz.Rules() {
-		if strings.HasPrefix(rule.Pattern, "/v1/") {
-			permissions[rule.Method+" "+rule.Pattern] = rule.Action
+	for _, route := range (routes.Handlers{}).Table() {
+		method, path, _ := strings.Cut(route.Pattern, " ")
+		if !strings.HasPrefix(path, "/v1/") {
+			continue
 		}
-	}
-	var problems []error
-	for _, group := range groups {
-		doc.Tags = append(doc.Tags, &openapi3.Tag{Name: group.tag})
-		for _, o := range group.operations {
-			permission, guarded := permissions[o.route]
-			delete(permissions, o.route)
-			described := describe(o, types)
-			described.Tags = []string{group.tag}
-			switch {
-			case group.tag == publicTag:
-				described.Security = &openapi3.SecurityRequirements{}
-			case !guarded:
-				problems = append(problems, fmt.Errorf("%s is not in api/authz/table.go", o.route))
-			case permission != "":
-				described.Description = "Permission: `" + permission + "`."
-			}
-			method, path, _ := strings.Cut(o.route, " ")
-			doc.AddOperation(path, method, described)
+		if doc.Tags.Get(route.Tag) == nil {
+			doc.Tags = append(doc.Tags, &openapi3.Tag{Name: route.Tag})
 		}
+		doc.AddOperation(path, method, describe(route, types))
 	}
-	for route := range permissions {
-		problems = append(problems, fmt.Errorf("add %s to scripts/openapi/operations.go", route))
-	}
-	describeDownload(doc.Paths.Value(content).Get)
 	out, err := json.MarshalIndent(doc, "", " ")
-	return append(out, '\n'), errors.Join(append(problems, err)...)
+	return append(out, '\n'), err
+}
+
+func parameters() openapi3.ParametersMap {
+	out := openapi3.ParametersMap{}
+	for key, p := range routes.Parameters {
+		schema := openapi3.Schema{Type: &openapi3.Types{p.Schema.Type}, Format: p.Schema.Format, Enum: p.Schema.Enum}
+		out[key] = &openapi3.ParameterRef{Value: &openapi3.Parameter{
+			In: p.In, Name: p.Name, Required: p.Required, Schema: schema.NewRef(), Description: p.Description}}
+	}
+	return out
 }
 
 func newDocument(types *schemas) *openapi3.T {
@@ -83,7 +71,7 @@ func newDocument(types *schemas) *openapi3.T {
 		Security: openapi3.SecurityRequirements{{"token": {}}},
 		Components: &openapi3.Components{
 			Schemas:    types.components,
-			Parameters: parameters,
+			Parameters: parameters(),
 			Responses:  openapi3.ResponseBodies{"Error": {Value: failure}},
 			SecuritySchemes: openapi3.SecuritySchemes{
 				"token":       {Value: &openapi3.SecurityScheme{Type: "http", Scheme: "bearer"}},
@@ -95,27 +83,42 @@ func newDocument(types *schemas) *openapi3.T {
 
 var placeholder = regexp.MustCompile(`\{(\w+)\}`)
 
-func describe(o operation, types *schemas) *openapi3.Operation {
-	out := &openapi3.Operation{OperationID: o.id, Summary: o.summary, Responses: &openapi3.Responses{}}
+func describe(o routes.Route, types *schemas) *openapi3.Operation {
+	out := &openapi3.Operation{OperationID: o.ID, Summary: o.Summary, Tags: []string{o.Tag}, Responses: &openapi3.Responses{}}
 	var keys []string
-	for _, match := range placeholder.FindAllStringSubmatch(o.route, -1) {
+	for _, match := range placeholder.FindAllStringSubmatch(o.Pattern, -1) {
 		keys = append(keys, "path."+match[1])
 	}
-	if strings.Contains(o.route, galleries) {
+	if strings.Contains(o.Pattern, "/v1/galleries") {
 		keys = append(keys, "subscription", "resourceGroup")
 	}
-	for _, key := range append(keys, strings.Fields(o.parameters)...) {
+	switch o.Mode {
+	case routes.Read:
+		keys = append(keys, "consistency")
+	case routes.Write:
+		keys = append(keys, "requestId")
+	}
+	for _, key := range append(keys, strings.Fields(o.Params)...) {
 		out.Parameters = append(out.Parameters, &openapi3.ParameterRef{Ref: "#/components/parameters/" + key})
 	}
-	if o.request != nil {
-		body := openapi3.NewRequestBody().WithRequired(true).WithContent(types.content(o.request, true))
+	if o.Handler.Request != nil {
+		body := openapi3.NewRequestBody().WithRequired(true).WithContent(types.content(o.Handler.Request, true))
 		out.RequestBody = &openapi3.RequestBodyRef{Value: body}
 	}
 	out.Responses.Set("default", &openapi3.ResponseRef{Ref: "#/components/responses/Error"})
-	if o.response == nil {
+	if o.Handler.Response == nil {
 		addResponse(out, http.StatusNoContent, nil)
 	} else {
-		addResponse(out, http.StatusOK, types.content(o.response, false))
+		addResponse(out, http.StatusOK, types.content(o.Handler.Response, false))
+	}
+	if o.Action != "" {
+		out.Description = "Permission: `" + o.Action + "`."
+	}
+	switch {
+	case o.Public():
+		out.Security = &openapi3.SecurityRequirements{}
+	case o.Auth == routes.TokenOrSignature:
+		describeDownload(out)
 	}
 	return out
 }
@@ -130,8 +133,8 @@ func describeDownload(o *openapi3.Operation) {
 	o.Security = &openapi3.SecurityRequirements{{"token": {}}, {"downloadURL": {}}}
 	text := openapi3.NewMediaType().WithSchema(openapi3.NewStringSchema())
 	whole := o.Responses.Status(http.StatusOK).Value.Content
+	addResponse(o, http.StatusPartialContent, maps.Clone(whole))
 	whole["text/plain"] = text
-	addResponse(o, http.StatusPartialContent, openapi3.Content{file.mediaType: whole[file.mediaType]})
 	addResponse(o, http.StatusNotModified, nil)
 	addResponse(o, http.StatusPreconditionFailed, nil)
 	addResponse(o, http.StatusRequestedRangeNotSatisfiable, openapi3.Content{"text/plain": text})

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"os"
-	"regexp"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -24,17 +23,5 @@ func TestDocumentMatchesRoutesAndTypes(t *testing.T) {
 	}
 	if err := doc.Validate(t.Context()); err != nil {
 		t.Error(err)
-	}
-
-	// Routes that need no token are not in the authorization table.
-	router, err := os.ReadFile("../../node/router/router.go")
-	public := regexp.MustCompile(`"([A-Z]+) (/v1/[^"]+)"`).FindAllStringSubmatch(string(router), -1)
-	if len(public) == 0 {
-		t.Fatalf("found no public routes (read error: %v)", err)
-	}
-	for _, route := range public {
-		if item := doc.Paths.Value(route[2]); item == nil || item.GetOperation(route[1]) == nil {
-			t.Errorf("add %s to operations.go", route[0])
-		}
 	}
 }

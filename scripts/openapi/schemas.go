@@ -17,6 +17,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/node/routes"
 )
 
 // schemas converts Go types as encoding/json does. A type has separate schemas for requests and responses: a response
@@ -32,15 +33,15 @@ func newSchemas(comments map[string]string) *schemas {
 }
 
 func (s *schemas) content(body any, request bool) openapi3.Content {
-	streamed, ok := body.(stream)
+	streamed, ok := body.(routes.Stream)
 	if !ok {
 		return openapi3.NewContentWithJSONSchemaRef(s.of(reflect.TypeOf(body), request))
 	}
 	media := openapi3.NewMediaType().WithSchema(openapi3.NewStringSchema().WithFormat("binary"))
-	if streamed.item != nil { // OpenAPI 3.0 cannot describe the items of a stream
-		media.Extensions = map[string]any{"x-item-schema": s.of(reflect.TypeOf(streamed.item), request).Ref}
+	if streamed.Item != nil { // OpenAPI 3.0 cannot describe the items of a stream
+		media.Extensions = map[string]any{"x-item-schema": s.of(reflect.TypeOf(streamed.Item), request).Ref}
 	}
-	return openapi3.Content{streamed.mediaType: media}
+	return openapi3.Content{streamed.MediaType: media}
 }
 
 func (s *schemas) of(t reflect.Type, request bool) *openapi3.SchemaRef {

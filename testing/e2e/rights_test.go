@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/api/authz"
 	"loggia/api/v1"
+	v1routes "loggia/node/routes"
 )
 
 // join makes a service principal and logs it in.
@@ -134,10 +134,14 @@ var routeVariable = regexp.MustCompile(`\{(\w+)\}`)
 // the same.
 func everyRoute(t *testing.T, c *cluster, nobody user) {
 	exists := map[string]string{"g": "secret", "i": "base", "v": "1.0.0", "lun": "os", "region": "a", "group": "default"}
-	for _, rule := range authz.Rules() {
-		name := rule.Method + " " + rule.Pattern
+	for _, route := range (v1routes.Handlers{}).Table() {
+		if route.Public() {
+			continue
+		}
+		name := route.Pattern
+		method, pattern, _ := strings.Cut(name, " ")
 		path := func(names map[string]string) string {
-			return routeVariable.ReplaceAllStringFunc(rule.Pattern, func(v string) string {
+			return routeVariable.ReplaceAllStringFunc(pattern, func(v string) string {
 				if s, ok := names[strings.Trim(v, "{}")]; ok {
 					return s
 				}
@@ -148,8 +152,8 @@ func everyRoute(t *testing.T, c *cluster, nobody user) {
 		if name == "POST /v1/uploads" || name == "POST /v1/uploads/{id}/open" {
 			body = `{"id":"00000000-0000-4000-8000-0000000000ff","size":512}`
 		}
-		status, text := c.raw(t, nobody, rule.Method, path(exists), body)
-		other, text2 := c.raw(t, nobody, rule.Method, path(map[string]string{"lun": "os", "v": "9.9.9"}), body)
+		status, text := c.raw(t, nobody, method, path(exists), body)
+		other, text2 := c.raw(t, nobody, method, path(map[string]string{"lun": "os", "v": "9.9.9"}), body)
 		want := []int{403, 404}
 		if name == "GET /v1/acl/me" {
 			want = []int{200}
@@ -157,7 +161,7 @@ func everyRoute(t *testing.T, c *cluster, nobody user) {
 		if !slices.Contains(want, status) || status != other {
 			t.Errorf("%s for somebody without a role: %d %s; and %d %s for what is not there", name, status, text, other, text2)
 		}
-		if strings.Contains(text, "resourceGroups") && !strings.Contains(rule.Pattern, "acl/assignments") {
+		if strings.Contains(text, "resourceGroups") && !strings.Contains(pattern, "acl/assignments") {
 			t.Errorf("%s tells where it lies: %s", name, text)
 		}
 	}

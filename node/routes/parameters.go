@@ -1,26 +1,37 @@
-package main
+package routes
 
-import (
-	"github.com/getkin/kin-openapi/openapi3"
+import "loggia/api/v1"
 
-	"loggia/api/v1"
-)
+// Parameter describes a path, query or header parameter.
+type Parameter struct {
+	In, Name, Description string
+	Required              bool
+	Schema                Schema
+}
+
+// Schema is the type of a parameter, in OpenAPI's terms.
+type Schema struct {
+	Type, Format string
+	Enum         []any
+}
 
 var (
-	text      = openapi3.NewStringSchema()
-	integer   = openapi3.NewInt64Schema()
-	boolean   = openapi3.NewBoolSchema()
-	timestamp = openapi3.NewDateTimeSchema()
+	text      = Schema{Type: "string"}
+	integer   = Schema{Type: "integer", Format: "int64"}
+	boolean   = Schema{Type: "boolean"}
+	timestamp = Schema{Type: "string", Format: "date-time"}
 )
 
-func oneOf(values ...any) *openapi3.Schema { return openapi3.NewStringSchema().WithEnum(values...) }
+func oneOf(values ...any) Schema { return Schema{Type: "string", Enum: values} }
 
-func located(in string, required bool) func(string, *openapi3.Schema, string) *openapi3.ParameterRef {
-	return func(name string, schema *openapi3.Schema, description string) *openapi3.ParameterRef {
-		return &openapi3.ParameterRef{Value: &openapi3.Parameter{
-			In: in, Name: name, Required: required, Schema: schema.NewRef(), Description: description}}
+func located(in string, required bool) func(string, Schema, string) Parameter {
+	return func(name string, schema Schema, description string) Parameter {
+		return Parameter{In: in, Name: name, Required: required, Schema: schema, Description: description}
 	}
 }
+
+// conditional lists the parameters of a conditional write.
+const conditional = "ifMatch ifNoneMatch"
 
 var (
 	inPath        = located("path", true)
@@ -29,7 +40,8 @@ var (
 	requiredQuery = located("query", true)
 )
 
-var parameters = openapi3.ParametersMap{
+// Parameters holds the parameters that routes refer to. The key of the path parameter {x} is path.x.
+var Parameters = map[string]Parameter{
 	"path.g":         inPath("g", text, "Gallery name, shared:NAME or community:NAME"),
 	"path.i":         inPath("i", text, "Definition name; @NAME for an application"),
 	"path.v":         inPath("v", text, "Major.Minor.Patch; getVersion and downloads also accept latest"),

@@ -1,10 +1,9 @@
-package check
+package manage
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"net/http"
 	"time"
 
@@ -14,8 +13,8 @@ import (
 	"loggia/gallery"
 )
 
-// Service is what the handler asks of the node.
-type Service interface {
+// ScrubService scrubs the stores of this node's region.
+type ScrubService interface {
 	// Check checks the stores of a region that this node belongs to, and calls emit for what it finds and how far it is, one at a time.
 	Check(ctx context.Context, region string, r v1.CheckRequest, emit func(v1.CheckEvent) error) error
 }
@@ -23,27 +22,23 @@ type Service interface {
 // writeTimeout is how long a reader may take for one line.
 const writeTimeout = 30 * time.Second
 
-// Handler serves POST /v1/regions/{region}/verify. There wraps it where another region's nodes are asked: the right is checked here and there.
-func Handler(s Service, guard *authz.Guard, there func(http.Handler) http.Handler, log *slog.Logger) http.Handler {
-	mux := guard.Mux()
-	mux.Handle(http.MethodPost, "/v1/regions/{region}/verify", there(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var in v1.CheckRequest
-		if err := respond.Decode(w, r, &in); err != nil {
-			respond.Error(log, w, r, err)
-			return
-		}
-		l := &lines{w: w, out: http.NewResponseController(w), r: r}
-		err := s.Check(r.Context(), r.PathValue("region"), in, l.emit)
-		switch {
-		case err == nil:
-			_ = l.emit(v1.CheckEvent{Type: "done"}) // the reader may be gone
-		case l.begun:
-			_ = l.emit(v1.CheckEvent{Type: "failed", Message: err.Error()})
-		case r.Context().Err() == nil:
-			respond.Error(log, w, r, err)
-		}
-	})))
-	return mux
+// ScrubRegion serves POST /v1/regions/{region}/verify.
+func (h *Handler) ScrubRegion(w http.ResponseWriter, r *http.Request) {
+	var in v1.CheckRequest
+	if err := respond.Decode(w, r, &in); err != nil {
+		respond.Error(h.o.Log, w, r, err)
+		return
+	}
+	l := &lines{w: w, out: http.NewResponseController(w), r: r}
+	err := h.o.Scrub.Check(r.Context(), r.PathValue("region"), in, l.emit)
+	switch {
+	case err == nil:
+		_ = l.emit(v1.CheckEvent{Type: "done"}) // the reader may be gone
+	case l.begun:
+		_ = l.emit(v1.CheckEvent{Type: "failed", Message: err.Error()})
+	case r.Context().Err() == nil:
+		respond.Error(h.o.Log, w, r, err)
+	}
 }
 
 // lines writes one JSON object a line.

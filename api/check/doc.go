@@ -1,2 +1,0 @@
-// Package check serves the check of a region's stores, as a stream of lines.
-package check
