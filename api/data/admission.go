@@ -15,7 +15,7 @@ var readLimits = admission.Options{Capacity: 192, Headroom: true, MaxQueued: 102
 	StallTimeout: admission.StallTimeout}
 
 // admit wraps a handler in its own admission queue.
-func (h *handler) admit(next http.HandlerFunc) http.HandlerFunc {
+func (h *Handler) admit(next http.HandlerFunc) http.HandlerFunc {
 	slots := admission.New(readLimits)
 	return func(w http.ResponseWriter, r *http.Request) {
 		w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))

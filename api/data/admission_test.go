@@ -16,7 +16,7 @@ func TestOnlyTheOverloadingTenantGets429(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		done := make(chan struct{})
 		defer close(done)
-		h := &handler{log: slog.New(slog.DiscardHandler)}
+		h := &Handler{log: slog.New(slog.DiscardHandler)}
 		serve := h.admit(func(_ http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/slow" {
 				<-done

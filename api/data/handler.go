@@ -24,8 +24,6 @@ func New(u Uploads, d Disks, log *slog.Logger) *Handler {
 	return h
 }
 
-type handler = Handler
-
 // Handler serves the /v1 routes that carry bytes.
 type Handler struct {
 	u   Uploads
