@@ -32,6 +32,9 @@ func (h *Handler) ListMembers(r *http.Request) (v1.List[v1.Member], error) {
 
 // RemoveMember serves DELETE /v1/members/{id}.
 func (h *Handler) RemoveMember(r *http.Request) error {
+	if r.URL.Query().Get("force") == "true" {
+		return h.s.Cluster.ForceRemoveMember(r.Context(), r.PathValue("id"))
+	}
 	return h.s.Cluster.RemoveMember(r.Context(), r.PathValue("id"))
 }
 

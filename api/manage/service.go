@@ -48,6 +48,7 @@ type ClusterService interface {
 
 	Members(ctx context.Context) ([]v1.Member, error)
 	RemoveMember(ctx context.Context, id string) error
+	ForceRemoveMember(ctx context.Context, id string) error
 	CreateJoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinToken, error)
 	RaftPeers(ctx context.Context) ([]v1.RaftPeer, error)
 	TransferLeadership(ctx context.Context) error

@@ -80,7 +80,7 @@ var Parameters = map[string]Parameter{
 	"reads":         query("reads", boolean, "Include the read counts of each replica"),
 	"worker":        query("worker", integer, "Client worker that built the batch, 0 to 65535"),
 	"lost":          query("lost", boolean, "Its data is gone; drop its replicas"),
-	"force":         query("force", boolean, "With lost, also drop last copies"),
+	"force":         query("force", boolean, "Accept the loss of last copies or of the only usable key"),
 	"from":          query("from", text, "Sending region"),
 	"to":            query("to", text, "Receiving region"),
 	"fromNode":      query("fromNode", text, "Sending node"),
