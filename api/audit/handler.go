@@ -38,7 +38,13 @@ func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http
 		// Until a handler names the target, the path is not logged: it can be a signed URL.
 		t := &trail{attempt: gallery.Event{Operation: "Loggia.Identity/authenticate/action",
 			Resource: "/providers/Loggia.Identity", Origin: origin}}
+		ctx, sources := WithSources(context.WithValue(WithOrigin(r.Context(), origin), trailKey{}, t))
 		out := &statusWriter{ResponseWriter: w, onStatus: func(status int) {
+			// A write can commit although its client has left or its outcome is unknown.
+			refused := status >= http.StatusBadRequest && status < http.StatusInternalServerError && ctx.Err() == nil
+			if !refused && record != nil {
+				sources.Record(record)
+			}
 			if status == http.StatusPreconditionFailed && r.Header.Get("If-None-Match") == "*" {
 				return // a create-if-absent, which every publish sends for its gallery and definition
 			}
@@ -46,7 +52,7 @@ func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http
 				record(event)
 			}
 		}}
-		next.ServeHTTP(out, r.WithContext(context.WithValue(WithOrigin(r.Context(), origin), trailKey{}, t)))
+		next.ServeHTTP(out, r.WithContext(ctx))
 	})
 }
 

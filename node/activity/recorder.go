@@ -19,17 +19,21 @@ const (
 	maxQueued     = 10000 // events that wait for a leader
 	maxBatchBytes = command.MaxSize - 1024
 
-	// Distinct events in one window. Failures have their own limits, so they cannot crowd out downloads.
+	// Distinct events in one window. Failures have their own limits.
 	maxSuccesses         = 5000
 	maxFailures          = 1000
 	maxFailuresPerCaller = 100 // all anonymous requests count as one caller
+
+	// maxMerged is the number of waiting merged downloads above which further ones lose their caller.
+	maxMerged = 100000
 )
 
 // Report commits a node's command through the leader.
 type Report func(context.Context, command.Command) (command.Result, error)
 
 // Recorder batches and rate-limits the events of requests that propose no command. The first of identical requests is
-// queued at once; its repeats within a window become one event with a count.
+// queued at once; its repeats within a window become one event with a count. Downloads are never dropped: beyond the
+// limits they are merged by caller and resource.
 type Recorder struct {
 	report Report
 	now    func() time.Time
@@ -40,6 +44,7 @@ type Recorder struct {
 	mu         sync.Mutex
 	queue      []gallery.Event
 	repeats    map[gallery.Event]int
+	merged     map[gallery.Event]int // downloads that wait for room in the queue
 	failuresBy map[string]int
 	failures   int
 	dropped    int // not yet reported in a summary event
@@ -49,7 +54,7 @@ type Recorder struct {
 // NewRecorder returns an empty recorder.
 func NewRecorder(report Report, now func() time.Time, log *slog.Logger) *Recorder {
 	return &Recorder{report: report, now: now, log: log, flushing: make(chan struct{}, 1),
-		repeats: map[gallery.Event]int{}, failuresBy: map[string]int{}}
+		repeats: map[gallery.Event]int{}, merged: map[gallery.Event]int{}, failuresBy: map[string]int{}}
 }
 
 // Record queues an event. It never waits for I/O.
@@ -65,7 +70,7 @@ func (r *Recorder) Record(e gallery.Event) {
 		r.repeats[key] = 0
 		r.enqueue(e, 1)
 	} else {
-		r.drop(1)
+		r.overflow(e, 1)
 	}
 }
 
@@ -81,18 +86,40 @@ func (r *Recorder) admit(e *gallery.Event) bool {
 	return true
 }
 
-func (r *Recorder) drop(count int) {
+// overflow takes an event that exceeds a limit.
+func (r *Recorder) overflow(e gallery.Event, count int) {
+	if e.Category == gallery.CategoryDataAccess && e.Status == gallery.EventSucceeded {
+		e.Time, e.Count, e.Address, e.Method, e.CorrelationID = time.Time{}, 0, "", "", ""
+		if r.merged[e] == 0 && len(r.merged) >= maxMerged {
+			e.Caller, e.CallerName = "", "" // leaves one event per resource, which bounds the memory
+		}
+		r.merged[e] += count
+		return
+	}
 	r.dropped += count
 	r.allDropped += count
 }
 
 func (r *Recorder) enqueue(e gallery.Event, count int) {
 	if len(r.queue) >= maxQueued {
-		r.drop(count)
+		r.overflow(e, count)
 		return
 	}
 	e.Time, e.Count = r.now(), count
 	r.queue = append(r.queue, e)
+}
+
+// queueMerged moves merged downloads to the queue while it has room.
+func (r *Recorder) queueMerged() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for e, count := range r.merged {
+		if len(r.queue) >= maxQueued {
+			return
+		}
+		delete(r.merged, e)
+		r.enqueue(e, count)
+	}
 }
 
 // endWindow queues the repeats and the number of dropped events, and resets the limits.
@@ -116,7 +143,7 @@ func (r *Recorder) endWindow() {
 func (r *Recorder) Stats() (queued, dropped int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.queue), r.allDropped
+	return len(r.queue) + len(r.merged), r.allDropped
 }
 
 // Run reports queued events until ctx ends.
@@ -150,6 +177,7 @@ func (r *Recorder) flush(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	for left, _ := r.Stats(); left > 0 && ctx.Err() == nil; {
+		r.queueMerged()
 		batch := r.nextBatch()
 		if _, err := r.report(ctx, &command.ActivityReport{Events: batch}); err != nil {
 			r.log.Debug("cannot report activity events; will retry", "error", err)

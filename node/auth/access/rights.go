@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"loggia/api/audit"
 	"loggia/api/authz"
 	"loggia/api/resource"
 	"loggia/gallery"
@@ -63,6 +65,7 @@ const (
 
 // Disk says whether the caller may make something of a disk that a body names: it may read a version that has it, or
 // may write what the disk was uploaded for. A refusal is an ErrNotFound, for a disk that does not exist, too (S2).
+// The version or snapshot is noted as a source for the activity log.
 func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 	v := r.Access.o.State()
 	for _, row := range v.VersionsOfDisk(id) {
@@ -73,6 +76,7 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 		}
 		scope := GroupScope(ref.Subscription, string(row.ResourceGroup)) + "/providers/Microsoft.Compute/galleries/" + string(ref.Gallery) + segment + string(ref.Image) + "/versions/" + ref.Version.String()
 		if err := r.Check(ctx, action, scope); !errors.Is(err, gallery.ErrForbidden) {
+			audit.Source(ctx, strings.TrimSuffix(action, "/read"), scope)
 			return err
 		}
 	}
@@ -82,6 +86,7 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 			err = r.Check(ctx, row.Ref.Kind.Type()+"/write", row.Scope())
 		}
 		if !errors.Is(err, gallery.ErrForbidden) {
+			audit.Source(ctx, row.Ref.Kind.Type(), row.Scope())
 			return err
 		}
 	}

@@ -39,6 +39,20 @@ func TestUploadFile(t *testing.T) {
 		copy(want[first*512:], data)
 		c.Must(nil, route.Upload.Write(first*512, data))
 	}
+	listed := make([]byte, len(want))
+	c.Must(nil, route.Upload.Extents(0, pages*512, func(offset, length int64) error {
+		copy(listed[offset:], want[offset:offset+length])
+		return nil
+	}))
+	if !bytes.Equal(listed, want) {
+		t.Error("the extents omit data")
+	}
+	lock := gallery.Lock{Scope: ref.GroupRef.Scope(), Name: "ro", Level: gallery.LockReadOnly}
+	c.Apply(&command.LockPut{Lock: lock})
+	if err := route.Upload.Write(0, bytes.Repeat([]byte{9}, 512)); !errors.Is(err, gallery.ErrLocked) {
+		t.Errorf("a write under a ReadOnly lock: %v", err)
+	}
+	c.Apply(&command.LockDelete{Scope: lock.Scope, Name: lock.Name})
 	c.Apply(&command.SnapshotRevoke{Ref: ref})
 	if err := route.Upload.Clear(0, pages*512); !errors.Is(err, gallery.ErrNotFound) {
 		t.Errorf("a request that was admitted before the revocation: %v", err)

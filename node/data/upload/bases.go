@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/audit"
 	"loggia/api/azure/armid"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -52,6 +53,7 @@ func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, targ
 // beside finds the disks of what lies beside the target, is whole here, and may be read by the caller: of the newest versions of the same image, or of the newest
 // snapshots of the same group.
 func (u *Uploads) beside(ctx context.Context, v *state.View, target string) ([]*gallery.Disk, error) {
+	ctx, _ = audit.WithSources(ctx) // these bases are implied, so they are not logged as sources
 	var out []*gallery.Disk
 	found := 0
 	for _, disks := range neighbours(v, target) {
