@@ -121,3 +121,11 @@ groups:
         annotations:
           summary: "The data disk of {{ $labels.instance }} is more than 85% full."
           runbook_url: docs/operations/monitoring.md#a-data-disk-is-nearly-full
+
+      - alert: LoggiaExpiryHeld
+        expr: max by (job) (loggia_expiry_held) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Retention and other expiry wait for an operator.
+          runbook_url: docs/operations/clock.md#expiry-is-held

@@ -239,3 +239,18 @@ tests:
             exp_annotations:
               summary: The data disk of a is more than 85% full.
               runbook_url: docs/operations/monitoring.md#a-data-disk-is-nearly-full
+
+  - name: LoggiaExpiryHeld
+    interval: 1m
+    input_series:
+      - {series: 'loggia_expiry_held{job="loggia", instance="a"}', values: '1x19 0x9'}
+    alert_rule_test:
+      - {alertname: LoggiaExpiryHeld, eval_time: 10m, exp_alerts: []}
+      - alertname: LoggiaExpiryHeld
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: Retention and other expiry wait for an operator.
+              runbook_url: docs/operations/clock.md#expiry-is-held
+      - {alertname: LoggiaExpiryHeld, eval_time: 22m, exp_alerts: []}

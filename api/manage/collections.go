@@ -7,12 +7,14 @@ import (
 	"loggia/api/v1"
 )
 
-// Collecting is what the handlers ask about the collection of garbage.
+// Collecting is what the handlers ask about garbage collection and expiry.
 type Collecting interface {
 	// Collections says how it stands in a region's store; empty names mean all.
 	Collections(ctx context.Context, region, store string) (v1.Collections, error)
 	Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecting, error)
 	SwitchCollection(ctx context.Context, off bool) error
+	HoldExpiry(ctx context.Context, in v1.HoldExpiryRequest) error
+	ResumeExpiry(ctx context.Context, in v1.ResumeExpiryRequest) error
 }
 
 // GetGC serves GET /v1/collections.

@@ -22,6 +22,8 @@ type Status struct {
 	Summary *VersionSummary `json:"summary,omitempty"` // on the first page, unless versions=none
 	Next    string          `json:"next,omitempty"`    // StatusQuery.After for the next page; empty on the last
 
+	ClusterTime time.Time `json:"clusterTime,omitzero"` // by which deadlines are set
+
 	ClusterVersion    uint32   `json:"clusterVersion,omitempty"`    // the log format and apply rules in use
 	MaxClusterVersion uint32   `json:"maxClusterVersion,omitempty"` // the newest that the answering node supports
 	VersionHeldBy     []string `json:"versionHeldBy,omitempty"`     // IDs of the nodes that hold it where it is

@@ -75,6 +75,12 @@ func (h Handlers) stores() []Route {
 		{Pattern: "POST /v1/collections/switch", ID: "switchGC", Summary: "Turn garbage collection on or off",
 			Mode: Write, Action: collectionsType + "/switch/action", At: authz.Root,
 			Handler: jsonIn(h.Manage.SwitchGC)},
+		{Pattern: "POST /v1/expiry/hold", ID: "holdExpiry", Summary: "Hold retention and other expiry",
+			Mode: Write, Action: "Loggia.Cluster/expiry/hold/action", At: authz.Root,
+			Handler: jsonIn(h.Manage.HoldExpiry)},
+		{Pattern: "POST /v1/expiry/resume", ID: "resumeExpiry", Summary: "Resume expiry and set cluster time",
+			Mode: Write, Action: "Loggia.Cluster/expiry/resume/action", At: authz.Root,
+			Handler: jsonIn(h.Manage.ResumeExpiry)},
 	}
 }
 

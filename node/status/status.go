@@ -103,6 +103,7 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 			}
 		}
 	}
+	out.ClusterTime = b.o.Now().UTC()
 	out.Problems = Problems(v, b.o.Now())
 	if l, ok := b.o.Leader(); ok {
 		out.Leader = string(l)

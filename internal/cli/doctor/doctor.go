@@ -98,6 +98,7 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 // clusterChecks run in this order, if the cluster has a leader.
 var clusterChecks = []func(*doctor, context.Context, *client.Client, v1.Status){
 	(*doctor).checkConsensus,
+	(*doctor).checkClusterTime,
 	(*doctor).checkStores,
 }
 
