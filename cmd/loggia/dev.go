@@ -36,6 +36,7 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 	f.DurationVar(&o.ScrubInterval, "checks-quick", config.Defaults().Checks.Quick, "interval between scrub passes, which check that every object exists with the right size")
 	f.StringSliceVar(&o.ImportOrigins, "imports-allow", nil, "origins that images and packages may be imported from, such as http://127.0.0.1:8000")
 	f.StringSliceVar(&o.ImportNetworks, "imports-networks", []string{"127.0.0.0/8", "::1/128"}, "private networks that the origins of --imports-allow may be in")
+	f.StringArrayVar(&o.Accounts, "imports-account", nil, "storage account as NAME=URL, for imports from below that URL (repeatable)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return dev.Run(cmd.Context(), o, func(cluster dev.Cluster) error {
 			if err := c.printEnvironment(cluster, envFile); err != nil {

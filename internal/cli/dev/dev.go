@@ -38,6 +38,7 @@ type Options struct {
 	GCPeriod, GCGrace             time.Duration
 	ScrubPeriod, ScrubInterval    time.Duration
 	ImportOrigins, ImportNetworks []string
+	Accounts                      []string // storage accounts, as NAME=URL
 }
 
 // Cluster says how to reach a running development cluster.
@@ -78,6 +79,9 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 	}
 	if err := (outgoing.Policy{Allow: o.ImportOrigins, Networks: o.ImportNetworks}).Validate(); err != nil {
 		return clierr.Usagef("--imports-allow, --imports-networks: %w", err)
+	}
+	if _, err := parseAccounts(o.Accounts); err != nil {
+		return err
 	}
 	if o.Zones < 1 || o.Zones > 3 {
 		return clierr.Usagef("--zones %d: must be 1 to 3", o.Zones)
@@ -202,6 +206,9 @@ func nodeConfig(ctx context.Context, o Options, i int, name string, nodes []*nod
 		return conf, clierr.Usagef("%w", err)
 	}
 	conf.Imports.Allow, conf.Imports.Networks = o.ImportOrigins, o.ImportNetworks
+	if conf.Imports.Accounts, err = parseAccounts(o.Accounts); err != nil {
+		return conf, err
+	}
 	conf.Stores, err = regionStores(o, conf.Stores[0])
 	return conf, err
 }
