@@ -18,6 +18,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/cli/userdir"
 	"loggia/internal/hostfs"
 )
 
@@ -159,11 +160,11 @@ type savedLogin struct {
 const maxLogins = 32
 
 func loginsFile() (string, error) {
-	dir, err := os.UserConfigDir()
+	dir, err := userdir.Config()
 	if err != nil {
 		return "", fmt.Errorf("locate saved logins: %w", err)
 	}
-	return filepath.Join(dir, "loggia", "logins.json"), nil
+	return filepath.Join(dir, "logins.json"), nil
 }
 
 func readLogins() (logins, string, error) {

@@ -16,6 +16,7 @@ import (
 	"loggia/internal/atomicfile"
 	"loggia/internal/cli/clierr"
 	"loggia/internal/cli/display"
+	"loggia/internal/cli/userdir"
 	"loggia/internal/filelock"
 	"loggia/internal/hostfs"
 	"loggia/internal/textinput"
@@ -48,8 +49,8 @@ func (f *File) Find(name string) (Context, error) {
 }
 
 func filePath() (string, error) {
-	dir, err := os.UserConfigDir()
-	return filepath.Join(dir, "loggia", "contexts.json"), err
+	dir, err := userdir.Config()
+	return filepath.Join(dir, "contexts.json"), err
 }
 
 // Read returns the saved contexts. A missing file has none.

@@ -3,6 +3,7 @@ package userdir
 
 import (
 	"os"
+	"os/user"
 	"path/filepath"
 )
 
@@ -17,9 +18,30 @@ func folder(variable string, fallback ...string) (string, error) {
 	if dir := os.Getenv(variable); dir != "" {
 		return filepath.Join(dir, "loggia"), nil
 	}
-	home, err := os.UserHomeDir()
+	home, err := homeDir()
 	if err != nil {
 		return "", err
 	}
 	return filepath.Join(append(append([]string{home}, fallback...), "loggia")...), nil
+}
+
+// Config returns the directory of saved contexts and logins.
+func Config() (string, error) {
+	if dir, err := os.UserConfigDir(); err == nil {
+		return filepath.Join(dir, "loggia"), nil
+	}
+	home, err := homeDir()
+	return filepath.Join(home, ".config", "loggia"), err
+}
+
+// homeDir falls back to the user database, because systemd and cloud-init start commands without $HOME.
+func homeDir() (string, error) {
+	home, err := os.UserHomeDir()
+	if err == nil {
+		return home, nil
+	}
+	if me, lookupErr := user.Current(); lookupErr == nil && me.HomeDir != "" {
+		return me.HomeDir, nil
+	}
+	return "", err
 }
