@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 func (c operatorCommands) collectCommand() *cobra.Command {
@@ -78,7 +80,7 @@ const lookEvery = 200 * time.Millisecond
 
 // collected waits until every repository has answered the request to its end.
 func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1.CollectRequest, asked v1.Collecting) (v1.Collections, error) {
-	told := false
+	told, started := "", time.Now()
 	for {
 		all, err := cl.Collections(ctx, r.Region, r.Store)
 		if err != nil {
@@ -93,9 +95,9 @@ func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1
 		if !open {
 			return all, stopped(all)
 		}
-		if !told && slices.ContainsFunc(all.Value, func(x v1.Collection) bool { return x.State == "Waiting" }) {
-			told = true
-			fmt.Fprintln(c.err, "garbage marked for deletion; waiting for the grace period")
+		if note := collectNote(all, time.Since(started)); note != told && note != "" {
+			told = note
+			fmt.Fprintln(c.err, note)
 		}
 		select {
 		case <-time.After(lookEvery):
@@ -103,6 +105,21 @@ func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1
 			return v1.Collections{}, ctx.Err()
 		}
 	}
+}
+
+// collectNote says what a request that has been open for some time is waiting for. It is empty at first.
+func collectNote(all v1.Collections, waited time.Duration) string {
+	const leave = ". Interrupting this wait (or --no-wait) does not stop the run; see loggia operator gc status"
+	for _, x := range all.Value {
+		if x.State == string(gallery.CollectionWaiting) {
+			grace := cmp.Or(printable.Line(x.Message), "the grace period is 2h by default") // older nodes do not report it
+			return "garbage marked for deletion; waiting to delete it: " + grace + " (collection.grace)" + leave
+		}
+	}
+	if waited < 5*time.Second {
+		return ""
+	}
+	return "waiting for the region's nodes to finish marking garbage" + leave
 }
 
 // stopped is the error of the runs that stopped without a delete.

@@ -217,7 +217,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 		}
 		told := *report
 		fill(&told, r.Report())
-		told.State = gallery.CollectionWaiting
+		told.State, told.Message = gallery.CollectionWaiting, "the grace period is "+j.o.Grace.String()
 		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: j.o.State().Repository(j.key).Epoch, List: c.List,
 			Claim: j.epoch, Add: stores.Segments(c.Add), Remove: c.Remove, Marked: c.Marked, Began: c.Began, Report: &told, Keys: c.Keys})
 		if !errors.Is(err, gallery.ErrStaleRepository) {
