@@ -1,0 +1,35 @@
+package contexts
+
+import (
+	"errors"
+	"os"
+	"testing"
+
+	"loggia/gallery"
+	"loggia/internal/cli/clierr"
+)
+
+func TestLifecycle(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("XDG_CONFIG_HOME", "")
+	expect := func(got, want error, current string) {
+		t.Helper()
+		if file, err := Read(); err != nil || !errors.Is(got, want) || file.Current != current {
+			t.Fatalf("got %v and the current context %q (%v), want %v and %q", got, file.Current, err, want, current)
+		}
+	}
+	expect(CheckName("../a"), clierr.ErrUsage, "")
+	expect(Add("a", Context{Token: "1"}, false), nil, "a")
+	expect(Add("a", Context{}, false), gallery.ErrConflict, "a")
+	expect(Add("b", Context{}, false), nil, "a")
+	expect(Use("missing"), gallery.ErrNotFound, "a")
+	expect(Use("b"), nil, "b")
+	expect(Remove("b"), nil, "")
+	path, _ := filePath()
+	if err := os.Chmod(path, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Read(); err == nil {
+		t.Error("a file that other users can read was accepted")
+	}
+}
