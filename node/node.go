@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -102,7 +103,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 	if w.Count == nil {
 		w.Count = steady.Count
 	}
-	n := &Node{world: w, opts: o, version: version, dir: member.Dir(o.Data), log: log, fatal: make(chan error, 1), reg: prometheus.NewRegistry()}
+	n := &Node{world: w, opts: withPendingBootstrap(o), version: version, dir: member.Dir(o.Data), log: log, fatal: make(chan error, 1), reg: prometheus.NewRegistry()}
 	n.life.log = log
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, n.life.end())
@@ -115,6 +116,9 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.loadAPICertificate(n.opts.TLS); err != nil {
 		return err
 	}
+	if err := n.dir.CheckUser(os.Geteuid()); err != nil {
+		return err
+	}
 	if err := n.dir.Make(); err != nil {
 		return err
 	}
@@ -122,6 +126,9 @@ func (n *Node) start(ctx context.Context) error {
 	local.Dial = n.world.Network.Dial
 	var err error
 	if n.id, err = n.who(ctx, local); err != nil {
+		return err
+	}
+	if err := n.dir.ClearBootstrap(); err != nil {
 		return err
 	}
 	n.log = n.log.With("node", string(n.id.Node)[:8], "region", n.opts.Region)

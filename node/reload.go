@@ -44,7 +44,7 @@ func (n *Node) Reload(o config.Options) (needRestart []string, err error) {
 // CheckConfig verifies the files, variables and data directory that the options refer to. It writes nothing and
 // opens no connection, so it is safe beside a running node.
 func CheckConfig(o config.Options) error {
-	return errors.Join(checkHosts(o.Hosts), checkFiles(o), checkMembership(o))
+	return errors.Join(checkHosts(o.Hosts), checkFiles(o), checkMembership(withPendingBootstrap(o)))
 }
 
 var hostName = regexp.MustCompile(`^(\*\.)?[\w-]+(\.[\w-]+)*\.?$`)
@@ -104,7 +104,8 @@ func checkMembership(o config.Options) error {
 	case o.Cluster.Bootstrap:
 		return nil
 	case len(o.Cluster.Join) == 0:
-		return errors.New("cluster: the node has no state yet: set cluster.bootstrap, or cluster.join with a token")
+		return errors.New("cluster: the node has no state yet: set cluster.bootstrap, or cluster.join with a token; " +
+			"if it lost its data directory, join it to the remaining nodes or restore a backup")
 	}
 	token, err := o.JoinToken()
 	if err != nil {

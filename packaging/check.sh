@@ -12,7 +12,7 @@ cd "$work"
 dpkg-deb -x "$dist"/*.deb deb
 loggia=$work/deb/usr/bin/loggia
 version=$("$loggia" --version | awk '{print $NF}')
-"$loggia" config validate deb/etc/loggia/loggia.example.yaml --data "$work/data"
+"$loggia" config validate deb/etc/loggia/loggia.example.yaml --data "$work/data" --bootstrap true
 bash -n deb/usr/share/bash-completion/completions/loggia
 zgrep -q advertise deb/usr/share/man/man1/loggia-init.1.gz
 tar -xOf "$dist"/*.tar.gz --wildcards '*/loggia' | cmp - "$loggia"

@@ -4,6 +4,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/signal"
 	"runtime/debug"
@@ -24,7 +25,7 @@ func main() {
 	context.AfterFunc(ctx, stop)
 	cmd, err := newRoot(os.Stdout, os.Stderr).ExecuteContextC(ctx)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "loggia: "+explain(cmd, err))
+		fmt.Fprintln(os.Stderr, journalPrefix(os.Stderr, slog.LevelError)+"loggia: "+explain(cmd, err))
 	}
 	os.Exit(exitCode(err))
 }

@@ -68,7 +68,7 @@ version number when you start the command again for an existing VM.`,
 		if err := o.resolve(*mode, *cacheSize); err != nil {
 			return usageError{err}
 		}
-		o.lazy.Log = slog.New(slog.NewTextHandler(c.err, nil))
+		o.lazy.Log = newLogger("text", slog.LevelInfo, c.err)
 		return serveNBD(cmd.Context(), cl, n, o)
 	})
 	return cmd

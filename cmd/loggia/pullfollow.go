@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -48,7 +49,9 @@ func (c pullCommands) follow(ctx context.Context, cl *client.Client, n []string,
 		File: target.out, Format: fmt.Sprintf("%s compress=%t round-up=%t", as.format, as.compress, as.roundUp),
 		Hook: flags.hook, Interval: flags.interval, Stdout: c.out, Stderr: c.err,
 		Fatal: func(err error) bool { return exitCode(err) == exitUsage || exitCode(err) == exitDenied },
-		Warn:  func(err error) { fmt.Fprintf(c.err, "warning: %s; retrying in %s\n", errorText(err), flags.interval) },
+		Warn: func(err error) {
+			fmt.Fprintf(c.err, "%swarning: %s; retrying in %s\n", journalPrefix(c.err, slog.LevelWarn), errorText(err), flags.interval)
+		},
 	})
 }
 

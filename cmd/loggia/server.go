@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -51,6 +53,8 @@ func serverOptions(cmd *cobra.Command) func() (config.Options, error) {
 
 // serve runs a node until ctx ends or the node must stop.
 func serve(ctx context.Context, load func() (config.Options, error), out io.Writer) error {
+	// Go exits with 2 after a panic, which the systemd unit takes for invalid configuration. This ends it with SIGABRT.
+	debug.SetTraceback("crash")
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP) // one that arrives during startup is handled afterwards
 	defer signal.Stop(hangup)
@@ -63,6 +67,9 @@ func serve(ctx context.Context, load func() (config.Options, error), out io.Writ
 	level.Set(logLevel(o.Log))
 	log := newLogger(o.Log.Format, &level, out)
 	n, err := node.Start(ctx, o, version, log)
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; if the node was once run as root, give %s and the stores back with chown -R", err, o.Data)
+	}
 	if err != nil {
 		return err
 	}
@@ -117,8 +124,10 @@ func logLevel(o config.Log) slog.Level {
 
 func newLogger(format string, level slog.Leveler, out io.Writer) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
-	if format == "json" {
-		return slog.New(slog.NewJSONHandler(out, opts))
-	}
-	return slog.New(slog.NewTextHandler(out, opts))
+	return slog.New(withPriorities(out, func(w io.Writer) slog.Handler {
+		if format == "json" {
+			return slog.NewJSONHandler(w, opts)
+		}
+		return slog.NewTextHandler(w, opts)
+	}))
 }

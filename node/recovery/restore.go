@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"loggia/cluster/consensus"
@@ -75,6 +76,7 @@ func Restore(l member.Local, from io.Reader) (out Restored, err error) {
 // empty is gallery.ErrConflict where a folder holds something: it may be all that is left of a node.
 func empty(dir string) error {
 	all, err := os.ReadDir(dir)
+	all = slices.DeleteFunc(all, func(e fs.DirEntry) bool { return e.Name() == member.BootstrapFile }) // from loggia init
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -8,10 +8,10 @@ hosts: [gallery.example.org] # more names for the node's certificate
 gossip: # TCP and UDP
   listen: 0.0.0.0:7946
   advertise: 192.0.2.10:7946
-cluster:
-  bootstrap: true # on the first node only; the others set:
-  # join: [192.0.2.10:7443]
-  # token_file: /etc/loggia/join.token
+# The first node needs no cluster section: "loggia init" lets it create the cluster once. The others set:
+# cluster:
+#   join: [192.0.2.10:7443]
+#   token_file: /etc/loggia/join.token
 stores:
   - name: main
     kind: filesystem

@@ -168,9 +168,8 @@ func (o *Options) render() string {
 	b.WriteString("gossip: # TCP and UDP\n")
 	set("  listen", net.JoinHostPort(listen, gossipPort))
 	set("  advertise", net.JoinHostPort(host, gossipPort))
-	b.WriteString("cluster:\n")
-	if len(o.Join) == 0 {
-		b.WriteString("  bootstrap: true # on the first node only\n")
+	if len(o.Join) > 0 {
+		b.WriteString("cluster:\n")
 	}
 	setList("  join", o.Join)
 	set("  token", o.Token)
@@ -198,13 +197,16 @@ func (o *Options) write() error {
 			Message: o.Data + " already belongs to a cluster; to join, give an empty directory with --data"}
 	}
 	text := o.render()
-	err := validateConfig(text)
+	err := validateConfig(text, len(o.Join) == 0)
 	if err != nil && !errors.Is(err, os.ErrPermission) {
 		flags := strings.NewReplacer("\nregion:", "\n--region:", "\nadvertise:", "\n--advertise:", "\nhosts", "\n--host")
 		return clierr.Usagef("%s", flags.Replace("\n" + err.Error())[1:])
 	}
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(o.File), 0o750)
+	}
+	if err == nil {
+		err = o.makeDirectories()
 	}
 	if err == nil {
 		mode := os.FileMode(0o600)
@@ -220,7 +222,7 @@ func (o *Options) write() error {
 }
 
 // validateConfig loads text as the server would.
-func validateConfig(text string) error {
+func validateConfig(text string, first bool) error {
 	f, err := os.CreateTemp("", "loggia-init-*.yaml")
 	if err != nil {
 		return err
@@ -230,7 +232,8 @@ func validateConfig(text string) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	loaded, err := config.Load(f.Name(), func(string) (string, bool) { return "", false }, nil)
+	loaded, err := config.Load(f.Name(), func(string) (string, bool) { return "", false },
+		map[string]string{"bootstrap": strconv.FormatBool(first)})
 	if err != nil {
 		return err
 	}
