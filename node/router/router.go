@@ -122,7 +122,7 @@ func New(o Options) *Front {
 	outer.Handle("GET /readyz", health)
 	outer.Handle(links.Path, current(o.Links))
 	outer.Handle("/", current(guarded))
-	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(outer)), o.Record, forwarded)
+	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(links.AcceptEscaped(outer))), o.Record, forwarded)
 	return f
 }
 
