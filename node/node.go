@@ -96,10 +96,14 @@ type World struct {
 	Gossip  gossip.Transport
 	Count   func() time.Duration // what has passed, whatever happens to the clock
 	Store   func(config.Store) (blobstore.Store, error)
+	Now     func() time.Time // the system clock that cluster time follows and that peers are told
 }
 
 // StartIn is Start in another world, such as a simulated one.
 func StartIn(ctx context.Context, w World, o config.Options, version string, log *slog.Logger) (*Node, error) {
+	if w.Now == nil {
+		w.Now = time.Now
+	}
 	if w.Count == nil {
 		w.Count = steady.Count
 	}
@@ -227,7 +231,7 @@ func (n *Node) openLog(ctx context.Context) error {
 	dial := func(ctx context.Context, addr, id string) (net.Conn, error) {
 		return n.dial(ctx, port.ProtoRaft, addr, id)
 	}
-	n.clock = steady.New(time.Now, n.world.Count, func() time.Time { return n.m.View().Meta().Time })
+	n.clock = steady.New(n.world.Now, n.world.Count, func() time.Time { return n.m.View().Meta().Time })
 	raft, err := consensus.Open(ctx, consensus.Options{
 		NodeID: string(n.id.Node), Address: n.opts.Advertise, Dir: n.dir.Raft(), RTT: n.opts.Cluster.RTT,
 		Transport: consensus.StreamTransport(n.port.Raft(), dial), Machine: stateMachine{n.m}, Logger: n.log.With("component", "raft"),
@@ -376,7 +380,10 @@ func (n *Node) serve(peers http.Handler) {
 			return err
 		})
 	}
-	run("peer server", n.port.Peers(), peers)
+	run("peer server", n.port.Peers(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Date", n.world.Now().UTC().Format(http.TimeFormat)) // a new leader compares its clock with this
+		peers.ServeHTTP(w, r)
+	}))
 	run("client server", n.port.Clients(), n.front.Clients())
 }
 
