@@ -14,6 +14,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/cli/dev"
 	"loggia/internal/cli/localimage"
 	"loggia/internal/cli/publish"
@@ -93,7 +94,7 @@ func TestPublisher(t *testing.T) {
 		imported, err := p.Import(ctx, publish.Request{Version: v1.Version{Gallery: "g", Image: "i", Name: "3.0.0"}},
 			v1.Import{LUN: gallery.LUNOS, URI: web.URL + "/1.0.0", Account: "golden", AsIs: true})
 		for must(err); len(imported.Disks) == 0 && imported.State != "Failed"; must(err) {
-			time.Sleep(20 * time.Millisecond)
+			must(backoff.Sleep(ctx, 20*time.Millisecond))
 			imported, err = cl.Version(ctx, "g", "i", "3.0.0", "")
 		}
 		if len(imported.Disks) == 0 || imported.Disks[0].Root != v.Disks[0].Root {
