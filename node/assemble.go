@@ -94,7 +94,8 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	if err != nil {
 		return err
 	}
-	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{Services: svc.ForARM(), Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
+	templateMemory := azure.NewTemplateMemory()
+	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{TemplateMemory: templateMemory, Services: svc.ForARM(), Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
@@ -107,7 +108,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.serve(n.directory.Handler(peerOf, peers))
 
 	deployLog := n.log.With("component", "deployments")
-	registry := azure.NewRegistry(azure.Options{Services: svc.ForARM(), Access: who, Now: time.Now, Log: deployLog, Record: n.recordActivity})
+	registry := azure.NewRegistry(azure.Options{TemplateMemory: templateMemory, Services: svc.ForARM(), Access: who, Now: time.Now, Log: deployLog, Record: n.recordActivity})
 	n.deployer = deployer.Deployer{Watched: n.m.Watched, Deploy: registry.RunDeployment, Log: deployLog}
 
 	loops := map[string]func(context.Context) error{

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -49,10 +50,10 @@ func (h *handler) deploymentRoutes() []route {
 		{method: get, path: deploymentsPath, action: "read", do: h.listDeployments},
 		{method: get, path: deploymentPath, action: "read", do: h.withDeployment(getDeployment)},
 		{method: http.MethodHead, path: deploymentPath, action: "read", do: h.withDeployment(headDeployment)},
-		{method: http.MethodPut, path: deploymentPath, action: "write", write: true, do: h.putDeployment},
+		{method: http.MethodPut, path: deploymentPath, action: "write", write: true, do: h.withPlan(h.putDeployment)},
 		{method: http.MethodDelete, path: deploymentPath, action: "delete", write: true, do: h.deleteDeployment},
-		{method: post, path: deploymentPath + "/validate", action: "validate/action", write: true, do: h.validateDeployment},
-		{method: post, path: deploymentPath + "/whatIf", action: "whatIf/action", write: true, do: h.whatIf},
+		{method: post, path: deploymentPath + "/validate", action: "validate/action", write: true, do: h.withPlan(h.validateDeployment)},
+		{method: post, path: deploymentPath + "/whatIf", action: "whatIf/action", write: true, do: h.withPlan(h.whatIf)},
 		{method: post, path: deploymentPath + "/cancel", action: "cancel/action", write: true, do: h.withDeployment(h.cancelDeployment)},
 		{method: post, path: deploymentPath + "/exportTemplate", action: "exportTemplate/action", do: h.withDeployment(exportTemplate)},
 		{method: get, path: deploymentPath + "/operationStatuses/{run}", action: "operationstatuses/read", do: h.withDeployment(deploymentStatus)},
@@ -83,6 +84,11 @@ func (h *handler) withDeployment(serve func(*request, deployment) (answer, error
 		if err != nil {
 			return answer{}, fault.New(fault.DeploymentNotFound, "Deployment '%s' could not be found.", r.vars["deployment"])
 		}
+		slot, err := h.reserveMemory(r.Context(), reportMemory(row))
+		if err != nil {
+			return answer{}, err
+		}
+		defer slot.Release()
 		d, err := openDeployment(row)
 		if err != nil {
 			return answer{}, err
@@ -96,7 +102,7 @@ func getDeployment(r *request, d deployment) (answer, error) { return ok(d.showT
 func headDeployment(*request, deployment) (answer, error) { return empty(http.StatusNoContent), nil }
 
 func exportTemplate(_ *request, d deployment) (answer, error) {
-	var document schema.Tree
+	var document json.RawMessage // decoding it would take many times its size
 	err := unpackJSON(d.Template, &document)
 	return ok(schema.Tree{"template": document}), err
 }
@@ -140,17 +146,21 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 			out.NextLink = r.nextLink(after)
 			break
 		}
-		d, err := openDeployment(row)
+		slot, err := h.reserveMemory(r.Context(), reportMemory(row))
 		if err != nil {
 			return answer{}, err
 		}
+		d, err := openDeployment(row)
 		encoded := template.Encode(d.showTo(r))
+		if slot.Release(); err != nil {
+			return answer{}, err
+		}
 		out.Value, size, after = append(out.Value, jsonText(encoded)), size+len(encoded), name
 	}
 	return ok(out), nil
 }
 
-func readDeploymentBody(r *request) (template.Object, error) {
+func readDeploymentBody(r *request) ([]byte, error) {
 	data, err := io.ReadAll(respond.Body(r.w, r.Request, template.MaxSize))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 		return nil, fault.New(fault.RequestTooLarge, "The template and its parameters are larger than %d bytes.", template.MaxSize)
@@ -161,7 +171,7 @@ func readDeploymentBody(r *request) (template.Object, error) {
 	if head, found := bytes.CutSuffix(data, []byte("}}")); found {
 		data = append(head, "\n}}"...)
 	}
-	return template.Parse(data)
+	return data, nil
 }
 
 // decodeDeployment checks the parts of a request body that are outside the template.
@@ -208,11 +218,25 @@ type plannedDeployment struct {
 	plan  deploy.Plan
 }
 
-// previewSlots limits the memory that concurrent requests spend on evaluating templates.
-const previewSlots = 4
+// withPlan validates the deployment in a request for a handler, within the node's memory budget.
+func (h *handler) withPlan(serve func(*request, plannedDeployment) (answer, error)) func(*request) (answer, error) {
+	return func(r *request) (a answer, err error) {
+		data, err := readDeploymentBody(r)
+		if err != nil {
+			return a, err
+		}
+		err = h.evaluate(r.Context(), len(data), func(ctx context.Context, reserve func(int) error) error {
+			p, err := h.planDeployment(ctx, r, data, reserve)
+			if err = cmp.Or(ctx.Err(), err); err == nil {
+				a, err = serve(r, p)
+			}
+			return err
+		})
+		return a, err
+	}
+}
 
-func (h *handler) planDeployment(r *request) (p plannedDeployment, err error) {
-	ctx := r.Context()
+func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, reserve func(int) error) (p plannedDeployment, err error) {
 	group, err := h.o.Services.Resources.Group(ctx, r.group())
 	if err != nil {
 		return p, cmp.Or(h.inGroup(r), err)
@@ -221,7 +245,7 @@ func (h *handler) planDeployment(r *request) (p plannedDeployment, err error) {
 	if err := p.Ref.Validate(); err != nil {
 		return p, invalidName(err)
 	}
-	if p.body, err = readDeploymentBody(r); err != nil {
+	if p.body, err = template.Parse(data); err != nil {
 		return p, err
 	}
 	tagged, err := schema.Decode(schema.ResourceGroup, r.version, []byte(template.Encode(schema.Tree{"tags": p.body["tags"]})))
@@ -236,29 +260,23 @@ func (h *handler) planDeployment(r *request) (p plannedDeployment, err error) {
 	if err != nil {
 		return p, err
 	}
-	select {
-	case h.previews <- struct{}{}:
-		defer func() { <-h.previews }()
-	case <-ctx.Done():
-		return p, ctx.Err()
-	}
+	in.Reserve = reserve
 	p.plan, err = deploy.Preview(ctx, deploymentARM{&Registry{h}}, in, h.logDeploymentError(p.Ref))
 	p.Updated, p.Run = p.Started, gallery.OperationID(uuid.NewString())
 	p.record = deploymentRecord{Mode: in.Target.Mode, Tags: tags(tagged), CorrelationID: p.input.Origin.CorrelationID,
 		Report: deploy.Report{Parameters: p.plan.Parameters}}
+	if p.Report = packJSON(p.record); err == nil && unpackedSize(p.Report) > maxReportSize {
+		err = fault.At(fault.InvalidTemplate, "parameters", "The values of the parameters exceed %d MiB. Make them smaller.", maxReportSize>>20)
+	}
 	return p, err
 }
 
-func (h *handler) putDeployment(r *request) (answer, error) {
-	p, err := h.planDeployment(r)
-	if err != nil {
-		return answer{}, err
-	}
+func (h *handler) putDeployment(r *request, p plannedDeployment) (answer, error) {
 	status := http.StatusOK
 	if _, err := h.o.Services.Deployments.Deployment(r.Context(), p.Ref); err != nil {
 		status = http.StatusCreated
 	}
-	p.Template, p.Input, p.Report = packJSON(p.plan.Template), packJSON(p.input), packJSON(p.record)
+	p.Template, p.Input = packJSON(p.plan.Template), packJSON(p.input)
 	if err := h.o.Services.Deployments.StartDeployment(r.Context(), p.Deployment); err != nil {
 		return answer{}, err
 	}
@@ -269,11 +287,7 @@ func (h *handler) putDeployment(r *request) (answer, error) {
 	return answer{status: status, body: p.show()}.with("Azure-AsyncOperation", link).with("Retry-After", "1"), err
 }
 
-func (h *handler) validateDeployment(r *request) (answer, error) {
-	p, err := h.planDeployment(r)
-	if err != nil {
-		return answer{}, err
-	}
+func (h *handler) validateDeployment(r *request, p plannedDeployment) (answer, error) {
 	p.State, p.record.Operations = gallery.DeploymentSucceeded, p.plan.Operations
 	out := p.show()
 	properties := members(out, "properties")
@@ -282,11 +296,7 @@ func (h *handler) validateDeployment(r *request) (answer, error) {
 	return ok(out), nil
 }
 
-func (h *handler) whatIf(r *request) (answer, error) {
-	p, err := h.planDeployment(r)
-	if err != nil {
-		return answer{}, err
-	}
+func (h *handler) whatIf(r *request, p plannedDeployment) (answer, error) {
 	changes := append([]deploy.Change{}, p.plan.Changes...)
 	if strings.EqualFold(template.GetText(p.body, "properties", "whatIfSettings", "resultFormat"), "ResourceIdOnly") {
 		for i, c := range changes {

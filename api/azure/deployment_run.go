@@ -44,11 +44,25 @@ func (h *handler) logDeploymentError(ref gallery.DeploymentRef) func(string) {
 // After an error the deployment is still running, and the call can be repeated on any leader.
 func (g *Registry) RunDeployment(ctx context.Context, row gallery.Deployment) error {
 	service := g.h.o.Services.Deployments
-	d, err := openDeployment(row)
+	packed, err := service.DeploymentInput(row)
 	if err != nil {
 		return err
 	}
-	packed, err := service.DeploymentInput(row)
+	var input deploymentInput
+	if err := unpackJSON(packed, &input); err != nil {
+		return err
+	}
+	asCaller := resource.WithCaller(authn.With(audit.WithOrigin(ctx, input.Origin), input.Principal), resource.Caller{Region: input.Region})
+	size := max(len(input.Body), min(unpackedSize(row.Report), maxReportSize))
+	input.Body = "" // a queued run keeps only the compressed input
+	return g.h.evaluate(asCaller, size, func(asCaller context.Context, reserve func(int) error) error {
+		return g.runDeployment(ctx, asCaller, row, packed, reserve)
+	})
+}
+
+func (g *Registry) runDeployment(ctx, asCaller context.Context, row gallery.Deployment, packed []byte, reserve func(int) error) error {
+	service := g.h.o.Services.Deployments
+	d, err := openDeployment(row)
 	if err != nil {
 		return err
 	}
@@ -64,7 +78,7 @@ func (g *Registry) RunDeployment(ctx context.Context, row gallery.Deployment) er
 		d.setReport(report)
 		return service.ReportDeployment(ctx, d.Deployment)
 	}
-	asCaller := resource.WithCaller(authn.With(audit.WithOrigin(ctx, input.Origin), input.Principal), resource.Caller{Region: input.Region})
+	request.Reserve = reserve
 	report, err := deploy.Run(asCaller, deploymentARM{g}, request, save, g.h.logDeploymentError(row.Ref))
 	if err != nil {
 		return err
@@ -79,7 +93,7 @@ func (g *Registry) RunDeployment(ctx context.Context, row gallery.Deployment) er
 func (d *deployment) setReport(report deploy.Report) {
 	for {
 		d.record.Report = report
-		if d.Report = packJSON(d.record); len(d.Report) <= gallery.MaxDeploymentDocument {
+		if d.Report = packJSON(d.record); len(d.Report) <= gallery.MaxDeploymentDocument && unpackedSize(d.Report) <= maxReportSize {
 			return
 		}
 		if n := len(report.Operations); n > 0 {
@@ -88,7 +102,7 @@ func (d *deployment) setReport(report deploy.Report) {
 		}
 		d.State = gallery.DeploymentFailed
 		report = deploy.Report{Error: fault.At(fault.DeploymentFailed, "outputs",
-			"The parameters and outputs exceed %d KiB after compression.", gallery.MaxDeploymentDocument>>10)}
+			"The parameters and outputs exceed %d MiB, or %d KiB after compression.", maxReportSize>>20, gallery.MaxDeploymentDocument>>10)}
 	}
 }
 

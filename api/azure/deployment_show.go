@@ -3,6 +3,7 @@ package azure
 import (
 	"bytes"
 	"compress/gzip"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -32,8 +33,30 @@ type deploymentRecord struct {
 	CorrelationID string            `json:"correlationId,omitempty"`
 }
 
+// maxReportSize limits a deploymentRecord before compression.
+const maxReportSize = 2 << 20
+
+// unpackedSize reads the size of a packed document from its gzip trailer.
+func unpackedSize(packed []byte) int {
+	if len(packed) < 4 {
+		return 0
+	}
+	return int(binary.LittleEndian.Uint32(packed[len(packed)-4:]))
+}
+
+// reportMemory is the memory that openDeployment can need.
+func reportMemory(row gallery.Deployment) int {
+	return min(unpackedSize(row.Report), maxReportSize) * decodedSizeFactor
+}
+
+// openDeployment decodes the report, unless an earlier release stored one above the limit.
 func openDeployment(row gallery.Deployment) (deployment, error) {
 	d := deployment{Deployment: row}
+	if unpackedSize(row.Report) > maxReportSize {
+		d.record.Error = fault.New(fault.RequestTooLarge,
+			"The parameters, outputs and operations exceed %d MiB and are too large to show.", maxReportSize>>20)
+		return d, nil
+	}
 	err := unpackJSON(row.Report, &d.record)
 	return d, err
 }
@@ -113,9 +136,10 @@ func (d deployment) showTo(r *request) schema.Tree {
 	return d.show()
 }
 
-var urlWithQuery = regexp.MustCompile(`(?i)(https?://[^?"\n]*)\?[^\s"]*`)
+// A query can contain spaces and quotes, so it extends to the end of the string.
+var urlWithQuery = regexp.MustCompile(`(?is)(https?://[^?]*)\?.*`)
 
-// stripURLQueries removes the query of every URL in a JSON value. It changes objects and arrays in place.
+// stripURLQueries removes the query of every URL in the strings and keys of a JSON value. It changes objects and arrays in place.
 func stripURLQueries(value any) any {
 	switch v := value.(type) {
 	case string:
@@ -125,8 +149,10 @@ func stripURLQueries(value any) any {
 			v[i] = stripURLQueries(v[i])
 		}
 	case schema.Tree:
-		for name := range v {
-			v[name] = stripURLQueries(v[name])
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			element := v[name]
+			delete(v, name)
+			v[urlWithQuery.ReplaceAllString(name, "$1")] = stripURLQueries(element)
 		}
 	}
 	return value

@@ -17,6 +17,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/admission"
 )
 
 // Options is what a handler needs.
@@ -36,13 +37,18 @@ type Options struct {
 	Log       *slog.Logger
 	// Record queues an event for the activity log. It may be nil.
 	Record func(gallery.Event)
+	// TemplateMemory is shared by the handler and the registry of a node. Without it, each has its own budget.
+	TemplateMemory *admission.Limiter
 }
 
 // Handler serves Resource Manager. Owns says which paths are its.
 func Handler(o Options) http.Handler { return newHandler(o) }
 
 func newHandler(o Options) *handler {
-	h := &handler{o: o, previews: make(chan struct{}, previewSlots)}
+	if o.TemplateMemory == nil {
+		o.TemplateMemory = NewTemplateMemory()
+	}
+	h := &handler{o: o}
 	h.router = newRouter(h.routes())
 	return h
 }
@@ -58,9 +64,8 @@ func Owns(escaped string) bool {
 }
 
 type handler struct {
-	o        Options
-	router   *router
-	previews chan struct{} // semaphore
+	o      Options
+	router *router
 }
 
 // ServeHTTP finds the route, checks api-version, token and rights, and answers.

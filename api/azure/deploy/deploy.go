@@ -6,6 +6,7 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"time"
@@ -42,6 +43,8 @@ type Request struct {
 	Parameters Object
 	Seed       string    // secret; for newGuid()
 	Time       time.Time // for utcNow()
+	// Reserve is optional; see template.Session. It must cancel the context before it returns an error.
+	Reserve func(bytes int) error
 }
 
 // Report describes a run.
@@ -90,7 +93,13 @@ const (
 	maxPollInterval = time.Second
 	reportInterval  = 2 * time.Second
 	retryPeriod     = 2 * time.Minute // for a resource that gets 503
+
+	// A run that has computed more than maxIdleWork gives its memory back after waiting for maxLargeRunWait.
+	maxIdleWork     = 16 << 20
+	maxLargeRunWait = 20 * time.Second
 )
+
+var errSuspended = errors.New("the deployment released its memory while it waits for a resource")
 
 // Run deploys a request. It passes intermediate reports to progress, and the text of internal errors to internal.
 // A failed deployment is a report with an Error. An error means that the run was interrupted.
@@ -108,8 +117,14 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 		return Report{Error: r.toFault(err)}, ctx.Err()
 	}
 	var reportedAt time.Time
-	reported := 0
+	reported, began := 0, time.Now()
 	for interval := minPollInterval; !r.advance(); interval = min(2*interval, maxPollInterval) {
+		if err := ctx.Err(); err != nil {
+			return Report{}, err
+		}
+		if r.session.Work() > maxIdleWork && time.Since(began) > maxLargeRunWait {
+			return Report{}, errSuspended
+		}
 		if r.events != reported && time.Since(reportedAt) >= reportInterval {
 			if err := progress(r.report()); err != nil {
 				return Report{}, err

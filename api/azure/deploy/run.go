@@ -33,8 +33,10 @@ type run struct {
 }
 
 func newRun(ctx context.Context, arm ARM, request Request, internal func(string)) *run {
+	session := template.NewSession(request.Seed, request.Time)
+	session.Reserve = request.Reserve
 	return &run{ctx: ctx, arm: arm, request: request, internal: internal, kept: map[string]bool{}, created: map[string]Object{},
-		session: template.NewSession(request.Seed, request.Time)}
+		session: session}
 }
 
 func (r *run) load() (err error) {

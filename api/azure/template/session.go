@@ -7,7 +7,8 @@ import (
 
 // Limits of one deployment, including its nested deployments.
 const (
-	MaxSize = 1 << 20 // bytes of a request: the template and its parameters
+	MaxSize = 1 << 20   // bytes of a request: the template and its parameters
+	MaxWork = 128 << 20 // bytes of all values that are computed or read
 
 	maxDepth        = 64 // of JSON, of values and of one expression
 	maxCallDepth    = 512
@@ -17,13 +18,15 @@ const (
 	maxDeclarations = 512 // parameters, variables or outputs of one template
 	maxExpression   = 24 << 10
 	maxRange        = 10_000
-	maxValue        = 4 << 20   // bytes of one value
-	maxWork         = 128 << 20 // bytes of all values that are computed or read
-	elementCost     = 16        // what a step or an element counts toward the last two
+	maxValue        = 4 << 20 // bytes of one value
+	elementCost     = 16      // what a step or an element counts toward maxValue and MaxWork
 )
 
 // Session is the state that a template shares with its nested templates. It is not safe for concurrent use.
 type Session struct {
+	// Reserve, if set, is told the total work so far, which estimates the memory in use. Its error ends the evaluation.
+	Reserve func(bytes int) error
+
 	seed      string
 	now       time.Time
 	work      int
@@ -43,6 +46,9 @@ func NewSession(seed string, now time.Time) *Session {
 		secrets: map[string]bool{}, secretParts: map[[secretWindow]byte]bool{}}
 }
 
+// Work returns the bytes that were computed or read so far.
+func (s *Session) Work() int { return s.work }
+
 type thrown struct{ err error }
 
 func throw(err error) { panic(thrown{err}) }
@@ -58,8 +64,13 @@ func catch(err *error) {
 }
 
 func (s scope) charge(work int) {
-	if s.session.work += work; s.session.work > maxWork {
-		s.fail("The expressions of the deployment process more than %d MiB. Split it into several deployments.", maxWork>>20)
+	if s.session.work += work; s.session.work > MaxWork {
+		s.fail("The expressions of the deployment process more than %d MiB. Split it into several deployments.", MaxWork>>20)
+	}
+	if reserve := s.session.Reserve; reserve != nil {
+		if err := reserve(s.session.work); err != nil {
+			throw(err)
+		}
 	}
 }
 
@@ -98,6 +109,7 @@ func (s scope) measured(value any) any {
 				walk(element, depth+1)
 			}
 		case Object:
+			s.charge(16 * elementCost) // the smallest map
 			for key, element := range v {
 				size += len(key) + elementCost
 				walk(element, depth+1)
