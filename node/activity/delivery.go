@@ -5,13 +5,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"loggia/api/v1"
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/node/controller/schedule"
 )
 
 const (
@@ -31,23 +32,12 @@ type Delivery struct {
 
 // Run keeps one worker for each setting, so that a slow destination delays no other.
 func (d *Delivery) Run(ctx context.Context) error {
-	var workers sync.WaitGroup
-	defer workers.Wait()
-	var running sync.Map // by etag, which no two settings share
-	for {
-		v, watch := d.Log.State().Watched()
-		for _, s := range v.AllDiagnosticSettings() {
-			if _, started := running.LoadOrStore(s.ETag, true); !started {
-				workers.Go(func() {
-					defer running.Delete(s.ETag)
-					d.follow(ctx, s)
-				})
-			}
-		}
-		if watch.Wait(ctx) != nil {
-			return nil
-		}
-	}
+	return schedule.Workers[uint64, *gallery.DiagnosticSetting]{
+		Watched: func() (*state.View, *state.Watch) { return d.Log.State().Watched() },
+		List:    (*state.View).AllDiagnosticSettings,
+		Key:     func(s *gallery.DiagnosticSetting) uint64 { return s.ETag }, // no two settings share one
+		Work:    d.follow,
+	}.Run(ctx)
 }
 
 // follow delivers until the setting is replaced or deleted.

@@ -4,14 +4,13 @@ package deployer
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/node/controller/schedule"
 )
-
-const retryDelay = time.Second
 
 // Deployer keeps one job for each running deployment.
 type Deployer struct {
@@ -23,42 +22,16 @@ type Deployer struct {
 
 // Run works until ctx ends, which it must when the node loses leadership. The next leader repeats unfinished runs.
 func (d Deployer) Run(ctx context.Context) error {
-	var jobs sync.WaitGroup
-	defer jobs.Wait()
-	active := map[gallery.OperationID]context.CancelFunc{}
-	for {
-		view, watch := d.Watched()
-		running := map[gallery.OperationID]bool{}
-		for _, row := range view.RunningDeployments() {
-			if running[row.Run] = true; active[row.Run] == nil {
-				job, cancel := context.WithCancel(ctx)
-				active[row.Run] = cancel
-				jobs.Go(func() { d.deploy(job, *row) })
-			}
-		}
-		for run, cancel := range active {
-			if !running[run] {
-				cancel()
-				delete(active, run)
-			}
-		}
-		if watch.Wait(ctx) != nil {
-			return nil
-		}
-	}
+	return schedule.Workers[gallery.OperationID, *gallery.Deployment]{Watched: d.Watched, List: (*state.View).RunningDeployments,
+		Key: func(row *gallery.Deployment) gallery.OperationID { return row.Run }, Work: d.deploy}.Run(ctx)
 }
 
-func (d Deployer) deploy(ctx context.Context, row gallery.Deployment) {
-	for {
-		err := d.Deploy(ctx, row)
-		if err == nil {
+func (d Deployer) deploy(ctx context.Context, row *gallery.Deployment) {
+	for retry := backoff.New(backoff.Policy{Base: time.Second, Max: 10 * time.Second}, nil); ; {
+		err := d.Deploy(ctx, *row)
+		if err == nil || retry.Wait(ctx) != nil {
 			return
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(retryDelay):
-			d.Log.Warn("retrying an interrupted deployment", "deployment", row.Ref.Scope(), "error", err)
-		}
+		d.Log.Warn("retrying an interrupted deployment", "deployment", row.Ref.Scope(), "error", err)
 	}
 }
