@@ -248,12 +248,12 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	if p.body, err = template.Parse(data); err != nil {
 		return p, err
 	}
-	tagged, err := schema.Decode(schema.ResourceGroup, r.version, []byte(template.Encode(schema.Tree{"tags": p.body["tags"]})))
+	tagged, err := schema.Decode(schema.ResourceGroup, r.version, []byte(template.Encode(schema.Tree{"tags": template.Get(p.body, "tags")})))
 	if err != nil {
 		return p, err
 	}
 	p.input = deploymentInput{Body: template.Encode(p.body), Seed: rand.Text(), Origin: audit.OriginOf(ctx),
-		Region: resource.CallerOf(ctx).Region}
+		Region: resource.CallerOf(ctx).Region, Endpoint: r.base()}
 	p.input.Principal, _ = authn.From(ctx)
 	p.input.Principal.Until = time.Time{} // replication can outlast the token
 	in, err := p.input.request(p.Deployment)

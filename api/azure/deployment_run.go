@@ -23,6 +23,7 @@ type deploymentInput struct {
 	Principal authn.Principal    `json:"principal"`
 	Region    gallery.RegionName `json:"region"`
 	Origin    gallery.Origin     `json:"origin"`
+	Endpoint  string             `json:"endpoint,omitempty"`
 }
 
 func (in deploymentInput) request(d gallery.Deployment) (deploy.Request, error) {
@@ -32,6 +33,8 @@ func (in deploymentInput) request(d gallery.Deployment) (deploy.Request, error) 
 	}
 	r, err := decodeDeployment(body)
 	r.Target.Subscription, r.Target.Group, r.Target.Name = string(d.Ref.Group.Subscription), string(d.Ref.Group.Group), d.Ref.Name
+	r.Caller = template.Caller{ObjectID: string(in.Principal.ID), TenantID: string(in.Principal.Tenant), Name: in.Principal.Name,
+		Endpoint: in.Endpoint}
 	r.Seed, r.Time = in.Seed, d.Started
 	return r, err
 }

@@ -41,6 +41,7 @@ type Request struct {
 	Target     template.Target
 	Template   Object
 	Parameters Object
+	Caller     template.Caller
 	Seed       string    // secret; for newGuid()
 	Time       time.Time // for utcNow()
 	// Reserve is optional; see template.Session. It must cancel the context before it returns an error.

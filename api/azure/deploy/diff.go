@@ -62,7 +62,7 @@ func diff(at string, before, after any) (changes []PropertyChange) {
 		return []PropertyChange{{at, Create, nil, after}}
 	case after == nil:
 		return []PropertyChange{{at, Delete, before, nil}}
-	case template.Encode(before) != template.Encode(after):
+	case template.Encode(template.Reveal(before)) != template.Encode(template.Reveal(after)):
 		return []PropertyChange{{at, Modify, before, after}}
 	}
 	return changes
@@ -70,6 +70,16 @@ func diff(at string, before, after any) (changes []PropertyChange) {
 
 // serverSetProperties are those of locks, roles and assignments that a PUT keeps if it omits them.
 var serverSetProperties = []string{"scope", "principalType", "type", "createdOn", "createdBy", "updatedOn", "updatedBy"}
+
+// spellingIn returns a property name in the letter case that an object uses for it.
+func spellingIn(o Object, name string) string {
+	for key := range o {
+		if strings.EqualFold(key, name) {
+			return key
+		}
+	}
+	return name
+}
 
 // overlay estimates the result of a PUT for which there is no dry run.
 func overlay(before Object, t *task) Object {
@@ -86,7 +96,7 @@ func overlay(before Object, t *task) Object {
 	}
 	for name, value := range wanted {
 		if value != nil && value != "" {
-			properties[name] = value
+			properties[spellingIn(old, name)] = value
 		}
 	}
 	// These come back in canonical form.

@@ -17,7 +17,12 @@ type notReady struct{ task *task }
 func (n *notReady) Error() string { return n.task.ID + " is not deployed yet" }
 
 // ResourceGroup implements template.Host.
-func (g *graph) ResourceGroup() (Object, error) { return g.read(g.target.GroupID(), genericAPIVersion) }
+func (g *graph) ResourceGroup() (Object, error) {
+	if planned, ok := g.created[strings.ToLower(g.target.GroupID())]; ok {
+		return planned, nil
+	}
+	return g.read(g.target.GroupID(), genericAPIVersion)
+}
 
 // Subscription implements template.Host.
 func (g *graph) Subscription() (Object, error) {

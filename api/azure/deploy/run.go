@@ -26,15 +26,16 @@ type run struct {
 	kept          map[string]bool // lower-case ids of the template's resources and of all that contains them
 
 	// Only in a preview:
-	changes []Change
-	created map[string]Object // by lower-case id
+	changes     []Change
+	changesSize int               // as JSON
+	created     map[string]Object // by lower-case id
 	// predicted is set once an expression has used the predicted state of a resource, which may lack properties.
 	predicted bool
 }
 
 func newRun(ctx context.Context, arm ARM, request Request, internal func(string)) *run {
 	session := template.NewSession(request.Seed, request.Time)
-	session.Reserve = request.Reserve
+	session.Reserve, session.Caller = request.Reserve, request.Caller
 	return &run{ctx: ctx, arm: arm, request: request, internal: internal, kept: map[string]bool{}, created: map[string]Object{},
 		session: session}
 }

@@ -22,7 +22,7 @@ func (g *graph) put(t *task) (err error) {
 	if err != nil {
 		return err
 	}
-	t.operation.Change, t.operation.Warning = change.Type, change.Warning
+	t.operation.Change, t.operation.Warning = change.Type, g.session.RedactText(change.Warning)
 	switch {
 	case g.preview:
 		g.predict(t, change)
@@ -41,8 +41,8 @@ func (g *graph) compare(t *task) (Change, error) {
 	} else if isTemporary(err) {
 		return change, err
 	}
-	if t.body == nil {
-		return change, nil
+	if change.Before, err = g.template.Classify(t.ID, before); err != nil || t.body == nil {
+		return change, err
 	}
 	change.After, change.Warning, err = g.arm.DryRun(g.ctx, t.ID, t.APIVersion, t.body)
 	if err != nil && !g.lacksSource(t, err) {
@@ -51,13 +51,20 @@ func (g *graph) compare(t *task) (Change, error) {
 	if change.After == nil {
 		change.After = overlay(before, t)
 	}
-	if before == nil || err != nil {
+	lacksSource := err != nil
+	if g.preview {
+		t.result = change.After
+	}
+	if change.After, err = g.template.Classify(t.ID, change.After); err != nil {
+		return change, err
+	}
+	if before == nil || lacksSource {
 		return change, nil
 	}
 	// A resource that has failed or is still in progress is written again, which retries it and gives an operation
 	// to wait for. A write with a warning must reach the activity log.
 	settled := cmp.Or(template.GetText(before, "properties", "provisioningState"), "Succeeded") == "Succeeded"
-	if change.Delta = diff("", before, change.After); len(change.Delta) > 0 {
+	if change.Delta = diff("", change.Before, change.After); len(change.Delta) > 0 {
 		change.Type = Modify
 	} else if settled && change.Warning == "" {
 		change.Type = NoChange
@@ -79,13 +86,15 @@ func (g *graph) lacksSource(t *task, err error) bool {
 	return false
 }
 
+// maxChangesSize limits the details in the result of a preview.
+const maxChangesSize = 8 << 20
+
 // predict records a change of a preview.
 func (g *graph) predict(t *task, c Change) {
-	t.result = c.After
 	if c.Type == Create {
-		g.created[strings.ToLower(t.ID)] = c.After
+		g.created[strings.ToLower(t.ID)] = t.result
 	}
-	c.ID = t.ID
+	c.ID, c.Warning = t.ID, g.session.RedactText(c.Warning)
 	c.Before, c.After = g.session.Redact(c.Before).(Object), g.session.Redact(c.After).(Object)
 	if c.Type == Create {
 		delete(c.After, "systemData")
@@ -94,6 +103,9 @@ func (g *graph) predict(t *task, c Change) {
 	}
 	for i, d := range c.Delta {
 		c.Delta[i] = PropertyChange{g.session.RedactText(d.Path), d.Type, g.session.Redact(d.Before), g.session.Redact(d.After)}
+	}
+	if g.changesSize += len(template.Encode(c)); g.changesSize > maxChangesSize {
+		c = Change{ID: c.ID, Type: c.Type, Warning: "The details are omitted, because the result is too large."}
 	}
 	g.changes = append(g.changes, c)
 }

@@ -11,26 +11,26 @@ import (
 func collectionFunctions() map[string]function {
 	return map[string]function{
 		"array":        eager(1, 1, selects, func(_ scope, a []any) any { return wrapInArray(a[0]) }),
-		"createArray":  eager(0, many, selects, func(_ scope, a []any) any { return a }),
-		"createObject": eager(0, many, reads, createObject),
+		"createArray":  eager(0, many, builds, func(_ scope, a []any) any { return a }),
+		"createObject": eager(0, many, builds, createObject),
 		"length":       eager(1, 1, selects, func(s scope, a []any) any { return length(s, a[0]) }),
 		"empty":        eager(1, 1, selects, func(s scope, a []any) any { return length(s, a[0]) == 0 }),
 		"tryGet":       eager(2, many, selects, tryGet),
-		"concat":       eager(1, many, derives, concat),
+		"concat":       eager(1, many, regroups, concat),
 		"contains":     eager(2, 2, reads, contains),
 		"indexOf":      eager(2, 2, reads, func(s scope, a []any) any { return indexOf(s, a[0], a[1], false) }),
 		"lastIndexOf":  eager(2, 2, reads, func(s scope, a []any) any { return indexOf(s, a[0], a[1], true) }),
-		"take":         eager(2, 2, derives, func(s scope, a []any) any { return slice(s, a[0], 0, as[int64](s, a[1])) }),
-		"skip":         eager(2, 2, derives, func(s scope, a []any) any { return slice(s, a[0], as[int64](s, a[1]), maxValue) }),
+		"take":         eager(2, 2, regroups, func(s scope, a []any) any { return slice(s, a[0], 0, as[int64](s, a[1])) }),
+		"skip":         eager(2, 2, regroups, func(s scope, a []any) any { return slice(s, a[0], as[int64](s, a[1]), maxValue) }),
 		"first":        eager(1, 1, selects, func(s scope, a []any) any { return nth(s, a[0], 0) }),
 		"last":         eager(1, 1, selects, func(s scope, a []any) any { return nth(s, a[0], length(s, a[0])-1) }),
-		"flatten":      eager(1, 1, reads, func(s scope, a []any) any { return flatten(s, as[[]any](s, a[0])) }),
+		"flatten":      eager(1, 1, regroups, func(s scope, a []any) any { return flatten(s, as[[]any](s, a[0])) }),
 		"range":        eager(2, 2, reads, intRange),
-		"union":        eager(1, many, reads, union),
+		"union":        eager(1, many, regroups, union),
 		"intersection": eager(2, many, reads, intersection),
-		"shallowMerge": eager(1, 1, reads, func(s scope, a []any) any { return merge(s, as[[]any](s, a[0]), false) }),
-		"objectKeys":   eager(1, 1, reads, func(s scope, a []any) any { return toArray(alphabeticalKeys(as[Object](s, a[0]))) }),
-		"items": eager(1, 1, reads, func(s scope, a []any) any {
+		"shallowMerge": eager(1, 1, regroups, func(s scope, a []any) any { return merge(s, as[[]any](s, a[0]), false) }),
+		"objectKeys":   eager(1, 1, regroups, func(s scope, a []any) any { return toArray(alphabeticalKeys(as[Object](s, a[0]))) }),
+		"items": eager(1, 1, regroups, func(s scope, a []any) any {
 			o := as[Object](s, a[0])
 			return mapSlice(alphabeticalKeys(o), func(key string) any { return Object{"key": key, "value": o[key]} })
 		}),
@@ -52,7 +52,7 @@ func createObject(s scope, a []any) any {
 	}
 	out := Object{}
 	for pair := range slices.Chunk(a, 2) {
-		out[as[string](s, pair[0])] = pair[1]
+		out[as[string](s, s.measured(pair[0]))] = pair[1]
 	}
 	return out
 }
@@ -80,7 +80,7 @@ func concat(s scope, a []any) any {
 	if slices.ContainsFunc(a, func(v any) bool { return typeName(v) == "array" }) {
 		return flatten(s, a)
 	}
-	return strings.Join(mapSlice(a, toText), "")
+	return strings.Join(mapSlice(mapSlice(a, s.openAll), toText), "")
 }
 
 func flatten(s scope, arrays []any) []any {
@@ -159,7 +159,7 @@ func union(s scope, a []any) any {
 	}
 	seen := map[string]bool{}
 	return slices.DeleteFunc(flatten(s, a), func(element any) bool {
-		key := Encode(element)
+		key := Encode(s.openAll(element))
 		duplicate := seen[key]
 		seen[key] = true
 		return duplicate

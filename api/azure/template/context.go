@@ -15,29 +15,47 @@ func contextFunctions() map[string]function {
 			}
 			return s.resolve(s.parameters, as[string](s, a[0]))
 		}),
-		"variables":     eager(1, 1, selects, func(s scope, a []any) any { return s.resolve(s.variables, as[string](s, a[0])) }),
-		"copyIndex":     eager(0, 2, selects, copyIndex),
-		"resourceGroup": eager(0, 0, reads, func(s scope, _ []any) any { return imported(s.host.ResourceGroup()) }),
-		"subscription":  eager(0, 0, reads, func(s scope, _ []any) any { return imported(s.host.Subscription()) }),
+		"variables":   eager(1, 1, selects, func(s scope, a []any) any { return s.resolve(s.variables, as[string](s, a[0])) }),
+		"copyIndex":   eager(0, 2, selects, copyIndex),
+		"deployer":    eager(0, 0, reads, deployer),
+		"environment": eager(0, 0, reads, environment),
+		"pickZones":   eager(3, 5, reads, pickZones),
+		"resourceGroup": eager(0, 0, reads, func(s scope, _ []any) any {
+			if s.target.Group == "" {
+				s.fail("The function is not available at subscription scope. Use it in a nested deployment with inner scope.")
+			}
+			return s.classified(s.target.GroupID(), imported(s.host.ResourceGroup()))
+		}),
+		"subscription": eager(0, 0, reads, func(s scope, _ []any) any { return imported(s.host.Subscription()) }),
 		"tenant": eager(0, 0, reads, func(s scope, _ []any) any {
 			id := GetText(imported(s.host.Subscription()), "tenantId")
 			return Object{"id": "/tenants/" + id, "tenantId": id}
 		}),
 		"deployment": eager(0, 0, selects, func(s scope, _ []any) any {
-			return Object{"name": s.target.Name, "properties": Object{"template": s.document, "mode": s.target.Mode}}
+			s.charge(32 * elementCost) // two maps
+			out := Object{"name": s.target.Name, "properties": Object{"template": s.masked(), "mode": s.target.Mode}}
+			if s.target.Group == "" {
+				out["location"] = s.target.Location
+			}
+			return out
 		}),
 		"newGuid": eager(0, 0, reads, func(s scope, _ []any) any {
 			s.guids++
-			return guid(fmt.Sprint(s.session.seed, s.target, s.path, s.guids))
+			// A run that an earlier release started must get the same values, so this text cannot change.
+			target := struct{ subscription, group, name, mode string }{s.target.Subscription, s.target.Group, s.target.Name, s.target.Mode}
+			return guid(fmt.Sprint(s.session.seed, target, s.path, s.guids))
 		}),
-		"resourceId": eager(2, many, derives, func(s scope, a []any) any {
+		"resourceId": eager(2, many, reads, func(s scope, a []any) any {
+			if s.target.Group == "" && slices.IndexFunc(allAs[string](s, a), isResourceType) < 2 {
+				return scopedID(s, a, "/subscriptions/%s", s.target.Subscription)
+			}
 			return scopedID(s, a, "/subscriptions/%s/resourceGroups/%s", s.target.Subscription, s.target.Group)
 		}),
-		"subscriptionResourceId": eager(2, many, derives, func(s scope, a []any) any {
+		"subscriptionResourceId": eager(2, many, reads, func(s scope, a []any) any {
 			return scopedID(s, a, "/subscriptions/%s", s.target.Subscription)
 		}),
-		"tenantResourceId": eager(2, many, derives, func(s scope, a []any) any { return scopedID(s, a, "") }),
-		"extensionResourceId": eager(3, many, derives, func(s scope, a []any) any {
+		"tenantResourceId": eager(2, many, reads, func(s scope, a []any) any { return scopedID(s, a, "") }),
+		"extensionResourceId": eager(3, many, reads, func(s scope, a []any) any {
 			return as[string](s, a[0]) + scopedID(s, a[1:], "")
 		}),
 		"reference": eager(1, 3, reads, reference),
@@ -52,7 +70,27 @@ func imported(o Object, err error) any {
 	if err != nil {
 		throw(err)
 	}
-	return parseJSON(Encode(o))
+	if o == nil {
+		return nil
+	}
+	return importValue(o)
+}
+
+func importValue(value any) any {
+	switch value.(type) {
+	case nil, bool, string, int64, secret:
+		return value
+	case []any, Object:
+		return mapMembers(value, importValue)
+	}
+	return parseJSON(Encode(value))
+}
+
+func (s scope) classified(id string, state any) any {
+	if object, ok := state.(Object); ok {
+		return s.session.classify(id, object)
+	}
+	return state
 }
 
 func copyIndex(s scope, a []any) any {
@@ -70,14 +108,19 @@ func copyIndex(s scope, a []any) any {
 	return loop.value.(int64) + offset
 }
 
+func isResourceType(arg string) bool { return strings.Contains(arg, "/") }
+
 // scopedID builds an id. The arguments before the resource type replace the last defaults.
 func scopedID(s scope, a []any, layout string, defaults ...any) string {
 	args := allAs[string](s, a)
-	typeAt := slices.IndexFunc(args, func(arg string) bool { return strings.Contains(arg, "/") })
+	typeAt := slices.IndexFunc(args, isResourceType)
 	if typeAt < 0 || typeAt > len(defaults) {
 		s.fail("Expected a resource type, such as Microsoft.Compute/galleries.")
 	}
 	copy(defaults[len(defaults)-typeAt:], a[:typeAt])
+	if len(defaults) > 0 && len(args) == typeAt+2 && strings.EqualFold(args[typeAt], groupType) {
+		return Target{Subscription: defaults[0].(string), Group: args[typeAt+1]}.GroupID()
+	}
 	return fmt.Sprintf(layout, defaults...) + "/providers/" + s.relativeID(args[typeAt], strings.Join(args[typeAt+1:], "/"))
 }
 
@@ -111,10 +154,13 @@ func reference(s scope, a []any) any {
 // stateOf returns the properties of a resource, or all of it if the optional argument is 'Full'.
 func (s scope) stateOf(r *Resource, full []any) any {
 	s.requireLoaded()
+	if s.tainted() {
+		s.fail("The resource is named by a secure value, but resource ids are logged. Use a plain parameter.")
+	}
 	if r.Skipped && r.ID == "" {
 		s.fail("The resource %s is not deployed, because its condition is false.", r.Path)
 	}
-	state := imported(s.host.Reference(r))
+	state := s.classified(r.ID, imported(s.host.Reference(r)))
 	if len(full) == 0 {
 		return Get(state, "properties")
 	}

@@ -15,6 +15,10 @@ type scope struct {
 	loops     *binding
 	lambdas   *binding
 	arguments *binding // of a user-defined function
+	taint     *bool    // set once the current expression has opened a secret
+	// passes are the nested templates with outer scope that enclose the value, the outermost first. Each evaluates the
+	// result of the one before, which is how an escaped expression reaches the nested template's own scope.
+	passes []*Template
 }
 
 // binding is a linked list of names, the innermost first.
@@ -32,6 +36,14 @@ func (b *binding) find(name string) *binding {
 }
 
 func (s scope) fail(format string, args ...any) {
+	for i, arg := range args {
+		switch arg.(type) {
+		case string, int64:
+			if s.tainted() {
+				args[i] = secret{arg}
+			}
+		}
+	}
 	f := fault.At(fault.InvalidTemplate, s.path, format, args...)
 	if s.calling != "" {
 		f.Message = s.calling + "(): " + f.Message
@@ -71,10 +83,8 @@ func (s scope) expand(raw any) any {
 	switch v := raw.(type) {
 	case string:
 		s.charge(len(v))
-		if isBracketed(v) && v[1] == '[' {
-			return v[1:]
-		} else if isBracketed(v) {
-			return s.measured(s.evaluate(s.parse(v)))
+		if isBracketed(v) {
+			return s.expandExpression(v)
 		}
 	case []any:
 		out := make([]any, len(v))
@@ -84,7 +94,7 @@ func (s scope) expand(raw any) any {
 		return out
 	case Object:
 		s.charge(16 * elementCost) // the smallest map
-		out := make(Object, len(v))
+		out, secretKey := make(Object, len(v)), false
 		for _, key := range sortedKeys(v) {
 			s := s.at(key)
 			if loops, ok := v[key].([]any); ok && strings.EqualFold(key, "copy") {
@@ -93,16 +103,32 @@ func (s scope) expand(raw any) any {
 					out[as[string](s.at("name"), Get(loop, "name"))] = s.expandLoop(as[Object](s, loop))
 				}
 			} else {
-				out[as[string](s, s.expand(key))] = s.expand(v[key])
+				name := s.expand(key)
+				out[as[string](s, name)], secretKey = s.expand(v[key]), secretKey || isSecret(name)
 			}
+		}
+		if secretKey {
+			return conceal(out)
 		}
 		return out
 	}
 	return raw
 }
 
+func (s scope) expandExpression(text string) (value any) {
+	if text[1] == '[' {
+		value = text[1:]
+	} else {
+		value = s.measured(s.evaluate(s.parse(text)))
+	}
+	for _, nested := range s.passes {
+		value = scope{Template: nested, path: s.path, loops: s.loops}.expand(value)
+	}
+	return value
+}
+
 func (s scope) loopCount(loop Object) int64 {
-	s = s.at("count")
+	s = s.at("count").tracking()
 	count := toInt(s, s.expand(s.get(loop, "count")))
 	if count < 0 || count > maxCopies {
 		s.fail("The count is %d. It must be 0 to %d.", count, maxCopies)
@@ -126,22 +152,26 @@ func (s scope) evaluate(e *expression) any {
 	if e.function == "" {
 		return e.literal
 	}
+	s = s.tracking()
 	value := s.call(e)
 	s.calling = ""
 	for _, access := range e.accesses {
 		key := s.evaluate(access)
 		element, found := s.element(value, key)
 		if !found {
-			s.fail("The %s has no property or index '%.100s'.", typeName(value), toText(s.measured(key)))
+			s.tracking().fail("The %s has no property or index '%.100s'.", typeName(value), toText(s.measured(key)))
 		}
 		value = element
+	}
+	if s.tainted() {
+		return conceal(value)
 	}
 	return value
 }
 
 // element returns a property of an object or an element of an array.
 func (s scope) element(container, key any) (any, bool) {
-	switch c := container.(type) {
+	switch c := s.open(container).(type) {
 	case Object:
 		name := as[string](s, key)
 		s.charge(len(name))
@@ -150,7 +180,7 @@ func (s scope) element(container, key any) (any, bool) {
 		}
 		return lookup(c, name)
 	case []any:
-		if i, ok := key.(int64); ok && i >= 0 && i < int64(len(c)) {
+		if i, ok := s.open(key).(int64); ok && i >= 0 && i < int64(len(c)) {
 			return c[i], true
 		}
 	}
@@ -169,9 +199,11 @@ type function struct {
 type effect int
 
 const (
-	selects effect = iota // takes constant time per argument
-	reads                 // takes time by the size of its arguments
-	derives               // also returns strings that reveal them, so secrets propagate
+	selects  effect = iota // takes constant time per argument, and opens no members
+	builds                 // puts its arguments into a container without opening them
+	regroups               // takes time by the size of its arguments, and moves their members without opening them
+	reads                  // looks at all of its arguments, so a secret anywhere in them makes the result secret
+	hashes                 // is like reads, but the result is a one-way hash and not secret
 )
 
 const many = maxExpression
@@ -210,18 +242,23 @@ func (s scope) call(e *expression) any {
 		return f.lazy(s, e.args)
 	}
 	args := mapSlice(e.args, s.evaluate)
-	if f.effect == selects {
+	switch f.effect {
+	case selects:
+		return f.call(s, mapSlice(args, s.open))
+	case builds:
+		s.charge(16 * elementCost) // the smallest map
 		return f.call(s, args)
 	}
 	s.measured(args)
-	result := s.measured(f.call(s, args))
-	if f.effect == derives && s.session.holdsSecret(args) {
-		// Taking or joining parts of arrays creates no new strings.
-		if typeName(args[0]) != "array" || typeName(result) == "string" {
-			s.markSecret(result)
-		}
+	switch f.effect {
+	case regroups:
+		args = mapSlice(args, s.open)
+	case reads:
+		args = mapSlice(args, s.openAll)
+	case hashes:
+		args = mapSlice(args, Reveal)
 	}
-	return result
+	return s.measured(f.call(s, args))
 }
 
 func (s scope) callUserFunction(e *expression) any {
@@ -235,8 +272,7 @@ func (s scope) callUserFunction(e *expression) any {
 		s.fail("Expected %d arguments, got %d.", len(parameters), len(e.args))
 	}
 	for i, parameter := range allAs[Object](body, parameters) {
-		value := s.measured(s.evaluate(e.args[i]))
-		s.checkType(parameter, value)
+		_, value := s.checkType(parameter, s.measured(s.evaluate(e.args[i])))
 		body.arguments = &binding{GetText(parameter, "name"), value, body.arguments}
 	}
 	return body.at("output").expand(s.get(section[Object](body, declaration, "output"), "value"))

@@ -29,6 +29,7 @@ func (s scope) parse(text string) *expression {
 		s.fail("The expression is longer than %d bytes.", maxExpression)
 	}
 	if s.session.parsed[text] == nil {
+		s.charge(len(text) * parsedSizeFactor)
 		p := &expressionParser{scope: s, text: text[:len(text)-1], pos: 1}
 		e := p.expression(0)
 		if p.skipSpace(); p.pos < len(p.text) {

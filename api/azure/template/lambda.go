@@ -25,7 +25,7 @@ func lambdaFunctions() map[string]function {
 		"filter": overArray(2, 2, func(s scope, array []any, a []*expression) any {
 			out := []any{}
 			for i, element := range array {
-				if as[bool](s, s.apply(a[0], element, int64(i))) {
+				if as[bool](s, unwrap(s.apply(a[0], element, int64(i)))) {
 					out = append(out, element)
 				}
 			}
@@ -63,7 +63,7 @@ func lambdaFunctions() map[string]function {
 			return out
 		}),
 		"mapValues": lazy(2, 2, func(s scope, a []*expression) any {
-			in, out := as[Object](s, s.measured(s.evaluate(a[0]))), Object{}
+			in, out := as[Object](s, s.openContainer(s.measured(s.evaluate(a[0])))), Object{}
 			for _, key := range sortedKeys(in) {
 				out[key] = s.apply(a[1], in[key])
 			}
@@ -73,7 +73,9 @@ func lambdaFunctions() map[string]function {
 }
 
 func overArray(min, max int, f func(s scope, array []any, rest []*expression) any) function {
-	return lazy(min, max, func(s scope, a []*expression) any { return f(s, as[[]any](s, s.evaluate(a[0])), a[1:]) })
+	return lazy(min, max, func(s scope, a []*expression) any {
+		return f(s, as[[]any](s, s.openContainer(s.evaluate(a[0]))), a[1:])
+	})
 }
 
 // apply calls lambda('name', ..., body). The lambda need not name all values.

@@ -15,7 +15,7 @@ func logicFunctions() map[string]function {
 		"false": constant(false),
 		"null":  constant(nil),
 		"if": lazy(3, 3, func(s scope, a []*expression) any {
-			if as[bool](s, s.evaluate(a[0])) {
+			if as[bool](s, unwrap(s.evaluate(a[0]))) { // a secret condition does not make the branches secret
 				return s.evaluate(a[1])
 			}
 			return s.evaluate(a[2])
@@ -105,7 +105,7 @@ func extreme(pick func([]int64) int64) function {
 }
 
 func toInt(s scope, value any) int64 {
-	if text, ok := value.(string); ok {
+	if text, ok := s.open(value).(string); ok {
 		if n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil {
 			return n
 		}
@@ -114,7 +114,7 @@ func toInt(s scope, value any) int64 {
 }
 
 func toBool(s scope, value any) bool {
-	switch v := value.(type) {
+	switch v := s.open(value).(type) {
 	case int64:
 		return v != 0
 	case string:

@@ -1,7 +1,6 @@
 package template
 
 import (
-	"maps"
 	"strings"
 
 	"loggia/api/azure/fault"
@@ -14,64 +13,81 @@ const (
 	secretWindow = 8
 )
 
-// markSecret records every string in a value as secret.
-func (s scope) markSecret(value any) {
+// remember records the text of the secrets in a value. Tracking ends where a secret leaves the template, so the text is
+// needed to recognize it in what a resource returns, such as an error that quotes it.
+func (s scope) remember(value any, inSecret bool) {
+	switch v := value.(type) {
+	case secret:
+		s.remember(v.value, true)
+	case []any:
+		for _, element := range v {
+			s.remember(element, inSecret)
+		}
+	case Object:
+		for _, member := range v {
+			s.remember(member, inSecret)
+		}
+	case string:
+		if inSecret {
+			s.rememberText(v, true)
+		}
+	}
+}
+
+// rememberBody is remember for the body of a request. Errors can also quote its secret keys and numbers.
+func (s scope) rememberBody(value any, inSecret bool) {
+	inSecret = inSecret || isSecret(value)
+	switch v := unwrap(value).(type) {
+	case nil, bool:
+	case []any:
+		for _, element := range v {
+			s.rememberBody(element, inSecret)
+		}
+	case Object:
+		for key, member := range v {
+			if s.rememberBody(member, inSecret); inSecret {
+				s.rememberText(key, false)
+			}
+		}
+	default:
+		if inSecret {
+			s.rememberText(toText(v), typeName(v) == "string")
+		}
+	}
+}
+
+func (s scope) rememberText(text string, hideEqualValues bool) {
 	session := s.session
-	anyString(value, func(text string) bool {
-		if text != "" && !session.secrets[text] {
-			session.secrets[text] = true
-			if session.secretBytes += len(text); session.secretBytes > maxSecrets {
-				s.fail("The secure values and the strings built from them exceed %d MiB.", maxSecrets>>20)
-			}
-			for rest := text; len(rest) >= secretWindow; rest = rest[1:] {
-				session.secretParts[windowAt(rest)] = true
-			}
-		}
-		return false
-	})
-}
-
-func (s *Session) holdsSecret(value any) bool {
-	return len(s.secrets) > 0 && anyString(value, func(text string) bool { return s.secrets[text] })
-}
-
-func anyString(value any, match func(string) bool) bool {
-	switch v := value.(type) {
-	case string:
-		return match(v)
-	case []any:
-		for _, element := range v {
-			if anyString(element, match) {
-				return true
-			}
-		}
-	case Object:
-		for _, element := range v {
-			if anyString(element, match) {
-				return true
-			}
-		}
+	hidden, known := session.secrets[text]
+	if text == "" {
+		return
 	}
-	return false
+	if session.secrets[text] = hidden || hideEqualValues; known {
+		return
+	}
+	if session.secretBytes += len(text); session.secretBytes > maxSecrets {
+		s.fail("The secure values and the strings built from them exceed %d MiB.", maxSecrets>>20)
+	}
+	s.charge(len(text) * elementCost)
+	for rest := text; len(rest) >= secretWindow; rest = rest[1:] {
+		session.secretParts[windowAt(rest)] = true
+	}
 }
 
-// Redact returns a copy of a value without the strings of secure parameters and the strings computed from them.
+// Redact returns a copy of a value without its secrets, and without strings that equal the text of a known secret.
 func (s *Session) Redact(value any) any {
-	switch v := value.(type) {
-	case string:
-		if s.secrets[v] {
-			return redacted
-		}
-	case []any:
-		return mapSlice(v, s.Redact)
-	case Object:
-		out := make(Object, len(v))
-		for key, element := range v {
-			out[s.Redact(key).(string)] = s.Redact(element)
-		}
-		return out
+	if text, _ := value.(string); isSecret(value) || s.secrets[text] {
+		return redacted
 	}
-	return value
+	object, ok := value.(Object)
+	if !ok {
+		return mapMembers(value, s.Redact)
+	}
+	out := make(Object, len(object))
+	for key, member := range object {
+		out[s.Redact(key).(string)] = s.Redact(member)
+	}
+	return out
 }
 
 // RedactFault returns a copy of a fault that quotes no secret.
@@ -87,7 +103,7 @@ func (s *Session) RedactText(text string) string {
 	for start := range len(text) {
 		for end := start + 1; end <= min(start+secretWindow, len(text)); end++ {
 			part := text[start:end]
-			if s.secrets[part] || len(part) == secretWindow && s.secretParts[windowAt(part)] {
+			if _, known := s.secrets[part]; known || len(part) == secretWindow && s.secretParts[windowAt(part)] {
 				for i := start; i < end; i++ {
 					hidden[i] = true
 				}
@@ -112,15 +128,4 @@ func windowAt(text string) (window [secretWindow]byte) {
 		}
 	}
 	return window
-}
-
-// Export returns the template as it was given, except for literal values of secure parameters.
-func (t *Template) Export() Object {
-	out := maps.Clone(t.document)
-	for key, value := range out {
-		if name := strings.ToLower(key); name == "parameters" || name == "resources" {
-			out[key] = t.session.Redact(value)
-		}
-	}
-	return out
 }

@@ -24,6 +24,8 @@ type Resource struct {
 	owner       *Template
 }
 
+const groupType = "Microsoft.Resources/resourceGroups"
+
 // IsDeployment reports whether the resource is a nested deployment.
 func (r *Resource) IsDeployment() bool { return strings.EqualFold(r.Type, gallery.DeploymentType) }
 
@@ -37,14 +39,31 @@ var directives = []string{"type", "apiversion", "name", "condition", "copy", "de
 // Body evaluates the body of the resource's PUT request.
 func (r *Resource) Body() (_ Object, err error) {
 	defer catch(&err)
+	evaluated := r.scope.measured(r.scope.expand(without(r.declaration, directives...)))
+	if holdsSecret(evaluated) {
+		r.scope.session.secretBodies[strings.ToLower(r.ID)] = evaluated
+		r.scope.rememberBody(evaluated, false)
+	}
 	body := Object{}
-	for key, value := range r.scope.measured(r.scope.expand(without(r.declaration, directives...))).(Object) {
+	for key, value := range Reveal(evaluated).(Object) {
 		if lower := strings.ToLower(key); lower == "location" || lower == "tags" || lower == "properties" {
 			key = lower
 		}
 		body[key] = value
 	}
 	return body, nil
+}
+
+// checkSpellings refuses an object that has one property name in two letter cases.
+func (s scope) checkSpellings(o Object) {
+	seen := make(map[string]string, len(o))
+	for _, key := range sortedKeys(o) {
+		s.charge(elementCost + len(key))
+		if other, twice := seen[strings.ToLower(key)]; twice {
+			s.at(key).fail("The property is also given as '%.100s'. Names are case-insensitive; remove one.", other)
+		}
+		seen[strings.ToLower(key)] = key
+	}
 }
 
 // Nested loads the template of a nested deployment.
@@ -62,16 +81,27 @@ func (r *Resource) Nested(host Host) (_ *Template, err error) {
 		s.fail("Deployments are nested more than %d deep.", maxNesting)
 	}
 	document := Get(properties, "template")
-	if typeName(document) == "string" {
-		document = s.at("template").expand(document)
+	computed := typeName(document) == "string"
+	if computed {
+		if document = s.at("template").expand(document); holdsSecret(document) {
+			s.at("template").fail("The template is computed from a secure value. Pass that value as a parameter instead.")
+		}
 	}
 	t := &Template{session: s.session, document: as[Object](s.at("template"), document), target: r.Target, host: host,
 		basePath: s.at("template").path, nesting: r.owner.nesting + 1}
 	evaluation := strings.ToLower(GetText(field[Object](s, properties, "expressionEvaluationOptions"), "scope"))
-	if evaluation == "inner" || evaluation == "" && Get(r.owner.document, "languageVersion") != nil {
-		t.bind(field[Object](s, properties, "parameters"))
+	if t.target.Group == "" {
+		t.target.Location = field[string](r.scope, r.declaration, "location")
+	}
+	parameters := s.at("parameters")
+	given := optional[Object](parameters, s.openContainer(parameters.expand(Get(properties, "parameters"))))
+	// A computed template has been through the parent's scope already.
+	if computed || evaluation == "inner" || evaluation == "" && Get(r.owner.document, "languageVersion") != nil {
+		t.bind(given)
 	} else {
 		t.expressions = s.at("template")
+		t.expressions.passes = append(slices.Clip(s.passes), t)
+		t.declareAll(given)
 	}
 	t.loadResources()
 	return t, nil
@@ -120,6 +150,7 @@ const symbolPrefix = "symbol:"
 
 func (t *Template) addDeclaration(s scope, raw any, symbol string, parent *Resource) {
 	declaration := as[Object](s, raw)
+	s.checkSpellings(declaration)
 	loop := section[Object](s, declaration, "copy")
 	if loop == nil {
 		t.register(symbolPrefix+symbol, t.addResource(s, declaration, parent))
@@ -171,10 +202,11 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	defer catch(&err)
 	s := r.scope
 	text := func(name string, required bool) string {
+		s := s.tracking()
 		value := field[string](s, r.declaration, name)
 		if value == "" && required {
 			s.at(name).fail("The property is required.")
-		} else if s.session.holdsSecret(value) {
+		} else if s.tainted() {
 			s.at(name).fail("The value comes from a secure parameter, but resource ids are logged. Use a plain parameter.")
 		}
 		return value
@@ -186,16 +218,28 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	r.Target = Target{Subscription: cmp.Or(text("subscriptionId", false), t.target.Subscription),
 		Group: cmp.Or(text("resourceGroup", false), t.target.Group), Name: r.Name, Mode: "Incremental"}
 	base := text("scope", false)
-	if r.IsDeployment() && (base != "" || Get(r.declaration, "subscriptionId") != nil && Get(r.declaration, "resourceGroup") == nil) {
-		s.fail("A nested deployment must target a resource group.")
+	isGroup := strings.EqualFold(r.Type, groupType)
+	if r.IsDeployment() && Get(r.declaration, "subscriptionId") != nil && Get(r.declaration, "resourceGroup") == nil {
+		r.Target.Group = ""
 	}
-	if base == "" {
-		base = r.Target.GroupID()
-	} else if base[0] != '/' {
-		base = r.Target.GroupID() + "/providers/" + base
+	switch {
+	case r.IsDeployment() && base != "":
+		s.at("scope").fail("A nested deployment must target a resource group or a subscription.")
+	case isGroup && r.Target.Group != "" && r.Deployed():
+		s.fail("A resource group can be created only by a deployment at subscription scope.")
+	case r.Target.Group == "" && strings.HasPrefix(strings.ToLower(r.Type), "microsoft.compute/"):
+		s.fail("The resource must be in a resource group. Put it into a nested deployment that has a resourceGroup.")
+	case base == "":
+		base = r.Target.Scope()
+	case base[0] != '/':
+		base = r.Target.Scope() + "/providers/" + base
 	}
 	relative := s.at("name").relativeID(r.Type, r.Name)
-	id, err := armid.ParseID(base + "/providers/" + relative)
+	full := base + "/providers/" + relative
+	if isGroup {
+		full = Target{Subscription: r.Target.Subscription, Group: r.Name}.GroupID()
+	}
+	id, err := armid.ParseID(full)
 	if err != nil {
 		s.at("name").fail("'%.200s' does not give a valid resource id: %v.", r.Name, err)
 	}
@@ -215,9 +259,10 @@ func (t *Template) link(r *Resource, deployed map[string]*Resource) {
 			seen[other], r.DependsOn = true, append(r.DependsOn, other)
 		}
 	}
-	for i, entry := range field[[]any](r.scope, r.declaration, "dependsOn") {
-		s := r.scope.at("dependsOn").atIndex(i)
-		for _, name := range allAs[string](s, wrapInArray(entry)) {
+	tracked := r.scope.tracking()
+	for i, entry := range field[[]any](tracked, r.declaration, "dependsOn") {
+		s := tracked.at("dependsOn").atIndex(i)
+		for _, name := range allAs[string](s, wrapInArray(s.open(entry))) {
 			for _, other := range t.find(s, name) {
 				add(other)
 			}

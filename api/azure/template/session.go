@@ -27,6 +27,8 @@ type Session struct {
 	// Reserve, if set, is told the total work so far, which estimates the memory in use. Its error ends the evaluation.
 	Reserve func(bytes int) error
 
+	Caller Caller
+
 	seed      string
 	now       time.Time
 	work      int
@@ -35,16 +37,20 @@ type Session struct {
 	functions map[string]function
 	parsed    map[string]*expression
 
-	secrets     map[string]bool
-	secretParts map[[secretWindow]byte]bool // in lower case
-	secretBytes int
+	secretBodies map[string]any              // the resource bodies that hold secrets, by lower-case id
+	secrets      map[string]bool             // texts to remove from messages; true if equal values are hidden too
+	secretParts  map[[secretWindow]byte]bool // in lower case
+	secretBytes  int
 }
 
 // NewSession returns a session. The arguments determine newGuid() and utcNow(), so a resumed run gets the same values.
 func NewSession(seed string, now time.Time) *Session {
 	return &Session{seed: seed, now: now.UTC(), functions: builtinFunctions(), parsed: map[string]*expression{},
-		secrets: map[string]bool{}, secretParts: map[[secretWindow]byte]bool{}}
+		secretBodies: map[string]any{}, secrets: map[string]bool{}, secretParts: map[[secretWindow]byte]bool{}}
 }
+
+// parsedSizeFactor is what a byte of JSON or of an expression counts toward MaxWork before it is parsed.
+const parsedSizeFactor = 32
 
 // Work returns the bytes that were computed or read so far.
 func (s *Session) Work() int { return s.work }
@@ -99,7 +105,7 @@ func (s scope) measured(value any) any {
 		if depth > maxDepth {
 			s.fail("The value is nested more than %d deep.", maxDepth)
 		}
-		switch v := value.(type) {
+		switch v := unwrap(value).(type) {
 		case string:
 			size += len(v)
 		case json.Number:

@@ -10,7 +10,7 @@ import (
 
 func stringFunctions() map[string]function {
 	return map[string]function{
-		"string":               eager(1, 1, derives, func(_ scope, a []any) any { return toText(a[0]) }),
+		"string":               eager(1, 1, reads, func(_ scope, a []any) any { return toText(a[0]) }),
 		"toLower":              transform(strings.ToLower),
 		"toUpper":              transform(strings.ToUpper),
 		"trim":                 transform(strings.TrimSpace),
@@ -26,31 +26,37 @@ func stringFunctions() map[string]function {
 			}
 			return decodeJSON(text)
 		}),
-		"startsWith":   affix(strings.HasPrefix),
-		"endsWith":     affix(strings.HasSuffix),
-		"uniqueString": hashed(uniqueString),
-		"guid":         hashed(guid),
-		"format":       eager(1, many, derives, format),
-		"replace":      eager(3, 3, derives, replace),
-		"split":        eager(2, 2, derives, split),
-		"join":         eager(2, 2, derives, join),
-		"substring":    eager(2, 3, derives, substring),
-		"padLeft":      eager(2, 3, derives, padLeft),
-		"uri":          eager(2, 2, derives, resolveURI),
-		"utcNow":       eager(0, 1, derives, func(s scope, a []any) any { return formatTime(s, s.session.now, a, basicTime) }),
-		"dateTimeAdd":  eager(2, 3, derives, dateTimeAdd),
+		"dataUri":         transform(encodeDataURI),
+		"dataUriToString": decoder("as a data URI", decodeDataURI),
+		"startsWith":      affix(strings.HasPrefix),
+		"endsWith":        affix(strings.HasSuffix),
+		"uniqueString":    hashed(uniqueString),
+		"guid":            hashed(guid),
+		"format":          eager(1, many, reads, format),
+		"replace":         eager(3, 3, reads, replace),
+		"split":           eager(2, 2, reads, split),
+		"join":            eager(2, 2, reads, join),
+		"substring":       eager(2, 3, reads, substring),
+		"padLeft":         eager(2, 3, reads, padLeft),
+		"uri":             eager(2, 2, reads, resolveURI),
+		"utcNow":          eager(0, 1, reads, func(s scope, a []any) any { return formatTime(s, s.session.now, a, basicTime) }),
+		"dateTimeAdd":     eager(2, 3, reads, dateTimeAdd),
 	}
 }
 
 func transform(f func(string) string) function {
-	return eager(1, 1, derives, func(s scope, a []any) any { return f(as[string](s, a[0])) })
+	return eager(1, 1, reads, func(s scope, a []any) any { return f(as[string](s, a[0])) })
 }
 
 func decoder[T any](encoding string, decode func(string) (T, error)) function {
-	return eager(1, 1, derives, func(s scope, a []any) any {
-		value, err := decode(as[string](s, a[0]))
+	return eager(1, 1, reads, func(s scope, a []any) any {
+		text := as[string](s, a[0])
+		if strings.HasPrefix(encoding, "JSON") {
+			s.charge(len(text) * parsedSizeFactor)
+		}
+		value, err := decode(text)
 		if err != nil {
-			s.fail("The string is not valid %s.", encoding)
+			s.fail("The string is not valid %s.", public(encoding))
 		}
 		return value
 	})
@@ -73,7 +79,7 @@ func affix(has func(text, part string) bool) function {
 }
 
 func hashed(hash func(string) string) function {
-	return eager(1, many, reads, func(s scope, a []any) any { return hash(strings.Join(allAs[string](s, a), "-")) })
+	return eager(1, many, hashes, func(s scope, a []any) any { return hash(strings.Join(allAs[string](s, a), "-")) })
 }
 
 func replace(s scope, a []any) any {

@@ -6,8 +6,16 @@ import (
 	"strings"
 )
 
-// Target identifies a deployment.
-type Target struct{ Subscription, Group, Name, Mode string }
+// Target identifies a deployment. One at subscription scope has no Group.
+type Target struct{ Subscription, Group, Name, Mode, Location string }
+
+// Scope returns the id of the target's resource group, or else of its subscription.
+func (t Target) Scope() string {
+	if t.Group == "" {
+		return "/subscriptions/" + t.Subscription
+	}
+	return t.GroupID()
+}
 
 // GroupID returns the id of the target's resource group.
 func (t Target) GroupID() string {
@@ -27,12 +35,13 @@ type Template struct {
 	Resources  []*Resource
 	Parameters Object // {type, value} by name, including secrets; see Session.Public
 
-	session  *Session
-	document Object
-	target   Target
-	host     Host
-	basePath string // of a nested template
-	nesting  int
+	session        *Session
+	document       Object
+	maskedDocument Object // see masked
+	target         Target
+	host           Host
+	basePath       string // of a nested template
+	nesting        int
 	// expressions is the scope of resources and outputs. A nested template may use its parent's.
 	expressions scope
 
@@ -58,6 +67,7 @@ func (s *Session) Load(document, parameters Object, target Target, host Host) (_
 	defer catch(&err)
 	t := &Template{session: s, document: document, target: target, host: host}
 	t.bind(parameters)
+	t.root().at("parameters").measured(t.Parameters)
 	t.loadResources()
 	return t, nil
 }
@@ -68,11 +78,24 @@ func (t *Template) bind(given Object) {
 	s := t.root()
 	t.expressions = s
 	schema := strings.ToLower(GetText(t.document, "$schema"))
-	for _, other := range []string{"subscription", "managementgroup", "tenant"} {
-		if strings.Contains(schema, other+"deploymenttemplate") {
-			s.at("$schema").fail("Only templates for a resource group are supported.")
+	switch {
+	case strings.Contains(schema, "managementgroupdeploymenttemplate"), strings.Contains(schema, "tenantdeploymenttemplate"):
+		s.at("$schema").fail("Only templates for a resource group or a subscription are supported.")
+	case strings.Contains(schema, "subscriptiondeploymenttemplate") && t.target.Group != "":
+		s.at("$schema").fail("The template is for a subscription, but the target is a resource group.")
+	}
+	t.checkGiven(given)
+	t.declareAll(given)
+	for _, declarations := range []map[string]*declaration{t.parameters, t.variables} {
+		for _, name := range slices.Sorted(maps.Keys(declarations)) {
+			s.resolve(declarations, name)
 		}
 	}
+}
+
+// declareAll makes the template's functions, parameters and variables known, and evaluates none of them.
+func (t *Template) declareAll(given Object) {
+	s := t.root()
 	t.userFunctions = map[string]Object{}
 	for _, group := range allAs[Object](s.at("functions"), section[[]any](s, t.document, "functions")) {
 		namespace := GetText(group, "namespace")
@@ -83,11 +106,6 @@ func (t *Template) bind(given Object) {
 	}
 	t.declareParameters(given)
 	t.declareVariables()
-	for _, declarations := range []map[string]*declaration{t.parameters, t.variables} {
-		for _, name := range slices.Sorted(maps.Keys(declarations)) {
-			s.resolve(declarations, name)
-		}
-	}
 }
 
 func (t *Template) declarations(name string) Object {
@@ -121,17 +139,21 @@ func (s scope) resolve(declarations map[string]*declaration, name string) any {
 	return d.value
 }
 
-func (t *Template) declareParameters(given Object) {
+func (t *Template) checkGiven(given Object) {
 	s, declared := t.root().at("parameters"), t.declarations("parameters")
-	t.parameters, t.Parameters = map[string]*declaration{}, Object{}
 	for _, name := range sortedKeys(given) {
-		entry, _ := given[name].(Object)
+		entry, _ := unwrap(given[name]).(Object)
 		if _, hasValue := lookup(entry, "value"); s.get(declared, name) == nil {
 			s.at(name).fail("The template has no such parameter. It has: %.500s.", strings.Join(sortedKeys(declared), ", "))
 		} else if !hasValue {
 			s.at(name).fail(`Give the parameter as {"value": ...}. Key Vault references are not supported.`)
 		}
 	}
+}
+
+func (t *Template) declareParameters(given Object) {
+	s, declared := t.expressions.at("parameters"), t.declarations("parameters")
+	t.parameters, t.Parameters = map[string]*declaration{}, Object{}
 	for _, name := range sortedKeys(declared) {
 		s := s.at(name)
 		parameter := as[Object](s, declared[name])
@@ -141,10 +163,7 @@ func (t *Template) declareParameters(given Object) {
 				value = s.at("defaultValue").expand(fallback)
 			}
 			t.Parameters[name] = s.describe(parameter, value)
-			if strings.HasPrefix(GetText(t.Parameters[name], "type"), "Secure") && !anyString(fallback, isBracketed) {
-				s.markSecret(fallback)
-			}
-			return value
+			return Get(t.Parameters[name], "value")
 		})
 	}
 }
@@ -153,7 +172,7 @@ func (t *Template) declareVariables() {
 	declared := t.declarations("variables")
 	t.variables = map[string]*declaration{}
 	for _, name := range sortedKeys(declared) {
-		s := t.root().at("variables").at(name)
+		s := t.expressions.at("variables").at(name)
 		loops, isArray := declared[name].([]any)
 		if !isArray || !strings.EqualFold(name, "copy") {
 			s.declare(t.variables, name, func() any { return s.expand(declared[name]) })

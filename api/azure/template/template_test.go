@@ -65,14 +65,16 @@ func TestFunctionsAgreeWithBicep(t *testing.T) {
 }
 
 var expressionResults = map[string]string{
-	"RESOURCEGROUP( ).Location, deployment()['name'], tenant().tenantId":    `["north","d","t"]`,
-	"resourceId('h', 'A.B/c/d', 'x', 'y')":                                  `["/subscriptions/s/resourceGroups/h/providers/A.B/c/x/d/y"]`,
-	"extensionResourceId(subscriptionResourceId('A/b', 'x'), 'C/d', 'y')":   `["/subscriptions/s/providers/A/b/x/providers/C/d/y"]`,
-	"reference('/x', '2020-01-01').of":                                      `["/x"]`,
-	"utcNow(), utcNow('yyyy.MM.dd'), equals(newGuid(), newGuid())":          `["20300203T040506Z","2030.02.03",false]`,
-	"if(true(), 1, div(1, 0)), or(true(), fail('no')), tryGet(null(), 'a')": `[1,true,null]`,
-	"base64(parameters('key')), split(parameters('key'), ',')[0], 'plain'":  `["***","***","plain"]`,
-	"string(createObject('k', parameters('key')))":                          `["***"]`,
+	"dataUri('Hello'), dataUriToString('data:;base64,SGk='), dataUriToString('data:,a%20b')":       `["data:text/plain;charset=utf8;base64,SGVsbG8=","Hi","a b"]`,
+	"pickZones('Microsoft.Compute', 'disks', 'north', 3), environment().name, deployer().tenantId": `[[],"Loggia","t"]`,
+	"RESOURCEGROUP( ).Location, deployment()['name'], tenant().tenantId":                           `["north","d","t"]`,
+	"resourceId('h', 'A.B/c/d', 'x', 'y')":                                                         `["/subscriptions/s/resourceGroups/h/providers/A.B/c/x/d/y"]`,
+	"extensionResourceId(subscriptionResourceId('A/b', 'x'), 'C/d', 'y')":                          `["/subscriptions/s/providers/A/b/x/providers/C/d/y"]`,
+	"reference('/x', '2020-01-01').of":                                                             `["/x"]`,
+	"utcNow(), utcNow('yyyy.MM.dd'), equals(newGuid(), newGuid())":                                 `["20300203T040506Z","2030.02.03",false]`,
+	"if(true(), 1, div(1, 0)), or(true(), fail('no')), tryGet(null(), 'a')":                        `[1,true,null]`,
+	"base64(parameters('key')), split(parameters('key'), ',')[0], 'plain'":                         `["***","***","plain"]`,
+	"string(createObject('k', parameters('key')))":                                                 `["***"]`,
 }
 
 func TestExpressions(t *testing.T) {
@@ -122,6 +124,8 @@ func TestErrorsHaveAPathAndLimitsHold(t *testing.T) {
 		{withOutput("padLeft('', 9999999999)"), "larger than 4 MiB"},
 		{withOutput("replace(padLeft('', 99999), ' ', padLeft('', 99999))"), "larger than 4 MiB"},
 		{withOutput("map(range(0, 9999), lambda('i', padLeft('', 999999)))"), "process more than 128 MiB"},
+		{resource(`Name: "m"`), "resources[0].name: The property is also given as 'Name'"},
+		{withOutput("dataUriToString('text')"), "not valid as a data URI"},
 		{withOutput("substring('abc', 1, 9223372036854775807)"), "outside the string"},
 		{withOutput("mul(9223372036854775807, 2)"), "does not fit"},
 	} {

@@ -21,7 +21,7 @@ func (s scope) resolveType(declared Object) Object {
 	}
 	var target any = s.document
 	for step := range strings.SplitSeq(strings.TrimPrefix(ref, "#/"), "/") {
-		var key any = strings.ReplaceAll(strings.ReplaceAll(step, "~1", "/"), "~0", "~")
+		var key any = unescapePointer(step)
 		if i, err := strconv.ParseInt(step, 10, 64); err == nil && typeName(target) == "array" {
 			key = i
 		}
@@ -32,9 +32,11 @@ func (s scope) resolveType(declared Object) Object {
 	return merge(s, []any{s.resolveType(as[Object](s, target)), without(declared, "$ref")}, false)
 }
 
-// checkType validates a value and marks its secure parts. It returns the name of the type. Errors never quote the value.
-func (s scope) checkType(declared Object, value any) string {
+// checkType validates a value. It returns the name of the type, and the value with its secure parts concealed.
+// Errors never quote the value.
+func (s scope) checkType(declared Object, value any) (string, any) {
 	defer s.enter()()
+	s.taint = nil
 	declared = s.resolveType(declared)
 	name := strings.ToLower(GetText(declared, "type"))
 	base, secure := strings.CutPrefix(name, "secure")
@@ -42,28 +44,33 @@ func (s scope) checkType(declared Object, value any) string {
 	case typeNames[name] == "":
 		s.fail("The type must be string, secureString, int, bool, object, secureObject or array.")
 	case value == nil && Get(declared, "nullable") == true:
-		return typeNames[name]
+		return typeNames[name], nil
 	case value == nil:
 		s.fail("A value of type %s is required.", base)
 	case typeName(value) != base:
 		s.fail("Expected %s, got %s.", base, typeName(value))
 	case secure:
-		s.markSecret(value)
-		s.markSecret(Get(declared, "allowedValues"))
+		value = conceal(value)
+		s.remember(value, true)
+		s.remember(Get(declared, "allowedValues"), true)
 	}
 	s.checkAllowed(section[[]any](s, declared, "allowedValues"), value)
-	switch v := value.(type) {
+	checked := unwrap(value)
+	switch v := checked.(type) {
 	case int64:
 		s.checkBounds(declared, "Value", v)
 	case string:
 		s.checkBounds(declared, "Length", length(s, v))
 	case []any:
 		s.checkBounds(declared, "Length", length(s, v))
-		s.checkItems(declared, v)
+		checked = s.checkItems(declared, v)
 	case Object:
-		s.checkProperties(declared, v)
+		checked = s.checkProperties(declared, v, isSecret(value))
 	}
-	return typeNames[name]
+	if isSecret(value) {
+		checked = conceal(checked)
+	}
+	return typeNames[name], checked
 }
 
 func (s scope) checkAllowed(allowed []any, value any) {
@@ -76,7 +83,11 @@ func (s scope) checkAllowed(allowed []any, value any) {
 			return reflect.DeepEqual(candidate, value)
 		})
 	}
-	if len(allowed) > 0 && refused(value) && slices.ContainsFunc(wrapInArray(value), refused) {
+	if len(allowed) == 0 {
+		return
+	}
+	s = s.tracking()
+	if value = s.openAll(value); refused(value) && slices.ContainsFunc(wrapInArray(value), refused) {
 		s.fail("The value must be one of %.500s.", Encode(allowed))
 	}
 }
@@ -90,53 +101,74 @@ func (s scope) checkBounds(declared Object, what string, n int64) {
 	}
 }
 
-func (s scope) checkItems(declared Object, array []any) {
+func (s scope) checkItems(declared Object, array []any) []any {
 	prefix, rest := section[[]any](s, declared, "prefixItems"), Get(declared, "items")
 	if len(array) < len(prefix) {
 		s.fail("The length must be at least %d.", len(prefix))
 	}
+	out := make([]any, len(array))
 	for i, element := range array {
 		if i < len(prefix) {
-			s.atIndex(i).checkMember(prefix[i], element)
+			out[i] = s.atIndex(i).checkMember(prefix[i], element)
 		} else {
-			s.atIndex(i).checkMember(rest, element)
+			out[i] = s.atIndex(i).checkMember(rest, element)
 		}
 	}
+	return out
 }
 
-func (s scope) checkProperties(declared, object Object) {
+func (s scope) checkProperties(declared, object Object, secretKeys bool) Object {
 	if tag := GetText(declared, "discriminator", "propertyName"); tag != "" {
 		mapping := optional[Object](s, Get(declared, "discriminator", "mapping"))
-		variant := s.get(mapping, toText(s.get(object, tag)))
+		variant := s.get(mapping, toText(Reveal(s.get(object, tag))))
 		if variant == nil {
 			s.at(tag).fail("The value must be one of %.500s.", Encode(sortedKeys(mapping)))
 		}
-		s.checkMember(variant, object)
+		var whole any = object
+		if secretKeys {
+			whole = conceal(whole)
+		}
+		object = as[Object](s, s.checkMember(variant, whole))
 	}
 	properties, rest := section[Object](s, declared, "properties"), Get(declared, "additionalProperties")
 	for _, name := range sortedKeys(properties) {
-		s.at(name).checkMember(properties[name], s.get(object, name))
-	}
-	for _, name := range sortedKeys(object) {
-		if s.get(properties, name) == nil {
-			s.at(name).checkMember(rest, object[name])
+		if s.get(object, name) == nil {
+			s.at(name).checkMember(properties[name], nil)
 		}
 	}
+	s.charge(16 * elementCost) // the smallest map
+	out := make(Object, len(object))
+	for _, name := range sortedKeys(object) {
+		member, constraint := s.at(name), s.get(properties, name)
+		if constraint == nil {
+			if constraint = rest; secretKeys {
+				member = s.at(redacted)
+			}
+		}
+		value := object[name]
+		if secretKeys {
+			value = conceal(value)
+		}
+		out[name] = member.checkMember(constraint, value)
+	}
+	return out
 }
 
 // checkMember takes a type, false to forbid the member, or anything else to allow any value.
-func (s scope) checkMember(constraint, value any) {
+func (s scope) checkMember(constraint, value any) any {
 	s.charge(elementCost)
 	if declared, ok := constraint.(Object); ok && (Get(declared, "type") != nil || Get(declared, "$ref") != nil) {
-		s.checkType(declared, value)
+		_, value = s.checkType(declared, value)
 	} else if constraint == false {
 		s.fail("The type does not allow this element.")
 	}
+	return value
 }
 
 // describe checks a parameter or an output and returns it as {type, value}.
 func (s scope) describe(declared Object, value any) Object {
-	return Object{"type": s.checkType(declared, s.measured(value)), "value": value}
+	name, value := s.checkType(declared, s.measured(value))
+	return Object{"type": name, "value": value}
 }
 
 // Public returns parameters or outputs without their secure values.

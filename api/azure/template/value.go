@@ -27,8 +27,12 @@ func lookup(o Object, name string) (value any, found bool) {
 // Get follows case-insensitive property names. It returns nil if one is missing.
 func Get(value any, names ...string) any {
 	for _, name := range names {
-		object, _ := value.(Object)
-		value, _ = lookup(object, name)
+		object, _ := unwrap(value).(Object)
+		member, _ := lookup(object, name)
+		if isSecret(value) {
+			member = conceal(member)
+		}
+		value = member
 	}
 	return value
 }
@@ -49,7 +53,7 @@ func without(o Object, names ...string) Object {
 }
 
 func typeName(value any) string {
-	switch value.(type) {
+	switch unwrap(value).(type) {
 	case nil:
 		return "null"
 	case bool:
@@ -66,11 +70,11 @@ func typeName(value any) string {
 	return "object"
 }
 
-// as asserts the type of a value.
+// as asserts the type of a value. It opens a secret.
 func as[T any](s scope, value any) T {
-	typed, ok := value.(T)
+	typed, ok := s.open(value).(T)
 	if !ok {
-		s.fail("Expected %s, got %s.", typeName(typed), typeName(value))
+		s.fail("Expected %s, got %s.", public(typeName(typed)), public(typeName(value)))
 	}
 	return typed
 }
