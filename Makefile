@@ -127,8 +127,9 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FU
 
 ##@ Fault injection
 
-simulate: ## simulate clusters with faults in virtual time, with N (20) new seeds
-	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=$(or $(N),20) -tags full -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
+simulate: ## simulate clusters with faults in virtual time, with N (200) new seeds
+	@LOGGIA_SEEDS=$(or $(N),200) $(GO) test -tags full -count=1 -timeout 0 -run '^TestModel$$' ./testing/simulation
+	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=10 -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
 
 planted: test-mutation
 test-mutation: ## the tests must catch each injected bug (ARGS='-only claim'; alias: planted)

@@ -9,6 +9,8 @@ type bug struct {
 	wrong string
 	pkg   string // whose tests own the place
 	tests string // as of go test -run
+
+	violates string // for the simulation: the start of the failure that it must report
 }
 
 var bugs = []bug{

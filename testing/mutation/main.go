@@ -94,8 +94,11 @@ func (b *bug) caught(ctx context.Context) (bool, error) {
 	if err := os.WriteFile(overlay, text, 0o600); err != nil {
 		return false, err
 	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-count=1", "-failfast", "-timeout", "3m", "-run", b.tests, "./"+b.pkg)
+	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-count=1", "-failfast", "-timeout", "6m", "-run", b.tests, "./"+b.pkg)
 	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay) // also for the program that a test builds
+	if b.violates != "" {
+		cmd.Env = append(cmd.Env, "LOGGIA_SEED=1", "LOGGIA_SEEDS=30")
+	}
 	out, err := cmd.CombinedOutput()
 	var failed *exec.ExitError
 	switch {
@@ -107,6 +110,8 @@ func (b *bug) caught(ctx context.Context) (bool, error) {
 		return false, nil
 	case !errors.As(err, &failed):
 		return false, err
+	case b.violates != "" && !strings.Contains(string(out), "violated: "+b.violates):
+		return false, fmt.Errorf("the simulation failed, but not with %q:\n%s", b.violates, out)
 	case strings.Contains(string(out), "--- FAIL") || strings.Contains(string(out), "panic: "):
 		return true, nil
 	}

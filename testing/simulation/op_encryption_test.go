@@ -3,9 +3,13 @@
 package simulation
 
 import (
+	"context"
 	"net/http"
 	"os"
+	"slices"
 	"time"
+
+	"loggia/api/v1"
 )
 
 func init() {
@@ -29,7 +33,17 @@ func (s *sim) loseKey(v version) {
 	s.note("FAULT: region %s loses its key file", m.region)
 	s.require(os.Rename(file, file+".lost"))
 	time.Sleep(2 * keyCacheTTL)
-	s.read(s.ownPull(v), content{owner: v.owner, id: v.id, data: v.data, lost: true}, m.region)
+	if err := s.within(detectionLimit, func() error {
+		return s.try(s.operator, s.nodeIn(), func(ctx context.Context, c *session) error {
+			status, err := c.Status(ctx)
+			if err != nil || slices.ContainsFunc(status.Problems, func(p v1.Problem) bool { return p.Check == "encryption" }) {
+				return err
+			}
+			return s.attempt(s.ownPull(v), v.content, m)
+		})
+	}); err != nil {
+		s.violate(truthful, "status shows no missing key, but a pull of %s at %s fails: %v", v, m.name, err)
+	}
 	s.require(os.Rename(file+".lost", file))
 	v.check(s)
 }
