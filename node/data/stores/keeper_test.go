@@ -113,11 +113,11 @@ func TestTwoNodesOpenANewStore(t *testing.T) {
 
 func TestReasonOfAFullStore(t *testing.T) {
 	for capacity, want := range map[blobstore.Capacity]string{
-		{Known: true, Free: 10}:   "less than 100 bytes",
+		{Known: true, Free: 10}:   "reserve of 100 bytes",
 		{Known: true, Free: 1000}: "rejected a write",
 		{}:                        "rejected a write",
 	} {
-		_, reason, _ := health(reserve.State{Status: reserve.Full, Capacity: capacity, Floor: 100})
+		_, reason, _ := health(reserve.State{Status: reserve.Full, Capacity: capacity, Floor: 100, AtFloor: capacity.Free == 10})
 		if !strings.Contains(reason, want) {
 			t.Errorf("%+v: %q, want %q", capacity, reason, want)
 		}
