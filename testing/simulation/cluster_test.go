@@ -62,6 +62,7 @@ type machine struct {
 	log    *os.File
 	life   *faults.Store // the region's store as the running node sees it
 	host   *simnet.Host
+	skew   time.Duration // of its clock, from the next start on
 }
 
 const (
@@ -155,6 +156,8 @@ func (c *cluster) tryStart(m *machine) error {
 			}
 			return host.Listen(port)
 		}}}
+	skew := m.skew
+	w.Now = func() time.Time { return time.Now().Add(skew) }
 	if m.Node, err = node.StartIn(c.t.Context(), w, m.conf, "simulated", slog.New(slog.NewTextHandler(m.log, nil))); err != nil {
 		_ = gossip.Shutdown()
 		m.log.Close()

@@ -3,14 +3,18 @@
 package simulation
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"path"
 	"time"
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/diskformat"
 )
 
 func init() {
@@ -18,6 +22,7 @@ func init() {
 		operation{"upload a snapshot", 2, (*sim).uploadSnapshot},
 		operation{"export a version to a managed disk", 2, with((*sim).exportVersion, version.copyable)},
 		operation{"download through a SAS URL", 3, with(func(s *sim, d disk) { d.check(s) })},
+		operation{"upload a VHD through a SAS URL", 1, (*sim).uploadPages},
 		operation{"delete a disk", 2, with((*sim).deleteDisk)},
 	)
 }
@@ -52,6 +57,34 @@ func (s *sim) uploadSnapshot() {
 		return err
 	})
 	s.model[d.id] = d
+}
+
+func (s *sim) uploadPages() {
+	s.awaitCalm() // one node keeps the pages, and ending the upload cannot be repeated blindly
+	d := s.newDisk(pick(s, s.tenants), "disks", pick(s, s.regionNames()), s.newData())
+	vhd, err := diskformat.NewFixedVHD(bytes.NewReader(d.data), int64(len(d.data)), [16]byte{1}, time.Now())
+	s.require(err)
+	file, err := io.ReadAll(io.NewSectionReader(vhd, 0, vhd.Size()))
+	s.require(err)
+	step := func(what string, do call) {
+		s.write(request{by: d.owner.user, what: what + " " + path.Base(d.id), region: d.regions[0], do: do})
+	}
+	step("create", arm(http.MethodPut, d.id, disksAPI, object{"location": d.regions[0],
+		"properties": object{"creationData": object{"createOption": "Upload", "uploadSizeBytes": len(file)}}}))
+	var access struct{ AccessSAS string }
+	step("grant write access to", armInto(&access, http.MethodPost, d.id+"/beginGetAccess", disksAPI,
+		object{"access": "Write", "durationInSeconds": 3600}))
+	step("write the pages of", func(ctx context.Context, c *session) error {
+		header := http.Header{"X-Ms-Page-Write": {"update"}, "X-Ms-Range": {fmt.Sprintf("bytes=0-%d", len(file)-1)}}
+		_, err := c.send(ctx, http.MethodPut, access.AccessSAS+"?comp=page", header, bytes.NewReader(file))
+		return err
+	})
+	step("end the upload of", func(ctx context.Context, c *session) error {
+		started, err := c.ARM(ctx, client.ARMRequest{Method: http.MethodPost, Path: d.id + "/endGetAccess", APIVersion: disksAPI}, nil)
+		return errors.Join(err, c.WaitARM(ctx, started))
+	})
+	s.model[d.id] = d
+	d.check(s)
 }
 
 func (s *sim) exportVersion(v version) {

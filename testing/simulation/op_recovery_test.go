@@ -24,7 +24,7 @@ func init() {
 		operation{"restore a backup", 1, with((*sim).restoreBackup)},
 		operation{"roll a data directory back", 1, with((*sim).rollBack, version.copyable)},
 		operation{"lose the first node's data directory", 1, (*sim).loseFirstNode},
-		operation{"start 10 days ahead", 2, (*sim).jumpAhead},
+		operation{"start 10 days ahead", 1, (*sim).jumpAhead},
 	)
 }
 
@@ -79,6 +79,9 @@ func (s *sim) restoreBackup(g galleryState) {
 	time.Sleep(retentionPass)
 	s.audit()
 	s.setRetention(g, v1.RetentionPolicy{})
+	if len(s.nodes) > 1 { // a sole node's hold may also cover a jump, after which soft-deleted versions would expire
+		s.must(s.operator, "resume expiry", func(ctx context.Context, c *session) error { return c.ResumeExpiry(ctx, time.Now()) })
+	}
 	s.must(s.operator, "turn GC on", func(ctx context.Context, c *session) error {
 		status, err := c.Status(ctx)
 		if err == nil && !slices.ContainsFunc(status.Problems, func(p v1.Problem) bool { return p.Check == "gc" }) {
@@ -141,12 +144,28 @@ func (s *sim) loseFirstNode() {
 	s.awaitNodes()
 }
 
+// runFast runs one node of several with a clock that is 10 days fast, and offers it the leadership.
+func (s *sim) runFast(m *machine) {
+	s.note("FAULT: the clock of %s is fast", m.name)
+	for _, m.skew = range []time.Duration{10 * 24 * time.Hour, 0} {
+		s.stop(m)
+		s.start(m)
+		s.awaitNodes()
+		if m.skew != 0 {
+			_ = s.try(s.operator, m, func(ctx context.Context, c *session) error { return c.TransferLeadership(ctx) })
+			time.Sleep(retentionPass)
+		}
+	}
+	s.checkNodesAgree()
+}
+
 // jumpAhead restarts a sole node 10 days later, which it cannot tell from a fast clock. Soft-deleted versions must stay.
 func (s *sim) jumpAhead() {
+	s.awaitCalm()
 	if len(s.nodes) > 1 {
+		s.runFast(s.nodeIn())
 		return
 	}
-	s.awaitCalm()
 	s.note("FAULT: the clock jumps")
 	s.stop(s.nodes[0])
 	s.disconnect()
