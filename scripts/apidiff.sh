@@ -21,10 +21,6 @@ for package in $packages; do
   if [[ $package == loggia/fsm/command ]]; then # each release with new commands raises the cluster version
     changes=$(awk '!(/^- CurrentVersion: value changed from [0-9]+ to [0-9]+$/ && $8 > $6)' <<<"$changes")
   fi
-  if [[ $package == loggia/node ]]; then # apidiff cannot see that identity.Dir is now an alias of member.Dir
-    moved='- (*Node).Dir: changed from func() loggia/node/identity.Dir to func() loggia/node/member.Dir'
-    changes=$(awk -v moved="$moved" '$0 != moved' <<<"$changes")
-  fi
   if [[ -n $changes ]]; then
     printf '%s\n%s\n' "$package" "$changes"
     status=1

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -55,8 +56,8 @@ func TestHypervisorTools(t *testing.T) {
 			curl(t, u)
 			// QEMU has no option for a CA file, and its https driver can hang on parallel requests.
 			remote := fmt.Sprintf(`json:{"driver":%q,"file":{"driver":"https","url":%q,"sslverify":false,"timeout":60}}`, driver, u.URL)
-			bashIn(t, dir, `qemu-img convert -m 1 -O raw "$1" copy; cmp copy disk; qemu-img compare -f $2 -F raw $3 disk`,
-				remote, driver, u.File)
+			bashIn(t, dir, `qemu-img convert -m 1 -O raw --image-opts "driver=$2,file.driver=https,file.url=$1,file.timeout=600,file.sslverify=off" copy
+				cmp copy disk; qemu-img compare -f $2 -F raw $3 disk`, u.URL, driver, u.File)
 			if format == "qcow2" {
 				bashIn(t, dir, `qemu-img check "$1"; qemu-img map --output json "$1" | grep '"start": 3145728.*"data": false'`, remote)
 			}
@@ -80,6 +81,30 @@ func TestHypervisorTools(t *testing.T) {
 		server.kill(t)
 		s.startNBD(t, "g/i/latest", "--socket", socket)
 		bashIn(t, dir, copyAndCompare, uri)
+	})
+	t.Run("nbd restart", func(t *testing.T) {
+		server, uri := s.startNBD(t, "g/i/1.0.0")
+		_, socket, _ := strings.Cut(uri, "=")
+		page, err := os.ReadFile("../../docs/nbd.md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		backing := strings.Replace(regexp.MustCompile(`json:\{.*\}`).FindString(string(page)), "/run/debian.sock", socket, 1)
+		read := make(chan string)
+		go func() {
+			read <- bashIn(t, dir, `qemu-img create -f qcow2 -F raw vm -b "$1"
+				{ echo 'read 0 512'; until grep -qs 'read 512' reads; do sleep 0.1; done; touch opened
+				  until [ -e stopped ]; do sleep 0.1; done; echo 'read 4M 1M'; sleep 1; touch asked; } |
+				  stdbuf -oL qemu-io vm >reads
+				cat reads`, backing)
+		}()
+		bashIn(t, dir, `until [ -e opened ]; do sleep 0.1; done`)
+		server.kill(t)
+		bashIn(t, dir, `touch stopped; until [ -e asked ]; do sleep 0.1; done`)
+		s.startNBD(t, "g/i/1.0.0", "--socket", socket)
+		if out := <-read; !strings.Contains(out, "read 1048576/1048576") {
+			t.Errorf("a read during the restart: %s", out)
+		}
 	})
 	t.Run("encrypted and shared", func(t *testing.T) {
 		s.ok(t, "encryption-set", "create", "set")
