@@ -13,6 +13,7 @@ ALL_TAGS := full,clients,devices,realimages
 # -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
 CPUS      := $(shell getconf _NPROCESSORS_ONLN)
 GO_TEST   := env -u LOGGIA_IMAGES $(GO) test -count=1 -json -vet=off -timeout 20m
+QUICK_TESTS := $(GO_TEST) -p $$(($(CPUS) + 2)) -parallel $$(($(CPUS) + 2)) ./testing/e2e ./...
 
 # Tools and images are kept outside the repository.
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/loggia
@@ -37,7 +38,7 @@ FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
-.PHONY: help build dist test-dist test test-full test-clients test-terraform test-devices apidiff demo demo-full
+.PHONY: help build dist test-dist test cover test-full test-clients test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: lint-web test-browser bench-console
@@ -93,7 +94,11 @@ apidiff: $(APIDIFF) ## check the public Go packages for incompatible changes sin
 
 test: ## quick tests: need only Go, no root
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@$(GO_TEST) -p $$(($(CPUS) + 2)) -parallel $$(($(CPUS) + 2)) ./testing/e2e ./... 2>&1 | $(BIN)/testreport
+	@$(QUICK_TESTS) 2>&1 | $(BIN)/testreport
+
+cover: ## statement coverage of the quick tests per shipped package, including the end-to-end binary
+	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
+	@GO=$(GO) scripts/cover.sh $(CURDIR)/$(BIN)/cover $(QUICK_TESTS)
 
 test-full: ## all tests, with the race detector, real S3 servers and network namespaces (root; NO_RACE=regexp)
 	@scripts/setup.sh test

@@ -28,6 +28,12 @@ func run(m *testing.M) (int, error) {
 	defer os.RemoveAll(dir)
 	loggia = filepath.Join(dir, "loggia")
 	args := append([]string{"build", "-o", loggia}, buildFlags...)
+	if counters := os.Getenv("LOGGIA_COVERDIR"); counters != "" { // set by make cover
+		args = append(args, "-coverpkg", os.Getenv("LOGGIA_COVERPKG"))
+		if err := os.Setenv("GOCOVERDIR", counters); err != nil {
+			return 1, err
+		}
+	}
 	if out, err := exec.Command("go", append(args, "loggia/cmd/loggia")...).CombinedOutput(); err != nil {
 		return 1, fmt.Errorf("build the program under test: %w\n%s", err, out)
 	}
