@@ -85,7 +85,7 @@ func (s *sim) write(r request) bool {
 		m = s.nodeIn(r.region)
 	}
 	inDoubt := false
-	for deadline := time.Now().Add(recoveryLimit); ; time.Sleep(2 * time.Second) {
+	for deadline := time.Now().Add(recoveryLimit); ; <-time.After(2 * time.Second) {
 		disturbed := s.disturbed()
 		err := s.try(r.by, m, r.do)
 		s.note("    %s at %s: %s: %v", r.by.name, m.name, r.what, outcome(err))
@@ -180,7 +180,7 @@ func (s *sim) read(r reader, c content, region string) {
 func (s *sim) deny(r reader, c content, revoked bool) {
 	s.t.Helper()
 	m := s.nodeIn(c.regions...)
-	for deadline := time.Now().Add(recoveryLimit); ; time.Sleep(2 * time.Second) {
+	for deadline := time.Now().Add(recoveryLimit); ; <-time.After(2 * time.Second) {
 		disturbed := s.disturbed()
 		err := s.try(r.by, m, func(ctx context.Context, session *session) error {
 			_, err := r.get(ctx, session)

@@ -105,7 +105,7 @@ func simulate(t *testing.T, seed uint64, steps int) {
 		s.note("%d. %s", step+1, op.name)
 		op.run(s)
 		s.checkEvents()
-		time.Sleep(time.Duration(s.rand.IntN(500)) * time.Millisecond)
+		<-time.After(time.Duration(s.rand.IntN(500)) * time.Millisecond)
 	}
 	s.note("final audit")
 	s.collectGarbage()

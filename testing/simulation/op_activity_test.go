@@ -64,6 +64,6 @@ func (d download) matches(e gallery.Event) bool {
 // awaitEvents returns when every download has its event.
 func (s *sim) awaitEvents() {
 	for s.checkEvents(); len(s.unlogged) > 0; s.checkEvents() {
-		time.Sleep(5 * time.Second)
+		<-time.After(5 * time.Second)
 	}
 }

@@ -32,7 +32,7 @@ func (s *sim) loseKey(v version) {
 	file := m.conf.Encryption.KeyFile
 	s.note("FAULT: region %s loses its key file", m.region)
 	s.require(os.Rename(file, file+".lost"))
-	time.Sleep(2 * keyCacheTTL)
+	<-time.After(2 * keyCacheTTL)
 	if err := s.within(detectionLimit, func() error {
 		return s.try(s.operator, s.nodeIn(), func(ctx context.Context, c *session) error {
 			status, err := c.Status(ctx)

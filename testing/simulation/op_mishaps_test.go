@@ -31,12 +31,12 @@ func (s *sim) startMishap() {
 	s.mishap = &runningMishap{victim, done}
 	go func() {
 		defer close(done)
-		time.Sleep(delay)
+		<-time.After(delay)
 		s.note("FAULT: %s %s for %v", victim.name, m.name, lasts)
 		m.begin(s.cluster, victim, n)
-		time.Sleep(lasts)
+		<-time.After(lasts)
 		m.end(s.cluster, victim, n)
-		time.Sleep(5 * time.Second) // requests that the fault held back arrive
+		<-time.After(5 * time.Second) // requests that the fault held back arrive
 		s.note("the fault is over")
 	}()
 }

@@ -76,7 +76,7 @@ func (s *sim) restoreBackup(g galleryState) {
 		s.start(m)
 	}
 	s.awaitNodes()
-	time.Sleep(retentionPass)
+	<-time.After(retentionPass)
 	s.audit()
 	s.setRetention(g, v1.RetentionPolicy{})
 	if len(s.nodes) > 1 { // a sole node's hold may also cover a jump, after which soft-deleted versions would expire
@@ -153,7 +153,7 @@ func (s *sim) runFast(m *machine) {
 		s.awaitNodes()
 		if m.skew != 0 {
 			_ = s.try(s.operator, m, func(ctx context.Context, c *session) error { return c.TransferLeadership(ctx) })
-			time.Sleep(retentionPass)
+			<-time.After(retentionPass)
 		}
 	}
 	s.checkNodesAgree()
@@ -169,9 +169,9 @@ func (s *sim) jumpAhead() {
 	s.note("FAULT: the clock jumps")
 	s.stop(s.nodes[0])
 	s.disconnect()
-	time.Sleep(10 * 24 * time.Hour)
+	<-time.After(10 * 24 * time.Hour)
 	s.start(s.nodes[0])
 	s.awaitNodes()
-	time.Sleep(2 * retentionPass)
+	<-time.After(2 * retentionPass)
 	s.audit()
 }

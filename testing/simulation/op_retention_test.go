@@ -21,7 +21,7 @@ func (s *sim) retain(g galleryState) {
 	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1}) {
 		return
 	}
-	time.Sleep(retentionPass)
+	<-time.After(retentionPass)
 	s.endRetention(g)
 }
 
