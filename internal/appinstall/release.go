@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +21,10 @@ var (
 	ErrNotInstalled = errors.New("not installed on this machine")
 )
 
-const maxFileName = 255
+const (
+	maxFileName     = 255
+	parameterPrefix = "CustomAction_"
+)
 
 // Release is one version of an application.
 type Release struct {
@@ -89,7 +93,8 @@ func (r *Release) validate() error {
 	return nil
 }
 
-// environment returns the parameters as NAME=VALUE.
+// environment returns each parameter as CustomAction_NAME=VALUE, as Azure passes it, and as NAME=VALUE unless
+// that would replace a variable that the script inherits.
 func (a CustomAction) environment(given map[string]string) ([]string, error) {
 	for name := range given {
 		if _, ok := a.Defaults[name]; !ok {
@@ -103,7 +108,18 @@ func (a CustomAction) environment(given map[string]string) ([]string, error) {
 		} else if value == "" && slices.Contains(a.Required, name) {
 			return nil, fmt.Errorf("%w parameters: %q is required", ErrInvalid, name)
 		}
-		env = append(env, name+"="+value)
+		if name == "" || strings.ContainsAny(name, "=\x00") {
+			return nil, fmt.Errorf("%w parameter name %.64q: must not be empty or contain '='; publish the action with another name", ErrInvalid, name)
+		}
+		env = append(env, parameterPrefix+name+"="+value)
+		if _, inherited := os.LookupEnv(name); !inherited && !strings.HasPrefix(name, parameterPrefix) && !shellVariable(name) {
+			env = append(env, name+"="+value)
+		}
 	}
 	return env, nil
+}
+
+// shellVariable reports whether a variable decides which code a shell runs, even where it is not inherited.
+func shellVariable(name string) bool {
+	return slices.Contains([]string{"PATH", "PWD", "BASH_ENV"}, name) || strings.HasPrefix(name, "LD_")
 }
