@@ -3,6 +3,7 @@ package activity
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/node/activity/destination"
 	"loggia/node/controller/schedule"
 )
 
@@ -53,6 +55,9 @@ func (d *Delivery) follow(ctx context.Context, setting *gallery.DiagnosticSettin
 			return
 		case err != nil:
 			delay = min(2*delay+deliveryInterval, maxDeliveryDelay)
+			if stopped, ok := errors.AsType[*destination.Interrupted](err); ok && stopped.RetryAfter > 0 {
+				delay = max(stopped.RetryAfter, deliveryInterval)
+			}
 			d.Log.Logger.Warn("cannot deliver activity events; will retry", "setting", s.ID(), "in", delay, "error", err)
 			if s.FailingSince.IsZero() { // if this report fails, the next attempt repeats it
 				_, _ = d.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag, Failed: true})
@@ -66,9 +71,9 @@ func (d *Delivery) follow(ctx context.Context, setting *gallery.DiagnosticSettin
 }
 
 func (d *Delivery) deliverBatch(ctx context.Context, s *gallery.DiagnosticSetting) (more bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	limited, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	page, err := d.Log.Query(ctx, v1.ActivityQuery{OldestFirst: true, Cursor: s.Delivered, Limit: deliveryBatch}, []string{s.Scope})
+	page, err := d.Log.Query(limited, v1.ActivityQuery{OldestFirst: true, Cursor: s.Delivered, Limit: deliveryBatch}, []string{s.Scope})
 	if err != nil {
 		return false, err
 	}
@@ -77,11 +82,24 @@ func (d *Delivery) deliverBatch(ctx context.Context, s *gallery.DiagnosticSettin
 	}
 	events := slices.DeleteFunc(page.Value, func(e gallery.Event) bool { return !slices.Contains(s.Categories, e.Category) })
 	if len(events) > 0 {
-		if err := d.Send(ctx, s, events); err != nil {
-			return false, fmt.Errorf("destination %s: %w", s.Destination, err)
+		err = d.Send(limited, s, events)
+	}
+	if err == nil {
+		return page.Next != 0, d.commit(ctx, s, cmp.Or(page.Next, page.Head))
+	}
+	// Without this, a slow or rate-limited receiver would get the same first events forever.
+	if stopped, ok := errors.AsType[*destination.Interrupted](err); ok && stopped.Delivered > 0 {
+		if failed := d.commit(ctx, s, events[stopped.Delivered-1].Sequence); failed == nil && limited.Err() != nil {
+			return true, nil
 		}
 	}
-	_, err = d.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag,
-		Delivered: cmp.Or(page.Next, page.Head)})
-	return page.Next != 0, err
+	return false, fmt.Errorf("destination %s: %w", s.Destination, err)
+}
+
+// commit records that the events up to a sequence number have been delivered.
+func (d *Delivery) commit(ctx context.Context, s *gallery.DiagnosticSetting, sequence uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	_, err := d.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag, Delivered: sequence})
+	return err
 }

@@ -19,6 +19,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/node/activity/destination"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
@@ -215,6 +216,27 @@ func FuzzSegment(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if events, err := verifySegment(data, want); err == nil && (len(events) != 3 || events[1].Caller != "user1") {
 			t.Errorf("accepted other events: %+v", events)
+		}
+	})
+}
+
+func TestDeliveryWaitsAsToldAndKeepsPartialProgress(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newTestLog(t)
+		l.apply(&command.DiagnosticPut{Setting: gallery.DiagnosticSetting{Scope: "/", Name: "slow", Destination: "slow",
+			Categories: gallery.EventCategories()}})
+		l.fill(10)
+		var attempts []string
+		start := time.Now()
+		d := Delivery{Log: l.Log, Report: l.report}
+		d.Send = func(_ context.Context, _ *gallery.DiagnosticSetting, events []gallery.Event) error {
+			attempts = append(attempts, fmt.Sprint(events[0].Sequence, "@", time.Since(start)))
+			return &destination.Interrupted{Delivered: 2, RetryAfter: 5 * time.Minute, Err: errors.New("rate limit")}
+		}
+		term, cancel := context.WithTimeout(t.Context(), 11*time.Minute)
+		defer cancel()
+		if err := d.Run(term); err != nil || fmt.Sprint(attempts) != "[1@0s 3@5m0s 5@10m0s]" {
+			t.Errorf("attempts %v, %v", attempts, err)
 		}
 	})
 }

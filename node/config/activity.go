@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"loggia/gallery"
+	"loggia/internal/outgoing"
 )
 
 // Activity configures the export of the activity log. Give all voters the same values: the leader uses them.
@@ -21,7 +22,7 @@ type ActivityDestination struct {
 	Subscriptions []string `yaml:"subscriptions"`
 	File          string   `yaml:"file"`    // absolute path of a JSON Lines file on the leader
 	S3            *S3      `yaml:"s3"`      // bucket and prefix for JSON Lines objects
-	Webhook       *Webhook `yaml:"webhook"` // receiver of CloudEvents batches
+	Webhook       *Webhook `yaml:"webhook"` // receiver of CloudEvents
 }
 
 // Webhook is an HTTP endpoint that accepts CloudEvents.
@@ -29,6 +30,8 @@ type Webhook struct {
 	URL       string `yaml:"url"`        // http:// or https:// URL
 	TokenFile string `yaml:"token_file"` // file with a bearer token
 	CAFile    string `yaml:"ca_file"`    // PEM certificates to trust instead of the system's
+	Mode      string `yaml:"mode"`       // batched (default), or structured for one event in each request
+	Proxy     string `yaml:"proxy"`      // proxy for the webhook: http://[user:password@]host:port; default none
 }
 
 func (a *Activity) validate(bad func(string, string, ...any)) {
@@ -57,6 +60,12 @@ func (a *Activity) validate(bad func(string, string, ...any)) {
 			u, err := url.Parse(d.Webhook.URL)
 			if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil {
 				bad(field+".webhook.url", "must be an http:// or https:// URL without user and password")
+			}
+			if mode := d.Webhook.Mode; mode != "" && mode != "batched" && mode != "structured" {
+				bad(field+".webhook.mode", "%.64q: must be batched or structured", mode)
+			}
+			if _, err := outgoing.ParseProxy(d.Webhook.Proxy, nil); err != nil {
+				bad(field+".webhook", "%v", err)
 			}
 		default:
 			bad(field, "must have exactly one of file, s3 and webhook")

@@ -9,10 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/node/config"
 )
@@ -29,47 +31,128 @@ type cloudEvent struct {
 	Data        gallery.Event `json:"data"`
 }
 
-// post sends the events in the batched content mode. Its errors omit the URL, which can hold a secret.
+// maxRetryAfter bounds the pause that a receiver can request.
+const maxRetryAfter = time.Hour
+
+var errTooLarge = errors.New("the webhook responded with status 413")
+
+// Interrupted is the error of a webhook delivery. It says how to continue.
+type Interrupted struct {
+	Delivered  int           // events that the receiver acknowledged, from the first on
+	RetryAfter time.Duration // pause that the receiver requested, or 0
+	Err        error         // omits the URL, which can hold a secret
+}
+
+func (e *Interrupted) Error() string { return e.Err.Error() }
+func (e *Interrupted) Unwrap() error { return e.Err }
+
+// post sends the events in order, in the batched or the structured content mode. It halves a batch that is too large.
 func post(ctx context.Context, hook *config.Webhook, cluster gallery.ClusterID, events []gallery.Event) error {
-	var batch []cloudEvent
-	for _, e := range events {
-		batch = append(batch, cloudEvent{SpecVersion: "1.0", ID: e.Hash.String(), Source: "urn:uuid:" + string(cluster),
-			Type: "loggia.activity." + e.Category, Subject: e.Resource, Time: e.Time, ContentType: "application/json", Data: e})
-	}
-	body, err := json.Marshal(batch)
+	r, err := newReceiver(hook)
 	if err != nil {
 		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, hook.URL, bytes.NewReader(body))
-	if err != nil {
-		return errors.New("webhook.url is invalid")
+	defer r.transport.CloseIdleConnections()
+	var all []cloudEvent
+	for _, e := range events {
+		all = append(all, cloudEvent{SpecVersion: "1.0", ID: e.Hash.String(), Source: "urn:uuid:" + string(cluster),
+			Type: "loggia.activity." + e.Category, Subject: e.Resource, Time: e.Time, ContentType: "application/json", Data: e})
 	}
-	request.Header.Set("Content-Type", "application/cloudevents-batch+json; charset=utf-8")
+	size := len(all)
+	if r.structured {
+		size = 1
+	}
+	for delivered := 0; delivered < len(all); {
+		batch := all[delivered:min(delivered+size, len(all))]
+		switch retryAfter, err := r.send(ctx, batch); {
+		case err == nil:
+			delivered += len(batch)
+		case errors.Is(err, errTooLarge) && len(batch) > 1:
+			size = len(batch) / 2
+		default:
+			return &Interrupted{Delivered: delivered, RetryAfter: retryAfter, Err: err}
+		}
+	}
+	return nil
+}
+
+// receiver is a webhook with its token and CA files loaded.
+type receiver struct {
+	url, token string
+	structured bool
+	transport  *http.Transport
+}
+
+func newReceiver(hook *config.Webhook) (*receiver, error) {
+	proxy, err := outgoing.ParseProxy(hook.Proxy, nil)
+	if err != nil {
+		return nil, fmt.Errorf("webhook.%w", err)
+	}
+	r := &receiver{url: hook.URL, structured: hook.Mode == "structured",
+		transport: &http.Transport{Proxy: proxy, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}}
 	if hook.TokenFile != "" {
 		token, err := textinput.ReadFile(hook.TokenFile)
 		if err != nil {
-			return fmt.Errorf("webhook.token_file: %w", err)
+			return nil, fmt.Errorf("webhook.token_file: %w", err)
 		}
-		request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+		r.token = strings.TrimSpace(string(token))
 	}
-	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if hook.CAFile != "" {
 		pem, err := textinput.ReadFile(hook.CAFile)
 		if err != nil {
-			return fmt.Errorf("webhook.ca_file: %w", err)
+			return nil, fmt.Errorf("webhook.ca_file: %w", err)
 		}
-		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
-			return fmt.Errorf("webhook.ca_file: %s contains no PEM certificate", hook.CAFile)
+		r.transport.TLSClientConfig.RootCAs = x509.NewCertPool()
+		if !r.transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("webhook.ca_file: %s contains no PEM certificate", hook.CAFile)
 		}
 	}
-	response, err := transport.RoundTrip(request) // follows no redirects
+	return r, nil
+}
+
+// send makes one request. In the structured mode, batch has one event.
+func (r *receiver) send(ctx context.Context, batch []cloudEvent) (retryAfter time.Duration, err error) {
+	content, mediaType := any(batch), "application/cloudevents-batch+json"
+	if r.structured {
+		content, mediaType = batch[0], "application/cloudevents+json"
+	}
+	body, err := json.Marshal(content)
 	if err != nil {
-		return err
+		return 0, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, bytes.NewReader(body))
+	if err != nil {
+		return 0, errors.New("webhook.url is invalid")
+	}
+	request.Header.Set("Content-Type", mediaType+"; charset=utf-8")
+	if r.token != "" {
+		request.Header.Set("Authorization", "Bearer "+r.token)
+	}
+	response, err := r.transport.RoundTrip(request) // follows no redirects
+	if err != nil {
+		return 0, err
 	}
 	defer response.Body.Close()
-	if response.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook responded with status %d", response.StatusCode)
+	switch status := response.StatusCode; {
+	case status/100 == 2:
+		return 0, nil
+	case status == http.StatusRequestEntityTooLarge:
+		err = errTooLarge
+	case !r.structured && (status == http.StatusBadRequest || status == http.StatusUnsupportedMediaType):
+		err = fmt.Errorf("the webhook responded with status %d; if it does not accept batches, set webhook.mode to structured", status)
+	default:
+		err = fmt.Errorf("the webhook responded with status %d", status)
 	}
-	return nil
+	return parseRetryAfter(response.Header.Get("Retry-After")), err
+}
+
+// parseRetryAfter reads a number of seconds or an HTTP date, and returns 0 for anything else.
+func parseRetryAfter(value string) time.Duration {
+	var wait time.Duration
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
+		wait = time.Duration(seconds) * time.Second
+	} else if date, err := http.ParseTime(value); err == nil {
+		wait = time.Until(date)
+	}
+	return min(max(wait, 0), maxRetryAfter)
 }
