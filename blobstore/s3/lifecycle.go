@@ -13,8 +13,10 @@ import (
 type lifecycleRule struct {
 	// S3
 	ID, Status, Prefix string
-	FilterPrefix       string `xml:"Filter>Prefix"`
-	AndPrefix          string `xml:"Filter>And>Prefix"`
+	FilterPrefix       string         `xml:"Filter>Prefix"`
+	AndPrefix          string         `xml:"Filter>And>Prefix"`
+	Tags               []lifecycleTag `xml:"Filter>Tag"`
+	AndTags            []lifecycleTag `xml:"Filter>And>Tag"`
 	Expiration         struct {
 		Days                     int
 		Date                     string
@@ -41,6 +43,11 @@ type lifecycleRule struct {
 	}
 }
 
+// lifecycleTag limits a rule to objects with a tag. Some servers write an empty element for "no tag".
+type lifecycleTag struct{ Key string }
+
+func (t lifecycleTag) isSet() bool { return t.Key != "" }
+
 // lifecycleEffects is what a bucket's rules do to the objects under one prefix.
 type lifecycleEffects struct {
 	destructive       []string // rules that delete objects or make them unreadable
@@ -62,7 +69,8 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 	for i, rule := range config.Rules {
 		all := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(prefix, p) })
 		some := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(p, prefix) })
-		if strings.EqualFold(rule.Status, "Disabled") || !all && !some {
+		needsTags := slices.ContainsFunc(slices.Concat(rule.Tags, rule.AndTags), lifecycleTag.isSet) // Loggia tags no object
+		if strings.EqualFold(rule.Status, "Disabled") || needsTags || !all && !some {
 			continue
 		}
 		name := cmp.Or(rule.ID, fmt.Sprintf("#%d", i+1))
