@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math"
 	"sync"
@@ -27,7 +28,7 @@ const (
 
 const vmdkDescriptorTemplate = vmdkDescriptorMagic + `
 version=1
-CID=fffffffe
+CID=%08x
 parentCID=ffffffff
 createType="streamOptimized"
 
@@ -60,11 +61,27 @@ func PackVMDK(ctx context.Context, w io.Writer, disk Disk, workers int) error {
 		_ = z.Close()
 		return out.Bytes(), true
 	}
-	v := newVMDKWriter(w, disk.Size())
+	id, err := vmdkContentID(ctx, disk, workers)
+	if err != nil {
+		return err
+	}
+	v := newVMDKWriter(w, disk.Size(), id)
 	if err := packClusters(ctx, disk, workers, compress, v.add); err != nil {
 		return err
 	}
 	return v.finish()
+}
+
+// vmdkContentID derives a CID from the guest bytes. The descriptor precedes the data, so this takes a pass of its own.
+func vmdkContentID(ctx context.Context, disk Disk, workers int) (uint32, error) {
+	le, sum := binary.LittleEndian, crc32.NewIEEE()
+	sum.Write(le.AppendUint64(nil, uint64(disk.Size())))
+	checksum := func(grain []byte) ([]byte, bool) { return le.AppendUint32(nil, crc32.ChecksumIEEE(grain)), true }
+	err := packClusters(ctx, disk, workers, checksum, func(grain int64, checksum []byte, _ bool) error {
+		_, err := sum.Write(le.AppendUint64(checksum, uint64(grain)))
+		return err
+	})
+	return min(sum.Sum32(), 0xfffffffd), err // VMware reserves the two highest values
 }
 
 // vmdkWriter writes grains in disk order, each group of 512 followed by its grain table.
@@ -79,13 +96,13 @@ type vmdkWriter struct {
 	group     int64 // index of table in directory, -1 before the first grain
 }
 
-func newVMDKWriter(w io.Writer, size int64) *vmdkWriter {
+func newVMDKWriter(w io.Writer, size int64, contentID uint32) *vmdkWriter {
 	tables := (&vmdkHeader{size: size, grainSize: vmdkWriteGrain}).tableCount()
 	v := &vmdkWriter{w: bufio.NewWriterSize(w, 1<<20), size: size, group: -1, directory: make([]byte, tables*vmdkEntrySize)}
 	start := make([]byte, vmdkWriteGrain)
 	copy(start, v.header(vmdkAtEnd))
 	cylinders := min(max(size/SectorSize/(255*63), 1), math.MaxUint16)
-	copy(start[SectorSize:], fmt.Sprintf(vmdkDescriptorTemplate, size/SectorSize, cylinders))
+	copy(start[SectorSize:], fmt.Sprintf(vmdkDescriptorTemplate, contentID, size/SectorSize, cylinders))
 	v.write(start)
 	return v
 }

@@ -29,6 +29,7 @@ type member struct {
 	src  diskformat.Source             // nil until a zip member is extracted
 	open func() (io.ReadCloser, error) // reads a zip member
 
+	capacity float64        // bytes that an OVF descriptor declares for this disk, or 0
 	verified []checksum.Sum // so that repeated manifest lines cost nothing
 }
 

@@ -35,6 +35,7 @@ func identifyArchive(name string) (foreign, bool) {
 // choose returns the members to read as disks. If wanted may be in a nested archive, it is returned too.
 func (l *loader) choose(ctx context.Context, a *archive, wanted string) (_ []*member, stillWanted string, _ error) {
 	if m := a.files[cleanName(wanted)]; m != nil && wanted != "" {
+		noteCapacities(a)
 		return []*member{m}, "", nil
 	}
 	if descriptors := a.withExtension(".ovf"); len(descriptors) == 1 && wanted == "" {

@@ -41,7 +41,8 @@ type file struct {
 	sibling func(name string) (diskformat.Source, error) // opens a VMDK extent; nil if there can be none
 	scratch *scratch                                     // set if it holds only this file
 
-	compressions, archives int // layers around the file
+	capacity               float64 // see member
+	compressions, archives int     // layers around the file
 }
 
 func newLoader(o Options) *loader {
@@ -83,6 +84,9 @@ func (l *loader) add(ctx context.Context, f file) error {
 	}
 	disk, err := l.openDisk(f, head, format)
 	if err != nil {
+		return err
+	}
+	if disk, err = l.grow(disk, f.capacity); err != nil {
 		return err
 	}
 	l.image.Disks = append(l.image.Disks, Disk{disk, f.member})

@@ -1,12 +1,8 @@
 package image
 
 import (
-	"bytes"
 	"context"
-	"encoding/xml"
-	"io"
 	"net/url"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,54 +10,6 @@ import (
 	"loggia/diskformat"
 	"loggia/internal/checksum"
 )
-
-// maxDisks limits the disks of an OVA. Each keeps its tables in memory while the image is open.
-const maxDisks = 16
-
-// ovfEnvelope is the part of an OVF descriptor that locates the disks.
-type ovfEnvelope struct {
-	Files []ovfFile `xml:"References>File"`
-	Disks []ovfDisk `xml:"DiskSection>Disk"`
-	// References such as "ovf:/disk/vmdisk1", from OVF 1 and OVF 2.
-	Items        []string  `xml:"VirtualSystem>VirtualHardwareSection>Item>HostResource"`
-	StorageItems []string  `xml:"VirtualSystem>VirtualHardwareSection>StorageItem>HostResource"`
-	Collection   *struct{} `xml:"VirtualSystemCollection"`
-}
-
-type ovfFile struct {
-	ID        string `xml:"id,attr"`
-	Href      string `xml:"href,attr"`
-	ChunkSize string `xml:"chunkSize,attr"`
-}
-
-type ovfDisk struct {
-	ID     string `xml:"diskId,attr"`
-	File   string `xml:"fileRef,attr"`
-	Parent string `xml:"parentRef,attr"`
-}
-
-// parseOVF parses a descriptor and sorts its disks in the order in which the machine lists them.
-func parseOVF(text []byte) (ovfEnvelope, error) {
-	var e ovfEnvelope
-	decoder := xml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(text, []byte("?"))))
-	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // only ASCII matters
-	if err := decoder.Decode(&e); err != nil {
-		return e, refuse(diskformat.ErrInconsistent, "invalid OVF descriptor (%.200q); choose a disk with --member", err)
-	}
-	if len(e.Disks) > maxDisks {
-		return e, refuse(diskformat.ErrTooLarge, "the OVA has %d disks and the limit is %d; choose one with --member",
-			len(e.Disks), maxDisks)
-	}
-	attached := slices.Concat(e.Items, e.StorageItems)
-	position := func(d ovfDisk) int {
-		if i := slices.IndexFunc(attached, func(ref string) bool { return path.Base(strings.TrimSpace(ref)) == d.ID }); i >= 0 {
-			return i
-		}
-		return len(attached)
-	}
-	slices.SortStableFunc(e.Disks, func(a, b ovfDisk) int { return position(a) - position(b) })
-	return e, nil
-}
 
 // ovfDisks returns the disks of the machine that a descriptor describes, or none if it describes several.
 func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
@@ -94,9 +42,21 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 		if err != nil {
 			return nil, err
 		}
+		var ok bool
+		if m.capacity, ok = d.capacity(); !ok {
+			l.warn("ignored the capacity %.40q (units %.40q) of disk %.80q: it is not a number of bytes", d.Capacity, d.Units, d.ID)
+		}
 		disks = append(disks, m)
 	}
 	return disks, nil
+}
+
+// noteCapacities sets the capacity of the members that are disks of an OVA, for a user who picks one by name. That is
+// also the way past an invalid descriptor, so its errors and warnings are dropped.
+func noteCapacities(a *archive) {
+	if descriptors := a.withExtension(".ovf"); len(descriptors) == 1 {
+		_, _ = new(loader).ovfDisks(a, descriptors[0])
+	}
 }
 
 // manifestLine matches "SHA256(disk.vmdk)= HEX". OpenSSL 3 writes "SHA2-256".
