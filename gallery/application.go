@@ -85,7 +85,7 @@ func (f *faults) blobs(v *ImageVersion) {
 	n := map[int]int{}
 	for i, d := range v.Disks {
 		f.unless(d.LUN == LUNPackage || d.LUN == LUNConfig, blobField(d.LUN), "lun %d for the package, %d for the configuration", LUNPackage, LUNConfig)
-		f.unless(i == 0 || v.Disks[i-1].LUN < d.LUN, blobField(d.LUN), "luns are unique and in order")
+		f.unless(i == 0 || v.Disks[i-1].LUN < d.LUN, blobField(d.LUN), "LUNs must be unique and in ascending order")
 		f.id(blobField(d.LUN), string(d.Disk))
 		n[d.LUN]++
 	}
@@ -95,7 +95,7 @@ func (f *faults) blobs(v *ImageVersion) {
 		f.importOf(blobField(d.LUN), &d.Import)
 		n[d.LUN]++
 	}
-	f.unless(n[LUNPackage] <= 1 && n[LUNConfig] <= 1, blobField(LUNPackage), "each at most once")
+	f.unless(n[LUNPackage] <= 1 && n[LUNConfig] <= 1, blobField(LUNPackage), "must not contain duplicates")
 	f.unless(len(v.Disks)+len(v.Imports) == 0 || n[LUNPackage] == 1, blobField(LUNPackage), "required")
 }
 

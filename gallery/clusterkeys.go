@@ -46,8 +46,8 @@ func (k *ClusterKeys) Validate() error {
 	f.unless(k.CA.Active != nil, "ca", "must have an active key")
 	f.unless(k.Gossip.Active != nil || k.Gossip == KeySet{}, "gossip", "must have an active key")
 	for _, key := range append(k.CA.All(), k.Gossip.All()...) {
-		f.unless(len(key.Key) > 0 && len(key.Key) <= MaxSealedKey, "key", "1 to %d bytes", MaxSealedKey)
-		f.unless(len(key.Cert) <= maxCACert, "cert", "at most %d bytes", maxCACert)
+		f.unless(len(key.Key) > 0 && len(key.Key) <= MaxSealedKey, "key", "must be 1 to %d bytes", MaxSealedKey)
+		f.unless(len(key.Cert) <= maxCACert, "cert", "must be at most %d bytes", maxCACert)
 	}
 	return f.err()
 }

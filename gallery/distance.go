@@ -25,7 +25,7 @@ func (p RegionPair) Validate() error {
 		}
 	}
 	if p.A >= p.B {
-		return invalid("b", "must be another region than a: a region is at no distance from itself")
+		return invalid("b", "the two regions must differ")
 	}
 	return nil
 }

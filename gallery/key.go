@@ -30,9 +30,9 @@ func (k *SigningKey) Signs(now time.Time) bool {
 // Validate checks what needs no other row.
 func (k *SigningKey) Validate() error {
 	var f faults
-	f.unless(k.ID != "" && len(k.ID) <= maxKeyID && utf8.ValidString(k.ID), "id", "1 to %d bytes", maxKeyID)
+	f.unless(k.ID != "" && len(k.ID) <= maxKeyID && utf8.ValidString(k.ID), "id", "must be 1 to %d bytes", maxKeyID)
 	f.unless(len(k.Public) <= MaxJWK && json.Valid(k.Public), "public", "JSON of at most %d bytes", MaxJWK)
-	f.unless(len(k.Private) <= MaxSealedKey, "private", "at most %d bytes", MaxSealedKey)
+	f.unless(len(k.Private) <= MaxSealedKey, "private", "must be at most %d bytes", MaxSealedKey)
 	f.unless(k.Retires.IsZero() || k.NotBefore.Before(k.Retires), "retires", "after notBefore")
 	return f.err()
 }

@@ -42,11 +42,11 @@ func (k LimitKey) Validate() error {
 	regions, nodes := k.From != "" || k.To != "", k.FromNode != "" || k.ToNode != ""
 	switch {
 	case !regions && !nodes:
-		return invalid("from", "name a region or a node that the limit is for")
+		return invalid("from", "specify the region or node to limit")
 	case regions && nodes, k.FromNode != "" && k.ToNode != "":
-		return invalid("fromNode", "a limit is for regions, or for one direction of one node")
+		return invalid("fromNode", "a limit applies either to regions or to one direction of one node")
 	case k.From != "" && k.From == k.To:
-		return invalid("to", "must be another region than from: limits are for traffic between regions")
+		return invalid("to", "must differ from the source region")
 	}
 	return nil
 }

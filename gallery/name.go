@@ -23,12 +23,12 @@ const (
 const DefaultGroup = "default"
 
 const (
-	ruleGallery = "1 to 80 letters, digits, '.' and '_', first and last a letter or digit, no dash"
-	ruleImage   = "1 to 80 letters, digits, '.', '_' and '-', first a letter or digit, last not '.', '_' or '-'"
+	ruleGallery = "must be 1 to 80 letters, digits, '.' and '_' (no dash), starting and ending with a letter or digit"
+	ruleImage   = "must be 1 to 80 letters, digits, '.', '_' and '-', starting and ending with a letter or digit"
 	// ruleApplication is Azure's; its bound is that of its documents, wider than that of some clients.
-	ruleApplication = "1 to 117 letters, digits, '.', '_' and '-', first a letter or digit, last not '.'"
-	ruleRegion      = "1 to 40 lower-case letters, digits and '-', starting with a letter"
-	ruleGroup       = "1 to 90 letters, digits, '.', '_', '-', '(' and ')', not ending with '.'"
+	ruleApplication = "must be 1 to 117 letters, digits, '.', '_' and '-', starting with a letter or digit and not ending with '.'"
+	ruleRegion      = "must be 1 to 40 lower-case letters, digits and '-', starting with a letter"
+	ruleGroup       = "must be 1 to 90 letters, digits, '.', '_', '-', '(' and ')', not ending with '.'"
 )
 
 // Fold returns the name as keys and comparisons use it.

@@ -110,22 +110,25 @@ func (p *Principal) Validate() error {
 	var f faults
 	f.id("id", string(p.ID))
 	f.id("tenant", string(p.Tenant))
-	f.unless(p.Kind.Valid(), "kind", "User, Group or ServicePrincipal")
+	f.unless(p.Kind.Valid(), "kind", "must be User, Group or ServicePrincipal")
 	f.unless(p.Name != "", "name", "required")
 	f.text("name", p.Name, maxDisplay)
 	f.text("userName", p.UserName, maxUserName)
-	f.unless(p.UserName == "" || p.Kind == KindUser, "userName", "of a user only")
-	f.unless((p.AppID != "") == (p.Kind == KindServicePrincipal), "appId", "of a service principal, which has one")
+	f.unless(p.UserName == "" || p.Kind == KindUser, "userName", "allowed only for users")
+	f.unless((p.AppID != "") == (p.Kind == KindServicePrincipal), "appId",
+		"required for service principals and not allowed for others")
 	if p.AppID != "" {
 		f.id("appId", string(p.AppID))
 	}
-	f.unless(p.Kind == KindServicePrincipal || len(p.Secrets)+len(p.Keys) == 0, "secrets", "secrets and keys of a service principal only")
+	f.unless(p.Kind == KindServicePrincipal || len(p.Secrets)+len(p.Keys) == 0, "secrets",
+		"only service principals can have secrets and keys")
 	f.external(p)
 	f.groups(p)
 	f.unless(len(p.Secrets) <= MaxSecrets, "secrets", "at most %d", MaxSecrets)
 	for i := range p.Secrets {
 		f.secret(fmt.Sprintf("secrets[%d]", i), &p.Secrets[i])
-		f.unless(!slices.ContainsFunc(p.Secrets[:i], func(o Secret) bool { return o.ID == p.Secrets[i].ID }), fmt.Sprintf("secrets[%d].id", i), "not given twice")
+		f.unless(!slices.ContainsFunc(p.Secrets[:i], func(o Secret) bool { return o.ID == p.Secrets[i].ID }), fmt.Sprintf("secrets[%d].id", i),
+			"must not contain duplicates")
 	}
 	f.keys(p.Keys)
 	return f.err()
@@ -135,7 +138,7 @@ func (f *faults) external(p *Principal) {
 	if p.External == nil {
 		return
 	}
-	f.unless(p.Kind != KindServicePrincipal, "external", "of a user or a group only")
+	f.unless(p.Kind != KindServicePrincipal, "external", "allowed only for users and groups")
 	f.id("external.issuer", string(p.External.Issuer))
 	f.unless(p.External.Subject != "", "external.subject", "required")
 	f.text("external.subject", p.External.Subject, maxSubject)
@@ -146,8 +149,8 @@ func (f *faults) groups(p *Principal) {
 	for i, g := range p.Groups {
 		at := fmt.Sprintf("groups[%d]", i)
 		f.id(at, string(g))
-		f.unless(g != p.ID, at, "a group is no member of itself")
-		f.unless(!slices.Contains(p.Groups[:i], g), at, "not named twice")
+		f.unless(g != p.ID, at, "a group cannot be a member of itself")
+		f.unless(!slices.Contains(p.Groups[:i], g), at, "must not contain duplicates")
 	}
 }
 
@@ -169,9 +172,10 @@ func (f *faults) keys(keys []PublicKey) {
 	f.unless(len(keys) <= MaxPublicKeys, "keys", "at most %d", MaxPublicKeys)
 	for i, k := range keys {
 		at := fmt.Sprintf("keys[%d]", i)
-		f.unless(k.ID != "" && len(k.ID) <= maxKeyID && utf8.ValidString(k.ID), at+".id", "1 to %d bytes", maxKeyID)
+		f.unless(k.ID != "" && len(k.ID) <= maxKeyID && utf8.ValidString(k.ID), at+".id", "must be 1 to %d bytes", maxKeyID)
 		f.unless(len(k.JWK) <= MaxJWK && json.Valid(k.JWK), at+".jwk", "JSON of at most %d bytes", MaxJWK)
-		f.unless(!slices.ContainsFunc(keys[:i], func(o PublicKey) bool { return o.ID == k.ID }), at+".id", "not given twice")
+		f.unless(!slices.ContainsFunc(keys[:i], func(o PublicKey) bool { return o.ID == k.ID }), at+".id",
+			"must not contain duplicates")
 	}
 }
 

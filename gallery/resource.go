@@ -34,7 +34,7 @@ func (g *Gallery) Fresh(age time.Duration) error {
 		return nil
 	}
 	return &Error{Kind: ErrNoLeader, Op: "read gallery", Resource: g.Ref.String(), Message: fmt.Sprintf(
-		"no leader has confirmed this region's state for %s, and the gallery is read for at most %s without one", age.Round(time.Second), g.MaxStale)}
+		"this region has had no leader contact for %s, longer than the gallery's staleness limit of %s", age.Round(time.Second), g.MaxStale)}
 }
 
 // Group returns the resource group that the gallery lies in.

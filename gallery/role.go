@@ -66,7 +66,7 @@ type RoleAssignment struct {
 	UpdatedBy        string        `cbor:"14,keyasint,omitempty"`
 }
 
-const ruleScope = "a canonical id: '/' or segments of printable ASCII, each after a slash, at most 2048 bytes"
+const ruleScope = "must be '/' or a resource id of at most 2048 printable ASCII characters"
 
 // ValidScope says whether s has the shape of a scope.
 func ValidScope(s string) bool {
@@ -94,7 +94,8 @@ func (r *RoleDefinition) Validate() error {
 	f.unless(r.Name != "", "properties.roleName", "required")
 	f.text("properties.roleName", r.Name, MaxRoleName)
 	f.text("properties.description", r.Description, MaxDescription)
-	f.unless(len(r.Permissions) >= 1 && len(r.Permissions) <= MaxPermissions, "properties.permissions", "1 to %d", MaxPermissions)
+	f.unless(len(r.Permissions) >= 1 && len(r.Permissions) <= MaxPermissions, "properties.permissions",
+		"must be 1 to %d", MaxPermissions)
 	for i, p := range r.Permissions {
 		at := fmt.Sprintf("properties.permissions[%d].", i)
 		f.actions(at+"actions", p.Actions)
@@ -103,7 +104,7 @@ func (r *RoleDefinition) Validate() error {
 		f.actions(at+"notDataActions", p.NotDataActions)
 	}
 	n := len(r.AssignableScopes)
-	f.unless(n >= 1 && n <= MaxAssignableScopes, "properties.assignableScopes", "1 to %d", MaxAssignableScopes)
+	f.unless(n >= 1 && n <= MaxAssignableScopes, "properties.assignableScopes", "must be 1 to %d", MaxAssignableScopes)
 	for i, s := range r.AssignableScopes {
 		f.scope(fmt.Sprintf("properties.assignableScopes[%d]", i), s)
 	}
@@ -113,7 +114,7 @@ func (r *RoleDefinition) Validate() error {
 func (f *faults) actions(at string, list []string) {
 	f.unless(len(list) <= MaxActions, at, "at most %d", MaxActions)
 	for i, a := range list {
-		f.unless(a != "", fmt.Sprintf("%s[%d]", at, i), "not empty")
+		f.unless(a != "", fmt.Sprintf("%s[%d]", at, i), "must not be empty")
 		f.text(fmt.Sprintf("%s[%d]", at, i), a, MaxAction)
 	}
 }
@@ -126,10 +127,11 @@ func (a *RoleAssignment) Validate() error {
 	f.id("tenant", string(a.Tenant))
 	f.scope("scope", a.Scope)
 	f.id("properties.principalId", string(a.Principal))
-	f.unless(a.PrincipalKind == "" || a.PrincipalKind.Valid(), "properties.principalType", "User, Group or ServicePrincipal")
+	f.unless(a.PrincipalKind == "" || a.PrincipalKind.Valid(), "properties.principalType",
+		"must be User, Group or ServicePrincipal")
 	f.id("properties.roleDefinitionId", string(a.Role))
 	f.text("properties.description", a.Description, MaxDescription)
-	f.unless(a.Condition == "" && a.ConditionVersion == "", "properties.condition", "conditions are not offered here")
+	f.unless(a.Condition == "" && a.ConditionVersion == "", "properties.condition", "conditions are not supported")
 	return f.err()
 }
 

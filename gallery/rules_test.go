@@ -103,7 +103,7 @@ func TestVersionRules(t *testing.T) {
 	}
 	v := goodVersion()
 	v.Location, v.Publishing.ReplicaCount = "", 1000
-	if err := v.Validate(); !strings.Contains(err.Error(), "replicaCount: 1 to 100") || !strings.Contains(err.Error(), "location: 1 to 40") {
+	if err := v.Validate(); !strings.Contains(err.Error(), "replicaCount: must be 1 to 100") || !strings.Contains(err.Error(), "location: must be 1 to 40") {
 		t.Errorf("not every rule is listed: %v", err)
 	}
 }

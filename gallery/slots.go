@@ -70,7 +70,7 @@ func SlotNumbers(c StorageClass, count int) []int {
 // The error is an *Error of kind ErrInvalid that says what the region lacks.
 func Slots(t TargetRegion, stores []Store, kept ...Slot) ([]Slot, error) {
 	if t.ReplicaCount < 1 || t.ReplicaCount > MaxReplicas {
-		return nil, invalid("regionalReplicaCount", "1 to %d", MaxReplicas)
+		return nil, invalid("regionalReplicaCount", "must be 1 to %d", MaxReplicas)
 	}
 	p, err := newPlacement(t, stores)
 	if err != nil {

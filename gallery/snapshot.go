@@ -9,7 +9,7 @@ import (
 // SnapshotName is the name of a snapshot, as first written. It is unique in its resource group; case does not count.
 type SnapshotName string
 
-const ruleSnapshot = "1 to 80 letters, digits, '.', '_' and '-', first a letter or digit, last no '.' or '-'"
+const ruleSnapshot = "must be 1 to 80 letters, digits, '.', '_' and '-', starting with a letter or digit and not ending with '.' or '-'"
 
 // Fold returns the name as keys and comparisons use it.
 func (n SnapshotName) Fold() SnapshotName { return SnapshotName(strings.ToLower(string(n))) }
@@ -155,7 +155,7 @@ func (s *Snapshot) Validate() error {
 	f.oneOf("properties.osType", s.OSType, "", OSLinux, OSWindows)
 	f.oneOf("properties.hyperVGeneration", s.HyperVGeneration, "", GenerationV1, GenerationV2)
 	f.oneOf("properties.supportedCapabilities.architecture", s.Architecture, "", ArchX64, ArchArm64)
-	f.unless(s.Disk == "" || s.Import == nil, "properties.creationData", "exactly one source")
+	f.unless(s.Disk == "" || s.Import == nil, "properties.creationData", "must have exactly one source")
 	if s.Disk != "" {
 		f.id("properties.creationData.disk", string(s.Disk))
 	}
@@ -173,7 +173,7 @@ func (s *Snapshot) Validate() error {
 func (f *faults) importOf(at string, i *Import) {
 	f.id(at+".import", string(i.ID))
 	f.importOptions(at, i)
-	f.unless((i.URI == "") != (i.Source == ""), at, "exactly one source: a URI or a disk")
+	f.unless((i.URI == "") != (i.Source == ""), at, "must have exactly one source: a URI or a disk")
 	f.text(at+".sourceUri", i.URI, MaxText)
 	f.text(at+".storageAccountId", i.Account, MaxScope)
 	f.text(at+".sourceResourceId", i.Resource, MaxScope)

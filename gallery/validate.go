@@ -31,7 +31,7 @@ func (f *faults) text(field, s string, limit int) {
 }
 
 func (f *faults) id(field, s string) {
-	f.unless(ValidID(s), field, "a UUID in canonical lower-case text")
+	f.unless(ValidID(s), field, "must be a lowercase UUID, such as 3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f")
 }
 
 func (f *faults) region(field string, r RegionName) {
@@ -44,7 +44,7 @@ func (f *faults) oneOf(field, s string, of ...string) {
 			return
 		}
 	}
-	f.add(field, "one of %s", strings.Join(of, ", "))
+	f.add(field, "must be one of %s", strings.TrimPrefix(strings.Join(of, ", "), ", ")) // "" comes first if allowed
 }
 
 func (f *faults) tags(tags map[string]string) {
@@ -56,12 +56,13 @@ func (f *faults) tags(tags map[string]string) {
 	for k, v := range tags {
 		bad = bad || k == "" || len(k) > MaxTagKey || len(v) > MaxTagValue || !utf8.ValidString(k) || !utf8.ValidString(v)
 	}
-	f.unless(!bad, "tags", "names of 1 to %d bytes, values of at most %d", MaxTagKey, MaxTagValue)
+	f.unless(!bad, "tags", "names must have 1 to %d bytes and values at most %d", MaxTagKey, MaxTagValue)
 }
 
 // wire notes what is no JSON that a row may keep for clients.
 func (f *faults) wire(b []byte) {
-	f.unless(len(b) <= MaxWire && (len(b) == 0 || json.Valid(b)), "properties", "what only clients understand is JSON of at most %d bytes", MaxWire)
+	f.unless(len(b) <= MaxWire && (len(b) == 0 || json.Valid(b)), "properties",
+		"additional properties must be JSON of at most %d bytes", MaxWire)
 }
 
 // Validate checks what needs no other row.
@@ -70,8 +71,8 @@ func (c *Cluster) Validate() error {
 	f.id("id", string(c.ID))
 	f.id("tenant", string(c.Tenant))
 	f.id("subscription", string(c.Subscription))
-	f.unless(len(c.CACert) <= maxCACert, "caCert", "at most %d bytes", maxCACert)
-	f.unless(len(c.CAKey) <= maxCACert, "caKey", "at most %d bytes", maxCACert)
+	f.unless(len(c.CACert) <= maxCACert, "caCert", "must be at most %d bytes", maxCACert)
+	f.unless(len(c.CAKey) <= maxCACert, "caKey", "must be at most %d bytes", maxCACert)
 	return f.err()
 }
 
@@ -93,7 +94,7 @@ func (s *Store) Validate() error {
 	var f faults
 	f.id("id", string(s.ID))
 	f.region("region", s.Region)
-	f.unless(madeOf(s.Name, maxStoreName, "._-"), "name", "1 to %d letters, digits, '.', '_' and '-'", maxStoreName)
+	f.unless(madeOf(s.Name, maxStoreName, "._-"), "name", "must be 1 to %d letters, digits, '.', '_' and '-'", maxStoreName)
 	f.text("zone", s.Zone, maxZone)
 	f.oneOf("class", string(s.Class), string(ClassStandard), string(ClassPremium))
 	f.oneOf("kind", string(s.Kind), string(KindFilesystem), string(KindS3))
@@ -125,7 +126,8 @@ func (t *AccessToken) Validate() error {
 	var f faults
 	f.id("id", string(t.ID))
 	f.unless(!t.Hash.IsZero(), "hash", "required")
-	f.unless(t.Name != "" && len(t.Name) <= maxTokenName && utf8.ValidString(t.Name), "name", "1 to %d bytes", maxTokenName)
+	f.unless(t.Name != "" && len(t.Name) <= maxTokenName && utf8.ValidString(t.Name), "name",
+		"must be 1 to %d bytes", maxTokenName)
 	f.text("principal", t.Principal, maxAddress)
 	if t.Owner != "" {
 		f.id("owner", string(t.Owner))
@@ -145,6 +147,6 @@ func (t *JoinToken) Validate() error {
 	f.text("zone", t.Zone, maxZone)
 	f.unless(t.Seat.Valid(), "seat", "voter, standby or witness")
 	f.unless(!t.Expires.IsZero(), "expires", "required")
-	f.unless(t.Uses >= 1 && t.Uses <= MaxJoinUses, "uses", "1 to %d", MaxJoinUses)
+	f.unless(t.Uses >= 1 && t.Uses <= MaxJoinUses, "uses", "must be 1 to %d", MaxJoinUses)
 	return f.err()
 }

@@ -17,7 +17,7 @@ func (g *Gallery) Validate() error {
 	f.unless(validGroup(g.ResourceGroup), "resourceGroup", ruleGroup)
 	f.region("location", g.Location)
 	f.text("properties.description", g.Description, MaxText)
-	f.unless(g.MaxStale == 0 || g.MaxStale >= MinMaxStale, "maxStale", "0 for any state, or at least %s", MinMaxStale)
+	f.unless(g.MaxStale == 0 || g.MaxStale >= MinMaxStale, "maxStale", "must be 0 (no limit) or at least %s", MinMaxStale)
 	f.softDelete(g.SoftDelete)
 	f.tags(g.Tags)
 	f.wire(g.Wire)
@@ -29,7 +29,7 @@ func (i Identifier) Fold() Identifier {
 	return Identifier{strings.ToLower(i.Publisher), strings.ToLower(i.Offer), strings.ToLower(i.SKU)}
 }
 
-const ruleIdentifier = "1 to %d letters, digits, '.', '_' and '-', not ending with '.'"
+const ruleIdentifier = "must be 1 to %d letters, digits, '.', '_' and '-', not ending with '.'"
 
 func (f *faults) identifier(field, s string, limit int) {
 	f.unless(madeOf(s, limit, "._-") && s[len(s)-1] != '.', "properties.identifier."+field, ruleIdentifier, limit)
@@ -82,14 +82,14 @@ func (f *faults) image(i *Image) {
 
 // noImage notes what an application definition does not have.
 func (f *faults) noImage(i *Image) {
-	f.unless(i.OSState == "", "properties.osState", "not of an application")
-	f.unless(i.Identifier == Identifier{}, "properties.identifier", "not of an application")
-	f.unless(i.HyperVGeneration == "", "properties.hyperVGeneration", "not of an application")
-	f.unless(i.Architecture == "", "properties.architecture", "not of an application")
-	f.unless(len(i.Features) == 0 && !i.AllowUpdate, "properties.features", "not of an application")
-	f.unless(i.Recommended == Recommended{}, "properties.recommended", "not of an application")
-	f.unless(len(i.DisallowedTypes) == 0, "properties.disallowed", "not of an application")
-	f.unless(i.PurchasePlan == PurchasePlan{}, "properties.purchasePlan", "not of an application")
+	f.unless(i.OSState == "", "properties.osState", "not allowed for applications")
+	f.unless(i.Identifier == Identifier{}, "properties.identifier", "not allowed for applications")
+	f.unless(i.HyperVGeneration == "", "properties.hyperVGeneration", "not allowed for applications")
+	f.unless(i.Architecture == "", "properties.architecture", "not allowed for applications")
+	f.unless(len(i.Features) == 0 && !i.AllowUpdate, "properties.features", "not allowed for applications")
+	f.unless(i.Recommended == Recommended{}, "properties.recommended", "not allowed for applications")
+	f.unless(len(i.DisallowedTypes) == 0, "properties.disallowed", "not allowed for applications")
+	f.unless(i.PurchasePlan == PurchasePlan{}, "properties.purchasePlan", "not allowed for applications")
 }
 
 func (f *faults) imageTexts(i *Image) {
@@ -110,14 +110,15 @@ func (f *faults) features(list []Feature) {
 	f.unless(len(list) <= maxFeatures, "properties.features", "at most %d", maxFeatures)
 	for n, x := range list {
 		field := fmt.Sprintf("properties.features[%d]", n)
-		f.unless(x.Name != "" && len(x.Name) <= maxFeature, field+".name", "1 to %d bytes", maxFeature)
+		f.unless(x.Name != "" && len(x.Name) <= maxFeature, field+".name", "must be 1 to %d bytes", maxFeature)
 		f.text(field+".name", x.Name, maxFeature)
 		f.text(field+".value", x.Value, maxFeature)
 		if x.StartsAtVersion != "" {
 			_, err := ParseVersion(x.StartsAtVersion)
 			f.unless(err == nil, field+".startsAtVersion", ruleVersion)
 		}
-		f.unless(!slices.ContainsFunc(list[:n], func(y Feature) bool { return strings.EqualFold(x.Name, y.Name) }), field+".name", "not named twice")
+		f.unless(!slices.ContainsFunc(list[:n], func(y Feature) bool { return strings.EqualFold(x.Name, y.Name) }), field+".name",
+			"must not contain duplicates")
 	}
 }
 
@@ -141,12 +142,12 @@ func (v *ImageVersion) Validate() error {
 		replicas = MaxAppReplicas
 	} else {
 		f.disks(v.Disks, v.Imports)
-		f.unless(v.App == nil, "properties.publishingProfile.manageActions", "of an application only")
+		f.unless(v.App == nil, "properties.publishingProfile.manageActions", "allowed only for applications")
 	}
 	f.profile(&v.Publishing, replicas)
 	f.tags(v.Tags)
 	f.unless(!v.Safety.BlockDeletionBeforeEndOfLife || !v.Publishing.EndOfLife.IsZero(),
-		"properties.safetyProfile.blockDeletionBeforeEndOfLife", "needs an endOfLifeDate")
+		"properties.safetyProfile.blockDeletionBeforeEndOfLife", "requires an end-of-life date")
 	f.unless(len(v.Sources) <= MaxSources && (len(v.Sources) == 0 || json.Valid(v.Sources)), "properties.storageProfile", "sources are JSON of at most %d bytes", MaxSources)
 	f.wire(v.Wire)
 	return f.err()
@@ -161,22 +162,24 @@ func (f *faults) disks(disks []VersionDisk, imports []DiskImport) {
 	for i, d := range disks {
 		field := f.lun(d.LUN)
 		luns[d.LUN]++
-		f.unless(i == 0 || disks[i-1].LUN < d.LUN, field+".lun", "luns are unique and in order")
+		f.unless(i == 0 || disks[i-1].LUN < d.LUN, field+".lun", "LUNs must be unique and in ascending order")
 		f.id(field+".disk", string(d.Disk))
 		f.oneOf(field+".hostCaching", d.HostCaching, "", CachingNone, CachingReadOnly, CachingReadWrite)
-		f.unless(!slices.ContainsFunc(disks[:i], func(x VersionDisk) bool { return x.Disk == d.Disk }), field, "sources are unique across disks")
+		f.unless(!slices.ContainsFunc(disks[:i], func(x VersionDisk) bool { return x.Disk == d.Disk }), field,
+			"each disk must have a different source")
 	}
 	for i := range imports {
 		d := &imports[i]
 		field := f.lun(d.LUN)
 		luns[d.LUN]++
-		f.unless((i == 0 || imports[i-1].LUN < d.LUN) && luns[d.LUN] == 1, field+".lun", "luns are unique and in order")
+		f.unless((i == 0 || imports[i-1].LUN < d.LUN) && luns[d.LUN] == 1, field+".lun",
+			"LUNs must be unique and in ascending order")
 		f.importOf(field+".source", &d.Import)
 		f.oneOf(field+".hostCaching", d.HostCaching, "", CachingNone, CachingReadOnly, CachingReadWrite)
 		sameDisk := func(x DiskImport) bool { return x.Same(&d.Import) && x.Options.Member == d.Options.Member }
-		f.unless(!slices.ContainsFunc(imports[:i], sameDisk), field, "sources are unique across disks")
+		f.unless(!slices.ContainsFunc(imports[:i], sameDisk), field, "each disk must have a different source")
 	}
-	f.unless(luns[LUNOS] == 1, "properties.storageProfile.osDiskImage", "exactly one OS disk (lun -1)")
+	f.unless(luns[LUNOS] == 1, "properties.storageProfile.osDiskImage", "must have exactly one OS disk (LUN -1)")
 }
 
 // lun checks the lun of a disk of an image and returns the field that it is.
@@ -191,7 +194,7 @@ func (f *faults) lun(n int) string {
 
 func (f *faults) profile(p *PublishingProfile, replicas int) {
 	const at = "properties.publishingProfile."
-	f.unless(p.ReplicaCount >= 0 && p.ReplicaCount <= replicas, at+"replicaCount", "1 to %d", replicas)
+	f.unless(p.ReplicaCount >= 0 && p.ReplicaCount <= replicas, at+"replicaCount", "must be 1 to %d", replicas)
 	f.class(at+"storageAccountType", p.StorageClass)
 	f.priority(at+"priority", p.Priority)
 	f.oneOf(at+"replicationMode", p.ReplicationMode, "", ReplicationFull, ReplicationShallow)
@@ -200,7 +203,7 @@ func (f *faults) profile(p *PublishingProfile, replicas int) {
 	for i, t := range p.TargetRegions {
 		field := fmt.Sprintf("%stargetRegions[%d]", at, i)
 		f.region(field+".name", t.Region)
-		f.unless(t.ReplicaCount >= 0 && t.ReplicaCount <= replicas, field+".regionalReplicaCount", "1 to %d", replicas)
+		f.unless(t.ReplicaCount >= 0 && t.ReplicaCount <= replicas, field+".regionalReplicaCount", "must be 1 to %d", replicas)
 		f.class(field+".storageAccountType", t.StorageClass)
 		f.priority(field+".priority", t.Priority)
 		f.additionalReplicas(field+".additionalReplicaSets", p, t, replicas)

@@ -167,7 +167,7 @@ func admit(v *state.View, now time.Time, id gallery.TokenID, secret digest.Diges
 	if v.Request(request) != nil { // it joined, and asks again because the answer was lost
 		return gallery.SeatStandby, nil
 	}
-	return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "join", Message: "the join token is wrong, used up or expired"}
+	return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "join", Message: "the join token is invalid, already used or expired; create one with loggia members join-token"}
 }
 
 // afterFounding lets a loop begin when this node knows of its cluster and is a member.

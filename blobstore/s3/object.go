@@ -24,7 +24,7 @@ type Object struct {
 // OpenObject opens the object under a key of the bucket, which need not be one of ours.
 func (s *Store) OpenObject(ctx context.Context, key string) (*Object, error) {
 	if key == "" || len(key) > 1024 {
-		return nil, fmt.Errorf("s3 open: %w: 1 to 1024 bytes", blobstore.ErrInvalidKey)
+		return nil, fmt.Errorf("s3 open: %w: must be 1 to 1024 bytes", blobstore.ErrInvalidKey)
 	}
 	info, err := s.core.StatObject(ctx, s.o.Bucket, s.prefix+key, minio.StatObjectOptions{})
 	if err != nil {

@@ -20,14 +20,14 @@ func positive(field string, n uint64) error {
 // checkID refuses what is no UUID in canonical text.
 func checkID[T ~string](field string, id T) error {
 	if !gallery.ValidID(string(id)) {
-		return invalid(field, "a UUID in canonical lower-case text")
+		return invalid(field, "must be a lowercase UUID, such as 3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f")
 	}
 	return nil
 }
 
 func checkRegion(field string, r gallery.RegionName) error {
 	if n, err := gallery.ParseRegionName(string(r)); err != nil || n != r {
-		return invalid(field, "a normalised region name")
+		return invalid(field, "must be a lowercase region name without spaces")
 	}
 	return nil
 }
@@ -61,14 +61,14 @@ func checkImageRef(r gallery.ImageRef) error {
 
 func checkVersionRef(r gallery.VersionRef) error {
 	if !r.Version.Valid() {
-		return invalid("version", "each part 0 to %d", gallery.MaxVersionPart)
+		return invalid("version", "each part must be 0 to %d", gallery.MaxVersionPart)
 	}
 	return checkImageRef(r.ImageRef)
 }
 
 func checkSlot(n int) error {
 	if gallery.ClassOfSlot(n) == "" {
-		return invalid("slot", "1 to %d", gallery.MaxSlot)
+		return invalid("slot", "must be 1 to %d", gallery.MaxSlot)
 	}
 	return nil
 }

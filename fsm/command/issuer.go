@@ -58,7 +58,7 @@ func (c *SigningKeyPut) Check() error {
 // Check implements Command.
 func (c *SigningKeyDelete) Check() error {
 	if c.ID == "" || len(c.ID) > maxKeyID {
-		return invalid("id", "1 to %d bytes", maxKeyID)
+		return invalid("id", "must be 1 to %d bytes", maxKeyID)
 	}
 	return nil
 }

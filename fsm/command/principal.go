@@ -89,7 +89,7 @@ func (c *PrincipalSetDisabled) Check() error { return checkID("id", c.ID) }
 // Check implements Command.
 func (c *PrincipalSetMember) Check() error {
 	if c.ID == c.Group {
-		return invalid("group", "a group is no member of itself")
+		return invalid("group", "a group cannot be a member of itself")
 	}
 	return first(checkID("id", c.ID), checkID("group", c.Group))
 }

@@ -159,17 +159,17 @@ func (c *ReplicaMarkLost) Check() error {
 
 func checkReason(r gallery.Reason, text string) error {
 	if r == "" || len(r) > 64 {
-		return invalid("reason", "1 to 64 bytes")
+		return invalid("reason", "must be 1 to 64 bytes")
 	}
 	if len(text) > gallery.MaxLastError {
-		return invalid("error", "at most %d bytes", gallery.MaxLastError)
+		return invalid("error", "must be at most %d bytes", gallery.MaxLastError)
 	}
 	return nil
 }
 
 func checkSource(s string) error {
 	if len(s) > 256 {
-		return invalid("source", "at most 256 bytes")
+		return invalid("source", "must be at most 256 bytes")
 	}
 	return nil
 }

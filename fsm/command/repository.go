@@ -133,7 +133,7 @@ func (c *RepositoryRelease) Check() error {
 // Check implements Command.
 func (c *RepositoryChecked) Check() error {
 	if len(c.Turn.Message) > gallery.MaxLastError {
-		return invalid("turn.message", "at most %d bytes", gallery.MaxLastError)
+		return invalid("turn.message", "must be at most %d bytes", gallery.MaxLastError)
 	}
 	if len(c.Turn.Damaged) > gallery.MaxDamaged {
 		return invalid("turn.damaged", "at most %d packs", gallery.MaxDamaged)
@@ -161,7 +161,7 @@ func (c *RepositoryAsk) Check() error {
 
 func checkReport(r *gallery.Collection) error {
 	if r != nil && len(r.Message) > gallery.MaxLastError {
-		return invalid("report.message", "at most %d bytes", gallery.MaxLastError)
+		return invalid("report.message", "must be at most %d bytes", gallery.MaxLastError)
 	}
 	return nil
 }

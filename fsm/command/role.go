@@ -55,7 +55,7 @@ func (c *AssignmentPut) Check() error { return c.Assignment.Validate() }
 // Check implements Command.
 func (c *AssignmentDelete) Check() error {
 	if !gallery.ValidScope(c.Scope) {
-		return invalid("scope", "a canonical id")
+		return invalid("scope", "must be a full resource id")
 	}
 	return checkID("id", c.ID)
 }

@@ -51,7 +51,7 @@ func (c *StoreSetState) Check() error {
 		return invalid("state", "ok, full, unavailable or forbidden")
 	}
 	if len(c.Reason) > gallery.MaxLastError {
-		return invalid("reason", "at most %d bytes", gallery.MaxLastError)
+		return invalid("reason", "must be at most %d bytes", gallery.MaxLastError)
 	}
 	if len(c.Abilities) > gallery.MaxAbilities || len(c.Abilities) > 0 && !json.Valid(c.Abilities) {
 		return invalid("abilities", "JSON of at most %d bytes", gallery.MaxAbilities)

@@ -55,7 +55,7 @@ func (c *StoreDrain) Check() error { return checkID("id", c.ID) }
 func (c *StoresServed) Check() error {
 	for _, f := range c.Faults {
 		if len(f.Reason) > gallery.MaxLastError {
-			return invalid("faults.reason", "at most %d bytes", gallery.MaxLastError)
+			return invalid("faults.reason", "must be at most %d bytes", gallery.MaxLastError)
 		}
 	}
 	return checkID("node", c.Node)

@@ -8,7 +8,7 @@ import (
 
 func clusterInit(e *entry, c *command.ClusterInit) (*gallery.Cluster, error) {
 	if e.Cluster() != nil {
-		return nil, fail(gallery.ErrConflict, string(c.Cluster.ID), "the cluster is founded already")
+		return nil, fail(gallery.ErrConflict, string(c.Cluster.ID), "the cluster is already bootstrapped")
 	}
 	row := c.Cluster
 	row.Created = e.Now()
@@ -24,7 +24,7 @@ func clusterInit(e *entry, c *command.ClusterInit) (*gallery.Cluster, error) {
 func clusterSetVersion(e *entry, c *command.ClusterSetVersion) (*none, error) {
 	return nil, e.changeCluster(func(row *gallery.Cluster) error {
 		if c.Version < row.Version {
-			return invalid("", "version", "it is %d and never goes down", row.Version)
+			return invalid("", "version", "it is %d and cannot be lowered", row.Version)
 		}
 		if row.Version < 2 && c.Version >= 2 {
 			e.introduce(row)

@@ -18,7 +18,8 @@ func repositoryClaim(e *entry, c *command.RepositoryClaim) (*gallery.Repository,
 	}
 	row := *e.Repository(c.Repository)
 	if row.Claim != nil && row.Claim.Node != c.Node {
-		return nil, fail(gallery.ErrClaimed, repositoryName(c.Repository), "node %s collects or checks it until %s", row.Claim.Node, row.Claim.Deadline.Format("15:04:05Z"))
+		return nil, fail(gallery.ErrClaimed, repositoryName(c.Repository),
+			"node %s is running garbage collection or a scrub on it until %s", row.Claim.Node, row.Claim.Deadline.Format("15:04:05Z"))
 	}
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}
 	row.Checking = c.Checking
@@ -37,7 +38,7 @@ func (e *entry) stopCollecting(r *gallery.Repository) {
 func (e *entry) collecting(k gallery.RepositoryKey, epoch uint64) (*gallery.Repository, error) {
 	r := e.Repository(k)
 	if r.Claim == nil || r.Claim.Epoch != epoch {
-		return nil, fail(gallery.ErrStaleClaim, repositoryName(k), "the collector's claim %d is not the live one", epoch)
+		return nil, fail(gallery.ErrStaleClaim, repositoryName(k), "garbage collection claim %d is stale", epoch)
 	}
 	return r, nil
 }
@@ -81,10 +82,10 @@ func (e *entry) mayCondemn(c *command.RepositoryCondemn, old *gallery.Repository
 		return err
 	}
 	if e.Cluster().CollectionOff {
-		return fail(gallery.ErrNotAllowed, name, "collection is off until an operator turns it on")
+		return fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator collect on)")
 	}
 	if old.Unsure && len(c.Keys) == 0 { // an inline list has only packs without a live chunk
-		return fail(gallery.ErrNotAllowed, name, "the cluster went on from an earlier state, and the store was not looked through since")
+		return fail(gallery.ErrNotAllowed, name, "the store has not been reindexed since the cluster was recovered")
 	}
 	if old.Changed > c.Marked {
 		return fail(gallery.ErrStaleRepository, name, "it changed at %d, after the state %d that was marked", old.Changed, c.Marked)
@@ -107,13 +108,13 @@ func repositorySweep(e *entry, c *command.RepositorySweep) (*none, error) {
 		return nil, fail(gallery.ErrStaleRepository, name, "no collection of epoch %d is under way", c.Epoch)
 	}
 	if e.Cluster().CollectionOff {
-		return nil, fail(gallery.ErrNotAllowed, name, "collection is off until an operator turns it on")
+		return nil, fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator collect on)")
 	}
 	if over := old.Condemned.Time.Add(c.Grace); e.Now().Before(over) {
-		return nil, fail(gallery.ErrUnavailable, name, "the grace time ends at %s", over.Format(time.RFC3339))
+		return nil, fail(gallery.ErrUnavailable, name, "the grace period ends at %s", over.Format(time.RFC3339))
 	}
 	if epoch := e.olderClaim(c.Repository, c.Epoch); epoch != 0 {
-		return nil, fail(gallery.ErrUnavailable, name, "claim %d from before the Condemn is open", epoch)
+		return nil, fail(gallery.ErrUnavailable, name, "claim %d predates the mark phase and is still open", epoch)
 	}
 	row, condemned := *old, *old.Condemned
 	condemned.Sweeping = true

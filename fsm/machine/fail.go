@@ -27,7 +27,8 @@ func check(p command.Precondition, resource string, etag uint64) error {
 	case p.Exists && etag == 0:
 		return fail(gallery.ErrPrecondition, resource, "it does not exist")
 	case p.ETag != 0 && p.ETag != etag:
-		return fail(gallery.ErrPrecondition, resource, "its etag is another: somebody else has written it")
+		return fail(gallery.ErrPrecondition, resource,
+			"the etag does not match because the resource was modified; read it again and retry")
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (e *entry) fitIssuer(row *gallery.Issuer) error {
 			continue
 		}
 		if strings.EqualFold(o.Name, row.Name) {
-			return conflict(name, "name", "another issuer has it")
+			return conflict(name, "name", "already used by another issuer")
 		}
 		if o.URL == row.URL && o.ClientID == row.ClientID {
 			return conflict(name, "url", "issuer "+o.Name+" has it with this client id")

@@ -30,7 +30,8 @@ func nodeJoin(e *entry, c *command.NodeJoin) (*gallery.Node, error) {
 func (e *entry) useJoinToken(c *command.NodeJoin) error {
 	t := e.JoinToken(c.Token)
 	if t == nil || t.Hash != c.Hash || t.Uses < 1 || !e.Now().Before(t.Expires) {
-		return fail(gallery.ErrUnauthenticated, string(c.Node.ID), "the join token is wrong, used up or expired")
+		return fail(gallery.ErrUnauthenticated, string(c.Node.ID),
+			"the join token is invalid, already used or expired; create one with loggia members join-token")
 	}
 	n := c.Node
 	if t.Region != n.Region || t.Seat != n.Seat || t.Zone != "" && t.Zone != n.Zone {

@@ -252,9 +252,11 @@ func (e *entry) timeOut(o *gallery.Operation) {
 			return
 		}
 	}
-	what := "its bytes are not here"
+	message := state.DataTimeoutMessage
 	if o.Group != nil {
-		what = "the resource group is not empty"
+		message = fmt.Sprintf("after %s the resource group is not empty", gallery.OperationLife)
+	} else if !e.knows(state.UnhashedTextSince) {
+		message = state.LegacyDataTimeoutMessage
 	}
-	o.Fail(e.Now(), gallery.CodeTimedOut, fmt.Sprintf("after %s %s", gallery.OperationLife, what))
+	o.Fail(e.Now(), gallery.CodeTimedOut, message)
 }

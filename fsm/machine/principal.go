@@ -57,10 +57,10 @@ func (e *entry) fitPrincipal(row, old *gallery.Principal) error {
 	}
 	taken := func(p *gallery.Principal) bool { return p != nil && p.ID != row.ID }
 	if row.AppID != "" && taken(e.PrincipalByApp(row.AppID)) {
-		return conflict(name, "appId", "another principal has it")
+		return conflict(name, "appId", "already used by another principal")
 	}
 	if row.UserName != "" && taken(e.UserByName(row.Tenant, row.UserName)) {
-		return conflict(name, "userName", "another user has it")
+		return conflict(name, "userName", "already used by another user")
 	}
 	if x := row.External; x != nil {
 		is := e.Issuer(x.Issuer)
@@ -68,7 +68,7 @@ func (e *entry) fitPrincipal(row, old *gallery.Principal) error {
 			return invalid(name, "external.issuer", "no issuer %s", x.Issuer)
 		}
 		if row.Kind == gallery.KindUser && taken(e.UserByExternal(*x)) || row.Kind == gallery.KindGroup && taken(e.GroupByExternal(*x)) {
-			return conflict(name, "external", "another principal has it")
+			return conflict(name, "external", "already used by another principal")
 		}
 	}
 	for _, g := range row.Groups {
@@ -197,7 +197,8 @@ func aclBootstrap(e *entry, c *command.ACLBootstrap) (*gallery.Principal, error)
 		return nil, notFound("cluster", "")
 	}
 	if !cluster.Bootstrapped.IsZero() {
-		return nil, fail(gallery.ErrConflict, string(cluster.ID), "the first owner was made on %s", cluster.Bootstrapped.Format("2006-01-02T15:04:05Z"))
+		return nil, fail(gallery.ErrConflict, string(cluster.ID),
+			"the first owner was already created on %s", cluster.Bootstrapped.Format("2006-01-02T15:04:05Z"))
 	}
 	row := c.Principal
 	name := string(row.ID)

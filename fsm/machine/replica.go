@@ -106,7 +106,7 @@ func (e *entry) claimed(k gallery.ReplicaKey, epoch uint64) (*gallery.Replica, e
 		return nil, notFound("replica", k)
 	}
 	if r.Claim == nil || r.Claim.Epoch != epoch {
-		return nil, fail(gallery.ErrStaleClaim, k.String(), "claim %d is not the live one", epoch)
+		return nil, fail(gallery.ErrStaleClaim, k.String(), "claim %d is stale", epoch)
 	}
 	return r, nil
 }
@@ -121,7 +121,7 @@ func replicaComplete(e *entry, c *command.ReplicaComplete) (*gallery.Replica, er
 		return nil, notFound("disk", c.Replica.Disk)
 	}
 	if c.Root != d.Root {
-		return nil, fail(gallery.ErrVerification, c.Replica.String(), "the root is not the disk's")
+		return nil, fail(gallery.ErrVerification, c.Replica.String(), "the content digest does not match the disk")
 	}
 	if err := e.changeSegments(r.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
 		return nil, named(err, c.Replica.String())
@@ -184,7 +184,7 @@ func replicaMarkLost(e *entry, c *command.ReplicaMarkLost) (*gallery.Replica, er
 	}
 	last := !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool { return o.Key != r.Key && o.Whole() })
 	if last && (c.Spare || e.knows(5) && r.State == gallery.ReplicaRetiring) {
-		return nil, fail(gallery.ErrNotAllowed, c.Replica.String(), "the disk has no other whole copy")
+		return nil, fail(gallery.ErrNotAllowed, c.Replica.String(), "the disk has no other complete replica")
 	}
 	row := gallery.Replica{Key: r.Key, Domain: r.Domain, Store: r.Store, State: gallery.ReplicaUnknown,
 		Reason: c.Reason, LastError: c.Error, Wanted: r.Wanted, Priority: r.Priority}

@@ -38,7 +38,7 @@ func (e *entry) fitRole(row, old *gallery.RoleDefinition) error {
 		return fail(gallery.ErrNotAllowed, name, "a built-in role cannot be changed")
 	}
 	if old != nil && old.Tenant != row.Tenant {
-		return &gallery.Error{Kind: gallery.ErrImmutable, Resource: name, Field: "tenant", Message: "a role stays with its tenant"}
+		return &gallery.Error{Kind: gallery.ErrImmutable, Resource: name, Field: "tenant", Message: "a role cannot move to another tenant"}
 	}
 	if e.Tenant(row.Tenant) == nil {
 		return invalid(name, "tenant", "no tenant %s", row.Tenant)

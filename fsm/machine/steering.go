@@ -50,7 +50,7 @@ func transferPause(e *entry, c *command.TransferPause) (*command.Steered, error)
 	}
 	rows = slices.DeleteFunc(rows, (*gallery.Replica).Whole)
 	if len(rows) == 0 {
-		return nil, fail(gallery.ErrConflict, c.Version.String(), "there is nothing to pause: every copy is whole")
+		return nil, fail(gallery.ErrConflict, c.Version.String(), "there is nothing to pause: all replicas are complete")
 	}
 	out := &command.Steered{}
 	for _, r := range rows {
@@ -91,7 +91,7 @@ func (e *entry) steered(ref gallery.VersionRef, regions []gallery.RegionName) ([
 	}
 	for _, r := range regions {
 		if _, ok := v.Publishing.Target(r); !ok {
-			return nil, invalid(ref.String(), "regions", "%s is no target of the version", r)
+			return nil, invalid(ref.String(), "regions", "%s is not a target region of the version", r)
 		}
 	}
 	var out []*gallery.Replica

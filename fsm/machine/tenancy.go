@@ -34,7 +34,7 @@ func subscriptionPut(e *entry, c *command.SubscriptionPut) (*gallery.Subscriptio
 		return nil, err
 	}
 	if old != nil && old.Tenant != row.Tenant {
-		return nil, &gallery.Error{Kind: gallery.ErrImmutable, Resource: name, Field: "tenant", Message: "a subscription stays with its tenant"}
+		return nil, &gallery.Error{Kind: gallery.ErrImmutable, Resource: name, Field: "tenant", Message: "a subscription cannot move to another tenant"}
 	}
 	if e.Tenant(row.Tenant) == nil {
 		return nil, invalid(name, "tenant", "no tenant %s", row.Tenant)
@@ -54,7 +54,7 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 		return nil, err
 	}
 	if cl := e.Cluster(); cl != nil && cl.Subscription == c.ID {
-		return nil, fail(gallery.ErrNotAllowed, name, "the cluster's default subscription stays")
+		return nil, fail(gallery.ErrNotAllowed, name, "the default subscription cannot be deleted")
 	}
 	groups := e.Groups(c.ID)
 	for _, g := range groups {

@@ -26,7 +26,10 @@ func (s *sum) sub(d digest.Digest) {
 }
 
 // rowHash is the SHA-256 of the table's name, a zero byte and the row's encoding, without what is not the same on all members.
-func rowHash(table string, row any) (digest.Digest, error) {
+func rowHash(table string, row any, omitText bool) (digest.Digest, error) {
+	if omitText {
+		row = withoutText(row)
+	}
 	if q, ok := row.(*Request); ok && q.Words != nil {
 		plain := *q
 		plain.Words = nil

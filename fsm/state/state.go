@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"loggia/gallery"
 	"loggia/internal/digest"
 )
 
@@ -16,6 +17,8 @@ type Meta struct {
 	Time     time.Time // largest time of any command: never goes backwards
 	Sum      sum
 	Requests int // rows of remembered requests
+
+	omitText bool // Sum leaves out message text; derived from the cluster version
 }
 
 // State is one instance of the replicated state. It is safe for many readers beside one writer.
@@ -109,6 +112,9 @@ func Delete[T Row](tx *Tx, row *T) {
 
 // account keeps the sum, the tallies and the count of requests while old gives way to row; nil stands for none.
 func account[T Row](tx *Tx, t *table[T], old, row *T) {
+	if c, ok := any(row).(*gallery.Cluster); ok {
+		tx.setOmitText(c != nil && c.Version >= UnhashedTextSince)
+	}
 	for _, x := range []struct {
 		row   *T
 		sum   func(*sum, digest.Digest)
@@ -117,7 +123,7 @@ func account[T Row](tx *Tx, t *table[T], old, row *T) {
 		if x.row == nil {
 			continue
 		}
-		h, err := rowHash(t.name, x.row)
+		h, err := rowHash(t.name, x.row, tx.meta.omitText)
 		tx.fail(err)
 		x.sum(&tx.meta.Sum, h)
 		tx.tallyRow(x.row, x.count)

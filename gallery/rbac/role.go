@@ -40,10 +40,10 @@ func (r *Role) AssignableAt(scope string) bool {
 // ValidateCustom checks a custom role: what needs no other row. The first broken rule is an ErrInvalid that names the field.
 func (r *Role) ValidateCustom() error {
 	if !gallery.ValidID(r.ID) {
-		return invalid("id", "a UUID in canonical lower-case text")
+		return invalid("id", "must be a lowercase UUID, such as 3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f")
 	}
 	if _, ok := BuiltInByID(r.ID); ok {
-		return invalid("id", "not the id of a built-in role")
+		return invalid("id", "must not be the id of a built-in role")
 	}
 	if err := validateRoleName(r.Name); err != nil {
 		return err
@@ -65,10 +65,10 @@ func (r *Role) ValidateCustom() error {
 
 func validateRoleName(name string) error {
 	if strings.TrimSpace(name) == "" || len(name) > MaxRoleName || !utf8.ValidString(name) || strings.ContainsFunc(name, isControl) {
-		return invalid("properties.roleName", "1 to %d bytes of UTF-8 without control characters", MaxRoleName)
+		return invalid("properties.roleName", "must be 1 to %d bytes of UTF-8 without control characters", MaxRoleName)
 	}
 	if _, ok := BuiltInByName(strings.TrimSpace(name)); ok {
-		return invalid("properties.roleName", "not the name of a built-in role")
+		return invalid("properties.roleName", "must not be the name of a built-in role")
 	}
 	return nil
 }
@@ -100,7 +100,7 @@ func validatePermissions(all []Permission) error {
 	return nil
 }
 
-const rulePattern = "1 to %d letters, digits, '.', '_', '-', '*' and '/' between names, as Microsoft.Compute/galleries/*/read"
+const rulePattern = "must be 1 to %d letters, digits, '.', '_', '-', '*' and '/' between names, as Microsoft.Compute/galleries/*/read"
 
 func validPattern(s string) bool {
 	if s == "" || len(s) > MaxRoleText {
@@ -124,7 +124,7 @@ func validateAssignable(scopes []string) error {
 	for i, s := range scopes {
 		field := fmt.Sprintf("properties.assignableScopes[%d]", i)
 		if s == Root {
-			return invalid(field, "not the root: only built-in roles reach beyond subscriptions")
+			return invalid(field, "a custom role cannot use the root scope")
 		}
 		if ValidateScope(s) != nil {
 			return invalid(field, ruleScope)

@@ -15,7 +15,7 @@ const (
 	maxSegments = 64
 )
 
-const ruleScope = "/, a subscription, a resource group or a resource; there are no management groups"
+const ruleScope = "must be /, a subscription, a resource group or a resource (management groups are not supported)"
 
 // Covers says whether scope is resource or stands above it: rights on a gallery reach its definitions and their
 // versions, rights on a definition reach its versions and not the gallery. Borders are those of segments.
@@ -72,7 +72,7 @@ func wellFormedSegment(s string) bool {
 // ValidateScope checks the scope of an assignment: the root, a subscription, a resource group, or a resource of either.
 func ValidateScope(scope string) error {
 	if len(scope) > MaxScope {
-		return invalid("scope", "at most %d bytes", MaxScope)
+		return invalid("scope", "must be at most %d bytes", MaxScope)
 	}
 	if !wellFormed(scope) || !scopeShape(scope) {
 		return invalid("scope", ruleScope)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"loggia/api/resource"
+	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -16,6 +17,9 @@ func (s *Resources) Operation(_ context.Context, sub gallery.SubscriptionID, id 
 		return resource.Operation{}, notFound("get operation", string(id))
 	}
 	out := resource.Operation{Operation: *row}
+	if out.Message == state.LegacyDataTimeoutMessage {
+		out.Message = state.DataTimeoutMessage
+	}
 	if row.Status != gallery.OperationInProgress || row.Version == nil {
 		return out, nil
 	}
