@@ -49,6 +49,12 @@ func encryptionOf(target schema.Tree, at string) (out []gallery.DiskEncryption, 
 		}
 	}
 	for i, disk := range objects(target, "encryption.dataDiskImages") {
+		if requested(disk["securityProfile"]) {
+			return nil, unsupported(fmt.Sprintf("%s.dataDiskImages[%d].securityProfile", at, i), noConfidentialVMs)
+		}
+		if text(disk, "diskEncryptionSetId") == "" {
+			continue
+		}
 		if err := add(int(integer(disk, "lun")), disk, fmt.Sprintf(".dataDiskImages[%d]", i)); err != nil {
 			return nil, err
 		}

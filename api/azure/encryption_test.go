@@ -95,7 +95,7 @@ func TestEncryptionRules(t *testing.T) {
 	}
 
 	for setting, code := range map[string]fault.Code{
-		`"encryption":{"type":"EncryptionAtRestWithPlatformKey"}`:                          fault.InvalidParameter,
+		`"encryption":{"type":"EncryptionAtRestWithCustomerKey"}`:                          fault.InvalidParameter,
 		`"encryptionSettingsCollection":{"enabled":true}`:                                  fault.InvalidParameter,
 		`"securityProfile":{"securityType":"ConfidentialVM_DiskEncryptedWithPlatformKey"}`: fault.InvalidParameter,
 		`"networkAccessPolicy":"DenyAl"`:                                                   fault.InvalidParameter,

@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/azure/armid"
 	"loggia/api/azure/fault"
+	"loggia/api/azure/schema"
 	"loggia/api/resource"
 	"loggia/api/respond"
 	"loggia/gallery"
@@ -156,7 +157,7 @@ func decodeBody(r *request, v any) error {
 		}
 		return fault.New(fault.InvalidRequestContent, "The body must be one JSON object.")
 	}
-	return nil
+	return schema.CheckNames(body)
 }
 
 func (h *handler) putRole(r *request) (answer, error) {

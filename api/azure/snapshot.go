@@ -94,7 +94,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 		}
 		s.Import = &gallery.Import{URI: uri, Account: text(p, "creationData.storageAccountId")}
 		return nil
-	case "Copy":
+	case "Copy", "CopyStart":
 		at := creationPath + ".sourceResourceId"
 		if id == "" && uri != "" { // as Terraform's source_uri sends it
 			id, at = uri, creationPath+".sourceUri"
@@ -119,7 +119,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 	case "Upload":
 		return fault.At(fault.InvalidParameter, creationPath+".createOption", "Use 'loggia upload' to create a snapshot from a local file.")
 	}
-	return fault.At(fault.InvalidParameter, creationPath+".createOption", "The create option must be Import (with sourceUri) or Copy (with sourceResourceId).")
+	return fault.At(fault.InvalidParameter, creationPath+".createOption", "The create option must be Import (with sourceUri), Copy or CopyStart (with sourceResourceId).")
 }
 
 func showSnapshot(s resource.Snapshot) shown {
@@ -143,6 +143,12 @@ func showSnapshot(s resource.Snapshot) shown {
 	setDate(p, "timeCreated", s.Created)
 	set(p, "uniqueId", s.UniqueID)
 	p["provisioningState"] = string(s.State)
+	if text(p, "creationData.createOption") == "CopyStart" {
+		p["completionPercent"] = int64(0)
+		if s.State == gallery.SnapshotSucceeded {
+			p["completionPercent"] = int64(100)
+		}
+	}
 	p["diskState"] = "Unattached"
 	if len(s.Access) > 0 {
 		p["diskState"] = "ActiveSAS"

@@ -158,7 +158,7 @@ func setDate(t schema.Tree, path string, v time.Time) {
 		set(t, path, "")
 		return
 	}
-	set(t, path, stamp(v))
+	set(t, path, v.UTC().Format(schema.DateForm))
 }
 
 func setTags(t schema.Tree, m map[string]string) {

@@ -19,14 +19,23 @@ const (
 
 // unsupportedDiskSettings promise a protection that snapshots and disks do not have.
 var unsupportedDiskSettings = []struct{ path, reason string }{
-	{"properties.encryption", onlyVersions},
+	{"properties.encryption.diskEncryptionSetId", onlyVersions},
 	{"properties.encryptionSettingsCollection", onlyVersions},
 	{"properties.securityProfile.secureVMDiskEncryptionSetId", noConfidentialVMs},
 	{"properties.diskAccessId", "Loggia has no private endpoints"},
 	{"extendedLocation", noEdgeZones},
 }
 
-const securityTypePath = "properties.securityProfile.securityType"
+const (
+	securityTypePath   = "properties.securityProfile.securityType"
+	encryptionTypePath = "properties.encryption.type"
+)
+
+// promisesCustomerKey is false for the platform key, which clients send when the user chose nothing.
+func promisesCustomerKey(tree schema.Tree) bool {
+	kind := text(tree, encryptionTypePath)
+	return kind != "" && !strings.EqualFold(kind, "EncryptionAtRestWithPlatformKey")
+}
 
 func promisesEncryptedGuest(tree schema.Tree) bool {
 	return strings.Contains(strings.ToLower(text(tree, securityTypePath)), "encrypted")
@@ -42,6 +51,9 @@ func refuseDiskProtection(tree schema.Tree) error {
 	if promisesEncryptedGuest(tree) {
 		return unsupported(securityTypePath, noConfidentialVMs)
 	}
+	if promisesCustomerKey(tree) {
+		return unsupported(encryptionTypePath, onlyVersions)
+	}
 	return nil
 }
 
@@ -52,6 +64,9 @@ func hideDiskProtection(tree schema.Tree) {
 	}
 	if promisesEncryptedGuest(tree) {
 		set(tree, securityTypePath, "")
+	}
+	if promisesCustomerKey(tree) {
+		set(tree, "properties.encryption", "")
 	}
 }
 

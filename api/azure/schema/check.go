@@ -18,6 +18,7 @@ func CheckCreate(k Kind, v Version, t Tree) error {
 	if t["properties"] == nil {
 		t["properties"] = Tree{}
 	}
+	dropCleared(kinds[k], t)
 	complete(d, kinds[k], t, string(k))
 	p, _ := t["properties"].(Tree)
 	switch k {
@@ -33,6 +34,26 @@ func CheckCreate(k Kind, v Version, t Tree) error {
 		return f
 	}
 	return nil
+}
+
+// dropCleared removes the empty strings that Decode left for an update.
+func dropCleared(fields []field, t Tree) {
+	for i := range fields {
+		f := &fields[i]
+		switch v := t[f.name].(type) {
+		case string:
+			if v == "" && f.clearable() {
+				delete(t, f.name)
+			}
+		case map[string]any:
+			dropCleared(f.of, v)
+		case []any:
+			for _, x := range v {
+				element, _ := x.(map[string]any)
+				dropCleared(f.of, element)
+			}
+		}
+	}
 }
 
 func complete(d *decoder, fields []field, t Tree, at string) {

@@ -27,7 +27,8 @@ const (
 )
 
 // Decode reads the body of a write: an object whose known members have their types. Members that nobody knows, that the kind shows only, or
-// that are null, are dropped. Texts stand for numbers and dates where that is what clients send.
+// that are null, are dropped. Names match in any letter case. An empty string for an optional member means unset; it
+// stays in the tree only where it clears a stored value. Texts stand for numbers and dates where that is what clients send.
 // Its error is a *fault.Fault with all that is wrong, each with its path.
 func Decode(k Kind, _ Version, body []byte) (Tree, error) {
 	raw, err := parse(body)
@@ -36,6 +37,9 @@ func Decode(k Kind, _ Version, body []byte) (Tree, error) {
 	}
 	d := &decoder{}
 	out := d.members(kinds[k], raw, string(k))
+	if k == ImageVersion {
+		d.moveLegacySource(out)
+	}
 	if f := fault.Join(d.faults...); f != nil {
 		return nil, f
 	}
@@ -100,13 +104,20 @@ func (d *decoder) bad(code fault.Code, at, message string, args ...any) {
 
 func (d *decoder) members(fields []field, in Tree, at string) Tree {
 	out := Tree{}
+	in = d.folded(in, at)
 	for i := range fields {
 		f := &fields[i]
-		v, given := in[f.name]
+		v := in[strings.ToLower(f.name)]
 		if v == nil && f.alias != "" {
-			v, given = in[f.alias], true
+			v = in[strings.ToLower(f.alias)]
 		}
-		if !given || v == nil || f.mode == readOnly {
+		if v == nil || f.mode == readOnly {
+			continue
+		}
+		if v == "" && !f.required {
+			if f.clearable() {
+				out[f.name] = ""
+			}
 			continue
 		}
 		if v, ok := d.value(f, v, at+"."+f.name); ok {
@@ -140,7 +151,7 @@ func (d *decoder) value(f *field, v any, at string) (any, bool) {
 	case dict:
 		return d.tags(v, at)
 	case anything:
-		return d.opaque(v, at)
+		return d.opaque(f, v, at)
 	}
 	return nil, false
 }
@@ -200,15 +211,16 @@ func (d *decoder) number(f *field, v any, at string) (any, bool) {
 }
 
 // dateForms are how clients write dates; what has no zone is UTC.
-var dateForms = []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02T15:04Z07:00", "2006-01-02"}
+var dateForms = []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999", "2006-01-02 15:04:05",
+	"2006-01-02 15:04:05Z07:00", "2006-01-02T15:04", "2006-01-02T15:04Z07:00", "2006-01-02"}
 
-// DateForm is how dates are answered.
-const DateForm = "2006-01-02T15:04:05.0000000+00:00"
+// DateForm is how dates are answered. Whole seconds have no fraction, because Ansible compares the text.
+const DateForm = "2006-01-02T15:04:05.9999999+00:00"
 
 func (d *decoder) date(v any, at string) (any, bool) {
 	s, _ := v.(string)
 	for _, form := range dateForms {
-		if t, err := time.Parse(form, s); err == nil && t.Year() >= 1970 && t.Year() < 9000 {
+		if t, err := time.Parse(form, strings.ToUpper(s)); err == nil && t.Year() >= 1970 && t.Year() < 9000 {
 			return t.UTC().Format(DateForm), true
 		}
 	}
@@ -322,13 +334,13 @@ func (d *decoder) tags(v any, at string) (any, bool) {
 	return out, true
 }
 
-func (d *decoder) opaque(v any, at string) (any, bool) {
+func (d *decoder) opaque(f *field, v any, at string) (any, bool) {
 	b, err := json.Marshal(v)
 	if err != nil || len(b) > maxOpaque {
 		d.bad(fault.InvalidParameter, at, "The property has %d bytes, at most %d are allowed.", len(b), maxOpaque)
 		return nil, false
 	}
-	return plain(v), true
+	return d.respell(plain(v), f.values, at), true
 }
 
 // plain turns numbers as they were written into the types that trees hold.

@@ -21,8 +21,9 @@ func encryptionSetFields() []field {
 
 func targetEncryption() field {
 	set := txt("diskEncryptionSetId").fixed().upTo(2048)
+	confidential := opaque("securityProfile").but("rejected: there are no confidential VMs")
 	return members("encryption",
-		members("osDiskImage", set, opaque("securityProfile").but("rejected: there are no confidential VMs")).fixed(),
-		elements("dataDiskImages", "lun", 64, set, integer("lun", 0, 63).fixed().needed()).kept(),
+		members("osDiskImage", set, confidential).fixed(),
+		elements("dataDiskImages", "lun", 64, set, confidential.from("2026-03-03"), integer("lun", 0, 63).fixed().needed()).kept(),
 	).fixed().from("2019-12-01")
 }

@@ -53,7 +53,7 @@ type field struct {
 	sticky   bool     // absent in a PUT: kept
 	max      int      // bytes of a text, elements of a list, the largest number; 0: the shape's own bound
 	min      int      // the smallest number
-	values   []string // of a choice, in canonical case
+	values   []string // in canonical case: the values of a choice, or the known names inside opaque JSON
 	of       []field  // members, or those of each element
 	key      string   // of a list: the member that tells elements apart
 	alias    string   // another name on input
@@ -83,7 +83,11 @@ func oneOf(name string, values ...string) field {
 func members(name string, of ...field) field { f := make1(name, object); f.of = of; return f }
 func stringMap(name string) field            { return make1(name, dict) }
 func strs(name string, max int) field        { f := make1(name, texts); f.max = max; return f }
-func opaque(name string) field               { return make1(name, anything) }
+func opaque(name string, known ...string) field {
+	f := make1(name, anything)
+	f.values = known
+	return f
+}
 func elements(name, key string, max int, of ...field) field {
 	f := make1(name, list)
 	f.key, f.max, f.of = key, max, of
@@ -99,6 +103,11 @@ func (f field) upTo(n int) field       { f.max = n; return f }
 func (f field) or(v any) field         { f.def = v; return f }
 func (f field) also(name string) field { f.alias = name; return f }
 func (f field) but(note string) field  { f.note = note; return f }
+
+// clearable reports whether an empty string removes the field's stored value. Elsewhere it is the same as omitting the field.
+func (f *field) clearable() bool {
+	return f.mode == updatable && !f.sticky && !f.required && (f.shape == text || f.shape == date || f.shape == choice)
+}
 
 // echoed marks pure metadata. A field that promises protection must be enforced or rejected instead.
 func (f field) echoed() field { return f.but("metadata: stored and returned") }

@@ -11,10 +11,31 @@ const (
 	notEncrypted  = "rejected: only image versions are encrypted"
 	noEdgeZones   = "rejected: there are no edge zones"
 	oneReplica    = "metadata: the data has one replica in a standard store; ZRS is rejected"
+	addedFailure  = "added by Loggia: why the import failed"
 	noResize      = "must match the content: disks cannot be resized"
 )
 
 func sourceText(name string) field { return txt(name).fixed().upTo(2048) }
+
+var referenceNames = []string{"id", "sharedGalleryImageId", "communityGalleryImageId", "lun"}
+
+func diskEncryption() field {
+	return members("encryption",
+		oneOf("type", "EncryptionAtRestWithPlatformKey", "EncryptionAtRestWithCustomerKey", "EncryptionAtRestWithPlatformAndCustomerKeys").
+			but("only EncryptionAtRestWithPlatformKey, which leaves encryption at rest to the store"),
+		txt("diskEncryptionSetId").upTo(2048).but(notEncrypted)).kept()
+}
+
+func diskSecurity() field {
+	return opaque("securityProfile", "securityType", "secureVMDiskEncryptionSetId").kept().
+		but("metadata; values that promise encryption are rejected")
+}
+
+func diskPlan() field { return opaque("purchasePlan", "name", "publisher", "product", "promotionCode") }
+
+func diskCapabilities() field {
+	return opaque("supportedCapabilities", "diskControllerTypes", "acceleratedNetwork", "architecture", "supportedSecurityOption")
+}
 
 func managedDiskFields() []field {
 	reference := func(name string) field {
@@ -30,16 +51,16 @@ func managedDiskFields() []field {
 		oneOf("osType", "Linux", "Windows").kept(), oneOf("hyperVGeneration", "V1", "V2").kept(),
 		integer("diskSizeGB", 0, 32768).kept().but(noResize),
 		txt("provisioningState").shown(), long("diskSizeBytes").shown(), day("timeCreated").shown(), txt("uniqueId").shown(),
-		txt("diskState").shown(), opaque("failure").shown(),
+		txt("diskState").shown(), opaque("failure").shown().but(addedFailure),
 		oneOf("networkAccessPolicy", "AllowAll", "AllowPrivate", "DenyAll").kept().but("AllowPrivate acts like DenyAll"),
 		oneOf("publicNetworkAccess", "Enabled", "Disabled").kept(), oneOf("dataAccessAuthMode", "None", "AzureActiveDirectory").kept(),
 		txt("diskAccessId").upTo(2048).but("rejected: there are no private endpoints"),
-		opaque("encryption").but(notEncrypted), opaque("encryptionSettingsCollection").but(notEncrypted),
-		opaque("securityProfile").kept().but("metadata; values that promise encryption are rejected"),
+		diskEncryption(), opaque("encryptionSettingsCollection").but(notEncrypted),
+		diskSecurity(),
 	}
 	for _, f := range []field{long("diskIOPSReadWrite"), long("diskMBpsReadWrite"), long("diskIOPSReadOnly"), long("diskMBpsReadOnly"),
 		integer("maxShares", 0, 100), txt("tier").upTo(64), boolean("burstingEnabled"), boolean("supportsHibernation"),
-		boolean("optimizedForFrequentAttach"), opaque("purchasePlan"), opaque("supportedCapabilities")} {
+		boolean("optimizedForFrequentAttach"), diskPlan(), diskCapabilities()} {
 		properties = append(properties, f.kept().but(forHypervisor))
 	}
 	return resource([]field{members("sku", txt("name").upTo(64).but(oneReplica), txt("tier").shown()).kept(), txt("managedBy").shown(),
@@ -54,7 +75,7 @@ func managedImageFields() []field {
 			opaque("diskEncryptionSet").but(notEncrypted))
 	}
 	return resource([]field{opaque("extendedLocation").but(noEdgeZones)},
-		txt("provisioningState").shown(), opaque("failure").shown(), oneOf("hyperVGeneration", "V1", "V2").fixed(),
+		txt("provisioningState").shown(), opaque("failure").shown().but(addedFailure), oneOf("hyperVGeneration", "V1", "V2").fixed(),
 		opaque("sourceVirtualMachine").but("rejected: Loggia does not manage virtual machines"),
 		members("storageProfile",
 			members("osDisk", imageDisk(oneOf("osType", "Linux", "Windows").fixed().needed(),

@@ -36,8 +36,11 @@ func (m merger) member(f *field, old, in any) any {
 		return clone(old)
 	}
 	// Terraform updates an application version with an empty link.
-	if in == nil || in == "" && (f.name == "mediaLink" || f.name == "defaultConfigurationLink") {
+	if in == nil || in == "" && f.name == "mediaLink" {
 		return m.absent(f, old)
+	}
+	if in == "" && f.clearable() {
+		return clone(f.def)
 	}
 	switch f.shape {
 	case object:
@@ -45,7 +48,11 @@ func (m merger) member(f *field, old, in any) any {
 		i, _ := in.(map[string]any)
 		return m.members(f.of, o, i)
 	case list:
-		return m.elements(f, old, in)
+		merged := m.elements(f, old, in)
+		if f.name == "features" && old != nil && sameFeatures(m.version, old, merged) {
+			return clone(old)
+		}
+		return merged
 	}
 	return clone(in)
 }

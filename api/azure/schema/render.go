@@ -1,8 +1,9 @@
 package schema
 
 // Render is what is answered of a tree: a copy in which the members that clients crash without are there.
-func Render(k Kind, _ Version, t Tree) Tree {
+func Render(k Kind, v Version, t Tree) Tree {
 	out, _ := clone(t).(Tree)
+	ensureChild(out, "tags") // az cannot set a tag without it
 	p, _ := out["properties"].(Tree)
 	if p == nil {
 		return out
@@ -22,6 +23,9 @@ func Render(k Kind, _ Version, t Tree) Tree {
 		if p["safetyProfile"] == nil {
 			p["safetyProfile"] = Tree{"allowDeletionOfReplicatedLocations": false}
 		}
+	}
+	if k == ImageVersion {
+		showLegacySource(v, p)
 	}
 	return out
 }

@@ -25,7 +25,7 @@ func sample(f *field, n int) any {
 	case number, large:
 		return int64(f.min + 1 + n)
 	case date:
-		return fmt.Sprintf("20%02d-01-02T03:04:05.0000000+00:00", 30+n)
+		return fmt.Sprintf("20%02d-01-02T03:04:05+00:00", 30+n)
 	case choice:
 		return f.values[n%len(f.values)]
 	case object:
@@ -262,7 +262,7 @@ func TestDecode(t *testing.T) {
 		target           string
 	}{
 		{"coerced", `{"location":"a","properties":{"osType":"linux","recommended":{"vCPUs":{"min":"1","max":4}},"endOfLifeDate":"2030-01-01"}}`,
-			`{"location":"a","properties":{"endOfLifeDate":"2030-01-01T00:00:00.0000000+00:00","osType":"Linux","recommended":{"vCPUs":{"max":4,"min":1}}}}`, "", ""},
+			`{"location":"a","properties":{"endOfLifeDate":"2030-01-01T00:00:00+00:00","osType":"Linux","recommended":{"vCPUs":{"max":4,"min":1}}}}`, "", ""},
 		{"unknown, read-only and null are dropped", `{"id":"x","unheard":1,"tags":null,"properties":{"provisioningState":"Failed","identifier":null}}`, `{"properties":{}}`, "", ""},
 		{"no object", `[]`, "", fault.InvalidRequestContent, ""},
 		{"cut", `{"location":`, "", fault.InvalidRequestContent, ""},
@@ -399,6 +399,7 @@ func FuzzMerge(f *testing.F) {
 		if err != nil {
 			return
 		}
+		dropCleared(kinds[k], old) // stored trees have none
 		in, err := Decode(k, newest, now)
 		if err != nil {
 			return
