@@ -22,23 +22,23 @@ func TestCompletedBeforeTheCondemn(t *testing.T) {
 	r := newRig(t)
 	rnd := servetest.Random(t)
 	d := servetest.NewDisk(rnd, 6<<20)
-	r.publish(1, d)
-	base := r.disks[1].Root
-	needed, _ := r.stored("p/")
-	r.publish(2, servetest.NewDisk(rnd, 3<<20))
-	packs, _ := r.stored("p/")
-	r.publish(3, servetest.NewDisk(rnd, 3<<20))
-	r.remove(1)
-	r.remove(2)
+	r.Publish(1, d)
+	base := r.Disks[1].Root
+	needed, _ := r.Objects("p/")
+	r.Publish(2, servetest.NewDisk(rnd, 3<<20))
+	packs, _ := r.Objects("p/")
+	r.Publish(3, servetest.NewDisk(rnd, 3<<20))
+	r.Remove(1)
+	r.Remove(2)
 
 	var answers []error
-	r.seen = func(c command.Command) {
+	r.Before = func(c command.Command) {
 		if _, ok := c.(*command.RepositoryCondemn); ok && len(answers) == 0 {
-			r.seen = func(command.Command) {}
-			r.publish(4, d, base) // it began before the delete
+			r.Before = nil
+			r.Publish(4, d, base) // it began before the delete
 		}
 	}
-	r.heard = func(c command.Command, err error) {
+	r.After = func(c command.Command, err error) {
 		if _, ok := c.(*command.RepositoryCondemn); ok {
 			answers = append(answers, err)
 		}
@@ -47,19 +47,19 @@ func TestCompletedBeforeTheCondemn(t *testing.T) {
 	if len(answers) != 2 || !errors.Is(answers[0], gallery.ErrStaleRepository) || answers[1] != nil {
 		t.Fatalf("the log answered %v", answers)
 	}
-	c := r.row().Condemned
+	c := r.Row().Condemned
 	if c == nil {
 		t.Fatal("nothing is condemned")
 	}
 	list, err := collect.ReadList(t.Context(), r.Repo, c.Claim, c.List)
-	r.must(err)
+	r.Must(err)
 	condemned := func(key string) bool { return list.Contains(key[len(r.Repo.Keys.Prefix()):]) }
 	if slices.ContainsFunc(needed, condemned) || !slices.ContainsFunc(packs, condemned) {
 		t.Error("what the new copy needs is condemned, or what nobody needs is not")
 	}
 	r.check()
 	r.step()
-	if r.row().Condemned != nil {
+	if r.Row().Condemned != nil {
 		t.Error("the collection has not ended")
 	}
 	r.check()
@@ -69,17 +69,17 @@ func TestCompletedBeforeTheCondemn(t *testing.T) {
 func TestALostListEndsTheCollection(t *testing.T) {
 	r := newRig(t)
 	rnd := servetest.Random(t)
-	r.publish(1, servetest.NewDisk(rnd, 8<<20))
-	garbage, _ := r.stored("p/")
-	r.publish(2, servetest.NewDisk(rnd, 2<<20))
-	r.remove(1)
+	r.Publish(1, servetest.NewDisk(rnd, 8<<20))
+	garbage, _ := r.Objects("p/")
+	r.Publish(2, servetest.NewDisk(rnd, 2<<20))
+	r.Remove(1)
 	r.step()
-	lists, _ := r.stored("g/")
-	r.must(r.store.Delete(t.Context(), lists[0]))
-	_, before := r.stored("")
+	lists, _ := r.Objects("g/")
+	r.Must(r.Faults.Delete(t.Context(), lists[0]))
+	_, before := r.Objects("")
 	r.step()
-	if _, after := r.stored(""); r.row().Condemned != nil || after != before {
-		t.Errorf("condemned %+v, from %d to %d bytes", r.row().Condemned, before, after)
+	if _, after := r.Objects(""); r.Row().Condemned != nil || after != before {
+		t.Errorf("condemned %+v, from %d to %d bytes", r.Row().Condemned, before, after)
 	}
 	r.step()
 	r.step()
@@ -91,17 +91,17 @@ func TestALostListEndsTheCollection(t *testing.T) {
 func TestObjectsThatStayAreSaid(t *testing.T) {
 	r := newRig(t)
 	rnd := servetest.Random(t)
-	r.publish(1, servetest.NewDisk(rnd, 8<<20))
-	garbage, _ := r.stored("p/")
-	r.publish(2, servetest.NewDisk(rnd, 2<<20))
-	r.remove(1)
+	r.Publish(1, servetest.NewDisk(rnd, 8<<20))
+	garbage, _ := r.Objects("p/")
+	r.Publish(2, servetest.NewDisk(rnd, 2<<20))
+	r.Remove(1)
 	r.step()
-	r.store.Add(faults.Rule{Op: faults.Delete, Err: blobstore.ErrForbidden})
+	r.Faults.Add(faults.Rule{Op: faults.Delete, Err: blobstore.ErrForbidden})
 	r.step()
-	if last := r.row().Last; r.row().Condemned != nil || last.State != gallery.CollectionStopped || last.Reason != gallery.CollectionStore || last.Held() || last.Message == "" {
-		t.Errorf("condemned %+v, report %+v", r.row().Condemned, last)
+	if last := r.Row().Last; r.Row().Condemned != nil || last.State != gallery.CollectionStopped || last.Reason != gallery.CollectionStore || last.Held() || last.Message == "" {
+		t.Errorf("condemned %+v, report %+v", r.Row().Condemned, last)
 	}
-	r.store.Heal()
+	r.Faults.Heal()
 	r.step()
 	r.step()
 	r.freed(garbage)
@@ -113,28 +113,28 @@ func TestObjectsThatStayAreSaid(t *testing.T) {
 func TestADamagedTwinIsReported(t *testing.T) {
 	r := newRig(t)
 	d := servetest.NewDisk(servetest.Random(t), 4<<20)
-	r.publish(1, d)
-	older, _ := r.stored("p/")
-	r.publish(2, d)
-	both, _ := r.stored("p/")
+	r.Publish(1, d)
+	older, _ := r.Objects("p/")
+	r.Publish(2, d)
+	both, _ := r.Objects("p/")
 	newer := slices.DeleteFunc(both, func(k string) bool { return slices.Contains(older, k) })
-	r.flip(newer[0])
+	r.Flip(newer[0])
 	r.step()
 	name := newer[0][strings.LastIndexByte(newer[0], '/')+1:]
-	if c := r.row().Checked; c == nil || !c.More || c.Found.Damaged != 1 || len(c.Damaged) != 1 || c.Damaged[0].String() != name {
+	if c := r.Row().Checked; c == nil || !c.More || c.Found.Damaged != 1 || len(c.Damaged) != 1 || c.Damaged[0].String() != name {
 		t.Errorf("checks stand at %+v, want %s", c, name)
 	}
 	if !strings.Contains(r.log.String(), newer[0]) {
 		t.Error("the log does not name the pack")
 	}
-	if r.row().Condemned != nil {
+	if r.Row().Condemned != nil {
 		r.step()
 	}
-	if left, _ := r.stored("p/"); !slices.Contains(left, older[0]) {
+	if left, _ := r.Objects("p/"); !slices.Contains(left, older[0]) {
 		t.Error("the good copy is gone")
 	}
 	r.step() // and it is told of once
-	if c := r.row().Checked; c.Found.Damaged != 1 || len(c.Damaged) != 1 {
+	if c := r.Row().Checked; c.Found.Damaged != 1 || len(c.Damaged) != 1 {
 		t.Errorf("after the next run checks stand at %+v", c)
 	}
 }
@@ -146,18 +146,18 @@ func TestRequestsArePaced(t *testing.T) {
 		r := newRig(t)
 		r.o.Rates = collect.Rates{Requests: rate}
 		rnd := servetest.Random(t)
-		r.publish(1, servetest.NewDisk(rnd, 4<<20))
-		r.publish(2, servetest.NewDisk(rnd, 2<<20))
-		r.remove(1)
+		r.Publish(1, servetest.NewDisk(rnd, 4<<20))
+		r.Publish(2, servetest.NewDisk(rnd, 2<<20))
+		r.Remove(1)
 		for _, what := range []string{"run", "sweep"} {
-			began, before := time.Now(), r.store.Calls(faults.Any)
+			began, before := time.Now(), r.Faults.Calls(faults.Any)
 			r.step()
-			n, took := r.store.Calls(faults.Any)-before, time.Since(began)
+			n, took := r.Faults.Calls(faults.Any)-before, time.Since(began)
 			if least := time.Duration(n-1) * time.Second / rate; n < 5 || took < least {
 				t.Errorf("%s: %d requests in %v, want %v at least", what, n, took, least)
 			}
 		}
-		if r.row().Last == nil {
+		if r.Row().Last == nil {
 			t.Error("nothing was swept")
 		}
 	})

@@ -7,22 +7,22 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/faults"
-	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
 )
 
 func TestCollectsABucketThatRejectsEveryWrite(t *testing.T) {
 	r := newRig(t)
 	random := servetest.Random(t)
-	r.publish(1, servetest.NewDisk(random, 2<<20))
-	garbage, _ := r.stored("p/")
-	r.publish(2, servetest.NewDisk(random, 2<<20))
-	r.remove(1)
-	r.store.Add(faults.Rule{Op: faults.Put, Err: blobstore.ErrFull})
+	r.Publish(1, servetest.NewDisk(random, 2<<20))
+	garbage, _ := r.Objects("p/")
+	r.Publish(2, servetest.NewDisk(random, 2<<20))
+	r.Remove(1)
+	r.Faults.Add(faults.Rule{Op: faults.Put, Err: blobstore.ErrFull})
 
 	r.step()
-	if row := r.row(); !row.Condemned.Inline() || !row.Unsure {
+	if row := r.Row(); !row.Condemned.Inline() || !row.Unsure {
 		t.Fatalf("writers may rely on packs that are marked for deletion: %+v", row)
 	}
 	r.step()
@@ -33,28 +33,26 @@ func TestCollectsABucketThatRejectsEveryWrite(t *testing.T) {
 func TestSoftDeletedVersionWithoutDataAfterARestore(t *testing.T) {
 	r := newRig(t)
 	random := servetest.Random(t)
-	r.publish(1, servetest.NewDisk(random, 2<<20))
-	purged := r.row().Segments[0].ID
-	claim := r.do(&command.RepositoryClaim{Repository: r.key, Node: self, Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
-	r.do(&command.RepositoryCompact{Repository: r.key, Epoch: r.row().Epoch, Claim: claim, Remove: []digest.Digest{purged}})
-	r.publish(2, servetest.NewDisk(random, 2<<20))
-	g := *r.m.View().Gallery(r.version(1).GalleryRef)
+	r.Publish(1, servetest.NewDisk(random, 2<<20))
+	purged := r.Row().Segments[0].ID
+	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: controllertest.Node(1), Lease: controllertest.Lease}).Value.(*gallery.Repository).Claim.Epoch
+	r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim, Remove: []digest.Digest{purged}})
+	r.Publish(2, servetest.NewDisk(random, 2<<20))
+	g := *r.Machine.View().Gallery(controllertest.Image.GalleryRef)
 	g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
-	r.do(&command.GalleryPut{Gallery: g})
-	r.remove(1)
-	r.do(&command.VersionDelete{Ref: r.version(2)})
-	if r.m.View().DeletedVersion(r.version(1)) == nil {
+	r.Do(&command.GalleryPut{Gallery: g})
+	r.Remove(1)
+	r.Do(&command.VersionDelete{Ref: controllertest.Version(2).Ref})
+	if r.Machine.View().DeletedVersion(controllertest.Version(1).Ref) == nil {
 		t.Fatal("the version is not soft-deleted")
 	}
 
-	r.do(&command.ClusterSetGeneration{Generation: 2})
-	r.must(repository.WriteIdentity(t.Context(), r.store,
-		repository.Identity{Cluster: string(cluster), Generation: 2, Region: "a", Store: string(home)}))
-	r.do(&command.RepositoryCompact{Repository: r.key, Epoch: r.row().Epoch, Claim: claim, Sure: true})
-	r.do(&command.ClusterSetCollection{})
+	r.Recover()
+	r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim, Sure: true})
+	r.Do(&command.ClusterSetCollection{})
 	r.step()
 	r.step()
-	if last := r.row().Last; last.State != gallery.CollectionDone {
+	if last := r.Row().Last; last.State != gallery.CollectionDone {
 		t.Errorf("the run did not finish: %+v", last)
 	}
 	r.check() // the intact soft-deleted version is kept

@@ -13,8 +13,10 @@ import (
 	"unicode/utf8"
 
 	"loggia/blobstore"
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/outgoing"
+	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -35,7 +37,7 @@ func TestSnapshot(t *testing.T) {
 		r, want := newRig(t), content(3<<20)
 		r.fetch = func(*gallery.Import) (File, error) { return of(want) }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-		defer r.start(self)()
+		defer r.start()()
 		within(time.Second)
 		if got := r.reports(); got != "[snapshot "+r.root(want)+"]" {
 			t.Errorf("got %s, want the root of the bytes", got)
@@ -45,7 +47,7 @@ func TestSnapshot(t *testing.T) {
 		}
 		for _, q := range r.requests {
 			if q.Size != int64(len(want)) || q.Kind != string(gallery.ContentDisk) ||
-				q.Target != "/subscriptions/00000000-0000-4000-8000-0000000000a1/resourceGroups/rg/providers/Microsoft.Compute/snapshots/snap" {
+				q.Target != "/subscriptions/"+string(ref.Subscription)+"/resourceGroups/"+string(ref.Group)+"/providers/Microsoft.Compute/snapshots/snap" {
 				t.Errorf("got %+v", q)
 			}
 		}
@@ -62,15 +64,18 @@ func TestVersion(t *testing.T) {
 			}
 			return of(pack)
 		}
-		v, err := gallery.ParseVersion("1.0.0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		app := gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: ref.Subscription, Gallery: "g"}, Image: "app", Kind: gallery.ArtifactApplication}
-		failed := gallery.Import{ID: "00000000-0000-4000-8000-000000000013", URI: "https://a.test/no", Reason: gallery.ReasonSourceMissing}
-		put(r, &gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: app, Version: v}, Location: here, ResourceGroup: "rg", Imports: []gallery.DiskImport{
-			{LUN: 0, Import: gallery.Import{ID: imp1, URI: "https://a.test/pack"}}, {LUN: 1, Import: gallery.Import{ID: imp2, URI: "https://a.test/conf"}}, {LUN: 2, Import: failed}}})
-		defer r.start(self)()
+		app := gallery.ImageRef{GalleryRef: controllertest.Image.GalleryRef, Image: "app", Kind: gallery.ArtifactApplication}
+		r.Do(&command.ImagePut{Image: gallery.Image{Ref: app, ResourceGroup: gallery.DefaultGroup, Location: here, OSType: gallery.OSLinux}})
+		v := controllertest.Version(1, here)
+		v.Ref.ImageRef, v.Disks, v.App = app, nil, &gallery.AppVersion{Install: "./install", Remove: "./remove"}
+		v.Imports = []gallery.DiskImport{
+			{LUN: 0, Import: gallery.Import{ID: imp1, URI: "https://a.test/pack"}}, {LUN: 1, Import: gallery.Import{ID: imp2, URI: "https://a.test/conf"}}}
+		r.Do(&command.VersionPut{Version: v})
+		failed := gallery.Import{ID: "00000000-0000-4000-8000-000000000013", URI: "https://a.test/no"}
+		v.Ref.Version.Patch, v.Imports = 2, []gallery.DiskImport{{Import: failed}}
+		r.Do(&command.VersionPut{Version: v})
+		r.Do(&command.VersionImportFailed{Ref: v.Ref, Import: failed.ID, Reason: gallery.ReasonSourceMissing, Message: "missing"})
+		defer r.start()()
 		within(time.Second)
 		got := r.reports()
 		for id, b := range map[gallery.ImportID][]byte{imp1: pack, imp2: conf} {
@@ -82,7 +87,7 @@ func TestVersion(t *testing.T) {
 			t.Errorf("%d uploads, want 2: what was given up is not tried", len(r.requests))
 		}
 		for _, q := range r.requests {
-			if q.Kind != string(gallery.ContentBlob) || !strings.HasSuffix(q.Target, "/galleries/g/applications/app/versions/1.0.0") {
+			if q.Kind != string(gallery.ContentBlob) || !strings.HasSuffix(q.Target, "/galleries/g/applications/app/versions/0.0.1") {
 				t.Errorf("got %+v", q)
 			}
 		}
@@ -99,7 +104,7 @@ func TestTriesAgain(t *testing.T) {
 			return of(content(512))
 		}
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-		defer r.start(self)()
+		defer r.start()()
 		within(time.Minute)
 		if got := r.reports(); tries.Load() != 4 || got != "[snapshot "+r.root(content(512))+"]" {
 			t.Errorf("after %d tries: %s", tries.Load(), got)
@@ -113,7 +118,7 @@ func TestPatience(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, blobstore.ErrUnavailable }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-		defer r.start(self)()
+		defer r.start()()
 		within(patience - time.Minute)
 		if got := r.reports(); got != "[]" {
 			t.Errorf("too soon: %s", got)
@@ -153,7 +158,7 @@ func TestALongImportIsTriedAgain(t *testing.T) {
 			return f, err
 		}
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-		defer r.start(self)()
+		defer r.start()()
 		within(3 * patience)
 		if got := r.reports(); tries.Load() != 2 || got != "[snapshot "+r.root(content(512))+"]" {
 			t.Errorf("after %d tries: %s", tries.Load(), got)
@@ -191,12 +196,12 @@ func TestGivenUp(t *testing.T) {
 					return of(test.body)
 				}
 				r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-				defer r.start(self)()
+				defer r.start()()
 				synctest.Wait()
 				if got := r.reports(); got != "[failed "+string(test.want)+"]" {
 					t.Fatalf("got %s, want %s", got, test.want)
 				}
-				if m := r.state.View().Snapshot(ref).Import.Message; m == "" || len(m) > gallery.MaxLastError || !utf8.ValidString(m) {
+				if m := r.View().Snapshot(ref).Import.Message; m == "" || len(m) > gallery.MaxLastError || !utf8.ValidString(m) {
 					t.Errorf("message of %d bytes: %q", len(m), m)
 				}
 			})
@@ -206,21 +211,15 @@ func TestGivenUp(t *testing.T) {
 
 // TestStored: a disk of another domain is read where this region has a copy, and where it never will the failure says where it is.
 func TestStored(t *testing.T) {
-	replica := func(region gallery.RegionName) func(*rig) {
-		return func(r *rig) {
-			put(r, &gallery.Disk{ID: away, Size: 1 << 20})
-			put(r, &gallery.Replica{Key: gallery.ReplicaKey{Disk: away, Region: region}})
-		}
-	}
 	for _, test := range []struct {
 		name    string
 		prepare func(*rig)
 		want    string // of the report, or "" for the root
 		says    string
 	}{
-		{"deleted", func(*rig) {}, "[failed SourceMissing]", "deleted"},
-		{"elsewhere", replica("there"), "[failed SourceMissing]", "there"},
-		{"on its way", replica(here), "", ""},
+		{"deleted", func(r *rig) { r.Do(&command.VersionDelete{Ref: controllertest.Version(1).Ref}) }, "[failed SourceMissing]", "deleted"},
+		{"elsewhere", func(*rig) {}, "[failed SourceMissing]", "in a"},
+		{"on its way", func(r *rig) { r.Do(&command.VersionPut{Version: controllertest.Version(1, "a", here)}) }, "", ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -231,9 +230,11 @@ func TestStored(t *testing.T) {
 					}
 					return of(want)
 				}
+				r.AddDisk(1)
+				r.Do(&command.VersionPut{Version: controllertest.Version(1, "a")})
+				r.snapshot(gallery.Import{ID: imp1, Source: controllertest.Disk(1)})
 				test.prepare(r)
-				r.snapshot(gallery.Import{ID: imp1, Source: away})
-				defer r.start(self)()
+				defer r.start()()
 				within(time.Minute)
 				if test.want == "" {
 					test.want = "[snapshot " + r.root(want) + "]"
@@ -241,7 +242,7 @@ func TestStored(t *testing.T) {
 				if got := r.reports(); got != test.want {
 					t.Fatalf("got %s, want %s", got, test.want)
 				}
-				if i := r.state.View().Snapshot(ref).Import; test.says != "" && !strings.Contains(i.Message, test.says) {
+				if i := r.View().Snapshot(ref).Import; test.says != "" && !strings.Contains(i.Message, test.says) {
 					t.Errorf("says %q, want %q", i.Message, test.says)
 				}
 			})
@@ -255,9 +256,9 @@ func TestWithdrawn(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, errors.New("down") }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-		defer r.start(self)()
+		defer r.start()()
 		within(time.Second)
-		put(r, &gallery.Snapshot{Ref: ref, Location: here, State: gallery.SnapshotSucceeded})
+		r.Do(&command.SnapshotDelete{Ref: ref})
 		synctest.Wait()
 		n := tries.Load()
 		within(2 * time.Hour)
@@ -273,14 +274,18 @@ func TestGoesOn(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return of(content(512)) }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-		stop := r.start(self)
+		r.Before = func(c command.Command) {
+			if _, ok := c.(*command.SnapshotComplete); ok {
+				r.Fail = gallery.ErrNoLeader
+			}
+		}
+		stop := r.start()
 		synctest.Wait()
 		stop()
-		first := r.reports()
-		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"}) // as if the report had not come through
-		defer r.start(self)()
+		r.Before, r.Fail = nil, nil
+		defer r.start()()
 		synctest.Wait()
-		if got := r.reports(); tries.Load() != 2 || len(r.requests) != 1 || got != first[:len(first)-1]+" "+first[1:] {
+		if got := r.reports(); tries.Load() != 2 || len(r.requests) != 1 || got != "[snapshot "+r.root(content(512))+"]" {
 			t.Errorf("%d fetches, reports %s", tries.Load(), got)
 		}
 	})
@@ -300,7 +305,7 @@ func TestASourceThatChangesBetweenTries(t *testing.T) {
 			return broken{f.(file)}, err
 		}
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
-		defer r.start(self)()
+		defer r.start()()
 		within(time.Minute)
 		if got := r.reports(); got != "[snapshot "+r.root(now)+"]" {
 			t.Errorf("got %s, want the root of the bytes as they are now", got)
@@ -314,13 +319,11 @@ func TestASourceThatChangesBetweenTries(t *testing.T) {
 // TestShares: of the nodes that live exactly one takes an import; what a dead one had, another takes.
 func TestShares(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r, tries := newRig(t), map[gallery.NodeID]int{}
-		other := gallery.NodeID("00000000-0000-4000-8000-000000000002")
-		put(r, &gallery.Node{ID: other, Region: here})
-		v := r.state.View()
+		tries, dead, other := map[gallery.NodeID]int{}, map[gallery.NodeID]bool{}, controllertest.Node(2)
+		v := controllertest.NewCluster(t, time.Now, 2, command.CurrentVersion).View()
 		loops := map[gallery.NodeID]*Loop{}
 		for _, n := range []gallery.NodeID{self, other} {
-			loops[n] = New(Options{Self: n, Region: here, Alive: func(id gallery.NodeID) bool { return !r.dead[id] }})
+			loops[n] = New(Options{Self: n, Region: here, Alive: func(id gallery.NodeID) bool { return !dead[id] }})
 		}
 		for i := range 100 {
 			id := gallery.ImportID(fmt.Sprint(i))
@@ -333,7 +336,7 @@ func TestShares(t *testing.T) {
 		if tries[self]+tries[other] != 100 || tries[self] < 20 || tries[other] < 20 {
 			t.Errorf("shares: %v", tries)
 		}
-		r.dead[other] = true
+		dead[other] = true
 		for i := range 100 {
 			if !loops[self].mine(v, gallery.ImportID(fmt.Sprint(i))) {
 				t.Errorf("import %d is nobody's", i)

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/data"
 	"loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node/controller/controllertest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
@@ -24,81 +24,71 @@ import (
 )
 
 const (
-	here = gallery.RegionName("here")
-	self = gallery.NodeID("00000000-0000-4000-8000-000000000001")
+	here = gallery.RegionName("b")
 	imp1 = gallery.ImportID("00000000-0000-4000-8000-000000000011")
 	imp2 = gallery.ImportID("00000000-0000-4000-8000-000000000012")
-	away = gallery.DiskID("00000000-0000-4000-8000-000000000021")
 )
 
-// rig is a region of one state, with uploads and reports that change it as the machine would.
+var (
+	self = controllertest.Node(1)
+	ref  = gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: controllertest.Subscription, Group: gallery.DefaultGroup}, Name: "snap"}
+)
+
+// rig runs the importer of node 1. Its uploads are recorded in the cluster state, and their content is discarded.
 type rig struct {
-	t     *testing.T
-	state *state.State
+	*controllertest.Cluster
+	fetch  func(i *gallery.Import) (File, error)
+	stored func(id gallery.DiskID) (File, error)
 
 	mu       sync.Mutex
-	index    uint64
 	requests map[string]v1.UploadRequest
-	roots    map[string]string // by upload
-	done     []string          // reports, in order
-	fetch    func(i *gallery.Import) (File, error)
-	stored   func(id gallery.DiskID) (File, error)
-	dead     map[gallery.NodeID]bool
+	granted  map[string]*command.UploadGranted
+	done     []string // accepted reports, in order
 }
 
-var _ data.Uploads = (*rig)(nil)
-
 func newRig(t *testing.T) *rig {
-	r := &rig{t: t, state: state.New(), requests: map[string]v1.UploadRequest{}, roots: map[string]string{}, dead: map[gallery.NodeID]bool{}}
-	put(r, &gallery.Node{ID: self, Region: here})
+	r := &rig{Cluster: controllertest.NewCluster(t, time.Now, 1, command.CurrentVersion),
+		requests: map[string]v1.UploadRequest{}, granted: map[string]*command.UploadGranted{}}
+	r.After = r.record
 	return r
 }
 
-func put[T state.Row](r *rig, row *T) { r.write(func(tx *state.Tx) { state.Put(tx, row) }) }
-
-func (r *rig) write(fn func(*state.Tx)) {
+func (r *rig) record(c command.Command, err error) {
+	if err != nil {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.index++
-	tx := r.state.Begin(r.index, 1, time.Time{})
-	fn(tx)
-	if err := tx.Commit(); err != nil {
-		r.t.Error(err)
+	root := func(id gallery.UploadID) string { return r.View().Disk(gallery.DiskID(id)).Root.String() }
+	switch c := c.(type) {
+	case *command.SnapshotComplete:
+		r.done = append(r.done, "snapshot "+root(c.Upload))
+	case *command.SnapshotFail:
+		r.done = append(r.done, "failed "+string(c.Reason))
+	case *command.VersionImported:
+		r.done = append(r.done, string(c.Import)+" "+root(c.Upload))
 	}
+}
+
+// snapshot creates a snapshot that waits for its disk.
+func (r *rig) snapshot(i gallery.Import) {
+	r.T.Helper()
+	r.Do(&command.SnapshotPut{Snapshot: gallery.Snapshot{Ref: ref, Tenant: controllertest.Tenant, Location: here, Import: &i}})
+}
+
+func (r *rig) start() (stop func()) {
+	dec, err := codec.NewDecoder(1)
+	r.Must(err)
+	r.T.Cleanup(dec.Close)
+	return r.Start(New(Options{Self: self, Region: here, State: r.View, Watched: r.Watched, Uploads: r, Reports: r, Fetch: fetcher{r},
+		Disk: func(_ context.Context, id gallery.DiskID) (File, error) { return r.stored(id) },
+		Pool: buffer.New(64 << 20), Zstd: dec, TempDir: r.T.TempDir(), Now: time.Now, Log: slog.New(slog.DiscardHandler)}).Run)
 }
 
 func (r *rig) reports() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return fmt.Sprint(r.done)
-}
-
-var ref = gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: "00000000-0000-4000-8000-0000000000a1", Group: "rg"}, Name: "snap"}
-
-// snapshot puts a snapshot that waits for its disk.
-func (r *rig) snapshot(i gallery.Import) {
-	put(r, &gallery.Snapshot{Ref: ref, Location: here, State: gallery.SnapshotCreating, Import: &i})
-}
-
-// start runs a loop of a node until the test ends.
-func (r *rig) start(node gallery.NodeID) (stop func()) {
-	dec, err := codec.NewDecoder(1)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	l := New(Options{Self: node, Region: here, State: r.state.View, Watched: func() (*state.View, *state.Watch) { return r.state.View().Watched() },
-		Alive: func(id gallery.NodeID) bool { return !r.dead[id] }, Uploads: r, Reports: r, Fetch: fetcher{r},
-		Disk: func(_ context.Context, id gallery.DiskID) (File, error) { return r.stored(id) },
-		Pool: buffer.New(64 << 20), Zstd: dec, TempDir: r.t.TempDir(), Now: time.Now, Log: slog.New(slog.DiscardHandler)})
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		if err := l.Run(ctx); err != nil {
-			r.t.Error(err)
-		}
-	}()
-	return func() { cancel(); <-ended; dec.Close() }
 }
 
 // file is bytes.
@@ -145,9 +135,9 @@ type fetcher struct{ *rig }
 
 // root is the content's identity.
 func (r *rig) root(b []byte) string {
-	res, err := publish.Root(r.t.Context(), plain(b), publish.Options{Pool: buffer.New(64 << 20), Workers: 2, TempDir: r.t.TempDir()})
+	res, err := publish.Root(r.T.Context(), plain(b), publish.Options{Pool: buffer.New(64 << 20), Workers: 2, TempDir: r.T.TempDir()})
 	if err != nil {
-		r.t.Fatal(err)
+		r.T.Fatal(err)
 	}
 	return res.Root.String()
 }
@@ -169,70 +159,42 @@ func (r *rig) Batch(_ context.Context, _ string, _ int, body io.Reader) error {
 	return err
 }
 
+func (r *rig) Take(_ context.Context, q v1.UploadRequest) (v1.Upload, error) { return r.Get(q.ID) }
+
 func (r *rig) Get(id string) (v1.Upload, error) {
-	row := r.state.View().Upload(gallery.UploadID(id))
+	row := r.View().Upload(gallery.UploadID(id))
 	if row == nil {
 		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrNotFound}
 	}
 	return v1.Upload{ID: id, State: string(row.State), Size: row.Size}, nil
 }
 
-func (r *rig) Open(_ context.Context, q v1.UploadRequest) (v1.Upload, error) {
-	if r.state.View().Upload(gallery.UploadID(q.ID)) == nil {
-		put(r, &gallery.Upload{ID: gallery.UploadID(q.ID), State: gallery.UploadOpen, Size: q.Size, Kind: gallery.ContentKind(q.Kind), Target: q.Target})
+func (r *rig) Open(ctx context.Context, q v1.UploadRequest) (v1.Upload, error) {
+	if known, err := r.Get(q.ID); err == nil {
+		return known, nil
+	}
+	res, err := r.Report(ctx, &command.UploadOpen{ID: gallery.UploadID(q.ID), Domain: gallery.DomainOf(controllertest.Tenant),
+		Region: here, Store: controllertest.Store(2), Node: self, Content: gallery.ContentKind(q.Kind), Size: q.Size,
+		Lease: controllertest.Lease, Life: 24 * time.Hour})
+	if err != nil {
+		return v1.Upload{}, err
 	}
 	r.mu.Lock()
-	r.requests[q.ID] = q
+	r.requests[q.ID], r.granted[q.ID] = q, res.Value.(*command.UploadGranted)
 	r.mu.Unlock()
 	return r.Get(q.ID)
 }
 
-func (r *rig) Take(_ context.Context, q v1.UploadRequest) (v1.Upload, error) { return r.Get(q.ID) }
-
-func (r *rig) Commit(_ context.Context, id string, c v1.UploadCommit) (v1.Upload, error) {
-	row := *r.state.View().Upload(gallery.UploadID(id))
-	row.State, row.Disk = gallery.UploadCompleted, gallery.DiskID(id)
-	put(r, &row)
+func (r *rig) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.Upload, error) {
+	root, err := digest.Parse(c.Root)
+	if err != nil {
+		return v1.Upload{}, err
+	}
 	r.mu.Lock()
-	r.roots[id] = c.Root
+	granted := r.granted[id]
 	r.mu.Unlock()
+	if _, err := r.Report(ctx, controllertest.Completion(granted, gallery.DiskID(id), root)); err != nil {
+		return v1.Upload{}, err
+	}
 	return r.Get(id)
-}
-
-// Report implements Reporter: it does to the rows what matters to the loop.
-func (r *rig) Report(_ context.Context, c command.Command) (command.Result, error) {
-	var result string
-	r.write(func(tx *state.Tx) {
-		switch c := c.(type) {
-		case *command.SnapshotComplete:
-			row := *tx.Snapshot(c.Ref)
-			row.Import, row.State, row.Disk = nil, gallery.SnapshotSucceeded, tx.Upload(c.Upload).Disk
-			state.Put(tx, &row)
-			result = "snapshot " + r.roots[string(c.Upload)]
-		case *command.SnapshotFail:
-			row := *tx.Snapshot(c.Ref)
-			i := *row.Import
-			i.Reason, i.Message = c.Reason, c.Message
-			row.Import, row.State = &i, gallery.SnapshotFailed
-			state.Put(tx, &row)
-			result = "failed " + string(c.Reason)
-		case *command.VersionImported:
-			row := *tx.Version(c.Ref)
-			var rest []gallery.DiskImport
-			for _, i := range row.Imports {
-				if i.ID != c.Import {
-					rest = append(rest, i)
-				}
-			}
-			row.Imports = rest
-			state.Put(tx, &row)
-			result = string(c.Import) + " " + r.roots[string(c.Upload)]
-		default:
-			r.t.Errorf("unexpected report %T", c)
-		}
-	})
-	r.mu.Lock()
-	r.done = append(r.done, result)
-	r.mu.Unlock()
-	return command.Result{}, nil
 }

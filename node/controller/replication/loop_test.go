@@ -24,7 +24,7 @@ func TestUrgentTakesThePlaceOfTheLeastUrgent(t *testing.T) {
 		r.start(1)
 		synctest.Wait()
 		r.wantClaims(1, 1, 2)
-		low := r.replica(1).Claim.Epoch
+		low := r.Replica(1).Claim.Epoch
 		r.publish(3, gallery.PriorityLow)
 		synctest.Wait()
 		r.wantClaims(1, 1, 2)
@@ -32,15 +32,15 @@ func TestUrgentTakesThePlaceOfTheLeastUrgent(t *testing.T) {
 		time.Sleep(time.Second)
 		synctest.Wait()
 		r.wantClaims(1, 2, 4)
-		if row := r.replica(1); row.State != gallery.ReplicaUnknown || len(row.Tried) != 1 || row.Tried[0] != low || row.LastError != "" {
+		if row := r.Replica(1); row.State != gallery.ReplicaUnknown || len(row.Tried) != 1 || row.Tried[0] != low || row.LastError != "" {
 			t.Errorf("the preempted copy: %+v; want its claim given back without a failure", row)
 		}
 		// A raised priority counts for copies that wait, and for those under way.
-		r.do(&command.VersionPut{Version: r.version(3, gallery.PriorityHigh)})
+		r.Do(&command.VersionPut{Version: r.version(3, gallery.PriorityHigh)})
 		time.Sleep(time.Second)
 		synctest.Wait()
 		r.wantClaims(1, 3, 4)
-		r.do(&command.VersionDelete{Ref: r.version(4, "").Ref})
+		r.Do(&command.VersionDelete{Ref: r.version(4, "").Ref})
 		time.Sleep(time.Second)
 		synctest.Wait()
 		r.wantClaims(1, 2, 3)
@@ -72,7 +72,7 @@ func TestAnIdleNodeGoesBeforeAPreemption(t *testing.T) {
 				if works {
 					r.wantClaims(1, 1, 2)
 					r.wantClaims(2, 3)
-				} else if row := r.replica(3); row.Claim == nil || row.Claim.Node != node(1) {
+				} else if row := r.Replica(3); row.Claim == nil || row.Claim.Node != node(1) {
 					t.Errorf("nobody makes the urgent copy: %+v", row)
 				}
 				r.stop()
@@ -91,10 +91,10 @@ func TestEqualsDoNotTakeEachOthersPlace(t *testing.T) {
 		r.start(1)
 		synctest.Wait()
 		r.wantClaims(1, 1, 2)
-		before := r.replica(1).Claim.Epoch
+		before := r.Replica(1).Claim.Epoch
 		time.Sleep(10 * time.Minute)
 		r.wantClaims(1, 1, 2)
-		if r.replica(1).Claim.Epoch != before {
+		if r.Replica(1).Claim.Epoch != before {
 			t.Error("a claim was given back among equals")
 		}
 		r.stop()
@@ -108,9 +108,9 @@ func TestPauseAndResume(t *testing.T) {
 		r.start(1)
 		synctest.Wait()
 		r.wantClaims(1, 1)
-		r.do(&command.TransferPause{Version: r.version(1, "").Ref})
+		r.Do(&command.TransferPause{Version: r.version(1, "").Ref})
 		began := time.Now()
-		for r.replica(1).Claim != nil {
+		for r.Replica(1).Claim != nil {
 			time.Sleep(10 * time.Millisecond)
 			if time.Since(began) > time.Second {
 				t.Fatal("the claim is not given back within a second")
@@ -121,11 +121,11 @@ func TestPauseAndResume(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		r.wantClaims(1)
-		r.do(&command.TransferResume{Version: r.version(1, "").Ref})
+		r.Do(&command.TransferResume{Version: r.version(1, "").Ref})
 		synctest.Wait()
 		r.wantClaims(1, 1)
-		if len(r.replica(1).Tried) != 1 {
-			t.Errorf("%+v: the packs of the paused claim would not be adopted", r.replica(1))
+		if len(r.Replica(1).Tried) != 1 {
+			t.Errorf("%+v: the packs of the paused claim would not be adopted", r.Replica(1))
 		}
 		r.stop()
 	})
@@ -137,10 +137,10 @@ func TestACopyThatRestsSaysHowFarItCame(t *testing.T) {
 	for version, want := range map[uint32]gallery.Progress{command.CurrentVersion: come, 5: {}} {
 		r := newRigOf(t, 1, version)
 		r.publish(1, "")
-		g := r.do(&command.ReplicaClaim{Replica: r.replica(1).Key, Node: node(1), Lease: Lease}).Value.(*command.ReplicaGranted)
-		l := New(Options{Reports: r, State: r.m.View, Log: slog.New(slog.DiscardHandler)})
-		(&job{l: l, row: r.replica(1), claim: g.Replica.Claim.Epoch, last: come}).release()
-		if row := r.replica(1); row.Claim != nil || row.Progress != want {
+		g := r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease}).Value.(*command.ReplicaGranted)
+		l := New(Options{Reports: r, State: r.Machine.View, Log: slog.New(slog.DiscardHandler)})
+		(&job{l: l, row: r.Replica(1), claim: g.Replica.Claim.Epoch, last: come}).release()
+		if row := r.Replica(1); row.Claim != nil || row.Progress != want {
 			t.Errorf("cluster version %d: claim %v, progress %+v, want %+v", version, row.Claim, row.Progress, want)
 		}
 		r.stop()
@@ -197,7 +197,7 @@ func TestSpread(t *testing.T) {
 				synctest.Wait()
 				check := func(when string, a, b int) {
 					t.Helper()
-					one, two := len(r.m.View().ReplicasOfNode(node(1))), len(r.m.View().ReplicasOfNode(node(2)))
+					one, two := len(r.Machine.View().ReplicasOfNode(node(1))), len(r.Machine.View().ReplicasOfNode(node(2)))
 					if a < 0 && one+two == 1 {
 						return
 					}
@@ -222,11 +222,11 @@ func TestClassFollowsPriority(t *testing.T) {
 		r.publish(1, gallery.PriorityLow)
 		r.start(1)
 		synctest.Wait()
-		j := r.loops[0].jobs[r.replica(1).Key]
+		j := r.loops[0].jobs[r.Replica(1).Key]
 		if j.class().String() != "low" {
 			t.Errorf("class %s", j.class())
 		}
-		r.do(&command.VersionPut{Version: r.version(1, gallery.PriorityHigh)})
+		r.Do(&command.VersionPut{Version: r.version(1, gallery.PriorityHigh)})
 		synctest.Wait()
 		if j.class().String() != "high" {
 			t.Errorf("class %s after the priority was raised", j.class())
@@ -245,7 +245,7 @@ func TestAFailureInAnyLanguage(t *testing.T) {
 			r.start(1)
 			time.Sleep(10 * time.Second)
 			synctest.Wait()
-			if row := r.replica(1); row.LastError == "" || !utf8.ValidString(row.LastError) || len(row.LastError) > gallery.MaxLastError {
+			if row := r.Replica(1); row.LastError == "" || !utf8.ValidString(row.LastError) || len(row.LastError) > gallery.MaxLastError {
 				t.Errorf("after %d attempts the error is %q", row.Attempts, row.LastError)
 			}
 			r.stop()
@@ -258,12 +258,12 @@ func TestClaimsOfAnEarlierLife(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, "")
-		r.do(&command.ReplicaClaim{Replica: r.replica(1).Key, Node: node(1), Lease: Lease})
-		before := r.replica(1).Claim.Epoch
+		r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease})
+		before := r.Replica(1).Claim.Epoch
 		r.depot = stores.NewDepot(stores.DepotOptions{})
 		r.start(1)
 		time.Sleep(Beat + time.Second)
-		if row := r.replica(1); row.Claim != nil || !slices.Contains(row.Tried, before) {
+		if row := r.Replica(1); row.Claim != nil || !slices.Contains(row.Tried, before) {
 			t.Errorf("the claim is %+v, those that ended are %v", row.Claim, row.Tried)
 		}
 		r.stop()
@@ -277,14 +277,14 @@ func TestClaimsWithoutWork(t *testing.T) {
 		r := newRig(t, 1)
 		for n := range 3 {
 			r.publish(n+1, "")
-			r.do(&command.ReplicaClaim{Replica: r.replica(n + 1).Key, Node: node(1), Lease: Lease})
+			r.Do(&command.ReplicaClaim{Replica: r.Replica(n + 1).Key, Node: node(1), Lease: Lease})
 		}
 		r.start(1)
 		time.Sleep(Beat + time.Second)
 		synctest.Wait()
 		claimed := 0
 		for n := range 3 {
-			if r.replica(n+1).Claim != nil {
+			if r.Replica(n+1).Claim != nil {
 				claimed++
 			}
 		}
@@ -304,11 +304,11 @@ func TestASourceThatGivesNothing(t *testing.T) {
 		r.start(1)
 		time.Sleep(time.Hour)
 		synctest.Wait()
-		for i := 0; i < 60 && r.replica(1).State == gallery.ReplicaReplicating; i++ { // the hour can end during an attempt
+		for i := 0; i < 60 && r.Replica(1).State == gallery.ReplicaReplicating; i++ { // the hour can end during an attempt
 			time.Sleep(time.Second)
 			synctest.Wait()
 		}
-		if row := r.replica(1); row.State != gallery.ReplicaFailed || row.Reason != gallery.ReasonUnreachable || !strings.Contains(row.LastError, "the store is down") || row.NextRetry.IsZero() || row.Attempts > 30 {
+		if row := r.Replica(1); row.State != gallery.ReplicaFailed || row.Reason != gallery.ReasonUnreachable || !strings.Contains(row.LastError, "the store is down") || row.NextRetry.IsZero() || row.Attempts > 30 {
 			t.Errorf("after an hour: %+v", row)
 		}
 		r.stop()
@@ -320,16 +320,16 @@ func TestNoSourceIsSaidOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.publish(1, "")
-		r.do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged})
+		r.Do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged})
 		r.alone.Store(true)
 		r.start(1)
 		time.Sleep(time.Minute)
-		if row := r.replica(1); row.Reason != gallery.ReasonNoSource {
+		if row := r.Replica(1); row.Reason != gallery.ReasonNoSource {
 			t.Fatalf("%+v", row)
 		}
-		before := r.entries()
+		before := r.Entries()
 		time.Sleep(time.Hour)
-		if n := r.entries() - before; n > 0 {
+		if n := r.Entries() - before; n > 0 {
 			t.Errorf("%d entries in an hour", n)
 		}
 		r.alone.Store(false)

@@ -39,7 +39,7 @@ func TestCheckRefuses(t *testing.T) {
 	none := func(v1.CheckEvent) error { return nil }
 	wantKind(t, c.Check(t.Context(), "a", v1.CheckRequest{}, none), gallery.ErrUnavailable)
 	wantKind(t, c.Check(t.Context(), "b", v1.CheckRequest{Store: "none"}, none), gallery.ErrNotFound)
-	r.do(&command.StorePut{Store: gallery.Store{ID: store(3), Region: "b", Name: "second", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}})
+	r.Do(&command.StorePut{Store: gallery.Store{ID: store(3), Region: "b", Name: "second", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}})
 	wantKind(t, c.Check(t.Context(), "b", v1.CheckRequest{Store: "second"}, none), gallery.ErrUnavailable)
 	if _, _, err := r.check(c, v1.CheckRequest{Store: "main"}); err != nil {
 		t.Errorf("the store that is in service: %v", err)
@@ -55,7 +55,7 @@ func TestCheckRefuses(t *testing.T) {
 	if err != nil || !asked {
 		t.Errorf("the first of two: %v, the second was asked for: %t", err, asked)
 	}
-	r.fail = gallery.ErrNoLeader
+	r.Fail = gallery.ErrNoLeader
 	wantKind(t, c.Check(t.Context(), "b", v1.CheckRequest{}, none), gallery.ErrNoLeader)
 }
 
@@ -67,20 +67,20 @@ func TestFindsEachKind(t *testing.T) {
 	}{
 		"nothing":                                {func(*rig) {}, map[string]int{}, true},
 		"a pack is gone":                         {func(r *rig) { r.drop(r.keys("p/")[0]) }, map[string]int{"lost": 1}, true},
-		"a pack is damaged":                      {func(r *rig) { r.flip(r.keys("p/")[0]) }, map[string]int{"damaged": 1}, false},
-		"a tree is damaged":                      {func(r *rig) { r.flip(r.keys("m/")[0]) }, map[string]int{"damaged": 1, "unindexed": 1}, true},
+		"a pack is damaged":                      {func(r *rig) { r.Flip(r.keys("p/")[0]) }, map[string]int{"damaged": 1}, false},
+		"a tree is damaged":                      {func(r *rig) { r.Flip(r.keys("m/")[0]) }, map[string]int{"damaged": 1, "unindexed": 1}, true},
 		"a record is gone":                       {func(r *rig) { r.drop(r.keys("v/")[0]) }, map[string]int{"lost": 1}, true},
-		"a record is damaged":                    {func(r *rig) { r.flip(r.keys("v/")[0]) }, map[string]int{"damaged": 1}, false},
+		"a record is damaged":                    {func(r *rig) { r.Flip(r.keys("v/")[0]) }, map[string]int{"damaged": 1}, false},
 		"a waiting collection's list is gone":    {func(r *rig) { r.drop(r.condemn()) }, map[string]int{"lost": 1}, true},
-		"a waiting collection's list is damaged": {func(r *rig) { r.flip(r.condemn()) }, map[string]int{"damaged": 1}, true},
+		"a waiting collection's list is damaged": {func(r *rig) { r.Flip(r.condemn()) }, map[string]int{"damaged": 1}, true},
 		"the store's identity is gone":           {func(r *rig) { r.drop(repository.IdentityKey) }, map[string]int{"lost": 1}, true},
-		"the store's identity is damaged":        {func(r *rig) { r.flip(repository.IdentityKey) }, map[string]int{"damaged": 1}, true},
+		"the store's identity is damaged":        {func(r *rig) { r.Flip(repository.IdentityKey) }, map[string]int{"damaged": 1}, true},
 		"a stranger's key":                       {func(r *rig) { r.put(r.Repo.Keys.Prefix()+"readme.txt", []byte("x")) }, map[string]int{"unknown": 1}, true},
 		"beside the domains":                     {func(r *rig) { r.put("readme.txt", []byte("x")) }, map[string]int{"unknown": 1}, true},
 		"the log lacks a segment": {func(r *rig) {
-			got := r.do(&command.RepositoryClaim{Repository: r.key, Node: node(1), Lease: lease}).Value.(*gallery.Repository)
-			row := r.row()
-			r.do(&command.RepositoryCompact{Repository: r.key, Epoch: row.Epoch, Claim: got.Claim.Epoch, Remove: []digest.Digest{row.Segments[0].ID}})
+			got := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(1), Lease: lease}).Value.(*gallery.Repository)
+			row := r.Row()
+			r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: row.Epoch, Claim: got.Claim.Epoch, Remove: []digest.Digest{row.Segments[0].ID}})
 		}, map[string]int{"unindexed": 1}, true},
 		"a pack that nobody lists": {func(r *rig) { r.put(r.Repo.Keys.Pack(pack.Data, 1, digest.Of([]byte("stray"))), []byte("stray")) }, map[string]int{"orphaned": 1}, true},
 	} {
@@ -88,11 +88,11 @@ func TestFindsEachKind(t *testing.T) {
 			r := sound(t)
 			c := r.checker(1)
 			before, _, err := r.check(c, v1.CheckRequest{})
-			r.must(err)
+			r.Must(err)
 			tc.plant(r)
 			for _, quick := range []bool{false, true} {
 				found, _, err := r.check(c, v1.CheckRequest{Quick: quick})
-				r.must(err)
+				r.Must(err)
 				if name != "the log lacks a segment" { // its packs are orphaned with it
 					found["orphaned"] -= before["orphaned"]
 				} else {
@@ -107,8 +107,8 @@ func TestFindsEachKind(t *testing.T) {
 					t.Errorf("quick %t: found %v, want %v", quick, found, want)
 				}
 			}
-			if row := r.row(); row.Checked != nil || !r.replica(1).Whole() {
-				t.Errorf("without --repair a check left %+v, %+v", row.Checked, r.replica(1))
+			if row := r.Row(); row.Checked != nil || !r.Replica(1).Whole() {
+				t.Errorf("without --repair a check left %+v, %+v", row.Checked, r.Replica(1))
 			}
 		})
 	}
@@ -116,29 +116,29 @@ func TestFindsEachKind(t *testing.T) {
 
 // TestRepair holds that what is bad leaves the index under a claim that is held meanwhile and given back, and that the copy is wanted again.
 func TestRepair(t *testing.T) {
-	for name, plant := range map[string]func(r *rig, key string){"lost": (*rig).drop, "damaged": (*rig).flip} {
+	for name, plant := range map[string]func(r *rig, key string){"lost": (*rig).drop, "damaged": (*rig).Flip} {
 		t.Run(name, func(t *testing.T) {
 			r := sound(t)
 			c := r.checker(1)
 			key := r.keys("p/")[0]
 			plant(r, key)
 			compacted := false
-			r.seen = func(cmd command.Command) {
+			r.Before = func(cmd command.Command) {
 				if x, ok := cmd.(*command.RepositoryCompact); ok {
-					claim := r.row().Claim
-					compacted = claim != nil && claim.Node == node(1) && claim.Epoch == x.Claim && c.o.Claims.Active() && r.row().Checking
+					claim := r.Row().Claim
+					compacted = claim != nil && claim.Node == node(1) && claim.Epoch == x.Claim && c.o.Claims.Active() && r.Row().Checking
 				}
 			}
 			_, repaired, err := r.check(c, v1.CheckRequest{Repair: true})
-			r.must(err)
+			r.Must(err)
 			if !compacted || repaired != 1 {
 				t.Errorf("the index changed under a held claim: %t; %d copies repaired", compacted, repaired)
 			}
-			if p := r.replica(1); p.Whole() || p.Reason != gallery.ReasonDamaged {
+			if p := r.Replica(1); p.Whole() || p.Reason != gallery.ReasonDamaged {
 				t.Errorf("the copy is %+v", p)
 			}
-			if r.row().Claim != nil || c.o.Claims.Active() || r.listed(key) {
-				t.Errorf("afterwards: claim %v, active %t, listed %t", r.row().Claim, c.o.Claims.Active(), r.listed(key))
+			if r.Row().Claim != nil || c.o.Claims.Active() || r.listed(key) {
+				t.Errorf("afterwards: claim %v, active %t, listed %t", r.Row().Claim, c.o.Claims.Active(), r.listed(key))
 			}
 			if found, _, err := r.check(c, v1.CheckRequest{}); err != nil || found["lost"]+found["damaged"]+found["unindexed"] > 0 {
 				t.Errorf("the next check: %v, %v", found, err)
@@ -149,7 +149,7 @@ func TestRepair(t *testing.T) {
 
 // TestRepairOfARecord holds that a record which is lost or damaged is written anew, beside those of others, which stay as they are.
 func TestRepairOfARecord(t *testing.T) {
-	for name, plant := range map[string]func(r *rig, key string){"lost": (*rig).drop, "damaged": (*rig).flip} {
+	for name, plant := range map[string]func(r *rig, key string){"lost": (*rig).drop, "damaged": (*rig).Flip} {
 		t.Run(name, func(t *testing.T) {
 			r := sound(t)
 			bad := r.keys("v/")[0]
@@ -157,11 +157,11 @@ func TestRepairOfARecord(t *testing.T) {
 			c := r.checker(1)
 			plant(r, bad)
 			before := r.keys("v/")
-			if found, repaired, err := r.check(c, v1.CheckRequest{Repair: true}); err != nil || found[name] != 1 || repaired != 0 || !r.replica(1).Whole() {
+			if found, repaired, err := r.check(c, v1.CheckRequest{Repair: true}); err != nil || found[name] != 1 || repaired != 0 || !r.Replica(1).Whole() {
 				t.Errorf("found %v, %d copies repaired, %v", found, repaired, err)
 			}
 			made := slices.DeleteFunc(r.keys("v/"), func(k string) bool { return slices.Contains(before, k) })
-			if len(made) != 1 || !strings.HasSuffix(made[0], r.disks[1].Root.String()) {
+			if len(made) != 1 || !strings.HasSuffix(made[0], r.Disks[1].Root.String()) {
 				t.Errorf("the repair wrote %q", made)
 			}
 			if found, _, err := r.check(c, v1.CheckRequest{}); err != nil || found[name] > 0 {
@@ -177,16 +177,16 @@ func TestACollectionEndsMeanwhile(t *testing.T) {
 	list := r.condemn()
 	c := r.checker(1)
 	c.o.Settle = func(context.Context) error {
-		if row := r.row(); row.Condemned != nil && !r.has(list) {
-			claim := r.do(&command.RepositoryClaim{Repository: r.key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
-			r.do(&command.RepositorySweep{Repository: r.key, Claim: claim, Epoch: row.Condemned.Epoch})
-			r.do(&command.RepositorySwept{Repository: r.key, Claim: claim, Epoch: row.Condemned.Epoch})
+		if row := r.Row(); row.Condemned != nil && !r.has(list) {
+			claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
+			r.Do(&command.RepositorySweep{Repository: r.Key, Claim: claim, Epoch: row.Condemned.Epoch})
+			r.Do(&command.RepositorySwept{Repository: r.Key, Claim: claim, Epoch: row.Condemned.Epoch})
 		} else {
 			r.drop(list)
 		}
 		return nil
 	}
-	if found, _, err := r.check(c, v1.CheckRequest{}); err != nil || found["lost"] > 0 || r.row().Condemned != nil {
+	if found, _, err := r.check(c, v1.CheckRequest{}); err != nil || found["lost"] > 0 || r.Row().Condemned != nil {
 		t.Errorf("found %v, %v", found, err)
 	}
 }
@@ -197,7 +197,7 @@ func TestRepairWaitsForTheClaim(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := sound(t)
 			r.drop(r.keys("p/")[0])
-			other := r.do(&command.RepositoryClaim{Repository: r.key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
+			other := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			c := r.checker(1)
@@ -209,18 +209,18 @@ func TestRepairWaitsForTheClaim(t *testing.T) {
 				if done++; done < 2 {
 					return nil
 				}
-				if !r.replica(1).Whole() {
+				if !r.Replica(1).Whole() {
 					t.Error("it did not wait")
 				}
 				if !release {
 					cancel()
 				} else if done == 2 {
-					r.do(&command.RepositoryRelease{Repository: r.key, Claim: other})
+					r.Do(&command.RepositoryRelease{Repository: r.Key, Claim: other})
 				}
 				return nil
 			})
-			if release != (err == nil) || release == r.replica(1).Whole() || !release && !errors.Is(err, context.Canceled) {
-				t.Errorf("got %v, the copy is %s", err, r.replica(1).State)
+			if release != (err == nil) || release == r.Replica(1).Whole() || !release && !errors.Is(err, context.Canceled) {
+				t.Errorf("got %v, the copy is %s", err, r.Replica(1).State)
 			}
 		})
 	}
@@ -233,7 +233,7 @@ func TestCheckIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	err := c.Check(ctx, "b", v1.CheckRequest{Repair: true}, func(v1.CheckEvent) error { cancel(); return nil })
 	wantKind(t, err, context.Canceled)
-	if !r.replica(1).Whole() || r.row().Claim != nil {
+	if !r.Replica(1).Whole() || r.Row().Claim != nil {
 		t.Error("it repaired")
 	}
 	gone := errors.New("the reader is gone")

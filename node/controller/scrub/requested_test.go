@@ -14,11 +14,11 @@ func TestRepairStartsWhenAnOperatorsScrubEnds(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := sound(t)
 		c := r.checker(1)
-		r.do(&command.ReplicaDamaged{Replica: r.replica(1).Key, Store: r.key.Store})
+		r.Do(&command.ReplicaDamaged{Replica: r.Replica(1).Key, Store: r.Key.Store})
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		started := false
-		r.must(c.Check(ctx, "b", v1.CheckRequest{}, func(v1.CheckEvent) error {
+		r.Must(c.Check(ctx, "b", v1.CheckRequest{}, func(v1.CheckEvent) error {
 			if !started {
 				started = true
 				go func() { _ = c.Run(ctx) }()
@@ -27,7 +27,7 @@ func TestRepairStartsWhenAnOperatorsScrubEnds(t *testing.T) {
 			return nil
 		}))
 		synctest.Wait()
-		if !started || r.row().RepairQueued() {
+		if !started || r.Row().RepairQueued() {
 			t.Error("the repair is still queued")
 		}
 	})

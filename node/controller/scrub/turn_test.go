@@ -22,22 +22,22 @@ import (
 
 // step makes a turn.
 func (r *rig) step(c *Checker) (*gallery.Check, error) {
-	err := c.turn(r.t.Context(), r.key, slog.New(slog.DiscardHandler))
-	if row := r.row(); row.Claim != nil || c.o.Claims.Active() {
-		r.t.Helper()
-		r.t.Errorf("a claim is left: %v", row.Claim)
+	err := c.turn(r.T.Context(), r.Key, slog.New(slog.DiscardHandler))
+	if row := r.Row(); row.Claim != nil || c.o.Claims.Active() {
+		r.T.Helper()
+		r.T.Errorf("a claim is left: %v", row.Claim)
 	}
-	if r.row().Checked == nil {
+	if r.Row().Checked == nil {
 		return &gallery.Check{}, err
 	}
-	return r.row().Checked, err
+	return r.Row().Checked, err
 }
 
 func (r *rig) mustStep(c *Checker) *gallery.Check {
-	r.t.Helper()
-	r.now = r.now.Add(day)
+	r.T.Helper()
+	r.Now = r.Now.Add(day)
 	x, err := r.step(c)
-	r.must(err)
+	r.Must(err)
 	return x
 }
 
@@ -45,7 +45,7 @@ func (r *rig) mustStep(c *Checker) *gallery.Check {
 func TestDue(t *testing.T) {
 	r := newRig(t)
 	c := r.checker(1)
-	began := r.now
+	began := r.Now
 	for name, tc := range map[string]struct {
 		row  gallery.Repository
 		busy bool
@@ -78,16 +78,16 @@ func TestDue(t *testing.T) {
 func TestRestartsPostponeNoCheck(t *testing.T) {
 	r := newRig(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 1<<20), true)
-	first := r.now
-	for r.row().Checked == nil && r.now.Before(first.Add(day)) {
+	first := r.Now
+	for r.Row().Checked == nil && r.Now.Before(first.Add(day)) {
 		c := r.checker(1)
-		for end := r.now.Add(firstLook / 2); r.row().Checked == nil && r.now.Before(end); r.now = r.now.Add(time.Minute) {
+		for end := r.Now.Add(firstLook / 2); r.Row().Checked == nil && r.Now.Before(end); r.Now = r.Now.Add(time.Minute) {
 			if _, err := r.step(c); err != nil && !errors.Is(err, schedule.ErrLater) {
 				t.Fatal(err)
 			}
 		}
 	}
-	if took := r.now.Sub(first); took > firstLook+2*time.Minute {
+	if took := r.Now.Sub(first); took > firstLook+2*time.Minute {
 		t.Errorf("the first check came after %s", took)
 	}
 }
@@ -100,7 +100,7 @@ func TestRoundsReadEverything(t *testing.T) {
 	for n := range 6 { // each in packs of its own
 		r.publish(n, servetest.NewDisk(rnd, 1<<20), true)
 	}
-	first := r.now
+	first := r.Now
 	whole := r.mustWhole()
 	var read, turn int64
 	for turn = 1; ; turn++ {
@@ -110,7 +110,7 @@ func TestRoundsReadEverything(t *testing.T) {
 			t.Fatalf("turn %d: %+v", turn, x)
 		}
 		if x.Finished == 1 {
-			if x.Cursor != 0 || !x.Whole.Equal(r.now) || !x.Round.Equal(r.now) {
+			if x.Cursor != 0 || !x.Whole.Equal(r.Now) || !x.Round.Equal(r.Now) {
 				t.Errorf("the end of a round left %+v", x)
 			}
 			break
@@ -119,7 +119,7 @@ func TestRoundsReadEverything(t *testing.T) {
 			t.Fatalf("after %d turns: %+v", turn, x)
 		}
 	}
-	if took := r.now.Sub(first); took > 10*day || read != whole {
+	if took := r.Now.Sub(first); took > 10*day || read != whole {
 		t.Errorf("a round of %d turns took %v and read %d of %d packs", turn, took, read, whole)
 	}
 	if x := r.mustStep(r.checker(1)); x.Cursor == 0 || x.Finished != 1 {
@@ -129,14 +129,14 @@ func TestRoundsReadEverything(t *testing.T) {
 
 // mustWhole counts the packs that are to be read.
 func (r *rig) mustWhole() int64 {
-	r.t.Helper()
+	r.T.Helper()
 	c := r.checker(1)
-	repo, err := c.repository(r.key, c.o.Asked)
-	r.must(err)
-	j := newJob(c, r.key, repo, nothing)
+	repo, err := c.repository(r.Key, c.o.Asked)
+	r.Must(err)
+	j := newJob(c, r.Key, repo, nothing)
 	var last scrub.Progress
 	j.hear = func(p scrub.Progress) { last = p }
-	r.must(j.scrub(r.t.Context()))
+	r.Must(j.scrub(r.T.Context()))
 	return last.ReadPacks
 }
 
@@ -147,11 +147,11 @@ func TestARoundRepairs(t *testing.T) {
 			r := sound(t)
 			c := r.checker(1)
 			chunks, key := r.chunks(1), r.keys(kind)[0]
-			r.flip(key)
+			r.Flip(key)
 			for turn := 1; ; turn++ {
 				x := r.mustStep(c)
 				if x.Repaired == 1 {
-					if x.Found.Damaged != 1 || !x.LastBad.Equal(r.now) || len(x.Damaged) != 0 || r.listed(key) || r.replica(1).Whole() || r.missing(chunks) == 0 {
+					if x.Found.Damaged != 1 || !x.LastBad.Equal(r.Now) || len(x.Damaged) != 0 || r.listed(key) || r.Replica(1).Whole() || r.missing(chunks) == 0 {
 						t.Errorf("the turn that repaired: %+v", x)
 					}
 					break
@@ -187,21 +187,21 @@ func TestTheOnlyCopyIsLeft(t *testing.T) {
 	var other string
 	for _, k := range r.keys("p/") {
 		o, err := r.Repo.Keys.Parse(k)
-		r.must(err)
+		r.Must(err)
 		if m, _ := r.Repo.Keys.Parse(mine); o.Epoch != m.Epoch {
 			other = k
 		}
 	}
 	c := r.checker(1)
 	c.o.Period = day // everything in each turn
-	r.flip(mine)
-	r.flip(other)
+	r.Flip(mine)
+	r.Flip(other)
 	x := r.mustStep(c)
 	if x.Found.Damaged != 2 || x.Repaired != 1 || len(x.Damaged) != 1 || x.Message == "" || x.Failed {
 		t.Fatalf("%+v", x)
 	}
-	if !r.replica(1).Whole() || r.replica(2).Whole() || !r.listed(mine) || r.listed(other) {
-		t.Fatalf("the only copy is %s and listed %t, the other %s and listed %t", r.replica(1).State, r.listed(mine), r.replica(2).State, r.listed(other))
+	if !r.Replica(1).Whole() || r.Replica(2).Whole() || !r.listed(mine) || r.listed(other) {
+		t.Fatalf("the only copy is %s and listed %t, the other %s and listed %t", r.Replica(1).State, r.listed(mine), r.Replica(2).State, r.listed(other))
 	}
 	c.o.Period = 1000 * day // hardly anything
 	r.mustStep(c)
@@ -209,7 +209,7 @@ func TestTheOnlyCopyIsLeft(t *testing.T) {
 	if x.Found.Damaged != 1 || x.Repaired != 0 || len(x.Damaged) != 1 {
 		t.Errorf("the next turn: %+v", x)
 	}
-	r.flip(mine) // it is as it was
+	r.Flip(mine) // it is as it was
 	if x = r.mustStep(c); x.Found.Damaged != 0 || len(x.Damaged) != 0 || x.Message != "" {
 		t.Errorf("once it is mended: %+v", x)
 	}
@@ -232,18 +232,18 @@ func TestTheOnlyCopyIsStoredTwice(t *testing.T) {
 			}
 			c := r.checker(1)
 			c.o.Period = day // everything in each turn
-			r.flip(newer[0]) // which is found first
+			r.Flip(newer[0]) // which is found first
 			want := gallery.CheckCounts{Damaged: 1}
 			if both {
-				r.flip(older[0])
+				r.Flip(older[0])
 				want.Damaged = 2
 			}
 			x := r.mustStep(c)
 			if x.Found.Damaged != want.Damaged || x.Repaired != 0 || len(x.Damaged) != int(want.Damaged-1)*2 || x.Failed {
 				t.Errorf("%+v", x)
 			}
-			if !r.replica(1).Whole() || !r.replica(2).Whole() || r.listed(newer[0]) != both || !r.listed(older[0]) {
-				t.Errorf("the copies are %s and %s, the packs are listed %t and %t", r.replica(1).State, r.replica(2).State, r.listed(newer[0]), r.listed(older[0]))
+			if !r.Replica(1).Whole() || !r.Replica(2).Whole() || r.listed(newer[0]) != both || !r.listed(older[0]) {
+				t.Errorf("the copies are %s and %s, the packs are listed %t and %t", r.Replica(1).State, r.Replica(2).State, r.listed(newer[0]), r.listed(older[0]))
 			}
 			if x = r.mustStep(c); x.Found.Damaged != int64(len(x.Damaged)) || both != (x.Found.Damaged > 0) {
 				t.Errorf("the next turn: %+v", x)
@@ -259,26 +259,26 @@ func TestAnotherCopyComesAnew(t *testing.T) {
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
 	r.publish(1, d, false)
 	shared := r.keys("p/")[0]
-	r.publish(2, d, true, r.disks[1].Root)
+	r.publish(2, d, true, r.Disks[1].Root)
 	chunks := r.chunks(2)
 	c := r.checker(1)
 	c.o.Period = day // everything in each turn
-	r.flip(shared)
-	r.seen = func(cmd command.Command) {
+	r.Flip(shared)
+	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.ReplicaMarkLost); ok && r.missing(chunks) == 0 {
 			t.Error("a copy is to be made whole while damaged bytes still count as there")
 		}
 	}
 	x := r.mustStep(c)
-	if x.Found.Damaged != 1 || x.Repaired != 1 || len(x.Damaged) != 1 || !r.replica(1).Whole() || r.replica(2).Whole() || !r.listed(shared) {
-		t.Fatalf("%+v, the copies are %s and %s", x, r.replica(1).State, r.replica(2).State)
+	if x.Found.Damaged != 1 || x.Repaired != 1 || len(x.Damaged) != 1 || !r.Replica(1).Whole() || r.Replica(2).Whole() || !r.listed(shared) {
+		t.Fatalf("%+v, the copies are %s and %s", x, r.Replica(1).State, r.Replica(2).State)
 	}
 	if r.missing(chunks) == 0 {
 		t.Error("what is damaged counts as there")
 	}
 	r.publish(3, d, true) // it names no base, so everything comes
-	if x = r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 0 || x.Message != "" || !r.replica(1).Whole() || r.listed(shared) {
-		t.Errorf("the next turn: %+v, the only copy is %s", x, r.replica(1).State)
+	if x = r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 0 || x.Message != "" || !r.Replica(1).Whole() || r.listed(shared) {
+		t.Errorf("the next turn: %+v, the only copy is %s", x, r.Replica(1).State)
 	}
 	if n := r.missing(chunks); n != 0 {
 		t.Errorf("%d chunks are missing that have come anew", n)
@@ -294,14 +294,14 @@ func TestListsComeAnew(t *testing.T) {
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
 	r.publish(1, d, false)
 	chunks, list := r.chunks(1), r.keys("m/")[0]
-	r.flip(list)
+	r.Flip(list)
 	c := r.checker(1)
 	c.o.Period = day
 	if x := r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 1 || !r.listed(list) || r.missing(chunks) == 0 {
 		t.Fatalf("%+v", x)
 	}
 	r.publish(2, d, true)
-	if x := r.mustStep(c); len(x.Damaged) != 0 || x.Message != "" || !r.replica(1).Whole() || r.listed(list) || r.missing(chunks) != 0 {
+	if x := r.mustStep(c); len(x.Damaged) != 0 || x.Message != "" || !r.Replica(1).Whole() || r.listed(list) || r.missing(chunks) != 0 {
 		t.Errorf("the next turn: %+v", x)
 	}
 }
@@ -315,19 +315,19 @@ func TestPartsOfTwoPacks(t *testing.T) {
 	older := r.keys("p/")
 	r.publish(1, d, false)
 	mine := slices.DeleteFunc(r.keys("p/"), func(k string) bool { return slices.Contains(older, k) })[0]
-	r.flip(mine) // which is found first, at its beginning, which the other one has as well
+	r.Flip(mine) // which is found first, at its beginning, which the other one has as well
 	c := r.checker(1)
 	c.o.Period = day
 	if x := r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 1 || !r.listed(mine) {
 		t.Fatalf("%+v", x)
 	}
-	l, err := r.depot.Open(t.Context(), r.row())
-	r.must(err)
+	l, err := r.Depot.Open(t.Context(), r.Row())
+	r.Must(err)
 	defer l.Release()
 	twice := false
 	for _, id := range r.chunks(1) {
 		packs := map[index.Pack]bool{}
-		r.must(l.Places(id, func(p index.Pack) { packs[p] = true }))
+		r.Must(l.Places(id, func(p index.Pack) { packs[p] = true }))
 		if _, err := l.ReadChunk(t.Context(), id); err != nil && len(packs) > 1 {
 			t.Errorf("what one of %d packs has whole cannot be read: %v", len(packs), err)
 		}
@@ -346,14 +346,14 @@ func TestAStandInIsNotReadForLong(t *testing.T) {
 	older := r.keys("p/")
 	r.publish(2, d, false)
 	newer := slices.DeleteFunc(r.keys("p/"), func(k string) bool { return slices.Contains(older, k) })[0]
-	r.flip(newer)
+	r.Flip(newer)
 	c := r.checker(1)
 	c.o.Period = day
-	r.now = r.now.Add(day)
-	r.seen = func(cmd command.Command) {
+	r.Now = r.Now.Add(day)
+	r.Before = func(cmd command.Command) {
 		if told, ok := cmd.(*command.RepositoryChecked); ok && len(told.Turn.Damaged) > 0 {
-			r.seen = func(command.Command) {}
-			r.do(&command.RepositoryAsk{Region: "b"})
+			r.Before = nil
+			r.Do(&command.RepositoryAsk{Region: "b"})
 		}
 	}
 	if x, err := r.step(c); !errors.Is(err, schedule.ErrLater) || len(x.Damaged) != 1 || !r.listed(newer) {
@@ -367,27 +367,27 @@ func TestTwoRegionsAtOnce(t *testing.T) {
 	r := newRig(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), true)
 	pack := r.keys("p/")[0]
-	r.flip(pack)
+	r.Flip(pack)
 	c := r.checker(1)
 	c.o.Period = day // everything in each turn
-	r.seen = func(cmd command.Command) {
+	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.ReplicaMarkLost); ok {
-			r.seen = func(command.Command) {}
-			r.do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged, Spare: true})
+			r.Before = nil
+			r.Do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged, Spare: true})
 		}
 	}
 	if x := r.mustStep(c); x.Found.Damaged != 1 || x.Repaired != 0 || len(x.Damaged) != 1 || x.Message == "" || x.Failed {
 		t.Errorf("%+v", x)
 	}
-	if !r.replica(1).Whole() || !r.listed(pack) {
-		t.Errorf("the last whole copy is %s, and what is damaged of it is listed %t", r.replica(1).State, r.listed(pack))
+	if !r.Replica(1).Whole() || !r.listed(pack) {
+		t.Errorf("the last whole copy is %s, and what is damaged of it is listed %t", r.Replica(1).State, r.listed(pack))
 	}
 	r.copied(1)
 	if x := r.mustStep(c); x.Repaired != 1 || x.Message != "" {
 		t.Errorf("once there is another: %+v", x)
 	}
-	if r.replica(1).Whole() || r.listed(pack) {
-		t.Errorf("it is %s, and what is damaged of it is listed %t", r.replica(1).State, r.listed(pack))
+	if r.Replica(1).Whole() || r.listed(pack) {
+		t.Errorf("it is %s, and what is damaged of it is listed %t", r.Replica(1).State, r.listed(pack))
 	}
 }
 
@@ -398,10 +398,10 @@ func TestALostSegmentOfTheOnlyCopy(t *testing.T) {
 	for _, k := range r.keys("i/") {
 		r.drop(k)
 	}
-	live := len(r.row().Segments)
+	live := len(r.Row().Segments)
 	x := r.mustStep(r.checker(1))
-	if x.Found.Lost == 0 || x.Found.Unindexed == 0 || x.Failed || x.Message == "" || !r.replica(1).Whole() || len(r.row().Segments) != live {
-		t.Errorf("%+v, the copy is %s", x, r.replica(1).State)
+	if x.Found.Lost == 0 || x.Found.Unindexed == 0 || x.Failed || x.Message == "" || !r.Replica(1).Whole() || len(r.Row().Segments) != live {
+		t.Errorf("%+v, the copy is %s", x, r.Replica(1).State)
 	}
 }
 
@@ -412,7 +412,7 @@ func TestTellsWithoutRepair(t *testing.T) {
 	c := r.checker(1)
 	c.o.Repair = false
 	for range 2 {
-		if x := r.mustStep(c); x.Found.Lost != 1 || x.Repaired != 0 || !r.replica(1).Whole() {
+		if x := r.mustStep(c); x.Found.Lost != 1 || x.Repaired != 0 || !r.Replica(1).Whole() {
 			t.Errorf("%+v", x)
 		}
 	}
@@ -421,19 +421,19 @@ func TestTellsWithoutRepair(t *testing.T) {
 // TestOneNodeAtATime: the second finds that it was done, or that it is being done.
 func TestOneNodeAtATime(t *testing.T) {
 	r := sound(t)
-	r.now = r.now.Add(day)
+	r.Now = r.Now.Add(day)
 	one, two := r.checker(1), r.checker(2)
-	one.pace.Began, two.pace.Began = r.now.Add(-day), r.now.Add(-day)
-	r.seen = func(cmd command.Command) {
+	one.pace.Began, two.pace.Began = r.Now.Add(-day), r.Now.Add(-day)
+	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.RepositoryChecked); ok {
-			r.seen = func(command.Command) {}
-			wantKind(t, two.turn(t.Context(), r.key, slog.New(slog.DiscardHandler)), schedule.ErrLater)
+			r.Before = nil
+			wantKind(t, two.turn(t.Context(), r.Key, slog.New(slog.DiscardHandler)), schedule.ErrLater)
 		}
 	}
 	x, err := r.step(one)
-	r.must(err)
-	if _, err := r.step(two); !errors.Is(err, schedule.ErrLater) || !r.row().Checked.Ended.Equal(x.Ended) {
-		t.Errorf("the second node: %v, %+v", err, r.row().Checked)
+	r.Must(err)
+	if _, err := r.step(two); !errors.Is(err, schedule.ErrLater) || !r.Row().Checked.Ended.Equal(x.Ended) {
+		t.Errorf("the second node: %v, %+v", err, r.Row().Checked)
 	}
 }
 
@@ -441,13 +441,13 @@ func TestOneNodeAtATime(t *testing.T) {
 func TestAStoreThatFails(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
-	r.store.Add(faults.Rule{Op: faults.List, Err: blobstore.ErrUnavailable})
+	r.Faults.Add(faults.Rule{Op: faults.List, Err: blobstore.ErrUnavailable})
 	x := r.mustStep(c)
 	if !x.Failed || x.Message == "" || x.Cursor != 0 {
 		t.Errorf("%+v", x)
 	}
-	r.store.Heal()
-	r.now = r.now.Add(tryAgain)
+	r.Faults.Heal()
+	r.Now = r.Now.Add(tryAgain)
 	if x, err := r.step(c); err != nil || x.Failed || x.Message != "" || x.Packs == 0 {
 		t.Errorf("%+v, %v", x, err)
 	}
@@ -457,16 +457,16 @@ func TestAStoreThatFails(t *testing.T) {
 func TestKnownDamageIsNotForgotten(t *testing.T) {
 	r := newRig(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
-	r.flip(r.keys("p/")[0])
+	r.Flip(r.keys("p/")[0])
 	c := r.checker(1)
 	c.o.Period = day
 	known := r.mustStep(c).Damaged
-	r.store.Add(faults.Rule{Op: faults.List, Err: blobstore.ErrUnavailable})
+	r.Faults.Add(faults.Rule{Op: faults.List, Err: blobstore.ErrUnavailable})
 	if x := r.mustStep(c); len(known) != 1 || !x.Failed || !slices.Equal(x.Damaged, known) || x.Found.Damaged != 1 {
 		t.Errorf("%s was known: %+v", known, x)
 	}
-	r.store.Heal()
-	r.now = r.now.Add(tryAgain)
+	r.Faults.Heal()
+	r.Now = r.Now.Add(tryAgain)
 	if x, err := r.step(c); err != nil || !slices.Equal(x.Damaged, known) || x.Found.Damaged != 1 {
 		t.Errorf("it is counted once: %+v, %v", x, err)
 	}
@@ -481,20 +481,20 @@ func TestATurnTellsMeanwhile(t *testing.T) {
 	at := map[uint64]string{}
 	for _, key := range r.keys("p/") {
 		object, err := r.Repo.Keys.Parse(key)
-		r.must(err)
+		r.Must(err)
 		at[scrub.Position(object.ID)] = key
 	}
 	order := slices.Sorted(maps.Keys(at))
 	c := r.checker(1)
 	c.o.Period = time.Duration(float64(c.o.Quick) * scrub.End / float64(order[0]+order[1]) * 2) // a turn reads up to the middle between them
-	r.flip(at[order[0]])
+	r.Flip(at[order[0]])
 	r.drop(at[order[1]]) // which is found first
 	c.o.Now = func() time.Time {
-		r.now = r.now.Add(time.Minute)
-		return r.now
+		r.Now = r.Now.Add(time.Minute)
+		return r.Now
 	}
 	told := 0
-	r.seen = func(cmd command.Command) {
+	r.Before = func(cmd command.Command) {
 		if x, ok := cmd.(*command.RepositoryChecked); ok && len(x.Turn.Damaged) == 1 {
 			told++
 		}
@@ -513,11 +513,11 @@ func TestNamesStay(t *testing.T) {
 		all = append(all, digest.Of([]byte{byte(n)}))
 	}
 	named := slices.Clone(all[gallery.MaxDamaged/2:][:gallery.MaxDamaged])
-	row, err := c.o.Claims.Take(t.Context(), r.key, true, true)
-	r.must(err)
-	r.do(&command.RepositoryChecked{Repository: r.key, Claim: row.Claim.Epoch, Turn: gallery.Check{Damaged: named}})
-	r.must(c.o.Claims.Release(r.key, row.Claim.Epoch, nil))
-	x := &turn{job: newJob(c, r.key, nil, nothing)}
+	row, err := c.o.Claims.Take(t.Context(), r.Key, true, true)
+	r.Must(err)
+	r.Do(&command.RepositoryChecked{Repository: r.Key, Claim: row.Claim.Epoch, Turn: gallery.Check{Damaged: named}})
+	r.Must(c.o.Claims.Release(r.Key, row.Claim.Epoch, nil))
+	x := &turn{job: newJob(c, r.Key, nil, nothing)}
 	if got := x.few(all); !slices.Equal(got, named) {
 		t.Errorf("got %s, want %s", got, named)
 	}
@@ -529,9 +529,9 @@ func TestNamesStay(t *testing.T) {
 // TestAStoreOfAnother: nothing is repaired by a state that is older than the store (C8).
 func TestAStoreOfAnother(t *testing.T) {
 	r := sound(t)
-	r.do(&command.ClusterSetGeneration{Generation: 2})
+	r.Do(&command.ClusterSetGeneration{Generation: 2})
 	r.drop(r.keys("p/")[0])
-	if x := r.mustStep(r.checker(1)); !x.Failed || x.Repaired != 0 || !r.replica(1).Whole() {
+	if x := r.mustStep(r.checker(1)); !x.Failed || x.Repaired != 0 || !r.Replica(1).Whole() {
 		t.Errorf("%+v", x)
 	}
 }
@@ -540,11 +540,11 @@ func TestAStoreOfAnother(t *testing.T) {
 func TestYields(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
-	r.now = r.now.Add(day)
-	r.seen = func(cmd command.Command) {
+	r.Now = r.Now.Add(day)
+	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.RepositoryClaim); ok {
-			r.seen = func(command.Command) {}
-			r.do(&command.RepositoryAsk{Region: "b"})
+			r.Before = nil
+			r.Do(&command.RepositoryAsk{Region: "b"})
 		}
 	}
 	if x, err := r.step(c); !errors.Is(err, schedule.ErrLater) || x.Packs != 0 {
@@ -552,8 +552,8 @@ func TestYields(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := c.turn(ctx, r.key, slog.New(slog.DiscardHandler)); err == nil || r.row().Claim != nil {
-		t.Errorf("while the node stops: %v, claim %v", err, r.row().Claim)
+	if err := c.turn(ctx, r.Key, slog.New(slog.DiscardHandler)); err == nil || r.Row().Claim != nil {
+		t.Errorf("while the node stops: %v, claim %v", err, r.Row().Claim)
 	}
 }
 
@@ -562,28 +562,28 @@ func TestALongTurnGoesOn(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
 	r.mustStep(c) // the round is under way
-	r.now = r.now.Add(20 * day)
-	repo, err := c.repository(r.key, c.o.Own)
-	r.must(err)
-	row, err := c.o.Claims.Take(t.Context(), r.key, true, true)
-	r.must(err)
-	x := &turn{claim: row.Claim.Epoch, began: r.now.Add(-turnLimit - 1), log: c.o.Log}
-	x.job = newJob(c, r.key, repo, nothing)
+	r.Now = r.Now.Add(20 * day)
+	repo, err := c.repository(r.Key, c.o.Own)
+	r.Must(err)
+	row, err := c.o.Claims.Take(t.Context(), r.Key, true, true)
+	r.Must(err)
+	x := &turn{claim: row.Claim.Epoch, began: r.Now.Add(-turnLimit - 1), log: c.o.Log}
+	x.job = newJob(c, r.Key, repo, nothing)
 	x.from, x.to, x.told, x.looked = 0, scrub.End, x.began, x.began
 	if err := x.arrived(t.Context(), scrub.End/4); !errors.Is(err, errEnough) {
 		t.Fatalf("got %v", err)
 	}
 	x.more = true
-	r.must(x.end(t.Context(), nil))
-	r.must(c.o.Claims.Release(r.key, x.claim, nil))
-	got := r.row().Checked
+	r.Must(x.end(t.Context(), nil))
+	r.Must(c.o.Claims.Release(r.Key, x.claim, nil))
+	got := r.Row().Checked
 	if !got.More || got.Cursor != scrub.End/4 || got.Finished != 0 {
 		t.Fatalf("%+v", got)
 	}
-	if from, to := c.share(got, r.now); from != scrub.End/4 || to <= from {
+	if from, to := c.share(got, r.Now); from != scrub.End/4 || to <= from {
 		t.Errorf("the next turn is from %d to %d", from, to)
 	}
-	r.now = r.now.Add(giveWay)
+	r.Now = r.Now.Add(giveWay)
 	if next, err := r.step(c); err != nil || next.More || next.Finished != 1 {
 		t.Errorf("it left %+v, %v", next, err)
 	}
@@ -595,20 +595,19 @@ func TestYieldsToTransfers(t *testing.T) {
 	w := &weigher{o: r.checker(1).o}
 	want := func(n int64) {
 		t.Helper()
-		r.now = r.now.Add(weighEvery)
+		r.Now = r.Now.Add(weighEvery)
 		if got := w.weight(); got != n {
 			t.Errorf("weight %d, want %d", got, n)
 		}
 	}
 	want(1)
-	r.do(&command.UploadOpen{ID: id[gallery.UploadID](0x54, 9), Domain: r.key.Domain, Region: "b", Store: store(2), Node: node(1), Content: gallery.ContentDisk,
-		Size: 1 << 20, Lease: lease, Life: time.Hour})
+	r.OpenUpload("b", 1<<20)
 	want(yielding)
-	r.now = r.now.Add(lease)
+	r.Now = r.Now.Add(lease)
 	want(1)
 	k := gallery.ReplicaKey{Disk: disk(1), Region: "b", Slot: 1}
-	r.do(&command.ReplicaMarkLost{Replica: k, Reason: gallery.ReasonDamaged})
+	r.Do(&command.ReplicaMarkLost{Replica: k, Reason: gallery.ReasonDamaged})
 	want(1)
-	r.do(&command.ReplicaClaim{Replica: k, Node: node(1), Lease: lease})
+	r.Do(&command.ReplicaClaim{Replica: k, Node: node(1), Lease: lease})
 	want(yielding)
 }
