@@ -72,6 +72,8 @@ type Upload struct {
 	Created   time.Time   `cbor:"12,keyasint,omitzero"`
 	Expires   time.Time   `cbor:"13,keyasint,omitzero"`            // then it, and a disk that nothing refers to, may be dropped
 	Target    string      `cbor:"14,keyasint,omitempty" since:"2"` // canonical id of what the disk is for; "": something in the default group
+	// Reserved is the part of the quota StoredBytes that the upload may fill while it is open.
+	Reserved int64 `cbor:"15,keyasint,omitempty" since:"11"`
 }
 
 // Repository returns the repository that the upload writes to.

@@ -16,8 +16,15 @@ const (
 	QuotaSnapshots   QuotaName = "Snapshots"
 	QuotaDisks       QuotaName = "Disks"
 	QuotaImages      QuotaName = "Images"
-	QuotaDiskSize    QuotaName = "DiskSize" // bytes of one disk
+	QuotaDiskSize    QuotaName = "DiskSize"    // bytes of one disk or application package
+	QuotaStoredBytes QuotaName = "StoredBytes" // compressed bytes of all replicas and unfinished uploads
 )
+
+// Unlimited is the default of a quota that applies only where an operator sets it.
+const Unlimited = -1
+
+// InBytes reports whether the quota limits bytes rather than a number of resources.
+func (n QuotaName) InBytes() bool { return n == QuotaDiskSize || n == QuotaStoredBytes }
 
 // QuotaType describes a quota.
 type QuotaType struct {
@@ -28,8 +35,9 @@ type QuotaType struct {
 
 // Limits of the quotas themselves.
 const (
-	MaxQuotas     = 10000 // overrides in a cluster
-	maxQuotaCount = 1_000_000
+	MaxQuotas      = 10000 // overrides in a cluster
+	maxQuotaCount  = 1_000_000
+	maxStoredBytes = 1 << 53 // exact in JSON
 )
 
 // QuotaTypes lists all quotas in display order.
@@ -42,6 +50,7 @@ func QuotaTypes() []QuotaType {
 		{QuotaDisks, "Managed disks", MaxSnapshots, maxQuotaCount},
 		{QuotaImages, "Managed images", MaxSnapshots, maxQuotaCount},
 		{QuotaDiskSize, "Largest disk", MaxDiskSize, MaxDiskSize},
+		{QuotaStoredBytes, "Stored bytes", Unlimited, maxStoredBytes},
 	}
 }
 

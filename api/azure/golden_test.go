@@ -47,7 +47,7 @@ func goldenVersion(a artifact) func(*request, schema.Tree) (shown, error) {
 			return shown{}, err
 		}
 		v := gallery.ImageVersion{Ref: ref, ResourceGroup: "RG1", Location: "north", Tags: tags(t), Wire: keep(t), Created: goldenTime, Updated: goldenTime, ETag: 7}
-		if v.Publishing, err = r.publishing(t, v.Location, v.Publishing); err != nil {
+		if v.Publishing, err = r.publishing(t, v.Publishing); err != nil {
 			return shown{}, err
 		}
 		v.Safety.AllowDeletionOfReplicatedLocations = flag(t, "properties.safetyProfile.allowDeletionOfReplicatedLocations")

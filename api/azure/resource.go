@@ -34,6 +34,8 @@ type kind struct {
 	update func(*request, resource.Write, edit) (shown, error)
 	remove func(*request, resource.Write) error
 	list   func(*request) (answer, error)
+	// undeletes reports whether a body without properties.restore asks for a restore. Optional.
+	undeletes func(*request, schema.Tree) bool
 	// serveGet and serveDelete replace the standard handlers. Optional.
 	serveGet, serveDelete func(*request) (answer, error)
 }
@@ -91,7 +93,13 @@ func (k kind) write(r *request) (answer, error) {
 	status := http.StatusOK
 	w := r.newWrite(gallery.OperationUpdate, "")
 	method := r.Method
-	if takeRestore(in) {
+	restore := takeRestore(in)
+	if !restore && k.undeletes != nil && k.undeletes(r, in) {
+		if restore = true; len(members(in, "tags")) == 0 {
+			delete(in, "tags") // az always sends them
+		}
+	}
+	if restore {
 		w.Restore, w.MustExist, method = true, true, http.MethodPatch // what the body omits comes back unchanged
 	}
 	after, err := k.update(r, w, func(before shown) (schema.Tree, error) {

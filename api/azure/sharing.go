@@ -164,7 +164,14 @@ func (r *request) allowSharingAdmin(route *route, refusal error) error {
 }
 
 func (h *handler) updateGallery(r *request, w resource.Write, e edit) (shown, error) {
-	change := translate(e, showGallery, applyGallery)
+	change := translate(e, showGallery, func(g *gallery.Gallery, tree schema.Tree) error {
+		protected := g.SoftDeletePolicy().Enabled
+		err := applyGallery(g, tree)
+		if protected && !g.SoftDeletePolicy().Enabled {
+			w.Operation.Warning = softDeleteOffWarning
+		}
+		return err
+	})
 	if r.writeRefusal == nil {
 		g, err := h.o.Services.Galleries.UpdateGallery(r.Context(), r.galleryRef(), w, change)
 		return showGallery(g), err

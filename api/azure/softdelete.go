@@ -3,14 +3,18 @@ package azure
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
+	"loggia/api/azure/armid"
+	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
 	"loggia/gallery"
 )
 
 type softDeleteService interface {
 	DeletedVersions(context.Context, gallery.ImageRef) ([]gallery.DeletedVersion, error)
+	PurgedWith(context.Context, gallery.ImageRef) ([]string, error)
 }
 
 const softDeletePolicyPath = "properties.softDeletePolicy"
@@ -38,6 +42,62 @@ func takeRestore(in schema.Tree) bool {
 	restore := flag(in, "properties.restore")
 	delete(members(in, "properties"), "restore")
 	return restore
+}
+
+// undeletes reports whether a request is the older form of a restore, which az sig image-version undelete sends: a PUT
+// without a source to the name of a soft-deleted version.
+func (h *handler) undeletes(r *request, a artifact, in schema.Tree) bool {
+	sourced := func(t schema.Tree) bool { return len(members(t, "source")) > 0 }
+	storage := members(in, "properties.storageProfile")
+	if r.Method != http.MethodPut || sourced(storage) || sourced(members(storage, "osDiskImage")) ||
+		slices.ContainsFunc(objects(storage, "dataDiskImages"), sourced) || sourced(members(in, "properties.publishingProfile")) {
+		return false
+	}
+	ref, err := r.versionRef(a)
+	if err != nil {
+		return false
+	}
+	deleted, _ := h.o.Services.Galleries.DeletedVersions(r.Context(), ref.ImageRef) // the write reports a missing definition
+	return slices.ContainsFunc(deleted, func(d gallery.DeletedVersion) bool { return d.Version.Ref.Version == ref.Version })
+}
+
+// bypassesSoftDelete reads the parameter of a version's DELETE.
+func (r *request) bypassesSoftDelete() (bool, error) {
+	for name, values := range r.URL.Query() {
+		if !strings.EqualFold(name, "bypassSoftDelete") {
+			continue
+		}
+		if value := strings.ToLower(strings.Join(values, ",")); value == "true" || value == "false" {
+			return value == "true", nil
+		}
+		return false, fault.At(fault.InvalidParameter, "bypassSoftDelete", "'%.40s' is not valid. Use true or false, once.", values[0])
+	}
+	return false, nil
+}
+
+const softDeleteOffWarning = "Soft delete is turned off: deleted versions are no longer kept, " +
+	"and deleting a definition or the resource group purges its soft-deleted versions."
+
+// Purges implements deploy.ARM.
+func (a deploymentARM) Purges(ctx context.Context, id string) ([]string, error) {
+	parsed, err := armid.ParseID(id)
+	if err != nil {
+		return nil, asFault(err)
+	}
+	var ref gallery.ImageRef
+	switch parsed.Type() {
+	case galleryAction + "/images":
+	case galleryAction + "/applications":
+		ref.Kind = gallery.ArtifactApplication
+	default:
+		return nil, nil
+	}
+	ref.Subscription, ref.Gallery, ref.Image = parsed.Subscription(), gallery.GalleryName(parsed.Names()[0]), gallery.ImageName(parsed.Name())
+	ids, err := a.h.o.Services.Galleries.PurgedWith(ctx, ref)
+	if err != nil {
+		return nil, asFault(err)
+	}
+	return ids, nil
 }
 
 func (h *handler) softDeletedRoute(a artifact) route {

@@ -19,7 +19,10 @@ func (h *handler) listUsages(r *request) (answer, error) {
 	usages, err := h.o.Services.Usage.Usage(r.Context(), r.sub(), region)
 	var out page
 	for _, u := range usages {
-		if u.Name == string(gallery.QuotaDiskSize) { // ARM's only unit is a 32-bit count
+		if u.Limit == gallery.Unlimited { // ARM has no value for that
+			continue
+		}
+		if gallery.QuotaName(u.Name).InBytes() { // ARM's only unit is a 32-bit count
 			u.Name, u.Description, u.Current, u.Limit = u.Name+"GB", u.Description+" (GB)", wholeGiB(u.Current), wholeGiB(u.Limit)
 		}
 		out.Value = append(out.Value, map[string]any{"unit": "Count", "currentValue": u.Current, "limit": u.Limit,

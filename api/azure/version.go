@@ -58,8 +58,12 @@ func (h *handler) versions(a artifact) kind {
 			if err != nil {
 				return err
 			}
+			if w.Purge, err = r.bypassesSoftDelete(); err != nil {
+				return err
+			}
 			return h.o.Services.Galleries.DeleteVersion(r.Context(), ref, w)
-		}}
+		},
+		undeletes: func(r *request, in schema.Tree) bool { return h.undeletes(r, a, in) }}
 }
 
 // loadVersion returns the version of the path. A name that is no version names none that is there.
@@ -95,8 +99,12 @@ func (h *handler) updateVersion(r *request, a artifact, w resource.Write, e edit
 
 func (h *handler) applyVersion(r *request, a artifact, v *gallery.ImageVersion, tree schema.Tree) (err error) {
 	v.Location, v.Tags, v.Wire = locationOf(tree), tags(tree), keep(tree)
-	if v.Publishing, err = r.publishing(tree, v.Location, v.Publishing); err != nil {
+	needsHome := v.ETag == 0 || v.TargetsHome()
+	if v.Publishing, err = r.publishing(tree, v.Publishing); err != nil {
 		return err
+	}
+	if needsHome && len(v.Publishing.TargetRegions) > 0 && !v.TargetsHome() {
+		return fault.At(fault.InvalidParameter, targetsPath, "The target regions must contain the version's own location '%s'.", v.Location)
 	}
 	if requested(member(tree, extendedTargetsPath)) {
 		return unsupported(extendedTargetsPath, noEdgeZones)
@@ -120,7 +128,7 @@ func (h *handler) applyVersion(r *request, a artifact, v *gallery.ImageVersion, 
 const targetsPath = "properties.publishingProfile.targetRegions"
 
 // publishing reads the publishing profile. Regions that are not ours are told together with those that are.
-func (r *request) publishing(tree schema.Tree, home gallery.RegionName, stored gallery.PublishingProfile) (gallery.PublishingProfile, error) {
+func (r *request) publishing(tree schema.Tree, stored gallery.PublishingProfile) (gallery.PublishingProfile, error) {
 	p := members(tree, "properties.publishingProfile")
 	out := stored
 	out.TargetRegions = nil
@@ -143,9 +151,6 @@ func (r *request) publishing(tree schema.Tree, home gallery.RegionName, stored g
 			return out, err
 		}
 		out.TargetRegions = append(out.TargetRegions, target)
-	}
-	if len(out.TargetRegions) > 0 && !slices.ContainsFunc(out.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == home }) {
-		return out, fault.At(fault.InvalidParameter, targetsPath, "The target regions must contain the version's own location '%s'.", home)
 	}
 	return out, nil
 }

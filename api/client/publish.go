@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 const patience = 10 * time.Minute
 
 // PublishDisk uploads a disk and returns the upload with its disk. ask is called while the disk is read already, and says what it is uploaded as; nothing is
-// sent before. It is called once more, with fresh, where an upload of that id has come to its end without a disk: then it returns another id.
+// sent before. It is called once more, with fresh, where an upload of that id has come to its end without a disk, or is in another region: then it returns another id.
 //
 // Called again with the same id, by this process or another, PublishDisk sends only what is not durable. It goes on after a node has failed: with the next one,
 // until none has taken anything for ten minutes.
@@ -108,14 +109,18 @@ func (p *publishing) open(ctx context.Context) (err error) {
 		if p.request, err = p.ask(ctx, false); err != nil {
 			return err
 		}
-		if p.upload, err = p.c.OpenUpload(ctx, p.request); err != nil {
+		err = p.create(ctx)
+		elsewhere := errors.Is(err, gallery.ErrElsewhere) // an earlier run began it in another region
+		if elsewhere {
+			_ = p.c.AbandonUpload(ctx, p.request.ID) // otherwise it expires
+		} else if err != nil {
 			return err
 		}
-		if over(p.upload) {
+		if elsewhere || over(p.upload) {
 			if p.request, err = p.ask(ctx, true); err != nil {
 				return err
 			}
-			if p.upload, err = p.c.OpenUpload(ctx, p.request); err != nil {
+			if err = p.create(ctx); err != nil {
 				return err
 			}
 		}
@@ -133,6 +138,16 @@ func (p *publishing) open(ctx context.Context) (err error) {
 		return errCompleted
 	}
 	return nil
+}
+
+// create opens the upload of p.request.
+func (p *publishing) create(ctx context.Context) (err error) {
+	p.upload, err = p.c.OpenUpload(ctx, p.request)
+	if errors.Is(err, gallery.ErrInvalid) && strings.Contains(err.Error(), `unknown field "location"`) { // a node of an earlier release
+		p.request.Location = ""
+		p.upload, err = p.c.OpenUpload(ctx, p.request)
+	}
+	return err
 }
 
 // over says whether an upload has ended and there is no disk of it, or not any more.

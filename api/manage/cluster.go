@@ -20,8 +20,12 @@ func (h *Handler) GetRegion(r *http.Request) (v1.Region, error) {
 
 // RemoveRegion serves DELETE /v1/regions/{region}.
 func (h *Handler) RemoveRegion(r *http.Request) (v1.RegionRemoved, error) {
-	lost, err := h.s.Cluster.RemoveRegion(r.Context(), r.PathValue("region"), r.URL.Query().Get("lost") == "true")
-	return v1.RegionRemoved{NoSource: lost}, err
+	return h.s.Cluster.RemoveRegion(r.Context(), r.PathValue("region"), r.URL.Query().Get("lost") == "true")
+}
+
+// DrainRegion serves POST /v1/regions/{region}/drain.
+func (h *Handler) DrainRegion(r *http.Request, in v1.RegionDrainRequest) (v1.RegionDrain, error) {
+	return h.s.Cluster.DrainRegion(r.Context(), r.PathValue("region"), in)
 }
 
 // ListMembers serves GET /v1/members.

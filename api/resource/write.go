@@ -44,6 +44,8 @@ type Write struct {
 	DisksFromSource bool
 	// Restore applies the update of a version to the soft-deleted one of that name, if there is one, and restores it.
 	Restore bool
+	// Purge makes the deletion of a version permanent, also under soft delete.
+	Purge bool
 }
 
 // Change edits a private copy of a resource. A resource that does not exist yet has ETag 0.

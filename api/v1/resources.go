@@ -164,7 +164,9 @@ type Store struct {
 
 // RegionRemoved lists what a lost region took with it.
 type RegionRemoved struct {
-	NoSource []string `json:"noSource,omitempty"` // versions without a copy anywhere, g/i/v
+	NoSource []string `json:"noSource,omitempty"` // versions without a copy anywhere, g/i/v; at most 100
+	// Resources lists all that have no complete replica left in the cluster, and the snapshots that were in the region.
+	Resources []AffectedResource `json:"resources,omitempty"`
 }
 
 // Snapshot is the bytes of one disk under a name of a resource group, from which versions are made.

@@ -16,6 +16,8 @@ type UploadRequest struct {
 	Target string `json:"target,omitempty"`
 	// EncryptionSet is the ARM id of the set that encrypts the disk. The caller needs the right to read it.
 	EncryptionSet string `json:"encryptionSet,omitempty"`
+	// Location is the home region that the target will have, if that is not the node's. Its quotas apply.
+	Location string `json:"location,omitempty"`
 }
 
 // Upload is a publish under way.

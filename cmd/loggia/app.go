@@ -33,13 +33,7 @@ func (c appCommands) appCommand() *cobra.Command {
 verified like an image. In status, wait and version commands, refer to it as GALLERY/@APP/VERSION.`}
 	cmd.AddCommand(c.appCreate(), c.appUpdate(), c.appPublish(), c.appPull(),
 		c.appInstall(), c.appRemove(), c.appRun(), c.appStatus(),
-		&cobra.Command{Use: "delete GALLERY/APP", Short: "Delete an application that has no versions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := appName(args[0], 2)
-			if err != nil {
-				return err
-			}
-			return cl.DeleteImage(cmd.Context(), n[0], n[1], client.Precondition{})
-		})})
+		c.definitionDelete("delete GALLERY/APP", "Delete an application that has no versions", appName))
 	return cmd
 }
 

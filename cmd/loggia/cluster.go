@@ -22,12 +22,17 @@ func (c clusterCommands) regionCommand() *cobra.Command {
 			return err
 		}
 		t := table{}
-		for _, v := range r.NoSource {
-			t.add(v, "NoSource")
+		for _, a := range r.Resources {
+			t.add(a.Name, a.State, a.Kind, a.ID)
+		}
+		if len(r.Resources) == 0 { // from an older node
+			for _, v := range r.NoSource {
+				t.add(v, "NoSource")
+			}
 		}
 		return c.print(r, t)
 	})}
-	del.Flags().BoolVar(&lost, "lost", false, "remove a permanently lost region, and list the versions that had their only replica there")
+	del.Flags().BoolVar(&lost, "lost", false, "remove a permanently lost region, and list the versions, snapshots and disks that had their only replica there")
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the regions", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Regions(cmd.Context())
@@ -43,7 +48,7 @@ func (c clusterCommands) regionCommand() *cobra.Command {
 			}
 			return c.printRegion(r)
 		})},
-		del, c.distanceCommand(),
+		del, c.regionDrain(), c.distanceCommand(),
 	)
 	return cmd
 }

@@ -33,13 +33,7 @@ func (c galleryCommands) imageCommand() *cobra.Command {
 			return c.print(i, imageTable(i))
 		})},
 		c.imageCreate(), c.definitionUpdate("image", names),
-		&cobra.Command{Use: "delete GALLERY/IMAGE", Short: "Delete an image definition that has no versions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := names(args[0], 2)
-			if err != nil {
-				return err
-			}
-			return cl.DeleteImage(cmd.Context(), n[0], n[1], client.Precondition{})
-		})},
+		c.definitionDelete("delete GALLERY/IMAGE", "Delete an image definition that has no versions", names),
 	)
 	return cmd
 }

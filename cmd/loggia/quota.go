@@ -35,7 +35,10 @@ func (c usageCommands) usageCommand() *cobra.Command {
 }
 
 func quotaValue(name string, n int64) string {
-	if name == string(gallery.QuotaDiskSize) {
+	if n == gallery.Unlimited {
+		return "none"
+	}
+	if gallery.QuotaName(name).InBytes() {
 		return size(n)
 	}
 	return strconv.FormatInt(n, 10)
@@ -44,7 +47,8 @@ func quotaValue(name string, n int64) string {
 func (c usageCommands) quotaCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "quota", Short: "Change the limits that loggia usage shows", GroupID: groupCluster}
 	set := &cobra.Command{Use: "set QUOTA LIMIT", Short: "Override a limit", Args: cobra.ExactArgs(2),
-		Example: "  loggia quota set DiskSize 1TiB --all-subscriptions\n  loggia quota set Galleries 20 --subscription dev --region west",
+		Example: "  loggia quota set DiskSize 1TiB --all-subscriptions\n  loggia quota set Galleries 20 --subscription dev --region west\n" +
+			"  loggia quota set StoredBytes 500GiB --subscription dev",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			q, err := selectedQuota(cmd, cl, args[0])
 			if err != nil {
@@ -107,7 +111,7 @@ func selectedQuota(cmd *cobra.Command, cl *client.Client, name string) (v1.Quota
 }
 
 func parseQuotaLimit(name, text string) (int64, error) {
-	if name == string(gallery.QuotaDiskSize) {
+	if gallery.QuotaName(name).InBytes() {
 		n, err := config.ParseBytes(text)
 		return int64(n), err
 	}

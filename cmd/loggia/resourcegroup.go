@@ -89,6 +89,7 @@ func (c resourceGroupCommands) resourceGroupDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete GROUP", Short: "Delete a resource group", Args: cobra.ExactArgs(1),
 		Example: "  loggia resource-group delete scratch --recursive"}
 	recursive := cmd.Flags().Bool("recursive", false, "also delete all galleries, versions and snapshots in it")
+	dryRun := cmd.Flags().Bool("dry-run", false, purgePreviewHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
 		id, err := resourceGroupID(ctx, cl, args[0])
@@ -104,6 +105,13 @@ func (c resourceGroupCommands) resourceGroupDelete() *cobra.Command {
 				return &gallery.Error{Kind: gallery.ErrInUse, Resource: args[0], Message: fmt.Sprintf(
 					"the resource group contains %q; use --recursive to delete everything in it", page.Value[0].Name)}
 			}
+		}
+		if *dryRun {
+			deleted, err := softDeletedIn(ctx, cl, id, id)
+			if err != nil {
+				return err
+			}
+			return c.printPurges(deleted, "the deletion would purge these soft-deleted versions, or fail while soft delete is on")
 		}
 		started, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodDelete, Path: id, APIVersion: resourcesAPIVersion}, nil)
 		if err != nil {

@@ -50,6 +50,7 @@ func changedEndOfLife(cmd *cobra.Command) (*time.Time, error) {
 type updateFlags struct {
 	tags    []string
 	ifMatch string
+	dryRun  bool // of a gallery
 }
 
 func (u *updateFlags) add(cmd *cobra.Command) {
@@ -65,6 +66,7 @@ func (c galleryCommands) galleryUpdate() *cobra.Command {
 	var u updateFlags
 	u.add(cmd)
 	addSoftDeleteFlags(cmd)
+	cmd.Flags().BoolVar(&u.dryRun, "dry-run", false, "list the soft-deleted versions that would lose their protection, and change nothing")
 	maxStale := cmd.Flags().Duration("max-stale", 0, "refuse reads in a region that has had no leader for this long; 0 for no limit")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return c.patchGallery(cmd, cl, args[0], u, *maxStale)
@@ -83,6 +85,9 @@ func (c galleryCommands) patchGallery(cmd *cobra.Command, cl *client.Client, nam
 	}
 	if seconds := maxStale.Seconds(); cmd.Flags().Changed("max-stale") {
 		p.MaxStale = &seconds
+	}
+	if u.dryRun {
+		return c.previewGalleryPatch(cmd.Context(), cl, name, p)
 	}
 	g, err := cl.PatchGallery(cmd.Context(), name, p, client.Precondition{IfMatch: u.ifMatch})
 	if err != nil {

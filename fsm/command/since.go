@@ -125,6 +125,9 @@ func Needs(h Header, c Command) uint32 {
 	if h.Operation != nil {
 		n = max(n, operationsSince, used(reflect.ValueOf(h.Operation)))
 	}
+	if namesStoredBytes(c) { // older nodes refuse the name
+		n = max(n, 11)
+	}
 	if put, ok := c.(*ImagePut); ok {
 		for _, feature := range put.Image.Features { // older nodes refuse leading zeros here
 			version, _ := gallery.ParseVersion(feature.StartsAtVersion)

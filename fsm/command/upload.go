@@ -8,14 +8,17 @@ import (
 )
 
 func uploadDefs() []Def {
-	return []Def{
+	return append([]Def{
 		def[UploadOpen, *UploadOpen, UploadGranted](KindUploadOpen, "upload.open"),
 		def[UploadReopen, *UploadReopen, UploadGranted](KindUploadReopen, "upload.reopen"),
 		def[UploadRenew, *UploadRenew, gallery.Upload](KindUploadRenew, "upload.renew"),
 		def[UploadAbandon, *UploadAbandon, noValue](KindUploadAbandon, "upload.abandon"),
 		def[UploadComplete, *UploadComplete, gallery.Upload](KindUploadComplete, "upload.complete"),
-	}
+	}, from(11, def[UploadReserve, *UploadReserve, gallery.Upload](KindUploadReserve, "upload.reserve"))...)
 }
+
+// KindUploadReserve is the kind of UploadReserve.
+const KindUploadReserve Kind = 500
 
 // MaxLease bounds how long a claim may be asked for at once, MaxUploadLife an upload.
 const (
@@ -39,6 +42,8 @@ type UploadOpen struct {
 	// Principal is who asked the node, Target the canonical id of what the disk is for. Those of the first opening stay.
 	Principal string `cbor:"10,keyasint,omitempty" since:"2"`
 	Target    string `cbor:"11,keyasint,omitempty" since:"2"`
+	// Home is the location that the target will have, if it is not Region. Its quotas decide whether the target can be created.
+	Home gallery.RegionName `cbor:"12,keyasint,omitempty" since:"11"`
 }
 
 // UploadReopen gives the claim to a node of the same region, superseding whoever had it: another node, or the same one before it
@@ -63,7 +68,17 @@ type UploadRenew struct {
 	Life  time.Duration    `cbor:"4,keyasint,omitempty"`
 }
 
+// UploadReserve raises the part of the quota StoredBytes that an open upload holds to Want, or as far as the quota allows.
+// It fails with ErrQuota if that is less than Need. Its result is the *gallery.Upload.
+type UploadReserve struct {
+	ID    gallery.UploadID `cbor:"1,keyasint"`
+	Epoch uint64           `cbor:"2,keyasint"`
+	Need  int64            `cbor:"3,keyasint"`
+	Want  int64            `cbor:"4,keyasint"`
+}
+
 // UploadAbandon ends an open upload. Epoch 0 asks in a person's name, whoever holds the claim.
+// From cluster version 11 on, it also discards a completed upload whose disk nothing uses.
 type UploadAbandon struct {
 	ID    gallery.UploadID `cbor:"1,keyasint"`
 	Epoch uint64           `cbor:"2,keyasint,omitempty"`
@@ -91,6 +106,7 @@ type UploadComplete struct {
 func (*UploadOpen) Kind() Kind     { return KindUploadOpen }
 func (*UploadReopen) Kind() Kind   { return KindUploadReopen }
 func (*UploadRenew) Kind() Kind    { return KindUploadRenew }
+func (*UploadReserve) Kind() Kind  { return KindUploadReserve }
 func (*UploadAbandon) Kind() Kind  { return KindUploadAbandon }
 func (*UploadComplete) Kind() Kind { return KindUploadComplete }
 
@@ -104,6 +120,11 @@ func (c *UploadOpen) Check() error {
 	}
 	if c.Target != "" && !gallery.ValidScope(c.Target) {
 		return invalid("target", "the canonical id of a resource")
+	}
+	if c.Home != "" {
+		if err := checkRegion("location", c.Home); err != nil {
+			return err
+		}
 	}
 	return first(checkID("id", c.ID), checkDomain(c.Domain), checkRegion("region", c.Region), checkID("store", c.Store),
 		checkID("node", c.Node), checkSize(c.Content, c.Size), checkLease("lease", c.Lease, MaxLease), checkLease("life", c.Life, MaxUploadLife))
@@ -122,6 +143,11 @@ func (c *UploadRenew) Check() error {
 		}
 	}
 	return first(checkID("id", c.ID), positive("epoch", c.Epoch), checkLease("lease", c.Lease, MaxLease))
+}
+
+// Check implements Command.
+func (c *UploadReserve) Check() error {
+	return first(checkID("id", c.ID), positive("epoch", c.Epoch), checkBytes("need", c.Need), checkBytes("want", c.Want))
 }
 
 // Check implements Command.

@@ -71,3 +71,13 @@ func (c *RetentionApply) Action(r Resolver) Action {
 	}
 	return versionTarget(r, c.Ref).write()
 }
+
+func namesStoredBytes(c Command) bool {
+	switch c := c.(type) {
+	case *QuotaPut:
+		return c.Quota.Key.Name == gallery.QuotaStoredBytes
+	case *QuotaRemove:
+		return c.Key.Name == gallery.QuotaStoredBytes
+	}
+	return false
+}

@@ -26,6 +26,8 @@ type VersionPut struct {
 type VersionDelete struct {
 	Ref gallery.VersionRef `cbor:"1,keyasint"`
 	If  Precondition       `cbor:"2,keyasint,omitzero"`
+	// Purge deletes the version permanently, also if its gallery has soft delete.
+	Purge bool `cbor:"3,keyasint,omitempty" since:"11"`
 }
 
 func (*VersionPut) Kind() Kind    { return KindVersionPut }

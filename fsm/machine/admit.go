@@ -9,6 +9,7 @@ var admissionRules = []func(*entry, command.Command) error{
 	refuseLocked,
 	checkQuota,
 	checkDiskQuotas,
+	checkImportStorage,
 	checkSharingRules,
 }
 

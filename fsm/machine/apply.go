@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -58,11 +59,12 @@ func run(at *entry, e command.Envelope) (any, error) {
 	if err := at.begin(); err != nil {
 		return nil, err
 	}
+	checkStoredBytes := at.guardStoredBytes(e.Body)
 	value, err := h(at, e.Body)
 	if err != nil {
 		return nil, err
 	}
-	return value, at.lateRefusal
+	return value, cmp.Or(at.lateRefusal, checkStoredBytes())
 }
 
 // failure turns a handler's error into one that survives the log.

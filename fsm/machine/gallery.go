@@ -24,6 +24,7 @@ func galleryPut(e *entry, c *command.GalleryPut) (*gallery.Gallery, error) {
 			return nil, err
 		}
 		row.Ref, row.ResourceGroup, row.Created, row.CreatedBy = old.Ref, old.ResourceGroup, old.Created, old.CreatedBy
+		e.noteSoftDeleteOff(&row, old)
 	} else {
 		if e.Region(row.Location) == nil {
 			return nil, invalid(name, "location", "no region %q in this cluster", row.Location)

@@ -60,10 +60,14 @@ func (e *entry) needGroup(ref gallery.GroupRef, at gallery.RegionName, resource 
 		return g, nil
 	}
 	if !ref.IsDefault() {
-		return nil, &gallery.Error{Kind: gallery.ErrNoGroup, Resource: resource, Field: "resourceGroup", Message: "no resource group " + ref.String()}
+		return nil, noGroup(ref, resource)
 	}
 	e.makeGroup(ref, at)
 	return e.Group(ref), nil
+}
+
+func noGroup(ref gallery.GroupRef, resource string) error {
+	return &gallery.Error{Kind: gallery.ErrNoGroup, Resource: resource, Field: "resourceGroup", Message: "no resource group " + ref.String()}
 }
 
 // checkGroup refuses to write what lies in a resource group that is being deleted.
@@ -95,6 +99,9 @@ func groupDelete(e *entry, c *command.GroupDelete) (*command.GroupDeleted, error
 	}
 	row := *old
 	row.Deleting = true
+	if e.knows(11) { // for the events of later sweeps, which the leader proposes
+		row.UpdatedBy = e.Principal
+	}
 	if id := e.waitForGroup(old.Ref); id != "" {
 		row.Operation = id
 	}
@@ -160,13 +167,13 @@ func (e *entry) sweepGalleries(ref gallery.GroupRef, out *command.GroupDeleted) 
 				if !spent(out) {
 					return false
 				}
-				e.removeVersion(v)
+				e.removeVersion(v, false)
 			}
 			for _, d := range e.DeletedVersionsOfImage(i.Ref) {
 				if !spent(out) {
 					return false
 				}
-				e.purgeVersion(d)
+				e.purgeWithParent(d, e.Group(ref).UpdatedBy, "its resource group was deleted")
 			}
 			if !spent(out) {
 				return false

@@ -83,7 +83,7 @@ func imageDelete(e *entry, c *command.ImageDelete) (*none, error) {
 		return nil, err
 	}
 	for _, d := range e.DeletedVersionsOfImage(c.Ref) {
-		e.purgeVersion(d)
+		e.purgeWithParent(d, e.Principal, "its definition was deleted")
 	}
 	e.dropGrants(row.Scope())
 	state.Delete(e.Tx, row)

@@ -49,30 +49,19 @@ func lockPut(e *entry, c *command.LockPut) (*gallery.Lock, error) {
 // lockableScope looks up a resource by the names in a scope and returns its id, or "". The caller compares that with the
 // scope, which checks the fixed segments and the resource group.
 func (e *entry) lockableScope(scope string) string {
-	// /subscriptions/2/resourceGroups/4/providers/Microsoft.Compute/galleries/8/images/10/versions/12
-	var part [14]string
-	depth := copy(part[:], strings.Split(gallery.FoldScope(scope), "/")) - 1
-	group := gallery.GroupRef{Subscription: gallery.SubscriptionID(part[2]), Group: gallery.GroupName(part[4])}
-	snapshot := gallery.SnapshotRef{GroupRef: group, Name: gallery.SnapshotName(part[8])}
-	var ref gallery.VersionRef
-	ref.Subscription, ref.Gallery, ref.Image = group.Subscription, gallery.GalleryName(part[8]), gallery.ImageName(part[10])
-	ref.Version, _ = gallery.ParseVersion(part[12]) // a malformed number fails the caller's comparison
-	if part[9] == "applications" {
-		ref.Kind = gallery.ArtifactApplication
-	}
-	switch {
-	case depth == 2 && e.Subscription(group.Subscription) != nil:
-		return group.Subscription.Scope()
-	case depth == 4 && e.Group(group) != nil:
-		return e.Group(group).Ref.Scope()
-	case depth == 8 && part[7] == "snapshots" && e.Snapshot(snapshot) != nil:
-		return e.Snapshot(snapshot).Scope()
-	case depth == 8 && e.Gallery(ref.GalleryRef) != nil:
-		return e.Gallery(ref.GalleryRef).Scope()
-	case depth == 10 && e.Image(ref.ImageRef) != nil:
-		return e.Image(ref.ImageRef).Scope()
-	case depth == 12 && e.Version(ref) != nil:
-		return e.Version(ref).Scope()
+	switch n := parseScope(scope); {
+	case n.depth == 2 && e.Subscription(n.group.Subscription) != nil:
+		return n.group.Subscription.Scope()
+	case n.depth == 4 && e.Group(n.group) != nil:
+		return e.Group(n.group).Ref.Scope()
+	case n.depth == 8 && n.collection == "snapshots" && e.Snapshot(n.snapshot) != nil:
+		return e.Snapshot(n.snapshot).Scope()
+	case n.depth == 8 && e.Gallery(n.version.GalleryRef) != nil:
+		return e.Gallery(n.version.GalleryRef).Scope()
+	case n.depth == 10 && e.Image(n.version.ImageRef) != nil:
+		return e.Image(n.version.ImageRef).Scope()
+	case n.depth == 12 && e.Version(n.version) != nil: // a malformed number fails the caller's comparison
+		return e.Version(n.version).Scope()
 	}
 	return ""
 }
@@ -87,13 +76,4 @@ func lockDelete(e *entry, c *command.LockDelete) (*none, error) {
 	}
 	state.Delete(e.Tx, row)
 	return nil, nil
-}
-
-// checkUploadTarget refuses the upload for a new version under a ReadOnly lock before its bytes are sent.
-// Imports into an existing version continue.
-func (e *entry) checkUploadTarget(id string) error {
-	if !strings.Contains(id, "/versions/") || e.lockableScope(id) != "" {
-		return nil
-	}
-	return e.checkLocks(id, false)
 }

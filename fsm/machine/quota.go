@@ -61,12 +61,24 @@ func (e *entry) definitionQuota(ref gallery.ImageRef, home gallery.RegionName) e
 	return e.regionalQuota(gallery.QuotaDefinitions, ref.Subscription, home, ref.String(), "definitions")
 }
 
+// isNewVersion reports whether a write would add to the counts. From cluster version 11 on, a soft-deleted version is counted already.
+func (e *entry) isNewVersion(ref gallery.VersionRef) bool {
+	return e.Version(ref) == nil && (!e.knows(11) || e.DeletedVersion(ref) == nil)
+}
+
 func (e *entry) versionQuota(ref gallery.VersionRef, home gallery.RegionName) error {
-	if !e.knows(2) || e.Version(ref) != nil {
+	if !e.knows(2) || !e.isNewVersion(ref) {
 		return nil
 	}
-	if ref.Kind == gallery.ArtifactApplication && len(e.Versions(ref.ImageRef)) >= gallery.MaxAppVersions {
-		return fail(gallery.ErrQuota, ref.String(), "an application has at most %d versions", gallery.MaxAppVersions)
+	if ref.Kind == gallery.ArtifactApplication {
+		live := len(e.Versions(ref.ImageRef))
+		if live >= gallery.MaxAppVersions {
+			return fail(gallery.ErrQuota, ref.String(), "an application has at most %d versions", gallery.MaxAppVersions)
+		}
+		if e.knows(11) && live+len(e.DeletedVersionsOfImage(ref.ImageRef)) >= gallery.MaxAppVersions {
+			return fail(gallery.ErrQuota, ref.String(),
+				"an application has at most %d versions, including soft-deleted ones; purge some", gallery.MaxAppVersions)
+		}
 	}
 	return e.regionalQuota(gallery.QuotaVersions, ref.Subscription, home, ref.String(), "versions")
 }

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 
 	"loggia/fsm/command"
@@ -55,12 +56,42 @@ func regionRemove(e *entry, c *command.RegionRemove) (*command.RegionRemoved, er
 
 // regionFree says what still needs a region.
 func (e *entry) regionFree(name gallery.RegionName) error {
+	var hasNodes error
+	if n := e.Nodes(name); len(n) > 0 {
+		hasNodes = fail(gallery.ErrInUse, string(name), "it has %s", some(n, "node", func(n *gallery.Node) string { return string(n.ID) }))
+	}
+	if e.knows(11) { // the nodes come last, since moving the data needs them
+		return cmp.Or(e.checkNoVersionNeeds(name), e.checkNoDataIn(name), hasNodes)
+	}
 	if v := e.VersionsOfRegion(name); len(v) > 0 {
 		return fail(gallery.ErrInUse, string(name), "it is a target of %s", some(v, "version", versionName))
 	}
-	if n := e.Nodes(name); len(n) > 0 {
-		return fail(gallery.ErrInUse, string(name), "it has %s", some(n, "node", func(n *gallery.Node) string { return string(n.ID) }))
+	return cmp.Or(hasNodes, e.checkNoDataIn(name))
+}
+
+// checkNoVersionNeeds fails if a version targets the region. An owner can neither drop a version's home region nor change a
+// soft-deleted version, so those need the region only if no other one has them.
+func (e *entry) checkNoVersionNeeds(name gallery.RegionName) error {
+	needing := slices.DeleteFunc(e.VersionsOfRegion(name), func(v *gallery.ImageVersion) bool {
+		return v.Location == name && e.CompleteOutside(v, name)
+	})
+	noun := "version"
+	if len(needing) == 0 {
+		noun = "soft-deleted version"
+		for _, d := range e.AllDeletedVersions() {
+			if _, ok := d.Version.Publishing.Target(name); ok && !e.CompleteOutside(&d.Version, name) {
+				needing = append(needing, &d.Version)
+			}
+		}
 	}
+	if len(needing) == 0 {
+		return nil
+	}
+	return fail(gallery.ErrInUse, string(name), "it is a target of %s; run `loggia region drain %s --to REGION` first",
+		some(needing, noun, versionName), name)
+}
+
+func (e *entry) checkNoDataIn(name gallery.RegionName) error {
 	for _, u := range e.Uploads() {
 		if u.Region == name && u.State == gallery.UploadOpen {
 			return fail(gallery.ErrInUse, string(name), "upload %s is open there", u.ID)
@@ -77,7 +108,7 @@ func (e *entry) regionFree(name gallery.RegionName) error {
 		}
 	}
 	for _, set := range e.EncryptionSets("") {
-		if slices.Equal(e.dataKeyRegions(set), []gallery.RegionName{name}) {
+		if e.onlyDataKeyIn(set, name) {
 			return fail(gallery.ErrInUse, string(name), "it holds the only data key of encryption set %s; "+
 				"delete the set, or replicate one of its versions to another region", set.Ref.Scope())
 		}

@@ -50,15 +50,6 @@ func (e *entry) checkRegionAccess(sub gallery.SubscriptionID, name gallery.Regio
 	return nil
 }
 
-// checkUploadRegion applies checkRegionAccess to an upload. One without a target is for the default subscription.
-func (e *entry) checkUploadRegion(c *command.UploadOpen) error {
-	sub, named := subscriptionOf(c.Target)
-	if cluster := e.Cluster(); !named && cluster != nil {
-		sub = cluster.Subscription
-	}
-	return e.checkRegionAccess(sub, c.Region)
-}
-
 // pruneRegionAccess deletes the requests of removed regions and subscriptions, so that a reused name inherits none.
 func (e *entry) pruneRegionAccess() {
 	for _, a := range e.RegionAccesses() {

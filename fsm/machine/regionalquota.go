@@ -16,6 +16,9 @@ func (e *entry) regionalQuota(name gallery.QuotaName, sub gallery.SubscriptionID
 	if e.knows(10) { // the text of older errors can be part of the state
 		advice = "; delete some, or ask an operator to raise the quota " + string(name)
 	}
+	if name == gallery.QuotaVersions && e.QuotaUsed(name, sub, at) > int64(e.VersionsIn(sub, at)) {
+		advice = ", including soft-deleted ones; purge some, or ask an operator to raise the quota " + string(name)
+	}
 	return fail(gallery.ErrQuota, resource, "a subscription has at most %d %s in region %q%s", limit, what, at, advice)
 }
 
@@ -23,7 +26,7 @@ func (e *entry) regionalQuota(name gallery.QuotaName, sub gallery.SubscriptionID
 func checkDiskQuotas(e *entry, c command.Command) error {
 	switch c := c.(type) {
 	case *command.VersionPut:
-		if v := &c.Version; v.Ref.Kind == gallery.ArtifactImage && e.Version(v.Ref) == nil {
+		if v := &c.Version; e.isNewVersion(v.Ref) && (v.Ref.Kind == gallery.ArtifactImage || e.knows(11)) {
 			return e.checkDiskSize(v.Ref.Subscription, v.Location, e.largest(v.Disks))
 		}
 	case *command.SnapshotPut:
@@ -50,18 +53,6 @@ func (e *entry) largest(disks []gallery.VersionDisk) (size int64) {
 		}
 	}
 	return size
-}
-
-// checkUploadSize refuses an oversized disk before any data is sent. Imports are uploads too.
-func (e *entry) checkUploadSize(c *command.UploadOpen) error {
-	if c.Content != gallery.ContentDisk || !e.knows(10) {
-		return nil
-	}
-	sub, named := subscriptionOf(c.Target)
-	if !named {
-		sub = e.Cluster().Subscription
-	}
-	return e.checkDiskSize(sub, c.Region, c.Size)
 }
 
 // checkDiskSize enforces an operator's limit. The default limit is enforced where image files are read.

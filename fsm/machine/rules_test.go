@@ -128,7 +128,6 @@ func TestUploads(t *testing.T) {
 	complete.Remove = nil
 	r.do(&complete)
 	r.do(&complete) // said again after a lost answer
-	r.refuse(gallery.ErrConflict, &command.UploadAbandon{ID: upload(1)})
 	r.now = r.now.Add(life)
 	if n := r.do(&command.ExpireUploads{}).Value.(*command.Expired).Count; n != 1 {
 		t.Fatalf("%d uploads expired", n)

@@ -250,6 +250,9 @@ func snapshotDelete(e *entry, c *command.SnapshotDelete) (*none, error) {
 
 // removeSnapshot takes a snapshot away and what only it needed.
 func (e *entry) removeSnapshot(row *gallery.Snapshot) {
+	if row.Import != nil {
+		e.discardImports(row.Ref.Subscription, row.Scope())
+	}
 	state.Delete(e.Tx, row)
 	for _, d := range row.Disks() {
 		e.release(d.Disk)

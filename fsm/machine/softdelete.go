@@ -1,8 +1,6 @@
 package machine
 
 import (
-	"time"
-
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -35,8 +33,7 @@ func (e *entry) resolveDeleted(c *command.VersionPut) error {
 		state.Put(e.Tx, &deleted.Version)
 		state.Delete(e.Tx, deleted)
 	case deleted != nil:
-		return fail(gallery.ErrConflict, ref.String(), "a soft-deleted version has this name until %s; "+
-			"use another number, or run loggia version restore or loggia version purge", deleted.Expires.Format(time.RFC3339))
+		return nameReserved(ref, deleted)
 	}
 	return nil
 }
@@ -77,9 +74,7 @@ func expireDeletedVersions(e *entry, _ *command.ExpireDeletedVersions) (*command
 	due := e.ExpiredVersions(e.Now())
 	out := &command.Expired{Count: min(len(due), command.MaxExpired), More: len(due) > command.MaxExpired}
 	for _, d := range due[:out.Count] {
-		event := e.newEvent(&command.VersionPurge{Ref: d.Version.Ref})
-		event.Note = "the retention period ended"
-		e.appendEvent(*event)
+		e.recordPurge(d.Version.Ref, e.Principal, "the retention period ended")
 		e.purgeVersion(d)
 	}
 	return out, nil

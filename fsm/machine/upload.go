@@ -7,7 +7,7 @@ import (
 )
 
 func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error) {
-	if err := e.checkUploadRegion(c); err != nil {
+	if err := e.checkRegionAccess(e.SubscriptionOfUpload(c.Target), c.Region); err != nil {
 		return nil, err
 	}
 	name := string(c.ID)
@@ -15,15 +15,17 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 		if u.Domain != c.Domain || u.Region != c.Region || u.Size != c.Size || u.Kind != c.Content {
 			return nil, fail(gallery.ErrConflict, name, "another upload has this id")
 		}
+		if u.State == gallery.UploadOpen && e.knows(11) { // a lock or a quota may have come since
+			if err := e.admitUploadTarget(u.Target, c); err != nil {
+				return nil, err
+			}
+		}
 		return e.granted(u), nil
 	}
 	if err := e.nodeIn(c.Node, c.Region); err != nil {
 		return nil, err
 	}
-	if err := e.checkUploadTarget(c.Target); err != nil {
-		return nil, err
-	}
-	if err := e.checkUploadSize(c); err != nil {
+	if err := e.admitUpload(c); err != nil {
 		return nil, err
 	}
 	s := e.Store(c.Store)
@@ -110,6 +112,10 @@ func uploadAbandon(e *entry, c *command.UploadAbandon) (*none, error) {
 	if u.State == gallery.UploadAbandoned {
 		return nil, nil
 	}
+	if u.State == gallery.UploadCompleted && e.knows(11) && !e.Referred(u.Disk) {
+		e.discard(u)
+		return nil, nil
+	}
 	epoch := c.Epoch
 	if epoch == 0 {
 		epoch = u.Claim.Epoch
@@ -128,6 +134,30 @@ func (e *entry) abandon(u *gallery.Upload) {
 	row.State = gallery.UploadAbandoned
 	state.Put(e.Tx, &row)
 	state.Put(e.Tx, &gallery.Tombstone{Repository: u.Repository(), Index: e.Index(), Disk: gallery.DiskID(u.ID), Time: e.Now()})
+}
+
+// discard ends an upload that is open, or whose disk nothing uses, and frees its data.
+func (e *entry) discard(u *gallery.Upload) {
+	if u.State == gallery.UploadOpen {
+		e.abandon(u)
+		return
+	}
+	row := *u
+	row.State, row.Disk = gallery.UploadAbandoned, ""
+	state.Put(e.Tx, &row)
+	e.release(u.Disk)
+}
+
+// discardImports frees the data of the unfinished imports of a resource that is deleted.
+func (e *entry) discardImports(sub gallery.SubscriptionID, id string) {
+	if !e.knows(11) {
+		return
+	}
+	for _, u := range e.UnusedUploads(sub) {
+		if gallery.FoldScope(u.Target) == gallery.FoldScope(id) {
+			e.discard(u)
+		}
+	}
 }
 
 func uploadComplete(e *entry, c *command.UploadComplete) (*gallery.Upload, error) {

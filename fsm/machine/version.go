@@ -197,6 +197,9 @@ func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
 			}
 		}
 	}
+	if !home && e.knows(11) && old != nil && !old.TargetsHome() {
+		return nil // its home region was drained or removed
+	}
 	if !home && e.Region(row.Location) != nil {
 		return invalid("", targetsField, "must contain the version's own location %q", row.Location)
 	}
@@ -279,7 +282,7 @@ func versionDelete(e *entry, c *command.VersionDelete) (*none, error) {
 	if err := e.mayDelete(row); err != nil {
 		return nil, err
 	}
-	e.removeVersion(row)
+	e.removeVersion(row, c.Purge)
 	return nil, nil
 }
 
@@ -296,10 +299,17 @@ func (e *entry) mayDelete(row *gallery.ImageVersion) error {
 	return nil
 }
 
-// removeVersion takes a version away and what only it needed.
-func (e *entry) removeVersion(row *gallery.ImageVersion) {
+// removeVersion takes a version away and what only it needed. purge bypasses soft delete.
+func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 	e.recordUsage(row, nil)
-	e.retainDeleted(row)
+	if !purge {
+		e.retainDeleted(row)
+	} else if e.softDeletePolicy(row.Ref.GalleryRef).Enabled {
+		e.recordPurge(row.Ref, e.Principal, "the deletion bypassed soft delete")
+	}
+	if len(row.Imports) > 0 {
+		e.discardImports(row.Ref.Subscription, row.Scope())
+	}
 	for _, u := range e.DownloadURLs(row.Ref) {
 		state.Delete(e.Tx, u)
 	}

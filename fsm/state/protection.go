@@ -72,3 +72,12 @@ func (v *View) AllDeletedVersions() []*gallery.DeletedVersion {
 func (v *View) ExpiredVersions(now time.Time) []*gallery.DeletedVersion {
 	return slices.DeleteFunc(v.AllDeletedVersions(), func(d *gallery.DeletedVersion) bool { return now.Before(d.Expires) })
 }
+
+// versionsAndDeleted returns the versions of a subscription, followed by its soft-deleted ones.
+func (v *View) versionsAndDeleted(sub gallery.SubscriptionID) []*gallery.ImageVersion {
+	rows := list(v, versions, "id", key(sub))
+	for _, d := range list(v, deletedVersions, "id", key(sub)) {
+		rows = append(rows, &d.Version)
+	}
+	return rows
+}

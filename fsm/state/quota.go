@@ -26,7 +26,7 @@ func (v *View) QuotaLimit(name gallery.QuotaName, sub gallery.SubscriptionID, at
 	return t.Default, false
 }
 
-// QuotaUsed returns the current value of a quota. Resources count in their home region.
+// QuotaUsed returns the current value of a quota. Resources count in their home region, and bytes where they are stored.
 func (v *View) QuotaUsed(name gallery.QuotaName, sub gallery.SubscriptionID, at gallery.RegionName) int64 {
 	switch name {
 	case gallery.QuotaGalleries:
@@ -34,16 +34,17 @@ func (v *View) QuotaUsed(name gallery.QuotaName, sub gallery.SubscriptionID, at 
 	case gallery.QuotaDefinitions:
 		return int64(v.DefinitionsIn(sub, at))
 	case gallery.QuotaVersions:
-		return int64(v.VersionsIn(sub, at))
+		n := v.VersionsIn(sub, at)
+		if c := v.Cluster(); c != nil && c.Version >= 11 {
+			n += v.rowsIn(key(tallyDeletedHomes, sub), at)
+		}
+		return int64(n)
+	case gallery.QuotaStoredBytes:
+		return v.StoredBytes(sub)[at]
 	case gallery.QuotaDiskSize:
 		return v.largestDisk(sub, at)
 	}
-	for _, c := range v.tally(quotaTallyKey(name, sub)) {
-		if c.target.Region == at {
-			return int64(c.rows)
-		}
-	}
-	return 0
+	return int64(v.rowsIn(quotaTallyKey(name, sub), at))
 }
 
 func quotaTallyKey(name gallery.QuotaName, sub gallery.SubscriptionID) []byte {
@@ -56,8 +57,8 @@ func (v *View) largestDisk(sub gallery.SubscriptionID, at gallery.RegionName) (s
 			size = max(size, d.SizeBytes)
 		}
 	}
-	for _, row := range list(v, versions, "id", key(sub)) {
-		if row.Location == at && row.Ref.Kind == gallery.ArtifactImage {
+	for _, row := range v.versionsAndDeleted(sub) {
+		if row.Location == at {
 			include(row.Disks)
 		}
 	}

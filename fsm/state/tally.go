@@ -19,6 +19,7 @@ const (
 	tallyVersionTargets  = "v" // by disk
 	tallySnapshotTargets = "s" // by disk
 	tallyVersionHomes    = "h" // by subscription
+	tallyDeletedHomes    = "d" // by subscription
 	tallySnapshots       = "g" // by resource group
 	tallyQuota           = "q" // by quota and subscription
 )
@@ -57,6 +58,7 @@ func (tx *Tx) tallyRow(row any, delta int) {
 			tx.addToTally(key(tallyVersionTargets, d.Disk), delta, targets...)
 		}
 	case *gallery.DeletedVersion: // like a snapshot, it can outlive a region that it names
+		tx.addToTally(key(tallyDeletedHomes, r.Version.Ref.Subscription), delta, gallery.TargetRegion{Region: r.Version.Location})
 		for _, d := range r.Version.Disks {
 			tx.addToTally(key(tallySnapshotTargets, d.Disk), delta, r.Version.Publishing.ReplicaSets()...)
 		}
@@ -107,7 +109,12 @@ func (v *View) tally(key []byte) []targetCount {
 
 // VersionsIn counts the versions of a subscription, of all kinds, whose home is a region.
 func (v *View) VersionsIn(sub gallery.SubscriptionID, at gallery.RegionName) int {
-	for _, c := range v.tally(key(tallyVersionHomes, sub)) {
+	return v.rowsIn(key(tallyVersionHomes, sub), at)
+}
+
+// rowsIn returns the count of one region in a tally.
+func (v *View) rowsIn(key []byte, at gallery.RegionName) int {
+	for _, c := range v.tally(key) {
 		if c.target.Region == at {
 			return c.rows
 		}

@@ -132,7 +132,7 @@ var reports = map[command.Kind]bool{
 	command.KindNodeReport:   true,
 	command.KindStoresServed: true, command.KindReplicaDamaged: true, command.KindDataKeyReport: true,
 	command.KindUploadOpen: true, command.KindUploadReopen: true, command.KindUploadRenew: true,
-	command.KindUploadAbandon: true, command.KindUploadComplete: true,
+	command.KindUploadAbandon: true, command.KindUploadComplete: true, command.KindUploadReserve: true,
 	command.KindReplicaClaim: true, command.KindReplicaCheckpoint: true, command.KindReplicaComplete: true,
 	command.KindReplicaFail: true, command.KindReplicaRelease: true, command.KindReplicaMarkLost: true,
 	command.KindRepositoryCompact: true, command.KindRepositoryCondemn: true, command.KindRepositorySwept: true,

@@ -14,6 +14,8 @@ func (h Handlers) regions() []Route {
 		{Pattern: "DELETE " + regionPath, ID: "removeRegion", Summary: "Remove a region",
 			Mode: Write, Action: regionsType + "/delete", At: authz.Root,
 			Params: "lost", Handler: jsonOut(h.Manage.RemoveRegion)},
+		{Pattern: "POST " + regionPath + "/drain", ID: "drainRegion", Summary: "Take the next step of moving all data out of a region",
+			Mode: Write, Action: regionsType + "/drain/action", At: authz.Root, Handler: jsonInOut(h.Manage.DrainRegion)},
 		{Pattern: "PUT " + regionPath + "/restriction", ID: "restrictRegion", Summary: "Restrict a region",
 			Mode: Write, Action: regionsType + "/restrict/action", At: authz.Root,
 			Handler: noBody(h.Manage.RestrictRegion)},

@@ -70,23 +70,6 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 	return out
 }
 
-// RemoveRegion implements manage.Services.Cluster.
-func (s *Cluster) RemoveRegion(ctx context.Context, name string, lost bool) ([]string, error) {
-	r, err := gallery.ParseRegionName(name)
-	if err != nil {
-		return nil, err
-	}
-	removed, err := put[command.RegionRemoved](ctx, s.core, &command.RegionRemove{Region: r, Lost: lost})
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, ref := range removed.NoSource {
-		out = append(out, ref.String())
-	}
-	return out, nil
-}
-
 // Members implements manage.Services.Cluster.
 func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 	leader, _ := s.o.Cluster.Leader()

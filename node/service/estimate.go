@@ -61,6 +61,12 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 			return out, errorf(gallery.ErrNotAllowed,
 				"region %q is restricted and the subscription has no approval; run `loggia region access request %s`", region, region)
 		}
+		if limit, set := v.QuotaLimit(gallery.QuotaStoredBytes, ref.Subscription, region); set && old == nil && !e.Upload {
+			if used := v.QuotaUsed(gallery.QuotaStoredBytes, ref.Subscription, region); used >= limit {
+				return out, errorf(gallery.ErrQuota, "the subscription stores %d bytes in region %q and the limit is %d; "+
+					"leave the region out, or ask an operator to raise the quota StoredBytes", used, region, limit)
+			}
+		}
 		missing, complete := missingBytes(v, &row, region)
 		if complete && e.Replicas > 0 || e.Upload { // a removed region loses its replicas at once
 			sources = append(sources, region)
@@ -90,7 +96,7 @@ func checkEstimated(ctx context.Context, v *state.View, row, old *gallery.ImageV
 	if len(row.Imports) > 0 {
 		return errorf(gallery.ErrConflict, "the size of %s is unknown until its import has finished", row.Ref)
 	}
-	if _, ok := row.Publishing.Target(row.Location); !ok && v.Region(row.Location) != nil {
+	if !row.TargetsHome() && (old == nil || old.TargetsHome()) && v.Region(row.Location) != nil {
 		return errorf(gallery.ErrInvalid, "the target regions must include the home region %q", row.Location)
 	}
 	for _, set := range row.Publishing.ReplicaSets() {

@@ -42,6 +42,9 @@ func (s *Galleries) UpdateGallery(ctx context.Context, ref gallery.GalleryRef, w
 			if err := checkGroup(v, ref, w); err != nil {
 				return nil, err
 			}
+			if err := s.admitSoftDeletePolicy(ctx, v, g, old); err != nil {
+				return nil, err
+			}
 			err := setLocation(ctx, &g.Location, "")
 			return &command.GalleryPut{Gallery: *g, If: unchanged}, err
 		},

@@ -38,6 +38,9 @@ func (s *Resources) UpdateGroup(ctx context.Context, ref gallery.GroupRef, w res
 
 // DeleteGroup starts deleting a resource group and everything in it.
 func (s *Resources) DeleteGroup(ctx context.Context, ref gallery.GroupRef, w resource.Write) error {
+	if err := s.admitGroupPurges(ctx, ref); err != nil {
+		return err
+	}
 	_, err := s.submit(ctx, w, &command.GroupDelete{Ref: ref, If: precondition(w)})
 	return err
 }

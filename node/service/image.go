@@ -23,7 +23,7 @@ func (s *Galleries) Image(_ context.Context, ref gallery.ImageRef) (gallery.Imag
 	return found(s.o.State().Image(ref), "get image", ref.String())
 }
 
-// UpdateImage creates or changes a definition. Its location defaults to the gallery's.
+// UpdateImage creates or changes a definition. Its location defaults to the gallery's, unless that region was removed.
 func (s *Galleries) UpdateImage(ctx context.Context, ref gallery.ImageRef, w resource.Write,
 	change resource.Change[gallery.Image]) (gallery.Image, error) {
 	return update(ctx, s.core, target[gallery.Image]{
@@ -37,7 +37,7 @@ func (s *Galleries) UpdateImage(ctx context.Context, ref gallery.ImageRef, w res
 				return nil, err
 			}
 			var home gallery.RegionName
-			if g := v.Gallery(ref.GalleryRef); g != nil {
+			if g := v.Gallery(ref.GalleryRef); g != nil && v.Region(g.Location) != nil {
 				home = g.Location
 			}
 			err := setLocation(ctx, &i.Location, home)
@@ -48,5 +48,11 @@ func (s *Galleries) UpdateImage(ctx context.Context, ref gallery.ImageRef, w res
 
 // DeleteImage deletes a definition that has no versions.
 func (s *Galleries) DeleteImage(ctx context.Context, ref gallery.ImageRef, w resource.Write) error {
+	if err := checkGroup(s.o.State(), ref.GalleryRef, w); err != nil {
+		return err
+	}
+	if _, err := s.PurgedWith(ctx, ref); err != nil {
+		return err
+	}
 	return s.deleteIn(ctx, ref.GalleryRef, w, &command.ImageDelete{Ref: ref, If: precondition(w)})
 }

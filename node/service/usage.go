@@ -27,7 +27,7 @@ func (s *Usage) Usage(_ context.Context, sub gallery.SubscriptionID, region gall
 			u := v1.Usage{Region: string(r.Name), Name: string(t.Name), Description: t.Display, Unit: "Count",
 				Current: v.QuotaUsed(t.Name, sub, r.Name)}
 			u.Limit, _ = v.QuotaLimit(t.Name, sub, r.Name)
-			if t.Name == gallery.QuotaDiskSize {
+			if t.Name.InBytes() {
 				u.Unit = "Bytes"
 			}
 			out = append(out, u)

@@ -190,5 +190,13 @@ func setRegions(ctx context.Context, row *gallery.ImageVersion) error {
 
 // DeleteVersion deletes a version in all regions.
 func (s *Galleries) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
-	return s.deleteIn(ctx, ref.GalleryRef, w, &command.VersionDelete{Ref: ref, If: precondition(w)})
+	c := &command.VersionDelete{Ref: ref, If: precondition(w)}
+	v := s.o.State()
+	if row := v.Version(ref); w.Purge && row != nil && v.Gallery(ref.GalleryRef).SoftDeletePolicy().Enabled {
+		if err := s.checkPurgeRight(ctx, ref.Kind, row.Scope(), "Bypassing soft delete"); err != nil {
+			return err
+		}
+		c.Purge = true
+	}
+	return s.deleteIn(ctx, ref.GalleryRef, w, c)
 }

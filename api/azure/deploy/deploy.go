@@ -32,6 +32,8 @@ type ARM interface {
 	List(ctx context.Context, groupID string) ([]string, error)
 	// DryRun checks a PUT. It returns the resulting resource, or nil if only type and permission could be checked.
 	DryRun(ctx context.Context, id, apiVersion string, body Object) (after Object, warning string, err error)
+	// Purges returns the ids of the soft-deleted versions that deleting a resource would purge. It fails without the right to that.
+	Purges(ctx context.Context, id string) ([]string, error)
 	// Write sends a PUT or a DELETE. The result reports whether its operation has ended.
 	Write(ctx context.Context, method, id, apiVersion string, body Object) (poll func() (bool, error), err error)
 }

@@ -171,3 +171,5 @@ func TestSecretsStayHiddenThroughModulesAndResources(t *testing.T) {
 		}
 	})
 }
+
+func (*fixture) Purges(context.Context, string) ([]string, error) { return nil, nil }

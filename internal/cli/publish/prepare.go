@@ -12,12 +12,12 @@ import (
 )
 
 // prepare applies the defaults, checks the rules and creates a missing gallery and definition. It returns the version
-// and its ARM id. If the version exists, it returns them with errVersionExists.
-func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, id string, err error) {
+// and the request for its uploads. If the version exists, it returns them with errVersionExists.
+func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, request v1.UploadRequest, err error) {
 	v = r.Version
 	connected, regions, err := p.regions(ctx, "publish")
 	if err != nil {
-		return v, "", err
+		return v, request, err
 	}
 	v.Location = cmp.Or(v.Location, connected)
 	if len(v.TargetRegions) == 0 {
@@ -25,25 +25,26 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, id str
 	}
 	definition := r.definition()
 	if err := cmp.Or(checkTargets(v, regions), checkVersion(v, r.Sources), checkDefinition(definition)); err != nil {
-		return v, "", err
+		return v, request, err
 	}
 	if r.Validate != nil {
 		if err := r.Validate(v); err != nil {
-			return v, "", err
+			return v, request, err
 		}
 	}
 	definitionID, err := p.ensureDefinition(ctx, definition, v.Location)
 	if err != nil {
-		return v, "", err
+		return v, request, err
 	}
-	id = definitionID + "/versions/" + v.Name
+	request = v1.UploadRequest{Base: r.Bases, Target: definitionID + "/versions/" + v.Name, EncryptionSet: v.EncryptionSet,
+		Location: otherThan(connected, v.Location)}
 	switch _, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, ""); {
 	case err == nil:
-		return v, id, versionExists(v, "already exists")
+		return v, request, versionExists(v, "already exists")
 	case errors.Is(err, gallery.ErrNotFound):
-		return v, id, nil
+		return v, request, nil
 	default:
-		return v, id, err
+		return v, request, err
 	}
 }
 

@@ -45,9 +45,9 @@ type Source struct {
 // Publish uploads the sources and creates the version. It does not wait for replication.
 // If the version exists with the same content and settings, Publish returns it, so that a command can be repeated.
 func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
-	v, id, err := p.prepare(ctx, r)
+	v, request, err := p.prepare(ctx, r)
 	if err == nil {
-		v, err = p.create(ctx, v, id, r)
+		v, err = p.create(ctx, v, request, r)
 	}
 	if errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition) {
 		v, err = alreadyPublished(ctx, p.Client, r.Version, r.Sources)
@@ -56,16 +56,20 @@ func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
 		return v, err
 	}
 	for _, s := range r.Sources {
-		if err := forgetUpload(s, id+r.Version.EncryptionSet); err != nil {
+		if err := forgetUpload(s, request.Target+r.Version.EncryptionSet); err != nil {
 			return v, err
 		}
 	}
 	return v, nil
 }
 
-// create uploads the sources for the prepared version v, whose ARM id is id, and writes it.
-func (p Publisher) create(ctx context.Context, v v1.Version, id string, r Request) (v1.Version, error) {
-	request := v1.UploadRequest{Base: r.Bases, Target: id, EncryptionSet: v.EncryptionSet}
+// create uploads the sources for the prepared version v, and writes it.
+func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRequest, r Request) (_ v1.Version, err error) {
+	if err := p.checkPlacement(ctx, v, request); err != nil {
+		return v, err
+	}
+	var uploads []string
+	defer func() { p.discardIfRefused(ctx, err, uploads...) }()
 	if v.App != nil {
 		request.Kind = string(gallery.ContentBlob)
 	}
@@ -74,11 +78,11 @@ func (p Publisher) create(ctx context.Context, v v1.Version, id string, r Reques
 		if s.LUN >= 0 {
 			name = fmt.Sprint("publish ", s.LUN)
 		}
-		disk, err := p.send(ctx, upload{name: name, source: s, request: request, fresh: r.Fresh, sha256: r.SHA256})
-		if err != nil {
+		done, err := p.send(ctx, upload{name: name, source: s, request: request, fresh: r.Fresh, sha256: r.SHA256})
+		if uploads = append(uploads, done.ID); err != nil {
 			return v, err
 		}
-		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: disk})
+		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk})
 	}
 	return p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
 }
@@ -91,10 +95,13 @@ func (p Publisher) Snapshot(ctx context.Context, s v1.Snapshot, groupID string, 
 	}
 	s.Location = cmp.Or(s.Location, connected)
 	id := groupID + "/providers/Microsoft.Compute/snapshots/" + s.Name
-	if s.Disk, err = p.send(ctx, upload{name: "upload", source: from, request: v1.UploadRequest{Target: id}, fresh: fresh}); err != nil {
-		return s, err
+	request := v1.UploadRequest{Target: id, Location: otherThan(connected, s.Location)}
+	done, err := p.send(ctx, upload{name: "upload", source: from, request: request, fresh: fresh})
+	if s.Disk = done.Disk; err == nil {
+		s, err = p.Client.PutSnapshot(ctx, s, client.Precondition{})
 	}
-	if s, err = p.Client.PutSnapshot(ctx, s, client.Precondition{}); err != nil {
+	if err != nil {
+		p.discardIfRefused(ctx, err, done.ID)
 		return s, err
 	}
 	return s, forgetUpload(from, id)

@@ -42,7 +42,7 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 	}
 	r.Definition = v1.Image{OSType: like.OSType, OSState: like.OSState, HyperVGeneration: like.HyperVGeneration,
 		Architecture: like.Architecture}
-	v, id, err := p.prepare(ctx, r)
+	v, upload, err := p.prepare(ctx, r)
 	if err != nil {
 		return v, err
 	}
@@ -61,7 +61,7 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
 		"storageProfile":    object{"source": object{"id": sourceID}},
 	}}
-	if _, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: copyAPIVersion, Body: body,
+	if _, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: upload.Target, APIVersion: copyAPIVersion, Body: body,
 		If: client.Precondition{OnlyNew: true}}, nil); err != nil {
 		return v, err
 	}

@@ -42,20 +42,26 @@ func (u upload) open(_ context.Context, restart bool) (r v1.UploadRequest, err e
 	return r, err
 }
 
-// send uploads one disk and returns its id.
-func (p Publisher) send(ctx context.Context, u upload) (string, error) {
+// send uploads one disk. After an error, the result still has the id of an upload that was opened.
+func (p Publisher) send(ctx context.Context, u upload) (v1.Upload, error) {
+	var id string
+	open := func(ctx context.Context, restart bool) (v1.UploadRequest, error) {
+		r, err := u.open(ctx, restart)
+		id = r.ID
+		return r, err
+	}
 	tracker, nodes := p.Track(u.name, u.source.Path), known.NewRecorder()
 	o := transferOptions()
 	o.SHA256, o.Early, o.Nodes, o.Progress = u.sha256, earlySpans, nodes.Put, tracker.Progress
-	done, result, err := p.Client.PublishDisk(ctx, u.open, u.source.Disk, o, tracker.Note)
+	done, result, err := p.Client.PublishDisk(ctx, open, u.source.Disk, o, tracker.Note)
 	tracker.Done(result, err)
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", u.name, u.source.Path, err)
+		return v1.Upload{ID: id}, fmt.Errorf("%s %s: %w", u.name, u.source.Path, err)
 	}
 	if !result.Root.IsZero() { // zero if an earlier run had completed the upload
 		localimage.Remember(ctx, nodes, u.source.Disk.CacheKey(), result.Root)
 	}
-	return done.Disk, nil
+	return done, nil
 }
 
 func transferOptions() transfer.Options {

@@ -144,6 +144,9 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 		return err
 	}
 	res, err := publish.Run(ctx, remote{l.o.Uploads, r.ID, j.patience}, disk, publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: 2})
+	if errors.Is(err, gallery.ErrQuota) {
+		_ = l.o.Uploads.Abandon(ctx, r.ID) // otherwise it is freed with its target, or expires
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,6 +137,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		return storeError(err)
 	}
 	s.upload, s.epoch, s.in, s.lease = up, grant{up.Claim.Epoch, got.RepositoryEpoch}, in, view
+	s.reservation.reset(&up, in.Durable())
 	return nil
 }
 
@@ -201,10 +203,11 @@ func (u *Uploads) Batch(ctx context.Context, id string, worker int, body io.Read
 		if err != nil {
 			return err
 		}
-		if err = in.Batch(ctx, worker, body); err == nil {
+		metered := &meteredBody{body: body, admit: func(n int) error { return u.reserve(ctx, s, n) }}
+		if err = in.Batch(ctx, worker, metered); err == nil {
 			u.worked(s)
 		}
-		return err
+		return cmp.Or(metered.refusal, err) // to the intake, a refusal is a truncated batch
 	})
 }
 
@@ -266,6 +269,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 		u.drop(gallery.UploadID(id), stale)
 	}
 	if err != nil {
+		u.abandonOverQuota(ctx, id, err)
 		return v1.Upload{}, err
 	}
 	u.drop(gallery.UploadID(id), done)

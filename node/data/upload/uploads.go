@@ -2,7 +2,6 @@ package upload
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -103,6 +102,8 @@ type session struct {
 	in     *intake.Session     // nil while it is being opened and after it was closed
 	lease  *stores.Lease
 	over   bool // it was taken out of the uploads: nobody would close what is opened in it now
+
+	reservation reservation
 
 	slot   *admission.Slot
 	client admission.Client
@@ -268,10 +269,13 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
-	got, err := raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, &command.UploadOpen{ID: gallery.UploadID(r.ID),
-		Domain: domain, Region: u.o.Region, Store: place, Node: u.o.Self, Content: kind, Size: r.Size, Lease: lease, Life: life,
-		Principal: actor(ctx), Target: target}))
-	if id, _ := armid.ParseID(target); errors.Is(err, gallery.ErrLocked) { // the version's own write will not follow
+	open := &command.UploadOpen{ID: gallery.UploadID(r.ID), Domain: domain, Region: u.o.Region, Store: place, Node: u.o.Self,
+		Content: kind, Size: r.Size, Lease: lease, Life: life, Principal: actor(ctx), Target: target, Home: gallery.NormalizeRegion(r.Location)}
+	if cluster := v.Cluster(); cluster == nil || command.Needs(command.Header{}, open) > cluster.Version {
+		open.Home = "" // the rules that need it do not apply yet
+	}
+	got, err := raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, open))
+	if id, _ := armid.ParseID(target); target != "" && refusesTarget(err) { // the target's own write will not follow
 		audit.Attempt(ctx, id.Type()+"/write", target, true)
 	}
 	if err != nil {

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+)
+
+const purgePreviewHelp = "list the soft-deleted versions that this would purge, and change nothing"
+
+// definitionDelete returns the delete command of the parent command "image" or "app".
+func (c *cli) definitionDelete(use, short string, parse func(arg string, parts int) ([]string, error)) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1)}
+	dryRun := cmd.Flags().Bool("dry-run", false, purgePreviewHelp)
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := parse(args[0], 2)
+		if err != nil {
+			return err
+		}
+		if !*dryRun {
+			return cl.DeleteImage(cmd.Context(), n[0], n[1], client.Precondition{})
+		}
+		deleted, err := cl.DeletedVersions(cmd.Context(), n[0], n[1])
+		if err != nil {
+			return err
+		}
+		return c.printPurges(deleted.Value, "the deletion would purge these soft-deleted versions, or fail while soft delete is on")
+	})
+	return cmd
+}
+
+// previewGalleryPatch says what a change of a gallery would do to its soft-deleted versions.
+func (c *cli) previewGalleryPatch(ctx context.Context, cl *client.Client, name string, p v1.GalleryPatch) error {
+	g, err := cl.Gallery(ctx, name)
+	if err != nil {
+		return err
+	}
+	if g.SoftDelete == nil || !*g.SoftDelete || p.SoftDelete == nil || *p.SoftDelete {
+		return c.printPurges(nil, "")
+	}
+	fmt.Fprintln(c.err, "soft delete would be turned off, which needs the purge right: deleted versions would no longer be kept")
+	group, _, _ := strings.Cut(g.ID, "/providers/")
+	deleted, err := softDeletedIn(ctx, cl, group, g.ID)
+	if err != nil {
+		return err
+	}
+	return c.printPurges(deleted, "deleting their definition or resource group would then purge these soft-deleted versions")
+}
+
+// softDeletedIn lists the soft-deleted versions below a scope in a resource group. Both are ARM ids.
+func softDeletedIn(ctx context.Context, cl *client.Client, group, scope string) (all []v1.DeletedVersion, _ error) {
+	type resource struct{ ID, Type string }
+	type deleted struct {
+		Name       string
+		Properties struct {
+			ResourceArmID          string
+			SoftDeletedTime        time.Time
+			HardDeletionTargetTime time.Time
+		}
+	}
+	resources, err := client.ARMList[resource](ctx, cl, client.ARMRequest{Path: group + "/resources", APIVersion: resourcesAPIVersion})
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range resources {
+		kind, _ := strings.CutPrefix(r.Type, "Microsoft.Compute/galleries/")
+		if kind != "images" && kind != "applications" || !strings.HasPrefix(strings.ToLower(r.ID), strings.ToLower(scope)+"/") {
+			continue
+		}
+		at := strings.LastIndex(r.ID, "/"+kind+"/")
+		galleryID, name := r.ID[:at], r.ID[at+len(kind)+2:]
+		versions, err := client.ARMList[deleted](ctx, cl, client.ARMRequest{APIVersion: "2024-03-03",
+			Path: galleryID + "/softDeletedArtifactTypes/" + kind + "/artifacts/" + name + "/versions"})
+		if err != nil {
+			return nil, err
+		}
+		for _, d := range versions {
+			all = append(all, v1.DeletedVersion{Name: d.Name, ID: d.Properties.ResourceArmID,
+				Deleted: d.Properties.SoftDeletedTime, Expires: d.Properties.HardDeletionTargetTime})
+		}
+	}
+	return all, nil
+}
+
+func (c *cli) printPurges(deleted []v1.DeletedVersion, effect string) error {
+	if len(deleted) == 0 {
+		effect = "no soft-deleted version is affected"
+	}
+	fmt.Fprintf(c.err, "%s\n%s\n", dryRunNotice, effect)
+	var t table
+	for _, d := range deleted {
+		t.head = []string{"VERSION", "DELETED", "RESTORABLE UNTIL"}
+		t.add(shortResource(d.ID), when(d.Deleted), when(d.Expires))
+	}
+	return c.print(append([]v1.DeletedVersion{}, deleted...), t)
+}

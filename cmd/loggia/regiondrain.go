@@ -1,0 +1,53 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+)
+
+func (c clusterCommands) regionDrain() *cobra.Command {
+	cmd := &cobra.Command{Use: "drain REGION --to REGION", Short: "Move all data out of a region before removing it", Args: cobra.ExactArgs(1),
+		Long: `Move the data of all tenants out of a region, and wait until that is done. A version, also a soft-deleted one,
+leaves the region once another of its regions has it. A version that has no other region is first replicated to
+the one named by --to. Snapshots, managed disks and managed images move there.
+
+Run the same command again to continue an interrupted drain.`,
+		Example: "  loggia region drain south --to west"}
+	to := cmd.Flags().String("to", "", "region for the data that has no other")
+	_ = cmd.MarkFlagRequired("to")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		for shown := ""; ; {
+			d, err := cl.DrainRegion(cmd.Context(), args[0], *to)
+			switch {
+			case err != nil:
+				return err
+			case d.Pending > 0:
+				continue
+			case d.Waiting == 0:
+				fmt.Fprintf(c.err, "region %s is drained\n", args[0])
+				return c.print(d, table{})
+			}
+			first := d.Resources[0]
+			if !slices.ContainsFunc(d.Resources, func(r v1.AffectedResource) bool { return r.State == v1.AffectedReplicating }) {
+				return &gallery.Error{Kind: gallery.ErrInUse, Resource: args[0], Message: fmt.Sprintf(
+					"unfinished imports or page uploads remain (%d), such as %s; let them finish or delete them, then drain again", d.Waiting, first.ID)}
+			}
+			if line := fmt.Sprintf("waiting for %s %s and %d more", first.Kind, first.Name, d.Waiting-1); line != shown {
+				shown = line
+				fmt.Fprintln(c.err, line)
+			}
+			if err := backoff.Sleep(cmd.Context(), time.Second); err != nil {
+				return err
+			}
+		}
+	})
+	return cmd
+}

@@ -1,0 +1,126 @@
+package machine
+
+import (
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// regionDrain is cluster administration, so locks, quotas and region restrictions do not stop it.
+func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, error) {
+	for _, name := range []gallery.RegionName{c.Region, c.To} {
+		if e.Region(name) == nil {
+			return nil, notFound("region", name)
+		}
+	}
+	standard := gallery.TargetRegion{Region: c.To, ReplicaCount: 1, StorageClass: gallery.StandardLRS}
+	if _, err := gallery.Slots(standard, e.storesOf(c.To)); err != nil {
+		return nil, invalid(string(c.Region), "to", "region %q has no standard store; name another region", c.To)
+	}
+	out := &command.RegionDrained{}
+	drain := func(old *gallery.ImageVersion, put func(*gallery.ImageVersion)) error {
+		if out.Changed == command.MaxListed {
+			return nil
+		}
+		row, note := *old, "removed from region "+string(c.Region)
+		switch e.NextDrainStep(old, c.Region) {
+		case state.DrainDropTarget:
+			dropTarget(&row, c.Region)
+		case state.DrainAddTarget:
+			if err := e.addTarget(&row, old, c.Region, c.To); err != nil {
+				return named(err, old.Ref.String())
+			}
+			note = "added to region " + string(c.To)
+		default:
+			return nil
+		}
+		row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
+		put(&row)
+		e.recordDrain(&command.VersionPut{Version: row}, note, c.Region)
+		out.Changed++
+		return nil
+	}
+	for _, old := range e.VersionsOfRegion(c.Region) {
+		if err := drain(old, e.putVersion); err != nil {
+			return nil, err
+		}
+	}
+	for _, old := range e.AllDeletedVersions() {
+		if err := drain(&old.Version, func(row *gallery.ImageVersion) { e.putDeletedVersion(old, row) }); err != nil {
+			return nil, err
+		}
+	}
+	for _, listed := range e.SnapshotsOfSubscription("") {
+		if listed.Location != c.Region || listed.Disk == "" || out.Changed == command.MaxListed {
+			continue
+		}
+		row := *e.Snapshot(listed.Ref) // moving another snapshot of its disk may have changed it
+		row.Location, row.ETag, row.Updated, row.UpdatedBy = c.To, e.Index(), e.Now(), e.Principal
+		state.Put(e.Tx, &row)
+		for _, d := range row.Disks() {
+			e.plan(d.Disk) // the old replica stays until the new one is complete
+		}
+		e.recordDrain(&command.SnapshotPut{Snapshot: row}, "moved to region "+string(c.To), c.Region)
+		out.Changed++
+	}
+	return out, nil
+}
+
+// recordDrain tells the owner of a resource what a drain did to it.
+func (e *entry) recordDrain(write command.UserCommand, what string, drained gallery.RegionName) {
+	event := e.newEvent(write)
+	event.Origin = gallery.Origin{CallerName: event.CallerName, Note: what + ": an operator drains region " + string(drained)}
+	e.appendEvent(*event)
+}
+
+// addTarget gives a version the same replicas in to as in from, or one standard replica if to lacks the stores for that.
+func (e *entry) addTarget(row, old *gallery.ImageVersion, from, to gallery.RegionName) error {
+	t, _ := row.Publishing.Target(from)
+	t.Region = to
+	for _, set := range t.ReplicaSets() {
+		if _, err := gallery.Slots(set, e.storesOf(to)); err != nil {
+			t.ReplicaCount, t.StorageClass, t.Additional = 1, gallery.StandardLRS, gallery.ReplicaCounts{}
+		}
+	}
+	for _, gone := range old.Publishing.TargetRegions { // a soft-deleted version can name regions that were removed
+		if gone.Region != from {
+			dropTarget(row, gone.Region)
+		}
+	}
+	row.Publishing.TargetRegions = append(slices.Clone(row.Publishing.TargetRegions), t)
+	if to != row.Location {
+		row.Encryption = slices.DeleteFunc(slices.Clone(row.Encryption), func(d gallery.DiskEncryption) bool { return d.Region == to })
+		for _, d := range old.Encryption {
+			if d.Region != row.Location {
+				continue
+			}
+			if owner := e.EncryptionSet(d.Set); owner != nil && owner.KeyIn(to) != nil {
+				d.Set = owner.KeyIn(to).Set // the one that wraps the data key there
+			}
+			d.Region = to
+			row.Encryption = append(row.Encryption, d)
+		}
+	}
+	return e.applyEncryption(row, old)
+}
+
+// dropTarget removes a region from a version. The encryption sets of its location stay, since they select the data keys.
+func dropTarget(row *gallery.ImageVersion, region gallery.RegionName) {
+	row.Publishing.TargetRegions = slices.DeleteFunc(slices.Clone(row.Publishing.TargetRegions),
+		func(t gallery.TargetRegion) bool { return t.Region == region })
+	if region != row.Location {
+		row.Encryption = slices.DeleteFunc(slices.Clone(row.Encryption), func(d gallery.DiskEncryption) bool { return d.Region == region })
+	}
+}
+
+func (e *entry) putDeletedVersion(old *gallery.DeletedVersion, version *gallery.ImageVersion) {
+	e.recordUsage(&old.Version, version)
+	row := *old
+	row.Version = *version
+	state.Put(e.Tx, &row)
+	for _, d := range version.Disks {
+		e.planForOne(d.Disk)
+	}
+}

@@ -1,0 +1,120 @@
+package service
+
+import (
+	"context"
+	"slices"
+
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// RemoveRegion removes a region. With lost, it lists the resources that can no longer be read.
+func (s *Cluster) RemoveRegion(ctx context.Context, name string, lost bool) (out v1.RegionRemoved, _ error) {
+	region, err := gallery.ParseRegionName(name)
+	if err != nil {
+		return out, err
+	}
+	removed, err := put[command.RegionRemoved](ctx, s.core, &command.RegionRemove{Region: region, Lost: lost})
+	if err != nil || !lost {
+		return out, err
+	}
+	for _, ref := range removed.NoSource {
+		out.NoSource = append(out.NoSource, ref.String())
+	}
+	// From the state, since the lists of a result are truncated.
+	v := s.o.State()
+	noSource := func(d gallery.VersionDisk) bool {
+		return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), (*gallery.Replica).Whole)
+	}
+	eachVersion(v, func(row *gallery.ImageVersion, r v1.AffectedResource) {
+		if slices.ContainsFunc(row.Disks, noSource) || len(row.Imports) > 0 && row.Location == region {
+			r.State = v1.AffectedNoSource
+			out.Resources = append(out.Resources, r)
+		}
+	})
+	for _, row := range v.SnapshotsOfSubscription("") {
+		if slices.ContainsFunc(row.Disks(), noSource) || row.Disk == "" && row.Location == region {
+			out.Resources = append(out.Resources, affectedSnapshot(row, v1.AffectedNoSource))
+		} else if row.Location == region {
+			out.Resources = append(out.Resources, affectedSnapshot(row, v1.AffectedNoRegion))
+		}
+	}
+	return out, nil
+}
+
+// DrainRegion takes the next step of moving all data out of a region, and lists what is still there.
+func (s *Cluster) DrainRegion(ctx context.Context, name string, in v1.RegionDrainRequest) (out v1.RegionDrain, _ error) {
+	region, err := gallery.ParseRegionName(name)
+	if err != nil {
+		return out, err
+	}
+	c := &command.RegionDrain{Region: region, To: gallery.NormalizeRegion(in.To)}
+	if err := c.Check(); err != nil {
+		return out, err
+	}
+	// Clients poll, so a step that would change nothing stays out of the Raft log.
+	v := s.o.State()
+	if out = drainStatus(v, region); v.Region(region) != nil && v.Region(c.To) != nil && out.Pending == 0 {
+		return out, nil
+	}
+	if _, err := s.propose(ctx, c); err != nil {
+		return v1.RegionDrain{}, err
+	}
+	return drainStatus(s.o.State(), region), nil
+}
+
+// drainStatus counts what still needs a region, and lists the first resources that a drain has to wait for.
+func drainStatus(v *state.View, region gallery.RegionName) (out v1.RegionDrain) {
+	wait := func(r v1.AffectedResource, why string) {
+		if out.Waiting++; len(out.Resources) < command.MaxListed {
+			r.State = why
+			out.Resources = append(out.Resources, r)
+		}
+	}
+	retiring := map[gallery.DiskID]bool{}
+	for _, r := range v.ReplicasOfRegion(region) {
+		retiring[r.Key.Disk] = r.State == gallery.ReplicaRetiring || retiring[r.Key.Disk]
+	}
+	stillHere := func(d gallery.VersionDisk) bool { return retiring[d.Disk] }
+	eachVersion(v, func(row *gallery.ImageVersion, r v1.AffectedResource) {
+		switch v.NextDrainStep(row, region) {
+		case state.DrainAddTarget, state.DrainDropTarget:
+			out.Pending++
+		case state.DrainImporting:
+			wait(r, v1.AffectedImporting)
+		case state.DrainReplicating:
+			wait(r, v1.AffectedReplicating)
+		case state.DrainDone:
+			if slices.ContainsFunc(row.Disks, stillHere) {
+				wait(r, v1.AffectedReplicating)
+			}
+		}
+	})
+	for _, row := range v.SnapshotsOfSubscription("") {
+		switch {
+		case row.Location == region && row.Disk == "":
+			wait(affectedSnapshot(row, ""), v1.AffectedImporting)
+		case row.Location == region:
+			out.Pending++
+		case slices.ContainsFunc(row.Disks(), stillHere):
+			wait(affectedSnapshot(row, ""), v1.AffectedReplicating)
+		}
+	}
+	return out
+}
+
+// eachVersion calls fn for all versions, then for all soft-deleted ones.
+func eachVersion(v *state.View, fn func(*gallery.ImageVersion, v1.AffectedResource)) {
+	for _, row := range v.AllVersions() {
+		fn(row, v1.AffectedResource{Kind: "version", Name: row.Ref.String(), ID: row.Scope()})
+	}
+	for _, d := range v.AllDeletedVersions() {
+		fn(&d.Version, v1.AffectedResource{Kind: "soft-deleted version", Name: d.Version.Ref.String(), ID: d.Version.Scope()})
+	}
+}
+
+func affectedSnapshot(row *gallery.Snapshot, why string) v1.AffectedResource {
+	return v1.AffectedResource{Kind: row.Ref.Kind.Noun(), Name: row.Ref.String(), ID: row.Scope(), State: why}
+}
