@@ -28,7 +28,7 @@ func (d *Download) SHA256() (digest.Digest, error) {
 	s, f, ctx := d.server, d.File, d.request.Context()
 	c := &checksum{lock: make(chan struct{}, 1), hash: sha256.New()}
 	if earlier, ok, _ := s.checksums.PeekOrAdd(string(f.Disk)+f.ETag, c); ok {
-		c = earlier.(*checksum)
+		c = earlier
 	}
 	select {
 	case c.lock <- struct{}{}:

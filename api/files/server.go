@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"loggia/api/audit"
 	"loggia/api/authn"
@@ -56,12 +56,12 @@ type File struct {
 type Server struct {
 	log                *slog.Logger
 	downloads, hashing *admission.Limiter
-	checksums          *lru.Cache // disk id and ETag -> *checksum
+	checksums          *lru.Cache[string, *checksum] // by disk id and ETag
 }
 
 // NewServer returns a Server.
 func NewServer(log *slog.Logger) *Server {
-	checksums, _ := lru.New(maxChecksums) // fails only for a size below 1
+	checksums, _ := lru.New[string, *checksum](maxChecksums) // fails only for a size below 1
 	return &Server{log: log, checksums: checksums, downloads: admission.New(DownloadLimits),
 		hashing: admission.New(admission.Options{Capacity: maxHashing})}
 }

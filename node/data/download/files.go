@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"loggia/api/data"
 	"loggia/api/files"
@@ -21,12 +21,12 @@ const maxLayouts = 32
 // Files opens the disks of versions as raw, qcow2 or VHD files, with the same bytes that a pull writes.
 type Files struct {
 	reader  *Reader
-	layouts *lru.Cache // gallery.DiskID -> *diskformat.QCOW2View
+	layouts *lru.Cache[gallery.DiskID, *diskformat.QCOW2View]
 }
 
 // NewFiles returns the files of a Reader's region.
 func NewFiles(r *Reader) *Files {
-	layouts, _ := lru.New(maxLayouts) // fails only for a size below 1
+	layouts, _ := lru.New[gallery.DiskID, *diskformat.QCOW2View](maxLayouts) // fails only for a size below 1
 	return &Files{reader: r, layouts: layouts}
 }
 
@@ -120,7 +120,7 @@ func (d unbuffered) extents(offset, length int64, add func(offset, length int64)
 
 func (fs *Files) layout(d unbuffered) (*diskformat.QCOW2View, error) {
 	if view, ok := fs.layouts.Get(d.disk.ID); ok {
-		return view.(*diskformat.QCOW2View), nil
+		return view, nil
 	}
 	view, err := diskformat.NewQCOW2View(d.Size(), func(add func(at, n int64) error) error {
 		return d.extents(0, d.Size(), add)
