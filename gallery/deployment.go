@@ -12,8 +12,8 @@ const DeploymentType = "Microsoft.Resources/deployments"
 const (
 	MaxDeploymentDocument = 256 << 10 // bytes of each stored document, compressed
 	MaxRunningDeployments = 32        // per subscription
-	MaxGroupDeployments   = 800
-	MaxDeploymentHistory  = 64 << 20 // bytes per subscription
+	MaxGroupDeployments   = 800       // also of those at subscription scope
+	MaxDeploymentHistory  = 64 << 20  // bytes per subscription
 )
 
 // DeploymentState is the provisioning state of a deployment.
@@ -27,15 +27,22 @@ const (
 	DeploymentCanceled  DeploymentState = "Canceled"
 )
 
-// DeploymentRef names a deployment. Names are case-insensitive.
+// DeploymentRef names a deployment. Names are case-insensitive. At subscription scope, the group's name is empty.
 type DeploymentRef struct {
 	Group GroupRef `cbor:"1,keyasint"`
 	Name  string   `cbor:"2,keyasint"`
 }
 
+// AtSubscription reports whether the deployment belongs to a subscription instead of a resource group.
+func (r DeploymentRef) AtSubscription() bool { return r.Group.Group == "" }
+
 // Scope returns the ARM id.
 func (r DeploymentRef) Scope() string {
-	return r.Group.Scope() + "/providers/" + DeploymentType + "/" + r.Name
+	parent := r.Group.Scope()
+	if r.AtSubscription() {
+		parent = r.Group.Subscription.Scope()
+	}
+	return parent + "/providers/" + DeploymentType + "/" + r.Name
 }
 
 // String returns the name.
@@ -45,7 +52,7 @@ var deploymentName = regexp.MustCompile(`^[-\w.()]{1,64}$`)
 
 // Validate checks the form of the reference.
 func (r DeploymentRef) Validate() error {
-	if _, err := ParseGroupName(string(r.Group.Group)); err != nil {
+	if _, err := ParseGroupName(string(r.Group.Group)); err != nil && !r.AtSubscription() {
 		return err
 	}
 	var f faults

@@ -58,6 +58,10 @@ func (a answer) write(w http.ResponseWriter) {
 	}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.WriteHeader(a.status)
+	if encoded, ok := a.body.(jsonText); ok { // the encoder would copy it
+		_, _ = w.Write(encoded)
+		return
+	}
 	_ = json.NewEncoder(w).Encode(a.body) // the client is gone; nobody is left to tell
 }
 

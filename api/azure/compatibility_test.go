@@ -10,6 +10,11 @@ import (
 	"loggia/api/azure/schema"
 )
 
+const (
+	deploymentPath    = deploymentsPath + "/{deployment}"
+	subDeploymentPath = subDeploymentsPath + "/{deployment}"
+)
+
 // azureOperations are those of Azure's gallery API and of what stands around it, as its clients know them, with what differs here. The test
 // holds the column "here" against the router's table.
 var azureOperations = []struct{ method, path, note string }{
@@ -127,8 +132,19 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", deploymentPath + "/operations/{operation}", ""},
 	{"GET", shortDeploymentPath + "/operations", ""},
 	{"GET", shortDeploymentPath + "/operations/{operation}", ""},
-	{"PUT", subPath + "/providers/Microsoft.Resources/deployments/{deployment}", ""},
-	{"POST", groupPath + "/exportTemplate", ""},
+	{"GET", subDeploymentsPath, "ordered by name; `$filter` by `provisioningState`"},
+	{"GET", subDeploymentPath, ""},
+	{"HEAD", subDeploymentPath, ""},
+	{"PUT", subDeploymentPath, "Incremental mode only; see [Templates](templates.md#differences-from-azure)"},
+	{"DELETE", subDeploymentPath, "synchronous"},
+	{"POST", subDeploymentPath + "/validate", "synchronous"},
+	{"POST", subDeploymentPath + "/whatIf", "synchronous; no `Ignore` entries"},
+	{"POST", subDeploymentPath + "/cancel", ""},
+	{"POST", subDeploymentPath + "/exportTemplate", "masks the values of secure parameters"},
+	{"GET", subDeploymentPath + "/operationStatuses/{run}", ""},
+	{"GET", subDeploymentPath + "/operations", "includes those of nested deployments"},
+	{"GET", subDeploymentPath + "/operations/{operation}", ""},
+	{"POST", groupPath + "/exportTemplate", "synchronous; JSON only; see [Templates](templates.md#exporting-a-resource-group)"},
 	{"GET", tagsPath, ""},
 	{"PUT", tagsPath, ""},
 	{"PATCH", tagsPath, "Merge, Replace, Delete"},

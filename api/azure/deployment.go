@@ -39,29 +39,35 @@ type deploymentService interface {
 
 const (
 	deploymentsPath = groupPath + "/providers/" + gallery.DeploymentType
-	deploymentPath  = deploymentsPath + "/{deployment}"
 	// The SDKs list operations without the provider.
 	shortDeploymentPath = groupPath + "/deployments/{deployment}"
+
+	subDeploymentsPath = subPath + "/providers/" + gallery.DeploymentType
 )
 
 func (h *handler) deploymentRoutes() []route {
-	get, post := http.MethodGet, http.MethodPost
+	return append(h.deploymentRoutesAt(deploymentsPath, shortDeploymentPath), h.deploymentRoutesAt(subDeploymentsPath)...)
+}
+
+// deploymentRoutesAt returns the routes of one scope. The aliases of a deployment's path serve only its operations.
+func (h *handler) deploymentRoutesAt(collection string, aliases ...string) []route {
+	get, post, one := http.MethodGet, http.MethodPost, collection+"/{deployment}"
 	routes := []route{
-		{method: get, path: deploymentsPath, action: "read", do: h.listDeployments},
-		{method: get, path: deploymentPath, action: "read", do: h.withDeployment(getDeployment)},
-		{method: http.MethodHead, path: deploymentPath, action: "read", do: h.withDeployment(headDeployment)},
-		{method: http.MethodPut, path: deploymentPath, action: "write", write: true, do: h.withPlan(h.putDeployment)},
-		{method: http.MethodDelete, path: deploymentPath, action: "delete", write: true, do: h.deleteDeployment},
-		{method: post, path: deploymentPath + "/validate", action: "validate/action", write: true, do: h.withPlan(h.validateDeployment)},
-		{method: post, path: deploymentPath + "/whatIf", action: "whatIf/action", write: true, do: h.withPlan(h.whatIf)},
-		{method: post, path: deploymentPath + "/cancel", action: "cancel/action", write: true, do: h.withDeployment(h.cancelDeployment)},
-		{method: post, path: deploymentPath + "/exportTemplate", action: "exportTemplate/action", do: h.withDeployment(exportTemplate)},
-		{method: get, path: deploymentPath + "/operationStatuses/{run}", action: "operationstatuses/read", do: h.withDeployment(deploymentStatus)},
+		{method: get, path: collection, action: "read", large: true, do: h.listDeployments},
+		{method: get, path: one, action: "read", large: true, do: h.withDeployment(getDeployment)},
+		{method: http.MethodHead, path: one, action: "read", large: true, do: h.withDeployment(headDeployment)},
+		{method: http.MethodPut, path: one, action: "write", write: true, large: true, do: h.withPlan(h.putDeployment)},
+		{method: http.MethodDelete, path: one, action: "delete", write: true, do: h.deleteDeployment},
+		{method: post, path: one + "/validate", action: "validate/action", write: true, large: true, do: h.withPlan(h.validateDeployment)},
+		{method: post, path: one + "/whatIf", action: "whatIf/action", write: true, large: true, do: h.withPlan(h.whatIf)},
+		{method: post, path: one + "/cancel", action: "cancel/action", write: true, large: true, do: h.withDeployment(h.cancelDeployment)},
+		{method: post, path: one + "/exportTemplate", action: "exportTemplate/action", large: true, do: h.withDeployment(exportTemplate)},
+		{method: get, path: one + "/operationStatuses/{run}", action: "operationstatuses/read", large: true, do: h.withDeployment(deploymentStatus)},
 	}
-	for _, path := range []string{deploymentPath, shortDeploymentPath} {
+	for _, path := range append(aliases, one) {
 		for _, suffix := range []string{"/operations", "/operations/{operation}"} {
 			routes = append(routes, route{method: get, path: path + suffix, action: "operations/read",
-				scope: func(r *request) string { return r.deploymentRef().Scope() }, do: h.withDeployment(deploymentOperations)})
+				scope: func(r *request) string { return r.deploymentRef().Scope() }, large: true, do: h.withDeployment(deploymentOperations)})
 		}
 	}
 	for i := range routes {
@@ -74,21 +80,32 @@ func (r *request) deploymentRef() gallery.DeploymentRef {
 	return gallery.DeploymentRef{Group: r.group(), Name: r.vars["deployment"]}
 }
 
+// deploymentGroup returns the resource group of the path as it is stored. At subscription scope, its name is empty.
+func (h *handler) deploymentGroup(r *request) (gallery.GroupRef, error) {
+	if r.deploymentRef().AtSubscription() {
+		return r.group(), nil
+	}
+	group, err := h.o.Services.Resources.Group(r.Context(), r.group())
+	if err != nil {
+		err = cmp.Or(h.inGroup(r), err)
+	}
+	return group.Ref, err
+}
+
 // withDeployment loads the deployment of the path for a handler.
 func (h *handler) withDeployment(serve func(*request, deployment) (answer, error)) func(*request) (answer, error) {
 	return func(r *request) (answer, error) {
-		if err := h.inGroup(r); err != nil {
+		if _, err := h.deploymentGroup(r); err != nil {
 			return answer{}, err
 		}
 		row, err := h.o.Services.Deployments.Deployment(r.Context(), r.deploymentRef())
 		if err != nil {
 			return answer{}, fault.New(fault.DeploymentNotFound, "Deployment '%s' could not be found.", r.vars["deployment"])
 		}
-		slot, err := h.reserveMemory(r.Context(), reportMemory(row))
-		if err != nil {
+		const templateCopies = 4 // that exportTemplate makes
+		if err := r.memory.acquire(r.Context(), reportMemory(row)+templateCopies*unpackedSize(row.Template)); err != nil {
 			return answer{}, err
 		}
-		defer slot.Release()
 		d, err := openDeployment(row)
 		if err != nil {
 			return answer{}, err
@@ -121,7 +138,7 @@ func (h *handler) deleteDeployment(r *request) (answer, error) {
 var deploymentFilter = regexp.MustCompile(`(?i)^\s*(?:provisioningState\s+eq\s+'(\w+)'\s*)?$`)
 
 func (h *handler) listDeployments(r *request) (answer, error) {
-	if err := h.inGroup(r); err != nil {
+	if _, err := h.deploymentGroup(r); err != nil {
 		return answer{}, err
 	}
 	filter := deploymentFilter.FindStringSubmatch(r.URL.Query().Get("$filter"))
@@ -135,27 +152,25 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	rows = slices.DeleteFunc(rows, func(d gallery.Deployment) bool { return strings.ToLower(d.Ref.Name) <= after })
 	// Reports can be large, so a page is also limited by size.
-	out, size := page{Value: []any{}}, 0
-	for _, row := range rows {
-		name := strings.ToLower(row.Ref.Name)
-		if name <= after {
-			continue
-		}
-		if len(out.Value) == pageSize || size > template.MaxSize {
-			out.NextLink = r.nextLink(after)
+	out, memory := page{Value: []any{}}, 0
+	for i, row := range rows {
+		if i == pageSize || memory+reportMemory(row) > maxReportSize*decodedSizeFactor {
+			rows, out.NextLink = rows[:i], r.nextLink(strings.ToLower(rows[i-1].Ref.Name))
 			break
 		}
-		slot, err := h.reserveMemory(r.Context(), reportMemory(row))
+		memory += reportMemory(row)
+	}
+	if err := r.memory.acquire(r.Context(), memory); err != nil {
+		return answer{}, err
+	}
+	for _, row := range rows {
+		d, err := openDeployment(row)
 		if err != nil {
 			return answer{}, err
 		}
-		d, err := openDeployment(row)
-		encoded := template.Encode(d.showTo(r))
-		if slot.Release(); err != nil {
-			return answer{}, err
-		}
-		out.Value, size, after = append(out.Value, jsonText(encoded)), size+len(encoded), name
+		out.Value = append(out.Value, d.showTo(r))
 	}
 	return ok(out), nil
 }
@@ -225,7 +240,7 @@ func (h *handler) withPlan(serve func(*request, plannedDeployment) (answer, erro
 		if err != nil {
 			return a, err
 		}
-		err = h.evaluate(r.Context(), len(data), func(ctx context.Context, reserve func(int) error) error {
+		err = r.memory.evaluate(r.Context(), len(data), func(ctx context.Context, reserve func(int) error) error {
 			p, err := h.planDeployment(ctx, r, data, reserve)
 			if err = cmp.Or(ctx.Err(), err); err == nil {
 				a, err = serve(r, p)
@@ -237,11 +252,11 @@ func (h *handler) withPlan(serve func(*request, plannedDeployment) (answer, erro
 }
 
 func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, reserve func(int) error) (p plannedDeployment, err error) {
-	group, err := h.o.Services.Resources.Group(ctx, r.group())
+	group, err := h.deploymentGroup(r)
 	if err != nil {
-		return p, cmp.Or(h.inGroup(r), err)
+		return p, err
 	}
-	p.Ref, p.Started = gallery.DeploymentRef{Group: group.Ref, Name: r.vars["deployment"]}, h.o.Now()
+	p.Ref, p.Started = gallery.DeploymentRef{Group: group, Name: r.vars["deployment"]}, h.o.Now()
 	if err := p.Ref.Validate(); err != nil {
 		return p, invalidName(err)
 	}
@@ -260,15 +275,28 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	if err != nil {
 		return p, err
 	}
+	if p.Ref.AtSubscription() {
+		if err := r.checkSubscriptionTarget(in.Target); err != nil {
+			return p, err
+		}
+	}
 	in.Reserve = reserve
 	p.plan, err = deploy.Preview(ctx, deploymentARM{&Registry{h}}, in, h.logDeploymentError(p.Ref))
 	p.Updated, p.Run = p.Started, gallery.OperationID(uuid.NewString())
-	p.record = deploymentRecord{Mode: in.Target.Mode, Tags: tags(tagged), CorrelationID: p.input.Origin.CorrelationID,
-		Report: deploy.Report{Parameters: p.plan.Parameters}}
+	p.record = deploymentRecord{Mode: in.Target.Mode, Location: gallery.RegionName(in.Target.Location), Tags: tags(tagged),
+		CorrelationID: p.input.Origin.CorrelationID, Report: deploy.Report{Parameters: p.plan.Parameters}}
 	if p.Report = packJSON(p.record); err == nil && unpackedSize(p.Report) > maxReportSize {
 		err = fault.At(fault.InvalidTemplate, "parameters", "The values of the parameters exceed %d MiB. Make them smaller.", maxReportSize>>20)
 	}
 	return p, err
+}
+
+func (r *request) checkSubscriptionTarget(target template.Target) error {
+	if target.Mode == deploy.Complete {
+		return fault.At(fault.InvalidParameter, "properties.mode", "Complete mode needs a resource group. Use Incremental.")
+	}
+	_, err := r.location(target.Location)
+	return err
 }
 
 func (h *handler) putDeployment(r *request, p plannedDeployment) (answer, error) {

@@ -26,12 +26,16 @@ func TestWaitingDeploymentsShareOneBudget(t *testing.T) {
 			resources: [{type: "Microsoft.Compute/galleries/images/versions", apiVersion: "2023-07-03", name: "g/i/1.0.0",
 			location: "north", properties: {publishingProfile: {targetRegions: [{name: "north"}, {name: "south"}]},
 			storageProfile: {source: {id: "`+baseSnapshot+`"}}}}]}`, "")
-		for _, suffix := range []string{"", "2", "3"} {
+		for _, suffix := range []string{"", "2", "3", "4"} {
 			w.do("PUT", deploymentID+suffix, body)
 		}
 		w.lead(func() {
 			if held := memory.Held() >> 20; held < 114 || held > 2*129 {
 				t.Errorf("the runs hold %d MiB, want the memory of one or two", held)
+			}
+			began := time.Now()
+			if w.do("POST", deploymentID+"3/cancel", ""); time.Since(began) > 0 {
+				t.Errorf("a request waited %s behind its caller's runs", time.Since(began))
 			}
 			w.replicateBase("south", 1)
 		})

@@ -33,6 +33,9 @@ func (in deploymentInput) request(d gallery.Deployment) (deploy.Request, error) 
 	}
 	r, err := decodeDeployment(body)
 	r.Target.Subscription, r.Target.Group, r.Target.Name = string(d.Ref.Group.Subscription), string(d.Ref.Group.Group), d.Ref.Name
+	if d.Ref.AtSubscription() {
+		r.Target.Location = string(gallery.NormalizeRegion(template.GetText(body, "location")))
+	}
 	r.Caller = template.Caller{ObjectID: string(in.Principal.ID), TenantID: string(in.Principal.Tenant), Name: in.Principal.Name,
 		Endpoint: in.Endpoint}
 	r.Seed, r.Time = in.Seed, d.Started
@@ -58,7 +61,9 @@ func (g *Registry) RunDeployment(ctx context.Context, row gallery.Deployment) er
 	asCaller := resource.WithCaller(authn.With(audit.WithOrigin(ctx, input.Origin), input.Principal), resource.Caller{Region: input.Region})
 	size := max(len(input.Body), min(unpackedSize(row.Report), maxReportSize))
 	input.Body = "" // a queued run keeps only the compressed input
-	return g.h.evaluate(asCaller, size, func(asCaller context.Context, reserve func(int) error) error {
+	memory := reservation{budget: g.h.o.TemplateMemory, forRun: true}
+	defer memory.release()
+	return memory.evaluate(asCaller, size, func(asCaller context.Context, reserve func(int) error) error {
 		return g.runDeployment(ctx, asCaller, row, packed, reserve)
 	})
 }

@@ -28,9 +28,10 @@ type deployment struct {
 // deploymentRecord is the content of gallery.Deployment.Report.
 type deploymentRecord struct {
 	deploy.Report
-	Mode          string            `json:"mode"`
-	Tags          map[string]string `json:"tags,omitempty"`
-	CorrelationID string            `json:"correlationId,omitempty"`
+	Mode          string             `json:"mode"`
+	Location      gallery.RegionName `json:"location,omitempty"` // only at subscription scope
+	Tags          map[string]string  `json:"tags,omitempty"`
+	CorrelationID string             `json:"correlationId,omitempty"`
 }
 
 // maxReportSize limits a deploymentRecord before compression.
@@ -84,6 +85,9 @@ func isoDuration(d time.Duration) string { return fmt.Sprintf("PT%.3fS", max(d.S
 
 func showDeployedResource(text string) schema.Tree {
 	id, _ := armid.ParseID(text) // checked when the template was loaded
+	if id.Type() == groupAction {
+		return schema.Tree{"id": text, "resourceType": "Microsoft.Resources/resourceGroups", "resourceName": id.Name()}
+	}
 	return schema.Tree{"id": text, "resourceType": id.Type(), "resourceName": strings.Join(id.Names(), "/")}
 }
 
@@ -123,7 +127,7 @@ func (d deployment) show() schema.Tree {
 		}
 	}
 	set(properties, "error", d.record.Error)
-	return envelope{id: d.Ref.Scope(), name: d.Ref.Name, kind: gallery.DeploymentType, tags: d.record.Tags}.
+	return envelope{id: d.Ref.Scope(), name: d.Ref.Name, kind: gallery.DeploymentType, location: d.record.Location, tags: d.record.Tags}.
 		on(schema.Tree{"properties": properties})
 }
 

@@ -48,7 +48,7 @@ func newHandler(o Options) *handler {
 	if o.TemplateMemory == nil {
 		o.TemplateMemory = NewTemplateMemory()
 	}
-	h := &handler{o: o}
+	h := &handler{o: o, bodyMemory: newMemoryBudget(bodyMemory)}
 	h.router = newRouter(h.routes())
 	return h
 }
@@ -64,8 +64,9 @@ func Owns(escaped string) bool {
 }
 
 type handler struct {
-	o      Options
-	router *router
+	o          Options
+	router     *router
+	bodyMemory *admission.Limiter
 }
 
 // ServeHTTP finds the route, checks api-version, token and rights, and answers.
@@ -106,7 +107,7 @@ func (h *handler) prepare(req *request) (*route, error) {
 		req.w.Header().Set("Allow", m.methods())
 		return nil, fault.New(fault.MethodNotAllowed, "The method %s is not allowed for this path. Use %s.", req.Method, m.methods())
 	}
-	req.match, req.id = m, id
+	req.match, req.id, req.memory.budget = m, id, h.o.TemplateMemory
 	if req.version, err = apiVersion(req.URL.Query()); err != nil {
 		return nil, err
 	}
@@ -115,21 +116,27 @@ func (h *handler) prepare(req *request) (*route, error) {
 
 // authorized goes on with a request whose sender is known.
 func (h *handler) authorized(w http.ResponseWriter, r *http.Request, req *request, route *route) {
-	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	var serve http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		req := *req
 		req.Request, req.w = r, w
 		h.serve(&req, route)
 	})
 	if route.write {
-		h.o.Writer(serve).ServeHTTP(w, r)
-		return
+		serve = h.o.Writer(serve)
+	}
+	if route.large {
+		serve = h.admitLarge(serve)
 	}
 	serve.ServeHTTP(w, r)
 }
 
 func (h *handler) serve(req *request, route *route) {
 	audit.Attempt(req.Context(), req.operationName(route), req.id.Resource().String(), route.write)
+	defer req.memory.release()
 	a, err := h.do(req, route)
+	if err == nil {
+		a, err = req.memory.shrinkTo(a)
+	}
 	if err != nil {
 		h.refuse(req.w, req.Request, req.explain(err))
 		return

@@ -89,6 +89,7 @@ func (g *Registry) Do(ctx context.Context, c Call) (Result, error) {
 	if c.DryRun && route.write && route.kind == nil {
 		return Result{}, fault.New(fault.InvalidParameter, "%s %s does not support a dry run.", c.Method, r.path)
 	}
+	defer r.memory.release()
 	a, err := g.h.do(r, route)
 	if err != nil {
 		return Result{}, asFault(r.explain(err))

@@ -25,6 +25,8 @@ type request struct {
 	dryRun   bool
 	onLeader bool // see Call.OnLeader
 
+	memory reservation // held until the response is written
+
 	bodyLocation gallery.RegionName // of the resource in a PUT
 	writeRefusal error              // set if the caller may change only the sharing profile; see allowSharingAdmin
 }

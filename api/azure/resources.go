@@ -123,6 +123,18 @@ func (l *resourceLister) snapshots(of gallery.SnapshotKind) {
 	}
 }
 
+// walk visits the resources in the order of their keys, until the page is full.
+func (l *resourceLister) walk() error {
+	l.encryptionSets()
+	l.snapshots(gallery.ManagedDisk)
+	if err := l.galleries(); err != nil {
+		return err
+	}
+	l.snapshots(gallery.ManagedImage)
+	l.snapshots(gallery.PlainSnapshot)
+	return nil
+}
+
 func (h *handler) listResources(r *request) (answer, error) {
 	f, err := parseFilter(r.URL.Query().Get("$filter"))
 	if err != nil {
@@ -142,13 +154,9 @@ func (h *handler) listResources(r *request) (answer, error) {
 		return (!inGroup || strings.EqualFold(g.group, group)) &&
 			f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags})
 	}}
-	l.encryptionSets()
-	l.snapshots(gallery.ManagedDisk)
-	if err := l.galleries(); err != nil {
+	if err := l.walk(); err != nil {
 		return answer{}, err
 	}
-	l.snapshots(gallery.ManagedImage)
-	l.snapshots(gallery.PlainSnapshot)
 	return firstPage(r, slices.Values(l.page), func(x keyedResource) string { return x.key },
 		func(x keyedResource) (any, error) { return x.show(), nil })
 }

@@ -16,6 +16,7 @@ type route struct {
 	action string                // checked at the scope of the path before do is called
 	open   bool                  // no action: the answer holds only what the caller may see
 	write  bool                  // goes to the leader
+	large  bool                  // its bodies count toward the memory for templates; see admitLarge
 	scope  func(*request) string // where the action is checked; nil: the path's own resource
 	do     func(*request) (answer, error)
 	kind   *kind // set on the routes of a tracked resource

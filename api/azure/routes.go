@@ -52,6 +52,7 @@ func (h *handler) routes() []route {
 		{method: get, path: authority + "/permissions", open: true, do: h.listPermissions},
 
 		{method: get, path: activityPath, open: true, do: h.listActivity},
+		h.groupExportRoute(),
 		h.softDeletedRoute(imageArtifact),
 		h.softDeletedRoute(applicationArtifact),
 

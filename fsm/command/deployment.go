@@ -15,6 +15,23 @@ func deploymentTarget(ref gallery.DeploymentRef) Target {
 	return Target{Type: gallery.DeploymentType, ID: ref.Scope()}
 }
 
+// subscriptionDeploymentsSince is the cluster version from which a DeploymentRef can lack a resource group.
+const subscriptionDeploymentsSince = 11
+
+func namesSubscriptionDeployment(c Command) bool {
+	switch c := c.(type) {
+	case *DeploymentStart:
+		return c.Ref.AtSubscription()
+	case *DeploymentReport:
+		return c.Ref.AtSubscription()
+	case *DeploymentCancel:
+		return c.Ref.AtSubscription()
+	case *DeploymentDelete:
+		return c.Ref.AtSubscription()
+	}
+	return false
+}
+
 // Document is a byte string that may exceed MaxSize: Offset bytes that were staged under ID, followed by Data.
 type Document struct {
 	ID     string `cbor:"1,keyasint,omitempty"`

@@ -128,6 +128,9 @@ func Needs(h Header, c Command) uint32 {
 	if namesStoredBytes(c) { // older nodes refuse the name
 		n = max(n, 11)
 	}
+	if namesSubscriptionDeployment(c) {
+		n = max(n, subscriptionDeploymentsSince)
+	}
 	if put, ok := c.(*ImagePut); ok {
 		for _, feature := range put.Image.Features { // older nodes refuse leading zeros here
 			version, _ := gallery.ParseVersion(feature.StartsAtVersion)

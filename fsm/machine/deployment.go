@@ -49,20 +49,25 @@ func (e *entry) takeDocument(d command.Document) ([]byte, error) {
 }
 
 func deploymentStart(e *entry, c *command.DeploymentStart) (_ *none, err error) {
-	group := e.Group(c.Ref.Group)
-	if group == nil {
-		return nil, fail(gallery.ErrNoGroup, c.Ref.Group.String(), "no such resource group")
+	ref := c.Ref
+	switch group := e.Group(ref.Group); {
+	case group != nil:
+		ref.Group = group.Ref
+	case !ref.AtSubscription():
+		return nil, fail(gallery.ErrNoGroup, ref.Group.String(), "no such resource group")
+	case e.Subscription(ref.Group.Subscription) == nil:
+		return nil, notFound("subscription", ref.Group.Subscription)
 	}
 	if old := e.Deployment(c.Ref); old != nil && old.State == gallery.DeploymentRunning {
 		return nil, stillRunning(old)
 	}
 	running := slices.DeleteFunc(e.RunningDeployments(), func(d *gallery.Deployment) bool {
-		return d.Ref.Group.Subscription != group.Ref.Subscription
+		return d.Ref.Group.Subscription != ref.Group.Subscription
 	})
 	if len(running) >= gallery.MaxRunningDeployments {
 		return nil, fail(gallery.ErrLimit, c.Ref.Name, "the subscription has %d running deployments; wait for one to end", len(running))
 	}
-	row := &gallery.Deployment{Ref: gallery.DeploymentRef{Group: group.Ref, Name: c.Ref.Name}, Run: c.Run,
+	row := &gallery.Deployment{Ref: ref, Run: c.Run,
 		State: gallery.DeploymentRunning, Started: e.Now(), Updated: e.Now()}
 	if row.Template, err = e.takeDocument(c.Template); err != nil {
 		return nil, err
@@ -79,7 +84,7 @@ func deploymentStart(e *entry, c *command.DeploymentStart) (_ *none, err error) 
 	}
 	state.Put(e.Tx, row)
 	e.pruneStagedDocuments()
-	e.pruneDeployments(group.Ref.Subscription)
+	e.pruneDeployments(ref.Group.Subscription)
 	return nil, nil
 }
 
@@ -167,8 +172,13 @@ func (e *entry) sweepDeployments(ref gallery.GroupRef, out *command.GroupDeleted
 		if !spent(out) {
 			return false
 		}
-		e.logDeploymentEnd(d, gallery.DeploymentCanceled)
-		state.Delete(e.Tx, d)
+		e.dropDeployment(d)
 	}
 	return true
+}
+
+// dropDeployment removes a deployment whose scope is deleted. That cancels its run.
+func (e *entry) dropDeployment(d *gallery.Deployment) {
+	e.logDeploymentEnd(d, gallery.DeploymentCanceled)
+	state.Delete(e.Tx, d)
 }

@@ -65,6 +65,9 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 	for _, g := range groups {
 		state.Delete(e.Tx, g)
 	}
+	for _, d := range e.Deployments(c.ID) { // only those at subscription scope are left
+		e.dropDeployment(d)
+	}
 	for _, d := range e.DiagnosticSettings(c.ID.Scope()) {
 		state.Delete(e.Tx, d)
 	}

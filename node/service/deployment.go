@@ -11,7 +11,7 @@ import (
 	"loggia/gallery"
 )
 
-// Deployments lists the deployments of a resource group by name.
+// Deployments lists the deployments of a resource group by name. An empty group name selects those at subscription scope.
 func (s *Deployments) Deployments(_ context.Context, ref gallery.GroupRef) []gallery.Deployment {
 	return values(s.o.State().DeploymentsOfGroup(ref))
 }

@@ -17,6 +17,14 @@ func isBracketed(text string) bool {
 	return strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]")
 }
 
+// Escape returns the string that evaluates to a literal text.
+func Escape(text string) string {
+	if isBracketed(text) {
+		return "[" + text
+	}
+	return text
+}
+
 type expressionParser struct {
 	scope scope
 	text  string

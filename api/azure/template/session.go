@@ -7,19 +7,19 @@ import (
 
 // Limits of one deployment, including its nested deployments.
 const (
-	MaxSize = 1 << 20   // bytes of a request: the template and its parameters
-	MaxWork = 128 << 20 // bytes of all values that are computed or read
+	MaxSize         = 1 << 20   // bytes of a request: the template and its parameters
+	MaxWork         = 128 << 20 // bytes of all values that are computed or read
+	MaxDeclarations = 512       // parameters, variables or outputs of one template
 
-	maxDepth        = 64 // of JSON, of values and of one expression
-	maxCallDepth    = 512
-	maxNesting      = 8 // of deployments
-	maxResources    = 800
-	maxCopies       = 800
-	maxDeclarations = 512 // parameters, variables or outputs of one template
-	maxExpression   = 24 << 10
-	maxRange        = 10_000
-	maxValue        = 4 << 20 // bytes of one value
-	elementCost     = 16      // what a step or an element counts toward maxValue and MaxWork
+	maxDepth      = 64 // of JSON, of values and of one expression
+	maxCallDepth  = 512
+	maxNesting    = 8 // of deployments
+	maxResources  = 800
+	maxCopies     = 800
+	maxExpression = 24 << 10
+	maxRange      = 10_000
+	maxValue      = 4 << 20 // bytes of one value
+	elementCost   = 16      // what a step or an element counts toward maxValue and MaxWork
 )
 
 // Session is the state that a template shares with its nested templates. It is not safe for concurrent use.

@@ -110,8 +110,8 @@ func (t *Template) declareAll(given Object) {
 
 func (t *Template) declarations(name string) Object {
 	declared := section[Object](t.root(), t.document, name)
-	if len(declared) > maxDeclarations {
-		t.root().at(name).fail("A template can have at most %d %s.", maxDeclarations, name)
+	if len(declared) > MaxDeclarations {
+		t.root().at(name).fail("A template can have at most %d %s.", MaxDeclarations, name)
 	}
 	return declared
 }
