@@ -14,7 +14,6 @@ import (
 	"loggia/api/azure"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
-	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/deployer"
@@ -191,7 +190,7 @@ func TestDeploymentHasOnlyTheCallersRights(t *testing.T) {
 		w.Must(w.ARM.Do(contributor, newCall("PUT", deploymentID, body)))
 		assignment := w.Machine.View().AssignmentsOf(who.ID)[0]
 		w.do("DELETE", groupID+"/providers/Microsoft.Authorization/roleAssignments/"+string(assignment.ID), "")
-		w.Must(w.Roles.Assign(w.Operator, v1.AssignmentRequest{Principal: string(who.ID), Role: "Reader", Scope: groupID}))
+		w.Must(w.Roles.Assign(w.Operator, gallery.RoleAssignment{Principal: who.ID, Role: "Reader", Scope: groupID}))
 		var events []gallery.Event
 		w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
 			Record: func(e gallery.Event) { events = append(events, e) }})

@@ -14,7 +14,7 @@ import (
 )
 
 type diagnosticService interface {
-	DiagnosticSettings(ctx context.Context, scope string) []gallery.DiagnosticSetting
+	DiagnosticSettings(ctx context.Context, scope string) ([]gallery.DiagnosticSetting, error)
 	DiagnosticSetting(ctx context.Context, scope, name string) (gallery.DiagnosticSetting, error)
 	PutDiagnosticSetting(context.Context, gallery.DiagnosticSetting, resource.Write) (gallery.DiagnosticSetting, error)
 	DeleteDiagnosticSetting(context.Context, gallery.DiagnosticSetting, resource.Write) error
@@ -96,8 +96,12 @@ func showDiagnosticSetting(d gallery.DiagnosticSetting) any {
 }
 
 func (h *handler) listDiagnosticSettings(r *request) (answer, error) {
+	all, err := h.o.Services.Activity.DiagnosticSettings(r.Context(), r.scope)
+	if err != nil {
+		return answer{}, err
+	}
 	out := page{Value: []any{}}
-	for _, d := range h.o.Services.Activity.DiagnosticSettings(r.Context(), r.scope) {
+	for _, d := range all {
 		out.Value = append(out.Value, showDiagnosticSetting(d))
 	}
 	return ok(out), nil

@@ -17,7 +17,7 @@ const encryptionSetPath = groupPath + "/providers/" + gallery.EncryptionSetType 
 type encryptionSetService interface {
 	EncryptionSets(context.Context, gallery.SubscriptionID) []resource.EncryptionSet
 	EncryptionSet(context.Context, gallery.EncryptionSetRef) (resource.EncryptionSet, error)
-	EncryptionSetUsers(context.Context, gallery.EncryptionSetRef) []string
+	EncryptionSetUsers(context.Context, gallery.EncryptionSetRef) ([]string, error)
 	UpdateEncryptionSet(context.Context, gallery.EncryptionSetRef, resource.Write,
 		resource.Change[gallery.EncryptionSet]) (resource.EncryptionSet, error)
 	DeleteEncryptionSet(context.Context, gallery.EncryptionSetRef, resource.Write) error
@@ -102,8 +102,11 @@ func (h *handler) listEncryptionSetUsers(r *request) (answer, error) {
 	if _, err := h.o.Services.Encryption.EncryptionSet(r.Context(), r.encryptionSetRef()); err != nil {
 		return answer{}, err
 	}
-	return paged(r, h.o.Services.Encryption.EncryptionSetUsers(r.Context(), r.encryptionSetRef()),
-		func(id string) string { return id }, func(id string) (any, error) { return id, nil })
+	ids, err := h.o.Services.Encryption.EncryptionSetUsers(r.Context(), r.encryptionSetRef())
+	if err != nil {
+		return answer{}, err
+	}
+	return paged(r, ids, func(id string) string { return id }, func(id string) (any, error) { return id, nil })
 }
 
 // encryptionSets must run first: its keys sort before those of all other kinds.

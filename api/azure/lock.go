@@ -12,7 +12,7 @@ import (
 )
 
 type lockService interface {
-	Locks(ctx context.Context, scope string, below bool) []gallery.Lock
+	Locks(ctx context.Context, scope string, below bool) ([]gallery.Lock, error)
 	ManagementLock(ctx context.Context, scope, name string) (gallery.Lock, error)
 	PutLock(context.Context, gallery.Lock, resource.Write) (gallery.Lock, error)
 	DeleteLock(context.Context, gallery.Lock, resource.Write) error
@@ -66,7 +66,10 @@ func (h *handler) listLocks(r *request) (answer, error) {
 		return answer{}, fault.At(fault.InvalidFilter, "$filter", "Only atScope() is supported for locks.")
 	}
 	below := len(f) == 0 && r.scope != gallery.RootScope // other tenants are below the root
-	all := h.o.Services.Resources.Locks(r.Context(), r.scope, below)
+	all, err := h.o.Services.Resources.Locks(r.Context(), r.scope, below)
+	if err != nil {
+		return answer{}, err
+	}
 	key := func(l gallery.Lock) string { return gallery.FoldScope(l.ID()) }
 	slices.SortFunc(all, func(a, b gallery.Lock) int { return strings.Compare(key(a), key(b)) })
 	return paged(r, all, key, func(l gallery.Lock) (any, error) { return showLock(l), nil })

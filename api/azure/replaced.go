@@ -29,6 +29,6 @@ func (h *handler) sourceReplaced(r *request, a artifact) bool {
 		now.Disks = append(now.Disks, gallery.VersionDisk{LUN: i.LUN, Disk: i.Source})
 	}
 	return slices.ContainsFunc(now.Disks, func(d gallery.VersionDisk) bool {
-		return h.o.Services.Galleries.SourceReplaced(&stored.ImageVersion, d.LUN, d.Disk)
+		return h.o.Services.Galleries.SourceReplaced(r.Context(), &stored.ImageVersion, d.LUN, d.Disk)
 	})
 }

@@ -9,8 +9,8 @@ import (
 )
 
 type directoryService interface {
-	TenantRows(context.Context) ([]gallery.Tenant, error)
-	SubscriptionRows(context.Context) ([]gallery.Subscription, error)
+	Tenants(context.Context) ([]gallery.Tenant, error)
+	Subscriptions(context.Context) ([]gallery.Subscription, error)
 	RegionRows(context.Context) ([]gallery.Region, error)
 	Subscription(context.Context, gallery.SubscriptionID) (gallery.Subscription, error)
 }
@@ -22,7 +22,7 @@ func showSubscription(s gallery.Subscription) map[string]any {
 }
 
 func (h *handler) listSubscriptions(r *request) (answer, error) {
-	all, err := h.o.Services.Directory.SubscriptionRows(r.Context())
+	all, err := h.o.Services.Directory.Subscriptions(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -45,7 +45,7 @@ func (h *handler) getSubscription(r *request) (answer, error) {
 
 // listTenants shows the tenants of the subscriptions that the caller sees.
 func (h *handler) listTenants(r *request) (answer, error) {
-	subs, err := h.o.Services.Directory.SubscriptionRows(r.Context())
+	subs, err := h.o.Services.Directory.Subscriptions(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -53,7 +53,7 @@ func (h *handler) listTenants(r *request) (answer, error) {
 	for _, s := range subs {
 		seen[s.Tenant] = seen[s.Tenant] || h.o.Access.Sees(r.Context(), s.ID)
 	}
-	all, err := h.o.Services.Directory.TenantRows(r.Context())
+	all, err := h.o.Services.Directory.Tenants(r.Context())
 	if err != nil {
 		return answer{}, err
 	}

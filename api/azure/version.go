@@ -21,7 +21,7 @@ type versionService interface {
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
-	SourceReplaced(v *gallery.ImageVersion, lun int, source gallery.DiskID) bool
+	SourceReplaced(ctx context.Context, v *gallery.ImageVersion, lun int, source gallery.DiskID) bool
 	Notes(context.Context, resource.Version) map[gallery.ReplicaKey]string
 }
 

@@ -46,13 +46,13 @@ type nothing struct {
 
 func (nothing) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
 func (nothing) Fresh(gallery.GalleryRef) error                              { return nil }
-func (nothing) SubscriptionRows(context.Context) ([]gallery.Subscription, error) {
+func (nothing) Subscriptions(context.Context) ([]gallery.Subscription, error) {
 	return []gallery.Subscription{{ID: "secret"}}, nil
 }
 func (nothing) Subscription(context.Context, gallery.SubscriptionID) (gallery.Subscription, error) {
 	return gallery.Subscription{}, nil
 }
-func (nothing) TenantRows(context.Context) ([]gallery.Tenant, error) {
+func (nothing) Tenants(context.Context) ([]gallery.Tenant, error) {
 	return []gallery.Tenant{{ID: "secret"}}, nil
 }
 func (nothing) RegionRows(context.Context) ([]gallery.Region, error) { return nil, nil }

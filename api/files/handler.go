@@ -22,7 +22,7 @@ type Service interface {
 	// RevokeDownloadURLs revokes one URL, or all that the caller can list if id is empty.
 	RevokeDownloadURLs(ctx context.Context, g, i, v string, id gallery.AccessID) error
 	// ValidDownloadURL fails if the URL has expired or was revoked, or its version was deleted.
-	ValidDownloadURL(id gallery.AccessID) (*gallery.DownloadURL, error)
+	ValidDownloadURL(ctx context.Context, id gallery.AccessID) (*gallery.DownloadURL, error)
 }
 
 // Options connects a Handler to the node.

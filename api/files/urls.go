@@ -89,20 +89,20 @@ func (h *Handler) verify(r *http.Request) (*gallery.DownloadURL, error) {
 		return nil, &gallery.Error{Kind: gallery.ErrForbidden,
 			Message: "the signature does not match the URL; use it exactly as loggia url printed it"}
 	}
-	if u, err := h.o.Service.ValidDownloadURL(id); err == nil {
+	if u, err := h.o.Service.ValidDownloadURL(r.Context(), id); err == nil {
 		return u, nil
 	}
 	// Another node may have created it a moment ago.
 	if _, _, err := h.o.Service.Settle(r.Context(), ""); err != nil {
 		return nil, err
 	}
-	return h.o.Service.ValidDownloadURL(id)
+	return h.o.Service.ValidDownloadURL(r.Context(), id)
 }
 
 // stillAllowed repeats the checks of a request against the current state.
 func (h *Handler) stillAllowed(ctx context.Context) error {
 	if id, ok := ctx.Value(urlKey{}).(gallery.AccessID); ok {
-		u, err := h.o.Service.ValidDownloadURL(id)
+		u, err := h.o.Service.ValidDownloadURL(ctx, id)
 		if err == nil {
 			_, err = h.o.Creator(u)
 		}

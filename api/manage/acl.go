@@ -4,7 +4,10 @@ import (
 	"context"
 	"net/http"
 
+	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/gallery/rbac"
 )
 
 // LoginService describes the caller and sets up logins.
@@ -18,50 +21,53 @@ type LoginService interface {
 // PrincipalService manages the principals of the caller's tenant. The operator's tenant is the default one, or the
 // one that the request names.
 type PrincipalService interface {
-	Principals(ctx context.Context, kind string) ([]v1.Principal, error)
+	Principals(ctx context.Context, kind gallery.PrincipalKind) ([]resource.Principal, error)
 	// A principal is named by its object id, its client id or its user name.
-	Principal(ctx context.Context, name string) (v1.Principal, error)
-	CreatePrincipal(ctx context.Context, r v1.PrincipalRequest) (v1.Principal, error)
-	PatchPrincipal(ctx context.Context, name string, p v1.PrincipalPatch) (v1.Principal, error)
+	Principal(ctx context.Context, name string) (resource.Principal, error)
+	CreatePrincipal(ctx context.Context, p gallery.Principal) (resource.Principal, error)
+	PatchPrincipal(ctx context.Context, name string, newName *string, disabled *bool) (resource.Principal, error)
 	DeletePrincipal(ctx context.Context, name string) error
-	AddSecret(ctx context.Context, name string, r v1.SecretRequest) (v1.Secret, error)
+	// AddSecret also returns the secret's text, which it generates if text is empty.
+	AddSecret(ctx context.Context, name, label, text, ttl string) (gallery.Secret, string, error)
 	RemoveSecret(ctx context.Context, name, secret string) error
-	PutKey(ctx context.Context, name, key string, r v1.KeyRequest) (v1.Principal, error)
+	PutKey(ctx context.Context, name string, key gallery.PublicKey) (resource.Principal, error)
 	RemoveKey(ctx context.Context, name, key string) error
 	// Join makes a principal a member of a group, Leave takes it out.
-	Join(ctx context.Context, name, group string) (v1.Principal, error)
+	Join(ctx context.Context, name, group string) (resource.Principal, error)
 	Leave(ctx context.Context, name, group string) error
 }
 
 // DirectoryService manages tenants and subscriptions.
 type DirectoryService interface {
-	Tenants(ctx context.Context) ([]v1.Tenant, error)
-	CreateTenant(ctx context.Context, t v1.Tenant) (v1.Tenant, error)
-	Subscriptions(ctx context.Context) ([]v1.Subscription, error)
-	CreateSubscription(ctx context.Context, s v1.Subscription) (v1.Subscription, error)
+	Defaults(ctx context.Context) (gallery.TenantID, gallery.SubscriptionID, error)
+	Tenants(ctx context.Context) ([]gallery.Tenant, error)
+	CreateTenant(ctx context.Context, t gallery.Tenant) (gallery.Tenant, error)
+	Subscriptions(ctx context.Context) ([]gallery.Subscription, error)
+	CreateSubscription(ctx context.Context, s gallery.Subscription) (gallery.Subscription, error)
 }
 
 // IssuerService manages external OIDC providers.
 type IssuerService interface {
-	Issuers(ctx context.Context) ([]v1.Issuer, error)
+	Issuers(ctx context.Context) ([]gallery.Issuer, error)
 	// LoginIssuers is asked by people who have no token yet.
-	LoginIssuers(name string) []v1.LoginIssuer
-	CreateIssuer(ctx context.Context, i v1.Issuer) (v1.Issuer, error)
+	LoginIssuers(ctx context.Context, name string) ([]gallery.Issuer, error)
+	CreateIssuer(ctx context.Context, i gallery.Issuer) (gallery.Issuer, error)
 	DeleteIssuer(ctx context.Context, name string) error
 }
 
 // RoleService manages role assignments.
 type RoleService interface {
-	Roles(ctx context.Context) ([]v1.Role, error)
+	Roles(ctx context.Context) ([]rbac.Role, error)
 	// Assignments lists those of a principal, all for an empty name.
-	Assignments(ctx context.Context, principal string) ([]v1.Assignment, error)
-	Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assignment, error)
+	Assignments(ctx context.Context, principal string) ([]resource.Assignment, error)
+	Assign(ctx context.Context, a gallery.RoleAssignment) (resource.Assignment, error)
 	Unassign(ctx context.Context, id string) error
 }
 
 // ListLoginIssuers serves GET /v1/login.
 func (h *Handler) ListLoginIssuers(r *http.Request) (v1.List[v1.LoginIssuer], error) {
-	return list(h.s.Identity.LoginIssuers(r.URL.Query().Get("issuer"))), nil
+	all, err := h.s.Identity.LoginIssuers(r.Context(), r.URL.Query().Get("issuer"))
+	return list(each(all, showLoginIssuer)), err
 }
 
 // GetIdentity serves GET /v1/acl/me.
@@ -81,35 +87,57 @@ func (h *Handler) ReplaceSigningKeys(r *http.Request) error {
 
 // ListTenants serves GET /v1/acl/tenants.
 func (h *Handler) ListTenants(r *http.Request) (v1.List[v1.Tenant], error) {
+	id, _, err := h.s.Directory.Defaults(r.Context())
+	if err != nil {
+		return v1.List[v1.Tenant]{}, err
+	}
 	all, err := h.s.Directory.Tenants(r.Context())
-	return list(all), err
+	return list(each(all, func(row gallery.Tenant) v1.Tenant {
+		out := showTenant(row)
+		out.Default = row.ID == id
+		return out
+	})), err
 }
 
 // CreateTenant serves POST /v1/acl/tenants.
 func (h *Handler) CreateTenant(r *http.Request, in v1.Tenant) (v1.Tenant, error) {
-	return h.s.Directory.CreateTenant(r.Context(), in)
+	row, err := h.s.Directory.CreateTenant(r.Context(), gallery.Tenant{ID: gallery.TenantID(in.ID), Name: in.Name})
+	return showTenant(row), err
 }
 
 // ListSubscriptions serves GET /v1/acl/subscriptions.
 func (h *Handler) ListSubscriptions(r *http.Request) (v1.List[v1.Subscription], error) {
+	_, id, err := h.s.Directory.Defaults(r.Context())
+	if err != nil {
+		return v1.List[v1.Subscription]{}, err
+	}
 	all, err := h.s.Directory.Subscriptions(r.Context())
-	return list(all), err
+	return list(each(all, func(row gallery.Subscription) v1.Subscription {
+		out := showSubscription(row)
+		out.Default = row.ID == id
+		return out
+	})), err
 }
 
 // CreateSubscription serves POST /v1/acl/subscriptions.
 func (h *Handler) CreateSubscription(r *http.Request, in v1.Subscription) (v1.Subscription, error) {
-	return h.s.Directory.CreateSubscription(r.Context(), in)
+	row, err := h.s.Directory.CreateSubscription(r.Context(), gallery.Subscription{
+		ID: gallery.SubscriptionID(in.ID), Tenant: gallery.TenantID(in.Tenant), Name: in.Name})
+	return showSubscription(row), err
 }
 
 // ListIssuers serves GET /v1/acl/issuers.
 func (h *Handler) ListIssuers(r *http.Request) (v1.List[v1.Issuer], error) {
 	all, err := h.s.Identity.Issuers(r.Context())
-	return list(all), err
+	return list(each(all, showIssuer)), err
 }
 
 // CreateIssuer serves POST /v1/acl/issuers.
 func (h *Handler) CreateIssuer(r *http.Request, in v1.Issuer) (v1.Issuer, error) {
-	return h.s.Identity.CreateIssuer(r.Context(), in)
+	row, err := h.s.Identity.CreateIssuer(r.Context(), gallery.Issuer{Tenant: gallery.TenantID(in.Tenant), Name: in.Name,
+		URL: in.URL, ClientID: in.ClientID, ClientSecret: in.ClientSecret, CACert: []byte(in.CACert), UserClaim: in.UserClaim,
+		NameClaim: in.NameClaim, GroupClaim: in.GroupClaim, GroupPrefix: in.GroupPrefix, AutoCreate: in.AutoCreate})
+	return showIssuer(row), err
 }
 
 // DeleteIssuer serves DELETE /v1/acl/issuers/{issuer}.
@@ -120,18 +148,20 @@ func (h *Handler) DeleteIssuer(r *http.Request) error {
 // ListRoles serves GET /v1/acl/roles.
 func (h *Handler) ListRoles(r *http.Request) (v1.List[v1.Role], error) {
 	all, err := h.s.Roles.Roles(r.Context())
-	return list(all), err
+	return list(each(all, showRole)), err
 }
 
 // ListAssignments serves GET /v1/acl/assignments.
 func (h *Handler) ListAssignments(r *http.Request) (v1.List[v1.Assignment], error) {
 	all, err := h.s.Roles.Assignments(r.Context(), r.URL.Query().Get("principal"))
-	return list(all), err
+	return list(each(all, ShowAssignment)), err
 }
 
 // CreateAssignment serves POST /v1/acl/assignments.
 func (h *Handler) CreateAssignment(r *http.Request, in v1.AssignmentRequest) (v1.Assignment, error) {
-	return h.s.Roles.Assign(r.Context(), in)
+	row, err := h.s.Roles.Assign(r.Context(), gallery.RoleAssignment{
+		Principal: gallery.PrincipalID(in.Principal), Role: gallery.RoleID(in.Role), Scope: in.Scope})
+	return ShowAssignment(row), err
 }
 
 // DeleteAssignment serves DELETE /v1/acl/assignments/{id}.
@@ -141,23 +171,30 @@ func (h *Handler) DeleteAssignment(r *http.Request) error {
 
 // ListPrincipals serves GET /v1/acl/principals.
 func (h *Handler) ListPrincipals(r *http.Request) (v1.List[v1.Principal], error) {
-	all, err := h.s.Identity.Principals(r.Context(), r.URL.Query().Get("kind"))
-	return list(all), err
+	all, err := h.s.Identity.Principals(r.Context(), gallery.PrincipalKind(r.URL.Query().Get("kind")))
+	return list(each(all, showPrincipal)), err
 }
 
 // CreatePrincipal serves POST /v1/acl/principals.
 func (h *Handler) CreatePrincipal(r *http.Request, in v1.PrincipalRequest) (v1.Principal, error) {
-	return h.s.Identity.CreatePrincipal(r.Context(), in)
+	p := gallery.Principal{Tenant: gallery.TenantID(in.Tenant), Kind: gallery.PrincipalKind(in.Kind), Name: in.Name, UserName: in.UserName}
+	if in.Issuer != "" || in.Subject != "" {
+		p.External = &gallery.ExternalIdentity{Issuer: gallery.IssuerID(in.Issuer), Subject: in.Subject}
+	}
+	row, err := h.s.Identity.CreatePrincipal(r.Context(), p)
+	return showPrincipal(row), err
 }
 
 // GetPrincipal serves GET /v1/acl/principals/{principal}.
 func (h *Handler) GetPrincipal(r *http.Request) (v1.Principal, error) {
-	return h.s.Identity.Principal(r.Context(), r.PathValue("principal"))
+	row, err := h.s.Identity.Principal(r.Context(), r.PathValue("principal"))
+	return showPrincipal(row), err
 }
 
 // PatchPrincipal serves PATCH /v1/acl/principals/{principal}.
 func (h *Handler) PatchPrincipal(r *http.Request, in v1.PrincipalPatch) (v1.Principal, error) {
-	return h.s.Identity.PatchPrincipal(r.Context(), r.PathValue("principal"), in)
+	row, err := h.s.Identity.PatchPrincipal(r.Context(), r.PathValue("principal"), in.Name, in.Disabled)
+	return showPrincipal(row), err
 }
 
 // DeletePrincipal serves DELETE /v1/acl/principals/{principal}.
@@ -167,7 +204,10 @@ func (h *Handler) DeletePrincipal(r *http.Request) error {
 
 // CreateSecret serves POST /v1/acl/principals/{principal}/secrets.
 func (h *Handler) CreateSecret(r *http.Request, in v1.SecretRequest) (v1.Secret, error) {
-	return h.s.Identity.AddSecret(r.Context(), r.PathValue("principal"), in)
+	row, text, err := h.s.Identity.AddSecret(r.Context(), r.PathValue("principal"), in.Name, in.Secret, in.TTL)
+	out := showSecret(row)
+	out.Secret = text
+	return out, err
 }
 
 // DeleteSecret serves DELETE /v1/acl/principals/{principal}/secrets/{secret}.
@@ -177,7 +217,8 @@ func (h *Handler) DeleteSecret(r *http.Request) error {
 
 // PutPublicKey serves PUT /v1/acl/principals/{principal}/keys/{key}.
 func (h *Handler) PutPublicKey(r *http.Request, in v1.KeyRequest) (v1.Principal, error) {
-	return h.s.Identity.PutKey(r.Context(), r.PathValue("principal"), r.PathValue("key"), in)
+	row, err := h.s.Identity.PutKey(r.Context(), r.PathValue("principal"), gallery.PublicKey{ID: r.PathValue("key"), JWK: in.JWK})
+	return showPrincipal(row), err
 }
 
 // DeletePublicKey serves DELETE /v1/acl/principals/{principal}/keys/{key}.
@@ -187,7 +228,8 @@ func (h *Handler) DeletePublicKey(r *http.Request) error {
 
 // JoinGroup serves PUT /v1/acl/principals/{principal}/groups/{group}.
 func (h *Handler) JoinGroup(r *http.Request) (v1.Principal, error) {
-	return h.s.Identity.Join(r.Context(), r.PathValue("principal"), r.PathValue("group"))
+	row, err := h.s.Identity.Join(r.Context(), r.PathValue("principal"), r.PathValue("group"))
+	return showPrincipal(row), err
 }
 
 // LeaveGroup serves DELETE /v1/acl/principals/{principal}/groups/{group}.

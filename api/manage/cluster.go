@@ -44,7 +44,9 @@ func (h *Handler) RemoveMember(r *http.Request) error {
 
 // CreateJoinToken serves POST /v1/join-tokens.
 func (h *Handler) CreateJoinToken(r *http.Request, in v1.JoinTokenRequest) (v1.JoinToken, error) {
-	return h.s.Cluster.CreateJoinToken(r.Context(), in)
+	row, text, err := h.s.Cluster.CreateJoinToken(r.Context(),
+		gallery.JoinToken{Region: gallery.RegionName(in.Region), Zone: in.Zone, Seat: gallery.Seat(in.Seat)}, in.TTL)
+	return v1.JoinToken{Token: text, Expires: row.Expires}, err
 }
 
 // ListRaftPeers serves GET /v1/raft/peers.
@@ -66,14 +68,15 @@ func (h *Handler) PromoteMember(r *http.Request, in v1.PromoteRequest) error {
 // ListTokens serves GET /v1/tokens.
 func (h *Handler) ListTokens(r *http.Request) (v1.List[v1.Token], error) {
 	all, err := h.s.Identity.Tokens(r.Context())
-	return list(each(all, func(t gallery.AccessToken) v1.Token {
-		return v1.Token{ID: string(t.ID), Name: t.Name, Principal: string(t.Owner), Created: t.Created, Expires: t.Expires}
-	})), err
+	return list(each(all, showToken)), err
 }
 
 // CreateToken serves POST /v1/tokens.
 func (h *Handler) CreateToken(r *http.Request, in v1.TokenRequest) (v1.Token, error) {
-	return h.s.Identity.CreateToken(r.Context(), in)
+	row, text, err := h.s.Identity.CreateToken(r.Context(), in.Name, in.Principal, in.TTL)
+	out := showToken(row)
+	out.Secret = text
+	return out, err
 }
 
 // RevokeToken serves DELETE /v1/tokens/{id}.

@@ -2,7 +2,9 @@ package manage
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"time"
 
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -10,8 +12,8 @@ import (
 
 // RetentionService is what the retention routes need.
 type RetentionService interface {
-	Retention(context.Context, gallery.ImageRef, *v1.RetentionPolicy) (v1.Retention, error)
-	PutRetention(context.Context, gallery.ImageRef, v1.RetentionPolicy) (v1.Retention, error)
+	Retention(context.Context, gallery.ImageRef, *gallery.RetentionPolicy) (v1.Retention, error)
+	PutRetention(context.Context, gallery.ImageRef, gallery.RetentionPolicy) (v1.Retention, error)
 }
 
 // GetRetention serves GET .../{i}/retention.
@@ -25,24 +27,34 @@ func (h *Handler) GetRetention(r *http.Request) (out v1.Retention, err error) {
 
 // PreviewRetention serves POST .../{i}/retention/preview.
 func (h *Handler) PreviewRetention(r *http.Request, in v1.RetentionPolicy) (out v1.Retention, err error) {
-	ref, err := imageRef(r)
+	ref, policy, err := parseRetention(r, in)
 	if err != nil {
 		return out, err
 	}
-	return h.s.Galleries.Retention(r.Context(), ref, &in)
+	return h.s.Galleries.Retention(r.Context(), ref, &policy)
 }
 
 // PutRetention serves PUT .../{i}/retention.
 func (h *Handler) PutRetention(r *http.Request, in v1.RetentionPolicy) (out v1.Retention, err error) {
-	ref, err := imageRef(r)
+	ref, policy, err := parseRetention(r, in)
 	if err != nil {
 		return out, err
 	}
-	return h.s.Galleries.PutRetention(r.Context(), ref, in)
+	return h.s.Galleries.PutRetention(r.Context(), ref, policy)
 }
 
 // DeleteRetention serves DELETE .../{i}/retention.
 func (h *Handler) DeleteRetention(r *http.Request) error {
 	_, err := h.PutRetention(r, v1.RetentionPolicy{})
 	return err
+}
+
+func parseRetention(r *http.Request, in v1.RetentionPolicy) (gallery.ImageRef, gallery.RetentionPolicy, error) {
+	ref, err := imageRef(r)
+	if err == nil && (in.MaxAgeSeconds < 0 || in.MaxAgeSeconds > int64(gallery.MaxRetentionAge/time.Second)) {
+		err = &gallery.Error{Kind: gallery.ErrInvalid,
+			Message: fmt.Sprintf("maxAgeSeconds: %d: must be 0, or 1 hour to 100 years", in.MaxAgeSeconds)}
+	}
+	maxAge := time.Duration(in.MaxAgeSeconds) * time.Second
+	return ref, gallery.RetentionPolicy{Keep: in.Keep, MaxVersions: in.MaxVersions, MaxAge: maxAge}, err
 }

@@ -50,7 +50,7 @@ type ClusterService interface {
 	Members(ctx context.Context) ([]v1.Member, error)
 	RemoveMember(ctx context.Context, id string) error
 	ForceRemoveMember(ctx context.Context, id string) error
-	CreateJoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinToken, error)
+	CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl string) (gallery.JoinToken, string, error)
 	RaftPeers(ctx context.Context) ([]v1.RaftPeer, error)
 	TransferLeadership(ctx context.Context) error
 	Promote(ctx context.Context, node string) error
@@ -59,6 +59,6 @@ type ClusterService interface {
 // TokenService is what the access token routes need.
 type TokenService interface {
 	Tokens(ctx context.Context) ([]gallery.AccessToken, error)
-	CreateToken(ctx context.Context, r v1.TokenRequest) (v1.Token, error)
+	CreateToken(ctx context.Context, name, principal, ttl string) (gallery.AccessToken, string, error)
 	DeleteToken(ctx context.Context, id string) error
 }

@@ -12,33 +12,34 @@ import (
 // SharingService is what the routes of catalogs and reports need.
 type SharingService interface {
 	resource.SharedReader
-	ReportVersion(context.Context, gallery.SharedRef, v1.Violation) error
-	Reports(context.Context) []v1.ReportedVersion
-	DecideReports(ctx context.Context, id string, quarantine *v1.Violation) error
+	ReportVersion(context.Context, gallery.SharedRef, gallery.Violation) error
+	Reports(context.Context) ([]v1.ReportedVersion, error)
+	DecideReports(ctx context.Context, id string, quarantine *gallery.Violation) error
 }
 
 // RegionAccessService is what the routes of restricted regions need.
 type RegionAccessService interface {
 	RestrictRegion(ctx context.Context, region string, restricted bool) error
-	RegionAccess(gallery.SubscriptionID) []v1.RegionAccess
-	RegionRequests() []v1.RegionAccess
-	PutRegionAccess(context.Context, v1.RegionAccess) (v1.RegionAccess, error)
+	RegionAccess(context.Context, gallery.SubscriptionID) ([]resource.RegionAccess, error)
+	RegionRequests(context.Context) ([]resource.RegionAccess, error)
+	PutRegionAccess(context.Context, gallery.RegionAccess) (resource.RegionAccess, error)
 }
 
 // ReportVersion serves POST .../{v}/report.
 func (h *Handler) ReportVersion(r *http.Request, in v1.Violation) error {
 	ref, _, _ := sharedRequest(r)
-	return h.s.Sharing.ReportVersion(r.Context(), ref, in)
+	return h.s.Sharing.ReportVersion(r.Context(), ref, gallery.Violation(in))
 }
 
 // ListReports serves GET /v1/reports.
 func (h *Handler) ListReports(r *http.Request) (v1.List[v1.ReportedVersion], error) {
-	return list(h.s.Sharing.Reports(r.Context())), nil
+	all, err := h.s.Sharing.Reports(r.Context())
+	return list(all), err
 }
 
 // QuarantineVersion serves POST /v1/reports/quarantine.
 func (h *Handler) QuarantineVersion(r *http.Request, in v1.Violation) error {
-	return h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), &in)
+	return h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), (*gallery.Violation)(&in))
 }
 
 // DismissReports serves DELETE /v1/reports.
@@ -58,21 +59,30 @@ func (h *Handler) UnrestrictRegion(r *http.Request) error {
 
 // ListRegionAccess serves GET /v1/region-access.
 func (h *Handler) ListRegionAccess(r *http.Request) (v1.List[v1.RegionAccess], error) {
-	return list(h.s.Cluster.RegionAccess(resource.ScopeOf(r.Context()).Subscription)), nil
+	all, err := h.s.Cluster.RegionAccess(r.Context(), resource.ScopeOf(r.Context()).Subscription)
+	return list(each(all, showRegionAccess)), err
 }
 
 // RequestRegionAccess serves POST /v1/region-access.
 func (h *Handler) RequestRegionAccess(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
 	in.Subscription, in.State = string(resource.ScopeOf(r.Context()).Subscription), string(gallery.RegionAccessPending)
-	return h.s.Cluster.PutRegionAccess(r.Context(), in)
+	return h.DecideRegionRequest(r, in)
 }
 
 // ListRegionRequests serves GET /v1/region-requests.
 func (h *Handler) ListRegionRequests(r *http.Request) (v1.List[v1.RegionAccess], error) {
-	return list(h.s.Cluster.RegionRequests()), nil
+	all, err := h.s.Cluster.RegionRequests(r.Context())
+	return list(each(all, showRegionAccess)), err
 }
 
 // DecideRegionRequest serves PUT /v1/region-requests.
 func (h *Handler) DecideRegionRequest(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
-	return h.s.Cluster.PutRegionAccess(r.Context(), in)
+	row, err := h.s.Cluster.PutRegionAccess(r.Context(), gallery.RegionAccess{Region: gallery.RegionName(in.Region),
+		Subscription: gallery.SubscriptionID(in.Subscription), State: gallery.RegionAccessState(in.State), Reason: in.Reason})
+	return showRegionAccess(row), err
+}
+
+func showRegionAccess(a resource.RegionAccess) v1.RegionAccess {
+	return v1.RegionAccess{Region: string(a.Region), Subscription: string(a.Subscription), SubscriptionName: a.SubscriptionName,
+		State: string(a.State), Reason: a.Reason, Updated: a.Updated}
 }

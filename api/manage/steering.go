@@ -5,53 +5,57 @@ import (
 	"net/http"
 
 	"loggia/api/v1"
+	"loggia/gallery"
 )
 
 // Steering is what the handlers ask of the node about the traffic between regions.
 type Steering interface {
-	Limits(ctx context.Context) ([]v1.Limit, error)
-	PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, error)
-	// RemoveLimit lifts the limit of what the request names; its rate does not count.
-	RemoveLimit(ctx context.Context, r v1.LimitRequest) error
-	Distances(ctx context.Context) ([]v1.Distance, error)
-	PutDistance(ctx context.Context, r v1.DistanceRequest) (v1.Distance, error)
-	// RemoveDistance takes back what was said of two regions; the request's distance does not count.
-	RemoveDistance(ctx context.Context, r v1.DistanceRequest) error
+	Limits(context.Context) ([]gallery.Limit, error)
+	PutLimit(context.Context, gallery.Limit) (gallery.Limit, error)
+	RemoveLimit(context.Context, gallery.LimitKey) error
+	Distances(context.Context) ([]gallery.Distance, error)
+	PutDistance(context.Context, gallery.Distance) (gallery.Distance, error)
+	RemoveDistance(context.Context, gallery.RegionPair) error
 }
 
 // ListLimits serves GET /v1/limits.
 func (h *Handler) ListLimits(r *http.Request) (v1.List[v1.Limit], error) {
 	all, err := h.s.Cluster.Limits(r.Context())
-	return list(all), err
+	return list(each(all, ShowLimit)), err
 }
 
 // PutLimit serves PUT /v1/limits.
 func (h *Handler) PutLimit(r *http.Request, in v1.LimitRequest) (v1.Limit, error) {
-	return h.s.Cluster.PutLimit(r.Context(), in)
+	rate, err := gallery.ParseRate(in.Rate)
+	if err != nil {
+		return v1.Limit{}, err
+	}
+	row, err := h.s.Cluster.PutLimit(r.Context(), gallery.Limit{Key: limitKey(in.From, in.To, in.FromNode, in.ToNode), Rate: rate})
+	return ShowLimit(row), err
 }
 
 // DeleteLimit serves DELETE /v1/limits.
 func (h *Handler) DeleteLimit(r *http.Request) error {
 	q := r.URL.Query()
-	return h.s.Cluster.RemoveLimit(r.Context(), v1.LimitRequest{
-		From: q.Get("from"), To: q.Get("to"), FromNode: q.Get("fromNode"), ToNode: q.Get("toNode")})
+	return h.s.Cluster.RemoveLimit(r.Context(), limitKey(q.Get("from"), q.Get("to"), q.Get("fromNode"), q.Get("toNode")))
 }
 
 // ListDistances serves GET /v1/distances.
 func (h *Handler) ListDistances(r *http.Request) (v1.List[v1.Distance], error) {
 	all, err := h.s.Cluster.Distances(r.Context())
-	return list(all), err
+	return list(each(all, ShowDistance)), err
 }
 
 // PutDistance serves PUT /v1/distances.
 func (h *Handler) PutDistance(r *http.Request, in v1.DistanceRequest) (v1.Distance, error) {
-	return h.s.Cluster.PutDistance(r.Context(), in)
+	row, err := h.s.Cluster.PutDistance(r.Context(), gallery.Distance{Pair: regionPair(in.A, in.B), Distance: in.Distance})
+	return ShowDistance(row), err
 }
 
 // DeleteDistance serves DELETE /v1/distances.
 func (h *Handler) DeleteDistance(r *http.Request) error {
 	q := r.URL.Query()
-	return h.s.Cluster.RemoveDistance(r.Context(), v1.DistanceRequest{A: q.Get("a"), B: q.Get("b")})
+	return h.s.Cluster.RemoveDistance(r.Context(), regionPair(q.Get("a"), q.Get("b")))
 }
 
 // PauseVersion serves POST .../{v}/pause.
@@ -70,4 +74,24 @@ func (h *Handler) ResumeVersion(r *http.Request, in v1.PauseRequest) (out v1.Ste
 		return out, err
 	}
 	return h.s.Galleries.Resume(r.Context(), ref, in.Regions)
+}
+
+func limitKey(from, to, fromNode, toNode string) gallery.LimitKey {
+	return gallery.LimitKey{From: gallery.RegionName(from), To: gallery.RegionName(to),
+		FromNode: gallery.NodeID(fromNode), ToNode: gallery.NodeID(toNode)}
+}
+
+func regionPair(a, b string) gallery.RegionPair {
+	return gallery.RegionPair{A: gallery.RegionName(a), B: gallery.RegionName(b)}
+}
+
+// ShowLimit returns the /v1 form of a bandwidth limit.
+func ShowLimit(l gallery.Limit) v1.Limit {
+	return v1.Limit{From: string(l.Key.From), To: string(l.Key.To), FromNode: string(l.Key.FromNode), ToNode: string(l.Key.ToNode),
+		BytesPerSecond: int64(l.Rate), Rate: l.Rate.String(), Updated: l.Updated, By: l.By}
+}
+
+// ShowDistance returns the /v1 form of a link cost.
+func ShowDistance(d gallery.Distance) v1.Distance {
+	return v1.Distance{A: string(d.Pair.A), B: string(d.Pair.B), Distance: d.Distance, Updated: d.Updated, By: d.By}
 }

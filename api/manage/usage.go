@@ -18,8 +18,8 @@ type UsageService interface {
 	Quotas(context.Context) []v1.Quota
 	PutQuota(context.Context, v1.Quota) (v1.Quota, error)
 	RemoveQuota(context.Context, v1.Quota) error
-	Prices(context.Context) v1.Prices
-	PutPrices(context.Context, v1.Prices) (v1.Prices, error)
+	Prices(context.Context) (gallery.PriceTable, error)
+	PutPrices(context.Context, gallery.PriceTable) (gallery.PriceTable, error)
 	Cost(context.Context, gallery.SubscriptionID, v1.CostQuery) (v1.Cost, error)
 	Estimate(context.Context, gallery.VersionRef, resource.Change[gallery.ImageVersion], v1.EstimateRequest) (v1.Estimate, error)
 }
@@ -50,12 +50,17 @@ func (h *Handler) DeleteQuota(r *http.Request) error {
 
 // GetPrices serves GET /v1/prices.
 func (h *Handler) GetPrices(r *http.Request) (v1.Prices, error) {
-	return h.s.Usage.Prices(r.Context()), nil
+	row, err := h.s.Usage.Prices(r.Context())
+	return showPrices(row), err
 }
 
 // PutPrices serves PUT /v1/prices.
 func (h *Handler) PutPrices(r *http.Request, in v1.Prices) (v1.Prices, error) {
-	return h.s.Usage.PutPrices(r.Context(), in)
+	table, err := parsePrices(in)
+	if err == nil {
+		table, err = h.s.Usage.PutPrices(r.Context(), table)
+	}
+	return showPrices(table), err
 }
 
 // GetCost serves GET /v1/cost.

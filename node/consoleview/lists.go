@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"loggia/api/console"
+	"loggia/api/manage"
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -104,7 +105,7 @@ func (s Views) Assignments(ctx context.Context, q console.Query) (page console.P
 		return page, err
 	}
 	rows, err := s.Roles.GalleryAssignments(ctx, g)
-	return paged(rows, q.Page, same), err
+	return paged(rows, q.Page, manage.ShowAssignment), err
 }
 
 func (s Views) gallery(r *reader, q console.Query) (*gallery.Gallery, error) {

@@ -11,7 +11,6 @@ import (
 
 	"loggia/api/azure/armid"
 	"loggia/api/resource"
-	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -19,17 +18,14 @@ import (
 )
 
 // Roles implements manage.Services.Roles.
-func (s *Roles) Roles(ctx context.Context) ([]v1.Role, error) {
+func (s *Roles) Roles(ctx context.Context) ([]rbac.Role, error) {
 	tenant, err := s.tenant(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	var out []v1.Role
-	for _, r := range rbac.BuiltIns() {
-		out = append(out, v1.Role{ID: r.ID, Name: r.Name, Description: r.Description, BuiltIn: true})
-	}
+	out := rbac.BuiltIns()
 	for _, r := range s.o.State().Roles(tenant) {
-		out = append(out, v1.Role{ID: string(r.ID), Name: r.Name, Description: r.Description})
+		out = append(out, rbac.Role{ID: string(r.ID), Name: r.Name, Description: r.Description})
 	}
 	return out, nil
 }
@@ -52,19 +48,19 @@ func role(v *state.View, tenant gallery.TenantID, name string) (rbac.Role, error
 	return rbac.Role{ID: string(row.ID), Name: row.Name, AssignableScopes: row.AssignableScopes}, nil
 }
 
-func (s *Roles) shownAssignment(v *state.View, a *gallery.RoleAssignment) v1.Assignment {
-	out := v1.Assignment{ID: string(a.ID), Principal: string(a.Principal), Role: string(a.Role), RoleID: string(a.Role), Scope: a.Scope, Created: a.Created}
+func withNames(v *state.View, a *gallery.RoleAssignment) resource.Assignment {
+	out := resource.Assignment{RoleAssignment: *a}
 	if p := v.Principal(a.Principal); p != nil {
-		out.Name = p.Name
+		out.PrincipalName = p.Name
 	}
 	if r, err := role(v, a.Tenant, string(a.Role)); err == nil {
-		out.Role = r.Name
+		out.RoleName = r.Name
 	}
 	return out
 }
 
 // Assignments implements manage.Services.Roles.
-func (s *Roles) Assignments(ctx context.Context, principal string) ([]v1.Assignment, error) {
+func (s *Roles) Assignments(ctx context.Context, principal string) ([]resource.Assignment, error) {
 	v := s.o.State()
 	rows := v.AssignmentsUnder(gallery.RootScope)
 	if principal != "" {
@@ -74,10 +70,10 @@ func (s *Roles) Assignments(ctx context.Context, principal string) ([]v1.Assignm
 		}
 		rows = v.AssignmentsOf(p.ID)
 	}
-	out := []v1.Assignment{}
+	var out []resource.Assignment
 	for _, a := range rows {
 		if visible(ctx, a.Tenant) {
-			out = append(out, s.shownAssignment(v, a))
+			out = append(out, withNames(v, a))
 		}
 	}
 	return out, nil
@@ -111,46 +107,47 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 }
 
 // Assign implements manage.Services.Roles.
-func (s *Roles) Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assignment, error) {
+func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.Assignment, error) {
 	v := s.o.State()
 	scope, tenant, err := s.scope(ctx, v, r.Scope)
 	if err != nil {
-		return v1.Assignment{}, err
+		return resource.Assignment{}, err
 	}
 	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, scope); err != nil {
-		return v1.Assignment{}, err
+		return resource.Assignment{}, err
 	}
-	p, err := s.principal(ctx, v, r.Principal, tenant)
-	if guest := v.Principal(gallery.PrincipalID(strings.ToLower(r.Principal))); guest != nil {
+	name := string(r.Principal)
+	p, err := s.principal(ctx, v, name, tenant)
+	if guest := v.Principal(gallery.PrincipalID(strings.ToLower(name))); guest != nil {
 		p, err = guest, nil // a principal of another tenant can be named by its object id only
 	}
 	if err != nil {
-		return v1.Assignment{}, err
+		return resource.Assignment{}, err
 	}
-	byID := strings.EqualFold(r.Principal, string(p.ID)) || strings.EqualFold(r.Principal, string(p.AppID))
+	byID := strings.EqualFold(name, string(p.ID)) || strings.EqualFold(name, string(p.AppID))
 	if scope == rbac.Root && p.Tenant != tenant && !byID {
-		return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf(
+		return resource.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf(
 			"this scope is the default tenant and the cluster, but %.100q belongs to another tenant; "+
 				"assign the role on one of that tenant's subscriptions, or confirm with the object id %s", r.Principal, p.ID)}
 	}
-	what, err := role(v, tenant, r.Role)
+	what, err := role(v, tenant, string(r.Role))
 	if err != nil {
-		return v1.Assignment{}, err
+		return resource.Assignment{}, err
 	}
 	if !what.AssignableAt(scope) {
-		return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name)}
+		return resource.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name)}
 	}
 	made, err := put[gallery.RoleAssignment](ctx, s.core, &command.AssignmentPut{If: command.Precondition{Absent: true},
 		Assignment: gallery.RoleAssignment{ID: gallery.AssignmentID(uuid.NewString()), Tenant: tenant, Scope: scope, Principal: p.ID, PrincipalKind: p.Kind, Role: gallery.RoleID(what.ID)}})
 	if errors.Is(err, gallery.ErrAssignmentExists) {
 		if old := s.o.State().AssignmentOf(p.ID, gallery.RoleID(what.ID), scope); old != nil {
-			return s.shownAssignment(s.o.State(), old), nil
+			return withNames(s.o.State(), old), nil
 		}
 	}
 	if err != nil {
-		return v1.Assignment{}, err
+		return resource.Assignment{}, err
 	}
-	return s.shownAssignment(s.o.State(), &made), nil
+	return withNames(s.o.State(), &made), nil
 }
 
 // Unassign implements manage.Services.Roles. Without the right to see an assignment it does not exist.
@@ -172,7 +169,7 @@ func (s *Roles) Unassign(ctx context.Context, id string) error {
 
 // GalleryAssignments lists the role assignments above, at and below a gallery. Principals of other tenants than the
 // caller's have no name.
-func (s *Roles) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out []v1.Assignment, err error) {
+func (s *Roles) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out []resource.Assignment, err error) {
 	v, scope := s.o.State(), g.Scope()
 	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/read", scope, string(g.Ref.Gallery)); err != nil {
 		return nil, err
@@ -185,9 +182,9 @@ func (s *Roles) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out
 		if row.Tenant != sub.Tenant || !rbac.Covers(row.Scope, scope) && !rbac.Covers(scope, row.Scope) {
 			continue
 		}
-		shown := s.shownAssignment(v, row)
+		shown := withNames(v, row)
 		if p := v.Principal(row.Principal); p != nil && !visible(ctx, p.Tenant) {
-			shown.Name = ""
+			shown.PrincipalName = ""
 		}
 		out = append(out, shown)
 	}

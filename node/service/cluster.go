@@ -158,33 +158,26 @@ func (s *Cluster) Promote(ctx context.Context, name string) error {
 // defaultJoinLife is how long a join token may be used where nothing else is asked.
 const defaultJoinLife = 24 * time.Hour
 
-// CreateJoinToken implements manage.Services.Cluster.
-func (s *Cluster) CreateJoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinToken, error) {
-	region, err := gallery.ParseRegionName(r.Region)
+// CreateJoinToken stores a single-use token for the region, zone and seat of t. It also returns the token's text.
+func (s *Cluster) CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl string) (_ gallery.JoinToken, text string, err error) {
+	if t.Region, err = gallery.ParseRegionName(string(t.Region)); err != nil {
+		return t, "", err
+	}
+	if t.Seat = cmp.Or(t.Seat, gallery.SeatStandby); !t.Seat.Valid() {
+		return t, "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "seat", Message: "must be voter, standby or witness"}
+	}
+	life, err := lifetime(ttl, defaultJoinLife)
 	if err != nil {
-		return v1.JoinToken{}, err
-	}
-	seat := gallery.Seat(r.Seat)
-	if seat == "" {
-		seat = gallery.SeatStandby
-	}
-	if !seat.Valid() {
-		return v1.JoinToken{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "seat", Message: "must be voter, standby or witness"}
-	}
-	life, err := lifetime(r.TTL, defaultJoinLife)
-	if err != nil {
-		return v1.JoinToken{}, err
+		return t, "", err
 	}
 	var secret [32]byte
 	_, _ = rand.Read(secret[:]) // never fails since Go 1.24
-	t := gallery.JoinToken{ID: gallery.TokenID(uuid.NewString()), Hash: digest.Of(secret[:]), Region: region, Zone: r.Zone, Seat: seat,
-		Expires: s.o.Now().Add(life), Uses: 1}
-	text, err := s.o.Cluster.JoinToken(t.ID, secret)
-	if err != nil {
-		return v1.JoinToken{}, err
+	t.ID, t.Hash, t.Expires, t.Uses = gallery.TokenID(uuid.NewString()), digest.Of(secret[:]), s.o.Now().Add(life), 1
+	if text, err = s.o.Cluster.JoinToken(t.ID, secret); err != nil {
+		return t, "", err
 	}
-	made, err := put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t})
-	return v1.JoinToken{Token: text, Expires: made.Expires}, err
+	t, err = put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t})
+	return t, text, err
 }
 
 func lifetime(text string, otherwise time.Duration) (time.Duration, error) {

@@ -14,10 +14,10 @@ import (
 
 func TestCostOfPastPeriods(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		const month, onePerDisk = 730 * time.Hour, 1 << 30 / 4096
+		const month, onePerDisk = 730 * time.Hour, 1 << 30 / 4096 * gallery.PriceUnit
 		c, start := memservice.New(t), time.Now()
 		image := c.AddImage()
-		c.Must(c.Usage.PutPrices(c.Operator, v1.Prices{Egress: []v1.EgressPrice{{Price: onePerDisk}}, Storage: []v1.StoragePrice{
+		c.Must(c.Usage.PutPrices(c.Operator, gallery.PriceTable{Egress: []gallery.EgressPrice{{Price: onePerDisk}}, Storage: []gallery.StoragePrice{
 			{Class: "Standard_LRS", Price: onePerDisk}, {Class: "Standard_LRS", Region: "South", Price: 2 * onePerDisk}}}))
 		c.Must(c.Galleries.UpdateGallery(c.Operator, image.Ref.GalleryRef, resource.Write{}, func(g *gallery.Gallery) error {
 			g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true, Days: 60}

@@ -12,8 +12,8 @@ import (
 )
 
 // DiagnosticSettings lists the diagnostic settings of a scope.
-func (s *Activity) DiagnosticSettings(_ context.Context, scope string) []gallery.DiagnosticSetting {
-	return values(s.o.State().DiagnosticSettings(scope))
+func (s *Activity) DiagnosticSettings(_ context.Context, scope string) ([]gallery.DiagnosticSetting, error) {
+	return values(s.o.State().DiagnosticSettings(scope)), nil
 }
 
 // DiagnosticSetting returns one diagnostic setting.

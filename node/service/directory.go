@@ -9,13 +9,13 @@ import (
 	"loggia/gallery"
 )
 
-// TenantRows lists all tenants, whoever asks.
-func (s *Directory) TenantRows(context.Context) ([]gallery.Tenant, error) {
+// Tenants lists all tenants, whoever asks.
+func (s *Directory) Tenants(context.Context) ([]gallery.Tenant, error) {
 	return values(s.o.State().Tenants()), nil
 }
 
-// SubscriptionRows lists all subscriptions, whoever asks.
-func (s *Directory) SubscriptionRows(context.Context) ([]gallery.Subscription, error) {
+// Subscriptions lists all subscriptions, whoever asks.
+func (s *Directory) Subscriptions(context.Context) ([]gallery.Subscription, error) {
 	return values(s.o.State().Subscriptions("")), nil
 }
 

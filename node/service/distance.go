@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 
+	"loggia/api/manage"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -10,35 +11,26 @@ import (
 )
 
 // Distances implements manage.Services.Cluster.
-func (s *Cluster) Distances(context.Context) ([]v1.Distance, error) {
-	return distances(s.o.State(), func(gallery.RegionPair) bool { return true }), nil
+func (s *Cluster) Distances(context.Context) ([]gallery.Distance, error) {
+	return values(s.o.State().Distances()), nil
 }
 
-func distances(v *state.View, of func(gallery.RegionPair) bool) []v1.Distance {
-	var out []v1.Distance
+// distancesOf returns those from a region.
+func distancesOf(v *state.View, r gallery.RegionName) (out []v1.Distance) {
 	for _, d := range v.Distances() {
-		if of(d.Pair) {
-			out = append(out, distance(d))
+		if d.Pair.A == r || d.Pair.B == r {
+			out = append(out, manage.ShowDistance(*d))
 		}
 	}
 	return out
 }
 
-func distance(d *gallery.Distance) v1.Distance {
-	return v1.Distance{A: string(d.Pair.A), B: string(d.Pair.B), Distance: d.Distance, Updated: d.Updated, By: d.By}
-}
-
-// distancesOf returns those from a region.
-func distancesOf(v *state.View, r gallery.RegionName) []v1.Distance {
-	return distances(v, func(p gallery.RegionPair) bool { return p.A == r || p.B == r })
-}
-
-func pairOf(r v1.DistanceRequest) (gallery.RegionPair, error) {
-	a, err := gallery.ParseRegionName(r.A)
+func pairOf(r gallery.RegionPair) (gallery.RegionPair, error) {
+	a, err := gallery.ParseRegionName(string(r.A))
 	if err != nil {
 		return gallery.RegionPair{}, err
 	}
-	b, err := gallery.ParseRegionName(r.B)
+	b, err := gallery.ParseRegionName(string(r.B))
 	if err != nil {
 		return gallery.RegionPair{}, err
 	}
@@ -47,17 +39,15 @@ func pairOf(r v1.DistanceRequest) (gallery.RegionPair, error) {
 }
 
 // PutDistance implements manage.Services.Cluster.
-func (s *Cluster) PutDistance(ctx context.Context, r v1.DistanceRequest) (v1.Distance, error) {
-	p, err := pairOf(r)
-	if err != nil {
-		return v1.Distance{}, err
+func (s *Cluster) PutDistance(ctx context.Context, d gallery.Distance) (_ gallery.Distance, err error) {
+	if d.Pair, err = pairOf(d.Pair); err != nil {
+		return d, err
 	}
-	row, err := put[gallery.Distance](ctx, s.core, &command.DistancePut{Distance: gallery.Distance{Pair: p, Distance: r.Distance}})
-	return distance(&row), err
+	return put[gallery.Distance](ctx, s.core, &command.DistancePut{Distance: d})
 }
 
 // RemoveDistance implements manage.Services.Cluster.
-func (s *Cluster) RemoveDistance(ctx context.Context, r v1.DistanceRequest) error {
+func (s *Cluster) RemoveDistance(ctx context.Context, r gallery.RegionPair) error {
 	p, err := pairOf(r)
 	if err != nil {
 		return err

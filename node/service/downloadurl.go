@@ -110,7 +110,7 @@ func (s *Downloads) RevokeDownloadURLs(ctx context.Context, g, i, number string,
 }
 
 // ValidDownloadURL implements files.Service.
-func (s *Downloads) ValidDownloadURL(id gallery.AccessID) (*gallery.DownloadURL, error) {
+func (s *Downloads) ValidDownloadURL(_ context.Context, id gallery.AccessID) (*gallery.DownloadURL, error) {
 	v := s.o.State()
 	u := v.DownloadURL(id)
 	switch {

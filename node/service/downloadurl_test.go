@@ -34,7 +34,7 @@ func TestDownloadURLsStayRevokedAfterReshareAndRestore(t *testing.T) {
 		t.Helper()
 		var got []bool
 		for _, id := range urls {
-			_, err := c.Downloads.ValidDownloadURL(id)
+			_, err := c.Downloads.ValidDownloadURL(c.Operator, id)
 			got = append(got, err == nil)
 		}
 		if !slices.Equal(got, want) {

@@ -44,7 +44,7 @@ func (s *Encryption) EncryptionSet(_ context.Context, ref gallery.EncryptionSetR
 }
 
 // EncryptionSetUsers returns the sorted ARM ids of the versions that use a set and that the caller may read.
-func (s *Encryption) EncryptionSetUsers(ctx context.Context, ref gallery.EncryptionSetRef) (ids []string) {
+func (s *Encryption) EncryptionSetUsers(ctx context.Context, ref gallery.EncryptionSetRef) (ids []string, _ error) {
 	for _, v := range s.o.State().EncryptedVersions(ref.Subscription) {
 		if slices.ContainsFunc(v.Encryption, func(d gallery.DiskEncryption) bool { return d.Set.Equal(ref) }) &&
 			s.o.Allowed(ctx, versionType+"/read", v.Scope(), v.Scope()) == nil {
@@ -52,7 +52,7 @@ func (s *Encryption) EncryptionSetUsers(ctx context.Context, ref gallery.Encrypt
 		}
 	}
 	slices.Sort(ids)
-	return slices.Compact(ids)
+	return slices.Compact(ids), nil
 }
 
 // UpdateEncryptionSet creates or changes an encryption set.

@@ -23,7 +23,7 @@ func TestEstimateRefusesNewRestrictedRegions(t *testing.T) {
 	if _, err := c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}); !errors.Is(err, gallery.ErrNotAllowed) {
 		t.Errorf("without approval: got %v", err)
 	}
-	c.Must(c.Cluster.PutRegionAccess(c.Operator, v1.RegionAccess{Region: "south", Subscription: string(memservice.Subscription),
-		State: string(gallery.RegionAccessApproved)}))
+	c.Must(c.Cluster.PutRegionAccess(c.Operator, gallery.RegionAccess{Region: "south", Subscription: memservice.Subscription,
+		State: gallery.RegionAccessApproved}))
 	c.Must(c.Usage.Estimate(c.Operator, ref, addSouth, v1.EstimateRequest{}))
 }

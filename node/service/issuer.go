@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/auth/tokens"
@@ -22,36 +21,28 @@ func (s *Identity) issuer(ctx context.Context, name string) (*gallery.Issuer, er
 	return nil, notFound("find issuer", name)
 }
 
-func shownIssuer(i *gallery.Issuer) v1.Issuer {
-	return v1.Issuer{ID: string(i.ID), Name: i.Name, URL: i.URL, ClientID: i.ClientID, CACert: string(i.CACert), UserClaim: i.UserClaim,
-		NameClaim: i.NameClaim, GroupClaim: i.GroupClaim, GroupPrefix: i.GroupPrefix, AutoCreate: i.AutoCreate, Tenant: string(i.Tenant)}
-}
-
 // Issuers implements manage.Services.Identity.
-func (s *Identity) Issuers(ctx context.Context) ([]v1.Issuer, error) {
-	out := []v1.Issuer{}
+func (s *Identity) Issuers(ctx context.Context) ([]gallery.Issuer, error) {
+	var out []gallery.Issuer
 	for _, i := range s.o.State().Issuers() {
 		if visible(ctx, i.Tenant) {
-			out = append(out, shownIssuer(i))
+			out = append(out, *i)
 		}
 	}
 	return out, nil
 }
 
 // CreateIssuer implements manage.Services.Identity.
-func (s *Identity) CreateIssuer(ctx context.Context, r v1.Issuer) (v1.Issuer, error) {
-	tenant, err := s.tenant(ctx, r.Tenant)
+func (s *Identity) CreateIssuer(ctx context.Context, row gallery.Issuer) (gallery.Issuer, error) {
+	tenant, err := s.tenant(ctx, string(row.Tenant))
 	if err != nil {
-		return v1.Issuer{}, err
+		return gallery.Issuer{}, err
 	}
-	row := gallery.Issuer{ID: gallery.IssuerID(uuid.NewString()), Tenant: tenant, Name: r.Name, URL: r.URL, ClientID: r.ClientID, CACert: []byte(r.CACert),
-		UserClaim: r.UserClaim, NameClaim: r.NameClaim, GroupClaim: r.GroupClaim, GroupPrefix: r.GroupPrefix, AutoCreate: r.AutoCreate,
-		ClientSecret: r.ClientSecret}
+	row.ID, row.Tenant = gallery.IssuerID(uuid.NewString()), tenant
 	if err := tokens.CheckIssuer(&row); err != nil {
-		return v1.Issuer{}, err
+		return gallery.Issuer{}, err
 	}
-	made, err := put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{Absent: true}})
-	return shownIssuer(&made), err
+	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{Absent: true}})
 }
 
 // DeleteIssuer implements manage.Services.Identity.
@@ -66,15 +57,14 @@ func (s *Identity) DeleteIssuer(ctx context.Context, name string) error {
 
 // LoginIssuers lists where people log in: the one that is named, else those of the default tenant. Nobody has to have
 // logged in to ask, and other tenants' issuers are told only to who knows their name (S2).
-func (s *Identity) LoginIssuers(name string) []v1.LoginIssuer {
+func (s *Identity) LoginIssuers(_ context.Context, name string) ([]gallery.Issuer, error) {
 	v := s.o.State()
 	c := v.Cluster()
-	out := []v1.LoginIssuer{}
+	var out []gallery.Issuer
 	for _, i := range v.Issuers() {
 		if name == "" && c != nil && i.Tenant == c.Tenant || name != "" && strings.EqualFold(i.Name, name) {
-			out = append(out, v1.LoginIssuer{Name: i.Name, URL: i.URL, ClientID: i.ClientID, CACert: string(i.CACert),
-				ClientSecret: i.ClientSecret})
+			out = append(out, *i)
 		}
 	}
-	return out
+	return out, nil
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // Locks lists the locks that apply to a scope, and optionally those below it.
-func (s *Resources) Locks(_ context.Context, scope string, below bool) []gallery.Lock {
-	return values(s.o.State().Locks(scope, below))
+func (s *Resources) Locks(_ context.Context, scope string, below bool) ([]gallery.Lock, error) {
+	return values(s.o.State().Locks(scope, below)), nil
 }
 
 // ManagementLock returns one lock.

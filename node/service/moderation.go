@@ -13,7 +13,7 @@ import (
 )
 
 // ReportVersion files the caller's report about a community version.
-func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, report v1.Violation) error {
+func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, report gallery.Violation) error {
 	if ref.Gallery.Kind != gallery.SharedCommunity {
 		return errorf(gallery.ErrInvalid, "only community images can be reported; use an id from `loggia community list`")
 	}
@@ -26,8 +26,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 	if err != nil {
 		return err
 	}
-	c := &command.ReportFile{Version: row.Ref, PublicID: publicVersion(v, row, "").Ref.ID(),
-		Violation: gallery.Violation{Category: report.Category, Details: report.Details}}
+	c := &command.ReportFile{Version: row.Ref, PublicID: publicVersion(v, row, "").Ref.ID(), Violation: report}
 	if err = c.Check(); err == nil {
 		_, err = s.propose(ctx, c)
 	}
@@ -35,7 +34,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 }
 
 // Reports lists the reported and the quarantined versions.
-func (s *Sharing) Reports(ctx context.Context) []v1.ReportedVersion {
+func (s *Sharing) Reports(ctx context.Context) ([]v1.ReportedVersion, error) {
 	v := s.o.State()
 	caller, authenticated := authn.From(ctx)
 	var out []v1.ReportedVersion
@@ -49,17 +48,17 @@ func (s *Sharing) Reports(ctx context.Context) []v1.ReportedVersion {
 		}
 		out = append(out, entry)
 	}
-	return out
+	return out, nil
 }
 
 // DecideReports quarantines a community version. With a nil reason it dismisses the reports and lifts any quarantine.
-func (s *Sharing) DecideReports(ctx context.Context, id string, reason *v1.Violation) error {
+func (s *Sharing) DecideReports(ctx context.Context, id string, reason *gallery.Violation) error {
 	ref, ok := armid.ParseShared(id)
 	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || ref.Latest() {
 		return errorf(gallery.ErrInvalid, "%.200q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/NUMBER", id)
 	}
 	v := s.o.State()
-	c := &command.ReportDecide{Quarantine: (*gallery.Violation)(reason)}
+	c := &command.ReportDecide{Quarantine: reason}
 	for _, m := range v.Moderations() { // these may no longer be public
 		if strings.EqualFold(m.PublicID, ref.ID()) {
 			c.Version, c.PublicID = m.Version, m.PublicID

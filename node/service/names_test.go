@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
 )
@@ -14,7 +13,8 @@ func TestNodesByName(t *testing.T) {
 	c := memservice.New(t)
 	id := string(c.Machine.View().Nodes("south")[0].ID)
 	for _, name := range []string{id, strings.ToUpper(id), id[:8], "south", "south-1", "south-1.example", "south-1.example:7443"} {
-		if limit, err := c.Cluster.PutLimit(c.Operator, v1.LimitRequest{FromNode: name, Rate: "10MB/s"}); err != nil || limit.FromNode != id {
+		if limit, err := c.Cluster.PutLimit(c.Operator, gallery.Limit{Key: gallery.LimitKey{FromNode: gallery.NodeID(name)}, Rate: 10e6}); err != nil ||
+			string(limit.Key.FromNode) != id {
 			t.Errorf("%s: got %+v, %v", name, limit, err)
 		}
 	}
@@ -28,7 +28,7 @@ func TestNodesByName(t *testing.T) {
 func TestPrincipalsAndTenantsByName(t *testing.T) {
 	c := memservice.New(t)
 	other := c.AddTenant("other")
-	request := v1.PrincipalRequest{Kind: "ServicePrincipal", Name: "ci", Tenant: "Other"}
+	request := gallery.Principal{Kind: "ServicePrincipal", Name: "ci", Tenant: "Other"}
 	ci, err := c.Identity.CreatePrincipal(c.Operator, request)
 	c.Must(nil, err)
 	if got, err := c.Identity.Principal(c.Operator, "CI"); err != nil || got.ID != ci.ID {
@@ -41,12 +41,12 @@ func TestPrincipalsAndTenantsByName(t *testing.T) {
 	if _, err := c.Identity.CreatePrincipal(owner, request); !errors.Is(err, gallery.ErrNotFound) {
 		t.Errorf("another tenant: %v", err)
 	}
-	c.Must(c.Identity.CreatePrincipal(c.Operator, v1.PrincipalRequest{Kind: "Group", Name: "ci"}))
-	_, err = c.Roles.Assign(c.Operator, v1.AssignmentRequest{Principal: "ci", Role: "Owner", Scope: other.Scope()})
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "Group", Name: "ci"}))
+	_, err = c.Roles.Assign(c.Operator, gallery.RoleAssignment{Principal: "ci", Role: "Owner", Scope: other.Scope()})
 	if !errors.Is(err, gallery.ErrConflict) {
 		t.Errorf("ambiguous principal: %v", err)
 	}
-	c.Must(c.Directory.CreateTenant(c.Operator, v1.Tenant{Name: "other"}))
+	c.Must(c.Directory.CreateTenant(c.Operator, gallery.Tenant{Name: "other"}))
 	if _, err := c.Identity.CreatePrincipal(c.Operator, request); !errors.Is(err, gallery.ErrConflict) {
 		t.Errorf("ambiguous tenant: %v", err)
 	}

@@ -3,46 +3,30 @@ package service
 import (
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/google/uuid"
 
-	"loggia/api/v1"
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/auth/tokens"
 )
 
-func shown(v *state.View, p *gallery.Principal) v1.Principal {
-	out := v1.Principal{ID: string(p.ID), Tenant: string(p.Tenant), Kind: string(p.Kind), Name: p.Name, ClientID: string(p.AppID), UserName: p.UserName,
-		Disabled: p.Disabled, Created: p.Created, ETag: strconv.FormatUint(p.ETag, 10)}
+func withIssuerName(v *state.View, p *gallery.Principal) resource.Principal {
+	out := resource.Principal{Principal: *p}
 	if p.External != nil {
-		out.Issuer, out.Subject = string(p.External.Issuer), p.External.Subject
 		if i := v.Issuer(p.External.Issuer); i != nil {
-			out.Issuer = i.Name
+			out.IssuerName = i.Name
 		}
-	}
-	for _, g := range p.Groups {
-		out.Groups = append(out.Groups, string(g))
-	}
-	for i := range p.Secrets {
-		out.Secrets = append(out.Secrets, shownSecret(&p.Secrets[i]))
-	}
-	for _, k := range p.Keys {
-		out.Keys = append(out.Keys, k.ID)
 	}
 	return out
 }
 
-func shownSecret(s *gallery.Secret) v1.Secret {
-	return v1.Secret{ID: s.ID, Name: s.Name, Hint: s.Hint, Created: s.Created, Expires: s.Expires}
-}
-
 // Principals implements manage.Services.Identity.
-func (s *Identity) Principals(ctx context.Context, kind string) ([]v1.Principal, error) {
-	if kind != "" && !gallery.PrincipalKind(kind).Valid() {
+func (s *Identity) Principals(ctx context.Context, kind gallery.PrincipalKind) ([]resource.Principal, error) {
+	if kind != "" && !kind.Valid() {
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "kind", Message: "must be User, Group or ServicePrincipal"}
 	}
 	tenant, err := s.tenant(ctx, "")
@@ -50,74 +34,74 @@ func (s *Identity) Principals(ctx context.Context, kind string) ([]v1.Principal,
 		return nil, err
 	}
 	v := s.o.State()
-	out := []v1.Principal{}
+	var out []resource.Principal
 	for _, p := range v.Principals(tenant) {
-		if kind == "" || string(p.Kind) == kind {
-			out = append(out, shown(v, p))
+		if kind == "" || p.Kind == kind {
+			out = append(out, withIssuerName(v, p))
 		}
 	}
 	return out, nil
 }
 
 // Principal implements manage.Services.Identity.
-func (s *Identity) Principal(ctx context.Context, name string) (v1.Principal, error) {
+func (s *Identity) Principal(ctx context.Context, name string) (resource.Principal, error) {
 	v := s.o.State()
 	p, err := s.principal(ctx, v, name)
 	if err != nil {
-		return v1.Principal{}, err
+		return resource.Principal{}, err
 	}
-	return shown(v, p), nil
+	return withIssuerName(v, p), nil
 }
 
 // CreatePrincipal implements manage.Services.Identity.
-func (s *Identity) CreatePrincipal(ctx context.Context, r v1.PrincipalRequest) (v1.Principal, error) {
-	tenant, err := s.tenant(ctx, r.Tenant)
+func (s *Identity) CreatePrincipal(ctx context.Context, p gallery.Principal) (resource.Principal, error) {
+	tenant, err := s.tenant(ctx, string(p.Tenant))
 	if err != nil {
-		return v1.Principal{}, err
+		return resource.Principal{}, err
 	}
-	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: tenant, Kind: gallery.PrincipalKind(r.Kind), Name: r.Name, UserName: r.UserName}
+	p.ID, p.Tenant = gallery.PrincipalID(uuid.NewString()), tenant
 	if p.Kind == gallery.KindServicePrincipal {
 		p.AppID = gallery.AppID(uuid.NewString())
 	}
-	if (r.Issuer == "") != (r.Subject == "") {
-		return v1.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "subject", Message: "issuer and subject must be set together"}
-	}
-	if r.Issuer != "" {
-		i, err := s.issuer(ctx, r.Issuer)
-		if err != nil {
-			return v1.Principal{}, err
+	if x := p.External; x != nil {
+		if x.Issuer == "" || x.Subject == "" {
+			return resource.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "subject", Message: "issuer and subject must be set together"}
 		}
-		p.External = &gallery.ExternalIdentity{Issuer: i.ID, Subject: r.Subject}
+		i, err := s.issuer(ctx, string(x.Issuer))
+		if err != nil {
+			return resource.Principal{}, err
+		}
+		p.External = &gallery.ExternalIdentity{Issuer: i.ID, Subject: x.Subject}
 	}
 	return s.putPrincipal(ctx, &command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}})
 }
 
 // putPrincipal proposes a command whose result is a principal.
-func (s *Identity) putPrincipal(ctx context.Context, c command.Command) (v1.Principal, error) {
+func (s *Identity) putPrincipal(ctx context.Context, c command.Command) (resource.Principal, error) {
 	p, err := put[gallery.Principal](ctx, s.core, c)
 	if err != nil {
-		return v1.Principal{}, err
+		return resource.Principal{}, err
 	}
-	return shown(s.o.State(), &p), nil
+	return withIssuerName(s.o.State(), &p), nil
 }
 
 // PatchPrincipal implements manage.Services.Identity.
-func (s *Identity) PatchPrincipal(ctx context.Context, name string, r v1.PrincipalPatch) (v1.Principal, error) {
+func (s *Identity) PatchPrincipal(ctx context.Context, name string, newName *string, disabled *bool) (resource.Principal, error) {
 	v := s.o.State()
 	p, err := s.principal(ctx, v, name)
 	switch {
 	case err != nil:
-		return v1.Principal{}, err
-	case r.Name != nil && r.Disabled != nil:
-		return v1.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "name", Message: "change name and disabled in separate requests"}
-	case r.Disabled != nil:
-		return s.putPrincipal(ctx, &command.PrincipalSetDisabled{ID: p.ID, Disabled: *r.Disabled})
-	case r.Name != nil:
+		return resource.Principal{}, err
+	case newName != nil && disabled != nil:
+		return resource.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "name", Message: "change name and disabled in separate requests"}
+	case disabled != nil:
+		return s.putPrincipal(ctx, &command.PrincipalSetDisabled{ID: p.ID, Disabled: *disabled})
+	case newName != nil:
 		row := *p
-		row.Name = *r.Name
+		row.Name = *newName
 		return s.putPrincipal(ctx, &command.PrincipalPut{Principal: row, If: command.Precondition{ETag: p.ETag}})
 	}
-	return shown(v, p), nil
+	return withIssuerName(v, p), nil
 }
 
 // DeletePrincipal implements manage.Services.Identity.
@@ -155,26 +139,24 @@ func (s *Identity) secret(text, name, ttl string) (string, gallery.Secret, error
 }
 
 // AddSecret implements manage.Services.Identity.
-func (s *Identity) AddSecret(ctx context.Context, name string, r v1.SecretRequest) (v1.Secret, error) {
+func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string) (gallery.Secret, string, error) {
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
-		return v1.Secret{}, err
+		return gallery.Secret{}, "", err
 	}
-	text, row, err := s.secret(r.Secret, r.Name, r.TTL)
+	text, row, err := s.secret(text, label, ttl)
 	if err != nil {
-		return v1.Secret{}, err
+		return gallery.Secret{}, "", err
 	}
 	made, err := put[gallery.Principal](ctx, s.core, &command.PrincipalAddSecret{ID: p.ID, Secret: row})
 	if err != nil {
-		return v1.Secret{}, err
+		return gallery.Secret{}, "", err
 	}
 	kept := made.SecretByHash(row.Hash, s.o.Now())
 	if kept == nil {
-		return v1.Secret{}, &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: "add secret", Message: "the request id was already used for another request"}
+		return gallery.Secret{}, "", &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: "add secret", Message: "the request id was already used for another request"}
 	}
-	out := shownSecret(kept)
-	out.Secret = text
-	return out, nil
+	return *kept, text, nil
 }
 
 // RemoveSecret implements manage.Services.Identity.
@@ -188,16 +170,16 @@ func (s *Identity) RemoveSecret(ctx context.Context, name, secret string) error 
 }
 
 // PutKey implements manage.Services.Identity.
-func (s *Identity) PutKey(ctx context.Context, name, key string, r v1.KeyRequest) (v1.Principal, error) {
+func (s *Identity) PutKey(ctx context.Context, name string, key gallery.PublicKey) (resource.Principal, error) {
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
-		return v1.Principal{}, err
+		return resource.Principal{}, err
 	}
-	if err := tokens.CheckKey(r.JWK); err != nil {
-		return v1.Principal{}, err
+	if err := tokens.CheckKey(key.JWK); err != nil {
+		return resource.Principal{}, err
 	}
 	row := *p
-	row.Keys = append(without(p.Keys, key), gallery.PublicKey{ID: key, JWK: r.JWK})
+	row.Keys = append(without(p.Keys, key.ID), key)
 	return s.putPrincipal(ctx, &command.PrincipalPut{Principal: row, If: command.Precondition{ETag: p.ETag}})
 }
 
@@ -220,7 +202,7 @@ func without(keys []gallery.PublicKey, id string) []gallery.PublicKey {
 }
 
 // Join implements manage.Services.Identity.
-func (s *Identity) Join(ctx context.Context, name, group string) (v1.Principal, error) {
+func (s *Identity) Join(ctx context.Context, name, group string) (resource.Principal, error) {
 	return s.setMember(ctx, name, group, true)
 }
 
@@ -230,15 +212,15 @@ func (s *Identity) Leave(ctx context.Context, name, group string) error {
 	return err
 }
 
-func (s *Identity) setMember(ctx context.Context, name, group string, member bool) (v1.Principal, error) {
+func (s *Identity) setMember(ctx context.Context, name, group string, member bool) (resource.Principal, error) {
 	v := s.o.State()
 	p, err := s.principal(ctx, v, name)
 	if err != nil {
-		return v1.Principal{}, err
+		return resource.Principal{}, err
 	}
 	g, err := s.principal(ctx, v, group, p.Tenant)
 	if err != nil {
-		return v1.Principal{}, err
+		return resource.Principal{}, err
 	}
 	return s.putPrincipal(ctx, &command.PrincipalSetMember{ID: p.ID, Group: g.ID, Member: member})
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"strings"
 
-	"loggia/api/v1"
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -18,50 +18,50 @@ func (s *Cluster) RestrictRegion(ctx context.Context, region string, restricted 
 }
 
 // RegionAccess lists the restricted regions with the state of one subscription's request.
-func (s *Cluster) RegionAccess(sub gallery.SubscriptionID) (out []v1.RegionAccess) {
+func (s *Cluster) RegionAccess(_ context.Context, sub gallery.SubscriptionID) (out []resource.RegionAccess, _ error) {
 	v := s.o.State()
 	for _, region := range v.Regions() {
 		if region.Restricted {
 			none := &gallery.RegionAccess{Region: region.Name, Subscription: sub, State: "NotRequested"}
-			out = append(out, toRegionAccess(v, cmp.Or(v.RegionAccess(region.Name, sub), none)))
+			out = append(out, withSubscriptionName(v, cmp.Or(v.RegionAccess(region.Name, sub), none)))
 		}
 	}
-	return out
+	return out, nil
 }
 
 // RegionRequests lists the requests of all subscriptions.
-func (s *Cluster) RegionRequests() (out []v1.RegionAccess) {
+func (s *Cluster) RegionRequests(context.Context) (out []resource.RegionAccess, _ error) {
 	v := s.o.State()
 	for _, row := range v.RegionAccesses() {
-		out = append(out, toRegionAccess(v, row))
+		out = append(out, withSubscriptionName(v, row))
 	}
-	return out
+	return out, nil
 }
 
 // PutRegionAccess records a request or a decision. The subscription is an id or a name.
-func (s *Cluster) PutRegionAccess(ctx context.Context, in v1.RegionAccess) (v1.RegionAccess, error) {
+func (s *Cluster) PutRegionAccess(ctx context.Context, in gallery.RegionAccess) (resource.RegionAccess, error) {
 	v := s.o.State()
-	sub := gallery.SubscriptionID(strings.ToLower(in.Subscription))
+	name := string(in.Subscription)
+	sub := gallery.SubscriptionID(strings.ToLower(name))
 	if !gallery.ValidID(string(sub)) {
 		var ids []gallery.SubscriptionID
 		for _, row := range v.Subscriptions("") {
-			if strings.EqualFold(row.Name, in.Subscription) {
+			if strings.EqualFold(row.Name, name) {
 				ids = append(ids, row.ID)
 			}
 		}
 		var err error
-		if sub, err = onlyMatch("subscription", in.Subscription, "loggia acl subscription list", ids); err != nil {
-			return v1.RegionAccess{}, err
+		if sub, err = onlyMatch("subscription", name, "loggia acl subscription list", ids); err != nil {
+			return resource.RegionAccess{}, err
 		}
 	}
-	row, err := put[gallery.RegionAccess](ctx, s.core, &command.RegionAccessPut{Access: gallery.RegionAccess{
-		Region: gallery.NormalizeRegion(in.Region), Subscription: sub, State: gallery.RegionAccessState(in.State), Reason: in.Reason}})
-	return toRegionAccess(v, &row), err
+	in.Region, in.Subscription = gallery.NormalizeRegion(string(in.Region)), sub
+	row, err := put[gallery.RegionAccess](ctx, s.core, &command.RegionAccessPut{Access: in})
+	return withSubscriptionName(v, &row), err
 }
 
-func toRegionAccess(v *state.View, a *gallery.RegionAccess) v1.RegionAccess {
-	out := v1.RegionAccess{Region: string(a.Region), Subscription: string(a.Subscription), State: string(a.State),
-		Reason: a.Reason, Updated: a.Updated}
+func withSubscriptionName(v *state.View, a *gallery.RegionAccess) resource.RegionAccess {
+	out := resource.RegionAccess{RegionAccess: *a}
 	if sub := v.Subscription(a.Subscription); sub != nil {
 		out.SubscriptionName = sub.Name
 	}

@@ -1,13 +1,17 @@
 package service
 
-import "loggia/gallery"
+import (
+	"context"
+
+	"loggia/gallery"
+)
 
 // operationWarningsSince is the cluster version that introduced gallery.OperationStart.Warning.
 const operationWarningsSince = 10
 
 // SourceReplaced reports whether source, the disk that a version's source has now, differs from the version's disk.
 // It is false while the cluster version is too low to record a warning.
-func (s *Galleries) SourceReplaced(version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
+func (s *Galleries) SourceReplaced(_ context.Context, version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
 	v := s.o.State()
 	now := v.Disk(source)
 	if now == nil || v.Cluster().Version < operationWarningsSince {

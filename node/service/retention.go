@@ -22,12 +22,12 @@ func versionTypeOf(ref gallery.ImageRef) string {
 }
 
 // Retention says what a policy would do now. If proposed is nil, it uses the definition's own.
-func (s *Galleries) Retention(_ context.Context, ref gallery.ImageRef, proposed *v1.RetentionPolicy) (v1.Retention, error) {
+func (s *Galleries) Retention(_ context.Context, ref gallery.ImageRef, proposed *gallery.RetentionPolicy) (v1.Retention, error) {
 	v := s.o.State()
 	image, err := found(v.Image(ref), "get retention policy", ref.String())
 	policy := image.Retention
 	if err == nil && proposed != nil {
-		policy, err = parseRetention(*proposed)
+		policy, err = *proposed, proposed.Validate()
 	}
 	if err != nil {
 		return v1.Retention{}, err
@@ -43,22 +43,13 @@ func (s *Galleries) Retention(_ context.Context, ref gallery.ImageRef, proposed 
 	return out, nil
 }
 
-func parseRetention(in v1.RetentionPolicy) (gallery.RetentionPolicy, error) {
-	if in.MaxAgeSeconds < 0 || in.MaxAgeSeconds > int64(gallery.MaxRetentionAge/time.Second) {
-		return gallery.RetentionPolicy{}, errorf(gallery.ErrInvalid, "maxAgeSeconds: %d: must be 0, or 1 hour to 100 years", in.MaxAgeSeconds)
-	}
-	p := gallery.RetentionPolicy{Keep: in.Keep, MaxVersions: in.MaxVersions, MaxAge: time.Duration(in.MaxAgeSeconds) * time.Second}
-	return p, p.Validate()
-}
-
 // PutRetention replaces a definition's policy; the zero policy removes it. The caller must be allowed to do by hand
 // what a policy does.
-func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, in v1.RetentionPolicy) (v1.Retention, error) {
-	policy, err := parseRetention(in)
-	if err != nil {
+func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, policy gallery.RetentionPolicy) (v1.Retention, error) {
+	if err := policy.Validate(); err != nil {
 		return v1.Retention{}, err
 	}
-	_, err = s.UpdateImage(ctx, ref, resource.Write{MustExist: true}, func(image *gallery.Image) error {
+	_, err := s.UpdateImage(ctx, ref, resource.Write{MustExist: true}, func(image *gallery.Image) error {
 		for _, verb := range []string{"/read", "/write", "/delete"} {
 			if err := s.o.Allowed(ctx, versionTypeOf(ref)+verb, image.Scope(), ref.String()); err != nil {
 				return err

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"loggia/api/resource"
-	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/testing/harness/bubble"
@@ -72,7 +71,7 @@ func TestRetentionPolicy(t *testing.T) {
 			}
 		}
 
-		policy := v1.RetentionPolicy{Keep: 1, MaxVersions: 3}
+		policy := gallery.RetentionPolicy{Keep: 1, MaxVersions: 3}
 		preview, err := c.Galleries.Retention(c.Operator, image.Ref, &policy)
 		c.Must(nil, err)
 		for i, want := range []string{"keep among", "keep among", "keep latest in south", "shrink", "delete", "keep protected", "keep locked"} {
@@ -83,7 +82,7 @@ func TestRetentionPolicy(t *testing.T) {
 		if _, err := c.Galleries.PutRetention(c.As("", "Reader", ""), image.Ref, policy); !errors.Is(err, gallery.ErrForbidden) {
 			t.Errorf("a reader sets a policy: %v", err)
 		}
-		for _, bad := range []v1.RetentionPolicy{{Keep: -1}, {Keep: 3, MaxVersions: 2}, {MaxAgeSeconds: 1}, {MaxAgeSeconds: 1 << 62}} {
+		for _, bad := range []gallery.RetentionPolicy{{Keep: -1}, {Keep: 3, MaxVersions: 2}, {MaxAge: time.Second}, {MaxAge: 1 << 62}} {
 			if _, err := c.Galleries.PutRetention(c.Operator, image.Ref, bad); !errors.Is(err, gallery.ErrInvalid) {
 				t.Errorf("%+v: %v", bad, err)
 			}
@@ -95,7 +94,7 @@ func TestRetentionPolicy(t *testing.T) {
 			t.Errorf("an outdated decision: %v", result.Failure())
 		}
 		enforce("0:2 1:2 3:1 4:2 5:1 6:2")
-		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, v1.RetentionPolicy{MaxAgeSeconds: 3600}))
+		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, gallery.RetentionPolicy{MaxAge: time.Hour}))
 		enforce("0:2 1:2 3:1 4:2 5:1 6:2")
 		time.Sleep(72 * time.Hour)
 		const publicID = "/CommunityGalleries/p/Images/i/Versions/4.0.0"

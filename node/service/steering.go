@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 
+	"loggia/api/manage"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -10,49 +11,36 @@ import (
 )
 
 // Limits implements manage.Services.Cluster.
-func (s *Cluster) Limits(context.Context) ([]v1.Limit, error) {
-	return limits(s.o.State(), func(gallery.LimitKey) bool { return true }), nil
+func (s *Cluster) Limits(context.Context) ([]gallery.Limit, error) {
+	return values(s.o.State().Limits()), nil
 }
 
-func limits(v *state.View, of func(gallery.LimitKey) bool) []v1.Limit {
-	var out []v1.Limit
+// limitsOf returns the limits that name a region or one of its nodes.
+func limitsOf(v *state.View, r gallery.RegionName) (out []v1.Limit) {
+	in := func(id gallery.NodeID) bool {
+		n := v.Node(id)
+		return n != nil && n.Region == r
+	}
 	for _, l := range v.Limits() {
-		if of(l.Key) {
-			out = append(out, limit(l))
+		if k := l.Key; k.From == r || k.To == r || in(k.FromNode) || in(k.ToNode) {
+			out = append(out, manage.ShowLimit(*l))
 		}
 	}
 	return out
 }
 
-func limit(l *gallery.Limit) v1.Limit {
-	return v1.Limit{From: string(l.Key.From), To: string(l.Key.To), FromNode: string(l.Key.FromNode), ToNode: string(l.Key.ToNode),
-		BytesPerSecond: int64(l.Rate), Rate: l.Rate.String(), Updated: l.Updated, By: l.By}
-}
-
-// limitsOf returns the limits that name a region or one of its nodes.
-func limitsOf(v *state.View, r gallery.RegionName) []v1.Limit {
-	in := func(id gallery.NodeID) bool {
-		n := v.Node(id)
-		return n != nil && n.Region == r
+// limitKey resolves the names of nodes and regions in k.
+func limitKey(v *state.View, k gallery.LimitKey) (_ gallery.LimitKey, err error) {
+	for _, node := range []*gallery.NodeID{&k.FromNode, &k.ToNode} {
+		if *node, err = findNode(v, string(*node)); err != nil {
+			return k, err
+		}
 	}
-	return limits(v, func(k gallery.LimitKey) bool { return k.From == r || k.To == r || in(k.FromNode) || in(k.ToNode) })
-}
-
-func limitKey(v *state.View, r v1.LimitRequest) (k gallery.LimitKey, err error) {
-	if k.FromNode, err = findNode(v, r.FromNode); err != nil {
-		return k, err
-	}
-	if k.ToNode, err = findNode(v, r.ToNode); err != nil {
-		return k, err
-	}
-	for _, x := range []struct {
-		text string
-		name *gallery.RegionName
-	}{{r.From, &k.From}, {r.To, &k.To}} {
-		if x.text == "" {
+	for _, region := range []*gallery.RegionName{&k.From, &k.To} {
+		if *region == "" {
 			continue
 		}
-		if *x.name, err = gallery.ParseRegionName(x.text); err != nil {
+		if *region, err = gallery.ParseRegionName(string(*region)); err != nil {
 			return k, err
 		}
 	}
@@ -60,22 +48,16 @@ func limitKey(v *state.View, r v1.LimitRequest) (k gallery.LimitKey, err error) 
 }
 
 // PutLimit implements manage.Services.Cluster.
-func (s *Cluster) PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, error) {
-	k, err := limitKey(s.o.State(), r)
-	if err != nil {
-		return v1.Limit{}, err
+func (s *Cluster) PutLimit(ctx context.Context, l gallery.Limit) (_ gallery.Limit, err error) {
+	if l.Key, err = limitKey(s.o.State(), l.Key); err != nil {
+		return l, err
 	}
-	rate, err := gallery.ParseRate(r.Rate)
-	if err != nil {
-		return v1.Limit{}, err
-	}
-	row, err := put[gallery.Limit](ctx, s.core, &command.LimitPut{Limit: gallery.Limit{Key: k, Rate: rate}})
-	return limit(&row), err
+	return put[gallery.Limit](ctx, s.core, &command.LimitPut{Limit: l})
 }
 
 // RemoveLimit implements manage.Services.Cluster.
-func (s *Cluster) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
-	k, err := limitKey(s.o.State(), r)
+func (s *Cluster) RemoveLimit(ctx context.Context, k gallery.LimitKey) error {
+	k, err := limitKey(s.o.State(), k)
 	if err != nil {
 		return err
 	}

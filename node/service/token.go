@@ -7,7 +7,6 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/authn"
-	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -19,24 +18,24 @@ func (s *Identity) Tokens(ctx context.Context) ([]gallery.AccessToken, error) {
 	return slices.DeleteFunc(values(v.AccessTokens()), func(t gallery.AccessToken) bool { return !s.mayTouch(ctx, v, &t) }), nil
 }
 
-// CreateToken implements manage.Services.Identity.
-func (s *Identity) CreateToken(ctx context.Context, r v1.TokenRequest) (v1.Token, error) {
-	life, err := lifetime(r.TTL, 0)
+// CreateToken implements manage.Services.Identity. It also returns the token's text.
+func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string) (gallery.AccessToken, string, error) {
+	life, err := lifetime(ttl, 0)
 	if err != nil {
-		return v1.Token{}, err
+		return gallery.AccessToken{}, "", err
 	}
-	owner, err := s.tokenOwner(ctx, r.Principal)
+	owner, err := s.tokenOwner(ctx, principal)
 	if err != nil {
-		return v1.Token{}, err
+		return gallery.AccessToken{}, "", err
 	}
 	id := uuid.NewString()
 	text, hash := authn.NewToken(id)
-	t := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: r.Name, Principal: r.Name, Owner: owner}
+	t := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: name, Principal: name, Owner: owner}
 	if life > 0 {
 		t.Expires = s.o.Now().Add(life)
 	}
 	made, err := put[gallery.AccessToken](ctx, s.core, &command.AccessTokenPut{Token: t})
-	return v1.Token{ID: id, Name: made.Name, Principal: string(made.Owner), Secret: text, Created: made.Created, Expires: made.Expires}, err
+	return made, text, err
 }
 
 // DeleteToken implements manage.Services.Identity.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/api/manage"
 	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/v1"
@@ -27,7 +28,7 @@ type Peers interface {
 type Metadata interface {
 	Regions(ctx context.Context) ([]v1.Region, error)
 	Members(ctx context.Context) ([]v1.Member, error)
-	Limits(ctx context.Context) ([]v1.Limit, error)
+	Limits(ctx context.Context) ([]gallery.Limit, error)
 }
 
 // Options is what a Board needs.
@@ -114,10 +115,11 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 	if out.Members, err = b.o.Metadata.Members(ctx); err != nil {
 		return out, err
 	}
-	if out.Limits, err = b.o.Metadata.Limits(ctx); err != nil {
-		return out, err
+	limits, err := b.o.Metadata.Limits(ctx)
+	for _, l := range limits {
+		out.Limits = append(out.Limits, manage.ShowLimit(l))
 	}
-	return out, nil
+	return out, err
 }
 
 // Version implements status.Service.

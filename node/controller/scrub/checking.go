@@ -68,7 +68,7 @@ func New(o Options) *Checker {
 	return c
 }
 
-// Check implements check.Service.
+// Check implements manage.ScrubService.
 func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, emit func(v1.CheckEvent) error) error {
 	if region != string(c.o.Region) {
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: region, Message: "no node of the region can be reached"}

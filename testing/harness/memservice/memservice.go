@@ -15,7 +15,6 @@ import (
 	"loggia/api/authn"
 	"loggia/api/azure"
 	"loggia/api/resource"
-	"loggia/api/v1"
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
@@ -153,19 +152,19 @@ func (c *Cluster) AddImage() gallery.Image {
 // AddTenant creates a tenant and a subscription, both with the given name.
 func (c *Cluster) AddTenant(name string) gallery.SubscriptionID {
 	c.t.Helper()
-	c.Must(c.Directory.CreateTenant(c.Operator, v1.Tenant{Name: name}))
-	sub, err := c.Directory.CreateSubscription(c.Operator, v1.Subscription{Name: name, Tenant: name})
+	c.Must(c.Directory.CreateTenant(c.Operator, gallery.Tenant{Name: name}))
+	sub, err := c.Directory.CreateSubscription(c.Operator, gallery.Subscription{Name: name, Tenant: gallery.TenantID(name)})
 	c.Must(nil, err)
-	return gallery.SubscriptionID(sub.ID)
+	return sub.ID
 }
 
 // As returns a request of a new service principal with one role. An empty tenant is the default one.
 func (c *Cluster) As(tenant, role, scope string) context.Context {
 	c.t.Helper()
-	p, err := c.Identity.CreatePrincipal(c.Operator, v1.PrincipalRequest{Kind: "ServicePrincipal", Name: role, Tenant: tenant})
+	p, err := c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: "ServicePrincipal", Name: role, Tenant: gallery.TenantID(tenant)})
 	c.Must(nil, err)
-	c.Must(c.Roles.Assign(c.Operator, v1.AssignmentRequest{Principal: p.ID, Role: role, Scope: scope}))
-	return c.requestOf(authn.Principal{ID: gallery.PrincipalID(p.ID), Tenant: gallery.TenantID(p.Tenant), Name: p.Name})
+	c.Must(c.Roles.Assign(c.Operator, gallery.RoleAssignment{Principal: p.ID, Role: gallery.RoleID(role), Scope: scope}))
+	return c.requestOf(authn.Principal{ID: p.ID, Tenant: p.Tenant, Name: p.Name})
 }
 
 func (c *Cluster) requestOf(p authn.Principal) context.Context {
