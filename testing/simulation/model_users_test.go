@@ -26,7 +26,6 @@ const (
 	galleriesAPI = "2024-03-03"
 	disksAPI     = "2023-10-02"
 	locksAPI     = "2020-05-01"
-	rolesAPI     = "2022-04-01"
 )
 
 const compute = "/providers/Microsoft.Compute"

@@ -3,8 +3,10 @@
 package simulation
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"time"
 
 	"loggia/api/client"
 	"loggia/api/v1"
@@ -13,7 +15,7 @@ import (
 
 func init() { register(operation{"copy by disk id", 3, with((*sim).copyByDiskID, version.copyable)}) }
 
-// copyByDiskID names a version's disk in a new version. The other tenant may not.
+// copyByDiskID names a version's disk in a new version. The other tenant may not, and the source's log must show the copy.
 func (s *sim) copyByDiskID(source version) {
 	var found v1.Version
 	s.eventually(protected, source.owner.user, s.nodeIn(), "read "+source.String(), func(ctx context.Context, c *session) (err error) {
@@ -27,7 +29,10 @@ func (s *sim) copyByDiskID(source version) {
 	for _, region := range v.regions {
 		body.TargetRegions = append(body.TargetRegions, v1.TargetRegion{Name: region})
 	}
-	refused := s.admission(v)
+	// The event may name any resource that has this disk.
+	same := func(c content) bool { return bytes.Equal(c.data, source.data) }
+	holders := len(all(s, func(v version) bool { return same(v.content) })) + len(all(s, func(d disk) bool { return same(d.content) }))
+	refused, began := s.admission(v), time.Now()
 	if g.owner != source.owner {
 		refused = append(refused, gallery.ErrNotFound, gallery.ErrForbidden, gallery.ErrInvalid)
 	}
@@ -36,6 +41,8 @@ func (s *sim) copyByDiskID(source version) {
 			_, err := c.PutVersion(ctx, body, client.Precondition{})
 			return err
 		}}) {
-		s.model[v.id] = v
+		if s.model[v.id] = v; holders == 1 {
+			s.expectEvent(reader{by: v.owner.user, what: "copy of " + source.String()}, source.content, began)
+		}
 	}
 }

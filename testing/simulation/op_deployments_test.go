@@ -26,9 +26,11 @@ func (s *sim) deploy(source disk) {
 	for _, region := range v.regions {
 		targets = append(targets, object{"name": region})
 	}
+	output := pick(s, []string{"[concat('x', parameters('s'))]", "[string(createObject(parameters('s'), 1))]",
+		"[string(json(parameters('s')))]"})
 	template := object{
 		"parameters": object{"s": object{"type": "secureString"}},
-		"outputs":    object{"o": object{"type": "string", "value": "[concat('x', parameters('s'))]"}},
+		"outputs":    object{"o": object{"type": "string", "value": output}},
 		"resources": []object{{"type": "Microsoft.Compute/galleries/images/versions", "apiVersion": galleriesAPI,
 			"name": g.name + "/os/" + v.name, "location": v.regions[0], "properties": object{
 				"publishingProfile": object{"targetRegions": targets},

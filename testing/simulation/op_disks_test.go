@@ -74,11 +74,18 @@ func (s *sim) uploadPages() {
 	var access struct{ AccessSAS string }
 	step("grant write access to", armInto(&access, http.MethodPost, d.id+"/beginGetAccess", disksAPI,
 		object{"access": "Write", "durationInSeconds": 3600}))
-	step("write the pages of", func(ctx context.Context, c *session) error {
+	writePages := func(ctx context.Context, c *session) error {
 		header := http.Header{"X-Ms-Page-Write": {"update"}, "X-Ms-Range": {fmt.Sprintf("bytes=0-%d", len(file)-1)}}
 		_, err := c.send(ctx, http.MethodPut, access.AccessSAS+"?comp=page", header, bytes.NewReader(file))
 		return err
-	})
+	}
+	frozen := lock{d.owner, d.owner.group("disks"), "ReadOnly"}
+	s.putLock(frozen)
+	if err := s.try(d.owner.user, s.nodeIn(d.regions...), writePages); err == nil {
+		s.violate(protected, "a SAS URL wrote pages under a ReadOnly lock")
+	}
+	s.unlock(frozen)
+	step("write the pages of", writePages)
 	step("end the upload of", func(ctx context.Context, c *session) error {
 		started, err := c.ARM(ctx, client.ARMRequest{Method: http.MethodPost, Path: d.id + "/endGetAccess", APIVersion: disksAPI}, nil)
 		return errors.Join(err, c.WaitARM(ctx, started))

@@ -4,6 +4,9 @@ package simulation
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
 	"net/http"
 	"os"
 	"slices"
@@ -14,6 +17,7 @@ import (
 
 func init() {
 	register(operation{"lose a key", 1, with((*sim).loseKey, version.live, func(v version) bool { return v.encrypted && !v.lost })})
+	register(operation{"rotate a key", 1, (*sim).rotateKey})
 	tenantSetup = append(tenantSetup, func(s *sim, t *tenant) {
 		s.must(t.user, "create an encryption set", arm(http.MethodPut, t.encryptionSet(), disksAPI,
 			object{"location": "a", "properties": object{"activeKey": object{"keyUrl": "https://loggia.invalid/keys/key/1"}}}))
@@ -22,6 +26,21 @@ func init() {
 
 func (t *tenant) encryptionSet() string {
 	return t.group("images") + compute + "/diskEncryptionSets/set"
+}
+
+func (s *sim) newKey() []byte {
+	key := sha256.Sum256([]byte(s.name("key")))
+	return []byte(base64.StdEncoding.EncodeToString(key[:]) + "\n")
+}
+
+// rotateKey adds a key to a region's file and has one tenant's set rewrapped.
+func (s *sim) rotateKey() {
+	file, t := s.nodeIn().conf.Encryption.KeyFile, pick(s, s.tenants)
+	keys, err := os.ReadFile(file)
+	s.require(err)
+	s.require(errors.Join(os.WriteFile(file+".new", append(keys, s.newKey()...), 0o600), os.Rename(file+".new", file)))
+	s.must(t.user, "rotate the set", arm(http.MethodPatch, t.encryptionSet(), disksAPI,
+		object{"properties": object{"activeKey": object{"keyUrl": "https://loggia.invalid/keys/key/" + s.name("v")}}}))
 }
 
 // loseKey takes a region's key file away for a while.
@@ -44,6 +63,7 @@ func (s *sim) loseKey(v version) {
 	}); err != nil {
 		s.violate(truthful, "status shows no missing key, but a pull of %s at %s fails: %v", v, m.name, err)
 	}
+	s.checkStatus()
 	s.require(os.Rename(file+".lost", file))
 	v.check(s)
 }

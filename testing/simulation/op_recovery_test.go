@@ -67,13 +67,7 @@ func (s *sim) restoreBackup(g galleryState) {
 	s.operator.token = strings.TrimSpace(string(token))
 	s.disconnect()
 	for _, m := range s.nodes[1:] {
-		s.eventually(documented, s.operator, first, "create a join token", func(ctx context.Context, c *session) error {
-			seat := map[bool]string{true: "voter", false: "standby"}[m.name == m.region+"1"]
-			join, err := c.JoinToken(ctx, v1.JoinTokenRequest{Region: m.region, Seat: seat, TTL: "1h"})
-			m.conf.Cluster.Join, m.conf.Cluster.Token = []string{first.conf.Advertise}, join.Token
-			return err
-		})
-		s.start(m)
+		s.join(m)
 	}
 	s.awaitNodes()
 	<-time.After(retentionPass)
@@ -105,14 +99,19 @@ func (s *sim) rollBack(like version) {
 	s.note("FAULT: %s is rolled back", m.name)
 	s.stop(m)
 	s.require(errors.Join(os.Rename(m.conf.Data, newest), os.Rename(old, m.conf.Data)))
+	s.startOrPutBack(m, newest)
+	s.checkNodesAgree()
+}
+
+// startOrPutBack starts a node from a bad data directory. If the node refuses to serve, it gets the good one back.
+func (s *sim) startOrPutBack(m *machine, good string) {
 	if err := s.startOrRefuse(m); err != nil {
 		s.note("    %s refuses to serve: %v", m.name, err)
-		s.require(errors.Join(os.RemoveAll(m.conf.Data), os.Rename(newest, m.conf.Data)))
+		s.require(errors.Join(os.RemoveAll(m.conf.Data), os.Rename(good, m.conf.Data)))
 		s.start(m)
 	}
-	s.require(os.RemoveAll(newest))
+	s.require(os.RemoveAll(good))
 	s.awaitNodes()
-	s.checkNodesAgree()
 }
 
 // startOrRefuse starts a node and waits until it is ready. If it returns an error, the node is not running.

@@ -38,10 +38,11 @@ func init() {
 var definitions = []string{"os", "@app"}
 
 type galleryState struct {
-	owner      *tenant
-	name       string
-	softDelete bool
-	shared     bool // with the other tenant
+	owner        *tenant
+	name         string
+	softDelete   bool
+	sharedAs     string // the name by which the other tenant can read it, if any
+	lastSharedAs string
 }
 
 func (g galleryState) id() string     { return g.owner.group("images") + compute + "/galleries/" + g.name }

@@ -1,0 +1,87 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"loggia/api/v1"
+)
+
+func init() {
+	register(operation{"replace a node", 1, (*sim).replaceNode}, operation{"damage a Raft log", 1, with((*sim).damageLog)})
+}
+
+// replaceNode follows the runbook. The operator saves the key file only if the cluster refuses to remove the node.
+func (s *sim) replaceNode() {
+	if len(s.nodes) == 1 {
+		return
+	}
+	s.audit()
+	m := pick(s, s.nodes[1:])
+	id := string(m.ID())
+	err := s.try(s.operator, s.nodes[0], func(ctx context.Context, c *session) error { return c.RemoveMember(ctx, id) })
+	s.note("    remove %s: %v", m.name, outcome(err))
+	if err != nil {
+		s.must(s.operator, "remove it by force", func(ctx context.Context, c *session) error { return c.ForceRemoveMember(ctx, id) })
+	}
+	s.eventually(agreed, s.operator, s.nodes[0], "wait until "+m.name+" has left", func(ctx context.Context, c *session) error {
+		peers, err := c.RaftPeers(ctx)
+		if slices.ContainsFunc(peers.Value, func(p v1.RaftPeer) bool { return p.ID == id }) {
+			return errors.New("it is still a Raft peer")
+		}
+		return err
+	})
+	s.kill(m)
+	s.require(os.RemoveAll(m.conf.Data))
+	if err == nil && !slices.ContainsFunc(s.nodes, func(o *machine) bool { return o != m && o.region == m.region }) {
+		s.require(os.WriteFile(m.conf.Encryption.KeyFile, s.newKey(), 0o600))
+	}
+	s.join(m)
+	s.awaitNodes()
+	s.audit()
+}
+
+// join starts a node with an empty data directory as a new member. The first node of each region votes.
+func (s *sim) join(m *machine) {
+	first, seat := s.nodes[0], "standby"
+	if m.name == m.region+"1" {
+		seat = "voter"
+	}
+	s.eventually(documented, s.operator, first, "create a join token", func(ctx context.Context, c *session) error {
+		join, err := c.JoinToken(ctx, v1.JoinTokenRequest{Region: m.region, Seat: seat, TTL: "1h"})
+		m.conf.Cluster.Join, m.conf.Cluster.Token = []string{first.conf.Advertise}, join.Token
+		return err
+	})
+	s.start(m)
+}
+
+// damageLog flips a bit in the newest bbolt meta page of a node's log, right after a write. The node must keep the
+// write or refuse to start.
+func (s *sim) damageLog(g galleryState) {
+	s.awaitCalm()
+	m := s.nodeIn()
+	l := lock{g.owner, g.id(), "CanNotDelete"}
+	s.putLock(l)
+	s.note("FAULT: a bit flips in the log of %s", m.name)
+	s.kill(m)
+	intact, file := m.conf.Data+".newest", filepath.Join(m.conf.Data, "raft", "log.db")
+	s.require(os.CopyFS(intact, os.DirFS(m.conf.Data)))
+	db, err := os.ReadFile(file)
+	s.require(err)
+	const rootOffset, transactionOffset = 32, 64
+	page := 0
+	if size := os.Getpagesize(); binary.NativeEndian.Uint64(db[size+transactionOffset:]) > binary.NativeEndian.Uint64(db[transactionOffset:]) {
+		page = size
+	}
+	db[page+rootOffset] ^= 1
+	s.require(os.WriteFile(file, db, 0o600))
+	s.startOrPutBack(m, intact)
+	l.check(s)
+	s.unlock(l)
+}
