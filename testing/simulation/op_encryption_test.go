@@ -39,6 +39,10 @@ func (s *sim) rotateKey() {
 	keys, err := os.ReadFile(file)
 	s.require(err)
 	s.require(errors.Join(os.WriteFile(file+".new", append(keys, s.newKey()...), 0o600), os.Rename(file+".new", file)))
+	s.rotateSet(t)
+}
+
+func (s *sim) rotateSet(t *tenant) {
 	s.must(t.user, "rotate the set", arm(http.MethodPatch, t.encryptionSet(), disksAPI,
 		object{"properties": object{"activeKey": object{"keyUrl": "https://loggia.invalid/keys/key/" + s.name("v")}}}))
 }

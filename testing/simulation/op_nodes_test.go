@@ -39,11 +39,17 @@ func (s *sim) replaceNode() {
 	})
 	s.kill(m)
 	s.require(os.RemoveAll(m.conf.Data))
-	if err == nil && !slices.ContainsFunc(s.nodes, func(o *machine) bool { return o != m && o.region == m.region }) {
+	keyLost := err == nil && !slices.ContainsFunc(s.nodes, func(o *machine) bool { return o != m && o.region == m.region })
+	if keyLost {
 		s.require(os.WriteFile(m.conf.Encryption.KeyFile, s.newKey(), 0o600))
 	}
 	s.join(m)
 	s.awaitNodes()
+	for _, t := range s.tenants {
+		if keyLost { // the region gets the data keys from another one
+			s.rotateSet(t)
+		}
+	}
 	s.audit()
 }
 

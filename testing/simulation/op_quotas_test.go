@@ -14,14 +14,14 @@ func init() {
 	register(operation{"set a quota", 2, (*sim).setQuota}, operation{"remove a quota", 2, with((*sim).removeQuota)})
 }
 
-// quota limits a tenant's versions in one home region.
+// quota limits a tenant's versions, soft-deleted ones too, in one home region.
 type quota struct{ v1.Quota }
 
 func (q quota) id() string { return "quota/" + q.Subscription + "/" + q.Region }
 func (quota) check(*sim)   {} // every new version is checked against it
 
 func (q quota) used(s *sim) int64 {
-	return int64(len(all(s, version.live, func(v version) bool { return v.owner.subscription == q.Subscription && v.regions[0] == q.Region })))
+	return int64(len(all(s, func(v version) bool { return v.owner.subscription == q.Subscription && v.regions[0] == q.Region })))
 }
 
 func (s *sim) overQuota(v version) bool {

@@ -168,7 +168,7 @@ func (s *sim) publishVersion(v version) {
 	if v.image != "os" {
 		upload.Kind, body.App = string(gallery.ContentBlob), &v1.App{Install: "true", Remove: "true"}
 	}
-	disk := s.upload(v.content, upload, s.writeLocks(v.id))
+	disk := s.upload(v.content, upload, s.admission(v))
 	if disk == "" {
 		return
 	}
@@ -236,7 +236,7 @@ func (s *sim) markDeleted(v version) {
 }
 
 func (s *sim) restoreVersion(v version) {
-	if s.write(request{by: v.owner.user, what: "restore " + v.String(), refused: s.admission(v), repeated: gallery.ErrNotFound,
+	if s.write(request{by: v.owner.user, what: "restore " + v.String(), refused: s.writeLocks(v.id), repeated: gallery.ErrNotFound,
 		do: func(ctx context.Context, c *session) error {
 			_, err := c.RestoreVersion(ctx, v.gallery, v.image, v.name)
 			return err
