@@ -24,7 +24,7 @@ var rateUnits = []struct {
 	{"KiB/s", 1 << 10, 1}, {"MiB/s", 1 << 20, 1}, {"GiB/s", 1 << 30, 1}, {"B/s", 1, 1},
 }
 
-const rateForm = "must be a number with one of the units kbit/s, Mbit/s, Gbit/s, kB/s, MB/s, GB/s, KiB/s, MiB/s, GiB/s, such as 100Mbit/s"
+const rateForm = "a number with one of the units kbit/s, Mbit/s, Gbit/s, kB/s, MB/s, GB/s, KiB/s, MiB/s, GiB/s, such as 100Mbit/s"
 
 // ParseRate reads a rate such as 100Mbit/s, 12.5MB/s or 10MiB/s: digits, with at most six after a point, and a unit, as it is written here, right
 // after them. A fraction of a byte is dropped. Whether the rate may be a limit is Validate's to say. Errors are ErrInvalid for field "rate".

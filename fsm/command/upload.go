@@ -116,10 +116,10 @@ func (c *UploadOpen) Check() error {
 		return invalid("kind", "disk or blob")
 	}
 	if len(c.Principal) > MaxPrincipal {
-		return invalid("principal", "at most %d bytes", MaxPrincipal)
+		return invalid("principal", "must be at most %d bytes", MaxPrincipal)
 	}
 	if c.Target != "" && !gallery.ValidScope(c.Target) {
-		return invalid("target", "the canonical id of a resource")
+		return invalid("target", "must be a full resource id")
 	}
 	if c.Home != "" {
 		if err := checkRegion("location", c.Home); err != nil {
@@ -170,7 +170,7 @@ func checkSize(kind gallery.ContentKind, n int64) error {
 		return invalid("size", "more than 0 and at most %d bytes", int64(maxBytes))
 	}
 	if kind == gallery.ContentDisk && n%SectorSize != 0 {
-		return invalid("size", "a multiple of %d bytes", SectorSize)
+		return invalid("size", "must be a multiple of %d bytes", SectorSize)
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func (e *entry) newGallery(row *gallery.Gallery) error {
 		return notFound("subscription", row.Ref.Subscription)
 	}
 	if s.Tenant != row.Tenant {
-		return invalid(name, "tenant", "the subscription's, %s", s.Tenant)
+		return invalid(name, "tenant", "must match the subscription's, %s", s.Tenant)
 	}
 	g, err := e.needGroup(row.Group(), row.Location, name)
 	if err != nil {

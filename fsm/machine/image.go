@@ -37,7 +37,7 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 		row.Created, row.CreatedBy = e.Now(), e.Principal
 	}
 	if !row.EndOfLife.IsZero() && !row.EndOfLife.After(e.Now()) && (old == nil || !row.EndOfLife.Equal(old.EndOfLife)) {
-		return nil, invalid(name, "properties.endOfLifeDate", "in the future")
+		return nil, invalid(name, "properties.endOfLifeDate", "must be in the future")
 	}
 	row.EndOfLife = row.EndOfLife.UTC()
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
@@ -63,7 +63,7 @@ func (e *entry) newImage(row *gallery.Image) error {
 func (e *entry) freeIdentifier(row *gallery.Image) error {
 	if twin := e.ImageByIdentifier(row.Ref.GalleryRef, row.Identifier); twin != nil {
 		return &gallery.Error{Kind: gallery.ErrConflict, Resource: row.Ref.String(), Field: "properties.identifier",
-			Message: "publisher, offer and sku together are unique in a gallery, " + twin.Ref.String() + " has them"}
+			Message: "publisher, offer and sku must be unique in a gallery and are already used by " + twin.Ref.String()}
 	}
 	return nil
 }

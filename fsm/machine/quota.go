@@ -28,7 +28,7 @@ func checkQuota(e *entry, c command.Command) error {
 		}
 	case *command.RolePut:
 		if e.Role(c.Role.ID) == nil && len(e.Roles(c.Role.Tenant)) >= gallery.MaxRoles {
-			return fail(gallery.ErrQuota, string(c.Role.ID), "a tenant has at most %d roles of its own", gallery.MaxRoles)
+			return fail(gallery.ErrQuota, string(c.Role.ID), "a tenant can have at most %d custom roles", gallery.MaxRoles)
 		}
 	case *command.AssignmentPut:
 		return e.assignmentQuota(&c.Assignment)

@@ -99,12 +99,12 @@ func (e *entry) checkNoDataIn(name gallery.RegionName) error {
 	}
 	for _, s := range e.SnapshotsOfSubscription("") {
 		if s.Location == name {
-			return fail(gallery.ErrInUse, string(name), "snapshot %s lies there", s.Ref)
+			return fail(gallery.ErrInUse, string(name), "it contains snapshot %s", s.Ref)
 		}
 	}
 	for _, r := range e.ReplicasOfRegion(name) {
 		if r.Whole() && !e.wholeElsewhere(r) {
-			return fail(gallery.ErrInUse, string(name), "it holds the last whole copy of disk %s", r.Key.Disk)
+			return fail(gallery.ErrInUse, string(name), "it has the last complete replica of disk %s", r.Key.Disk)
 		}
 	}
 	for _, set := range e.EncryptionSets("") {

@@ -82,7 +82,7 @@ func (e *entry) openUpload(id gallery.UploadID, epoch uint64) (*gallery.Upload, 
 		return nil, notFound("upload", id)
 	}
 	if u.Claim.Epoch != epoch {
-		return nil, fail(gallery.ErrStaleClaim, string(id), "claim %d is not the live one", epoch)
+		return nil, fail(gallery.ErrStaleClaim, string(id), "claim %d is stale", epoch)
 	}
 	if u.State != gallery.UploadOpen {
 		return nil, fail(gallery.ErrConflict, string(id), "the upload is %s", u.State)

@@ -121,7 +121,7 @@ func fitBlob(d *gallery.VersionDisk, field string) error {
 		limit = gallery.MaxAppConfig
 	}
 	if d.SizeBytes > limit {
-		return invalid("", field, "at most %d bytes", limit)
+		return invalid("", field, "must be at most %d bytes", limit)
 	}
 	return nil
 }
@@ -201,7 +201,7 @@ func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
 		return nil // its home region was drained or removed
 	}
 	if !home && e.Region(row.Location) != nil {
-		return invalid("", targetsField, "must contain the version's own location %q", row.Location)
+		return invalid("", targetsField, "must include the version's home region %q", row.Location)
 	}
 	if !home && old == nil {
 		return invalid("", "location", "no region %q in this cluster", row.Location)
@@ -217,7 +217,7 @@ func (e *entry) checkReplicas(row, old *gallery.ImageVersion) error {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrQuota, Field: targetsField,
-		Message: fmt.Sprintf("a version has at most %d replicas over all regions, these are %d", gallery.MaxVersionReplicas, n)}
+		Message: fmt.Sprintf("a version can have at most %d replicas across all regions, got %d", gallery.MaxVersionReplicas, n)}
 }
 
 func copies(v *gallery.ImageVersion) int {
