@@ -28,9 +28,9 @@ import (
 )
 
 type deploymentService interface {
-	Deployments(context.Context, gallery.GroupRef) []gallery.Deployment
+	Deployments(context.Context, gallery.GroupRef) ([]gallery.Deployment, error)
 	Deployment(context.Context, gallery.DeploymentRef) (gallery.Deployment, error)
-	DeploymentInput(gallery.Deployment) ([]byte, error)
+	DeploymentInput(context.Context, gallery.Deployment) ([]byte, error)
 	StartDeployment(context.Context, gallery.Deployment) error
 	ReportDeployment(context.Context, gallery.Deployment) error
 	CancelDeployment(context.Context, gallery.DeploymentRef) error
@@ -145,7 +145,11 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 	if filter == nil {
 		return answer{}, fault.At(fault.InvalidFilter, "$filter", "The only supported filter is provisioningState eq 'STATE'.")
 	}
-	rows := slices.DeleteFunc(h.o.Services.Deployments.Deployments(r.Context(), r.group()), func(d gallery.Deployment) bool {
+	rows, err := h.o.Services.Deployments.Deployments(r.Context(), r.group())
+	if err != nil {
+		return answer{}, err
+	}
+	rows = slices.DeleteFunc(rows, func(d gallery.Deployment) bool {
 		return filter[1] != "" && !strings.EqualFold(filter[1], string(d.State))
 	})
 	after, err := skipToken(r.URL.Query())

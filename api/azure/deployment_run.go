@@ -50,7 +50,7 @@ func (h *handler) logDeploymentError(ref gallery.DeploymentRef) func(string) {
 // After an error the deployment is still running, and the call can be repeated on any leader.
 func (g *Registry) RunDeployment(ctx context.Context, row gallery.Deployment) error {
 	service := g.h.o.Services.Deployments
-	packed, err := service.DeploymentInput(row)
+	packed, err := service.DeploymentInput(ctx, row)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 const encryptionSetPath = groupPath + "/providers/" + gallery.EncryptionSetType + "/{name}"
 
 type encryptionSetService interface {
-	EncryptionSets(context.Context, gallery.SubscriptionID) []resource.EncryptionSet
+	EncryptionSets(context.Context, gallery.SubscriptionID) ([]resource.EncryptionSet, error)
 	EncryptionSet(context.Context, gallery.EncryptionSetRef) (resource.EncryptionSet, error)
 	EncryptionSetUsers(context.Context, gallery.EncryptionSetRef) ([]string, error)
 	UpdateEncryptionSet(context.Context, gallery.EncryptionSetRef, resource.Write,
@@ -86,7 +86,10 @@ func encryptionSetCursor(s resource.EncryptionSet) string {
 }
 
 func (h *handler) listEncryptionSets(r *request) (answer, error) {
-	sets := h.o.Services.Encryption.EncryptionSets(r.Context(), r.sub())
+	sets, err := h.o.Services.Encryption.EncryptionSets(r.Context(), r.sub())
+	if err != nil {
+		return answer{}, err
+	}
 	if group, ok := r.vars["group"]; ok {
 		if err := h.inGroup(r); err != nil {
 			return answer{}, err
@@ -110,9 +113,11 @@ func (h *handler) listEncryptionSetUsers(r *request) (answer, error) {
 }
 
 // encryptionSets must run first: its keys sort before those of all other kinds.
-func (l *resourceLister) encryptionSets() {
-	for _, s := range l.h.o.Services.Encryption.EncryptionSets(l.r.Context(), l.r.sub()) {
+func (l *resourceLister) encryptionSets() error {
+	sets, err := l.h.o.Services.Encryption.EncryptionSets(l.r.Context(), l.r.sub())
+	for _, s := range sets {
 		l.add("diskEncryptionSets "+encryptionSetCursor(s),
 			generic{s.Ref.Scope(), s.Ref.Name, gallery.EncryptionSetType, string(s.Ref.Group), s.Location, s.Tags})
 	}
+	return err
 }

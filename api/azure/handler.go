@@ -154,7 +154,7 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 		return answer{}, err
 	}
 	if !route.write && !req.onLeader {
-		if err := h.o.Services.Reads.Fresh(req.galleryRef()); err != nil {
+		if err := h.o.Services.Reads.Fresh(req.Context(), req.galleryRef()); err != nil {
 			return answer{}, err
 		}
 	}

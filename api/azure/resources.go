@@ -125,7 +125,9 @@ func (l *resourceLister) snapshots(of gallery.SnapshotKind) {
 
 // walk visits the resources in the order of their keys, until the page is full.
 func (l *resourceLister) walk() error {
-	l.encryptionSets()
+	if err := l.encryptionSets(); err != nil {
+		return err
+	}
 	l.snapshots(gallery.ManagedDisk)
 	if err := l.galleries(); err != nil {
 		return err

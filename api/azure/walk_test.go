@@ -45,7 +45,7 @@ type nothing struct {
 }
 
 func (nothing) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
-func (nothing) Fresh(gallery.GalleryRef) error                              { return nil }
+func (nothing) Fresh(context.Context, gallery.GalleryRef) error             { return nil }
 func (nothing) Subscriptions(context.Context) ([]gallery.Subscription, error) {
 	return []gallery.Subscription{{ID: "secret"}}, nil
 }

@@ -13,5 +13,5 @@ type Reads interface {
 	// For a stale read it returns the age of the state.
 	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
 	// Fresh fails if the state is older than the gallery allows for reads.
-	Fresh(gallery.GalleryRef) error
+	Fresh(context.Context, gallery.GalleryRef) error
 }

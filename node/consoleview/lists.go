@@ -55,7 +55,7 @@ func (s Views) Galleries(ctx context.Context, q console.Query) (console.Page[con
 // Images lists the image and application definitions of a gallery.
 func (s Views) Images(ctx context.Context, q console.Query) (page console.Page[console.Image], err error) {
 	r := s.reader(ctx)
-	g, err := s.gallery(r, q)
+	g, err := s.gallery(ctx, r, q)
 	if err != nil {
 		return page, err
 	}
@@ -86,7 +86,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Page
 	if image == nil || !r.readsImage(image) {
 		return page, notFound(ref.String())
 	}
-	if err := s.Reads.Fresh(ref.GalleryRef); err != nil {
+	if err := s.Reads.Fresh(ctx, ref.GalleryRef); err != nil {
 		return page, err
 	}
 	versions := slices.DeleteFunc(r.versions(image), func(v *gallery.ImageVersion) bool {
@@ -100,7 +100,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Page
 
 // Assignments lists the role assignments that concern a gallery.
 func (s Views) Assignments(ctx context.Context, q console.Query) (page console.Page[v1.Assignment], err error) {
-	g, err := s.gallery(s.reader(ctx), q)
+	g, err := s.gallery(ctx, s.reader(ctx), q)
 	if err != nil {
 		return page, err
 	}
@@ -108,12 +108,12 @@ func (s Views) Assignments(ctx context.Context, q console.Query) (page console.P
 	return paged(rows, q.Page, manage.ShowAssignment), err
 }
 
-func (s Views) gallery(r *reader, q console.Query) (*gallery.Gallery, error) {
+func (s Views) gallery(ctx context.Context, r *reader, q console.Query) (*gallery.Gallery, error) {
 	g := r.view.Gallery(gallery.GalleryRef{Subscription: q.Subscription, Gallery: gallery.GalleryName(q.Gallery)})
 	if g == nil || !r.readsGallery(g) && len(r.images(g)) == 0 {
 		return nil, notFound(q.Gallery)
 	}
-	return g, s.Reads.Fresh(g.Ref)
+	return g, s.Reads.Fresh(ctx, g.Ref)
 }
 
 func notFound(name string) error {

@@ -71,7 +71,7 @@ const reached = "reached"
 type managed struct{}
 
 func (managed) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
-func (managed) Fresh(gallery.GalleryRef) error                              { return nil }
+func (managed) Fresh(context.Context, gallery.GalleryRef) error             { return nil }
 
 // absentServices returns services whose use cases panic when they are called.
 func absentServices() manage.Services {

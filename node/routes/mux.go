@@ -52,7 +52,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var err error
 		if route.Mode == Read && method == http.MethodGet {
-			err = m.o.Reads.Fresh(resource.ScopeOf(r.Context()).Gallery(r.PathValue("g")))
+			err = m.o.Reads.Fresh(r.Context(), resource.ScopeOf(r.Context()).Gallery(r.PathValue("g")))
 		}
 		if err == nil {
 			err = route.Handler.serve(w, r)

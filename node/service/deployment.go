@@ -12,8 +12,8 @@ import (
 )
 
 // Deployments lists the deployments of a resource group by name. An empty group name selects those at subscription scope.
-func (s *Deployments) Deployments(_ context.Context, ref gallery.GroupRef) []gallery.Deployment {
-	return values(s.o.State().DeploymentsOfGroup(ref))
+func (s *Deployments) Deployments(_ context.Context, ref gallery.GroupRef) ([]gallery.Deployment, error) {
+	return values(s.o.State().DeploymentsOfGroup(ref)), nil
 }
 
 // Deployment returns one deployment.
@@ -22,7 +22,7 @@ func (s *Deployments) Deployment(_ context.Context, ref gallery.DeploymentRef) (
 }
 
 // DeploymentInput decrypts the input of a running deployment.
-func (s *Deployments) DeploymentInput(d gallery.Deployment) ([]byte, error) {
+func (s *Deployments) DeploymentInput(_ context.Context, d gallery.Deployment) ([]byte, error) {
 	return pki.OpenDeployment(string(d.Run), d.Input, s.o.ClusterSecret)
 }
 

@@ -25,12 +25,12 @@ func withDataKeys(v *state.View, row *gallery.EncryptionSet) resource.Encryption
 }
 
 // EncryptionSets lists the encryption sets of a subscription by group and name.
-func (s *Encryption) EncryptionSets(_ context.Context, sub gallery.SubscriptionID) (out []resource.EncryptionSet) {
+func (s *Encryption) EncryptionSets(_ context.Context, sub gallery.SubscriptionID) (out []resource.EncryptionSet, _ error) {
 	v := s.o.State()
 	for _, row := range v.EncryptionSets(sub) {
 		out = append(out, withDataKeys(v, row))
 	}
-	return out
+	return out, nil
 }
 
 // EncryptionSet returns one encryption set.

@@ -65,7 +65,7 @@ func (s *Reads) Settle(ctx context.Context, consistency string) (time.Duration, 
 }
 
 // Fresh fails if the local state is older than the gallery allows for reads. The gallery need not exist.
-func (s *Reads) Fresh(ref gallery.GalleryRef) error {
+func (s *Reads) Fresh(_ context.Context, ref gallery.GalleryRef) error {
 	return s.o.State().Gallery(ref).Fresh(s.o.Age())
 }
 

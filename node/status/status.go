@@ -128,7 +128,7 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 	if err != nil {
 		return v1.VersionStatus{}, err
 	}
-	if err := b.o.Barrier.Fresh(resource.ScopeOf(ctx).Gallery(g)); err != nil {
+	if err := b.o.Barrier.Fresh(ctx, resource.ScopeOf(ctx).Gallery(g)); err != nil {
 		return v1.VersionStatus{}, err
 	}
 	v := b.o.State()
