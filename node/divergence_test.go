@@ -1,10 +1,19 @@
 package node
 
 import (
+	"bytes"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/testing/harness/bubble"
 )
 
 func TestOnlyTheOddOneOutIsOutvoted(t *testing.T) {
@@ -27,4 +36,53 @@ func TestOnlyTheOddOneOutIsOutvoted(t *testing.T) {
 			t.Errorf("%q: verdict %d, want %d", voters, got, want)
 		}
 	}
+}
+
+func TestOnlyTheDivergedNodeStops(t *testing.T) {
+	for name, onLeader := range map[string]bool{"leader": true, "follower": false} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c := newSimulatedCluster(t)
+				leader, _ := c.nodes[0].raft.Leader()
+				odd := c.nodes[slices.IndexFunc(c.nodes, func(n *Node) bool { return (n.ID() == leader) == onLeader })]
+				c.diverge(odd)
+				<-time.After(3 * hashCheckInterval)
+
+				for _, n := range c.nodes {
+					select {
+					case err := <-n.Fatal():
+						if n != odd || !strings.Contains(err.Error(), "state differs from the other voters'") {
+							t.Errorf("node %s stopped (%s has diverged): %v", n.ID(), odd.ID(), err)
+						}
+					default:
+						if n == odd {
+							t.Error("the diverged node still runs")
+						}
+					}
+				}
+				if _, err := c.client.PutGallery(t.Context(), v1.Gallery{Name: "later"}, client.Precondition{}); err != nil {
+					t.Errorf("the other nodes accept no write: %v", err)
+				}
+			})
+		})
+	}
+}
+
+// diverge commits an entry, and gives n the state that a different entry at that index would have produced.
+func (c *simulatedCluster) diverge(n *Node) {
+	copyState := func(to, from *machine.Machine) {
+		var snapshot bytes.Buffer
+		c.must(from.Snapshot().Write(&snapshot))
+		c.must(to.Restore(&snapshot))
+	}
+	wrong := machine.New()
+	copyState(wrong, n.m)
+	c.must(c.client.HoldExpiry(c.t.Context(), "committed"))
+	<-time.After(time.Second)
+	entry, err := command.Encode(command.Header{Time: time.Now()}, &command.ExpiryHold{Reason: gallery.HoldOperator, Detail: "other"})
+	c.must(err)
+	index, term := n.m.Applied()
+	result := wrong.Apply(index, term, entry).(command.Result)
+	c.must(result.Failure())
+	copyState(n.m, wrong)
 }

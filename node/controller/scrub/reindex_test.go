@@ -142,3 +142,29 @@ func TestManySegmentsAreFound(t *testing.T) {
 		t.Errorf("%d live segments, want %d: unsure %v", got, before+3, r.Row().Unsure)
 	}
 }
+
+// TestReindexAfterMissingSegments covers a node that finds live segments gone at its start, without a recovery.
+func TestReindexAfterMissingSegments(t *testing.T) {
+	for _, packsGone := range []bool{false, true} {
+		r := sound(t)
+		chunks, live := r.chunks(1), r.Row().Segments[0] // the node's cache now has the segment
+		r.drop(r.Repo.Keys.Segment(live.Epoch, live.ID))
+		if packsGone {
+			r.drop(r.keys("p/")[0])
+		}
+		r.Do(&command.RepositoryDoubt{Repository: r.Key})
+		if n := r.missing(chunks); n != len(chunks) {
+			t.Errorf("writers deduplicate against %d chunks before the reindex", len(chunks)-n)
+		}
+
+		r.Must(r.checker(1).turn(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
+		if n := r.missing(chunks); r.Row().Unsure || (n > 0) != packsGone {
+			t.Errorf("packs gone: %v; needs reindexing: %v; %d chunks are missing", packsGone, r.Row().Unsure, n)
+		}
+		for _, s := range r.Row().Segments {
+			if !r.has(r.Repo.Keys.Segment(s.Epoch, s.ID)) {
+				t.Errorf("live segment %s is not in the store", s.ID.Short())
+			}
+		}
+	}
+}

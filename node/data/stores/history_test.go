@@ -60,6 +60,25 @@ func TestStoreIsComparedWithTheLog(t *testing.T) {
 		if err := run(epoch - 1); err == nil || !strings.Contains(err.Error(), "operator recover") {
 			t.Errorf("a rolled-back sole writer: %v", err)
 		}
+
+		live := gallery.Segment{Epoch: epoch, ID: digest.Of(nil), Size: 1, Chunks: 1}
+		must(l.Report(t.Context(), &command.RepositoryCompact{Repository: key, Epoch: l.m.View().Repository(key).Epoch,
+			Claim: epoch, Add: []gallery.Segment{live}}))
+		must(nil, run(0))
+		if l.m.View().Repository(key).Unsure {
+			t.Error("a store with all live segments needs reindexing")
+		}
+		must(nil, s.Delete(t.Context(), keys.Segment(live.Epoch, live.ID)))
+		must(nil, run(0))
+		if !l.m.View().Repository(key).Unsure {
+			t.Error("a live segment is missing, and the index is still trusted")
+		}
+		reported := l.m.View().Repository(key).Epoch
+		must(nil, run(0))
+		if l.m.View().Repository(key).Epoch != reported {
+			t.Error("a restart reported the missing segment again, which interrupts the reindex")
+		}
+
 		must(nil, s.Put(t.Context(), keys.Segment(l.index+100, digest.Of(nil)), []byte("x")))
 		if run(0) == nil {
 			t.Error("a store that is newer than the whole cluster was accepted")
