@@ -23,9 +23,10 @@ import (
 )
 
 type deployOptions struct {
-	file, name, mode string
-	parameters       []string
-	whatIf, noWait   bool
+	deploymentScope
+	file, name, mode, location string
+	parameters                 []string
+	whatIf, noWait             bool
 }
 
 // deployCommands deploys templates and lists deployments.
@@ -33,11 +34,12 @@ type deployCommands struct{ *cli }
 
 func (c deployCommands) deployCommand() *cobra.Command {
 	var o deployOptions
-	cmd := &cobra.Command{Use: "deploy", Short: "Deploy an ARM template to a resource group", GroupID: groupResources, Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "deploy", Short: "Deploy an ARM template to a resource group or subscription", GroupID: groupResources, Args: cobra.NoArgs,
 		Long: `Deploy an ARM template, or the JSON that "bicep build" writes, and wait for the result.
 The deployment runs in the cluster and continues if the command is interrupted.`,
 		Example: `  loggia deploy -f gallery.json -p gallery.parameters.json --what-if
-  loggia deploy -g images -f gallery.json -p galleryName=golden`}
+  loggia deploy -g images -f gallery.json -p galleryName=golden
+  loggia deploy --subscription-scope -f subscription.json -p team=web`}
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "file", "f", "", "template file, or - for standard input")
 	f.StringArrayVarP(&o.parameters, "parameters", "p", nil, "parameter file or NAME=VALUE; repeatable, and later values win")
@@ -45,6 +47,8 @@ The deployment runs in the cluster and continues if the command is interrupted.`
 	f.StringVar(&o.mode, "mode", deploy.Incremental, "Incremental, or Complete to delete the group's resources that are not in the template")
 	f.BoolVar(&o.whatIf, "what-if", false, "show the changes without making them")
 	f.BoolVar(&o.noWait, "no-wait", false, "return once the deployment has started")
+	f.StringVar(&o.location, "location", "", "region that deployment().location returns at subscription scope (default: the node's region)")
+	o.addFlag(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		body, err := o.body(cmd.InOrStdin())
 		if err != nil {
@@ -72,9 +76,15 @@ func (o deployOptions) body(stdin io.Reader) (template.Object, error) {
 	if !strings.EqualFold(o.mode, deploy.Incremental) && !strings.EqualFold(o.mode, deploy.Complete) {
 		return nil, fmt.Errorf("--mode: %q: must be Incremental or Complete", o.mode)
 	}
+	if o.location != "" && !o.atSubscription {
+		return nil, errors.New("--location needs --subscription-scope")
+	}
 	document, err := readTemplateFile(o.file, stdin)
 	if err != nil {
 		return nil, fmt.Errorf("--file: %w", err)
+	}
+	if strings.Contains(strings.ToLower(template.GetText(document, "$schema")), "subscriptiondeploymenttemplate") && !o.atSubscription {
+		return nil, fmt.Errorf("--file: %s is a template for a subscription: add --subscription-scope", o.file)
 	}
 	parameters := template.Object{}
 	for _, arg := range o.parameters {
@@ -130,16 +140,23 @@ func readTemplateFile(path string, in io.Reader) (template.Object, error) {
 }
 
 func (c deployCommands) deploy(ctx context.Context, cl *client.Client, o deployOptions, body template.Object) error {
-	request, err := c.deploymentRequest(ctx, cl, o.deploymentName())
+	request, err := c.deploymentRequest(ctx, cl, o.deploymentScope, o.deploymentName())
 	if err != nil {
 		return err
+	}
+	if o.atSubscription {
+		me, err := cl.Me(ctx)
+		if err != nil {
+			return err
+		}
+		body["location"] = cmp.Or(o.location, me.Region)
 	}
 	request.Method, request.Body = http.MethodPut, body
 	if o.whatIf {
 		return c.whatIf(ctx, cl, request)
 	}
 	started, err := cl.ARM(ctx, request, nil)
-	if errors.Is(err, &fault.Fault{Code: fault.ResourceGroupNotFound}) && c.scope.resourceGroup == "" {
+	if errors.Is(err, &fault.Fault{Code: fault.ResourceGroupNotFound}) && c.scope.resourceGroup == "" && !o.atSubscription {
 		if err = c.createGroupForDeployment(ctx, cl); err == nil {
 			started, err = cl.ARM(ctx, request, nil)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -32,38 +33,67 @@ func (c deployCommands) deploymentCommand() *cobra.Command {
 	return cmd
 }
 
+// deploymentScope selects the deployments of the resource group or of the subscription.
+type deploymentScope struct{ atSubscription bool }
+
+func (s *deploymentScope) addFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&s.atSubscription, "subscription-scope", false, "use the subscription instead of a resource group")
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if s.atSubscription && cmd.Flags().Changed("resource-group") {
+			return usageError{errors.New("--subscription-scope and --resource-group exclude each other")}
+		}
+		return nil
+	}
+}
+
+// deploymentsPath returns the ARM id of the collection of deployments.
+func (c deployCommands) deploymentsPath(ctx context.Context, cl *client.Client, s deploymentScope) (string, error) {
+	const collection = "/providers/" + gallery.DeploymentType
+	if s.atSubscription {
+		sub, err := cl.SubscriptionID(ctx)
+		return sub.Scope() + collection, err
+	}
+	group, err := c.scope.groupID(ctx, cl)
+	return group + collection, err
+}
+
 type deploymentAction func(ctx context.Context, cl *client.Client, id string) error
 
 func (c deployCommands) deploymentVerb(verb, short string, action deploymentAction) *cobra.Command {
-	return &cobra.Command{Use: verb + " NAME", Short: short, Args: cobra.ExactArgs(1),
+	var scope deploymentScope
+	cmd := &cobra.Command{Use: verb + " NAME", Short: short, Args: cobra.ExactArgs(1),
 		Example: "  loggia deployment " + verb + " gallery -g images",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			request, err := c.deploymentRequest(cmd.Context(), cl, args[0])
+			request, err := c.deploymentRequest(cmd.Context(), cl, scope, args[0])
 			if err != nil {
 				return err
 			}
 			return action(cmd.Context(), cl, request.Path)
 		})}
+	scope.addFlag(cmd)
+	return cmd
 }
 
-func (c deployCommands) deploymentRequest(ctx context.Context, cl *client.Client, name string) (client.ARMRequest, error) {
+func (c deployCommands) deploymentRequest(ctx context.Context, cl *client.Client, s deploymentScope, name string) (client.ARMRequest, error) {
 	if name == "" || notInDeploymentName.MatchString(name) {
 		return client.ARMRequest{}, usageError{fmt.Errorf("deployment name %.100q: use letters, digits and -_.()", name)}
 	}
-	group, err := c.scope.groupID(ctx, cl)
-	return client.ARMRequest{Path: group + "/providers/" + gallery.DeploymentType + "/" + name, APIVersion: resourcesAPIVersion}, err
+	path, err := c.deploymentsPath(ctx, cl, s)
+	return client.ARMRequest{Path: path + "/" + name, APIVersion: resourcesAPIVersion}, err
 }
 
 func (c deployCommands) deploymentList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the deployments of a resource group", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "list", Short: "List the deployments of a resource group or subscription", Args: cobra.NoArgs,
 		Example: "  loggia deployment list -g images"}
+	var scope deploymentScope
+	scope.addFlag(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		group, err := c.scope.groupID(cmd.Context(), cl)
+		path, err := c.deploymentsPath(cmd.Context(), cl, scope)
 		if err != nil {
 			return err
 		}
 		all, err := client.ARMList[template.Object](cmd.Context(), cl,
-			client.ARMRequest{Path: group + "/providers/" + gallery.DeploymentType, APIVersion: resourcesAPIVersion})
+			client.ARMRequest{Path: path, APIVersion: resourcesAPIVersion})
 		if err != nil {
 			return err
 		}

@@ -50,7 +50,13 @@ func TestDeployCommand(t *testing.T) {
 	const example = "../../docs/examples/templates/gallery.json"
 	c.fails(t, 2, []string{"--parameters", "nope"}, "deploy", "-f", example, "-p", "nope=1")
 	c.fails(t, 2, []string{"parameters.galleryName"}, "deploy", "-f", example)
+	const subscription = "../../docs/examples/templates/subscription.json"
+	c.fails(t, 2, []string{"add --subscription-scope"}, "deploy", "-f", subscription, "-p", "team=web")
+	c.fails(t, 2, []string{"exclude each other"}, "deployment", "list", "--subscription-scope", "-g", "web")
 	for _, step := range [][2]string{
+		{"deploy --subscription-scope -f " + subscription + " -p team=web", "galleries/web"},
+		{"deployment show subscription --subscription-scope", "resourceGroups/web"},
+		{"deployment list --subscription-scope", "Succeeded"},
 		{"deploy -f " + template + " -p url=" + origin + "/disk.raw", "galleries/after"},
 		{"deploy -f " + example + " -p galleryName=g", "uniqueName"},
 		{"deploy -f " + example + " -p galleryName=g -p stage=production --what-if", `"test" -> "production"`},
