@@ -122,3 +122,18 @@ func TestExportRequests(t *testing.T) {
 		w.contains(w.refused(fault.InvalidParameter, "POST", exportID, `{"resources":["*"]}`), "at most 500 resources, not 501")
 	})
 }
+
+func TestExportedVersionUsesTheExportedEncryptionSet(t *testing.T) {
+	deploymentTest(t, func(w *workflow) {
+		set := computeInGroup + "/diskEncryptionSets/e"
+		w.do("PUT", set, `{"location":"north","properties":{"activeKey":{"keyUrl":"https://vault.example/keys/k/1"}}}`)
+		w.do("PUT", w.versions+"1.0.0", `{"location":"north","properties":{"storageProfile":{"source":{"id":"`+baseSnapshot+`"}},
+			"publishingProfile":{"targetRegions":[{"name":"north","encryption":{"osDiskImage":{"diskEncryptionSetId":"`+set+`"}}}]}}}`)
+		text, _ := w.exportGroup(`{"resources":["*"],"options":"IncludeParameterDefaultValue"}`)
+		const id = `"[resourceId('Microsoft.Compute/diskEncryptionSets', parameters('diskEncryptionSets_e_name'))]"`
+		if !strings.Contains(text, `"diskEncryptionSetId":`+id) || !strings.Contains(text, `"dependsOn":[`+id) {
+			t.Errorf("the version does not refer to the set in %s", text)
+		}
+		w.whatIf(w.deployment("Incremental", text, ""), "Deploy:1 NoChange:4") // encryption is still in progress
+	})
+}
