@@ -51,3 +51,18 @@ deployment(f"""validate -f {saved} -p regions='["mars"]'""", "InvalidTemplate")
 deployment("delete -n windows")
 deployment("show -n windows", "DeploymentNotFound")
 assert [d["name"] for d in deployment("list")] == ["main"]
+
+team = f"-l a -f {FIXTURES.parents[3]}/docs/examples/templates/subscription.json -p team=web"
+assert "2 to create" in az(f"deployment sub what-if {team}")
+az(f"deployment sub validate {team}")
+assert len(az(f"deployment sub create {team}")["properties"]["outputResources"]) == 2
+assert "2 no change" in az(f"deployment sub what-if {team}")
+assert len(az("deployment operation sub list -n subscription")) == 3
+assert [(d["name"], d["location"]) for d in az("deployment sub list")] == [("subscription", "a")]
+az("deployment sub delete -n subscription")
+
+exported = pathlib.Path(ENV["STORY_DIR"], "exported.json")
+exported.write_text(json.dumps(az("group export -g default --include-parameter-default-value")))
+changes = deployment(f"what-if --no-pretty-print --mode Complete -f {exported}")["changes"]
+assert {c["changeType"] for c in changes} == {"NoChange"}, changes
+assert len(changes) == len(az("resource list -g default"))
