@@ -66,7 +66,7 @@ func (f *faults) managed(s *Snapshot) {
 	previous, seen := LUNOS, map[DiskID]bool{s.Disk: true}
 	for _, d := range s.DataDisks {
 		f.unless(d.LUN > previous && d.LUN <= MaxLUN, at, "LUN %d: LUNs must be distinct, ascending and 0 to %d", d.LUN, MaxLUN)
-		f.unless(!seen[d.Disk], at, "LUN %d has the same source as another disk; upload it separately", d.LUN)
+		f.unless(!seen[d.Disk] || s.isPending(d.LUN), at, "LUN %d has the same source as another disk; upload it separately", d.LUN)
 		f.id(at, string(d.Disk))
 		previous, seen[d.Disk] = d.LUN, true
 	}

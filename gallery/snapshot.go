@@ -123,6 +123,7 @@ type Snapshot struct {
 
 	DataDisks []VersionDisk `cbor:"50,keyasint,omitempty" since:"10"` // of a managed image, by LUN
 	Staging   *Staging      `cbor:"51,keyasint,omitempty" since:"10"`
+	Pending   []PendingDisk `cbor:"52,keyasint,omitempty" since:"11"` // by LUN; once Disk is set, Import replaces the first
 }
 
 // Domain returns the domain of deduplication of the snapshot's disk.
@@ -155,11 +156,12 @@ func (s *Snapshot) Validate() error {
 	f.oneOf("properties.osType", s.OSType, "", OSLinux, OSWindows)
 	f.oneOf("properties.hyperVGeneration", s.HyperVGeneration, "", GenerationV1, GenerationV2)
 	f.oneOf("properties.supportedCapabilities.architecture", s.Architecture, "", ArchX64, ArchArm64)
-	f.unless(s.Disk == "" || s.Import == nil, "properties.creationData", "must have exactly one source")
+	f.unless(s.Disk == "" || s.Import == nil || len(s.Pending) > 0, "properties.creationData", "must have exactly one source")
 	if s.Disk != "" {
 		f.id("properties.creationData.disk", string(s.Disk))
 	}
 	f.managed(s)
+	f.pendingDisks(s)
 	if s.Import != nil && s.Staging == nil {
 		f.importOf("properties.creationData", s.Import)
 	}

@@ -8,6 +8,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
 	"loggia/fsm/command"
+	"loggia/testing/harness/memservice"
 )
 
 // doAt is do with an api-version.
@@ -116,4 +117,24 @@ func TestSourceInThePublishingProfile(t *testing.T) {
 	w.refused(fault.PropertyChangeNotAllowed, "PUT", w.versions+"1.0.0", strings.Replace(body, "golden", "other", 1))
 	w.refused(fault.InvalidParameter, "PUT", w.versions+"2.0.0",
 		strings.Replace(body, `"publishingProfile"`, `"storageProfile":{"source":{"id":"`+baseSnapshot+`"}},"publishingProfile"`, 1))
+}
+
+func TestStateOfSharedAndSoftDeletedVersions(t *testing.T) {
+	w := newWorkflow(t, command.CurrentVersion)
+	w.do("PUT", w.versions+"1.0.0", fromBase)
+	w.do("PUT", sharedGalleryID, toCommunity)
+	w.do("POST", sharedGalleryID+"/share", enableCommunity)
+	name := template.Get(w.do("GET", sharedGalleryID, "").Body, "properties", "sharingProfile", "communityGalleryInfo", "publicNames")
+	shared := fmt.Sprintf("%s/providers/Microsoft.Compute/locations/north/communityGalleries/%s/images/i/versions/1.0.0",
+		memservice.Subscription.Scope(), name.([]any)[0])
+	w.contains(w.doAt("2026-03-03", "GET", shared, ""), `"imageState":"Active"`)
+	w.lacks(w.do("GET", shared, ""), "imageState")
+
+	w.do("POST", sharedGalleryID+"/share", resetSharing)
+	w.do("PATCH", sharedGalleryID, `{"properties":{"softDeletePolicy":{"isSoftDeleteEnabled":true}}}`)
+	w.do("DELETE", w.versions+"1.0.0", "")
+	const deleted = sharedGalleryID + "/softDeletedArtifactTypes/images/artifacts/i/versions"
+	row := w.doAt("2026-03-03", "GET", deleted, "")["value"].([]any)[0]
+	w.contains(row, `"consumptionEndTime":"`+template.GetText(row, "properties", "softDeletedTime")+`"`)
+	w.lacks(w.do("GET", deleted, ""), "consumptionEndTime")
 }

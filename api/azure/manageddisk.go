@@ -35,21 +35,6 @@ func applyManaged(s *gallery.Snapshot, tree schema.Tree) error {
 
 func zoneRedundant(sku string) bool { return strings.HasSuffix(strings.ToUpper(sku), "_ZRS") }
 
-func wholeGiB(bytes int64) int64 { return (bytes + 1<<30 - 1) >> 30 }
-
-// checkDiskSizeGB refuses a diskSizeGB that differs from the size of the content, which is 0 until it is imported.
-func checkDiskSizeGB(disk schema.Tree, size int64, at string) error {
-	switch asked := integer(disk, "diskSizeGB"); {
-	case asked == 0 || asked == wholeGiB(size):
-		return nil
-	case size == 0:
-		return fault.At(fault.InvalidParameter, at+".diskSizeGB", "An imported disk takes its size from the file. Omit diskSizeGB.")
-	default:
-		return fault.At(fault.InvalidParameter, at+".diskSizeGB",
-			"The disk has %d GB and cannot be resized to %d GB. Omit diskSizeGB.", wholeGiB(size), asked)
-	}
-}
-
 func (h *handler) applyManagedDisk(r *request, s *gallery.Snapshot, tree schema.Tree) error {
 	if err := applyManaged(s, tree); err != nil {
 		return err
@@ -66,7 +51,7 @@ func (h *handler) applyManagedDisk(r *request, s *gallery.Snapshot, tree schema.
 			return err
 		}
 	}
-	return checkDiskSizeGB(p, s.Size, "properties")
+	return applyDiskSize(s, gallery.LUNOS, s.Size, p, "properties")
 }
 
 // creationMembers says which create option each member of creationData belongs to.

@@ -44,7 +44,7 @@ func TestManagedDisksAndImages(t *testing.T) {
 	}
 	expect("networkAccessPolicy:AllowAll", "GET", "disks/x", "") // Terraform's provider crashes without it
 	expect("source is required", "PUT", "disks/odd", `"creationData":{"createOption":"Copy"}`)
-	expect("cannot be resized", "PATCH", "disks/x", `"diskSizeGB":2`)
+	expect("cannot shrink", "PATCH", "disks/up", `"diskSizeGB":2`)
 	expect("cannot be added or removed", "PUT", "images/x", strings.Replace(image, ":3", ":4", 1))
 	expect("multiple of 512", "PUT", "disks/odd", strings.Replace(upload, "808", "809", 1))
 	expect("needs the create option", "PUT", "disks/odd", strings.Replace(upload, `"Upload"`, `"Empty"`, 1))

@@ -47,11 +47,11 @@ func (h *handler) applyManagedImage(r *request, s *gallery.Snapshot, tree schema
 		if size == 0 {
 			return fixed
 		}
-		if err := checkImageDisk(disk, size, fmt.Sprintf("%s[%d]", dataDisksPath, i)); err != nil {
+		if err := applyImageDisk(s, int(integer(disk, "lun")), size, disk, fmt.Sprintf("%s[%d]", dataDisksPath, i)); err != nil {
 			return err
 		}
 	}
-	return checkImageDisk(members(tree, osDiskPath), s.Size, osDiskPath)
+	return applyImageDisk(s, gallery.LUNOS, s.Size, members(tree, osDiskPath), osDiskPath)
 }
 
 // dataDiskSize returns the size of the stored disk with the element's LUN, or 0.
@@ -64,14 +64,14 @@ func dataDiskSize(s *gallery.Snapshot, element schema.Tree) int64 {
 	return 0
 }
 
-func checkImageDisk(disk schema.Tree, size int64, at string) error {
+func applyImageDisk(s *gallery.Snapshot, lun int, size int64, disk schema.Tree, at string) error {
 	switch {
 	case requested(disk["diskEncryptionSet"]):
 		return unsupported(at+".diskEncryptionSet", onlyVersions)
 	case zoneRedundant(text(disk, "storageAccountType")):
 		return unsupported(at+".storageAccountType", notZoneRedundant)
 	}
-	return checkDiskSizeGB(disk, size, at)
+	return applyDiskSize(s, lun, size, disk, at)
 }
 
 func (h *handler) managedImageSources(r *request, s *gallery.Snapshot, tree schema.Tree) error {
@@ -111,15 +111,15 @@ func (h *handler) imageDiskSource(r *request, into *gallery.Snapshot, disk schem
 
 func showManagedImage(s resource.Snapshot) shown {
 	t := envelope{id: s.Scope(), name: string(s.Ref.Name), kind: s.Ref.Kind.Type(), location: s.Location, tags: s.Tags}.on(kept(s.Wire))
-	show := func(disk schema.Tree, size int64) {
-		set(disk, "diskSizeGB", wholeGiB(size))
+	show := func(disk schema.Tree, lun int, size int64) {
+		set(disk, "diskSizeGB", diskSizeGB(&s.Snapshot, lun, size))
 		disk["caching"] = cmp.Or(text(disk, "caching"), gallery.CachingNone)
 		disk["storageAccountType"] = cmp.Or(text(disk, "storageAccountType"), string(gallery.StandardLRS))
 	}
-	show(made(t, osDiskPath), s.Size)
+	show(made(t, osDiskPath), gallery.LUNOS, s.Size)
 	data := []any{}
 	for _, disk := range objects(t, dataDisksPath) {
-		show(disk, dataDiskSize(&s.Snapshot, disk))
+		show(disk, int(integer(disk, "lun")), dataDiskSize(&s.Snapshot, disk))
 		disk["lun"] = integer(disk, "lun")
 		data = append(data, disk)
 	}

@@ -17,6 +17,9 @@ const (
 	sharedGalleriesPath    = subPath + compute + "/locations/{location}/sharedGalleries"
 	communityGalleriesPath = subPath + compute + "/locations/{location}/communityGalleries"
 
+	// imageStateSince is the api-version that added imageState and consumptionEndTime.
+	imageStateSince schema.Version = "2026-03-03"
+
 	communityDisclaimer = "Community images are not verified by the operator of this cluster. " +
 		"Review the publisher and its legal agreement before you use them."
 )
@@ -160,6 +163,9 @@ func (c consumer) showVersion(v resource.SharedVersion) schema.Tree {
 	properties := schema.Tree{"excludeFromLatest": v.ExcludeFromLatest}
 	setDate(properties, "publishedDate", v.Published)
 	setDate(properties, "endOfLifeDate", v.EndOfLife)
+	if c.version.Knows(imageStateSince) {
+		properties["imageState"] = "Active" // consumers never see a soft-deleted version
+	}
 	var dataDisks []any
 	for _, d := range v.Disks {
 		disk := schema.Tree{"diskSizeGB": (d.Size + 1<<30 - 1) >> 30, "hostCaching": d.HostCaching}

@@ -73,10 +73,12 @@ func (h *handler) applySnapshot(r *request, s *gallery.Snapshot, tree schema.Tre
 	p := members(tree, "properties")
 	s.Location, s.Tags, s.Wire, s.SKU = locationOf(tree), tags(tree), keep(tree), text(tree, "sku.name")
 	s.OSType, s.HyperVGeneration, s.Incremental = text(p, "osType"), text(p, "hyperVGeneration"), flag(p, "incremental")
-	if s.ETag != 0 {
-		return nil
+	if s.ETag == 0 {
+		if err := h.snapshotSource(r, p, s); err != nil {
+			return err
+		}
 	}
-	return h.snapshotSource(r, p, s)
+	return applyDiskSize(s, gallery.LUNOS, s.Size, p, "properties")
 }
 
 const creationPath = "properties.creationData"
@@ -99,23 +101,7 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 		if id == "" && uri != "" { // as Terraform's source_uri sends it
 			id, at = uri, creationPath+".sourceUri"
 		}
-		src, err := h.findSource(r, id, at)
-		if err != nil {
-			return err
-		}
-		i := 0
-		for n, d := range src.Disks {
-			if d.LUN == gallery.LUNOS {
-				i = n
-			}
-		}
-		if src.Foreign {
-			s.Import = &gallery.Import{Source: src.Disks[i].Disk, Resource: id}
-		} else {
-			s.Disk = src.Disks[i].Disk
-		}
-		s.OSType, s.HyperVGeneration = orDefault(s.OSType, src.OSType), orDefault(s.HyperVGeneration, src.Generation)
-		return nil
+		return h.copyDisk(r, s, id, gallery.LUNOS, at)
 	case "Upload":
 		return fault.At(fault.InvalidParameter, creationPath+".createOption", "Use 'loggia upload' to create a snapshot from a local file.")
 	}
@@ -136,10 +122,8 @@ func showSnapshot(s resource.Snapshot) shown {
 	set(p, "osType", s.OSType)
 	set(p, "hyperVGeneration", s.HyperVGeneration)
 	p["incremental"] = s.Incremental
-	size := s.Content.Size
-	if size > 0 {
-		p["diskSizeGB"], p["diskSizeBytes"] = wholeGiB(size), size
-	}
+	set(p, "diskSizeGB", diskSizeGB(&s.Snapshot, gallery.LUNOS, s.Content.Size))
+	set(p, "diskSizeBytes", s.Content.Size)
 	setDate(p, "timeCreated", s.Created)
 	set(p, "uniqueId", s.UniqueID)
 	p["provisioningState"] = string(s.State)

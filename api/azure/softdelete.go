@@ -116,13 +116,17 @@ func (h *handler) softDeletedRoute(a artifact) route {
 			cursor := func(d gallery.DeletedVersion) string { return versionCursor(&d.Version) }
 			return paged(r, all, cursor, func(d gallery.DeletedVersion) (any, error) {
 				name := d.Version.Ref.Version.String()
-				return envelope{id: r.path + "/" + name, name: name, kind: r.id.Type(), location: d.Version.Location,
+				t := envelope{id: r.path + "/" + name, name: name, kind: r.id.Type(), location: d.Version.Location,
 					tags: d.Version.Tags}.on(schema.Tree{"properties": map[string]any{
 					"resourceArmId":           d.Version.Scope(),
 					"softDeletedArtifactType": strings.ToUpper(segment[:1]) + segment[1:],
 					"softDeletedTime":         stamp(d.Deleted),
 					"hardDeletionTargetTime":  stamp(d.Expires),
-				}}), nil
+				}})
+				if r.version.Knows(imageStateSince) { // unlike in Azure, a version cannot be used while it is soft-deleted
+					always(t, "properties.consumptionEndTime", stamp(d.Deleted))
+				}
+				return t, nil
 			})
 		}}
 }

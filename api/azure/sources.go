@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
+	"strings"
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
@@ -33,6 +35,9 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 		return fault.At(fault.InvalidParameter, storagePath+".source.virtualMachineId",
 			"Virtual machines are not supported as a source; use a gallery image version or snapshots.")
 	}
+	if err := checkDistinctSources(storage); err != nil {
+		return err
+	}
 	if os, ok := storage["osDiskImage"].(map[string]any); ok {
 		if err := h.diskSource(r, os, gallery.LUNOS, storagePath+".osDiskImage.source", v); err != nil {
 			return err
@@ -42,6 +47,24 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 		if err := h.diskSource(r, d, int(integer(d, "lun")), fmt.Sprintf("%s.dataDiskImages[%d].source", storagePath, i), v); err != nil {
 			return err
 		}
+	}
+	slices.SortFunc(v.Disks, func(a, b gallery.VersionDisk) int { return a.LUN - b.LUN })
+	slices.SortFunc(v.Imports, func(a, b gallery.DiskImport) int { return a.LUN - b.LUN })
+	return nil
+}
+
+// checkDistinctSources refuses a resource that is named for two disks, as Azure does.
+func checkDistinctSources(storage schema.Tree) error {
+	seen := map[string]bool{}
+	for _, disk := range append(objects(storage, "dataDiskImages"), members(storage, "osDiskImage")) {
+		id := text(disk, "source.id")
+		if id == "" || text(disk, "source.uri") != "" { // beside a URI, the id names a storage account
+			continue
+		}
+		if seen[strings.ToLower(id)] {
+			return fault.At(fault.InvalidParameter, storagePath, "'%s' is the source of two disks. Sources must be unique; use a copy of it.", id)
+		}
+		seen[strings.ToLower(id)] = true
 	}
 	return nil
 }
@@ -110,7 +133,9 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 		if len(src.Disks) != 1 {
 			return fault.At(fault.InvalidParameter, at+".id", "The source has %d disks. Set it as storageProfile.source.id, or use a snapshot.", len(src.Disks))
 		}
-		if src.Foreign {
+		// Copies of one resource share a disk, and a version can have each disk once. The import shares the chunks.
+		repeated := slices.ContainsFunc(v.Disks, func(d gallery.VersionDisk) bool { return d.Disk == src.Disks[0].Disk })
+		if src.Foreign || repeated {
 			v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{Source: src.Disks[0].Disk, Resource: id}})
 			return nil
 		}

@@ -277,14 +277,14 @@ func showStorage(s schema.Tree, v resource.Version) {
 		showDisk(o, d, gib)
 		data = append(data, map[string]any(o))
 	}
-	if len(v.Disks) == 0 { // still being imported: what was written is all there is
-		for _, o := range wire {
+	for lun, o := range wire { // of a disk that is still being imported, what was written is all there is
+		if len(v.Imports) > 0 && !slices.ContainsFunc(v.Disks, func(d gallery.VersionDisk) bool { return d.LUN == lun }) {
 			data = append(data, map[string]any(o))
 		}
-		slices.SortFunc(data, func(a, b any) int {
-			return int(integer(a.(map[string]any), "lun") - integer(b.(map[string]any), "lun"))
-		})
 	}
+	slices.SortFunc(data, func(a, b any) int {
+		return int(integer(a.(map[string]any), "lun") - integer(b.(map[string]any), "lun"))
+	})
 	if len(data) > 0 {
 		s["dataDiskImages"] = data
 	}

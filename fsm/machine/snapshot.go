@@ -27,6 +27,9 @@ func snapshotPut(e *entry, c *command.SnapshotPut) (*gallery.Snapshot, error) {
 	} else {
 		err = e.newSnapshot(&row)
 	}
+	if err == nil {
+		err = e.applyPendingDisks(&row, old)
+	}
 	if err != nil {
 		return nil, named(err, name)
 	}
@@ -105,6 +108,13 @@ func (e *entry) settleSnapshot(s *gallery.Snapshot) {
 	}
 	row := *s
 	missing := e.missingDisks(s)
+	if len(missing) == 0 && len(s.Pending) > 0 { // the import of a pending disk can run now
+		if s.State == gallery.SnapshotFailed && !s.Import.Failed() {
+			row.State = gallery.SnapshotCreating
+			state.Put(e.Tx, &row)
+		}
+		return
+	}
 	if len(missing) == 0 {
 		row.State = gallery.SnapshotSucceeded
 		state.Put(e.Tx, &row)
@@ -213,6 +223,10 @@ func snapshotComplete(e *entry, c *command.SnapshotComplete) (*gallery.Snapshot,
 	d, err := e.imported(c.Upload, s.Domain(), s.Location, gallery.ContentDisk)
 	if err != nil {
 		return nil, err
+	}
+	if len(s.Pending) > 0 {
+		e.completePendingDisk(s, d)
+		return e.Snapshot(s.Ref), nil
 	}
 	row := *s
 	row.Disk, row.Size, row.Import, row.Staging = d.ID, d.Size, nil, nil

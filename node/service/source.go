@@ -56,7 +56,7 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 		return resource.Source{}, sourceNotFound(id)
 	case len(source.Disks) == 0:
 		return resource.Source{}, errorf(gallery.ErrConflict,
-			"The source '%s' has no disks: its upload or import is still running or has failed.", id)
+			"The source '%s' has no disks: its upload, import or resize is still running or has failed.", id)
 	}
 	if source.ExportDisabled { // a copy does not inherit the policy
 		if err := s.checkLinked(ctx, id, id.Type()+"/write"); errors.Is(err, gallery.ErrForbidden) {
@@ -102,7 +102,7 @@ func snapshotSource(kind gallery.SnapshotKind) func(*state.View, armid.ID) *reso
 		}
 		source := &resource.Source{OSType: row.OSType, Generation: row.HyperVGeneration}
 		source.ExportDisabled = gallery.ExportPolicyOf(row.Wire).Check() != nil
-		if row.Disk != "" {
+		if row.Disk != "" && len(row.Pending) == 0 {
 			source.Disks = row.Disks()
 		}
 		return source

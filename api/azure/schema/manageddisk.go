@@ -11,8 +11,9 @@ const (
 	notEncrypted  = "rejected: only image versions are encrypted"
 	noEdgeZones   = "rejected: there are no edge zones"
 	oneReplica    = "metadata: the data has one replica in a standard store; ZRS is rejected"
+	neverReturned = "never returned"
 	addedFailure  = "added by Loggia: why the import failed"
-	noResize      = "must match the content: disks cannot be resized"
+	growsOnly     = "at least the size of the content; a larger disk ends in a hole"
 )
 
 func sourceText(name string) field { return txt(name).fixed().upTo(2048) }
@@ -45,11 +46,11 @@ func managedDiskFields() []field {
 	properties := []field{
 		members("creationData", oneOf("createOption", "Upload", "Empty", "FromImage", "Copy", "Import").fixed().needed(),
 			long("uploadSizeBytes").fixed(), sourceText("sourceUri"), sourceText("storageAccountId"), sourceText("sourceResourceId"),
-			reference("galleryImageReference"), reference("imageReference"), txt("sourceUniqueId").shown(),
+			reference("galleryImageReference"), reference("imageReference"), txt("sourceUniqueId").shown().but(neverReturned),
 			integer("logicalSectorSize", 512, 512).fixed().but("only 512"), boolean("performancePlus").fixed().but(forHypervisor),
 		).fixed().needed(),
 		oneOf("osType", "Linux", "Windows").kept(), oneOf("hyperVGeneration", "V1", "V2").kept(),
-		integer("diskSizeGB", 0, 32768).kept().but(noResize),
+		integer("diskSizeGB", 0, 32768).kept().but(growsOnly),
 		txt("provisioningState").shown(), long("diskSizeBytes").shown(), day("timeCreated").shown(), txt("uniqueId").shown(),
 		txt("diskState").shown(), opaque("failure").shown().but(addedFailure),
 		oneOf("networkAccessPolicy", "AllowAll", "AllowPrivate", "DenyAll").kept().but("AllowPrivate acts like DenyAll"),
@@ -63,15 +64,15 @@ func managedDiskFields() []field {
 		boolean("optimizedForFrequentAttach"), diskPlan(), diskCapabilities()} {
 		properties = append(properties, f.kept().but(forHypervisor))
 	}
-	return resource([]field{members("sku", txt("name").upTo(64).but(oneReplica), txt("tier").shown()).kept(), txt("managedBy").shown(),
+	return resource([]field{members("sku", txt("name").upTo(64).but(oneReplica), txt("tier").shown()).kept(), txt("managedBy").shown().but(neverReturned),
 		strs("zones", 3).but("rejected: a disk cannot be pinned to a zone"), opaque("extendedLocation").but(noEdgeZones)}, properties...)
 }
 
 func managedImageFields() []field {
 	imageDisk := func(more ...field) []field {
 		return append(more, members("managedDisk", sourceText("id")).fixed(), members("snapshot", sourceText("id")).fixed(),
-			sourceText("blobUri").but("only for the OS disk"), oneOf("caching", "None", "ReadOnly", "ReadWrite").kept(),
-			integer("diskSizeGB", 0, 32768).kept().but(noResize), txt("storageAccountType").upTo(64).kept().but(oneReplica),
+			sourceText("blobUri").but("only for the OS disk"), oneOf("caching", "None", "ReadOnly", "ReadWrite").kept().but(forHypervisor),
+			integer("diskSizeGB", 0, 32768).kept().but(growsOnly), txt("storageAccountType").upTo(64).kept().but(oneReplica),
 			opaque("diskEncryptionSet").but(notEncrypted))
 	}
 	return resource([]field{opaque("extendedLocation").but(noEdgeZones)},

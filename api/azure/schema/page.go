@@ -10,10 +10,20 @@ var pageOrder = []Kind{Gallery, Image, ImageVersion, Application, ApplicationVer
 
 var modeWords = map[mode]string{updatable: "updatable", immutable: "immutable", readOnly: "read-only"}
 
+const conventions = `
+These rules apply to every resource type and api-version:
+
+- Property names match in any letter case. Two spellings of one name in an object are an error. Unknown names are ignored.
+- An empty string for an optional field means unset. A field that is kept or immutable keeps its value; any other is cleared.
+- Dates are returned in UTC, without a fraction for whole seconds. Tags are always returned, if only as an empty object.
+- Features that differ only in order, spacing or letter case are no change.
+`
+
 // Page is the table of fields for people: what is the same here, what differs and how, what is not yet there.
 func Page() string {
 	var b strings.Builder
 	b.WriteString("\n## Fields\n\n*Kept* means that a PUT that omits the field preserves its value. A write also preserves fields newer than its api-version.\n")
+	b.WriteString(conventions)
 	for _, k := range pageOrder {
 		fmt.Fprintf(&b, "\n### %s\n\n| field | since | access | support |\n|---|---|---|---|\n", k)
 		lines(&b, kinds[k], "")

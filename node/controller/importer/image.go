@@ -21,7 +21,14 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		if o.Checksum != "" || o.Member != "" {
 			return nil, fmt.Errorf("%w: checksum and member apply only to disk images", diskformat.ErrFormat)
 		}
-		blob, err := diskformat.Blob(f)
+		if err := j.checkSize(f.Size()); err != nil {
+			return nil, err
+		}
+		var content diskformat.Source = f
+		if j.grow && f.Size() <= (j.sizeGiB-1)<<30 {
+			content = diskformat.Assemble(j.sizeGiB<<30, diskformat.Piece{Length: f.Size(), Source: f})
+		}
+		blob, err := diskformat.Blob(content)
 		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
 	}
 	room, err := outgoing.Room(l.o.TempDir)
@@ -43,5 +50,16 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	if err := img.RequireSingle(); err != nil && j.completeDisks == nil {
 		return nil, errors.Join(err, img.Close())
 	}
+	if err := j.checkSize(img.Disks[0].Size()); err != nil {
+		return nil, errors.Join(err, img.Close())
+	}
 	return img, nil
+}
+
+func (j *job) checkSize(content int64) error {
+	if j.sizeGiB > 0 && content > j.sizeGiB<<30 {
+		return fmt.Errorf("%w: the disk has %d bytes, more than the diskSizeGB of %d; "+
+			"delete the resource and create it with a larger diskSizeGB or none", diskformat.ErrTooLarge, content, j.sizeGiB)
+	}
+	return nil
 }

@@ -95,6 +95,9 @@ type job struct {
 	fail     func(gallery.Reason, string) command.Command
 	patience *backoff.Patience
 	staged   *gallery.Snapshot // set for an uploaded or empty managed disk
+	// sizeGiB is the requested size of the disk, or 0. Larger content is an error. With grow, smaller content is extended.
+	sizeGiB int64
+	grow    bool
 	// encryptionSet is the ARM id of the set that encrypts the new disk, if any.
 	encryptionSet string
 	// completeDisks replaces complete for a file with several disks. It is nil if only one is allowed.
@@ -180,6 +183,10 @@ func (l *Loop) mine(v *state.View, id gallery.ImportID) bool {
 	return len(nodes) == 0 || nodes[int(h.Sum32())%len(nodes)] == l.o.Self
 }
 
+func hasCompleteReplica(v *state.View, disk gallery.DiskID, region gallery.RegionName) bool {
+	return slices.ContainsFunc(v.ReplicasOfDisk(disk), func(r *gallery.Replica) bool { return r.Key.Region == region && r.Whole() })
+}
+
 func jobs(v *state.View, region gallery.RegionName) []job {
 	var out []job
 	for _, s := range v.SnapshotsImporting(region) {
@@ -187,7 +194,15 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 		if s.Staging != nil {
 			staged = s
 		}
+		lun, replaces := gallery.LUNOS, s.Disk != ""
+		if replaces {
+			lun = s.Pending[0].LUN
+			if !hasCompleteReplica(v, s.Import.Source, region) {
+				continue // replication can take longer than an import waits
+			}
+		}
 		out = append(out, job{imp: *s.Import, content: gallery.ContentDisk, target: s.Scope(), staged: staged,
+			sizeGiB: s.PendingGiB(lun), grow: replaces,
 			complete: func(u gallery.UploadID) command.Command {
 				return &command.SnapshotComplete{Ref: s.Ref, Import: s.Import.ID, Upload: u}
 			},
