@@ -146,7 +146,7 @@ func showImage(i gallery.Image) shown {
 	set(p, "eula", i.EULA)
 	set(p, "privacyStatementUri", i.PrivacyURI)
 	set(p, "releaseNoteUri", i.ReleaseNoteURI)
-	setDate(p, "endOfLifeDate", i.EndOfLife)
+	setEndOfLife(p, i.EndOfLife)
 	if i.Ref.Kind == gallery.ArtifactApplication {
 		set(p, "supportedOSType", i.OSType)
 		return shown{tree: t, etag: i.ETag, location: i.Location}

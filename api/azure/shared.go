@@ -162,7 +162,7 @@ func (c consumer) showImage(i resource.SharedImage) schema.Tree {
 func (c consumer) showVersion(v resource.SharedVersion) schema.Tree {
 	properties := schema.Tree{"excludeFromLatest": v.ExcludeFromLatest}
 	setDate(properties, "publishedDate", v.Published)
-	setDate(properties, "endOfLifeDate", v.EndOfLife)
+	setEndOfLife(properties, v.EndOfLife)
 	if c.version.Knows(imageStateSince) {
 		properties["imageState"] = "Active" // consumers never see a soft-deleted version
 	}

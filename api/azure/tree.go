@@ -158,7 +158,15 @@ func setDate(t schema.Tree, path string, v time.Time) {
 		set(t, path, "")
 		return
 	}
-	set(t, path, v.UTC().Format(schema.DateForm))
+	set(t, path, stamp(v))
+}
+
+// setEndOfLife writes endOfLifeDate in the form that clients compare with what they sent.
+func setEndOfLife(t schema.Tree, v time.Time) {
+	delete(t, "endOfLifeDate")
+	if !v.IsZero() {
+		t["endOfLifeDate"] = v.UTC().Format(schema.DateForm)
+	}
 }
 
 func setTags(t schema.Tree, m map[string]string) {

@@ -239,7 +239,7 @@ func showPublishing(p schema.Tree, v resource.Version) {
 	p["excludeFromLatest"] = v.Publishing.ExcludeFromLatest
 	p["storageAccountType"] = string(orDefault(v.Publishing.StorageClass, gallery.StandardLRS))
 	p["replicationMode"] = orDefault(v.Publishing.ReplicationMode, gallery.ReplicationFull)
-	setDate(p, "endOfLifeDate", v.Publishing.EndOfLife)
+	setEndOfLife(p, v.Publishing.EndOfLife)
 	setDate(p, "publishedDate", v.Created)
 }
 

@@ -208,7 +208,7 @@ func TestAzure(t *testing.T) {
 		if r := a.do("HEAD", group, nil); r.status != 204 {
 			t.Errorf("HEAD of a group: %d", r.status)
 		}
-		if r := a.want(200, "", "GET", strings.ReplaceAll(group, "/resourceGroups/RG1", "//resourcegroups/rg1/"), nil); r.body["name"] != "RG1" || r.body["tags"] != nil {
+		if r := a.want(200, "", "GET", strings.ReplaceAll(group, "/resourceGroups/RG1", "//resourcegroups/rg1/"), nil); r.body["name"] != "RG1" || fmt.Sprint(r.body["tags"]) != "map[]" {
 			t.Errorf("the group: %s", r.raw)
 		}
 	})

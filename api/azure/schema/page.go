@@ -15,7 +15,7 @@ These rules apply to every resource type and api-version:
 
 - Property names match in any letter case. Two spellings of one name in an object are an error. Unknown names are ignored.
 - An empty string for an optional field means unset. A field that is kept or immutable keeps its value; any other is cleared.
-- Dates are returned in UTC, without a fraction for whole seconds. Tags are always returned, if only as an empty object.
+- endOfLifeDate is returned in UTC, without a fraction for whole seconds. Tags are always returned, if only as an empty object.
 - Features that differ only in order, spacing or letter case are no change.
 `
 
