@@ -10,7 +10,6 @@ import (
 
 	"loggia/api/azure"
 	"loggia/api/azure/fault"
-	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
@@ -88,7 +87,7 @@ func TestDisksAndSnapshotsGrow(t *testing.T) {
 		}
 		w.contains(w.do("PATCH", id, sizeGB(30)), `"diskSizeGB":30`, "Succeeded")
 
-		w.Must(w.Usage.PutQuota(w.Operator, v1.Quota{Name: "DiskSize", Region: "north", Limit: 35 << 30}))
+		w.Must(w.Usage.PutQuota(w.Operator, gallery.Quota{Key: gallery.QuotaKey{Name: "DiskSize", Region: "north"}, Limit: 35 << 30}))
 		_, err := w.ARM.Do(w.Operator, newCall("PATCH", id, sizeGB(40)))
 		w.contains(fmt.Sprint(err), "DiskSize")
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"loggia/api/resource"
-	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/testing/harness/memservice"
@@ -60,13 +59,13 @@ func TestManagedDisksAndImages(t *testing.T) {
 	caller = c.As("", "Compute Gallery Artifacts Publisher", "") // may write disks, but not read snapshots
 	expect("linked scope", "PUT", "disks/denied", copied)
 	caller = c.Operator
-	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "disks", Limit: 2}))
+	c.Must(c.Usage.PutQuota(caller, gallery.Quota{Key: gallery.QuotaKey{Name: "disks"}, Limit: 2}))
 	expect("at most 2 disks", "PUT", "disks/third", copied)
 	expect("Succeeded", "PUT", "disks/x", copied)
-	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "disks", Subscription: string(memservice.Subscription), Limit: 9}))
-	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "DiskSize", Region: "north", Limit: 1 << 30}))
+	c.Must(c.Usage.PutQuota(caller, gallery.Quota{Key: gallery.QuotaKey{Name: "disks", Subscription: memservice.Subscription}, Limit: 9}))
+	c.Must(c.Usage.PutQuota(caller, gallery.Quota{Key: gallery.QuotaKey{Name: "DiskSize", Region: "north"}, Limit: 1 << 30}))
 	expect("DiskSize", "PUT", "disks/third", upload)
-	c.Must(c.Usage.PutQuota(caller, v1.Quota{Name: "Galleries", Limit: 1}))
+	c.Must(c.Usage.PutQuota(caller, gallery.Quota{Key: gallery.QuotaKey{Name: "Galleries"}, Limit: 1}))
 	expect("at most 1 galleries", "PUT", "galleries/second", "")
 
 	for _, path := range []string{"snapshots/x", "snapshots/data", "disks/x"} {

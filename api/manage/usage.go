@@ -15,9 +15,9 @@ import (
 // UsageService is what the routes of quotas, costs and estimates need.
 type UsageService interface {
 	Usage(context.Context, gallery.SubscriptionID, gallery.RegionName) ([]v1.Usage, error)
-	Quotas(context.Context) []v1.Quota
-	PutQuota(context.Context, v1.Quota) (v1.Quota, error)
-	RemoveQuota(context.Context, v1.Quota) error
+	Quotas(context.Context) ([]gallery.Quota, error)
+	PutQuota(context.Context, gallery.Quota) (gallery.Quota, error)
+	RemoveQuota(context.Context, gallery.QuotaKey) error
 	Prices(context.Context) (gallery.PriceTable, error)
 	PutPrices(context.Context, gallery.PriceTable) (gallery.PriceTable, error)
 	Cost(context.Context, gallery.SubscriptionID, v1.CostQuery) (v1.Cost, error)
@@ -33,19 +33,20 @@ func (h *Handler) ListUsage(r *http.Request) (v1.List[v1.Usage], error) {
 
 // ListQuotas serves GET /v1/quotas.
 func (h *Handler) ListQuotas(r *http.Request) (v1.List[v1.Quota], error) {
-	return list(h.s.Usage.Quotas(r.Context())), nil
+	all, err := h.s.Usage.Quotas(r.Context())
+	return list(each(all, showQuota)), err
 }
 
 // PutQuota serves PUT /v1/quotas.
 func (h *Handler) PutQuota(r *http.Request, in v1.Quota) (v1.Quota, error) {
-	return h.s.Usage.PutQuota(r.Context(), in)
+	row, err := h.s.Usage.PutQuota(r.Context(), gallery.Quota{Key: quotaKey(in.Name, in.Subscription, in.Region), Limit: in.Limit})
+	return showQuota(row), err
 }
 
 // DeleteQuota serves DELETE /v1/quotas.
 func (h *Handler) DeleteQuota(r *http.Request) error {
 	q := r.URL.Query()
-	return h.s.Usage.RemoveQuota(r.Context(), v1.Quota{
-		Name: q.Get("name"), Subscription: q.Get("subscriptionId"), Region: q.Get("region")})
+	return h.s.Usage.RemoveQuota(r.Context(), quotaKey(q.Get("name"), q.Get("subscriptionId"), q.Get("region")))
 }
 
 // GetPrices serves GET /v1/prices.
@@ -89,4 +90,12 @@ func readTimeParam(r *http.Request, name string, into *time.Time) error {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: name, Message: fmt.Sprintf("%.64q: must be an RFC 3339 time", text)}
 	}
 	return nil
+}
+
+func quotaKey(name, subscription, region string) gallery.QuotaKey {
+	return gallery.QuotaKey{Name: gallery.QuotaName(name), Subscription: gallery.SubscriptionID(subscription), Region: gallery.RegionName(region)}
+}
+
+func showQuota(q gallery.Quota) v1.Quota {
+	return v1.Quota{Name: string(q.Key.Name), Subscription: string(q.Key.Subscription), Region: string(q.Key.Region), Limit: q.Limit}
 }

@@ -46,38 +46,30 @@ func optionalRegion(v *state.View, name, field string) (gallery.RegionName, erro
 }
 
 // Quotas lists the overrides of default limits.
-func (s *Usage) Quotas(context.Context) (out []v1.Quota) {
-	for _, q := range s.o.State().Quotas() {
-		out = append(out, toQuota(*q))
-	}
-	return out
+func (s *Usage) Quotas(context.Context) ([]gallery.Quota, error) {
+	return values(s.o.State().Quotas()), nil
 }
 
 // PutQuota overrides a default limit. Existing resources above the new limit stay.
-func (s *Usage) PutQuota(ctx context.Context, in v1.Quota) (v1.Quota, error) {
-	key, err := quotaKey(in)
-	if err != nil {
-		return v1.Quota{}, err
+func (s *Usage) PutQuota(ctx context.Context, q gallery.Quota) (_ gallery.Quota, err error) {
+	if q.Key, err = quotaKey(q.Key); err != nil {
+		return q, err
 	}
-	row, err := put[gallery.Quota](ctx, s.core, &command.QuotaPut{Quota: gallery.Quota{Key: key, Limit: in.Limit}})
-	return toQuota(row), err
+	return put[gallery.Quota](ctx, s.core, &command.QuotaPut{Quota: q})
 }
 
 // RemoveQuota removes an override.
-func (s *Usage) RemoveQuota(ctx context.Context, in v1.Quota) error {
-	key, err := quotaKey(in)
+func (s *Usage) RemoveQuota(ctx context.Context, key gallery.QuotaKey) error {
+	key, err := quotaKey(key)
 	if err == nil {
 		_, err = s.propose(ctx, &command.QuotaRemove{Key: key})
 	}
 	return err
 }
 
-func quotaKey(in v1.Quota) (gallery.QuotaKey, error) {
-	t, err := gallery.FindQuotaType(in.Name)
-	return gallery.QuotaKey{Name: t.Name, Subscription: gallery.SubscriptionID(strings.ToLower(in.Subscription)),
-		Region: gallery.NormalizeRegion(in.Region)}, err
-}
-
-func toQuota(q gallery.Quota) v1.Quota {
-	return v1.Quota{Name: string(q.Key.Name), Subscription: string(q.Key.Subscription), Region: string(q.Key.Region), Limit: q.Limit}
+// quotaKey normalizes the spelling of a key.
+func quotaKey(in gallery.QuotaKey) (gallery.QuotaKey, error) {
+	t, err := gallery.FindQuotaType(string(in.Name))
+	return gallery.QuotaKey{Name: t.Name, Subscription: gallery.SubscriptionID(strings.ToLower(string(in.Subscription))),
+		Region: gallery.NormalizeRegion(string(in.Region))}, err
 }
