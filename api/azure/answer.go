@@ -9,7 +9,6 @@ import (
 
 	"loggia/api/azure/fault"
 	"loggia/gallery"
-	"loggia/internal/wording"
 )
 
 // answer is what a route says. A nil body has no content.
@@ -141,7 +140,7 @@ func told(err error) string {
 	if !errors.As(err, &g) {
 		return err.Error()
 	}
-	text := wording.Plain(g.Message)
+	text := g.Message
 	if text == "" {
 		text = string(g.Kind)
 	}

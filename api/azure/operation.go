@@ -13,7 +13,6 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/wording"
 )
 
 type operationService interface {
@@ -122,7 +121,7 @@ func (r *request) monitor(op resource.Operation) (answer, error) {
 }
 
 func operationFault(op gallery.Operation) *fault.Fault {
-	f := &fault.Fault{Code: fault.Code(op.Code), Message: wording.Plain(op.Message)}
+	f := &fault.Fault{Code: fault.Code(op.Code), Message: op.Message}
 	if f.Code == "" {
 		f.Code = fault.Conflict
 	}

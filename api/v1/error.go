@@ -7,7 +7,6 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/printable"
-	"loggia/internal/wording"
 )
 
 // ErrorBody is every answer that is no 2xx.
@@ -65,7 +64,7 @@ func FromError(err error) (int, Error) {
 	if !ok {
 		kind, status = gallery.ErrInternal, http.StatusInternalServerError
 	}
-	e := Error{Code: string(kind), Message: wording.Plain(printable.Shorten(err.Error()))}
+	e := Error{Code: string(kind), Message: printable.Shorten(err.Error())}
 	if kind == gallery.ErrInternal {
 		e.Message = "internal error; see the server log for details"
 	}

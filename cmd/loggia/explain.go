@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/gallery"
-	"loggia/internal/wording"
 )
 
 // fieldFlags lists the flags whose names do not follow from the API field that they set.
@@ -31,7 +30,7 @@ var raftCommandKind = regexp.MustCompile(`^[a-zA-Z]+(\.[a-zA-Z]+)+$`)
 
 // explain returns the message of a failed command, with flags and their values in place of API fields.
 func explain(cmd *cobra.Command, err error) string {
-	text := wording.Plain(errorText(err))
+	text := errorText(err)
 	var apiErr *gallery.Error
 	if cmd == nil || !errors.As(err, &apiErr) {
 		return text

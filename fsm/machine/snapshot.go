@@ -54,7 +54,7 @@ func (e *entry) newSnapshot(row *gallery.Snapshot) error {
 		return notFound("subscription", row.Ref.Subscription)
 	}
 	if s.Tenant != row.Tenant {
-		return invalid("", "tenant", "the subscription's, %s", s.Tenant)
+		return invalid("", "tenant", "must match the subscription's, %s", s.Tenant)
 	}
 	if e.Region(row.Location) == nil {
 		return invalid("", "location", "no region %q in this cluster", row.Location)
@@ -194,13 +194,13 @@ func (e *entry) imported(id gallery.UploadID, domain gallery.Domain, at gallery.
 	}
 	d := e.Disk(u.Disk)
 	if d == nil || d.Domain != domain || d.Kind != kind || u.Region != at {
-		return nil, invalid(string(id), "upload", "it made no %s for this in region %q", kind, at)
+		return nil, invalid(string(id), "upload", "it did not produce a matching %s in region %q", kind, at)
 	}
 	return d, nil
 }
 
 func staleImport(resource string, id gallery.ImportID) error {
-	return fail(gallery.ErrStaleClaim, resource, "import %s is not under way", id)
+	return fail(gallery.ErrStaleClaim, resource, "import %s is not running", id)
 }
 
 // importing returns the snapshot whose import is under way and has the id.
@@ -299,13 +299,13 @@ func snapshotGrant(e *entry, c *command.SnapshotGrant) (*gallery.Snapshot, error
 			return err
 		}
 		if row.State != gallery.SnapshotSucceeded {
-			return fail(gallery.ErrConflict, "", "it is %s: its bytes are not here", row.State)
+			return fail(gallery.ErrConflict, "", "it is %s and has no data", row.State)
 		}
 		if slices.ContainsFunc(row.Access, func(a gallery.Access) bool { return a.ID == c.Access }) {
-			return fail(gallery.ErrConflict, "", "a link with this id is live")
+			return fail(gallery.ErrConflict, "", "a SAS URL with this id already exists")
 		}
 		if len(row.Access) >= gallery.MaxAccess {
-			return fail(gallery.ErrQuota, "", "it has %d live links: revoke some", gallery.MaxAccess)
+			return fail(gallery.ErrQuota, "", "it has the maximum of %d active SAS URLs; revoke them first", gallery.MaxAccess)
 		}
 		row.Access = append(row.Access, gallery.Access{ID: c.Access, Expires: e.Now().Add(c.Life)})
 		return nil

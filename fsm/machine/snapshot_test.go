@@ -314,7 +314,7 @@ func TestRegionKeepsItsSnapshots(t *testing.T) {
 	s.Location = "b"
 	r.do(&command.SnapshotPut{Snapshot: s})
 	r.do(&command.NodeRemove{ID: node(2)})
-	if e := r.refuse(gallery.ErrInUse, &command.RegionRemove{Region: "b"}); e.Message != "snapshot Prod/s lies there" {
+	if e := r.refuse(gallery.ErrInUse, &command.RegionRemove{Region: "b"}); e.Message != "it contains snapshot Prod/s" {
 		t.Error(e.Message)
 	}
 	r.do(&command.RegionRemove{Region: "b", Lost: true})
