@@ -3,6 +3,9 @@ package destination
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -31,4 +34,32 @@ func TestSendAppendsOneLinePerEvent(t *testing.T) {
 	if err := Send(t.Context(), to, "", events); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a missing directory: %v", err)
 	}
+}
+
+func TestWebhookTokenIsReadForEachDelivery(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "Bearer new" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	}))
+	defer server.Close()
+	hook := &config.Webhook{URL: server.URL + "/secret", TokenFile: filepath.Join(t.TempDir(), "token")}
+	expect := func(want string) {
+		t.Helper()
+		got := fmt.Sprint(Send(t.Context(), config.ActivityDestination{Webhook: hook}, "", numbered(1)))
+		if !strings.Contains(got, want) || strings.Contains(got, "secret") {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	expect("webhook.token_file")
+	for token, want := range map[string]string{"old\n": "status 401", "new\n": "<nil>"} {
+		if err := os.WriteFile(hook.TokenFile, []byte(token), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		expect(want)
+	}
+	hook.CAFile = hook.TokenFile
+	expect("no PEM certificate")
+	hook.CAFile += ".absent"
+	expect("webhook.ca_file")
 }
