@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -45,5 +46,17 @@ func TestSectionsAreValidated(t *testing.T) {
 	}
 	if o, err := load("backups: {directory: /b}"); err != nil || o.Backups.Interval != 6*time.Hour || o.Backups.Keep != 28 {
 		t.Errorf("defaults: %+v, %v", o.Backups, err)
+	}
+}
+
+func TestFlagsSetTheirOptions(t *testing.T) {
+	o, err := Load("", none, map[string]string{"data": "/d", "region": "a", "zone": "2", "listen": "127.0.0.1:1",
+		"advertise": "n.test:2", "gossip-listen": "127.0.0.1:3", "gossip-advertise": "n.test:4", "host": "a.test, b.test",
+		"tls-cert-file": "/cert", "tls-key-file": "/key", "join": "p.test:5,q.test:6", "token-file": "/token", "rtt": "80ms"})
+	got := fmt.Sprintln(o.Zone, o.Listen, o.Advertise, o.Gossip.Listen, o.Gossip.Advertise, o.Hosts, o.TLS.CertFile,
+		o.TLS.KeyFile, o.Cluster.Join, o.Cluster.TokenFile, o.Cluster.RTT)
+	const want = "2 127.0.0.1:1 n.test:2 127.0.0.1:3 n.test:4 [a.test b.test] /cert /key [p.test:5 q.test:6] /token 80ms\n"
+	if err != nil || got != want {
+		t.Errorf("got %s%v", got, err)
 	}
 }

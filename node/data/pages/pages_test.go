@@ -31,6 +31,13 @@ func TestUploadFile(t *testing.T) {
 	c.Apply(&command.SnapshotGrant{Ref: ref, Access: access, Life: time.Hour, WriteTo: s.Self})
 	route, err := s.Route(t.Context(), ref, access)
 	c.Must(nil, err)
+	other := &Store{Self: c.Machine.View().Nodes("south")[0].ID, Region: "south", State: s.State, Now: time.Now, Settle: s.Settle}
+	if r, err := other.Route(t.Context(), ref, access); err != nil || r.Upload != nil || len(r.Nodes) != 1 || r.Nodes[0] != s.Self {
+		t.Errorf("another node must forward to the one with the pages: %+v, %v", r, err)
+	}
+	if _, err := s.Route(t.Context(), ref, gallery.AccessID(uuid.NewString())); !errors.Is(err, gallery.ErrNotFound) {
+		t.Errorf("an unknown grant: %v", err)
+	}
 
 	want, random := make([]byte, pages*512), rand.New(rand.NewPCG(seeded.Seed(t), 0))
 	for range 30 {
