@@ -1,4 +1,4 @@
-"""The Azure CLI as Debian ships it, unmodified: each command as a person types it, run inside one process."""
+"""The Azure CLI (Debian's or the current one), unmodified: each command as a person types it, run inside one process."""
 import io, json, os, shlex, subprocess, sys, tempfile, time
 
 if sys.argv[1:] == ["poll"]:  # the one who polls asks another node than the rest, so has a configuration of its own
@@ -154,7 +154,7 @@ def snapshots():
     unchanged(at, f"snapshot update -g {RG} -n snap2 --set tags.a=b", "tags")
     assert [x["name"] for x in az(f"snapshot list -g {RG}")] == ["snap2"]
     link = az(f"snapshot grant-access -g {RG} -n snap2 --duration-in-seconds 3600")
-    assert link["accessSas"].startswith(BASE), link
+    assert (link.get("accessSAS") or link["accessSas"]).startswith(BASE), link  # az 2.45 prints the second spelling
     az(f"snapshot revoke-access -g {RG} -n snap2")
     # From a link, without waiting in the command itself.
     az(f"snapshot create -g {RG} -n fetched -l {A} --source {E['STORY_VHD']} --no-wait")

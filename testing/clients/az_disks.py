@@ -19,7 +19,8 @@ def az(line):
 
 def blob(disk, level):
     grant = az(f"disk grant-access -g default -n {disk} --access-level {level} --duration-in-seconds 3600")
-    return BlobClient.from_blob_url(grant["accessSas"], max_single_get_size=1 << 20)
+    url = grant.get("accessSAS") or grant["accessSas"]  # az 2.45 prints the second spelling
+    return BlobClient.from_blob_url(url, max_single_get_size=1 << 20)
 
 
 class Token:

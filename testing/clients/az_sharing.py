@@ -21,16 +21,22 @@ def consumer(line):
     return az(f"sig {line} --location b")
 
 
+def assert_same(shown, listed):
+    """Compares the properties that both have: the CLI may show and list with different api-versions."""
+    common = {"uniqueId", "name"} | (shown.keys() & listed.keys())
+    assert all(shown[key] == listed[key] for key in common), (shown, listed)
+
+
 def browse_and_pull(kind, gallery):
     [listed] = consumer(f"list-{kind}")
     gallery += " " + listed["name"]
     assert consumer(f"show-{kind} {gallery}")["uniqueId"] == listed["uniqueId"]
     [image] = consumer(f"image-definition list-{kind} {gallery}")
     assert image["osType"] == "Linux", image
-    assert consumer(f"image-definition show-{kind} {gallery} -i debian") == image
+    assert_same(consumer(f"image-definition show-{kind} {gallery} -i debian"), image)
     [version] = consumer(f"image-version list-{kind} {gallery} -i debian")
     assert version["uniqueId"] == listed["uniqueId"] + "/Images/debian/Versions/1.0.0", version
-    assert consumer(f"image-version show-{kind} {gallery} -i debian -e latest") == version
+    assert_same(consumer(f"image-version show-{kind} {gallery} -i debian -e latest"), version)
     pulled = f"{ENV['STORY_DISK']}.{kind}.raw"
     subprocess.run([ENV["STORY_LOGGIA"], "pull", version["uniqueId"], "-o", pulled], check=True)
     assert filecmp.cmp(ENV["STORY_DISK"], pulled, shallow=False)

@@ -2,6 +2,7 @@
 import functools
 import http.server
 import json
+import multiprocessing
 import os
 import pathlib
 import random
@@ -15,6 +16,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 VERSION = "azurerm_shared_image_version.debian"
+DISK = "azurerm_managed_disk.debian"
 
 
 def install(package):
@@ -31,7 +33,7 @@ def read(line):
 
 
 def assert_pulls(name, disk):
-    pulled = disk.with_name("pulled.raw")
+    pulled = pathlib.Path("pulled.raw")
     run(f"loggia pull {name} -o {pulled}")
     assert pulled.read_bytes() == disk.read_bytes(), f"{name} differs from its source"
     pulled.unlink()
@@ -46,7 +48,7 @@ def state():
     return {r["address"]: r["values"] for r in read("tofu show -json")["values"]["root_module"]["resources"]}
 
 
-def terraform(disk, plugins):
+def configure_provider(disk):
     env = os.environ
     run(f"loggia upload {disk} --name base")
     env.update(
@@ -55,18 +57,58 @@ def terraform(disk, plugins):
         ARM_CLIENT_ID=env["LOGGIA_CLIENT_ID"], ARM_CLIENT_SECRET=env["LOGGIA_CLIENT_SECRET"],
         TF_VAR_snapshot_id=f"/subscriptions/{env['LOGGIA_SUBSCRIPTION']}/resourceGroups/default"
                            "/providers/Microsoft.Compute/snapshots/base")
+
+
+def refused(line, reason):
+    print("$", line, "(must fail)", flush=True)
+    result = subprocess.run(shlex.split(line), capture_output=True, text=True, timeout=1200)
+    assert result.returncode != 0 and reason in result.stderr, result
+
+
+def soft_delete(disk, plugins):
+    """Replaces a version in a gallery with soft delete, as docs/terraform.md describes."""
+    def deleted():
+        return sorted(v["name"] for v in read("loggia version list-deleted soft/debian -o json"))
+
+    os.chdir(tempfile.mkdtemp(dir=disk.parent))
+    shutil.copy(ROOT / "testing/clients/softdelete.tf", ".")
+    run(f"tofu init -plugin-dir={plugins}")
+    run("tofu apply -auto-approve")
+    run("loggia gallery update soft --soft-delete")
+    run("tofu plan -detailed-exitcode")
+
+    os.environ["TF_VAR_number"] = "1.0.1"
+    run("tofu apply -auto-approve")
+    assert deleted() == ["1.0.0"]
+
+    refused(f"tofu apply -auto-approve -replace={VERSION}", "a soft-deleted version has this name")
+    assert deleted() == ["1.0.0", "1.0.1"]
+    run("loggia version purge soft/debian/1.0.1")
+    run("tofu apply -auto-approve")
+    run("tofu plan -detailed-exitcode")
+    assert_pulls("soft/debian/1.0.1", disk)
+
+    run("tofu apply -auto-approve -var description=two")
+    assert read("loggia gallery show soft -o json")["softDelete"], "an update of the gallery turned soft delete off"
+    refused("tofu destroy -auto-approve", "CannotDeleteResource")
+    run("loggia gallery update soft --soft-delete=false")
+    run("tofu destroy -auto-approve")
+
+
+def terraform(disk, plugins):
+    env = os.environ
     run(f"tofu init -plugin-dir={plugins}")
     run("tofu apply -auto-approve")
     run("tofu plan -detailed-exitcode")
     assert read("tofu output -json public_name").startswith("golden-")
     assert_pulls("golden/debian/2022.06.08", disk)
-    refused = subprocess.run(["loggia", "version", "delete", "golden/debian/2022.06.08"], capture_output=True, text=True)
-    assert refused.returncode != 0 and "lock" in refused.stderr, refused
+    refused("loggia version delete golden/debian/2022.06.08", "lock")
+    assert state()[DISK]["disk_size_gb"] == 30
 
     env.update(TF_VAR_replicas="1", TF_VAR_stage="production")
     run("tofu plan -out=change")
     actions = {c["address"]: c["change"]["actions"] for c in read("tofu show -json change")["resource_changes"]}
-    updated = [VERSION, "azurerm_gallery_application_version.agent", "azurerm_resource_group_template_deployment.team"]
+    updated = [VERSION, DISK, "azurerm_gallery_application_version.agent", "azurerm_resource_group_template_deployment.team"]
     assert actions == {name: ["update" if name in updated else "no-op"] for name in [*actions, *updated]}, actions
     run("tofu apply change")
     run("tofu plan -detailed-exitcode")
@@ -115,8 +157,16 @@ def main(work):
         os.environ.update(word.split("=", 1) for word in shlex.split((work / "env").read_text()) if word != "export")
         os.chdir(work / "examples/packer")
         packer(disk)
-        os.chdir(work / "examples/terraform")
-        terraform(disk, plugins)
+        configure_provider(disk)
+        # The provider mostly sleeps, so the two configurations run at the same time.
+        other = multiprocessing.get_context("fork").Process(target=soft_delete, args=(disk, plugins))
+        other.start()
+        try:
+            os.chdir(work / "examples/terraform")
+            terraform(disk, plugins)
+        finally:
+            other.join()
+        assert other.exitcode == 0, "the soft delete test failed"
     finally:
         cluster.terminate()
         cluster.wait()

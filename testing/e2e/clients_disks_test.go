@@ -3,21 +3,21 @@
 package e2e
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 )
 
-func TestClientsDisks(t *testing.T) {
+func TestClientsDisks(t *testing.T) { azDisks(t, debianPython) }
+
+func azDisks(t *testing.T, python string) {
 	c, dir := develop(t, "a,b"), t.TempDir()
 	raw := image(t, filepath.Join(dir, "disk.raw"), 12, 1)
 	vhd := convert(t, raw, "vpc", filepath.Join(dir, "disk.vhd"), "-o", "subformat=fixed,force_size=on")
 	c.at("a").ok(t, "publish", image(t, filepath.Join(dir, "old.raw"), 1, 2), "g/i/0.1.0")
 
-	story := exec.CommandContext(t.Context(), "/usr/bin/python3", "../clients/az_disks.py")
-	story.Env = append(os.Environ(), "LOGGIA_ADDRESS="+c.address("a"), "REQUESTS_CA_BUNDLE="+c.vars["LOGGIA_CACERT"],
-		"AZURE_CONFIG_DIR="+filepath.Join(dir, "azure"), "AZURE_CORE_COLLECT_TELEMETRY=no",
+	story := exec.CommandContext(t.Context(), python, "../clients/az_disks.py")
+	story.Env = append(clientEnv(t), "LOGGIA_ADDRESS="+c.address("a"), "REQUESTS_CA_BUNDLE="+c.vars["LOGGIA_CACERT"],
 		"STORY_VHD="+vhd, "STORY_TOKEN="+newARM(t, c, "a").token)
 	for _, name := range []string{"LOGGIA_CLIENT_ID", "LOGGIA_CLIENT_SECRET", "LOGGIA_SUBSCRIPTION"} {
 		story.Env = append(story.Env, name+"="+c.vars[name])

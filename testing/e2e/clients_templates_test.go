@@ -10,17 +10,17 @@ import (
 )
 
 // TestClientsTemplates deploys a handwritten template and compiled Bicep with the stock Azure CLI.
-func TestClientsTemplates(t *testing.T) {
+func TestClientsTemplates(t *testing.T) { azTemplates(t, debianPython) }
+
+func azTemplates(t *testing.T, python string) {
 	c, dir := develop(t, "a,b"), t.TempDir()
 	disk := image(t, filepath.Join(dir, "disk.raw"), 4, 1)
 	c.ok(t, "upload", disk, "--name", "base")
 
-	story := exec.CommandContext(t.Context(), "/usr/bin/python3", "../clients/az_templates.py")
-	story.Env = slices.Concat(c.env, []string{
+	story := exec.CommandContext(t.Context(), python, "../clients/az_templates.py")
+	story.Env = slices.Concat(clientEnv(t), c.env, []string{
 		"LOGGIA_ADDRESS=" + c.address("b"), "REQUESTS_CA_BUNDLE=" + c.vars["LOGGIA_CACERT"], "STORY_DIR=" + dir,
 		"LOGGIA_CLIENT_ID=" + c.vars["LOGGIA_CLIENT_ID"], "LOGGIA_CLIENT_SECRET=" + c.vars["LOGGIA_CLIENT_SECRET"],
-		"AZURE_CONFIG_DIR=" + filepath.Join(dir, "azure"), "AZURE_CORE_COLLECT_TELEMETRY=no",
-		"AZURE_AUTO-UPGRADE_ENABLE=no", "AZURE_EXTENSION_USE_DYNAMIC_INSTALL=no",
 	})
 	if out, err := story.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

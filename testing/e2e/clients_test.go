@@ -22,6 +22,26 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
+// debianPython has Debian's Azure CLI and SDK.
+const debianPython = "/usr/bin/python3"
+
+// clientEnv is the base environment of an Azure client: no user settings, no telemetry, and a proxy that refuses
+// every request, such as a check for updates, to a host other than loopback.
+func clientEnv(t *testing.T) []string {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Logf("refused a request to %s", r.Host)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	t.Cleanup(proxy.Close)
+	home := t.TempDir()
+	return []string{
+		"PATH=" + os.Getenv("PATH"), "NODE_PATH=" + os.Getenv("NODE_PATH"), "HOME=" + home, "LC_ALL=C.UTF-8",
+		"https_proxy=" + proxy.URL, "http_proxy=" + proxy.URL, "no_proxy=127.0.0.1,localhost",
+		"AZURE_CONFIG_DIR=" + filepath.Join(home, "azure"), "AZURE_CORE_COLLECT_TELEMETRY=no", "AZURE_CORE_NO_COLOR=true",
+		"AZURE_AUTO-UPGRADE_ENABLE=no", "AZURE_EXTENSION_USE_DYNAMIC_INSTALL=no",
+	}
+}
+
 // gallery of clients: three regions as processes, and the environment from which alone the clients work.
 type stage struct {
 	*servers
@@ -78,9 +98,9 @@ func newStage(t *testing.T) *stage {
 	if err := json.Unmarshal([]byte(expired), &short); err != nil {
 		t.Fatal(err)
 	}
-	s.env = append(os.Environ(), "STORY_PRINCIPAL="+principal.ID, "STORY_CLIENT_ID="+principal.ClientID, "STORY_CLIENT_SECRET="+principal.ClientSecret, "STORY_EXPIRED="+short.Secret, "STORY_REGIONS=north,east,south", "STORY_SNAPSHOT="+base, fmt.Sprintf("STORY_PAGED=%d", pagedSnapshots), "STORY_DIR="+work,
+	s.env = append(clientEnv(t), "STORY_PRINCIPAL="+principal.ID, "STORY_CLIENT_ID="+principal.ClientID, "STORY_CLIENT_SECRET="+principal.ClientSecret, "STORY_EXPIRED="+short.Secret, "STORY_REGIONS=north,east,south", "STORY_SNAPSHOT="+base, fmt.Sprintf("STORY_PAGED=%d", pagedSnapshots), "STORY_DIR="+work,
 		"STORY_PACKAGE="+packages.URL+"/agent.tgz", "STORY_VHD="+packages.URL+"/disk.vhd", "REQUESTS_CA_BUNDLE="+s.vars["LOGGIA_CACERT"], "NODE_EXTRA_CA_CERTS="+s.vars["LOGGIA_CACERT"],
-		"AZURE_CONFIG_DIR="+filepath.Join(work, "azure"), "AZURE_CORE_COLLECT_TELEMETRY=no", "AZURE_CORE_NO_COLOR=true", "LOGGIA_ADDRESS="+s.address("north"))
+		"LOGGIA_ADDRESS="+s.address("north"))
 	for _, name := range []string{"LOGGIA_CACERT", "LOGGIA_TENANT", "LOGGIA_SUBSCRIPTION", "LOGGIA_CLIENT_ID", "LOGGIA_CLIENT_SECRET"} {
 		if s.vars[name] == "" {
 			t.Fatalf("the environment lacks %s", name)
@@ -156,9 +176,9 @@ func TestClients(t *testing.T) {
 	s := newStage(t)
 	t.Run("Go", func(t *testing.T) { s.story(t, sdk(t), "v8", "v5") })
 	t.Run("JavaScript", func(t *testing.T) { s.story(t, "node", "story.mjs") })
-	t.Run("Python", func(t *testing.T) { s.story(t, "/usr/bin/python3", "story.py") })
+	t.Run("Python", func(t *testing.T) { s.story(t, debianPython, "story.py") })
 	t.Run("CLI", func(t *testing.T) {
-		s.story(t, "/usr/bin/python3", "az.py")
+		s.story(t, debianPython, "az.py")
 		out := filepath.Join(t.TempDir(), "pulled.raw")
 		s.at("east").ok(t, "pull", "gal_keep/debian/1.0.0", "-o", out)
 		same(t, s.disk, out)
@@ -227,7 +247,7 @@ func (s *stage) full(t *testing.T) {
 
 // pollers are the clients that wait for an operation, by their versions' last number.
 func pollers(t *testing.T) [][]string {
-	return [][]string{{sdk(t)}, {"node", "story.mjs"}, {"/usr/bin/python3", "story.py"}, {"/usr/bin/python3", "az.py"}}
+	return [][]string{{sdk(t)}, {"node", "story.mjs"}, {debianPython, "story.py"}, {debianPython, "az.py"}}
 }
 
 // polls starts every client: each makes a version of a snapshot in three regions, asking a region's node, and waits for it by its own poller. It

@@ -1,4 +1,4 @@
-# A community gallery with an image and an application. See ../../terraform.md.
+# A community gallery with an image, a disk made from it, and an application. See ../../terraform.md.
 
 terraform {
   required_providers {
@@ -93,6 +93,18 @@ resource "azurerm_shared_image_version" "debian" {
     name                   = "east"
     regional_replica_count = 1
   }
+}
+
+resource "azurerm_managed_disk" "debian" {
+  name                       = "debian"
+  resource_group_name        = azurerm_resource_group.images.name
+  location                   = "east"
+  storage_account_type       = "Standard_LRS"
+  os_type                    = "Linux"
+  create_option              = "FromImage"
+  gallery_image_reference_id = azurerm_shared_image_version.debian.id
+  disk_size_gb               = 30
+  tags                       = { stage = var.stage }
 }
 
 resource "azurerm_management_lock" "debian" {
