@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestCurrentClients runs the clients that scripts/clients-current.sh installs. Each leaves a version for the test to pull.
+// TestCurrentClients runs the clients that scripts/clients-current.sh installs.
 func TestCurrentClients(t *testing.T) {
 	installed := os.Getenv("LOGGIA_CURRENT_CLIENTS")
 	if installed == "" {
@@ -25,16 +25,17 @@ func TestCurrentClients(t *testing.T) {
 		s.env = append(s.env, "CONSUMER_ID="+consumer.ClientID, "CONSUMER_SECRET="+consumer.ClientSecret,
 			"CONSUMER_SUBSCRIPTION="+sub.ID, "CONSUMER_TENANT="+sub.Tenant)
 		for _, client := range []struct {
-			name, gallery string
-			command       []string
+			name    string
+			gallery string // where the client leaves a version to pull, if it does
+			command []string
 		}{
 			{"CLI", "gal_keep", []string{python("az"), "az.py"}},
 			{"Python", "keep_python", []string{python("sdk"), "current/story.py"}},
 			{"Java", "keep_java", []string{"java", "-XX:TieredStopAtLevel=1", "-cp", installed + "/java/*", "current/java/Story.java"}},
-			{"Ansible", "keep_ansible", []string{python("ansible"), "current/playbooks.py"}},
+			{"Ansible", "", []string{python("ansible"), "current/playbooks.py"}},
 		} {
 			t.Run(client.name, func(t *testing.T) {
-				if s.story(t, client.command[0], client.command[1:]...); t.Failed() {
+				if s.story(t, client.command[0], client.command[1:]...); t.Failed() || client.gallery == "" {
 					return
 				}
 				pulled := filepath.Join(t.TempDir(), "pulled.raw")

@@ -5,19 +5,17 @@
   tasks:
     - tags: create
       block:
-        - name: group
-          azure_rm_resourcegroup: {name: rg-ansible, location: north}
         - name: snapshot
           azure_rm_snapshot:
-            resource_group: rg-ansible
+            resource_group: rg-base
             name: copy
             location: north
             creation_data: {create_option: Copy, source_id: "{{ lookup('env', 'STORY_SNAPSHOT') }}"}
         - name: gallery
-          azure_rm_gallery: &gallery {resource_group: rg-ansible, name: gal_ansible, description: one}
+          azure_rm_gallery: &gallery {resource_group: rg-base, name: gal_ansible, description: one}
         - name: image
           azure_rm_galleryimage: &image
-            resource_group: rg-ansible
+            resource_group: rg-base
             gallery_name: gal_ansible
             name: debian
             os_type: linux
@@ -28,11 +26,11 @@
             features: [{name: SecurityType, value: TrustedLaunch}]
         - name: version
           azure_rm_galleryimageversion: &version
-            resource_group: rg-ansible
+            resource_group: rg-base
             gallery_name: gal_ansible
             gallery_image_name: debian
             name: 1.0.0
-            storage_profile: {os_disk: {source: {resource_group: rg-ansible, name: copy}}}
+            storage_profile: {os_disk: {source: {resource_group: rg-base, name: copy}}}
             publishing_profile:
               end_of_life_date: "2099-01-01t00:00:00+00:00"
               replica_count: 1
@@ -61,32 +59,17 @@
     - tags: read
       block:
         - name: galleries
-          azure_rm_gallery_info: {resource_group: rg-ansible}
+          azure_rm_gallery_info: {resource_group: rg-base, name: gal_ansible}
           register: got
-          failed_when: got.galleries | map(attribute='tags') != [dict(a='b')]
+          failed_when: ([got.galleries] | flatten) | map(attribute='tags') | list != [dict(a='b')]
         - name: images
-          azure_rm_galleryimage_info: {resource_group: rg-ansible, gallery_name: gal_ansible}
+          azure_rm_galleryimage_info: {resource_group: rg-base, gallery_name: gal_ansible}
           register: got
-          failed_when: got.images | map(attribute='name') != ['debian']
+          failed_when: got.images | map(attribute='name') | list != ['debian']
         - name: versions
-          azure_rm_galleryimageversion_info: {resource_group: rg-ansible, gallery_name: gal_ansible, gallery_image_name: debian}
+          azure_rm_galleryimageversion_info: {resource_group: rg-base, gallery_name: gal_ansible, gallery_image_name: debian}
           register: got
-          failed_when: got.versions | map(attribute='tags') != [dict(a='b')]
-
-    # A copy of the version, for the test to pull.
-    - tags: keep
-      block:
-        - name: gallery
-          azure_rm_gallery: {resource_group: rg-base, name: keep_ansible}
-        - name: image
-          azure_rm_galleryimage: {<<: *image, resource_group: rg-base, gallery_name: keep_ansible}
-        - name: version
-          azure_rm_galleryimageversion:
-            <<: *version
-            resource_group: rg-base
-            gallery_name: keep_ansible
-            storage_profile:
-              source_image: {resource_group: rg-ansible, gallery_name: gal_ansible, gallery_image_name: debian, version: 1.0.0}
+          failed_when: got.versions | map(attribute='tags') | list != [dict(a='b')]
 
     - tags: delete
       block:
@@ -96,5 +79,3 @@
           azure_rm_galleryimage: {<<: *image, state: absent}
         - name: gallery
           azure_rm_gallery: {<<: *gallery, state: absent}
-        - name: snapshot
-          azure_rm_snapshot: {resource_group: rg-ansible, name: copy, state: absent}

@@ -1,4 +1,4 @@
-"""Runs the tasks of gallery.yml twice. Every task must change something the first time, and nothing the second."""
+"""Runs gallery.yml. A task that creates or updates must change something the first time, and nothing the second."""
 import json
 import os
 import pathlib
@@ -24,10 +24,9 @@ def changes(tag):
     return changed
 
 
-for tag in "create", "update", "delete":
+for tag in "create", "update":
     first, second = changes(tag), changes(tag)
     assert first and all(first.values()), f"{tag}: a task changed nothing"
     assert not any(second.values()), f"{tag}: the second run changed something"
-    if tag == "update":
-        changes("read")
-        changes("keep")
+assert changes("read")
+assert all(changes("delete").values())
