@@ -38,7 +38,7 @@ FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
-.PHONY: help build dist test-dist test cover test-full test-clients test-terraform test-devices apidiff demo demo-full
+.PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: lint-web test-browser bench-console
@@ -47,7 +47,7 @@ FUZZSEED  ?=
 ##@ Build and try
 
 help: ## this list
-	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-20s %s\n", $$1, $$2 }' Makefile
 
 build: ## build bin/loggia, a static binary
 	$(GO) build -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
@@ -110,6 +110,11 @@ test-clients: build ## Azure's own clients (CLI, Python, Go, JavaScript), unmodi
 	@scripts/setup.sh test clients
 	@scripts/clients.sh $(CACHE)/clients
 	@LOGGIA_GOSDK=$(CACHE)/clients/gosdk PATH=$(CACHE)/clients/npm/node_modules/.bin:$$PATH NODE_PATH=$(CACHE)/clients/npm/node_modules $(GO) test -tags full,clients -count=1 -v -timeout 20m -run '^TestClients' ./testing/e2e
+
+test-clients-current: ## the current Azure CLI, the Python and Java SDKs and Ansible, at pinned versions
+	@scripts/setup.sh test
+	@scripts/clients-current.sh $(CACHE)/clients-current
+	@LOGGIA_CURRENT_CLIENTS=$(CACHE)/clients-current $(GO) test -tags full,clients -count=1 -v -timeout 30m -run '^TestCurrentClients$$' ./testing/e2e
 
 test-terraform: build ## the Terraform and Packer examples, with tools from conda-forge (slow; not in CI)
 	python3 testing/clients/terraform.py $(LOGGIA_BIN)

@@ -103,7 +103,7 @@ def terraform(disk, plugins):
     assert read("tofu output -json public_name").startswith("golden-")
     assert_pulls("golden/debian/2022.06.08", disk)
     refused("loggia version delete golden/debian/2022.06.08", "lock")
-    assert state()[DISK]["disk_size_gb"] == 30
+    assert state()[DISK]["disk_size_gb"] == 1
 
     env.update(TF_VAR_replicas="1", TF_VAR_stage="production")
     run("tofu plan -out=change")

@@ -103,7 +103,6 @@ resource "azurerm_managed_disk" "debian" {
   os_type                    = "Linux"
   create_option              = "FromImage"
   gallery_image_reference_id = azurerm_shared_image_version.debian.id
-  disk_size_gb               = 30
   tags                       = { stage = var.stage }
 }
 

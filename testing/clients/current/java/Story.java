@@ -168,7 +168,7 @@ public class Story {
         compute.galleryImageVersions().deleteByGalleryImage(GROUP, GALLERY, "debian", "1.0.0");
         assertEquals("1.0.0", client.getSoftDeletedResources().listByArtifactName(GROUP, GALLERY, "images", "debian").iterator().next().name());
         var restored = client.getGalleryImageVersions().createOrUpdate(GROUP, GALLERY, "debian", "1.0.0",
-            new GalleryImageVersionInner().withLocation(HOME).withRestore(true));
+            new GalleryImageVersionInner().withLocation(HOME).withRestore(true).withStorageProfile(new GalleryImageVersionStorageProfile()));
         assertEquals(Map.of("a", "b"), restored.tags());
         updateGallery(new GalleryUpdate().withSoftDeletePolicy(new SoftDeletePolicy().withIsSoftDeleteEnabled(false)));
     }
