@@ -4,7 +4,7 @@ import io, json, os, shlex, subprocess, sys, tempfile, time
 if sys.argv[1:] == ["poll"]:  # the one who polls asks another node than the rest, so has a configuration of its own
     os.environ["AZURE_CONFIG_DIR"] = tempfile.mkdtemp(dir=os.environ["STORY_DIR"])
 
-from azure.cli.core import get_default_cli
+from azure.cli.core import __version__, get_default_cli
 
 E = os.environ
 BASE, SUB, REGIONS = E["LOGGIA_ADDRESS"], E["LOGGIA_SUBSCRIPTION"], E["STORY_REGIONS"].split(",")
@@ -251,6 +251,15 @@ def wrong():
     patch(id_of("/images/debian/versions/1.0.0"), {"properties": {"safetyProfile": {"blockDeletionBeforeEndOfLife": False}}})
 
 
+def undelete():
+    one = f"-g {RG} -r {GAL} -i debian -e 1.0.0"
+    az(f"sig update -g {RG} -r {GAL} --soft-delete true")
+    az(f"sig image-version delete {one}")
+    refused(": 3 ", f"sig image-version show {one}")
+    eq(az(f"sig image-version undelete {one} -l {A}")["provisioningState"], "Succeeded")
+    az(f"sig update -g {RG} -r {GAL} --soft-delete false")
+
+
 def right():
     az(f"sig image-version delete -g {RG} -r {GAL} -i debian -e 1.0.0")
     az(f"sig image-definition delete -g {RG} -r {GAL} -i debian")
@@ -304,5 +313,7 @@ steps = [("cloud register, login, account", login), ("group create, exists, list
          ("sig image-version create --no-wait, wait, update", version), ("sig gallery-application and version", application),
          ("resource list, show, tag; tag create, update, list, delete", generic), ("deleted in the wrong order: refused", wrong),
          ("deleted in the right order, group delete", right), ("a version to be pulled elsewhere", keep)]
+if not __version__.startswith("2.45."):  # Debian's CLI has no undelete
+    steps.insert(-2, ("sig image-version undelete", undelete))
 for name, f in steps:
     step(name, f)

@@ -144,7 +144,7 @@ func (s *stage) story(t *testing.T, name string, args ...string) {
 
 func (s *stage) storyWith(t *testing.T, env []string, name string, args ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	began := time.Now()
 	cmd := s.command(t, ctx, name, args...)
