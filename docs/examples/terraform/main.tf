@@ -101,6 +101,7 @@ resource "azurerm_managed_disk" "debian" {
   location                   = "east"
   storage_account_type       = "Standard_LRS"
   os_type                    = "Linux"
+  hyper_v_generation         = "V1" # the image's; without it, every plan replaces the disk
   create_option              = "FromImage"
   gallery_image_reference_id = azurerm_shared_image_version.debian.id
   tags                       = { stage = var.stage }
