@@ -12,7 +12,7 @@ import (
 func TestErrorsNameTheFlag(t *testing.T) {
 	for _, c := range []struct{ args, field, message, want string }{
 		{"version update g/i/1.0.0 --regions a=1=Tape", "properties.publishingProfile.targetRegions[0].storageAccountType",
-			"one of , Standard_LRS", `--regions "a=1=Tape": must be one of Standard_LRS`},
+			"must be one of Standard_LRS", `--regions "a=1=Tape": must be one of Standard_LRS`},
 		{"image create g/i --os-type x --generation y", "properties.osType",
 			"properties.osType: bad; properties.hyperVGeneration: bad", `--os-type "x": bad; --generation "y": bad`},
 		{"token delete abc", "id", "bad", `id "abc": bad`},
