@@ -188,8 +188,8 @@ This page lists the Azure operations and fields that Loggia supports. It is gene
 
 *Same* means that Loggia returns the responses that unmodified Azure clients expect (` + "`make test-clients`" + `). Operations marked *not yet* return 404.
 
-The tested clients are the Azure CLI, the Go, Python and JavaScript SDKs, and [OpenTofu with the azurerm provider](terraform.md).
-The .NET and Java SDKs are untested.
+The tested clients are the Azure CLI, the Go, Python, Java and JavaScript SDKs, Ansible, and [OpenTofu with the azurerm provider](terraform.md).
+The .NET SDK is untested.
 
 `
 
