@@ -88,7 +88,7 @@ func TestSlowSendersStayWithinTheBudget(t *testing.T) {
 			t.Errorf("the server reads %d bodies of up to 1 MiB, want 1 to 32", reading)
 		}
 		other, out := w.deployment("Incremental", `{resources: []}`, ""), httptest.NewRecorder()
-		time.Sleep(time.Second)
+		<-time.After(time.Second)
 		if h.ServeHTTP(out, httpRequest("PUT", deploymentID, strings.NewReader(other))); out.Code != http.StatusCreated {
 			t.Errorf("a request behind stalled ones got %d %s", out.Code, out.Body)
 		}

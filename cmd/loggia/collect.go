@@ -87,7 +87,7 @@ func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1
 			return v1.Collections{}, err
 		}
 		if all.Off && !r.DryRun {
-			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect", Message: "garbage collection is off; turn it on with: loggia operator collect on"}
+			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect", Message: "garbage collection is off; turn it on with: loggia operator gc on"}
 		}
 		open := slices.ContainsFunc(all.Value, func(x v1.Collection) bool {
 			return x.Asked >= asked.Request && (x.Answered < asked.Request || x.State == "Waiting")
@@ -154,7 +154,7 @@ func collectionTable(all v1.Collections) table {
 			size(x.GarbageBytes), size(x.Compacted), why)
 	}
 	if all.Off {
-		t.add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator collect on")
+		t.add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator gc on")
 	}
 	return t
 }
