@@ -82,7 +82,7 @@ func (e *entry) mayCondemn(c *command.RepositoryCondemn, old *gallery.Repository
 		return err
 	}
 	if e.Cluster().CollectionOff {
-		return fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator collect on)")
+		return fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator gc on)")
 	}
 	if old.Unsure && len(c.Keys) == 0 { // an inline list has only packs without a live chunk
 		return fail(gallery.ErrNotAllowed, name, "the store has not been reindexed since the cluster was recovered")
@@ -108,7 +108,7 @@ func repositorySweep(e *entry, c *command.RepositorySweep) (*none, error) {
 		return nil, fail(gallery.ErrStaleRepository, name, "no collection of epoch %d is under way", c.Epoch)
 	}
 	if e.Cluster().CollectionOff {
-		return nil, fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator collect on)")
+		return nil, fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator gc on)")
 	}
 	if over := old.Condemned.Time.Add(c.Grace); e.Now().Before(over) {
 		return nil, fail(gallery.ErrUnavailable, name, "the grace period ends at %s", over.Format(time.RFC3339))

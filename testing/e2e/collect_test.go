@@ -158,7 +158,7 @@ func TestCollect(t *testing.T) {
 
 	t.Run("off means off", func(t *testing.T) {
 		c.ok(t, "operator", "collect", "off")
-		c.fails(t, 5, []string{"collect on"}, "operator", "collect", "--region", "a")
+		c.fails(t, 5, []string{"gc on"}, "operator", "collect", "--region", "a")
 		c.ok(t, "operator", "collect", "on")
 		c.ok(t, "operator", "collect", "--region", "a")
 		c.fails(t, 3, nil, "operator", "collect", "--region", "nowhere")

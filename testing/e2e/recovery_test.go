@@ -78,7 +78,7 @@ func TestRecovery(t *testing.T) {
 	pulls("e", "g/i/2.0.0", two)
 
 	t.Run("collection waits for an operator", func(t *testing.T) {
-		d.fails(t, 5, []string{"collect on"}, "operator", "collect", "--region", "d")
+		d.fails(t, 5, []string{"gc on"}, "operator", "collect", "--region", "d")
 		d.ok(t, "operator", "collect", "on")
 		for _, r := range []string{"d", "e"} { // the one was started again, the other one was not
 			d.ok(t, "operator", "collect", "--region", r)
