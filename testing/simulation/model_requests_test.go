@@ -142,6 +142,7 @@ type reader struct {
 	get  func(context.Context, *session) ([]byte, error)
 	// anonymous is set if the activity log cannot know the caller.
 	anonymous bool
+	copies    bool // the event must say "used as a source"
 }
 
 // attempt downloads once. Wrong bytes are a failure at any time.

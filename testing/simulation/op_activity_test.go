@@ -20,11 +20,12 @@ type download struct {
 	content
 	what, caller string
 	began        time.Time
+	copies       bool
 }
 
 // expectEvent notes a download that the owner's activity log must show.
 func (s *sim) expectEvent(r reader, c content, began time.Time) {
-	d := download{content: c, what: r.what, caller: r.by.id, began: began}
+	d := download{content: c, what: r.what, caller: r.by.id, began: began, copies: r.copies}
 	if r.anonymous {
 		d.caller = ""
 	}
@@ -58,7 +59,8 @@ func (s *sim) checkEvents() {
 }
 
 func (d download) matches(e gallery.Event) bool {
-	return strings.EqualFold(e.Resource, d.id) && e.Caller == d.caller && !e.Time.Before(d.began.Add(-time.Second))
+	return strings.EqualFold(e.Resource, d.id) && e.Caller == d.caller &&
+		d.copies == strings.Contains(e.Note, "used as a source") && !e.Time.Before(d.began.Add(-time.Second))
 }
 
 // awaitEvents returns when every download has its event.

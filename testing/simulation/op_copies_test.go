@@ -42,7 +42,7 @@ func (s *sim) copyByDiskID(source version) {
 			return err
 		}}) {
 		if s.model[v.id] = v; holders == 1 {
-			s.expectEvent(reader{by: v.owner.user, what: "copy of " + source.String()}, source.content, began)
+			s.expectEvent(reader{by: v.owner.user, what: "copy of " + source.String(), copies: true}, source.content, began)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (s *sim) exportVersion(v version) {
 		"location":   d.regions[0],
 		"properties": object{"creationData": object{"createOption": "FromImage", "galleryImageReference": object{"id": v.id}}}}))
 	s.model[d.id] = d
-	s.expectEvent(reader{by: v.owner.user, what: "export of " + v.String()}, v.content, began)
+	s.expectEvent(reader{by: v.owner.user, what: "export of " + v.String(), copies: true}, v.content, began)
 }
 
 func (s *sim) deleteDisk(d disk) {
