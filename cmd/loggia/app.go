@@ -57,7 +57,7 @@ func (c appCommands) appCreate() *cobra.Command {
 		}
 		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) {
-			return galleryCommands{c.cli}.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
+			return galleryCommands(c).patchDefinition(cmd, cl, n, updateFlags{tags: tag})
 		}
 		if err != nil {
 			return err
@@ -154,7 +154,7 @@ func (c appCommands) appPull() *cobra.Command {
 		if config {
 			which = gallery.LUNConfig
 		}
-		return pullCommands{c.cli}.pull(cmd.Context(), cl, v, pulling{disk: lun(which), out: out, as: outputFlags{format: string(diskformat.OutputRaw)}})
+		return pullCommands(c).pull(cmd.Context(), cl, v, pulling{disk: lun(which), out: out, as: outputFlags{format: string(diskformat.OutputRaw)}})
 	})
 	return cmd
 }

@@ -140,7 +140,7 @@ If a script fails, the command prints its output and exits with its exit code (1
 
 // appUpdate updates this machine if the arguments have versions, and a definition otherwise.
 func (c appCommands) appUpdate() *cobra.Command {
-	cmd := galleryCommands{c.cli}.definitionUpdate("app", appName)
+	cmd := galleryCommands(c).definitionUpdate("app", appName)
 	updateDefinition := cmd.RunE
 	isDefinitionFlag := map[string]bool{}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { isDefinitionFlag[f.Name] = true })

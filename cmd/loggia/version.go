@@ -28,7 +28,7 @@ func (c versionCommands) versionCommand() *cobra.Command {
 			}
 			return c.print(l.Value, versionTable(l.Value...))
 		})},
-		c.versionShow(), publishCommands{c.cli}.versionCopy(), c.versionUpdate(), c.versionDelete(),
+		c.versionShow(), publishCommands(c).versionCopy(), c.versionUpdate(), c.versionDelete(),
 		c.versionListDeleted(), c.versionRestore(), c.versionPurge(),
 	)
 	return cmd
@@ -115,7 +115,7 @@ func (c versionCommands) versionUpdate() *cobra.Command {
 			return err
 		}
 		if *dryRun {
-			return publishCommands{c.cli}.dryRunUpdate(cmd.Context(), cl, n, p)
+			return publishCommands(c).dryRunUpdate(cmd.Context(), cl, n, p)
 		}
 		v, err := cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
 		if err != nil {
