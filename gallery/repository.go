@@ -34,16 +34,16 @@ type Condemnation struct {
 	Began uint64 `cbor:"5,keyasint,omitempty" since:"3"`
 	// Sweeping says that the grace time is over and that nothing older relies on the keys: they may be deleted.
 	Sweeping bool `cbor:"6,keyasint,omitempty" since:"3"`
-	// Keys is the list itself, if the store had no room for it. The segments may then still name its packs, so the
-	// repository is Unsure until they have been rewritten.
-	Keys []string `cbor:"7,keyasint,omitempty" since:"11"`
+	// Keys is the list itself, separated by spaces, if the store had no room for it. The segments may then still name
+	// its packs, so the repository is Unsure until they have been rewritten.
+	Keys string `cbor:"7,keyasint,omitempty" since:"11"`
 }
 
 // MaxInlineKeys limits Condemnation.Keys to what fits into a command.
 const MaxInlineKeys = 256
 
 // Inline reports whether there is a condemnation and the state holds its list.
-func (c *Condemnation) Inline() bool { return c != nil && len(c.Keys) > 0 }
+func (c *Condemnation) Inline() bool { return c != nil && c.Keys != "" }
 
 // Repository is what the log knows of a repository. A repository that has no row has epoch 0 and
 // no segments.

@@ -17,7 +17,9 @@ type Archive interface {
 
 // NewWithArchive returns an empty machine that passes each full segment of the activity log to the archive.
 // The archive has no influence on the state.
-func NewWithArchive(a Archive) *Machine { return &Machine{state: state.New(), archive: a} }
+func NewWithArchive(a Archive) *Machine {
+	return &Machine{hashes: new(hashes), state: state.New(), archive: a}
+}
 
 // newEvent describes a user command, from the state before it runs. Events are part of the state hash, so changing any
 // of this text needs a new cluster version.

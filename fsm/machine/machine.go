@@ -25,12 +25,12 @@ type Machine struct {
 
 	mu     sync.RWMutex // guards the fields below; never held while a command is applied
 	state  *state.State
-	hashes hashes
+	hashes *hashes
 	fatal  *command.FatalError // set: nothing is applied any more
 }
 
 // New returns a machine with an empty state.
-func New() *Machine { return &Machine{state: state.New()} }
+func New() *Machine { return &Machine{hashes: new(hashes), state: state.New()} }
 
 // View returns the state as it is now.
 func (m *Machine) View() *state.View { return m.current().View() }
@@ -156,7 +156,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	}
 	m.mu.Lock()
 	old := m.state
-	m.state, m.fatal, m.hashes = next, nil, hashes{recent: []hashPoint{{next.View().Index(), next.View().Hash()}}}
+	m.state, m.fatal, m.hashes = next, nil, &hashes{recent: []hashPoint{{next.View().Index(), next.View().Hash()}}}
 	m.mu.Unlock()
 	old.Abandon()
 	return nil

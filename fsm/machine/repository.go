@@ -2,6 +2,7 @@ package machine
 
 import (
 	"slices"
+	"strings"
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -102,7 +103,8 @@ func repositoryCondemn(e *entry, c *command.RepositoryCondemn) (*gallery.Reposit
 	}
 	row := *e.Repository(c.Repository)
 	row.Epoch = e.Index()
-	row.Condemned = &gallery.Condemnation{Epoch: e.Index(), List: c.List, Time: e.Now(), Claim: c.Claim, Began: c.Began, Keys: c.Keys}
+	row.Condemned = &gallery.Condemnation{Epoch: e.Index(), List: c.List, Time: e.Now(), Claim: c.Claim, Began: c.Began,
+		Keys: strings.Join(c.Keys, " ")}
 	row.Unsure = row.Unsure || row.Condemned.Inline()
 	if c.Report != nil {
 		row.Last = reported(c.Report, c.Claim)

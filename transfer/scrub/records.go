@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
@@ -90,12 +91,12 @@ func (c *check) late(ctx context.Context, root digest.Digest) error {
 type List struct {
 	Claim uint64
 	ID    digest.Digest
-	Keys  []string // the list itself, if it is not in the store
+	Keys  string // the list itself, separated by spaces, if it is not in the store
 }
 
 func (l *List) read(ctx context.Context, r *repository.Repository) (collect.List, error) {
-	if len(l.Keys) > 0 {
-		return collect.NewList(l.Keys), nil
+	if l.Keys != "" {
+		return collect.NewList(strings.Fields(l.Keys)), nil
 	}
 	return collect.ReadList(ctx, r, l.Claim, l.ID)
 }

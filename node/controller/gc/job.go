@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"loggia/blobstore"
@@ -275,7 +276,8 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		return err
 	}
 	live := stores.Refs(j.o.State().Repository(j.key).Segments)
-	n, err := collect.Sweep(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live, Keys: c.Keys})
+	n, err := collect.Sweep(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live,
+		Keys: strings.Fields(c.Keys)})
 	if errors.Is(err, collect.ErrNoList) {
 		j.log.Warn("leaving marked objects to the next garbage collection", "error", err)
 		err = nil

@@ -126,7 +126,7 @@ func (d *Depot) Condemned(ctx context.Context, row *gallery.Repository) (func(ke
 	if err != nil {
 		return nil, err
 	}
-	list := collect.NewList(row.Condemned.Keys)
+	list := collect.NewList(strings.Fields(row.Condemned.Keys))
 	if !row.Condemned.Inline() {
 		list, err = collect.ReadList(ctx, r, row.Condemned.Claim, row.Condemned.List)
 	}
