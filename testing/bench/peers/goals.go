@@ -17,12 +17,12 @@ type reference struct {
 }
 
 var references = []reference{
-	{"publish-v1", 1.16, 0.59, 397},
-	{"publish-v2", 0.57, 0.39, 183},
-	{"replicate-v1", 0.85, 0.15, 400},
-	{"replicate-v2", 0.41, 0.11, 184},
-	{"pull-v1", 0.88, 0.91, 405},
-	{"pull-v2-with-v1", 0.54, 0.51, 185},
+	{"publish-v1", 1.05, 0.60, 397},
+	{"publish-v2", 0.50, 0.37, 183},
+	{"replicate-v1", 0.82, 0.15, 399},
+	{"replicate-v2", 0.36, 0.11, 183},
+	{"pull-v1", 0.98, 0.57, 406},
+	{"pull-v2-with-v1", 0.51, 0.45, 184},
 }
 
 // Factors by which a result may exceed what it is compared with.
