@@ -38,11 +38,32 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 			break
 		}
 		check(index, hash, &confirmedCurrent)
+		if index != confirmedCurrent {
+			n.checkAtLeadersIndex(ctx, index)
+		}
 		if index, hash, ok := n.m.LatestHash(); ok {
 			check(index, hash, &confirmedCheckpoint)
 		}
 	}
 	return nil
+}
+
+// checkAtLeadersIndex covers a node that has applied more than the leader has committed, so that no voter can answer
+// for its current index. That happens after a rolled-back voter has let two nodes lead in one term.
+func (n *Node) checkAtLeadersIndex(ctx context.Context, applied uint64) {
+	leader, _ := n.raft.Leader()
+	if leader == "" || leader == n.id.Node {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, hashCheckTimeout)
+	defer cancel()
+	committed, err := n.peers.ReadIndex(limited, leader)
+	if err != nil || committed >= applied {
+		return
+	}
+	if hash, ok := n.m.HashAt(committed); ok {
+		n.checkStateHash(ctx, committed, hash)
+	}
 }
 
 // checkStateHash reports whether a majority of the voters has the same hash at the index.

@@ -39,13 +39,19 @@ func TestOnlyTheOddOneOutIsOutvoted(t *testing.T) {
 }
 
 func TestOnlyTheDivergedNodeStops(t *testing.T) {
-	for name, onLeader := range map[string]bool{"leader": true, "follower": false} {
+	for name, onLeader := range map[string]bool{"leader": true, "follower": false, "follower ahead": false} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				c := newSimulatedCluster(t)
 				leader, _ := c.nodes[0].raft.Leader()
 				odd := c.nodes[slices.IndexFunc(c.nodes, func(n *Node) bool { return (n.ID() == leader) == onLeader })]
 				c.diverge(odd)
+				if name == "follower ahead" {
+					entry, err := command.Encode(command.Header{Time: time.Now()}, &command.ExpiryHold{Reason: gallery.HoldOperator})
+					c.must(err)
+					index, term := odd.m.Applied()
+					odd.m.Apply(index+50, term, entry)
+				}
 				<-time.After(3 * hashCheckInterval)
 
 				for _, n := range c.nodes {

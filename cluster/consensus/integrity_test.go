@@ -136,6 +136,10 @@ func TestNodeStopsBeforeItsAppliedEntriesAreOverwritten(t *testing.T) {
 			rolledBack.end(t)
 			vmSnapshot := copyDir(t, rolledBack.dir)
 			l.start(rolledBack)
+			// No election may follow the snapshot. A forgotten vote allows two leaders in one term, which only the
+			// nodes' hash check can detect.
+			reconnected := l.write("reconnected")
+			l.until("the voter's return", func() bool { return rolledBack.m.all()[reconnected] != "" })
 			l.net.Isolate(absent.id)
 			index := l.write("acknowledged", absent)
 			l.net.Isolate(holder.id)
