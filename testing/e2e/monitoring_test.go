@@ -132,7 +132,11 @@ func TestMonitoringWithPrometheus(t *testing.T) {
 	board := repositoryFile(t, "monitoring/dashboard.json")
 	selectors := regexp.MustCompile(`loggia_\w+(\{[^}$]*\})?`)
 	for _, selector := range selectors.FindAllString(repositoryFile(t, "monitoring/alerts.yml")+board, -1) {
-		expect(selector)
+		if !strings.HasPrefix(selector, "loggia_backup_") {
+			expect(selector)
+		} else if !strings.Contains(repositoryFile(t, "docs/reference/metrics.md"), "`"+selector+"`") {
+			t.Errorf("%s is not a metric", selector) // loggia dev schedules no backups, so it has no such series
+		}
 	}
 	var dashboard struct {
 		Panels []struct{ Targets []struct{ Expr string } }
@@ -149,7 +153,7 @@ func TestMonitoringWithPrometheus(t *testing.T) {
 
 	call("POST", version+"/pause", `{}`)
 	expect(`loggia_replicas_incomplete{region="b",state="paused"} == 1`)
-	expect(`absent(ALERTS{alertname!="LoggiaStoreNearlyFull"})`) // that one depends on this machine's disk
+	expect(`absent(ALERTS{alertname!~"Loggia(Store|DataDisk)NearlyFull"})`) // those depend on this machine's disk
 	c.proc.stop(t)
 	expect(`ALERTS{alertname="LoggiaClusterDown"}`)
 }

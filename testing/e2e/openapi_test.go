@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -48,7 +49,8 @@ func TestOpenAPI(t *testing.T) {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)).Public().(ed25519.PublicKey)
 	script := specScript{t: t, proxy: proxy, token: c.vars["LOGGIA_TOKEN"], variables: map[string]string{
 		"IMAGE": "/galleries/g/images/i", "VERSION": "/galleries/g/images/i/versions/1.0.0", "UUID": uuid.NewString(),
-		"PROXY": proxy.URL, "NO_CHUNKS": noChunks.String(), "PUBLIC_KEY": base64.RawURLEncoding.EncodeToString(key)}}
+		"PROXY": proxy.URL, "NO_CHUNKS": noChunks.String(), "NOW": time.Now().UTC().Format(time.RFC3339),
+		"PUBLIC_KEY": base64.RawURLEncoding.EncodeToString(key)}}
 	script.checkEvents()
 	for line := range strings.Lines(repositoryFile(t, "testing/e2e/testdata/openapi.txt")) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
