@@ -124,6 +124,9 @@ func principalDelete(e *entry, c *command.PrincipalDelete) (*none, error) {
 			state.Delete(e.Tx, t)
 		}
 	}
+	for _, credential := range e.FederatedCredentials(c.ID) {
+		state.Delete(e.Tx, credential)
+	}
 	for _, m := range e.Members(c.ID) {
 		member := *m
 		member.Groups = without(m.Groups, c.ID)

@@ -314,6 +314,7 @@ func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 		state.Delete(e.Tx, u)
 	}
 	state.Delete(e.Tx, row)
+	e.dropSignatures(row.Ref)
 	for _, d := range row.Disks {
 		e.release(d.Disk)
 	}

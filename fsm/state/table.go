@@ -29,6 +29,7 @@ type Row interface {
 		gallery.Lock | gallery.DeletedVersion | gallery.DiagnosticSetting |
 		gallery.Event | gallery.ActivityHead | gallery.ActivitySegment |
 		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance | gallery.Quota | gallery.PriceTable | gallery.UsageRecord |
+		gallery.Signature | gallery.FederatedCredential |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet
 }

@@ -214,7 +214,8 @@ func inOrder() []anyTable {
 		encryptionSets, deployments, stagedDocuments,
 		downloadURLs,
 		moderations, regionAccesses,
-		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords}
+		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords,
+		signatures, federatedCredentials}
 }
 
 // tableOf returns the table of a row type.
