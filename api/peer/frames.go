@@ -104,7 +104,7 @@ func (a *asking) ask(ctx context.Context, want []chunk.ID) (missing []chunk.ID, 
 	defer resp.Body.Close()
 	arriving, done := a.arriving(ctx, resp.Body)
 	defer done()
-	missing, err = a.read(arriving)
+	missing, err = a.read(countArrivals(ctx, arriving))
 	return missing, busy(err)
 }
 

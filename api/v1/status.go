@@ -86,6 +86,8 @@ type Replica struct {
 	Priority string          `json:"priority,omitempty"`    // high, low; empty: normal
 	Paused   *Pause          `json:"paused,omitempty"`
 
+	SentLocally int64 `json:"bytesSentLocally,omitempty"` // the part of bytesSent that did not come from another region
+
 	Zone string `json:"zone,omitempty"` // of its store
 	// Client reads since the region's nodes started, presigned URLs included. Only with ?reads=true.
 	Reads     int64 `json:"reads,omitempty"`

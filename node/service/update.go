@@ -52,7 +52,7 @@ func update[T any](ctx context.Context, s *core, t target[T], w resource.Write, 
 		case w.DryRun:
 			return row, c.Check()
 		}
-		row, err = commit[T](withAttempt(ctx, attempt), s, w, c)
+		row, err = commit[T](withChangeNote(withAttempt(ctx, attempt), v, c), s, w, c)
 		if !errors.Is(err, gallery.ErrPrecondition) || attempt+1 == updateAttempts {
 			return row, err
 		}

@@ -187,7 +187,7 @@ func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[galle
 func (b *Board) replica(v *state.View, p gallery.Replica, lun int, live map[gallery.ReplicaKey]detail) v1.Replica {
 	out := v1.Replica{Disk: string(p.Key.Disk), LUN: lun, Slot: p.Key.Slot, State: string(p.State), Total: p.Progress.Total, Have: p.Progress.Have,
 		Sent: p.Progress.Sent, Left: p.Progress.Left, Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
-		NextRetry: p.NextRetry, Started: p.Started, Finished: p.Finished}
+		NextRetry: p.NextRetry, Started: p.Started, Finished: p.Finished, SentLocally: p.CopiedLocally}
 	if s := v.Store(p.Store); s != nil {
 		out.Store, out.Zone = s.Name, s.Zone
 	}
@@ -198,14 +198,18 @@ func (b *Board) replica(v *state.View, p gallery.Replica, lun int, live map[gall
 		out.Left = 0
 		if out.Total == 0 {
 			out.Total = p.Stored // it was uploaded here
-			out.Sent = p.Stored
+			out.Sent, out.SentLocally = p.Stored, p.Stored
 		}
 		return out
 	}
 	d, ok := live[p.Key]
 	if ok {
 		worker(&out, d)
+		out.SentLocally = sentLocally(p.Key.Region, d.Live)
 		b.explain(v, p, &d, &out)
+		if out.Rate > 0 {
+			out.ETANote = assumption(v, p, d.Live, live)
+		}
 	} else {
 		b.explain(v, p, nil, &out)
 	}

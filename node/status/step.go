@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"loggia/api/peer"
@@ -62,29 +63,55 @@ func (b *Board) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Rep
 			}
 		}
 	}
-	if d != nil && out.Rate > 0 {
-		out.ETANote = assumption(v, p, d.Live)
-	}
 }
 
-// assumption says what an ETA takes for granted: the smallest limit that holds nearly all that comes, or that the rate stays as it was.
-func assumption(v *state.View, p gallery.Replica, l peer.Live) string {
+// assumption says what an ETA is based on: the smallest saturated limit that covers nearly all of the transfer, or else
+// the recent rate. all has every running transfer, since several can saturate a limit together.
+func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.ReplicaKey]detail) string {
 	var smallest *gallery.Limit
-	for _, x := range v.Limits() {
-		sum := 0.0
-		for _, s := range l.Sources {
-			if s.Failed == "" && covers(v, x.Key, p, gallery.RegionName(s.Name)) {
-				sum += s.Rate
+	text := "at the rate of the last 10 s"
+	for _, limit := range v.Limits() {
+		own := rateUnder(v, limit.Key, p, l)
+		if own <= near*l.Rate || smallest != nil && limit.Rate >= smallest.Rate {
+			continue
+		}
+		total, transfers := own, 1
+		for key, other := range all {
+			if row := v.Replica(key); row != nil && key != p.Key {
+				if rate := rateUnder(v, limit.Key, *row, other.Live); rate > 0 {
+					total, transfers = total+rate, transfers+1
+				}
 			}
 		}
-		if sum > near*float64(x.Rate) && sum > near*l.Rate && (smallest == nil || x.Rate < smallest.Rate) {
-			smallest = x
+		if total <= near*float64(limit.Rate) {
+			continue
+		}
+		smallest, text = limit, fmt.Sprintf("limited to %s by %s", limit.Rate, limit.Key)
+		if transfers > 1 {
+			text += fmt.Sprintf(", shared by %d transfers", transfers)
 		}
 	}
-	if smallest != nil {
-		return fmt.Sprintf("limited to %s by %s", smallest.Rate, smallest.Key)
+	return text
+}
+
+// rateUnder returns the part of a transfer's rate that counts against a limit.
+func rateUnder(v *state.View, limit gallery.LimitKey, p gallery.Replica, l peer.Live) (rate float64) {
+	for _, s := range l.Sources {
+		if s.Failed == "" && covers(v, limit, p, gallery.RegionName(s.Name)) {
+			rate += s.Rate
+		}
 	}
-	return "at the rate of the last 10 s"
+	return rate
+}
+
+// sentLocally returns the bytes of a running transfer that came from its own region.
+func sentLocally(region gallery.RegionName, l peer.Live) (bytes int64) {
+	for _, s := range l.Sources {
+		if name, _, _ := strings.Cut(s.Name, " "); name == string(region) {
+			bytes += s.Bytes
+		}
+	}
+	return min(bytes, l.Sent)
 }
 
 // covers says whether a limit holds for what comes to a copy from a region. Where that has several nodes it is not known which one sends.

@@ -209,7 +209,7 @@ func TestAssumption(t *testing.T) {
 		if x.held {
 			want = "limited to 1 MB/s by " + x.limit.String()
 		}
-		if got := assumption(v, gallery.Replica{Key: keyOf("d"), Claim: &gallery.Claim{Node: worker1}}, l); got != want {
+		if got := assumption(v, gallery.Replica{Key: keyOf("d"), Claim: &gallery.Claim{Node: worker1}}, l, nil); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
 		}
 	}
@@ -226,5 +226,41 @@ func TestAnImportThatFailedSaysWhy(t *testing.T) {
 	row.Imports = row.Imports[:1]
 	if s := b.version(state.New().View(), &row, nil); s.State != "InProgress" || s.Reason != "" {
 		t.Errorf("while the other disk is imported: %+v", s)
+	}
+}
+
+func TestTransfersThatShareALimitNameIt(t *testing.T) {
+	first := gallery.Replica{Key: keyOf("d"), Store: "s", Claim: &gallery.Claim{Node: worker1}}
+	second := first
+	second.Key = keyOf("e")
+	v := stateWith(t, func(tx *state.Tx) {
+		state.Put(tx, &gallery.Node{ID: "of a", Region: "a"})
+		state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{From: "a", To: "b"}, Rate: 1_000_000})
+		state.Put(tx, &first)
+		state.Put(tx, &second)
+	})
+	half := detail{Live: peer.Live{Total: 1 << 30, Rate: .48e6, Sources: []peer.LiveSource{{Name: "a", Rate: .48e6}}}}
+	got := New(Options{}).replica(v, first, 0, map[gallery.ReplicaKey]detail{first.Key: half, second.Key: half})
+	if want := "limited to 1 MB/s by a->b, shared by 2 transfers"; got.ETANote != want {
+		t.Errorf("got %q, want %q", got.ETANote, want)
+	}
+}
+
+func TestBytesFromTheSameRegion(t *testing.T) {
+	mixed := peer.Live{Total: 100, Sent: 70, Sources: []peer.LiveSource{{Name: "a", Bytes: 40}, {Name: "b slot", Bytes: 30}}}
+	for name, x := range map[string]struct {
+		row  gallery.Replica
+		want int64
+	}{
+		"uploaded":   {gallery.Replica{State: gallery.ReplicaCompleted, Stored: 100}, 100},
+		"replicated": {gallery.Replica{State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: 100, Sent: 100}}, 0},
+		"second":     {gallery.Replica{State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: 100, Sent: 90}, CopiedLocally: 90}, 90},
+		"running":    {gallery.Replica{Store: "s", Claim: &gallery.Claim{Node: worker1}}, 30},
+	} {
+		x.row.Key = keyOf("d")
+		got := New(Options{}).replica(state.New().View(), x.row, 0, map[gallery.ReplicaKey]detail{x.row.Key: {Live: mixed}})
+		if got.SentLocally != x.want {
+			t.Errorf("%s: %d bytes, want %d", name, got.SentLocally, x.want)
+		}
 	}
 }

@@ -71,6 +71,7 @@ type meter struct {
 	rate     float64
 	measured int64
 	since    time.Time
+	age      time.Duration // of the samples in rate
 }
 
 // at returns the meter as it is at a later moment, when the count is n. A clock that goes back changes nothing.
@@ -83,10 +84,12 @@ func (m meter) at(now time.Time, n int64) meter {
 		return m
 	}
 	rate := float64(max(0, n-m.measured)) / dt.Seconds()
-	weight := 1 - math.Exp(-float64(dt)/float64(RateWindow))
 	if m.rate == 0 {
-		weight = 1
+		m.age = 0
 	}
+	m.age += dt
+	// A young meter takes the plain mean, so that its first sample does not linger.
+	weight := max(1-math.Exp(-float64(dt)/float64(RateWindow)), float64(dt)/float64(m.age))
 	m.rate += weight * (rate - m.rate)
 	if n == m.measured && dt > still {
 		m.rate = 0
@@ -125,6 +128,7 @@ type Transfer struct {
 	d       Detail
 	meter   meter
 	sources []meter // as d.Sources
+	partial int64   // bytes received that d.Sent does not count yet
 }
 
 // Begin adds a transfer; one under the same key is replaced.
@@ -160,7 +164,7 @@ func (t *Transfer) Set(p Report) {
 	defer t.r.mu.Unlock()
 	now, d := t.r.now(), &t.d
 	if p.Sent > d.Sent {
-		d.Moved = now
+		d.Moved, t.partial = now, max(0, t.partial-(p.Sent-d.Sent))
 	}
 	d.Total, d.Have, d.Sent = max(d.Total, p.Total), max(d.Have, p.Have), max(d.Sent, p.Sent)
 	d.Retries, d.Wasted, d.Sources = max(d.Retries, p.Retries), max(d.Wasted, p.Wasted), p.Sources
@@ -173,7 +177,20 @@ func (t *Transfer) Set(p Report) {
 		}
 		t.sources[i] = t.sources[i].at(now, s.Bytes)
 	}
-	if m := t.meter.at(now, d.Sent); m != t.meter {
+	t.measure(now)
+}
+
+// Received counts bytes as they arrive. Set counts whole frames, which on a slow link come in bursts far apart.
+func (t *Transfer) Received(bytes int) {
+	t.r.mu.Lock()
+	defer t.r.mu.Unlock()
+	t.d.Moved, t.partial = t.r.now(), t.partial+int64(bytes)
+	t.measure(t.d.Moved)
+}
+
+// measure updates the rate; t.r.mu is held.
+func (t *Transfer) measure(now time.Time) {
+	if m := t.meter.at(now, t.d.Sent+t.partial); m != t.meter {
 		t.meter = m
 		t.r.wake()
 	}
@@ -182,7 +199,7 @@ func (t *Transfer) Set(p Report) {
 // detail is the transfer at a moment; t.r.mu is held.
 func (t *Transfer) detail(now time.Time) Detail {
 	d := t.d
-	d.At, d.Rate = now, t.meter.seen(now, d.Sent)
+	d.At, d.Rate = now, t.meter.seen(now, d.Sent+t.partial)
 	if now.Sub(d.Moved) > still {
 		d.Rate = 0
 	}
@@ -194,7 +211,24 @@ func (t *Transfer) detail(now time.Time) Detail {
 		s := &d.Sources[i]
 		s.Rate = t.sources[i].seen(now, s.Bytes)
 	}
+	apportion(d.Rate, d.Sources)
 	return d
+}
+
+// apportion scales the rates of the sources, which count whole frames, so that they add up to the transfer's.
+// While no frame has arrived, it divides by open requests.
+func apportion(total float64, sources []Source) {
+	var rates, requests float64
+	for _, s := range sources {
+		rates, requests = rates+s.Rate, requests+float64(s.InFlight)
+	}
+	for i := range sources {
+		if s := &sources[i]; rates > 0 {
+			s.Rate *= total / rates
+		} else if requests > 0 {
+			s.Rate = total * float64(s.InFlight) / requests
+		}
+	}
 }
 
 // Detail returns the transfer as it is now.

@@ -102,3 +102,24 @@ func TestClockThatJumps(t *testing.T) {
 		}
 	}
 }
+
+// Four requests share 100 kB/s, so their frames of 1 MB complete together every 40 s.
+func TestThrottledTransferIsSteady(t *testing.T) {
+	const rate, burst, total = 100_000, 4_000_000, 100_000_000
+	now := time.Unix(1e9, 0)
+	tr := NewRegistry(func() time.Time { return now }).Begin(Key{"d", 1})
+	tr.Set(Report{Total: total, Sources: []Source{{Name: "west", InFlight: 4}}})
+	for received := int64(rate); received < total/2; received += rate {
+		now = now.Add(time.Second)
+		tr.Received(rate)
+		if received%burst == 0 {
+			tr.Set(Report{Total: total, Sent: received, Sources: []Source{{Name: "west", Bytes: received, InFlight: 4}}})
+		}
+		d := tr.Detail()
+		eta, _ := d.ETA()
+		want := time.Duration((total-received)/rate) * time.Second
+		if (eta-want).Abs() > want/10 || d.At.Sub(d.Moved) > silent || d.Sources[0].Rate < near*rate {
+			t.Fatalf("after %d bytes: ETA %v, want about %v: %+v", received, eta, want, d)
+		}
+	}
+}

@@ -186,6 +186,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	}
 	j.tracked = o.Live.Begin(status.Key{Disk: string(disk.ID), Slot: j.row.Key.Slot})
 	defer j.tracked.End()
+	ctx = peer.WithArrivals(ctx, j.tracked.Received)
 	// Until the log knows of the copy: from then on it is whole, and not asked for pieces.
 	share := replicate.NewShare(g.Replica.Claim.Epoch)
 	defer o.Seeds.Begin(disk.ID, w, share).End()
