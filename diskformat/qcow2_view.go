@@ -66,34 +66,39 @@ func (r qcow2ViewReader) ReadAt(p []byte, off int64) (int, error) {
 	return done, orEOF(err, eof)
 }
 
-// readPart reads from one metadata cluster or from one run of adjacent guest clusters.
-func (r qcow2ViewReader) readPart(p []byte, off int64) (int, error) {
-	l, within := r.layout, off%writeCluster
-	if cluster, ok := r.metadata[off-within]; ok {
-		return copy(p, cluster.Value()[within:]), nil
+// Locate maps an offset within the file to a run of n guest bytes. For metadata and padding, guest is -1.
+func (v *QCOW2View) Locate(off int64) (guest, n int64) {
+	l, within := v.layout, off%writeCluster
+	if _, ok := v.metadata[off-within]; ok {
+		return -1, writeCluster - within
 	}
-	number := l.order[sort.Search(len(l.order), func(i int) bool { return l.groups[l.order[i]].at > off })-1]
+	number := v.groupAt(off)
 	group := l.groups[number]
 	if off-within == group.at {
-		table, at := make([]byte, writeCluster), group.at
-		for bit := range writeL2 {
-			if group.used[bit/64]&(1<<(bit%64)) != 0 {
-				at += writeCluster
-				binary.BigEndian.PutUint64(table[8*bit:], entryCopied|uint64(at))
-			}
-		}
-		return copy(p, table[within:]), nil
+		return -1, writeCluster - within
 	}
 	// An unused cluster has the place of the next used one, so the last match is the used one.
 	bit := sort.Search(writeL2, func(bit int) bool { return group.place(int64(bit)) > off }) - 1
-	guest := number*writeCovered + int64(bit)*writeCluster + within
-	if guest >= l.size { // padding of the last cluster
-		p = p[:min(int64(len(p)), writeCluster-within)]
-		clear(p)
-		return len(p), nil
+	if guest = number*writeCovered + int64(bit)*writeCluster + within; guest >= l.size {
+		return -1, writeCluster - within
 	}
 	_, run, _ := l.Place(guest)
-	p = p[:min(int64(len(p)), run)]
+	return guest, min(run, l.size-guest)
+}
+
+// groupAt returns the number of the group whose L2 table or data lies at an offset.
+func (v *QCOW2View) groupAt(off int64) int64 {
+	l := v.layout
+	return l.order[sort.Search(len(l.order), func(i int) bool { return l.groups[l.order[i]].at > off })-1]
+}
+
+// readPart reads from one metadata cluster or from one run of adjacent guest clusters.
+func (r qcow2ViewReader) readPart(p []byte, off int64) (int, error) {
+	guest, run := r.Locate(off)
+	if p = p[:min(int64(len(p)), run)]; guest < 0 {
+		r.readMetadata(p, off)
+		return len(p), nil
+	}
 	n, err := r.disk.ReadAt(p, guest)
 	if n == len(p) {
 		return n, nil
@@ -102,4 +107,25 @@ func (r qcow2ViewReader) readPart(p []byte, off int64) (int, error) {
 		err = nil
 	}
 	return n, cmp.Or(err, io.ErrUnexpectedEOF)
+}
+
+func (v *QCOW2View) readMetadata(p []byte, off int64) {
+	within := off % writeCluster
+	if cluster, ok := v.metadata[off-within]; ok {
+		copy(p, cluster.Value()[within:])
+		return
+	}
+	group := v.layout.groups[v.groupAt(off)]
+	if off-within != group.at { // padding of the last cluster
+		clear(p)
+		return
+	}
+	table, at := make([]byte, writeCluster), group.at
+	for bit := range writeL2 {
+		if group.used[bit/64]&(1<<(bit%64)) != 0 {
+			at += writeCluster
+			binary.BigEndian.PutUint64(table[8*bit:], entryCopied|uint64(at))
+		}
+	}
+	copy(p, table[within:])
 }

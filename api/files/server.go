@@ -7,7 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"strconv"
+	"runtime"
 	"strings"
 	"time"
 
@@ -18,6 +18,7 @@ import (
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/transfer/codec"
 )
 
 // Downloads divide bufferBudget among themselves, within these bounds. Larger reads need fewer store requests.
@@ -26,6 +27,9 @@ const (
 	minBuffer    = 256 << 10
 	maxBuffer    = 4 << 20
 )
+
+// maxEncoders limits the cores that compress responses.
+const maxEncoders = 8
 
 // DownloadLimits are the limits of one node's file downloads.
 var DownloadLimits = admission.Options{Capacity: 256, Headroom: true, MaxQueued: 1024, MaxWait: 30 * time.Second,
@@ -36,6 +40,7 @@ type Source struct {
 	Type, ID string           // of the ARM resource, for the activity log
 	Tenant   gallery.TenantID // charged if the caller is anonymous
 	Check    func() error     // fails once access has ended
+	Gzip     bool             // offers gzip to clients that do not accept zstd
 	// Open returns a file that is usable until ctx ends.
 	Open func(ctx context.Context) (File, error)
 }
@@ -50,6 +55,8 @@ type File struct {
 	Modified time.Time // zero if the URL can go back to older content
 	// Extents calls add, in order, for the parts of a range that may hold data. It is nil for qcow2.
 	Extents func(offset, length int64, add func(offset, length int64) error) error
+	// ReadFrames reads the same bytes as ReadAt, partly compressed. If it is nil, responses are never compressed.
+	ReadFrames FrameReader
 }
 
 // Server sends disks as files, for every protocol of a node.
@@ -57,12 +64,14 @@ type Server struct {
 	log                *slog.Logger
 	downloads, hashing *admission.Limiter
 	checksums          *lru.Cache[string, *checksum] // by disk id and ETag
+	encoder            *codec.Encoder
 }
 
 // NewServer returns a Server.
 func NewServer(log *slog.Logger) *Server {
-	checksums, _ := lru.New[string, *checksum](maxChecksums) // fails only for a size below 1
-	return &Server{log: log, checksums: checksums, downloads: admission.New(DownloadLimits),
+	checksums, _ := lru.New[string, *checksum](maxChecksums)                          // fails only for a size below 1
+	encoder, _ := codec.NewEncoder(min(runtime.GOMAXPROCS(0), maxEncoders), maxFrame) // fails only for sizes out of range
+	return &Server{log: log, checksums: checksums, encoder: encoder, downloads: admission.New(DownloadLimits),
 		hashing: admission.New(admission.Options{Capacity: maxHashing})}
 }
 
@@ -73,6 +82,7 @@ type Download struct {
 	request *http.Request
 	server  *Server
 	check   func() error
+	gzip    bool
 }
 
 // Serve admits a request, checks the access again, opens the file, records the download and calls send.
@@ -92,7 +102,8 @@ func (s *Server) Serve(w http.ResponseWriter, r *http.Request, source Source, se
 		return err
 	}
 	defer slot.Release()
-	d := &Download{Writer: w, request: r, server: s, check: func() error { return cmp.Or(ctx.Err(), source.Check()) }}
+	d := &Download{Writer: w, request: r, server: s, gzip: source.Gzip,
+		check: func() error { return cmp.Or(ctx.Err(), source.Check()) }}
 	if err := d.check(); err != nil {
 		return err
 	}
@@ -114,7 +125,10 @@ func (d *Download) Send() error {
 	if strings.Contains(r.Header.Get("Range"), ",") { // each part would cost a store request; RFC 9110 allows ignoring them
 		r.Header.Del("Range")
 	}
-	out := &bodyWriter{ResponseWriter: d.Writer, download: d}
+	if d.ReadFrames != nil {
+		header.Add("Vary", "Accept-Encoding")
+	}
+	out := &bodyWriter{ResponseWriter: d.Writer, download: d, encoding: d.encoding()}
 	http.ServeContent(out, r, "", d.Modified, io.NewSectionReader(d, 0, d.Size))
 	if out.readErr != nil {
 		if r.Context().Err() == nil { // the path is not logged, because it can be a secret
@@ -131,33 +145,4 @@ func (s *Server) bufferSize() int64 {
 		size /= 2
 	}
 	return size
-}
-
-// bodyWriter makes http.ServeContent copy in large reads, with a check before each.
-type bodyWriter struct {
-	http.ResponseWriter
-	download *Download
-	readErr  error
-}
-
-// ReadFrom implements io.ReaderFrom.
-func (w *bodyWriter) ReadFrom(body io.Reader) (sent int64, err error) {
-	length, err := strconv.ParseInt(w.Header().Get("Content-Length"), 10, 64)
-	out := respond.Stream(w.ResponseWriter)
-	var buffer []byte
-	for sent < length && err == nil {
-		if size := min(w.download.server.bufferSize(), length-sent); size != int64(len(buffer)) {
-			buffer = make([]byte, size)
-		}
-		if w.readErr = w.download.check(); w.readErr == nil {
-			_, w.readErr = io.ReadFull(body, buffer)
-		}
-		err = w.readErr
-		for rest := buffer; len(rest) > 0 && err == nil; { // each write has its own deadline
-			var n int
-			n, err = out.Write(rest[:min(len(rest), minBuffer)])
-			rest, sent = rest[n:], sent+int64(n)
-		}
-	}
-	return sent, err
 }

@@ -3,8 +3,6 @@ package download
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"sync"
 	"time"
@@ -13,9 +11,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
-	"loggia/transfer/manifest"
 	"loggia/transfer/replicate"
-	"loggia/transfer/repository"
 	"loggia/transfer/serve"
 )
 
@@ -133,44 +129,3 @@ func (f *fallback) Frame(refs []chunk.Ref, stored []byte) error {
 func (f *fallback) Missing([]chunk.ID) error { return nil }
 
 var _ serve.FrameWriter = (*fallback)(nil)
-
-// readAt reads guest bytes like io.ReaderAt.
-func (s *replicaSet) readAt(ctx context.Context, root manifest.Root, p []byte, off int64) (int, error) {
-	n := max(0, min(int64(len(p)), root.Length-off))
-	clear(p[:n])
-	extents := map[chunk.ID][]manifest.Extent{}
-	f := &fallback{decoder: s.reader.o.Serve.Decoder, wanted: map[chunk.ID]bool{}}
-	f.use = func(id chunk.ID, data []byte) error {
-		for _, x := range extents[id] {
-			if int64(x.Skip)+int64(x.Length) > int64(len(data)) {
-				return fmt.Errorf("%w: chunk %s has %d bytes", repository.ErrDamaged, id.Short(), len(data))
-			}
-			copy(p[x.Offset-off:], data[x.Skip:][:x.Length])
-		}
-		return nil
-	}
-	var ids []chunk.ID
-	err := manifest.Extents(ctx, s, root, min(off, root.Length), n, func(x manifest.Extent) error {
-		if id := x.Entry.ID; !x.Entry.Hole() {
-			if !f.wanted[id] {
-				ids = append(ids, id)
-			}
-			f.wanted[id], extents[id] = true, append(extents[id], x)
-		}
-		return nil
-	})
-	if err == nil {
-		o := s.reader.o.Serve
-		o.Encoder = nil // the frames do not leave this process
-		err = s.sendFrames(ctx, ids, o, f)
-	}
-	switch {
-	case err != nil:
-		return 0, err
-	case len(f.wanted) > 0:
-		return 0, fmt.Errorf("read disk at %d: %w, and no other replica has a good copy", off, repository.ErrDamaged)
-	case int(n) < len(p):
-		return int(n), io.EOF
-	}
-	return int(n), nil
-}

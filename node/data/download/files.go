@@ -85,7 +85,7 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 	}
 	d := unbuffered{&Disk{ctx: ctx, replicaSet: local, root: root}}
 	f := files.File{ReaderAt: d, Size: d.Size(), Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format),
-		Extents: d.extents}
+		Extents: d.extents, ReadFrames: d.readFrames}
 	switch format {
 	case diskformat.OutputVHD:
 		vhd, err := diskformat.NewFixedVHD(d, d.Size(), [16]byte(d.disk.Root[:16]), created)
@@ -93,12 +93,19 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 			return f, damaged(err)
 		}
 		f.ReaderAt, f.Size = vhd, vhd.Size()
+		f.ReadFrames = d.framesWithin(vhd, func(off int64) (int64, int64) {
+			if off < d.Size() {
+				return off, d.Size() - off
+			}
+			return -1, vhd.Size() - off
+		})
 	case diskformat.OutputQCOW2:
 		view, err := fs.layout(d)
 		if err != nil {
 			return f, damaged(err)
 		}
 		f.ReaderAt, f.Size, f.Extents = view.Reader(d), view.Size(), nil
+		f.ReadFrames = d.framesWithin(f.ReaderAt, view.Locate)
 	}
 	return f, nil
 }

@@ -123,6 +123,7 @@ func (l Links) Resolve(ctx context.Context, ref gallery.SnapshotRef, access gall
 		Open: func(ctx context.Context) (files.File, error) {
 			f, err := l.Files.open(ctx, local, format, s.Created)
 			f.Name, f.Modified = string(s.Ref.Name)+"."+string(format), s.Created
+			f.ReadFrames = nil // Azure's clients rely on Content-Length
 			return f, err
 		}}, nil
 }
