@@ -15,6 +15,7 @@ var internalKinds = []string{
 	"upload.", "activity.", "replica.", "upkeep.", "operations.expire", "group.sweep",
 	"repository.compact", "repository.condemn", "repository.sweep", "repository.swept",
 	"repository.claim", "repository.release", "repository.checked", "repository.doubt",
+	"feed.digests",
 	"snapshot.complete", "snapshot.fail", "version.imported", "version.importFailed",
 }
 

@@ -42,6 +42,8 @@ func fill(v reflect.Value, n *int, upto uint32) {
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		fill(v.Index(0), n, upto)
+	case reflect.Array:
+		fill(v.Index(0), n, upto)
 	case reflect.Map:
 		v.Set(reflect.ValueOf(map[string]string{"b": "2", "a": "1"}))
 	case reflect.String:

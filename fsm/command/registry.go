@@ -24,6 +24,7 @@ var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), node
 	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), upkeepDefs(), downloadURLDefs(), encryptionSetDefs(),
 	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
 	expiryHoldDefs(),
+	feedDefs(),
 	signatureDefs(), federationDefs(),
 	protectionDefs(), activityDefs(),
 	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), steeringDefs(), distanceDefs(),

@@ -82,6 +82,7 @@ func galleryDelete(e *entry, c *command.GalleryDelete) (*none, error) {
 	if children := e.Applications(c.Ref); len(children) > 0 {
 		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", some(children, "application definition", imageName))
 	}
+	e.dropFeeds(row.Ref)
 	e.dropGrants(row.Scope())
 	state.Delete(e.Tx, row)
 	return nil, nil

@@ -178,12 +178,14 @@ func (e *entry) sweepGalleries(ref gallery.GroupRef, out *command.GroupDeleted) 
 			if !spent(out) {
 				return false
 			}
+			e.dropFromFeeds(i.Ref)
 			e.dropGrants(i.Scope())
 			state.Delete(e.Tx, i)
 		}
 		if !spent(out) {
 			return false
 		}
+		e.dropFeeds(g.Ref)
 		e.dropGrants(g.Scope())
 		state.Delete(e.Tx, g)
 	}

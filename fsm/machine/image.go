@@ -85,6 +85,7 @@ func imageDelete(e *entry, c *command.ImageDelete) (*none, error) {
 	for _, d := range e.DeletedVersionsOfImage(c.Ref) {
 		e.purgeWithParent(d, e.Principal, "its definition was deleted")
 	}
+	e.dropFromFeeds(row.Ref)
 	e.dropGrants(row.Scope())
 	state.Delete(e.Tx, row)
 	return nil, nil

@@ -318,6 +318,7 @@ func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 	for _, d := range row.Disks {
 		e.release(d.Disk)
 	}
+	e.dropFeedDigests(row.Ref)
 	e.gone(e.OperationsOfVersion(row.Ref))
 	e.dropGrants(row.Scope())
 }

@@ -215,7 +215,8 @@ func inOrder() []anyTable {
 		downloadURLs,
 		moderations, regionAccesses,
 		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords,
-		signatures, federatedCredentials}
+		signatures, federatedCredentials,
+		feeds, feedDigests}
 }
 
 // tableOf returns the table of a row type.

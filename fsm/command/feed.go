@@ -1,0 +1,87 @@
+package command
+
+import "loggia/gallery"
+
+// The kinds of feeds.
+const (
+	KindFeedCreate  Kind = 610
+	KindFeedRotate  Kind = 611
+	KindFeedDelete  Kind = 612
+	KindFeedDigests Kind = 613
+)
+
+func feedDefs() []Def {
+	return from(11,
+		def[FeedCreate, *FeedCreate, gallery.Feed](KindFeedCreate, "feed.create"),
+		def[FeedRotate, *FeedRotate, gallery.Feed](KindFeedRotate, "feed.rotate"),
+		def[FeedDelete, *FeedDelete, noValue](KindFeedDelete, "feed.delete"),
+		def[FeedDigests, *FeedDigests, noValue](KindFeedDigests, "feed.digests"),
+	)
+}
+
+// FeedCreate adds a feed. It fails with ErrConflict if the tenant has one of that name, and with ErrQuota above
+// gallery.MaxFeedsPerGallery. Its result is the *gallery.Feed.
+type FeedCreate struct {
+	Feed gallery.Feed `cbor:"1,keyasint"` // apply sets Address, Created and CreatedBy
+}
+
+// FeedRotate replaces the secret of a private feed. Its result is the *gallery.Feed.
+type FeedRotate struct {
+	Gallery  gallery.GalleryRef `cbor:"1,keyasint"`
+	Name     string             `cbor:"2,keyasint"`
+	SecretID gallery.AccessID   `cbor:"3,keyasint"`
+}
+
+// FeedDelete removes a feed. It fails with ErrNotFound if the gallery has none of that name.
+type FeedDelete struct {
+	Gallery gallery.GalleryRef `cbor:"1,keyasint"`
+	Name    string             `cbor:"2,keyasint"`
+}
+
+// FeedDigests reports the digests of a version, or a failure to compute them. The first complete report stays.
+// It fails with ErrNotFound if the version was deleted or replaced.
+type FeedDigests struct {
+	Digests gallery.FeedDigests `cbor:"1,keyasint"` // apply sets Failures and Updated
+}
+
+func (*FeedCreate) Kind() Kind  { return KindFeedCreate }
+func (*FeedRotate) Kind() Kind  { return KindFeedRotate }
+func (*FeedDelete) Kind() Kind  { return KindFeedDelete }
+func (*FeedDigests) Kind() Kind { return KindFeedDigests }
+
+// Check implements Command.
+func (c *FeedCreate) Check() error { return c.Feed.Validate() }
+
+// Check implements Command.
+func (c *FeedRotate) Check() error {
+	if err := gallery.CheckFeedName(c.Name); err != nil {
+		return err
+	}
+	return checkID("secretId", c.SecretID)
+}
+
+// Check implements Command.
+func (c *FeedDelete) Check() error { return gallery.CheckFeedName(c.Name) }
+
+// Check implements Command.
+func (c *FeedDigests) Check() error { return c.Digests.Validate() }
+
+func feedTarget(r Resolver, ref gallery.GalleryRef, name string) Target {
+	return galleryTarget(r, ref, gallery.DefaultGroup).child("feeds", name)
+}
+
+// Action implements UserCommand.
+func (c *FeedCreate) Action(r Resolver) Action {
+	return feedTarget(r, c.Feed.Gallery, c.Feed.Name).write()
+}
+
+// Action implements UserCommand.
+func (c *FeedRotate) Action(r Resolver) Action {
+	return feedTarget(r, c.Gallery, c.Name).action("rotate")
+}
+
+// Action implements UserCommand.
+func (c *FeedDelete) Action(r Resolver) Action { return feedTarget(r, c.Gallery, c.Name).delete() }
+
+// IgnoresLocks implements LockExempt: a lock must not keep a leaked secret valid.
+func (*FeedRotate) IgnoresLocks() {}

@@ -1,0 +1,123 @@
+package machine
+
+import (
+	"slices"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+func feedCreate(e *entry, c *command.FeedCreate) (*gallery.Feed, error) {
+	row := c.Feed
+	g := e.Gallery(row.Gallery)
+	if g == nil {
+		return nil, notFound("gallery", row.Gallery)
+	}
+	row.Gallery, row.Address, row.Images = g.Ref, e.FeedAddress(g.Ref.Subscription, row.Name), nil
+	if e.Feed(row.Address) != nil || !row.Anonymous() && e.FeedBySecret(row.SecretID) != nil {
+		return nil, fail(gallery.ErrConflict, row.Name, "the tenant already has a feed of this name; choose another name")
+	}
+	if len(e.FeedsOfGallery(g.Ref)) >= gallery.MaxFeedsPerGallery {
+		return nil, fail(gallery.ErrQuota, g.Ref.String(), "a gallery has at most %d feeds; delete one first",
+			gallery.MaxFeedsPerGallery)
+	}
+	for _, name := range c.Feed.Images {
+		ref := gallery.ImageRef{GalleryRef: g.Ref, Image: name}
+		image := e.Image(ref)
+		if image == nil {
+			return nil, notFound("image definition", ref)
+		}
+		row.Images = append(row.Images, image.Ref.Image)
+	}
+	slices.Sort(row.Images)
+	row.Images = slices.Compact(row.Images)
+	row.Created, row.CreatedBy, row.Rotated = e.Now(), e.Principal, time.Time{}
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+// feedOf also compares the gallery, because that is what the command was authorized and admitted for.
+func (e *entry) feedOf(ref gallery.GalleryRef, name string) (*gallery.Feed, error) {
+	row := e.Feed(e.FeedAddress(ref.Subscription, name))
+	if row == nil || row.Gallery.Fold() != ref.Fold() {
+		return nil, notFound("feed", name)
+	}
+	return row, nil
+}
+
+func feedRotate(e *entry, c *command.FeedRotate) (*gallery.Feed, error) {
+	old, err := e.feedOf(c.Gallery, c.Name)
+	switch {
+	case err != nil:
+		return nil, err
+	case old.Anonymous():
+		return nil, fail(gallery.ErrNotAllowed, c.Name, "an anonymous feed has no secret; delete the feed to end access")
+	case e.FeedBySecret(c.SecretID) != nil:
+		return nil, fail(gallery.ErrConflict, c.Name, "the new secret is already in use")
+	}
+	row := *old
+	row.SecretID, row.Rotated = c.SecretID, e.Now()
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+func feedDelete(e *entry, c *command.FeedDelete) (*none, error) {
+	row, err := e.feedOf(c.Gallery, c.Name)
+	if err == nil {
+		state.Delete(e.Tx, row)
+	}
+	return nil, err
+}
+
+func feedDigestsReport(e *entry, c *command.FeedDigests) (*none, error) {
+	row := c.Digests
+	version := e.View.Version(row.Version)
+	if !row.Describes(version) {
+		return nil, notFound("image version", row.Version)
+	}
+	old := e.FeedDigests(row.Version)
+	if old.Complete() {
+		return nil, nil
+	}
+	row.Version, row.Updated, row.Failures = version.Ref, e.Now(), 0
+	if !row.Complete() {
+		if row.Failures = 1; old != nil {
+			row.Failures += old.Failures
+		}
+	}
+	state.Put(e.Tx, &row)
+	return nil, nil
+}
+
+// dropFeeds deletes the feeds of a gallery that is deleted.
+func (e *entry) dropFeeds(ref gallery.GalleryRef) {
+	for _, feed := range e.FeedsOfGallery(ref) {
+		state.Delete(e.Tx, feed)
+	}
+}
+
+// dropFromFeeds removes a deleted image from the filters that name it, so that a new image of that name is not published.
+// A feed that loses its last image is deleted, because an empty filter would admit all.
+func (e *entry) dropFromFeeds(ref gallery.ImageRef) {
+	for _, old := range e.FeedsOfGallery(ref.GalleryRef) {
+		at := slices.Index(old.Images, ref.Image)
+		switch {
+		case at < 0 || ref.Kind != gallery.ArtifactImage:
+		case len(old.Images) == 1:
+			state.Delete(e.Tx, old)
+		default:
+			row := *old
+			row.Images = slices.Delete(slices.Clone(old.Images), at, at+1)
+			state.Put(e.Tx, &row)
+		}
+	}
+}
+
+// dropFeedDigests deletes the digests of a version, unless it can still be restored.
+func (e *entry) dropFeedDigests(ref gallery.VersionRef) {
+	if row := e.FeedDigests(ref); row != nil && e.DeletedVersion(ref) == nil {
+		state.Delete(e.Tx, row)
+	}
+}
