@@ -46,8 +46,11 @@ func layerPrefix(size int64) []byte {
 	return slices.Concat(tarHeader("disk/", 0o555, qemuUser, 0), tarHeader("disk/disk.img", 0o444, qemuUser, size))
 }
 
+// LayerDiskOffset is where the qcow2 file starts in the containerDisk layer.
+const LayerDiskOffset = 2 * tarBlock
+
 // LayerSize returns the size of the containerDisk layer around a qcow2 file of the given size.
-func LayerSize(size int64) int64 { return 2*tarBlock + size + -size&(tarBlock-1) + 2*tarBlock }
+func LayerSize(size int64) int64 { return LayerDiskOffset + size + -size&(tarBlock-1) + 2*tarBlock }
 
 // Layer returns the containerDisk layer around a qcow2 file of the given size.
 func Layer(qcow2 io.ReaderAt, size int64) io.ReaderAt {

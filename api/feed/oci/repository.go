@@ -1,0 +1,147 @@
+package oci
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"loggia/api/feed"
+	"loggia/api/files"
+	"loggia/api/respond"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feedformat"
+)
+
+const digestHeader = "Docker-Content-Digest"
+
+var digestPattern = regexp.MustCompile(`^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$`)
+
+// repository is one image of a feed.
+type repository struct {
+	name  string
+	feed  feed.Feed
+	image feed.Image
+}
+
+// parseDigest returns the zero digest, which matches nothing, for a valid SHA-512 digest.
+func parseDigest(reference string) (digest.Digest, error) {
+	if !digestPattern.MatchString(reference) {
+		return digest.Digest{}, newError(http.StatusBadRequest, "DIGEST_INVALID",
+			"%.140q is not a digest; use sha256: and 64 lowercase hexadecimal digits", reference)
+	}
+	if hex, ok := strings.CutPrefix(reference, "sha256:"); ok {
+		return digest.Parse(hex)
+	}
+	return digest.Digest{}, nil
+}
+
+func documents(v feed.Version) feedformat.OCIImage {
+	return feedformat.NewOCIImage(v.Identity(), v.OSDigests())
+}
+
+func (repo *repository) manifest(w http.ResponseWriter, r *http.Request, reference string) error {
+	if !strings.Contains(reference, ":") {
+		v, err := repo.feed.Resolve(repo.image, reference)
+		if err != nil {
+			return err
+		}
+		return sendDocument(w, r, documents(v).Index)
+	}
+	wanted, err := parseDigest(reference)
+	if err != nil {
+		return err
+	}
+	for _, v := range slices.Backward(repo.image.Versions) {
+		o := documents(v)
+		for _, d := range []feedformat.Document{o.Index, o.ContainerDisk, o.Artifact} {
+			if d.Digest == wanted {
+				return sendDocument(w, r, d)
+			}
+		}
+	}
+	return newError(http.StatusNotFound, "MANIFEST_UNKNOWN", "no listed version of %s has the manifest %s", repo.name, reference)
+}
+
+// blob serves a disk or a config. Versions with the same disk share its blobs, and the highest one is logged as read.
+func (repo *repository) blob(w http.ResponseWriter, r *http.Request, reference string) error {
+	wanted, err := parseDigest(reference)
+	if err != nil {
+		return err
+	}
+	for _, v := range slices.Backward(repo.image.Versions) {
+		if wanted == v.Digests.Layer || wanted == v.Digests.OS().SHA256 {
+			return repo.sendDisk(w, r, v, wanted)
+		}
+		o := documents(v)
+		for _, d := range []feedformat.Document{o.Config, o.EmptyConfig} {
+			if d.Digest == wanted {
+				d.MediaType = "application/octet-stream"
+				return sendDocument(w, r, d)
+			}
+		}
+	}
+	return newError(http.StatusNotFound, "BLOB_UNKNOWN", "no listed version of %s has the blob %s", repo.name, reference)
+}
+
+func (repo *repository) sendDisk(w http.ResponseWriter, r *http.Request, v feed.Version, blob digest.Digest) error {
+	return repo.feed.Serve(w, r, v, gallery.LUNOS, func(d *files.Download) error {
+		d.Name, d.ETag = repo.image.Name+"-"+v.Number()+".qcow2", "sha256:"+blob.String()
+		if blob == v.Digests.Layer {
+			d.File = layerAround(d.File)
+		}
+		d.Writer.Header().Set(digestHeader, d.ETag)
+		return d.Send()
+	})
+}
+
+func sendDocument(w http.ResponseWriter, r *http.Request, d feedformat.Document) error {
+	name := "sha256:" + d.Digest.String()
+	w.Header().Set("Content-Type", d.MediaType)
+	w.Header().Set(digestHeader, name)
+	w.Header().Set("ETag", `"`+name+`"`)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(d.Body))
+	return nil
+}
+
+// referrers responds with an empty index. A 404 would make clients look for the fallback tag instead.
+func (repo *repository) referrers(w http.ResponseWriter, r *http.Request, reference string) error {
+	if _, err := parseDigest(reference); err != nil {
+		return err
+	}
+	body := []byte(`{"schemaVersion":2,"mediaType":"` + feedformat.IndexType + `","manifests":[]}`)
+	return sendDocument(w, r, feedformat.Document{MediaType: feedformat.IndexType, Digest: digest.Of(body), Body: body})
+}
+
+type tagList struct {
+	Name string   `json:"name"`
+	Tags []string `json:"tags"`
+}
+
+func (repo *repository) tags(w http.ResponseWriter, r *http.Request) error {
+	tags := slices.AppendSeq([]string{}, maps.Keys(repo.image.Aliases))
+	for _, v := range repo.image.Versions {
+		tags = append(tags, v.Number())
+	}
+	query := r.URL.Query()
+	last := query.Get("last")
+	tags = slices.DeleteFunc(tags, func(tag string) bool { return tag <= last })
+	slices.Sort(tags)
+	limit, err := strconv.Atoi(cmp.Or(query.Get("n"), strconv.Itoa(len(tags))))
+	if err != nil || limit < 0 {
+		return newError(http.StatusBadRequest, "PAGINATION_NUMBER_INVALID", "n=%.40q must be an integer from 0", query.Get("n"))
+	}
+	if 0 < limit && limit < len(tags) {
+		w.Header().Set("Link", fmt.Sprintf(`<%s?n=%d&last=%s>; rel="next"`, r.URL.Path, limit, url.QueryEscape(tags[limit-1])))
+	}
+	respond.JSON(w, http.StatusOK, tagList{Name: repo.name, Tags: tags[:min(limit, len(tags))]})
+	return nil
+}
