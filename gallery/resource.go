@@ -118,4 +118,7 @@ type Image struct {
 	Wire             []byte            `cbor:"25,keyasint,omitempty" since:"2"` // JSON that only clients understand
 
 	Retention RetentionPolicy `cbor:"50,keyasint,omitzero" since:"10"`
+
+	Defaults          ImageDefaults `cbor:"51,keyasint,omitzero" since:"11"`
+	RequireEncryption bool          `cbor:"52,keyasint,omitempty" since:"11"` // of new and restored versions
 }

@@ -7,9 +7,10 @@ type RetentionPolicy struct {
 	Keep        int           `cbor:"1,keyasint,omitempty"` // the newest versions stay as they are; older ones shrink
 	MaxVersions int           `cbor:"2,keyasint,omitempty"`
 	MaxAge      time.Duration `cbor:"3,keyasint,omitempty"`
+	KeepUsed    time.Duration `cbor:"4,keyasint,omitempty" since:"11"` // versions downloaded within this time stay as they are
 }
 
-// The range of RetentionPolicy.MaxAge.
+// The range of RetentionPolicy.MaxAge and KeepUsed.
 const (
 	MinRetentionAge = time.Hour
 	MaxRetentionAge = 36500 * 24 * time.Hour
@@ -23,6 +24,8 @@ func (p RetentionPolicy) Validate() error {
 		"maxVersions", "%d: must be 0, or between the number to keep (%d) and %d", p.MaxVersions, p.Keep, maxQuotaCount)
 	f.unless(p.MaxAge == 0 || p.MaxAge >= MinRetentionAge && p.MaxAge <= MaxRetentionAge,
 		"maxAgeSeconds", "%s: must be 0, or 1 hour to 100 years", p.MaxAge)
+	f.unless(p.KeepUsed == 0 || p.KeepUsed >= MinRetentionAge && p.KeepUsed <= MaxRetentionAge,
+		"keepUsedSeconds", "%s: must be 0, or 1 hour to 100 years", p.KeepUsed)
 	return f.err()
 }
 

@@ -25,6 +25,10 @@ type ImagePatch struct {
 	EndOfLife   *time.Time         `json:"endOfLifeDate,omitempty"` // the zero time removes the date
 	Tags        *map[string]string `json:"tags,omitempty"`          // replaces all tags
 
+	DefaultRegions       *[]TargetRegion `json:"defaultRegions,omitempty"`       // the empty list removes them
+	DefaultEncryptionSet *string         `json:"defaultEncryptionSet,omitempty"` // ARM id; "" removes it
+	RequireEncryption    *bool           `json:"requireEncryption,omitempty"`
+
 	// These are immutable: if present, they must equal the stored values.
 	Location         *string `json:"location,omitempty"`
 	OSType           *string `json:"osType,omitempty"`

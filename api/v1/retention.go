@@ -7,6 +7,8 @@ type RetentionPolicy struct {
 	Keep          int   `json:"keep"` // the newest versions stay as they are; older ones shrink to their home region
 	MaxVersions   int   `json:"maxVersions"`
 	MaxAgeSeconds int64 `json:"maxAgeSeconds"`
+
+	KeepUsedSeconds int64 `json:"keepUsedSeconds,omitempty"` // versions downloaded within this time stay as they are
 }
 
 // Retention is a policy and what it would do now.

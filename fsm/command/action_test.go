@@ -12,7 +12,7 @@ import (
 var internalKinds = []string{
 	"cluster.init", "cluster.setVersion", "cluster.setGeneration", "node.report",
 	"store.put", "store.setState", "store.served", "dataKey.report", "deployment.stage", "deployment.report",
-	"upload.", "activity.", "replica.", "upkeep.", "operations.expire", "group.sweep",
+	"upload.", "download.report", "activity.", "replica.", "upkeep.", "operations.expire", "group.sweep",
 	"repository.compact", "repository.condemn", "repository.sweep", "repository.swept",
 	"repository.claim", "repository.release", "repository.checked", "repository.doubt",
 	"feed.digests",

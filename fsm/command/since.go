@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"loggia/gallery"
+	"loggia/gallery/rbac"
 )
 
 // A field that a body gained after its kind was released carries `since:"N"`: from cluster version N on it may be written.
@@ -130,6 +131,9 @@ func Needs(h Header, c Command) uint32 {
 	}
 	if namesSubscriptionDeployment(c) {
 		n = max(n, subscriptionDeploymentsSince)
+	}
+	if put, ok := c.(*AssignmentPut); ok && put.Assignment.Role == rbac.ImagePublisher {
+		n = max(n, rbac.ImagePublisherSince)
 	}
 	if put, ok := c.(*ImagePut); ok {
 		for _, feature := range put.Image.Features { // older nodes refuse leading zeros here

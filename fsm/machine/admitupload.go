@@ -77,7 +77,7 @@ func (e *entry) admitVersionUpload(n scopeNames, home gallery.RegionName, c *com
 			return err
 		}
 	}
-	return e.wouldAdmit(&command.VersionPut{Version: row})
+	return cmp.Or(e.Image(ref.ImageRef).CheckEncryption(&row), e.wouldAdmit(&command.VersionPut{Version: row}))
 }
 
 func (e *entry) admitSnapshotUpload(ref gallery.SnapshotRef, home gallery.RegionName, c *command.UploadOpen) error {

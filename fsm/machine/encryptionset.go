@@ -90,7 +90,7 @@ func encryptionSetDelete(e *entry, c *command.EncryptionSetDelete) (*none, error
 	return nil, nil
 }
 
-// encryptionSetUnused fails if a version outside the given resource group uses the set.
+// encryptionSetUnused fails if a version or image outside the given resource group uses the set.
 func (e *entry) encryptionSetUnused(set *gallery.EncryptionSet, except gallery.GroupName) error {
 	names := func(d gallery.DiskEncryption) bool { return d.Set.Equal(set.Ref) }
 	for _, v := range e.EncryptedVersions(set.Ref.Subscription) {
@@ -98,7 +98,7 @@ func (e *entry) encryptionSetUnused(set *gallery.EncryptionSet, except gallery.G
 			return fail(gallery.ErrInUse, set.Ref.String(), "version %s uses the encryption set; delete it first, and purge it if it is soft-deleted", v.Ref)
 		}
 	}
-	return nil
+	return e.notDefaultSet(set.Ref, except)
 }
 
 // groupEncryptionSetsUnused fails if deleting a resource group would destroy the key of a version in another one.

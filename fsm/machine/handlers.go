@@ -80,6 +80,7 @@ var handlers = map[command.Kind]handler{
 	command.KindFeedRotate:            of(feedRotate),
 	command.KindFeedDelete:            of(feedDelete),
 	command.KindFeedDigests:           of(feedDigestsReport),
+	command.KindDownloadReport:        of(downloadReport),
 	command.KindExpireClaims:          of(expireClaims),
 	command.KindExpireUploads:         of(expireUploads),
 	command.KindPruneRequests:         of(pruneRequests),

@@ -39,6 +39,9 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 	if !row.EndOfLife.IsZero() && !row.EndOfLife.After(e.Now()) && (old == nil || !row.EndOfLife.Equal(old.EndOfLife)) {
 		return nil, invalid(name, "properties.endOfLifeDate", "must be in the future")
 	}
+	if err := e.checkDefaults(&row, old); err != nil {
+		return nil, err
+	}
 	row.EndOfLife = row.EndOfLife.UTC()
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, &row)

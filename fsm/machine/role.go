@@ -34,7 +34,7 @@ func rolePut(e *entry, c *command.RolePut) (*gallery.RoleDefinition, error) {
 
 func (e *entry) fitRole(row, old *gallery.RoleDefinition) error {
 	name := string(row.ID)
-	if _, is := rbac.BuiltInByID(name); is {
+	if e.isBuiltInRole(name) {
 		return fail(gallery.ErrNotAllowed, name, "a built-in role cannot be changed")
 	}
 	if old != nil && old.Tenant != row.Tenant {
@@ -43,13 +43,20 @@ func (e *entry) fitRole(row, old *gallery.RoleDefinition) error {
 	if e.Tenant(row.Tenant) == nil {
 		return invalid(name, "tenant", "no tenant %s", row.Tenant)
 	}
-	if _, is := rbac.BuiltInByName(row.Name); is {
+	keepsName := old != nil && strings.EqualFold(old.Name, row.Name) // it may be older than the built-in role
+	if builtIn, is := rbac.BuiltInByName(row.Name); is && e.isBuiltInRole(builtIn.ID) && !keepsName {
 		return conflict(name, "properties.roleName", "a built-in role has this name")
 	}
 	if twin := e.RoleByName(row.Tenant, row.Name); twin != nil && twin.ID != row.ID {
 		return conflict(name, "properties.roleName", "role "+string(twin.ID)+" has this name")
 	}
 	return nil
+}
+
+// isBuiltInRole reports whether the entry's cluster version has a built-in role with this id.
+func (e *entry) isBuiltInRole(id string) bool {
+	role, ok := rbac.BuiltInByID(id)
+	return ok && (role.ID != rbac.ImagePublisher || e.knows(rbac.ImagePublisherSince))
 }
 
 func roleDelete(e *entry, c *command.RoleDelete) (*none, error) {
@@ -104,7 +111,7 @@ func (e *entry) newAssignment(row *gallery.RoleAssignment) error {
 		return invalid(name, "properties.principalType", "principal %s is a %s", p.ID, p.Kind)
 	}
 	row.PrincipalKind = p.Kind
-	if _, is := rbac.BuiltInByID(string(row.Role)); !is {
+	if !e.isBuiltInRole(string(row.Role)) {
 		if r := e.Role(row.Role); r == nil || r.Tenant != row.Tenant {
 			return invalid(name, "properties.roleDefinitionId", "no role %s", row.Role)
 		}

@@ -41,6 +41,7 @@ func (e *entry) resolveDeleted(c *command.VersionPut) error {
 func (e *entry) purgeVersion(d *gallery.DeletedVersion) {
 	e.recordUsage(&d.Version, nil)
 	state.Delete(e.Tx, d)
+	e.dropDownloads(d.Version.Ref)
 	e.dropFeedDigests(d.Version.Ref)
 	e.dropSignatures(d.Version.Ref)
 	for _, disk := range d.Version.Disks {

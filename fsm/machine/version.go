@@ -62,6 +62,9 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	if err := e.applyEncryption(&row, old); err != nil {
 		return nil, named(err, name)
 	}
+	if err := checkRequiredEncryption(image, &row, old, c.Restore); err != nil {
+		return nil, err
+	}
 	row.Operation = e.waitForVersion(&row)
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	e.putVersion(&row)
@@ -314,6 +317,7 @@ func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 		state.Delete(e.Tx, u)
 	}
 	state.Delete(e.Tx, row)
+	e.dropDownloads(row.Ref)
 	e.dropSignatures(row.Ref)
 	for _, d := range row.Disks {
 		e.release(d.Disk)

@@ -216,7 +216,8 @@ func inOrder() []anyTable {
 		moderations, regionAccesses,
 		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords,
 		signatures, federatedCredentials,
-		feeds, feedDigests}
+		feeds, feedDigests,
+		downloads}
 }
 
 // tableOf returns the table of a row type.

@@ -88,6 +88,7 @@ var builtIns = []Role{
 			"Microsoft.Compute/galleries/images/versions/read",
 		}}},
 	},
+	imagePublisher,
 }
 
 // atRoot is where every built-in role may be assigned: anywhere.

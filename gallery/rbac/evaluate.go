@@ -1,6 +1,9 @@
 package rbac
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Permission is what a role gives: actions minus notActions on resources, dataActions minus notDataActions on the data
 // in them. Its strings are patterns (Match).
@@ -66,6 +69,9 @@ func (a *Assignment) grants(action string, data bool) (bool, string) {
 			give, take = p.DataActions, p.NotDataActions
 		}
 		by, ok := firstMatch(give, action)
+		if action == ActionCreateVersion {
+			by, ok = action, slices.ContainsFunc(give, func(pattern string) bool { return equalFold(pattern, action) })
+		}
 		if !ok {
 			continue
 		}

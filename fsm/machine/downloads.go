@@ -1,0 +1,35 @@
+package machine
+
+import (
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+func downloadReport(e *entry, c *command.DownloadReport) (*none, error) {
+	for _, d := range c.Entries {
+		version, row := e.Version(d.Version), e.Downloads(d.Version)
+		if deleted := e.DeletedVersion(d.Version); deleted != nil {
+			version = &deleted.Version
+		}
+		if version == nil || !version.Created.Equal(d.Published) || row.Batch == c.Batch {
+			continue
+		}
+		row.Version, row.Batch, row.Count = version.Ref, c.Batch, row.Count+int64(d.Count)
+		if d.Last.After(row.Last) {
+			row.Last = d.Last.UTC()
+		}
+		if row.Last.IsZero() || row.Last.After(e.Now()) { // a node's clock can be ahead
+			row.Last = e.Now()
+		}
+		state.Put(e.Tx, &row)
+	}
+	return nil, nil
+}
+
+// dropDownloads forgets the use of a version that is gone, unless it can still be restored.
+func (e *entry) dropDownloads(ref gallery.VersionRef) {
+	if row := e.Downloads(ref); !row.Last.IsZero() && e.DeletedVersion(ref) == nil {
+		state.Delete(e.Tx, &row)
+	}
+}
