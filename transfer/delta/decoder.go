@@ -1,0 +1,65 @@
+package delta
+
+import (
+	"context"
+	"fmt"
+
+	"loggia/transfer/chunk"
+	"loggia/transfer/codec"
+	"loggia/transfer/frame"
+)
+
+// Decoder rebuilds chunks from deltas. It holds at most 4 MiB, whatever the input, and is for one goroutine.
+// The zero value is ready to use.
+type Decoder struct {
+	zstd       codec.DictionaryDecoder
+	dictionary []byte
+	plain      []byte
+	hasher     chunk.Hasher
+}
+
+// Decode returns the bytes of the chunks refs, each verified against its id. They are valid until the next call.
+// Errors: ErrBase, ErrCorrupt, ErrVersion, ErrLimit, or that of ctx.
+func (d *Decoder) Decode(ctx context.Context, encoded []byte, refs []chunk.Ref, base Reader) ([]byte, error) {
+	length, similar, payload, err := parse(encoded)
+	if err != nil {
+		return nil, err
+	}
+	if totalLength(refs) != int64(length) || hasEmpty(refs) {
+		return nil, fmt.Errorf("%w: it holds %d bytes, its chunks have %d", ErrCorrupt, length, totalLength(refs))
+	}
+	if d.dictionary, err = readDictionary(ctx, d.dictionary, base, similar); err != nil {
+		return nil, err
+	}
+	room := length + frame.Slack
+	d.plain = resize(d.plain, room)
+	plain, err := d.zstd.Decompress(d.plain[:0:room], payload, d.dictionary)
+	if err == nil && len(plain) != length {
+		err = fmt.Errorf("it decompresses to %d bytes, not %d", len(plain), length)
+	}
+	if err == nil {
+		err = d.verify(refs, plain)
+	}
+	if err == nil {
+		return plain, nil
+	}
+	// The base is hashed only to tell whose fault it is.
+	if damage := d.verify(similar, d.dictionary[padding:]); damage != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBase, damage)
+	}
+	return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
+}
+
+func (d *Decoder) verify(refs []chunk.Ref, data []byte) error {
+	d.hasher.Reset()
+	for _, ref := range refs {
+		d.hasher.Add(data[:ref.Length])
+		data = data[ref.Length:]
+	}
+	for i, id := range d.hasher.IDs() {
+		if id != refs[i].ID {
+			return fmt.Errorf("chunk %s does not match its digest", refs[i].ID.Short())
+		}
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+package delta
+
+import (
+	"context"
+	"fmt"
+
+	"loggia/transfer/chunk"
+	"loggia/transfer/codec"
+)
+
+// Encoder makes deltas. It holds about 8 MiB and is for one goroutine. The zero value is ready to use.
+type Encoder struct {
+	zstd       codec.DictionaryEncoder
+	dictionary []byte
+}
+
+// Encode appends to dst a delta of the chunks refs, whose bytes are plain. index must be complete, and base reads the
+// chunks that it lists. The delta may be larger than a frame of the same chunks: the caller sends the smaller one.
+// Errors: ErrLimit, ErrBase, or that of ctx.
+func (e *Encoder) Encode(ctx context.Context, dst []byte, index *Index, base Reader, refs []chunk.Ref, plain []byte) (_ []byte, err error) {
+	if len(plain) == 0 || len(plain) > MaxPlain || totalLength(refs) != int64(len(plain)) {
+		return nil, fmt.Errorf("%w: %d bytes for chunks of %d bytes", ErrLimit, len(plain), totalLength(refs))
+	}
+	similar := index.similar(refs, plain)
+	if e.dictionary, err = readDictionary(ctx, e.dictionary, base, similar); err != nil {
+		return nil, err
+	}
+	return e.zstd.Compress(appendHeader(dst, len(plain), similar), plain, e.dictionary)
+}

@@ -1,0 +1,131 @@
+package delta
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	"loggia/transfer/chunk"
+)
+
+const (
+	numberBits = 64 - fingerprintBits
+	numberMask = 1<<numberBits - 1
+
+	// stepBytes is how much of the base one call of Index.Step reads.
+	stepBytes = 4 << 20
+)
+
+// Index finds the chunks of a base that resemble new chunks. It covers the chunks of one window that the target disk no
+// longer uses, in at most 13 MiB. Once it is complete, it is safe for concurrent use.
+type Index struct {
+	chunks   []chunk.Ref // in disk order
+	entries  []uint64    // fingerprint<<numberBits | position in chunks; sorted once complete
+	sketched int         // chunks
+	buf      []byte
+}
+
+// NewIndex reads the manifests of a window. Call Step until the index is complete.
+func NewIndex(ctx context.Context, base, target Disk, w Window) (*Index, error) {
+	chunks, err := replaced(ctx, base, target, w)
+	if err != nil {
+		return nil, err
+	}
+	return &Index{chunks: chunks, entries: make([]uint64, 0, sketchSize*len(chunks))}, nil
+}
+
+// Complete reports whether the index is ready for an Encoder.
+func (x *Index) Complete() bool { return x.sketched == len(x.chunks) }
+
+// Step reads and sketches the next 4 MiB of the base. After an error (ErrBase, or that of ctx) it can be called again.
+func (x *Index) Step(ctx context.Context, base Reader) error {
+	if x.Complete() {
+		return nil
+	}
+	end, size := x.sketched, 0
+	for ; end < len(x.chunks) && size+int(x.chunks[end].Length) <= stepBytes; end++ {
+		size += int(x.chunks[end].Length)
+	}
+	x.buf = resize(x.buf, size)
+	if err := baseError(ctx, base.ReadChunks(ctx, x.chunks[x.sketched:end], x.buf)); err != nil {
+		return err
+	}
+	var scratch [sketchSize + 1]uint64
+	for data := x.buf; x.sketched < end; x.sketched++ {
+		n := x.chunks[x.sketched].Length
+		for _, fingerprint := range sketch(&scratch, data[:n]) {
+			x.entries = append(x.entries, fingerprint<<numberBits|uint64(x.sketched))
+		}
+		data = data[n:]
+	}
+	if x.Complete() {
+		slices.Sort(x.entries)
+		x.entries = slices.CompactFunc(x.entries, func(a, b uint64) bool { return a>>numberBits == b>>numberBits })
+		x.buf = nil
+	}
+	return nil
+}
+
+// similar returns the base chunks that share a fingerprint with one of the chunks, in disk order. If they exceed the
+// limits of a delta, those that share the most are kept.
+func (x *Index) similar(refs []chunk.Ref, plain []byte) []chunk.Ref {
+	shared := map[uint64]int{}
+	var scratch [sketchSize + 1]uint64
+	for _, ref := range refs {
+		for _, fingerprint := range sketch(&scratch, plain[:ref.Length]) {
+			i, _ := slices.BinarySearch(x.entries, fingerprint<<numberBits)
+			if i < len(x.entries) && x.entries[i]>>numberBits == fingerprint {
+				shared[x.entries[i]&numberMask]++
+			}
+		}
+		plain = plain[ref.Length:]
+	}
+	best := slices.SortedFunc(maps.Keys(shared), func(a, b uint64) int {
+		return cmp.Or(cmp.Compare(shared[b], shared[a]), cmp.Compare(a, b))
+	})
+	size := 0
+	for i, number := range best {
+		if size += int(x.chunks[number].Length); size > maxBaseBytes || i == maxBaseChunks {
+			best = best[:i]
+			break
+		}
+	}
+	slices.Sort(best)
+	out := make([]chunk.Ref, len(best))
+	for i, number := range best {
+		out[i] = x.chunks[number]
+	}
+	return out
+}
+
+// MarshalBinary encodes a complete index for a cache. Only the same build of the program can read it.
+func (x *Index) MarshalBinary() ([]byte, error) {
+	if !x.Complete() {
+		return nil, fmt.Errorf("the index covers only %d of %d chunks", x.sketched, len(x.chunks))
+	}
+	b := make([]byte, 0, 4+len(x.chunks)*refSize+len(x.entries)*8)
+	b = appendRefs(binary.LittleEndian.AppendUint32(b, uint32(len(x.chunks))), x.chunks)
+	for _, e := range x.entries {
+		b = binary.LittleEndian.AppendUint64(b, e)
+	}
+	return b, nil
+}
+
+// UnmarshalBinary reverses MarshalBinary.
+func (x *Index) UnmarshalBinary(b []byte) error {
+	if len(b) < 4 || int64(binary.LittleEndian.Uint32(b))*refSize > int64(len(b)-4) {
+		return fmt.Errorf("%w: truncated index", ErrCorrupt)
+	}
+	end := 4 + int(binary.LittleEndian.Uint32(b))*refSize
+	chunks, entries := parseRefs(b[4:end]), make([]uint64, (len(b)-end)/8)
+	for i := range entries {
+		if entries[i] = binary.LittleEndian.Uint64(b[end+8*i:]); entries[i]&numberMask >= uint64(len(chunks)) {
+			return fmt.Errorf("%w: index entry out of range", ErrCorrupt)
+		}
+	}
+	*x = Index{chunks: chunks, entries: entries, sketched: len(chunks)}
+	return nil
+}
