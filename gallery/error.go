@@ -50,6 +50,8 @@ const (
 	ErrQuota Kind = "QuotaExceeded"
 	// ErrKeyUnavailable means that a region cannot use the key of an encryption set. The stored data is intact.
 	ErrKeyUnavailable Kind = "EncryptionKeyUnavailable"
+	// ErrRevoked is a kind of ErrNotAllowed: the owner revoked the version. The message has the reason.
+	ErrRevoked Kind = "VersionRevoked"
 )
 
 // Error returns the kind's text.
@@ -60,7 +62,7 @@ func (k Kind) Parent() Kind {
 	switch k {
 	case ErrInUse, ErrLocked, ErrStaleClaim, ErrStaleRepository, ErrClaimed, ErrAssignmentExists, ErrDeleting:
 		return ErrConflict
-	case ErrBlockedBeforeEOL, ErrQuota:
+	case ErrBlockedBeforeEOL, ErrQuota, ErrRevoked:
 		return ErrNotAllowed
 	case ErrExpired:
 		return ErrUnauthenticated

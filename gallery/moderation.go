@@ -29,11 +29,16 @@ func (v *Violation) Validate() error {
 	return f.err()
 }
 
-// Moderation holds the open reports and the quarantine of one version number. It outlives the version and the
-// gallery's sharing, so that deleting and restoring, or sharing again, does not lift a quarantine.
+// Moderation holds the open reports, the quarantine and the revocation of one version number. It outlives the version and
+// the gallery's sharing, so that deleting and restoring, or sharing again, does not lift a quarantine. A revocation
+// ends when the version can no longer be restored.
 type Moderation struct {
 	Version    VersionRef  `cbor:"1,keyasint"`
 	PublicID   string      `cbor:"2,keyasint"`
 	Reports    []Violation `cbor:"3,keyasint,omitempty"` // at most one per principal
 	Quarantine *Violation  `cbor:"4,keyasint,omitempty"`
+	Revocation *Revocation `cbor:"5,keyasint,omitempty" since:"11"`
 }
+
+// Reported says whether the version has open reports or is quarantined.
+func (m *Moderation) Reported() bool { return len(m.Reports) > 0 || m.Quarantine != nil }

@@ -73,7 +73,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		linked(n.peers.Linked))
 
 	board = status.New(status.Options{Self: n.id.Node, Region: n.id.Region, Version: local.Version, Watched: n.m.Watched, State: n.m.View,
-		Metadata: svc.Cluster, Barrier: svc.Reads, Find: svc.Galleries.Find, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready,
+		Metadata: svc.Cluster, Barrier: svc.Reads, Find: svc.Galleries.FindMetadata, Leader: n.raft.Leader, Own: func() []peer.Live { return ownLive(r.live) }, Peers: n.peers, Ready: n.Ready,
 		HeldVersion: n.heldVersion, Reads: r.replicaReads, Now: n.clock.Now})
 	door := &member.JoinHandler{Propose: n.reports.Propose, Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
 		Identity: n.id, Now: time.Now, Log: n.log,

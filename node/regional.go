@@ -118,7 +118,7 @@ func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 // doors makes what clients send to and read from.
 func (r *regional) doors(rights access.Rights) {
 	n := r.n
-	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Galleries.Find,
+	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Galleries.FindMetadata,
 		Allowed:     rights.Allowed,
 		StoreFaults: func() map[string]string { return r.keeper.Faults() },
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})

@@ -13,7 +13,7 @@ import (
 // VersionService is what the version routes need.
 type VersionService interface {
 	Image(context.Context, gallery.ImageRef) (gallery.Image, error)
-	Latest(context.Context, gallery.ImageRef, gallery.RegionName) (resource.Version, error)
+	SelectVersion(context.Context, gallery.ImageRef, gallery.Selector, gallery.RegionName) (resource.Version, error)
 	// Versions lists in numeric order; the function adds the status to one row.
 	Versions(context.Context, gallery.ImageRef) ([]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error)
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
@@ -44,7 +44,7 @@ func (h *Handler) ListVersions(r *http.Request) (out v1.List[v1.Version], err er
 // GetVersion serves GET .../{i}/versions/{v}.
 func (h *Handler) GetVersion(r *http.Request) (out v1.Version, err error) {
 	if ref, q, shared := sharedRequest(r); shared {
-		if ref.Latest() {
+		if !ref.Numbered() {
 			q.Region = cmp.Or(q.Region, resource.CallerOf(r.Context()).Region)
 		}
 		version, err := h.s.Sharing.SharedVersion(r.Context(), ref, q)
@@ -56,11 +56,12 @@ func (h *Handler) GetVersion(r *http.Request) (out v1.Version, err error) {
 			return out, err
 		}
 	}
-	if r.PathValue("v") != "latest" {
-		return get(r, versionRef, h.s.Galleries.Version, toVersion)
-	}
 	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.Version, error) {
-		return h.s.Galleries.Latest(ctx, ref, gallery.NormalizeRegion(region))
+		selector, err := gallery.ParseSelector(r.PathValue("v"))
+		if err != nil {
+			return resource.Version{}, err
+		}
+		return h.s.Galleries.SelectVersion(ctx, ref, selector, gallery.NormalizeRegion(region))
 	}, toVersion)
 }
 
@@ -108,6 +109,8 @@ func toVersion(v resource.Version) v1.Version {
 	if q := v.Quarantine; q != nil {
 		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
 	}
+	out.Revocation, out.Warnings = (*v1.Revocation)(v.Revocation), each(v.LostAliases, toWarning)
+	out.LatestIn, out.Channels = toAliases(v.Aliases)
 	if a := v.App; a != nil {
 		out.App = &v1.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile,
 			RerunAfterReboot: a.AfterReboot == gallery.AfterRebootRerun}

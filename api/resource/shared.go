@@ -38,6 +38,7 @@ type SharedVersion struct {
 	ExcludeFromLatest    bool
 	Regions              []gallery.RegionName // that have a complete replica
 	Disks                []SharedDisk
+	Aliases              []gallery.Alias // that resolve to the version for consumers
 }
 
 // SharedDisk is one disk of a SharedVersion.

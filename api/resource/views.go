@@ -9,6 +9,9 @@ type Version struct {
 	Regions      []gallery.RegionStatus
 	Provisioning gallery.ProvisioningState
 	Quarantine   *gallery.Violation
+	Revocation   *gallery.Revocation
+	Aliases      []gallery.Alias // that resolve to the version
+	LostAliases  []gallery.Alias // after a change: those that it left without a version
 }
 
 // Snapshot is a snapshot with its disk.

@@ -49,6 +49,7 @@ var statuses = map[gallery.Kind]int{
 	gallery.ErrKeyUnavailable:   http.StatusConflict,
 	gallery.ErrLocked:           http.StatusConflict,
 	gallery.ErrQuota:            http.StatusConflict,
+	gallery.ErrRevoked:          http.StatusGone,
 	gallery.ErrNoGroup:          http.StatusNotFound,
 	gallery.ErrInternal:         http.StatusInternalServerError,
 }

@@ -70,6 +70,12 @@ type Version struct {
 
 	Quarantine *Violation `json:"quarantine,omitempty"` // set while an operator hides it from consumers
 
+	// These are read-only.
+	Revocation *Revocation      `json:"revocation,omitempty"` // set while nobody may read it
+	LatestIn   []string         `json:"latestIn,omitempty"`   // regions in which it is latest
+	Channels   []VersionChannel `json:"channels,omitempty"`   // that resolve to it
+	Warnings   []Warning        `json:"warnings,omitempty"`   // only in the response to a change
+
 	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id of the set that encrypts the disks; immutable
 	Encrypted     bool   `json:"encrypted,omitempty"`     // read-only: all disks are encrypted
 }

@@ -179,6 +179,7 @@ func (e *entry) sweepGalleries(ref gallery.GroupRef, out *command.GroupDeleted) 
 				return false
 			}
 			e.dropFromFeeds(i.Ref)
+			e.dropChannels(i.Ref)
 			e.dropGrants(i.Scope())
 			state.Delete(e.Tx, i)
 		}

@@ -89,6 +89,7 @@ func imageDelete(e *entry, c *command.ImageDelete) (*none, error) {
 		e.purgeWithParent(d, e.Principal, "its definition was deleted")
 	}
 	e.dropFromFeeds(row.Ref)
+	e.dropChannels(row.Ref)
 	e.dropGrants(row.Scope())
 	state.Delete(e.Tx, row)
 	return nil, nil

@@ -12,9 +12,18 @@ import (
 func (e *entry) moderationOf(ref gallery.VersionRef, publicID string) *gallery.Moderation {
 	row := &gallery.Moderation{Version: ref, PublicID: publicID}
 	if old := e.Moderation(ref); old != nil {
-		row.Reports, row.Quarantine = slices.Clone(old.Reports), old.Quarantine
+		row.Reports, row.Quarantine, row.Revocation = slices.Clone(old.Reports), old.Quarantine, old.Revocation
 	}
 	return row
+}
+
+// putModeration stores a row, or deletes it if it has become empty.
+func (e *entry) putModeration(row *gallery.Moderation) {
+	if row.Reported() || row.Revocation != nil {
+		state.Put(e.Tx, row)
+	} else {
+		state.Delete(e.Tx, row)
+	}
 }
 
 // reportFile names only the public id in its errors, because they go to a consumer.
@@ -45,9 +54,7 @@ func reportFile(e *entry, c *command.ReportFile) (*none, error) {
 
 func reportDecide(e *entry, c *command.ReportDecide) (*none, error) {
 	if c.Quarantine == nil {
-		if old := e.Moderation(c.Version); old != nil {
-			state.Delete(e.Tx, old)
-		}
+		e.putModeration(&gallery.Moderation{Version: c.Version, Revocation: e.Revocation(c.Version)})
 		return nil, nil
 	}
 	row, reason := e.moderationOf(c.Version, c.PublicID), *c.Quarantine

@@ -44,6 +44,7 @@ func (e *entry) purgeVersion(d *gallery.DeletedVersion) {
 	e.dropDownloads(d.Version.Ref)
 	e.dropFeedDigests(d.Version.Ref)
 	e.dropSignatures(d.Version.Ref)
+	e.setRevocation(d.Version.Ref, nil)
 	for _, disk := range d.Version.Disks {
 		e.release(disk.Disk)
 	}

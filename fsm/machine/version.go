@@ -285,6 +285,9 @@ func versionDelete(e *entry, c *command.VersionDelete) (*none, error) {
 	if err := e.mayDelete(row); err != nil {
 		return nil, err
 	}
+	if err := e.checkNotOnChannel(row.Ref); err != nil {
+		return nil, err
+	}
 	e.removeVersion(row, c.Purge)
 	return nil, nil
 }
@@ -319,6 +322,10 @@ func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 	state.Delete(e.Tx, row)
 	e.dropDownloads(row.Ref)
 	e.dropSignatures(row.Ref)
+	e.dropFromChannels(row.Ref)
+	if e.DeletedVersion(row.Ref) == nil { // a soft-deleted version stays revoked
+		e.setRevocation(row.Ref, nil)
+	}
 	for _, d := range row.Disks {
 		e.release(d.Disk)
 	}

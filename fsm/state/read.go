@@ -128,13 +128,10 @@ func (v *View) VersionsOfRegion(name gallery.RegionName) []*gallery.ImageVersion
 
 // Latest returns the version that `latest` names in a region, or nil.
 func (v *View) Latest(region gallery.RegionName, ref gallery.ImageRef) *gallery.ImageVersion {
-	for r := range v.iterate(versions.name, "id", imageKey(ref), true) {
-		version := r.(*gallery.ImageVersion)
-		if _, target := version.Publishing.Target(region); target && gallery.InLatest(version, v.pullStatus(version), region) {
-			return version
-		}
+	if region == "" {
+		return nil
 	}
-	return nil
+	return v.latest(ref, region, Owner, nil)
 }
 
 // VersionStatus sums up a version in each of its target regions.

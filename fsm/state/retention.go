@@ -14,20 +14,25 @@ type Retention struct {
 	policy gallery.RetentionPolicy
 	now    time.Time
 	// newest are the highest versions that are readable in all their regions, in descending order. Only these count
-	// towards the policy's numbers, so failed builds and damaged versions cannot push out the good ones.
-	newest []gallery.Version
-	latest map[gallery.RegionName]*gallery.ImageVersion
+	// towards the policy's numbers, so failed builds and damaged or revoked versions cannot push out the good ones.
+	newest   []gallery.Version
+	latest   map[gallery.RegionName]*gallery.ImageVersion
+	channels map[gallery.Version]string // see channelExemptions
 }
 
 // Retention prepares the evaluation of a policy.
 func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, now time.Time) *Retention {
 	r := &Retention{view: v, policy: policy, now: now, latest: map[gallery.RegionName]*gallery.ImageVersion{}}
+	r.channels = v.channelExemptions(ref)
 	absent := func(s gallery.RegionStatus) bool { return !s.Present }
 	for next := range v.iterate(versions.name, "id", imageKey(ref), true) {
 		if len(r.newest) >= max(policy.Keep, policy.MaxVersions) {
 			break
 		}
 		row := next.(*gallery.ImageVersion)
+		if v.Revocation(row.Ref) != nil {
+			continue
+		}
 		if status := v.ObservedStatus(row); len(row.Imports) == 0 && len(status) > 0 && !slices.ContainsFunc(status, absent) {
 			r.newest = append(r.newest, row.Ref.Version)
 		}
@@ -68,6 +73,8 @@ func (r *Retention) exemption(row *gallery.ImageVersion) string {
 		return "locked"
 	case row.Safety.BlockDeletionBeforeEndOfLife && (end.IsZero() || r.now.Before(end)):
 		return "protected until its end of life"
+	case r.channels[row.Ref.Version] != "":
+		return r.channels[row.Ref.Version]
 	case row.Importing():
 		return "being imported"
 	case row.ImportFailed():
@@ -81,6 +88,8 @@ func (r *Retention) exemption(row *gallery.ImageVersion) string {
 		}
 		switch {
 		case row.Publishing.ExcludedFromLatest(t.Region):
+		case r.view.Revocation(row.Ref) != nil && (latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0):
+			return "revoked, and not yet replaced in " + string(t.Region)
 		case latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0:
 			return "may become latest in " + string(t.Region)
 		case row.Ref.Version.Compare(latest.Ref.Version) == 0:
@@ -126,7 +135,7 @@ func (r *Retention) readableIn(row *gallery.ImageVersion, region gallery.RegionN
 // newestReadable reports whether row is the highest candidate for latest that is readable in the region.
 func (r *Retention) newestReadable(row *gallery.ImageVersion, region gallery.RegionName) bool {
 	for newer := range r.view.VersionsOfImageAfter(row.Ref.ImageRef, &row.Ref.Version) {
-		if !newer.Publishing.ExcludedFromLatest(region) && r.readableIn(newer, region) {
+		if !newer.Publishing.ExcludedFromLatest(region) && r.view.Revocation(newer.Ref) == nil && r.readableIn(newer, region) {
 			return false
 		}
 	}

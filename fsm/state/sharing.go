@@ -37,7 +37,7 @@ func (v *View) Moderation(ref gallery.VersionRef) *gallery.Moderation {
 	return find(v, moderations, versionKey(ref))
 }
 
-// Moderations returns a row for each reported or quarantined version.
+// Moderations returns a row for each reported, quarantined or revoked version.
 func (v *View) Moderations() []*gallery.Moderation { return list(v, moderations, "id", nil) }
 
 // Quarantine returns the reason why a version is quarantined, or nil.
@@ -56,9 +56,9 @@ func (v *View) RegionAccess(region gallery.RegionName, sub gallery.SubscriptionI
 // RegionAccesses returns all requests, by region and subscription.
 func (v *View) RegionAccesses() []*gallery.RegionAccess { return list(v, regionAccesses, "id", nil) }
 
-// OfferedRegions lists where consumers can pull a version of a shared gallery: nowhere while it is quarantined.
+// OfferedRegions lists where consumers can pull a version of a shared gallery: nowhere while it is withheld.
 func (v *View) OfferedRegions(row *gallery.ImageVersion) (regions []gallery.RegionName) {
-	if v.Quarantine(row.Ref) != nil || len(row.Imports) > 0 || row.Encrypted() {
+	if v.Withheld(row.Ref, Consumer) != nil || len(row.Imports) > 0 || row.Encrypted() {
 		return nil
 	}
 	for _, status := range v.pullStatus(row) {

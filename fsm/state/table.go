@@ -30,7 +30,7 @@ type Row interface {
 		gallery.Event | gallery.ActivityHead | gallery.ActivitySegment |
 		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance | gallery.Quota | gallery.PriceTable | gallery.UsageRecord |
 		gallery.Signature | gallery.FederatedCredential |
-		gallery.Feed | gallery.FeedDigests |
+		gallery.Channel | gallery.Feed | gallery.FeedDigests |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL | gallery.Downloads |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet
 }

@@ -217,7 +217,7 @@ func inOrder() []anyTable {
 		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords,
 		signatures, federatedCredentials,
 		feeds, feedDigests,
-		downloads}
+		downloads, channels}
 }
 
 // tableOf returns the table of a row type.

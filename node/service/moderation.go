@@ -18,7 +18,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 		return errorf(gallery.ErrInvalid, "only community images can be reported; use an id from `loggia community list`")
 	}
 	var q resource.SharedQuery
-	if ref.Latest() {
+	if !ref.Numbered() {
 		q.Region = resource.CallerOf(ctx).Region
 	}
 	v := s.o.State()
@@ -26,7 +26,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 	if err != nil {
 		return err
 	}
-	c := &command.ReportFile{Version: row.Ref, PublicID: publicVersion(v, row, "").Ref.ID(), Violation: report}
+	c := &command.ReportFile{Version: row.Ref, PublicID: publicRef(v, row.Ref.ImageRef, row.Ref.Version.String()).ID(), Violation: report}
 	if err = c.Check(); err == nil {
 		_, err = s.propose(ctx, c)
 	}
@@ -39,6 +39,9 @@ func (s *Sharing) Reports(ctx context.Context) ([]v1.ReportedVersion, error) {
 	caller, authenticated := authn.From(ctx)
 	var out []v1.ReportedVersion
 	for _, m := range v.Moderations() {
+		if !m.Reported() {
+			continue
+		}
 		entry := v1.ReportedVersion{ID: m.PublicID, Reports: []v1.Violation{}, Quarantine: (*v1.Violation)(m.Quarantine)}
 		if row := v.Version(m.Version); row != nil && authenticated && caller.Operator() {
 			entry.ResourceID = row.Scope()
@@ -54,7 +57,7 @@ func (s *Sharing) Reports(ctx context.Context) ([]v1.ReportedVersion, error) {
 // DecideReports quarantines a community version. With a nil reason it dismisses the reports and lifts any quarantine.
 func (s *Sharing) DecideReports(ctx context.Context, id string, reason *gallery.Violation) error {
 	ref, ok := armid.ParseShared(id)
-	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || ref.Latest() {
+	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || !ref.Numbered() {
 		return errorf(gallery.ErrInvalid, "%.200q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/NUMBER", id)
 	}
 	v := s.o.State()
@@ -69,7 +72,7 @@ func (s *Sharing) DecideReports(ctx context.Context, id string, reason *gallery.
 		if err != nil {
 			return err
 		}
-		c.Version, c.PublicID = row.Ref, publicVersion(v, row, "").Ref.ID()
+		c.Version, c.PublicID = row.Ref, publicRef(v, row.Ref.ImageRef, row.Ref.Version.String()).ID()
 	}
 	_, err := s.propose(ctx, c)
 	return err

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -89,22 +90,19 @@ func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.
 	if err != nil {
 		return nil, err
 	}
-	notInRegion := &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.ID(), Field: "region"}
-	if ref.Latest() {
-		if row := latestOffered(v, image.Ref, q.Region); row != nil {
-			return row, nil
-		}
-		notInRegion.Message = fmt.Sprintf("no latest version exists in %s", cmp.Or(q.Region, "any region"))
-		return nil, notInRegion
-	}
-	number, err := gallery.ParseVersion(ref.Version)
-	row := v.Version(gallery.VersionRef{ImageRef: image.Ref, Version: number})
-	if err != nil || row == nil || !offeredIn(v, row, "") {
+	selector, err := gallery.ParseSelector(cmp.Or(ref.Version, "latest"))
+	if err != nil {
 		return nil, notShared(ref)
 	}
-	if !offeredIn(v, row, q.Region) {
-		notInRegion.Message = fmt.Sprintf("the version is not available in %s; use one of %v", q.Region, v.OfferedRegions(row))
-		return nil, notInRegion
+	row, err := v.Resolve(image.Ref, selector, q.Region, state.Consumer)
+	switch {
+	case err != nil && (selector.Number == nil || errors.Is(err, gallery.ErrRevoked)):
+		return nil, withResource(err, ref.ID())
+	case err != nil || !offeredIn(v, row, ""):
+		return nil, notShared(ref)
+	case !offeredIn(v, row, q.Region):
+		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.ID(), Field: "region",
+			Message: fmt.Sprintf("the version is not available in %s; use one of %v", q.Region, v.OfferedRegions(row))}
 	}
 	return row, nil
 }
@@ -112,17 +110,6 @@ func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.
 // offeredIn reports whether consumers can read a version in a region. Here and below, the empty region means any.
 func offeredIn(v *state.View, row *gallery.ImageVersion, region gallery.RegionName) bool {
 	return slices.ContainsFunc(v.OfferedRegions(row), func(r gallery.RegionName) bool { return region == "" || r == region })
-}
-
-func latestOffered(v *state.View, image gallery.ImageRef, region gallery.RegionName) *gallery.ImageVersion {
-	for _, row := range slices.Backward(v.Versions(image)) {
-		for _, r := range v.OfferedRegions(row) {
-			if (region == "" || r == region) && !row.Publishing.ExcludedFromLatest(r) {
-				return row
-			}
-		}
-	}
-	return nil
 }
 
 // imageOfferedIn is true in a definition's home region and wherever it has a version.

@@ -68,22 +68,23 @@ func (s *Sharing) SharedVersions(ctx context.Context, ref gallery.SharedRef, q r
 		return nil, err
 	}
 	var out []resource.SharedVersion
+	aliases := v.Aliases(image.Ref, state.Consumer)
 	for _, row := range v.Versions(image.Ref) {
 		if offeredIn(v, row, q.Region) {
-			out = append(out, publicVersion(v, row, q.Region))
+			out = append(out, publicVersion(v, row, q.Region, aliases(row)))
 		}
 	}
 	return out, nil
 }
 
-// SharedVersion returns one version of a shared image, which may be the latest.
+// SharedVersion returns one version of a shared image, which may be named by "latest" or a channel.
 func (s *Sharing) SharedVersion(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedVersion, error) {
 	v := s.o.State()
 	row, err := s.sharedVersion(ctx, v, ref, q)
 	if err != nil {
 		return resource.SharedVersion{}, err
 	}
-	return publicVersion(v, row, q.Region), nil
+	return publicVersion(v, row, q.Region, v.Aliases(row.Ref.ImageRef, state.Consumer)(row)), nil
 }
 
 func publicRef(v *state.View, image gallery.ImageRef, version string) gallery.SharedRef {
@@ -99,10 +100,10 @@ func publicImage(v *state.View, i *gallery.Image) resource.SharedImage {
 	}}
 }
 
-func publicVersion(v *state.View, row *gallery.ImageVersion, region gallery.RegionName) resource.SharedVersion {
+func publicVersion(v *state.View, row *gallery.ImageVersion, region gallery.RegionName, aliases []gallery.Alias) resource.SharedVersion {
 	out := resource.SharedVersion{Ref: publicRef(v, row.Ref.ImageRef, row.Ref.Version.String()), Number: row.Ref.Version,
 		Published: row.Created, EndOfLife: row.Publishing.EndOfLife, Regions: v.OfferedRegions(row),
-		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region)}
+		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region), Aliases: aliases}
 	for _, d := range row.Disks {
 		disk := resource.SharedDisk{LUN: d.LUN, HostCaching: d.HostCaching, Size: d.SizeBytes}
 		if content := v.Disk(d.Disk); content != nil {

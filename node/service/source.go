@@ -41,14 +41,10 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 		return resource.Source{}, err
 	}
 	v := s.o.State()
-	if id.Type() == versionType && strings.EqualFold(id.Name(), "latest") {
-		image, _ := gallery.ParseImageRef(id.Subscription(), strings.Join(id.Parent().Names(), "/")) // a bad name finds nothing
-		region := resource.CallerOf(ctx).Region
-		row := v.Latest(region, image)
-		if row == nil || !strings.EqualFold(row.ResourceGroup, id.Group()) {
-			return resource.Source{}, errorf(gallery.ErrNotFound, "The image '%s' has no latest version in region '%s'.", id.Parent(), region)
+	if id.Type() == versionType {
+		if id, err = readableVersionID(v, id, resource.CallerOf(ctx).Region); err != nil {
+			return resource.Source{}, err
 		}
-		id = id.Parent().Child("versions", row.Ref.Version.String())
 	}
 	source, from, to := load(v, id), v.Subscription(id.Subscription()), v.Subscription(into)
 	switch {
@@ -70,6 +66,28 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 	source.Encrypted = anyEncrypted(v, source.Disks)
 	audit.Source(ctx, id.Type(), id.String())
 	return *source, nil
+}
+
+// readableVersionID replaces "latest" or a channel in the id of a version with its number, and refuses a revoked version.
+func readableVersionID(v *state.View, id armid.ID, region gallery.RegionName) (armid.ID, error) {
+	selector, err := gallery.ParseSelector(id.Name())
+	if err != nil {
+		return id, sourceNotFound(id)
+	}
+	var row *gallery.ImageVersion
+	ref, _ := gallery.ParseImageRef(id.Subscription(), strings.Join(id.Parent().Names(), "/")) // a bad name finds nothing
+	if image := v.Image(ref); image != nil && strings.EqualFold(image.ResourceGroup, id.Group()) {
+		row, err = v.Resolve(ref, selector, region, state.Owner)
+	}
+	switch {
+	case row != nil:
+		return id.Parent().Child("versions", row.Ref.Version.String()), nil
+	case errors.Is(err, gallery.ErrRevoked):
+		return id, withResource(err, id.String())
+	case selector.Number != nil:
+		return id, sourceNotFound(id)
+	}
+	return id, errorf(gallery.ErrNotFound, "The image '%s' has no %s version in region '%s'.", id.Parent(), selector, region)
 }
 
 // sourceTypes has a loader for each ARM type that can be a source. A loader returns nil if the resource is missing.

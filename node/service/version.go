@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"loggia/api/audit"
@@ -12,9 +13,23 @@ import (
 	"loggia/gallery"
 )
 
-// Find looks up a version by its /v1 names, in the scope of the request. The number may be "latest" in the region.
+// Find looks up a version by its /v1 names, in the scope of the request, for a read of its bytes. The number may be
+// "latest" or a channel, which are resolved in the region. A revoked version is refused.
 func (s *Galleries) Find(ctx context.Context, v *state.View, g, i, number string,
-	region gallery.RegionName) (version *gallery.ImageVersion, _ error) {
+	region gallery.RegionName) (*gallery.ImageVersion, error) {
+	return s.find(ctx, v, g, i, number, region, resolve)
+}
+
+// FindMetadata is Find for uses that send none of the version's bytes. The owner also finds a revoked version.
+func (s *Galleries) FindMetadata(ctx context.Context, v *state.View, g, i, number string,
+	region gallery.RegionName) (*gallery.ImageVersion, error) {
+	return s.find(ctx, v, g, i, number, region, resolveMetadata)
+}
+
+type resolver func(*state.View, gallery.ImageRef, gallery.Selector, gallery.RegionName) (*gallery.ImageVersion, error)
+
+func (s *Galleries) find(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName,
+	resolveOwn resolver) (version *gallery.ImageVersion, _ error) {
 	defer func() {
 		if version != nil {
 			audit.Resolved(ctx, version.Scope())
@@ -32,38 +47,69 @@ func (s *Galleries) Find(ctx context.Context, v *state.View, g, i, number string
 	if err != nil {
 		return nil, err
 	}
-	if number == "latest" {
-		return latest(v, image, region)
-	}
-	ref := gallery.VersionRef{ImageRef: image}
-	if ref.Version, err = gallery.ParseVersion(number); err != nil {
+	selector, err := gallery.ParseSelector(number)
+	if err != nil {
 		return nil, err
 	}
-	if row := v.Version(ref); row != nil {
-		return row, nil
-	}
-	return nil, notFound("get version", ref.String())
+	return resolveOwn(v, image, selector, region)
 }
 
-func latest(v *state.View, ref gallery.ImageRef, region gallery.RegionName) (*gallery.ImageVersion, error) {
-	if v.Image(ref) == nil {
-		return nil, notFound("resolve latest", ref.String())
-	}
-	if row := v.Latest(region, ref); row != nil {
+// resolve is state.View.Resolve for the owner, whose errors may name the image.
+func resolve(v *state.View, image gallery.ImageRef, s gallery.Selector, region gallery.RegionName) (*gallery.ImageVersion, error) {
+	row, err := v.Resolve(image, s, region, state.Owner)
+	switch {
+	case err == nil:
 		return row, nil
+	case errors.Is(err, gallery.ErrRevoked):
+		return nil, withResource(err, image.String())
+	case s.Number != nil:
+		return nil, notFound("get version", image.String()+"/"+s.String())
+	case v.Image(image) == nil:
+		return nil, notFound("resolve "+s.String(), image.String())
+	case s.Channel == "":
+		return nil, gallery.NoLatest(image, region)
 	}
-	return nil, gallery.NoLatest(ref, region)
+	return nil, withResource(err, image.String())
 }
 
-// withStatus adds the disks and the replication status to a version.
+func resolveMetadata(v *state.View, image gallery.ImageRef, s gallery.Selector, region gallery.RegionName) (*gallery.ImageVersion, error) {
+	if s.Number != nil {
+		if row := v.Version(gallery.VersionRef{ImageRef: image, Version: *s.Number}); row != nil {
+			return row, nil
+		}
+	}
+	return resolve(v, image, s, region)
+}
+
+// withResource names the resource in an error of the state, which names none.
+func withResource(err error, name string) error {
+	var e *gallery.Error
+	if !errors.As(err, &e) {
+		return err
+	}
+	named := *e
+	named.Resource = name
+	return &named
+}
+
+// withStatus adds the disks, the replication status and the aliases to a version.
 func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
-	out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref)}
-	for _, d := range row.Disks {
-		out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
+	return statusAdder(v, row.Ref.ImageRef)(row)
+}
+
+// statusAdder returns withStatus for several versions of one definition.
+func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersion) resource.Version {
+	aliases := v.Aliases(image, state.Owner)
+	return func(row *gallery.ImageVersion) resource.Version {
+		out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref),
+			Revocation: v.Revocation(row.Ref), Aliases: aliases(row)}
+		for _, d := range row.Disks {
+			out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
+		}
+		// A store outage shows in the replication status but does not undo provisioning.
+		out.Provisioning = row.Provisioning(v.VersionStatus(row), v.Operation(row.Operation))
+		return out
 	}
-	// A store outage shows in the replication status but does not undo provisioning.
-	out.Provisioning = row.Provisioning(v.VersionStatus(row), v.Operation(row.Operation))
-	return out
 }
 
 // Versions lists the versions of a definition in numeric order. The function adds the status to one of them,
@@ -71,7 +117,7 @@ func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
 func (s *Galleries) Versions(_ context.Context, ref gallery.ImageRef) (
 	[]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error) {
 	v := s.o.State()
-	return v.Versions(ref), func(row *gallery.ImageVersion) resource.Version { return withStatus(v, row) }, nil
+	return v.Versions(ref), statusAdder(v, ref), nil
 }
 
 // Version returns one version.
@@ -84,10 +130,11 @@ func (s *Galleries) Version(_ context.Context, ref gallery.VersionRef) (resource
 	return withStatus(v, row), nil
 }
 
-// Latest resolves "latest" in a region, by default the one that received the request.
-func (s *Galleries) Latest(ctx context.Context, ref gallery.ImageRef, region gallery.RegionName) (resource.Version, error) {
+// SelectVersion returns a version by number, "latest" or channel. The default region is the one that received the request.
+func (s *Galleries) SelectVersion(ctx context.Context, ref gallery.ImageRef, selector gallery.Selector,
+	region gallery.RegionName) (resource.Version, error) {
 	v := s.o.State()
-	row, err := latest(v, ref, cmp.Or(region, resource.CallerOf(ctx).Region))
+	row, err := resolveMetadata(v, ref, selector, cmp.Or(region, resource.CallerOf(ctx).Region))
 	if err != nil {
 		return resource.Version{}, err
 	}
@@ -106,6 +153,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 	if c := s.o.State().Cluster(); w.AllowRemoval && c != nil && c.Version < allowRemovalSince {
 		return s.updateWithStoredAllowance(ctx, ref, w, change)
 	}
+	before := s.o.State()
 	row, err := update(ctx, s.core, target[gallery.ImageVersion]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
@@ -142,7 +190,9 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 	if err != nil {
 		return resource.Version{}, err
 	}
-	return withStatus(s.o.State(), &row), nil
+	out := withStatus(s.o.State(), &row)
+	out.LostAliases = before.LostAliases(ref, &row.Publishing)
+	return out, nil
 }
 
 // allowRemovalSince is the cluster version that introduced command.VersionPut.AllowRemoval.

@@ -1,0 +1,65 @@
+package v1
+
+import "time"
+
+// Channel is a movable name for a version, such as stable.
+type Channel struct {
+	Gallery     string          `json:"gallery"`
+	Image       string          `json:"image"`
+	Name        string          `json:"name"`
+	Regions     []ChannelRegion `json:"regions"`
+	RequiredKey string          `json:"requiredKey,omitempty"` // PEM public key that must have signed a version
+	Updated     time.Time       `json:"updated,omitzero"`
+	ETag        string          `json:"etag,omitempty"`
+}
+
+// ChannelRegion is where a channel stands in one region.
+type ChannelRegion struct {
+	Name     string `json:"name"`
+	Version  string `json:"version,omitempty"`  // what the region serves; absent if nothing
+	Pending  string `json:"pending,omitempty"`  // a newer move that takes effect once that version is complete in the region
+	Previous string `json:"previous,omitempty"` // what the region would serve without Version
+	// NotTargeted means that Pending is not being replicated to the region.
+	NotTargeted bool `json:"notTargeted,omitempty"`
+}
+
+// ChannelRequest creates or moves a channel.
+type ChannelRequest struct {
+	Version     string   `json:"version,omitempty"`     // a number; may be absent if only the key changes
+	Regions     []string `json:"regions,omitempty"`     // default: all
+	RequiredKey *string  `json:"requiredKey,omitempty"` // PEM public key; empty removes it, absent keeps it
+}
+
+// ChannelRollback moves a channel back.
+type ChannelRollback struct {
+	Regions []string `json:"regions,omitempty"` // default: wherever the version that was set last is on top
+}
+
+// ChannelMove is one item of a channel's history.
+type ChannelMove struct {
+	Action  string    `json:"action"`            // set, rollback, revoke or unrevoke
+	Version string    `json:"version"`           // for rollback and revoke, the version that was left
+	Regions []string  `json:"regions,omitempty"` // absent: all
+	Time    time.Time `json:"time"`
+	By      string    `json:"by,omitempty"`
+}
+
+// VersionChannel is a channel that resolves to a version.
+type VersionChannel struct {
+	Name    string   `json:"name"`
+	Regions []string `json:"regions"`
+}
+
+// Revocation says why a version cannot be read. A request has only the reason.
+type Revocation struct {
+	Reason string    `json:"reason"`
+	By     string    `json:"by,omitempty"`
+	Time   time.Time `json:"time,omitzero"`
+}
+
+// Warning names the regions that a change leaves without a version for "latest" or for a channel.
+type Warning struct {
+	Alias   string   `json:"alias"` // latest, or the channel's name
+	Regions []string `json:"regions"`
+	Message string   `json:"message"`
+}

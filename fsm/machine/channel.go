@@ -1,0 +1,305 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+type channelStack = []gallery.ChannelEntry
+
+func channelSet(e *entry, c *command.ChannelSet) (*none, error) {
+	regions := slices.Compact(slices.Sorted(slices.Values(c.Regions)))
+	if c.Version != nil {
+		e.addNote("set to " + c.Version.String() + inRegions(regions))
+	}
+	old, err := e.channelToSet(c)
+	if err != nil {
+		return nil, err
+	}
+	row := *old
+	if c.SetKey && c.Key != old.RequiredKey {
+		row.RequiredKey = c.Key
+		e.addNote("required key changed")
+	}
+	if c.Version != nil {
+		if err := e.checkChannelVersion(&row, *c.Version, regions); err != nil {
+			return nil, named(err, row.String())
+		}
+		moved := changeStacks(&row, regions, func(stack channelStack) channelStack {
+			if len(stack) > 0 && stack[0].Version == *c.Version {
+				return stack
+			}
+			return append(channelStack{{Version: *c.Version, Index: e.Index()}}, withoutVersion(stack, *c.Version)...)
+		})
+		if moved {
+			e.trimStacks(&row)
+			e.recordMove(&row, gallery.ChannelActionSet, *c.Version, regions)
+		}
+	}
+	e.putChannel(&row)
+	return nil, nil
+}
+
+// channelToSet returns the stored channel, or a new one.
+func (e *entry) channelToSet(c *command.ChannelSet) (*gallery.Channel, error) {
+	image := e.Image(c.Image)
+	if image == nil {
+		return nil, notFound(definition(c.Image), c.Image)
+	}
+	if c.Version == nil || e.Channel(c.Image, c.Name) != nil {
+		return e.existingChannel(c.Image, c.Name, c.If)
+	}
+	row := &gallery.Channel{Image: image.Ref, Name: c.Name, Created: e.Now()}
+	if len(e.Channels(c.Image)) >= gallery.MaxChannels {
+		return nil, fail(gallery.ErrQuota, row.String(), "a definition has at most %d channels; delete one first", gallery.MaxChannels)
+	}
+	return row, check(c.If, row.String(), 0)
+}
+
+func (e *entry) existingChannel(image gallery.ImageRef, name gallery.ChannelName, p command.Precondition) (*gallery.Channel, error) {
+	row := e.Channel(image, name)
+	if row == nil {
+		return nil, notFound("channel", &gallery.Channel{Image: image, Name: name})
+	}
+	return row, check(p, row.String(), row.ETag)
+}
+
+// checkChannelVersion decides whether a channel may move to a version.
+func (e *entry) checkChannelVersion(c *gallery.Channel, number gallery.Version, regions []gallery.RegionName) error {
+	ref := gallery.VersionRef{ImageRef: c.Image, Version: number}
+	version := e.Version(ref)
+	switch {
+	case version == nil:
+		return notFound("version", ref)
+	case version.ImportFailed():
+		return fail(gallery.ErrConflict, "", "the import of version %s failed; import it again first", number)
+	}
+	if err := e.checkChannelRegions(regions); err != nil {
+		return err
+	}
+	for _, region := range regions {
+		if _, targeted := version.Publishing.Target(region); !targeted {
+			return invalid("", "regions", "version %s is not replicated to %s; add the region with loggia version update", number, region)
+		}
+	}
+	return e.Withheld(ref, state.Owner)
+}
+
+func (e *entry) checkChannelRegions(regions []gallery.RegionName) error {
+	for _, region := range regions {
+		if e.Region(region) == nil {
+			return invalid("", "regions", "no region %q in this cluster", region)
+		}
+	}
+	return nil
+}
+
+func channelRollback(e *entry, c *command.ChannelRollback) (*none, error) {
+	regions := slices.Compact(slices.Sorted(slices.Values(c.Regions)))
+	old, err := e.existingChannel(c.Image, c.Name, c.If)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.checkChannelRegions(regions); err != nil {
+		return nil, named(err, old.String())
+	}
+	row := *old
+	withdrawn := e.versionsToWithdraw(old, regions)
+	if len(withdrawn) == 0 {
+		return nil, fail(gallery.ErrConflict, old.String(), "it has no version%s; use loggia channel set", inRegions(regions))
+	}
+	for _, w := range withdrawn {
+		changeStacks(&row, w.Regions, func(stack channelStack) channelStack {
+			if len(stack) == 0 || stack[0].Version != w.Version {
+				return stack
+			}
+			stack = stack[1:]
+			for len(stack) > 0 && e.Revocation(gallery.VersionRef{ImageRef: row.Image, Version: stack[0].Version}) != nil {
+				stack = stack[1:]
+			}
+			return stack
+		})
+		e.recordMove(&row, gallery.ChannelActionRollback, w.Version, w.Regions)
+		e.addNote("rolled back from " + w.Version.String() + inRegions(w.Regions))
+	}
+	if err := e.checkRolledBack(&row, old); err != nil {
+		return nil, err
+	}
+	e.putChannel(&row)
+	return nil, nil
+}
+
+// versionsToWithdraw returns the top version of each named region. Without regions it returns the one that was set last.
+func (e *entry) versionsToWithdraw(c *gallery.Channel, regions []gallery.RegionName) (moves []gallery.ChannelMove) {
+	if len(regions) == 0 {
+		var newest uint64
+		for _, region := range e.Regions() {
+			if stack := c.Stack(region.Name); len(stack) > 0 && stack[0].Index > newest {
+				newest, moves = stack[0].Index, []gallery.ChannelMove{{Version: stack[0].Version}}
+			}
+		}
+		return moves
+	}
+	for _, region := range regions {
+		stack := c.Stack(region)
+		if len(stack) == 0 {
+			return nil
+		}
+		i := slices.IndexFunc(moves, func(m gallery.ChannelMove) bool { return m.Version == stack[0].Version })
+		if i < 0 {
+			i, moves = len(moves), append(moves, gallery.ChannelMove{Version: stack[0].Version})
+		}
+		moves[i].Regions = append(moves[i].Regions, region)
+	}
+	return moves
+}
+
+// checkRolledBack refuses a rollback that empties the channel, or takes away the only version of a region.
+func (e *entry) checkRolledBack(row, old *gallery.Channel) error {
+	var lost []gallery.RegionName
+	empty := true
+	for _, region := range e.Regions() {
+		after := e.ChannelPosition(row, region.Name, state.Owner)
+		empty = empty && after.Target == nil
+		if after.Current == nil && e.ChannelPosition(old, region.Name, state.Owner).Current != nil {
+			lost = append(lost, region.Name)
+		}
+	}
+	switch {
+	case empty:
+		return fail(gallery.ErrConflict, old.String(), "it has no earlier version to go back to; use loggia channel set")
+	case len(lost) > 0:
+		return fail(gallery.ErrConflict, old.String(), "it has no earlier version that is complete%s; replicate one there, "+
+			"roll back the other regions with --regions, or use loggia channel set", inRegions(lost))
+	}
+	return nil
+}
+
+func channelDelete(e *entry, c *command.ChannelDelete) (*none, error) {
+	row, err := e.existingChannel(c.Image, c.Name, c.If)
+	if err == nil {
+		state.Delete(e.Tx, row)
+	}
+	return nil, err
+}
+
+// changeStacks replaces the stacks of some regions, or of all, and reports whether one changed.
+// change must not modify its argument.
+func changeStacks(c *gallery.Channel, regions []gallery.RegionName, change func(channelStack) channelStack) (changed bool) {
+	apply := func(stack *channelStack) {
+		next := change(*stack)
+		changed = changed || !sameVersions(next, *stack)
+		*stack = next
+	}
+	c.Regional = slices.Clone(c.Regional)
+	for _, region := range regions {
+		i, found := slices.BinarySearchFunc(c.Regional, region, func(s gallery.ChannelStack, r gallery.RegionName) int {
+			return cmp.Compare(s.Region, r)
+		})
+		if !found {
+			c.Regional = slices.Insert(c.Regional, i, gallery.ChannelStack{Region: region, Entries: c.Default})
+		}
+		apply(&c.Regional[i].Entries)
+	}
+	if len(regions) == 0 {
+		apply(&c.Default)
+		for i := range c.Regional {
+			apply(&c.Regional[i].Entries)
+		}
+	}
+	c.Regional = slices.DeleteFunc(c.Regional, func(s gallery.ChannelStack) bool { return sameVersions(s.Entries, c.Default) })
+	return changed
+}
+
+func sameVersions(a, b channelStack) bool {
+	return slices.EqualFunc(a, b, func(x, y gallery.ChannelEntry) bool { return x.Version == y.Version })
+}
+
+func withoutVersion(stack channelStack, version gallery.Version) channelStack {
+	return slices.DeleteFunc(slices.Clone(stack), func(x gallery.ChannelEntry) bool { return x.Version == version })
+}
+
+// trimStacks drops the entries below gallery.MaxChannelDepth, except those that a lagging region still serves or would
+// roll back to.
+func (e *entry) trimStacks(c *gallery.Channel) {
+	needed := map[gallery.Version]bool{}
+	for _, region := range e.Regions() {
+		p := e.ChannelPosition(c, region.Name, state.Owner)
+		for _, row := range []*gallery.ImageVersion{p.Current, p.Previous} {
+			if row != nil {
+				needed[row.Ref.Version] = true
+			}
+		}
+	}
+	changeStacks(c, nil, func(stack channelStack) (kept channelStack) {
+		for i, x := range stack {
+			if i < gallery.MaxChannelDepth || needed[x.Version] {
+				kept = append(kept, x)
+			}
+		}
+		return kept
+	})
+}
+
+func (e *entry) recordMove(c *gallery.Channel, action gallery.ChannelAction, version gallery.Version, regions []gallery.RegionName) {
+	move := gallery.ChannelMove{Action: action, Version: version, Regions: regions, Time: e.Now(), By: e.Principal}
+	c.History = append([]gallery.ChannelMove{move}, c.History[:min(len(c.History), gallery.MaxChannelHistory-1)]...)
+}
+
+func (e *entry) putChannel(c *gallery.Channel) {
+	c.ETag, c.Updated, c.UpdatedBy = e.Index(), e.Now(), e.Principal
+	state.Put(e.Tx, c)
+}
+
+// addNote adds a detail to the command's event in the activity log.
+func (e *entry) addNote(text string) {
+	if e.event != nil {
+		e.event.Note = strings.TrimPrefix(e.event.Note+"; "+text, "; ")
+	}
+}
+
+// inRegions returns " in a, b", or "" for no regions.
+func inRegions(regions []gallery.RegionName) (text string) {
+	separator := " in "
+	for _, region := range regions {
+		text, separator = fmt.Sprint(text, separator, string(region)), ", "
+	}
+	return text
+}
+
+// checkNotOnChannel refuses to delete a version that a channel serves or is moving to.
+func (e *entry) checkNotOnChannel(ref gallery.VersionRef) error {
+	if c := e.ChannelHolding(ref); c != nil {
+		return fail(gallery.ErrInUse, ref.String(), "it is on channel %s%s; move or delete the channel first",
+			c.Name, inRegions(e.ChannelRegions(c, ref.Version)))
+	}
+	return nil
+}
+
+// dropFromChannels removes a deleted version from all stacks. Otherwise a new version with its number would be on the
+// channels without anyone having moved them.
+func (e *entry) dropFromChannels(ref gallery.VersionRef) {
+	rewrite(e.Tx, e.Channels(ref.ImageRef), func(c *gallery.Channel) bool {
+		return changeStacks(c, nil, func(stack channelStack) channelStack { return withoutVersion(stack, ref.Version) })
+	})
+}
+
+func (e *entry) dropChannels(image gallery.ImageRef) {
+	for _, c := range e.Channels(image) {
+		state.Delete(e.Tx, c)
+	}
+}
+
+func (e *entry) dropChannelRegion(region gallery.RegionName) {
+	rewrite(e.Tx, e.AllChannels(), func(c *gallery.Channel) bool {
+		before := len(c.Regional)
+		c.Regional = slices.DeleteFunc(slices.Clone(c.Regional), func(s gallery.ChannelStack) bool { return s.Region == region })
+		return len(c.Regional) < before
+	})
+}

@@ -1,0 +1,55 @@
+package machine
+
+import (
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
+	version := e.Version(c.Ref)
+	if version == nil {
+		return nil, notFound("version", c.Ref)
+	}
+	if c.Undo {
+		e.addNote("undo")
+		if e.Revocation(version.Ref) != nil {
+			e.setRevocation(version.Ref, nil)
+			e.recordOnChannels(version.Ref, gallery.ChannelActionUnrevoke)
+		}
+		return nil, nil
+	}
+	e.addNote("reason: " + c.Reason)
+	e.recordOnChannels(version.Ref, gallery.ChannelActionRevoke)
+	e.setRevocation(version.Ref, &gallery.Revocation{Reason: c.Reason, By: e.Principal, Time: e.Now()})
+	return nil, nil
+}
+
+// setRevocation writes or, for nil, removes the revocation of a version.
+func (e *entry) setRevocation(ref gallery.VersionRef, r *gallery.Revocation) {
+	old := e.Moderation(ref)
+	if r == nil && e.Revocation(ref) == nil {
+		return
+	}
+	row := gallery.Moderation{Version: ref}
+	if old != nil {
+		row = *old
+	}
+	row.Revocation = r
+	e.putModeration(&row)
+}
+
+// recordOnChannels adds to the history of each channel that has the version.
+func (e *entry) recordOnChannels(ref gallery.VersionRef, action gallery.ChannelAction) {
+	for _, old := range e.Channels(ref.ImageRef) {
+		regions := e.ChannelRegions(old, ref.Version)
+		if len(regions) == 0 {
+			continue
+		}
+		if len(regions) == len(e.Regions()) {
+			regions = nil
+		}
+		row := *old
+		e.recordMove(&row, action, ref.Version, regions)
+		e.putChannel(&row)
+	}
+}
