@@ -22,6 +22,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/controller/backup"
 	"loggia/node/controller/deployer"
+	"loggia/node/controller/importer"
 	"loggia/node/controller/leader"
 	"loggia/node/controller/replication"
 	"loggia/node/data/download"
@@ -99,7 +100,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
-		Uploads: r.uploads, Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
+		Uploads: r.uploads, Ingest: importer.NewStreams(r.importing), Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
 		Backup: source, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
 	peers = peer.DataKeyHandler(r.exportDataKey, peers, n.log.With("component", "peers"))

@@ -18,6 +18,8 @@ type Options struct {
 	Keys     KeyService
 	Backup   BackupService
 	Scrub    ScrubService
+	Files    FileIngester
+	API      http.Handler // serves the /v1 requests of authenticated callers
 	Log      *slog.Logger
 }
 

@@ -66,6 +66,7 @@ type Options struct {
 	CaughtUp func() bool
 	Status   status.Service
 	Uploads  data.Uploads
+	Ingest   manage.FileIngester
 	Disks    data.Disks
 	Files    files.Options
 	Links    http.Handler  // GET and HEAD below links.Path: the link is the right
@@ -95,15 +96,17 @@ func New(o Options) *Front {
 	refuse := refusal(func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(o.Log, w, r, err) })
 	forward, current := f.forward(refuse), f.current(refuse)
 	downloads := files.New(o.Files, f.Base, o.Log)
+	var inner *routes.Mux
+	api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { inner.ServeHTTP(w, r) })
 	table := routes.Handlers{
-		Manage:  manage.New(manage.Options{Services: o.Services, Keys: o.Keys, Backup: o.Backup, Scrub: o.Check, Log: o.Log}),
+		Manage:  manage.New(manage.Options{Services: o.Services, Keys: o.Keys, Backup: o.Backup, Scrub: o.Check, Files: o.Ingest, API: api, Log: o.Log}),
 		Data:    data.New(o.Uploads, o.Disks, o.Log),
 		Files:   downloads,
 		Status:  status.New(o.Status, o.Log),
 		Metrics: func(w http.ResponseWriter, r *http.Request) { o.Metrics.ServeHTTP(w, r) },
 		Join:    func(w http.ResponseWriter, r *http.Request) { o.Join.ServeHTTP(w, r) },
 	}.Table()
-	inner := routes.NewMux(table, routes.Options{Guard: authz.New(o.Access, o.Names, refuse), Reads: o.Services.Reads,
+	inner = routes.NewMux(table, routes.Options{Guard: authz.New(o.Access, o.Names, refuse), Reads: o.Services.Reads,
 		ToLeader: forward, ToRegion: f.regional(refuse), Refuse: refuse})
 	guarded := authn.Require(o.Access, f.caller(inner), refuse)
 	outer := http.NewServeMux()

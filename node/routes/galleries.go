@@ -1,6 +1,9 @@
 package routes
 
-import "loggia/api/authz"
+import (
+	"loggia/api/authz"
+	"loggia/api/v1"
+)
 
 func (h Handlers) galleries() []Route {
 	return []Route{
@@ -64,6 +67,12 @@ func (h Handlers) versions() []Route {
 		{Pattern: "PUT " + versionPath, ID: "putVersion", Summary: "Create or replace a version",
 			Mode: Write, Action: versionsType + "/write", At: authz.Version,
 			Params: conditional, Handler: jsonInOut(h.Manage.PutVersion)},
+		// The file stays on this node. The handler then sends putVersion, which is forwarded.
+		{Pattern: "PUT " + versionPath + "/file", ID: "publishFile", Summary: "Create a version from an image file",
+			Mode: Read, Action: versionsType + "/write", At: authz.Version,
+			Params: "file.regions file.location file.encryptionSet file.excludeFromLatest file.endOfLifeDate file.tag " +
+				"file.checksum file.member file.asIs",
+			Handler: custom(h.Manage.PublishFile, file, v1.Version{})},
 		{Pattern: "PATCH " + versionPath, ID: "patchVersion", Summary: "Update a version",
 			Mode: Write, Action: versionsType + "/write", At: authz.Version,
 			Params: conditional, Handler: jsonInOut(h.Manage.PatchVersion)},

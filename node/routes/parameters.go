@@ -100,6 +100,16 @@ var Parameters = map[string]Parameter{
 	"status.limit":       query("limit", integer, "Page size; default: unlimited"),
 	"status.after":       query("after", text, "The previous page's next"),
 
+	"file.regions":           query("regions", text, "REGION[=COUNT[=CLASS]], comma-separated; default: the image's, or the home region"),
+	"file.location":          query("location", text, "Home region; default: that of the node"),
+	"file.encryptionSet":     query("encryptionSet", text, "ARM id of an encryption set; default: the image's"),
+	"file.excludeFromLatest": query("excludeFromLatest", boolean, "Do not let the version become latest"),
+	"file.endOfLifeDate":     query("endOfLifeDate", timestamp, "End of life"),
+	"file.tag":               query("tag", text, "KEY=VALUE; repeatable"),
+	"file.checksum":          query("checksum", text, "sha256:HEX or sha512:HEX of the request body"),
+	"file.member":            query("member", text, "The disk's name in an archive"),
+	"file.asIs":              query("asIs", boolean, "Do not unpack the file or check that it is a disk"),
+
 	"scope":         query("scope", text, "Resource id; includes everything below it"),
 	"caller":        query("caller", text, "Id or name of the caller"),
 	"status":        query("status", text, "Event status"),
