@@ -39,6 +39,9 @@ func translate(err error, notFound string) *registryError {
 		return e
 	}
 	status, e := v1.FromError(err)
+	if status == http.StatusGone { // a revoked version; registries do not use this status
+		status = http.StatusForbidden
+	}
 	code := cmp.Or(codes[status], "UNKNOWN")
 	if status == http.StatusNotFound {
 		code = notFound
