@@ -2,17 +2,9 @@ package client
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"net/http"
 	"net/url"
-	"strings"
-	"time"
 
 	"loggia/api/v1"
-	"loggia/gallery"
 )
 
 // Me says who the token stands for.
@@ -144,43 +136,6 @@ func (c *Client) LoginIssuers(ctx context.Context, name string) (v1.List[v1.Logi
 		q.Set("issuer", name)
 	}
 	return fetch[v1.List[v1.LoginIssuer]](ctx, c, "/v1/login", q)
-}
-
-// Exchange turns an outside issuer's ID token into an access token of the cluster (RFC 8693).
-func (c *Client) Exchange(ctx context.Context, idToken string) (token string, expires time.Time, err error) {
-	form := url.Values{"grant_type": {"urn:ietf:params:oauth:grant-type:token-exchange"}, "subject_token": {idToken},
-		"subject_token_type": {"urn:ietf:params:oauth:token-type:id_token"}}
-	req, err := c.request(ctx, c.base(c.current.Load()), post, "/adfs/oauth2/token", nil)
-	if err != nil {
-		return "", time.Time{}, err
-	}
-	req.Header.Del("Authorization")
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	text := form.Encode()
-	req.Body, req.ContentLength = io.NopCloser(strings.NewReader(text)), int64(len(text))
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "log in", Err: err}
-	}
-	defer resp.Body.Close()
-	var out struct {
-		Token       string `json:"access_token"`
-		ExpiresOn   int64  `json:"expires_on"`
-		Error       string `json:"error"`
-		Description string `json:"error_description"`
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&out); err != nil {
-		return "", time.Time{}, fmt.Errorf("log in: response %s: %w", resp.Status, err)
-	}
-	switch {
-	case resp.StatusCode == http.StatusOK && out.Token != "":
-		return out.Token, time.Unix(out.ExpiresOn, 0), nil
-	case resp.StatusCode == http.StatusServiceUnavailable:
-		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "log in", Message: out.Description}
-	case out.Error != "":
-		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "log in", Message: out.Description}
-	}
-	return "", time.Time{}, errors.New("log in: unexpected response " + resp.Status)
 }
 
 // Tenants lists the tenants.

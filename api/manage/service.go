@@ -18,11 +18,13 @@ type Services struct {
 		VersionService
 		RetentionService
 		SoftDeleteService
+		SignatureService
 	}
 	Identity interface {
 		LoginService
 		PrincipalService
 		IssuerService
+		FederationService
 		TokenService
 	}
 	Cluster interface {

@@ -15,7 +15,6 @@ const (
 	maxParameters = 32
 	maxClientID   = 256
 	maxSecret     = 1 << 10
-	maxJWT        = 8 << 10
 	maxIDToken    = 64 << 10
 )
 
@@ -86,7 +85,7 @@ func grant(v url.Values, authorization string) (Grant, error) {
 	for _, p := range []struct {
 		name, value string
 		limit       int
-	}{{paramClient, g.Client, maxClientID}, {paramSecret, g.Secret, maxSecret}, {paramAssertion, g.Assertion, maxJWT}, {paramSubject, g.SubjectToken, maxIDToken}} {
+	}{{paramClient, g.Client, maxClientID}, {paramSecret, g.Secret, maxSecret}, {paramAssertion, g.Assertion, maxIDToken}, {paramSubject, g.SubjectToken, maxIDToken}} {
 		if len(p.value) > p.limit {
 			return g, Invalid(p.name, "must have at most %d bytes", p.limit)
 		}

@@ -16,6 +16,10 @@ type Signature struct {
 	Bundle    json.RawMessage `json:"bundle"`
 	Created   time.Time       `json:"created,omitzero"`
 	CreatedBy string          `json:"createdBy,omitempty"` // absent for a shared gallery
+
+	// CommunityName is set in the response to an attachment, if the gallery has a public name. Its readers need a
+	// signature with the SignedAs community:NAME/IMAGE.
+	CommunityName string `json:"communityName,omitempty"`
 }
 
 // Statement returns the text that a signature of the version covers. image is the GALLERY/IMAGE to name in it.

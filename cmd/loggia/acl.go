@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/internal/cli/doctor"
 	"loggia/internal/clientsecret"
 	"loggia/internal/textinput"
 )
@@ -123,7 +124,7 @@ func (c aclCommands) principalCommand() *cobra.Command {
 		c.switchCommand("disable", "Disable a principal and reject its tokens", true), c.switchCommand("enable", "Enable a disabled principal", false),
 		&cobra.Command{Use: "delete PRINCIPAL", Short: "Delete a principal and its role assignments", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.DeletePrincipal(cmd.Context(), args[0])
-		})}, c.secretCommand(), c.keyCommand())
+		})}, c.secretCommand(), c.keyCommand(), c.federationCommand())
 	return cmd
 }
 
@@ -188,6 +189,9 @@ func (c aclCommands) showPrincipalCommand() *cobra.Command {
 		}
 		for _, k := range p.Keys {
 			t.add("key "+k, "", "", "", "", "")
+		}
+		if err := addFederationRows(cmd.Context(), cl, p, &t); err != nil {
+			return err
 		}
 		for _, g := range p.Groups {
 			t.add("in group "+g, "", "", "", "", "")
@@ -352,6 +356,9 @@ func (c aclCommands) issuerCommand() *cobra.Command {
 		made, err := cl.CreateIssuer(cmd.Context(), i)
 		if err != nil {
 			return err
+		}
+		if finding, open := doctor.OpenIssuer(made); open {
+			fmt.Fprintf(c.err, "warning: %s. %s\n", finding.Detail, finding.Advice)
 		}
 		return c.print(made, issuerTable(made))
 	})}

@@ -141,12 +141,17 @@ func (c appCommands) appPull() *cobra.Command {
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
 	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
 	_ = cmd.MarkFlagRequired("output")
+	var verify verifyFlags
+	verify.add(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[0], 3)
 		if err != nil {
 			return err
 		}
-		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
+		if err := verify.load(); err != nil {
+			return err
+		}
+		v, err := verify.resolve(cmd.Context(), cl, n, region, c.err)
 		if err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ type agentFlags struct {
 	dir       string
 	timeout   time.Duration
 	keepGoing bool
+	verify    verifyFlags
 }
 
 func addStateDirFlag(cmd *cobra.Command, dir *string) {
@@ -111,10 +112,13 @@ func (c appCommands) eachApp(o *agentFlags, args []string, parts int, do func(*a
 type applyRelease func(*appinstall.Agent, context.Context, string, *appinstall.Release, appinstall.Download) error
 
 func (c appCommands) deployApps(cmd *cobra.Command, o *agentFlags, args []string, apply applyRelease) error {
+	if err := o.verify.load(); err != nil {
+		return err
+	}
 	return c.eachApp(o, args, 3, func(agent *appinstall.Agent, t appTarget) error {
 		c.scope = t.scope
 		return c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			release, download, err := resolveRelease(cmd.Context(), cl, t.parts)
+			release, download, err := c.resolveRelease(cmd.Context(), cl, t.parts, &o.verify)
 			if err != nil {
 				return err
 			}
@@ -132,6 +136,7 @@ latest. Nothing runs if the version is already installed; another installed vers
 If a script fails, the command prints its output and exits with its exit code (124 for a timeout).`,
 		Example: "  loggia app install prod/runtime/2.1.0 prod/agent/latest"}
 	o := addAgentFlags(cmd)
+	o.verify.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return c.deployApps(cmd, o, args, (*appinstall.Agent).Install)
 	}
@@ -152,6 +157,7 @@ version has no update script, the old version is removed and the new one install
 Without a VERSION: change the given settings of the definition in the gallery.`
 	cmd.Example = "  loggia app update prod/agent/latest\n" + cmd.Example
 	o := addAgentFlags(cmd)
+	o.verify.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		given := map[bool]string{} // a flag for the definition, and one for the machine
 		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {

@@ -17,7 +17,8 @@ import (
 )
 
 // resolveRelease looks up an application version for installation on this machine.
-func resolveRelease(ctx context.Context, cl *client.Client, n []string) (*appinstall.Release, appinstall.Download, error) {
+func (c appCommands) resolveRelease(ctx context.Context, cl *client.Client, n []string,
+	verify *verifyFlags) (*appinstall.Release, appinstall.Download, error) {
 	v, err := cl.Version(ctx, n[0], n[1], n[2], "")
 	if err != nil {
 		return nil, nil, err
@@ -29,6 +30,9 @@ func resolveRelease(ctx context.Context, cl *client.Client, n []string) (*appins
 	}
 	actions, err := cl.AppActions(ctx, v.Gallery, v.Image, v.Name)
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := verify.verify(ctx, cl, n, v, actions.CustomActions, c.err); err != nil {
 		return nil, nil, err
 	}
 	if (actions.OSType == "Windows") != (runtime.GOOS == "windows") {

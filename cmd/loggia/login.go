@@ -28,6 +28,7 @@ type loginOptions struct {
 	redirectURL     string
 	device, browser bool
 	scopes          []string
+	service         serviceCredentials
 }
 
 // loginCommands signs users in to the CLI and the console.
@@ -38,9 +39,18 @@ func (c loginCommands) loginCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "login", Short: "Log in with your organization's OIDC provider", Args: cobra.NoArgs,
 		Long: `Log in with an OpenID Connect provider that the cluster trusts, using a device code or --browser.
 The token is saved in a private file (mode 0600) until it expires or you log out.
-LOGGIA_TOKEN, --token and a context's token take precedence over it.`}
+LOGGIA_TOKEN, --token and a context's token take precedence over it.
+
+A CI job logs in as a service principal with --federated-token-file; that login lasts 1 hour. Commands that
+have no token log in by themselves if LOGGIA_CLIENT_ID is set together with LOGGIA_FEDERATED_TOKEN_FILE or
+LOGGIA_CLIENT_SECRET, and renew that login while they run.`}
 	f := cmd.Flags()
 	f.StringVar(&o.issuer, "issuer", "", "name of the OIDC provider, if there are several")
+	o.service = serviceCredentialsFromEnv()
+	f.StringVar(&o.service.tokenFile, "federated-token-file", o.service.tokenFile,
+		"file with a CI system's OIDC token (LOGGIA_FEDERATED_TOKEN_FILE)")
+	f.StringVar(&o.service.clientID, "client-id", o.service.clientID,
+		"with --federated-token-file: client id of the service principal (LOGGIA_CLIENT_ID)")
 	f.BoolVar(&o.device, "device", false, "log in by entering a code on any device (default)")
 	f.BoolVar(&o.browser, "browser", false, "log in with a browser on this machine")
 	f.StringSliceVar(&o.scopes, "scope", nil, "additional OAuth scopes, such as groups")
@@ -53,14 +63,38 @@ LOGGIA_TOKEN, --token and a context's token take precedence over it.`}
 		if o.device && o.browser {
 			return usageError{errors.New("--device and --browser cannot be used together")}
 		}
+		asUser := slices.ContainsFunc([]string{"issuer", "device", "browser", "scope"}, f.Changed)
+		asService := f.Changed("federated-token-file") || f.Changed("client-id")
+		switch {
+		case asUser && asService:
+			return usageError{errors.New("--federated-token-file and --client-id cannot be used with the options of a user's login")}
+		case asService && o.service.tokenFile == "":
+			return usageError{errors.New("--federated-token-file is required to log in as a service principal")}
+		case f.Changed("federated-token-file"):
+			o.service.tokenSetting = "--federated-token-file"
+		}
 		cl, err := c.clientWith("")
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
+		if o.service.tokenFile != "" && !asUser {
+			return c.loginFederated(cmd, cl, o.service)
+		}
 		return c.login(cmd, cl, o)
 	}
 	return cmd
+}
+
+func (c loginCommands) loginFederated(cmd *cobra.Command, cl *client.Client, credentials serviceCredentials) error {
+	token, expires, err := credentials.login(cmd.Context(), cl)
+	if err == nil {
+		err = saveLogin(nodeURLs(c.address), token, expires)
+	}
+	if err == nil {
+		fmt.Fprintf(c.err, "logged in as client %s until %s\n", credentials.clientID, expires.Format(time.RFC3339))
+	}
+	return err
 }
 
 func (c loginCommands) login(cmd *cobra.Command, cl *client.Client, o loginOptions) error {

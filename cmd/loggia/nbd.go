@@ -39,6 +39,7 @@ type nbdOptions struct {
 	fill         bool
 	timeout      time.Duration
 	lazy         lazy.Options
+	verify       verifyFlags
 }
 
 func (c pullCommands) nbdCommand() *cobra.Command {
@@ -60,6 +61,7 @@ version number when you start the command again for an existing VM.`,
 	f.BoolVar(&o.fill, "fill", false, "fetch the whole disk in the background and keep it cached while this command runs")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Minute,
 		"how long a fetch waits for a node or a new token before the VM gets an I/O error; 0 for no limit")
+	o.verify.add(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
@@ -68,8 +70,11 @@ version number when you start the command again for an existing VM.`,
 		if err := o.resolve(*mode, *cacheSize); err != nil {
 			return usageError{err}
 		}
+		if err := o.verify.load(); err != nil {
+			return err
+		}
 		o.lazy.Log = newLogger("text", slog.LevelInfo, c.err)
-		return serveNBD(cmd.Context(), cl, n, o)
+		return c.serveNBD(cmd.Context(), cl, n, o)
 	})
 	return cmd
 }
@@ -97,11 +102,11 @@ func (o *nbdOptions) resolve(modeText, sizeText string) error {
 	return nil
 }
 
-func serveNBD(ctx context.Context, cl *client.Client, n []string, o nbdOptions) error {
+func (c pullCommands) serveNBD(ctx context.Context, cl *client.Client, n []string, o nbdOptions) error {
 	if err := removeStaleSocket(o.socket); err != nil {
 		return usageError{fmt.Errorf("--socket %s: %w", o.socket, err)}
 	}
-	v, err := cl.Version(ctx, n[0], n[1], n[2], "")
+	v, err := o.verify.resolve(ctx, cl, n, "", c.err)
 	if err != nil {
 		return err
 	}

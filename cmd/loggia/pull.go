@@ -31,6 +31,7 @@ func (c pullCommands) pullCommand() *cobra.Command {
 	var as outputFlags
 	var follow followFlags
 	var seedFlags imageFlags
+	var verify verifyFlags
 	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Download and verify a disk; VERSION may be latest", Args: cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
@@ -48,6 +49,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.BoolVar(&seedFlags.asIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	as.add(cmd)
 	follow.add(cmd)
+	verify.add(cmd)
 	f.StringVar(&c.zone, "zone", "", "prefer replicas in this zone, if it has a healthy one (LOGGIA_ZONE)")
 	f.StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
@@ -71,12 +73,15 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		if err := follow.check(cmd, n[2], out); err != nil {
 			return err
 		}
+		if err := verify.load(); err != nil {
+			return err
+		}
 		target := pulling{disk: disk, out: out, seed: seed, seedFlags: seedFlags,
-			links: links, noSync: noSync, as: as}
+			links: links, noSync: noSync, as: as, verify: verify}
 		if follow.enabled {
 			return c.follow(cmd.Context(), cl, n, region, target, follow)
 		}
-		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
+		v, err := verify.resolve(cmd.Context(), cl, n, region, c.err)
 		if err != nil {
 			return err
 		}
@@ -121,6 +126,7 @@ type pulling struct {
 	links  string // when past the node; "" is auto
 	noSync bool
 	as     outputFlags
+	verify verifyFlags
 
 	seedFlags imageFlags
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/internal/cli/follow"
+	"loggia/internal/cli/signing"
 )
 
 type followFlags struct {
@@ -45,10 +47,16 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 // follow keeps the output of a pull at the latest version of an image until ctx ends.
 func (c pullCommands) follow(ctx context.Context, cl *client.Client, n []string, region string, target pulling, flags followFlags) error {
 	as := target.as
+	format := fmt.Sprintf("%s compress=%t round-up=%t", as.format, as.compress, as.roundUp)
+	if target.verify.enabled() {
+		format += " signed" // a file from a run without keys is pulled again
+	}
 	return follow.Run(ctx, followedImage{c, cl, n, region, target}, follow.Options{
-		File: target.out, Format: fmt.Sprintf("%s compress=%t round-up=%t", as.format, as.compress, as.roundUp),
+		File: target.out, Format: format,
 		Hook: flags.hook, Interval: flags.interval, Stdout: c.out, Stderr: c.err,
-		Fatal: func(err error) bool { return exitCode(err) == exitUsage || exitCode(err) == exitDenied },
+		Fatal: func(err error) bool {
+			return exitCode(err) == exitUsage || exitCode(err) == exitDenied || errors.Is(err, signing.ErrUntrusted)
+		},
 		Warn: func(err error) {
 			fmt.Fprintf(c.err, "%swarning: %s; retrying in %s\n", journalPrefix(c.err, slog.LevelWarn), errorText(err), flags.interval)
 		},
@@ -65,7 +73,7 @@ type followedImage struct {
 }
 
 func (f followedImage) Latest(ctx context.Context) (v1.Version, v1.Disk, error) {
-	v, err := f.cluster.Version(ctx, f.name[0], f.name[1], f.name[2], f.region)
+	v, err := f.target.verify.resolve(ctx, f.cluster, f.name, f.region, io.Discard)
 	if err != nil {
 		if ctx.Err() != nil {
 			f.cluster.Next()

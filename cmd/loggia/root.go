@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 
@@ -25,6 +26,8 @@ type cli struct {
 
 	tokenFile string
 	zone      string
+	session   serviceSession
+	ctx       context.Context // of the running command
 
 	globalFlags         *pflag.FlagSet
 	contextName         string
@@ -33,7 +36,7 @@ type cli struct {
 }
 
 func newRoot(out, errOut io.Writer) *cobra.Command {
-	c := &cli{out: out, err: errOut}
+	c := &cli{out: out, err: errOut, ctx: context.Background()}
 	root := &cobra.Command{
 		Use:   "loggia",
 		Short: "A self-hosted compute gallery",
@@ -52,6 +55,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	root.SetOut(out)
 	root.SetErr(errOut)
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		c.ctx = cmd.Context()
 		if cmd.Name() == cobra.ShellCompRequestCmd { // a shell asks; no other command pays for it
 			completer{c}.complete(root)
 		}
@@ -112,6 +116,8 @@ func (c *cli) commands() []*cobra.Command {
 		steeringCommands{c}.resumeCommand(),
 		pullCommands{c}.pullCommand(),
 		pullCommands{c}.verifyCommand(),
+		signatureCommands{c}.signCommand(),
+		signatureCommands{c}.signatureCommand(),
 		urlCommands{c}.urlCommand(),
 		pullCommands{c}.nbdCommand(),
 		deployCommands{c}.deployCommand(),

@@ -12,7 +12,8 @@ import (
 	"loggia/internal/textinput"
 )
 
-// currentToken returns the first of --token, the token file, LOGGIA_TOKEN and the saved login.
+// currentToken returns the first of --token, the token file, LOGGIA_TOKEN, the saved login, and a new token
+// for the service principal in the environment.
 func (c *cli) currentToken() (string, error) {
 	if token := textinput.Trim(c.token); token != "" {
 		return token, nil
@@ -31,7 +32,11 @@ func (c *cli) currentToken() (string, error) {
 	if token := env("LOGGIA_TOKEN", ""); token != "" && !c.ignoreTokenVariable {
 		return token, nil
 	}
-	return savedToken(nodeURLs(c.address), time.Now())
+	token, err := savedToken(nodeURLs(c.address), time.Now())
+	if credentials := serviceCredentialsFromEnv(); token == "" && credentials.given() && !c.ignoreTokenVariable {
+		return c.serviceToken(credentials)
+	}
+	return token, err
 }
 
 // renewing lets a long-running command pick up a new token file or login. It keeps the last token that it could read.

@@ -79,6 +79,7 @@ func (h Handlers) Table() []Route {
 	add("Galleries", h.galleries())
 	add("Images", h.images())
 	add("Versions", h.versions())
+	add("Versions", h.signatures())
 	add("Downloads", h.downloads())
 	add("Uploads", h.uploads())
 	add("Sharing", h.sharing())

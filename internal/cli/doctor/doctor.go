@@ -100,6 +100,7 @@ var clusterChecks = []func(*doctor, context.Context, *client.Client, v1.Status){
 	(*doctor).checkConsensus,
 	(*doctor).checkClusterTime,
 	(*doctor).checkStores,
+	(*doctor).checkIssuers,
 }
 
 func (d *doctor) checkCluster(ctx context.Context, cl *client.Client, status v1.Status) {

@@ -49,6 +49,8 @@ func first[T any](in []*T, is func(*T) bool) *T {
 	return nil
 }
 
+func (*rows) FederatedCredentials(gallery.PrincipalID) []*gallery.FederatedCredential { return nil }
+
 func (r *rows) Cluster() *gallery.Cluster {
 	return &gallery.Cluster{Tenant: tenantA, Subscription: subA}
 }

@@ -86,7 +86,8 @@ func (o *outside) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([
 	if enough {
 		return found, s.silent()
 	}
-	keys, err := fetchKeys(ctx, i, o.proxy)
+	// A caller that disconnects must not make the issuer look unreachable to the others.
+	keys, err := fetchKeys(context.WithoutCancel(ctx), i, o.proxy)
 	s.answered(keys, err, o.now())
 	if err != nil && len(found) == 0 {
 		return nil, err

@@ -36,6 +36,7 @@ type rows struct {
 	keys       []*gallery.SigningKey
 	principals []*gallery.Principal
 	issuers    []*gallery.Issuer
+	federated  []*gallery.FederatedCredential
 }
 
 func (r *rows) Cluster() *gallery.Cluster          { return &r.cluster }

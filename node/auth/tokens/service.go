@@ -22,6 +22,7 @@ type View interface {
 	UserByExternal(x gallery.ExternalIdentity) *gallery.Principal
 	GroupByExternal(x gallery.ExternalIdentity) *gallery.Principal
 	Issuers() []*gallery.Issuer
+	FederatedCredentials(id gallery.PrincipalID) []*gallery.FederatedCredential
 }
 
 // Options is what a Service needs.
@@ -82,6 +83,8 @@ func (s *Service) Token(ctx context.Context, g sts.Grant) (sts.Answer, error) {
 	var err error
 	if g.Type == sts.GrantExchange {
 		m, err = s.exchange(ctx, g)
+	} else if c, ok := federatedClaims(g); ok {
+		m, err = s.federated(ctx, g, c)
 	} else {
 		m, err = s.client(s.o.State(), g)
 		if errors.Is(err, sts.ErrClient) {
