@@ -87,6 +87,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			return 0
 		}}
 	disks, fileServer := download.NewFiles(r.reader), files.NewServer(r.log("files"))
+	feeds, feedDigests := r.newFeeds(who, disks, fileServer)
 	shown := links.Handler(signer, download.Links{Files: disks, Allowed: rights.Allowed, Now: n.clock.Now}, fileServer, n.clock.Now, n.log.With("component", "links"))
 	shown = links.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
 		Now: n.clock.Now, Log: r.log("links")}.Handler(shown)
@@ -96,7 +97,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		return err
 	}
 	templateMemory := azure.NewTemplateMemory()
-	n.front = router.New(router.Options{Links: shown, Azure: azure.Options{TemplateMemory: templateMemory, Services: svc.ForARM(), Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
+	n.front = router.New(router.Options{Links: shown, Feeds: feeds, Azure: azure.Options{TemplateMemory: templateMemory, Services: svc.ForARM(), Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
@@ -116,6 +117,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.checkStateHashes,
 		"upkeep":  func(ctx context.Context) error { return n.lead(ctx, svc) },
 		"backups": n.afterFounding(backups.Run), "health": health.report,
+		"feed digests": n.afterFounding(feedDigests.Run),
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
 	}

@@ -12,9 +12,10 @@ var (
 	descExpiryHeld = desc("expiry_held", "1 while retention and other expiry wait for an operator, else 0.")
 	descIncomplete = desc("replicas_incomplete",
 		"Incomplete replicas of this node's region: pending (queued or copying), failed or paused.", "region", "state")
-	descStoreFull     = desc("store_full", "1 if the store has reached its reserve or quota, else 0.", "region", "store")
-	descStoreCapacity = desc("store_capacity_bytes", "Size of the store. Absent if it is unknown.", "region", "store")
-	descStoreUsed     = desc("store_used_bytes", "Size of the store minus its free space. Absent if it is unknown.",
+	descFeedDigestsFailed = desc("feed_digests_failed", "Versions that feeds do not list because their digests could not be computed.")
+	descStoreFull         = desc("store_full", "1 if the store has reached its reserve or quota, else 0.", "region", "store")
+	descStoreCapacity     = desc("store_capacity_bytes", "Size of the store. Absent if it is unknown.", "region", "store")
+	descStoreUsed         = desc("store_used_bytes", "Size of the store minus its free space. Absent if it is unknown.",
 		"region", "store")
 )
 
@@ -28,6 +29,7 @@ type healthMetrics struct {
 func (healthMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descStoreFull, descStoreCapacity, descStoreUsed,
+		descFeedDigestsFailed,
 	} {
 		out <- d
 	}
@@ -42,6 +44,7 @@ func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
 	_, hasLeader := h.node.raft.Leader()
 	emit(descHasLeader, number(hasLeader))
 	emit(descExpiryHeld, number(view.ExpiryHold() != nil))
+	emit(descFeedDigestsFailed, float64(len(view.FailedDigestsInFeeds())))
 	emit(descNodeInfo, 1, string(region), string(h.node.id.Node), h.version)
 
 	incomplete := map[string]float64{"pending": 0, "failed": 0, "paused": 0}

@@ -41,7 +41,7 @@ type Feed interface {
 	// Image returns an image by its Name or its name in the gallery, or ErrNotFound. It may have no listed version.
 	Image(name string) (Image, error)
 	// Resolve returns the listed version that a number, "latest" or a channel selects. The error says why there is none.
-	// It is ErrNotFound, or ErrForbidden for a revoked or quarantined version, or ErrUnavailable while digests are pending.
+	// It is ErrNotFound, or ErrRevoked for a revoked version, or ErrUnavailable while digests are pending.
 	Resolve(image Image, selector string) (Version, error)
 	// Serve passes one disk of a version to send as a qcow2 file, through files.Server. send may replace the download's
 	// File by a view of it.
@@ -78,14 +78,6 @@ func (v Version) OSDigests() feedformat.Digests {
 	os := v.Digests.OS()
 	return feedformat.Digests{Size: os.Size, SHA256: os.SHA256, SHA512: os.SHA512, Layer: v.Digests.Layer,
 		Incus: v.Digests.Fingerprint}
-}
-
-// SecretPrefix starts the secret of a feed.
-const SecretPrefix = "loggia-feed."
-
-// IsSecret reports whether text has the form of a feed's secret. Secrets are longer than the name of any image.
-func IsSecret(text string) bool {
-	return strings.HasPrefix(text, SecretPrefix) && len(text) > gallery.MaxName
 }
 
 // Password returns the Basic password or the bearer token of a request. The user name is ignored.

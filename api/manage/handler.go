@@ -19,7 +19,8 @@ type Options struct {
 	Backup   BackupService
 	Scrub    ScrubService
 	Files    FileIngester
-	API      http.Handler // serves the /v1 requests of authenticated callers
+	API      http.Handler               // serves the /v1 requests of authenticated callers
+	Base     func(*http.Request) string // the origin that the client used
 	Log      *slog.Logger
 }
 

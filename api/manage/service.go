@@ -35,6 +35,7 @@ type Services struct {
 		StoreAdmin
 	}
 	Sharing   SharingService
+	Feeds     FeedService
 	Snapshots SnapshotService
 	Directory DirectoryService
 	Roles     RoleService

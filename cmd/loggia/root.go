@@ -119,6 +119,7 @@ func (c *cli) commands() []*cobra.Command {
 		signatureCommands{c}.signCommand(),
 		signatureCommands{c}.signatureCommand(),
 		urlCommands{c}.urlCommand(),
+		feedCommands{c}.feedCommand(),
 		pullCommands{c}.nbdCommand(),
 		deployCommands{c}.deployCommand(),
 		deployCommands{c}.deploymentCommand(),

@@ -18,6 +18,7 @@ import (
 	"loggia/api/azure"
 	"loggia/api/console"
 	"loggia/api/data"
+	"loggia/api/feed"
 	"loggia/api/files"
 	"loggia/api/links"
 	"loggia/api/manage"
@@ -69,6 +70,7 @@ type Options struct {
 	Ingest   manage.FileIngester
 	Disks    data.Disks
 	Files    files.Options
+	Feeds    feed.Catalog
 	Links    http.Handler  // GET and HEAD below links.Path: the link is the right
 	Azure    azure.Options // of Resource Manager; what is the front's own is filled in here
 	Check    manage.ScrubService
@@ -99,7 +101,7 @@ func New(o Options) *Front {
 	var inner *routes.Mux
 	api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { inner.ServeHTTP(w, r) })
 	table := routes.Handlers{
-		Manage:  manage.New(manage.Options{Services: o.Services, Keys: o.Keys, Backup: o.Backup, Scrub: o.Check, Files: o.Ingest, API: api, Log: o.Log}),
+		Manage:  manage.New(manage.Options{Services: o.Services, Keys: o.Keys, Backup: o.Backup, Scrub: o.Check, Base: f.Base, Files: o.Ingest, API: api, Log: o.Log}),
 		Data:    data.New(o.Uploads, o.Disks, o.Log),
 		Files:   downloads,
 		Status:  status.New(o.Status, o.Log),
@@ -124,6 +126,7 @@ func New(o Options) *Front {
 	outer.Handle("GET /livez", health)
 	outer.Handle("GET /readyz", health)
 	outer.Handle(links.Path, current(o.Links))
+	f.mountFeeds(outer)
 	outer.Handle("/", current(guarded))
 	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(links.AcceptEscaped(outer))), o.Record, forwarded)
 	return f

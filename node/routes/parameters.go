@@ -47,6 +47,7 @@ var Parameters = map[string]Parameter{
 	"path.v":         inPath("v", text, "Major.Minor.Patch; getVersion and downloads also accept latest"),
 	"path.lun":       inPath("lun", text, "os, or the LUN of a data disk"),
 	"path.file":      inPath("file", text, "NAME.raw, NAME.qcow2 or NAME.vhd; append .sha256 for the checksum"),
+	"path.feed":      inPath("feed", text, "Feed name"),
 	"path.id":        inPath("id", text, "Id of the object"),
 	"path.name":      inPath("name", text, "Name of the object"),
 	"path.group":     inPath("group", text, "Resource group of a snapshot, or group of a principal"),

@@ -81,6 +81,7 @@ func (h Handlers) Table() []Route {
 	add("Versions", h.versions())
 	add("Versions", h.signatures())
 	add("Downloads", h.downloads())
+	add("Feeds", h.feeds())
 	add("Uploads", h.uploads())
 	add("Sharing", h.sharing())
 	add("Usage", h.usage())

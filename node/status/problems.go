@@ -16,6 +16,7 @@ var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	keyProblems,
 	dataDiskProblems,
 	backupProblems,
+	feedProblems,
 }
 
 // Problems lists the conditions in a cluster state that need an operator, failures first.

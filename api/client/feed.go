@@ -1,0 +1,34 @@
+package client
+
+import (
+	"context"
+
+	"loggia/api/v1"
+)
+
+// CreateFeed creates a feed and returns it with its secret.
+func (c *Client) CreateFeed(ctx context.Context, r v1.FeedRequest) (out v1.Feed, err error) {
+	err = c.do(ctx, call{method: post, path: "/v1/feeds", in: r, out: &out})
+	return out, err
+}
+
+// Feeds lists the tenant's feeds whose galleries the caller may read or share, without their secrets.
+func (c *Client) Feeds(ctx context.Context) (v1.List[v1.Feed], error) {
+	return fetch[v1.List[v1.Feed]](ctx, c, "/v1/feeds", nil)
+}
+
+// Feed returns a feed, with its secret if the caller may share the gallery.
+func (c *Client) Feed(ctx context.Context, name string) (v1.Feed, error) {
+	return fetch[v1.Feed](ctx, c, escape("v1", "feeds", name), nil)
+}
+
+// RotateFeed replaces a feed's secret and stops the downloads that use the old one.
+func (c *Client) RotateFeed(ctx context.Context, name string) (out v1.Feed, err error) {
+	err = c.do(ctx, call{method: post, path: escape("v1", "feeds", name, "rotate"), out: &out})
+	return out, err
+}
+
+// DeleteFeed deletes a feed and stops its downloads.
+func (c *Client) DeleteFeed(ctx context.Context, name string) error {
+	return c.do(ctx, call{method: remove, path: escape("v1", "feeds", name)})
+}

@@ -1,0 +1,31 @@
+package v1
+
+import "time"
+
+// FeedRequest creates a feed. Its name is unique in the tenant.
+type FeedRequest struct {
+	Name      string   `json:"name"`
+	Gallery   string   `json:"gallery"`
+	Images    []string `json:"images,omitempty"` // empty for all, including future ones
+	Anonymous bool     `json:"anonymous"`
+	Gzip      bool     `json:"gzip"` // compress for clients that accept gzip but not zstd
+}
+
+// Feed is a read-only view of a gallery. Its URLs name the node that received the request.
+type Feed struct {
+	FeedRequest
+	Subscription string `json:"subscription"`
+	FilesURL     string `json:"filesUrl"`
+	Registry     string `json:"registry"` // HOST/FEED, to which clients append /IMAGE:TAG
+	// SimplestreamsURL of a private feed contains the secret. Both are absent from lists, and for callers who may not
+	// share the gallery.
+	SimplestreamsURL string `json:"simplestreamsUrl,omitempty"`
+	Secret           string `json:"secret,omitempty"`
+	// Versions counts the versions that have their digests. PendingVersions counts those that are not listed until they do.
+	Versions        int       `json:"versions"`
+	PendingVersions int       `json:"pendingVersions"`
+	Failure         string    `json:"failure,omitempty"` // why the digests of one pending version could not be computed
+	Created         time.Time `json:"created"`
+	CreatedBy       string    `json:"createdBy,omitempty"`
+	Rotated         time.Time `json:"rotated,omitzero"`
+}

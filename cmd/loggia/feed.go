@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+)
+
+// feedCommands manages feeds.
+type feedCommands struct{ *cli }
+
+func (c feedCommands) feedCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "feed", GroupID: groupImages, Short: "Serve a gallery as files, an OCI registry and simplestreams",
+		Long: `A feed is a read-only view of one gallery for Proxmox, Harvester, OpenStack, KubeVirt, Incus and other platforms.
+Every node serves it from its own region, at addresses that do not expire.`,
+		Example: "  loggia feed create golden --gallery golden"}
+	cmd.AddCommand(c.feedCreate(), c.feedList(), c.feedShow(), c.feedRotate(), c.feedDelete())
+	return cmd
+}
+
+func (c feedCommands) feedCreate() *cobra.Command {
+	var request v1.FeedRequest
+	cmd := &cobra.Command{Use: "create NAME --gallery GALLERY", Short: "Create a feed", Args: cobra.ExactArgs(1),
+		Long: `Create a feed and print its addresses and its secret. You need the right to share the gallery.
+
+NAME has lower-case letters and digits, joined by '-' or '_'. A version is listed once its digests are computed.`,
+		Example: `  loggia feed create golden --gallery golden
+  loggia feed create public --gallery golden --image debian --anonymous`,
+		ValidArgsFunction: cobra.NoFileCompletions}
+	f := cmd.Flags()
+	f.StringVar(&request.Gallery, "gallery", "", "the gallery to serve (required)")
+	f.StringSliceVar(&request.Images, "image", nil, "serve only these images (default: all, including future ones)")
+	f.BoolVar(&request.Anonymous, "anonymous", false, "let anyone who can reach a node read it; omits encrypted versions")
+	f.BoolVar(&request.Gzip, "gzip", false, "compress downloads for clients that accept gzip but not zstd; costs CPU time")
+	_ = cmd.RegisterFlagCompletionFunc("gallery", c.completeWith(path(1))) // fails only for an unknown flag
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		switch request.Name = args[0]; {
+		case request.Gallery == "":
+			return usageError{errors.New("--gallery is required; see loggia gallery list")}
+		case f.Changed("image") && len(request.Images) == 0: // an unset shell variable must not publish every image
+			return usageError{errors.New("--image is empty; name an image, or omit the flag to serve all")}
+		}
+		return c.printFeed(cl.CreateFeed(cmd.Context(), request))
+	})
+	return cmd
+}
+
+func (c feedCommands) feedList() *cobra.Command {
+	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List your tenant's feeds", Args: cobra.NoArgs,
+		Example: "  loggia feed list",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			feeds, err := cl.Feeds(cmd.Context())
+			if err != nil {
+				return err
+			}
+			t := table{head: []string{"NAME", "GALLERY", "IMAGES", "ACCESS", "VERSIONS"}}
+			for _, f := range feeds.Value {
+				t.add(f.Name, f.Gallery, feedImages(f), feedAccess(f), feedVersions(f))
+			}
+			return c.print(feeds.Value, t)
+		})}
+}
+
+func (c feedCommands) feedShow() *cobra.Command {
+	return &cobra.Command{Use: "show NAME", Short: "Show a feed's addresses, and its secret if you may share the gallery",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeWith(feedNames),
+		Example: "  loggia feed show golden -o json",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			return c.printFeed(cl.Feed(cmd.Context(), args[0]))
+		})}
+}
+
+func (c feedCommands) feedRotate() *cobra.Command {
+	return &cobra.Command{Use: "rotate NAME", Short: "Replace a feed's secret, and stop the downloads that use the old one",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeWith(feedNames), Example: "  loggia feed rotate golden",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			return c.printFeed(cl.RotateFeed(cmd.Context(), args[0]))
+		})}
+}
+
+func (c feedCommands) feedDelete() *cobra.Command {
+	return &cobra.Command{Use: "delete NAME", Aliases: []string{"remove"}, Short: "Delete a feed and stop its downloads",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeWith(feedNames), Example: "  loggia feed delete golden",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			return cl.DeleteFeed(cmd.Context(), args[0])
+		})}
+}
+
+func (c feedCommands) completeWith(ask words) cobra.CompletionFunc {
+	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		return completer(c).propose(ask, typed)
+	}
+}
+
+func feedNames(ctx context.Context, cl *client.Client, _ string) (names []string) {
+	feeds, _ := cl.Feeds(ctx) // completion has no way to show an error
+	for _, f := range feeds.Value {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+func (c feedCommands) printFeed(f v1.Feed, err error) error {
+	if err != nil {
+		return err
+	}
+	return c.print(f, table{rows: [][]string{
+		{"name", f.Name}, {"gallery", f.Gallery}, {"images", feedImages(f)}, {"access", feedAccess(f)},
+		{"gzip", fmt.Sprint(f.Gzip)}, {"versions", feedVersions(f)},
+		{"files", f.FilesURL}, {"registry", f.Registry}, {"simplestreams", dash(f.SimplestreamsURL)}, {"secret", dash(f.Secret)},
+	}})
+}
+
+func feedImages(f v1.Feed) string {
+	if len(f.Images) == 0 {
+		return "all"
+	}
+	return strings.Join(f.Images, ",")
+}
+
+func feedAccess(f v1.Feed) string {
+	if f.Anonymous {
+		return "anonymous"
+	}
+	return "private"
+}
+
+func feedVersions(f v1.Feed) string {
+	text := fmt.Sprintf("%d ready", f.Versions)
+	if f.PendingVersions > 0 {
+		text += fmt.Sprintf(", %d waiting for digests", f.PendingVersions)
+	}
+	if f.Failure != "" {
+		text += "; failed: " + f.Failure
+	}
+	return text
+}

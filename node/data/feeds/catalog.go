@@ -1,0 +1,194 @@
+// Package feeds implements the catalog of api/feed on the cluster state and this region's replicas.
+package feeds
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"loggia/api/audit"
+	"loggia/api/authn"
+	"loggia/api/authz"
+	"loggia/api/data"
+	"loggia/api/feed"
+	"loggia/api/files"
+	"loggia/api/resource"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+const readAction = "Microsoft.Compute/galleries/images/versions/read"
+
+// Options is what a Catalog needs.
+type Options struct {
+	Region gallery.RegionName
+	State  func() *state.View
+	// Settle brings the state up to date, for a bounded time, and returns its age if that failed.
+	Settle        func(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
+	CaughtUp      func() bool
+	ClusterSecret []byte
+	Access        interface {
+		authn.Verifier
+		authz.Access
+	}
+	// Source returns a disk of a version as a qcow2 file, without checking rights.
+	Source func(ctx context.Context, ref gallery.VersionRef, lun int, hints data.Hints) (files.Source, error)
+	Server *files.Server
+}
+
+// Catalog implements feed.Catalog.
+type Catalog struct{ o Options }
+
+// New returns a Catalog.
+func New(o Options) *Catalog { return &Catalog{o} }
+
+// credentials is a verified password: a feed's secret or a token.
+type credentials struct {
+	secretID  gallery.AccessID
+	principal *authn.Principal
+}
+
+// settle returns the current state, or the last known one and its age if there is no quorum.
+func (c *Catalog) settle(ctx context.Context) (*state.View, time.Duration, error) {
+	if !c.o.CaughtUp() {
+		return nil, 0, &gallery.Error{Kind: gallery.ErrUnavailable,
+			Message: "this node is catching up with the cluster; try again in a moment"}
+	}
+	age, _, err := c.o.Settle(ctx, "")
+	return c.o.State(), age, err
+}
+
+func errUnauthenticated() error {
+	return &gallery.Error{Kind: gallery.ErrUnauthenticated,
+		Message: "unknown feed or wrong password; give the feed's secret or a Loggia token as the password"}
+}
+
+func errNoFeed() error {
+	return &gallery.Error{Kind: gallery.ErrNotFound, Message: "the feed does not exist, or you may not read its images"}
+}
+
+func (c *Catalog) verify(ctx context.Context, v *state.View, password string) (credentials, error) {
+	switch {
+	case password == "":
+		audit.Committed(ctx) // most clients send a password only after a challenge, so this is no failed login
+	case feed.IsSecret(password):
+		if id, ok := feed.VerifySecret(c.o.ClusterSecret, password); ok && v.FeedBySecret(id) != nil {
+			return credentials{secretID: id}, nil
+		}
+	default:
+		if p, err := c.o.Access.Verify(ctx, password); err == nil {
+			return credentials{principal: &p}, nil
+		}
+	}
+	return credentials{}, errUnauthenticated()
+}
+
+// Authenticate implements feed.Catalog.
+func (c *Catalog) Authenticate(ctx context.Context, password string) error {
+	v, _, err := c.settle(ctx)
+	if err == nil {
+		_, err = c.verify(ctx, v, password)
+	}
+	return err
+}
+
+// Open implements feed.Catalog.
+func (c *Catalog) Open(ctx context.Context, address, password string) (feed.Feed, error) {
+	v, age, err := c.settle(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f := &view{catalog: c, ctx: ctx, state: v, row: v.Feed(address)}
+	if f.row == nil || !f.row.Anonymous() {
+		if f.credentials, err = c.verify(ctx, v, password); err != nil {
+			return nil, err
+		}
+		if err := f.authorize(); err != nil {
+			return nil, err
+		}
+	}
+	if v.Gallery(f.row.Gallery).Fresh(age) != nil { // its error would name the gallery
+		return nil, &gallery.Error{Kind: gallery.ErrNoLeader,
+			Message: "this region has been without a leader for longer than the gallery's staleness limit; try another region"}
+	}
+	return f, nil
+}
+
+// view is a feed as one request sees it.
+type view struct {
+	catalog *Catalog
+	ctx     context.Context
+	state   *state.View
+	row     *gallery.Feed
+	credentials
+}
+
+// authorize requires the feed's own secret, or a token that may read at least one of its images.
+func (f *view) authorize() error {
+	switch {
+	case f.principal == nil && (f.row == nil || f.row.SecretID != f.secretID):
+		return errUnauthenticated()
+	case f.principal == nil:
+		return nil
+	case f.row == nil:
+		return errNoFeed()
+	}
+	scope := f.state.Gallery(f.row.Gallery).Scope()
+	if f.checkRead(scope) == nil || slices.ContainsFunc(f.state.Images(f.row.Gallery), f.readable) {
+		return nil
+	}
+	audit.Denied(authn.With(f.ctx, *f.principal), readAction, scope)
+	return errNoFeed()
+}
+
+func (f *view) checkRead(scope string) error {
+	if f.principal == nil {
+		return nil
+	}
+	return f.catalog.o.Access.Check(authn.With(f.ctx, *f.principal), readAction, scope)
+}
+
+func (f *view) readable(image *gallery.Image) bool {
+	return f.row.Includes(image.Ref.Image) && f.checkRead(image.Scope()) == nil
+}
+
+// Anonymous implements feed.Feed.
+func (f *view) Anonymous() bool { return f.row.Anonymous() }
+
+// Serve implements feed.Feed.
+func (f *view) Serve(w http.ResponseWriter, r *http.Request, v feed.Version, lun int, send func(*files.Download) error) error {
+	ctx := audit.WithNote(r.Context(), "feed "+f.row.Name)
+	if f.principal != nil {
+		ctx = resource.WithCaller(authn.With(ctx, *f.principal), resource.Caller{Principal: f.principal.Actor(),
+			Region: f.catalog.o.Region})
+	}
+	source, err := f.catalog.o.Source(ctx, v.Ref, lun, data.HintsOf(r))
+	if err != nil {
+		return err
+	}
+	exists := source.Check
+	source.Gzip = f.row.Gzip
+	source.Check = func() error {
+		if err := f.stillAllowed(v); err != nil {
+			return err
+		}
+		return exists()
+	}
+	return f.catalog.o.Server.Serve(w, r.WithContext(ctx), source, send)
+}
+
+// stillAllowed repeats the checks of a request against the current state.
+func (f *view) stillAllowed(listed feed.Version) error {
+	v := f.catalog.o.State()
+	row, version := v.Feed(f.row.Address), v.Version(listed.Ref)
+	switch {
+	case row == nil || !row.Created.Equal(f.row.Created):
+		return errNoFeed()
+	case f.principal == nil && row.SecretID != f.secretID:
+		return errUnauthenticated()
+	case !listed.Digests.Describes(version) || !v.InFeed(row, version):
+		return &gallery.Error{Kind: gallery.ErrNotFound, Message: "the version was deleted, replaced or withdrawn"}
+	}
+	return f.checkRead(version.Scope())
+}

@@ -1,0 +1,147 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"loggia/api/feed"
+	"loggia/api/resource"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Feeds manages feeds. Names are resolved in the tenant of the request's subscription.
+type Feeds struct{ *core }
+
+// CreateFeed creates a feed, with a new secret unless it is anonymous.
+func (s *Feeds) CreateFeed(ctx context.Context, row gallery.Feed, anonymous bool) (resource.Feed, error) {
+	if !anonymous {
+		row.SecretID = gallery.AccessID(uuid.NewString())
+	}
+	if err := row.Validate(); err != nil {
+		return resource.Feed{}, err
+	}
+	if err := s.checkShare(ctx, s.o.State(), row.Gallery); err != nil {
+		return resource.Feed{}, err
+	}
+	return s.commitFeed(ctx, &command.FeedCreate{Feed: row})
+}
+
+// Feeds lists the feeds that the caller may see, without their secrets.
+func (s *Feeds) Feeds(ctx context.Context) (out []resource.Feed, err error) {
+	v := s.o.State()
+	sub, err := s.currentSubscription(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range v.Feeds() {
+		if row.Address == v.FeedAddress(sub, row.Name) && s.sees(ctx, v, row) {
+			out = append(out, s.describe(v, row, false))
+		}
+	}
+	return out, nil
+}
+
+// Feed returns a feed, with its secret if the caller may share the gallery.
+func (s *Feeds) Feed(ctx context.Context, name string) (resource.Feed, error) {
+	v := s.o.State()
+	row, err := s.find(ctx, v, name)
+	if err != nil {
+		return resource.Feed{}, err
+	}
+	return s.describe(v, row, s.may(ctx, v, row, gallery.ShareAction)), nil
+}
+
+// RotateFeed replaces the secret of a feed.
+func (s *Feeds) RotateFeed(ctx context.Context, name string) (resource.Feed, error) {
+	row, err := s.findForWrite(ctx, name)
+	if err != nil {
+		return resource.Feed{}, err
+	}
+	return s.commitFeed(ctx, &command.FeedRotate{Gallery: row.Gallery, Name: name, SecretID: gallery.AccessID(uuid.NewString())})
+}
+
+// DeleteFeed deletes a feed.
+func (s *Feeds) DeleteFeed(ctx context.Context, name string) error {
+	row, err := s.findForWrite(ctx, name)
+	if err == nil {
+		_, err = s.propose(ctx, &command.FeedDelete{Gallery: row.Gallery, Name: name})
+	}
+	return err
+}
+
+// commitFeed returns the secret only if the caller may share the gallery of the result. After a repeated request id,
+// that can be another gallery than the command's.
+func (s *Feeds) commitFeed(ctx context.Context, c command.Command) (resource.Feed, error) {
+	row, err := put[gallery.Feed](ctx, s.core, c)
+	if err != nil {
+		return resource.Feed{}, err
+	}
+	v := s.o.State()
+	return s.describe(v, &row, s.may(ctx, v, &row, gallery.ShareAction)), nil
+}
+
+// find reports a feed that the caller may not see like one that does not exist.
+func (s *Feeds) find(ctx context.Context, v *state.View, name string) (*gallery.Feed, error) {
+	if err := gallery.CheckFeedName(name); err != nil {
+		return nil, err
+	}
+	sub, err := s.currentSubscription(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	row := v.Feed(v.FeedAddress(sub, name))
+	if row == nil || !s.sees(ctx, v, row) {
+		return nil, errorf(gallery.ErrNotFound, "feed %q does not exist; see loggia feed list", name)
+	}
+	return row, nil
+}
+
+func (s *Feeds) findForWrite(ctx context.Context, name string) (*gallery.Feed, error) {
+	v := s.o.State()
+	row, err := s.find(ctx, v, name)
+	if err != nil {
+		return nil, err
+	}
+	return row, s.checkShare(ctx, v, row.Gallery)
+}
+
+// checkShare requires the right to share a gallery. The gallery need not exist, so a refusal does not reveal it.
+func (s *Feeds) checkShare(ctx context.Context, v *state.View, ref gallery.GalleryRef) error {
+	g := v.Gallery(ref)
+	if g == nil {
+		g = &gallery.Gallery{Ref: ref, ResourceGroup: gallery.DefaultGroup}
+	}
+	return s.o.Allowed(ctx, gallery.ShareAction, g.Scope(), ref.String())
+}
+
+func (s *Feeds) sees(ctx context.Context, v *state.View, row *gallery.Feed) bool {
+	return s.may(ctx, v, row, "Microsoft.Compute/galleries/read") || s.may(ctx, v, row, gallery.ShareAction)
+}
+
+// may checks a right without logging a denial.
+func (s *Feeds) may(ctx context.Context, v *state.View, row *gallery.Feed, action string) bool {
+	g := v.Gallery(row.Gallery)
+	return g != nil && s.o.Reach(ctx, g.Tenant, action).Covers(g.Scope())
+}
+
+func (s *Feeds) describe(v *state.View, row *gallery.Feed, withSecret bool) resource.Feed {
+	out := resource.Feed{Feed: *row}
+	if withSecret && !row.Anonymous() {
+		out.Secret = feed.Secret(s.o.ClusterSecret, row.SecretID)
+	}
+	for version := range v.FeedVersions(row) {
+		digests := v.FeedDigests(version.Ref)
+		if digests.Complete() {
+			out.Versions++
+			continue
+		}
+		if out.Pending++; digests != nil {
+			out.Failure = fmt.Sprintf("%s: %s", version.Ref, digests.Failure)
+		}
+	}
+	return out
+}
