@@ -16,7 +16,7 @@ var internalKinds = []string{
 	"repository.compact", "repository.condemn", "repository.sweep", "repository.swept",
 	"repository.claim", "repository.release", "repository.checked", "repository.doubt",
 	"feed.digests",
-	"snapshot.complete", "snapshot.fail", "version.imported", "version.importFailed",
+	"mirror.report", "snapshot.complete", "snapshot.fail", "version.imported", "version.importFailed",
 }
 
 type oneGallery struct{ stored *gallery.Gallery }

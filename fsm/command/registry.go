@@ -25,7 +25,7 @@ var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), node
 	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
 	expiryHoldDefs(), channelDefs(), downloadDefs(),
 	feedDefs(),
-	signatureDefs(), federationDefs(),
+	mirrorDefs(), signatureDefs(), federationDefs(),
 	protectionDefs(), activityDefs(),
 	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), steeringDefs(), distanceDefs(),
 	sharingDefs())

@@ -180,6 +180,7 @@ func (e *entry) sweepGalleries(ref gallery.GroupRef, out *command.GroupDeleted) 
 			}
 			e.dropFromFeeds(i.Ref)
 			e.dropChannels(i.Ref)
+			e.dropMirror(i.Ref)
 			e.dropGrants(i.Scope())
 			state.Delete(e.Tx, i)
 		}

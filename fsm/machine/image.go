@@ -90,6 +90,7 @@ func imageDelete(e *entry, c *command.ImageDelete) (*none, error) {
 	}
 	e.dropFromFeeds(row.Ref)
 	e.dropChannels(row.Ref)
+	e.dropMirror(row.Ref)
 	e.dropGrants(row.Scope())
 	state.Delete(e.Tx, row)
 	return nil, nil

@@ -394,6 +394,7 @@ func (e *entry) putVersion(row *gallery.ImageVersion) {
 		row.Imports = nil
 	}
 	state.Put(e.Tx, row)
+	e.trackMirror(row.Ref, row)
 	for _, d := range row.Disks {
 		e.planForOne(d.Disk)
 	}

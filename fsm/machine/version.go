@@ -322,6 +322,7 @@ func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 	state.Delete(e.Tx, row)
 	e.dropDownloads(row.Ref)
 	e.dropSignatures(row.Ref)
+	e.trackMirror(row.Ref, nil)
 	e.dropFromChannels(row.Ref)
 	if e.DeletedVersion(row.Ref) == nil { // a soft-deleted version stays revoked
 		e.setRevocation(row.Ref, nil)

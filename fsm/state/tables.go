@@ -217,7 +217,7 @@ func inOrder() []anyTable {
 		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords,
 		signatures, federatedCredentials,
 		feeds, feedDigests,
-		downloads, channels}
+		downloads, channels, mirrors}
 }
 
 // tableOf returns the table of a row type.

@@ -1,0 +1,35 @@
+package client
+
+import (
+	"context"
+
+	"loggia/api/v1"
+)
+
+func mirrorPath(g, i string) string { return escape("v1", "galleries", g, "images", i, "mirror") }
+
+// Mirrors lists the mirrors of the subscription that the caller may read.
+func (c *Client) Mirrors(ctx context.Context) (v1.List[v1.Mirror], error) {
+	return fetch[v1.List[v1.Mirror]](ctx, c, "/v1/mirrors", nil)
+}
+
+// Mirror returns the mirror of an image.
+func (c *Client) Mirror(ctx context.Context, g, i string) (v1.Mirror, error) {
+	return fetch[v1.Mirror](ctx, c, mirrorPath(g, i), nil)
+}
+
+// PutMirror creates or replaces the mirror of an image. It then runs with the caller's rights.
+func (c *Client) PutMirror(ctx context.Context, g, i string, s v1.MirrorSettings) (v1.Mirror, error) {
+	return store[v1.Mirror](ctx, c, mirrorPath(g, i), s, Precondition{})
+}
+
+// SyncMirror requests a check of the checksum list, without waiting for it.
+func (c *Client) SyncMirror(ctx context.Context, g, i string) (out v1.Mirror, err error) {
+	err = c.do(ctx, call{method: post, path: mirrorPath(g, i) + "/sync", out: &out})
+	return out, err
+}
+
+// DeleteMirror removes the mirror of an image and keeps its versions.
+func (c *Client) DeleteMirror(ctx context.Context, g, i string) error {
+	return c.do(ctx, call{method: remove, path: mirrorPath(g, i)})
+}

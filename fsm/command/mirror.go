@@ -1,0 +1,91 @@
+package command
+
+import (
+	"loggia/gallery"
+	"loggia/internal/checksum"
+)
+
+// The kinds of mirrors.
+const (
+	KindMirrorPut    Kind = 630
+	KindMirrorDelete Kind = 631
+	KindMirrorSync   Kind = 632
+	KindMirrorReport Kind = 633
+)
+
+func mirrorDefs() []Def {
+	return from(11,
+		def[MirrorPut, *MirrorPut, gallery.Mirror](KindMirrorPut, "mirror.put"),
+		def[MirrorDelete, *MirrorDelete, noValue](KindMirrorDelete, "mirror.delete"),
+		def[MirrorSync, *MirrorSync, gallery.Mirror](KindMirrorSync, "mirror.sync"),
+		def[MirrorReport, *MirrorReport, noValue](KindMirrorReport, "mirror.report"),
+	)
+}
+
+// MirrorPut creates a mirror, or replaces its settings and creator and keeps its status. The list is then read at once.
+// It fails with ErrQuota above gallery.MaxMirrors. Its result is the *gallery.Mirror.
+type MirrorPut struct {
+	Mirror gallery.Mirror `cbor:"1,keyasint"`
+}
+
+// MirrorDelete removes a mirror. Its versions stay, and a running import continues.
+type MirrorDelete struct {
+	Image gallery.ImageRef `cbor:"1,keyasint"`
+}
+
+// MirrorSync makes the next check of a mirror due now. Its result is the *gallery.Mirror.
+type MirrorSync struct {
+	Image gallery.ImageRef `cbor:"1,keyasint"`
+}
+
+// MirrorReport records the checksum that the list names, or why a check or an import failed. A new checksum reserves a
+// version number. A failure removes the version of an unfinished import. It fails with ErrPrecondition if the mirror
+// has changed since ETag.
+type MirrorReport struct {
+	Image    gallery.ImageRef `cbor:"1,keyasint"`
+	ETag     uint64           `cbor:"2,keyasint"`
+	Checksum string           `cbor:"3,keyasint,omitempty"`
+	Import   gallery.ImportID `cbor:"4,keyasint,omitempty"` // used if Checksum is new
+	Error    string           `cbor:"5,keyasint,omitempty"`
+}
+
+func (*MirrorPut) Kind() Kind    { return KindMirrorPut }
+func (*MirrorDelete) Kind() Kind { return KindMirrorDelete }
+func (*MirrorSync) Kind() Kind   { return KindMirrorSync }
+func (*MirrorReport) Kind() Kind { return KindMirrorReport }
+
+// Check implements Command.
+func (c *MirrorPut) Check() error { return c.Mirror.Validate() }
+
+// Check implements Command.
+func (c *MirrorDelete) Check() error { return checkImageRef(c.Image) }
+
+// Check implements Command.
+func (c *MirrorSync) Check() error { return checkImageRef(c.Image) }
+
+// Check implements Command.
+func (c *MirrorReport) Check() error {
+	if len(c.Error) > gallery.MaxLastError {
+		return invalid("error", "must have at most %d bytes", gallery.MaxLastError)
+	}
+	if c.Error != "" {
+		return nil
+	}
+	if _, err := checksum.Parse(c.Checksum); err != nil {
+		return invalid("checksum", "%v", err)
+	}
+	return checkID("import", c.Import)
+}
+
+func mirrorTarget(r Resolver, ref gallery.ImageRef) Target {
+	return imageTarget(r, ref).child("mirrors", "default")
+}
+
+// Action implements UserCommand.
+func (c *MirrorPut) Action(r Resolver) Action { return mirrorTarget(r, c.Mirror.Image).write() }
+
+// Action implements UserCommand.
+func (c *MirrorDelete) Action(r Resolver) Action { return mirrorTarget(r, c.Image).delete() }
+
+// Action implements UserCommand.
+func (c *MirrorSync) Action(r Resolver) Action { return mirrorTarget(r, c.Image).action("sync") }
