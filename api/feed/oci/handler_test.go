@@ -18,7 +18,7 @@ import (
 type failingCatalog struct{ kind gallery.Kind }
 
 func (c failingCatalog) Authenticate(context.Context, string) error {
-	return &gallery.Error{Kind: c.kind, Message: "details"}
+	return &gallery.Error{Kind: c.kind, Message: "the cause"}
 }
 
 func (c failingCatalog) Open(ctx context.Context, _, password string) (feed.Feed, error) {
@@ -51,7 +51,7 @@ func TestErrorsOfTheNode(t *testing.T) {
 	} {
 		w, e := refusal(t, c.kind, "/v2/golden/debian/tags/list")
 		if w.Code != c.status || e.Code != c.code || c.header != "" && w.Header().Get(c.header) == "" ||
-			strings.Contains(e.Message, "details") == (c.kind == gallery.ErrInternal) {
+			strings.Contains(e.Message, "the cause") == (c.kind == gallery.ErrInternal) {
 			t.Errorf("%+v: got %d %+v %v", c, w.Code, e, w.Header())
 		}
 	}
