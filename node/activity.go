@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"loggia/api/audit"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/activity"
@@ -28,6 +29,7 @@ func (n *Node) openActivity() {
 	n.activity = &activity.Log{State: n.m.View, Archive: activity.ArchiveIn(n.opts.Data), PeerCopies: n.peerSegments,
 		Now: n.clock.Now, Logger: logger}
 	n.recorder = activity.NewRecorder(n.reports.Report, n.clock.Now, logger)
+	n.downloads = activity.NewCounter(n.m.View, n.reports.Report, n.clock.Now, logger)
 	n.reg.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "loggia_activity_queued_events",
 			Help: "Events that this node has not yet committed to the activity log."},
@@ -47,12 +49,18 @@ func (n *Node) recordActivity(e gallery.Event) {
 	if n.clusterVersion() >= command.ActivitySince {
 		n.recorder.Record(e)
 	}
+	if use, ok := audit.SourceUse(e); ok {
+		n.downloads.Add(use)
+	}
 }
 
 func (n *Node) drainActivity() {
 	ctx, cancel := context.WithTimeout(context.Background(), activityDrainTimeout)
 	defer cancel()
 	n.recorder.Drain(ctx)
+	if err := n.downloads.Flush(ctx); err != nil {
+		n.log.Debug("cannot report downloads before stopping", "error", err)
+	}
 }
 
 func (n *Node) peerSegments(ctx context.Context, last uint64) iter.Seq[[]byte] {

@@ -51,7 +51,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	var r *regional // likewise
 	checkKeys := func(ctx context.Context, node *gallery.Node) error { return r.keys.CheckRemoval(ctx, node) }
 	svc := service.New(service.Options{ClusterSecret: n.id.Secret, Sees: who.Sees, AllowedWithin: who.AllowedWithin, Link: signer.Sign, Notes: notes,
-		Activity: n.activity, Reach: who.Reach, Destinations: n.activityDestinations,
+		Activity: n.activity, Reach: who.Reach, Destinations: n.activityDestinations, FlushDownloads: n.flushAllDownloads,
 		NewSigningKey: n.newSigningKey, Allowed: rights.Allowed, Disk: rights.Disk, State: n.m.View, Log: n.reports, Settle: settled.Settle, Age: settled.Age, Now: time.Now,
 		CheckKeys: checkKeys, Cluster: group{r: n.raft, gossip: n.gossip}})
 	if r, err = n.newRegional(settled, rights, svc); err != nil {
@@ -101,11 +101,12 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
-		Uploads: r.uploads, Ingest: importer.NewStreams(r.importing), Disks: r.reader, Check: r.checker, Record: n.recordActivity, Keys: n.keyRotation(), Console: ui,
+		Uploads: r.uploads, Ingest: importer.NewStreams(r.importing), Disks: r.reader, Check: r.checker, Record: n.recordActivity, Count: n.downloads.Add, Keys: n.keyRotation(), Console: ui,
 		Backup: source, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))
 	peers = peer.DataKeyHandler(r.exportDataKey, peers, n.log.With("component", "peers"))
 	peers = peer.UsableKeysHandler(r.keys.UsableKeys, peers)
+	peers = peer.FlushDownloadsHandler(n.flushDownloadsForPeer, peers)
 	peers = peer.ActivityHandler(n.segmentForPeer, peers)
 	n.serve(n.directory.Handler(peerOf, peers))
 
@@ -118,7 +119,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		"upkeep":  func(ctx context.Context) error { return n.lead(ctx, svc) },
 		"backups": n.afterFounding(backups.Run), "health": health.report,
 		"feed digests": n.afterFounding(feedDigests.Run),
-		"activity log": n.activity.Run, "activity recorder": n.recorder.Run,
+		"activity log": n.activity.Run, "activity recorder": n.recorder.Run, "download counts": n.downloads.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
 	}
 	for name, loop := range r.loops() {

@@ -77,8 +77,9 @@ type Node struct {
 	dialedBy     atomic.Pointer[net.Addr] // the first node that connected
 	soleWriterAt uint64                   // see soleWriterIndex
 
-	activity *activity.Log
-	recorder *activity.Recorder
+	activity  *activity.Log
+	recorder  *activity.Recorder
+	downloads *activity.Counter
 }
 
 // Start brings a node up: it founds or joins its cluster where it has not before. When Start

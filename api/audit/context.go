@@ -44,6 +44,7 @@ type trail struct {
 	attempt   gallery.Event // its category is empty for a request that is logged only if it is denied
 	denied    gallery.Event
 	committed bool
+	content   bool // see Content
 }
 
 func updateTrail(ctx context.Context, change func(*trail)) {

@@ -18,10 +18,10 @@ const (
 	addressHeader     = "Loggia-Client-Address" // trusted only from other nodes
 )
 
-// Handler gives each request an origin and passes to record those that apply does not log. record may be nil
-// and must not block.
+// Handler gives each request an origin, passes to record those that apply does not log, and to count those that read
+// disk data. Both may be nil and must not block.
 // forwarded reports whether a request came through another node.
-func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http.Request) bool) http.Handler {
+func Handler(next http.Handler, record func(gallery.Event), count func(Use), forwarded func(*http.Request) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// The headers travel with the request if it is forwarded.
 		if !forwarded(r) {
@@ -48,8 +48,12 @@ func Handler(next http.Handler, record func(gallery.Event), forwarded func(*http
 			if status == http.StatusPreconditionFailed && r.Header.Get("If-None-Match") == "*" {
 				return // a create-if-absent, which every publish sends for its gallery and definition
 			}
-			if event := t.outcome(status, w.Header().Get("x-ms-error-code")); event.Category != "" && record != nil {
+			event := t.outcome(status, w.Header().Get("x-ms-error-code"))
+			if event.Category != "" && record != nil {
 				record(event)
+			}
+			if use, ok := t.useOf(event, status, w.Header()); ok && count != nil {
+				count(use)
 			}
 		}}
 		next.ServeHTTP(out, r.WithContext(ctx))

@@ -32,7 +32,7 @@ func TestWhichRequestsAreRecorded(t *testing.T) {
 			w.WriteHeader(c.status)
 		}), func(e gallery.Event) {
 			got += fmt.Sprintf("%s %s %s %s %s", e.Category, e.Status, e.Code, e.Address, e.Note)
-		}, func(*http.Request) bool { return c.forwarded }).ServeHTTP(httptest.NewRecorder(), r)
+		}, nil, func(*http.Request) bool { return c.forwarded }).ServeHTTP(httptest.NewRecorder(), r)
 		if got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

@@ -29,7 +29,7 @@ func Source(ctx context.Context, resourceType, id string) {
 	if !ok {
 		return
 	}
-	event := newEvent(WithNote(ctx, "used as a source"), gallery.CategoryDataAccess, resourceType+"/read", id)
+	event := newEvent(WithNote(ctx, sourceNote), gallery.CategoryDataAccess, resourceType+"/read", id)
 	event.Status = gallery.EventSucceeded
 	s.mu.Lock()
 	defer s.mu.Unlock()

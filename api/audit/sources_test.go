@@ -15,7 +15,7 @@ func TestSourcesAreLoggedUnlessTheWriteIsRefused(t *testing.T) {
 			Source(r.Context(), "Microsoft.Compute/snapshots", "/source")
 			Committed(r.Context())
 			w.WriteHeader(status)
-		}), func(e gallery.Event) { logged = e.Resource == "/source" }, func(*http.Request) bool { return false },
+		}), func(e gallery.Event) { logged = e.Resource == "/source" }, nil, func(*http.Request) bool { return false },
 		).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("PUT", "/", nil))
 		if logged != want {
 			t.Errorf("status %d: logged %t, want %t", status, logged, want)

@@ -110,6 +110,9 @@ func Check(ctx context.Context, a Access, t Target, named string) error {
 	if !errors.Is(err, gallery.ErrForbidden) {
 		return err
 	}
+	if t.Or != "" && a.Check(ctx, t.Or, t.Scope) == nil {
+		return nil
+	}
 	audit.Denied(ctx, t.Action, t.Scope)
 	p, _ := authn.From(ctx)
 	return &gallery.Error{Kind: gallery.ErrForbidden, Resource: named, Message: fmt.Sprintf(

@@ -3,8 +3,10 @@ package authz
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"loggia/api/resource"
+	"loggia/gallery/rbac"
 )
 
 // Rule is what a route needs: an action at a scope.
@@ -22,8 +24,8 @@ type Rule struct {
 // Scope finds where a route's action is needed.
 type Scope func(n Names, r *http.Request) Target
 
-// Target is an action at a scope. Where Action is empty it is the rule's.
-type Target struct{ Scope, Action string }
+// Target is an action at a scope. Where Action is empty it is the rule's. Or is another action that suffices.
+type Target struct{ Scope, Action, Or string }
 
 // Names gives the canonical ids of what the native routes name. What does not exist has an id all the same: that of the
 // place where it would be made.
@@ -58,6 +60,15 @@ func Image(n Names, r *http.Request) Target {
 // Version is the version in the path.
 func Version(n Names, r *http.Request) Target {
 	return Target{Scope: n.Version(r.PathValue("g"), r.PathValue("i"), r.PathValue("v"))}
+}
+
+// NewVersion is Version for a route that also serves callers who may only add image versions.
+func NewVersion(n Names, r *http.Request) Target {
+	t := Version(n, r)
+	if !strings.HasPrefix(r.PathValue("i"), "@") {
+		t.Or = rbac.ActionCreateVersion
+	}
+	return t
 }
 
 // Snapshot is the snapshot in the path.

@@ -193,7 +193,7 @@ func (r *request) allowed(route *route) error {
 	if route.scope != nil {
 		scope = route.scope(r)
 	}
-	return r.allowSharingAdmin(route, r.h.o.Access.Check(r.Context(), route.action, scope))
+	return r.allowPublisher(route, r.allowSharingAdmin(route, r.h.o.Access.Check(r.Context(), route.action, scope)))
 }
 
 // operationName names the request in the activity log.

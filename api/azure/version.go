@@ -13,6 +13,7 @@ import (
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
 	"loggia/gallery"
+	"loggia/gallery/rbac"
 )
 
 type versionService interface {
@@ -64,6 +65,17 @@ func (h *handler) versions(a artifact) kind {
 			return h.o.Services.Galleries.DeleteVersion(r.Context(), ref, w)
 		},
 		undeletes: func(r *request, in schema.Tree) bool { return h.undeletes(r, a, in) }}
+}
+
+// allowPublisher takes the result of a route's permission check. It lets a caller who may only add image versions
+// proceed with a PUT. The service refuses one that would change a version.
+func (r *request) allowPublisher(route *route, refusal error) error {
+	if refusal == nil || route.method != http.MethodPut || route.action != computeNamespace+"/"+imageArtifact.typ+"/versions/write" ||
+		r.h.o.Access.Check(r.Context(), rbac.ActionCreateVersion, r.resource()) != nil {
+		return refusal
+	}
+	r.writeRefusal = refusal
+	return nil
 }
 
 // loadVersion returns the version of the path. A name that is no version names none that is there.

@@ -28,6 +28,7 @@ func (c *Client) Chunks(ctx context.Context, v v1.Version, fn func(chunk.Ref) er
 }
 
 func (d *Disk) chunks(ctx context.Context, id digest.Digest, fn func(chunk.Ref) error) error {
+	d.uncounted = true
 	stream, err := d.Tree(ctx)
 	if err != nil {
 		return err

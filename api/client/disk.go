@@ -22,6 +22,8 @@ type Disk struct {
 	c    *Client
 	path string
 
+	uncounted bool // only the manifest is read
+
 	buffers sync.Pool // *[]byte of usualRecord bytes, one for each request under way
 
 	failedStores sync.Map // v1.Links.Store -> time.Time of its last failure
@@ -122,7 +124,11 @@ type tree struct {
 }
 
 func (t *tree) open(node int64) error {
-	body, err := t.d.c.stream(t.ctx, node, call{method: get, path: t.d.path + "/tree", header: t.d.hints()})
+	header := t.d.hints()
+	if t.d.uncounted || t.given > 0 {
+		header[v1.UncountedHeader] = "1"
+	}
+	body, err := t.d.c.stream(t.ctx, node, call{method: get, path: t.d.path + "/tree", header: header})
 	if err != nil {
 		return err
 	}

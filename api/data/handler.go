@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"loggia/api/audit"
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -213,11 +214,15 @@ func (h *Handler) GetManifest(w http.ResponseWriter, r *http.Request) {
 		respond.Error(h.log, w, r, err)
 		return
 	}
+	if r.Header.Get(v1.UncountedHeader) != "1" {
+		audit.Content(r.Context())
+	}
 	h.stream(w, r, func(out *wire.Writer) error { return h.d.Tree(r.Context(), v, out) })
 }
 
 // asked reads which chunks of which disk are meant.
 func asked(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
+	audit.Content(r.Context())
 	v, err := version(r)
 	if err != nil {
 		return v, nil, err

@@ -119,6 +119,7 @@ func (s *Server) Serve(w http.ResponseWriter, r *http.Request, source Source, se
 // Send responds with the file or the requested range. If reading fails midway, it aborts the connection.
 func (d *Download) Send() error {
 	header, r := d.Writer.Header(), d.request
+	audit.Content(r.Context())
 	header.Set("Content-Type", "application/octet-stream")
 	header.Set("Content-Disposition", `attachment; filename="`+d.Name+`"`)
 	header.Set("ETag", `"`+d.ETag+`"`)

@@ -73,10 +73,11 @@ func toImage(i gallery.Image) v1.Image {
 	if !i.EndOfLife.IsZero() {
 		out.EndOfLife = &i.EndOfLife
 	}
+	showDefaults(i, &out)
 	return out
 }
 
-// replaceImage resets omitted mutable fields and keeps omitted immutable ones.
+// replaceImage resets omitted mutable fields and keeps omitted immutable ones and defaults.
 func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.Location = cmp.Or(gallery.RegionName(in.Location), i.Location)
 	i.OSType = cmp.Or(in.OSType, i.OSType)
@@ -85,7 +86,12 @@ func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.HyperVGeneration = cmp.Or(in.HyperVGeneration, i.HyperVGeneration)
 	i.Architecture = cmp.Or(in.Architecture, i.Architecture)
 	i.EndOfLife = time.Time{}
-	return patchImage(i, v1.ImagePatch{Description: &in.Description, EndOfLife: in.EndOfLife, Tags: &in.Tags})
+	patch := v1.ImagePatch{Description: &in.Description, EndOfLife: in.EndOfLife, Tags: &in.Tags,
+		DefaultEncryptionSet: in.DefaultEncryptionSet, RequireEncryption: in.RequireEncryption}
+	if in.DefaultRegions != nil {
+		patch.DefaultRegions = &in.DefaultRegions
+	}
+	return patchImage(i, patch)
 }
 
 func patchImage(i *gallery.Image, p v1.ImagePatch) error {
@@ -100,5 +106,5 @@ func patchImage(i *gallery.Image, p v1.ImagePatch) error {
 	assign(&i.Identifier.SKU, p.SKU)
 	assign(&i.HyperVGeneration, p.HyperVGeneration)
 	assign(&i.Architecture, p.Architecture)
-	return nil
+	return patchDefaults(i, p)
 }

@@ -51,10 +51,14 @@ func (h *Handler) DeleteRetention(r *http.Request) error {
 
 func parseRetention(r *http.Request, in v1.RetentionPolicy) (gallery.ImageRef, gallery.RetentionPolicy, error) {
 	ref, err := imageRef(r)
-	if err == nil && (in.MaxAgeSeconds < 0 || in.MaxAgeSeconds > int64(gallery.MaxRetentionAge/time.Second)) {
-		err = &gallery.Error{Kind: gallery.ErrInvalid,
-			Message: fmt.Sprintf("maxAgeSeconds: %d: must be 0, or 1 hour to 100 years", in.MaxAgeSeconds)}
+	period := func(field string, seconds int64) time.Duration {
+		if err == nil && (seconds < 0 || seconds > int64(gallery.MaxRetentionAge/time.Second)) {
+			err = &gallery.Error{Kind: gallery.ErrInvalid,
+				Message: fmt.Sprintf("%s: %d: must be 0, or 1 hour to 100 years", field, seconds)}
+		}
+		return time.Duration(seconds) * time.Second
 	}
-	maxAge := time.Duration(in.MaxAgeSeconds) * time.Second
-	return ref, gallery.RetentionPolicy{Keep: in.Keep, MaxVersions: in.MaxVersions, MaxAge: maxAge}, err
+	policy := gallery.RetentionPolicy{Keep: in.Keep, MaxVersions: in.MaxVersions,
+		MaxAge: period("maxAgeSeconds", in.MaxAgeSeconds), KeepUsed: period("keepUsedSeconds", in.KeepUsedSeconds)}
+	return ref, policy, err
 }

@@ -66,8 +66,14 @@ func (h *Handler) GetVersion(r *http.Request) (out v1.Version, err error) {
 }
 
 // PutVersion serves PUT .../{i}/versions/{v}.
-func (h *Handler) PutVersion(r *http.Request, in v1.Version) (v1.Version, error) {
-	return update(r, versionRef, h.s.Galleries.UpdateVersion, with(replaceVersion, in), toVersion)
+func (h *Handler) PutVersion(r *http.Request, in v1.Version) (out v1.Version, err error) {
+	ref, write, err := parseWrite(r, versionRef)
+	if err != nil {
+		return out, err
+	}
+	write.UseDefaults, write.MaybeCreateOnly = !in.IgnoreDefaults, true
+	v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, write, with(replaceVersion, in))
+	return toVersion(v), err
 }
 
 // PatchVersion serves PATCH .../{i}/versions/{v}.
@@ -103,6 +109,7 @@ func toVersion(v resource.Version) v1.Version {
 		Tags:                    v.Tags, State: string(v.Aggregated(v.Regions)), Published: v.Created, Updated: v.Updated, ETag: etag(v.ETag)}
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
 	out.Encrypted = out.EncryptionSet != ""
+	out.DownloadCount, out.LastDownloaded = v.Downloads.Count, v.Downloads.Last
 	if !p.EndOfLife.IsZero() {
 		out.EndOfLife = &p.EndOfLife
 	}

@@ -9,6 +9,7 @@ type Version struct {
 	Regions      []gallery.RegionStatus
 	Provisioning gallery.ProvisioningState
 	Quarantine   *gallery.Violation
+	Downloads    gallery.Downloads
 	Revocation   *gallery.Revocation
 	Aliases      []gallery.Alias // that resolve to the version
 	LostAliases  []gallery.Alias // after a change: those that it left without a version

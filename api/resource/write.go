@@ -44,6 +44,10 @@ type Write struct {
 	DisksFromSource bool
 	// Restore applies the update of a version to the soft-deleted one of that name, if there is one, and restores it.
 	Restore bool
+	// UseDefaults completes a new version from its image's defaults.
+	UseDefaults bool
+	// MaybeCreateOnly says that the caller may have only the right to add a version. A change then needs a second check.
+	MaybeCreateOnly bool
 	// Purge makes the deletion of a version permanent, also under soft delete.
 	Purge bool
 }

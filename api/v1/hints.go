@@ -6,3 +6,6 @@ const (
 	AvoidStoresHeader = "Loggia-Avoid-Stores" // comma-separated Links.Store values whose URLs recently failed
 	TrialHeader       = "Loggia-Trial"        // "1": the links are for a reachability test and do not count as load
 )
+
+// UncountedHeader, set to "1", says that a request for a disk's tree does not start a download.
+const UncountedHeader = "Loggia-Uncounted"

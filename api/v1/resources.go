@@ -42,6 +42,11 @@ type Image struct {
 	Created          time.Time         `json:"created,omitzero"`
 	Updated          time.Time         `json:"updated,omitzero"`
 	ETag             string            `json:"etag,omitempty"`
+
+	// A PUT keeps those of these that it omits.
+	DefaultRegions       []TargetRegion `json:"defaultRegions,omitempty"`       // of a new version that names none
+	DefaultEncryptionSet *string        `json:"defaultEncryptionSet,omitempty"` // ARM id; for a new version that names none
+	RequireEncryption    *bool          `json:"requireEncryption,omitempty"`    // refuse new and restored plaintext versions
 }
 
 // Version is an image version: what it is and where it is wanted.
@@ -78,6 +83,11 @@ type Version struct {
 
 	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id of the set that encrypts the disks; immutable
 	Encrypted     bool   `json:"encrypted,omitempty"`     // read-only: all disks are encrypted
+
+	IgnoreDefaults bool `json:"ignoreDefaults,omitempty"` // write-only: do not complete a new version from its image's defaults
+
+	DownloadCount  int64     `json:"downloadCount,omitempty"` // read-only; up to 10 seconds behind
+	LastDownloaded time.Time `json:"lastDownloaded,omitzero"` // read-only
 }
 
 // App is what a version of an application has beside its package (LUN 0) and default configuration (LUN 1).

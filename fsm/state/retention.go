@@ -75,6 +75,8 @@ func (r *Retention) exemption(row *gallery.ImageVersion) string {
 		return "protected until its end of life"
 	case r.channels[row.Ref.Version] != "":
 		return r.channels[row.Ref.Version]
+	case r.policy.KeepUsed > 0 && r.now.Sub(r.view.Downloads(row.Ref).Last) <= r.policy.KeepUsed:
+		return "downloaded on " + r.view.Downloads(row.Ref).Last.UTC().Format(time.DateOnly)
 	case row.Importing():
 		return "being imported"
 	case row.ImportFailed():

@@ -141,6 +141,7 @@ var reports = map[command.Kind]bool{
 	command.KindSnapshotComplete: true, command.KindSnapshotFail: true, command.KindVersionImported: true, command.KindVersionImportFailed: true,
 	command.KindFeedDigests:          true,
 	command.KindActivityReport:       true,
+	command.KindDownloadReport:       true,
 	command.KindVersionImportedDisks: true,
 }
 

@@ -84,6 +84,8 @@ type Options struct {
 	Log     *slog.Logger
 	// Record queues an event for the activity log without blocking.
 	Record func(gallery.Event)
+	// Count adds to the download counts without blocking.
+	Count func(audit.Use)
 }
 
 // Front is safe for use by many goroutines.
@@ -128,7 +130,7 @@ func New(o Options) *Front {
 	outer.Handle(links.Path, current(o.Links))
 	f.mountFeeds(outer)
 	outer.Handle("/", current(guarded))
-	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(links.AcceptEscaped(outer))), o.Record, forwarded)
+	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(links.AcceptEscaped(outer))), o.Record, o.Count, forwarded)
 	return f
 }
 

@@ -65,7 +65,7 @@ func (h Handlers) versions() []Route {
 			Mode: Read, Action: versionsType + "/read", At: authz.Version, Shared: true,
 			Params: "region", Handler: jsonOut(h.Manage.GetVersion)},
 		{Pattern: "PUT " + versionPath, ID: "putVersion", Summary: "Create or replace a version",
-			Mode: Write, Action: versionsType + "/write", At: authz.Version,
+			Mode: Write, Action: versionsType + "/write", At: authz.NewVersion,
 			Params: conditional, Handler: jsonInOut(h.Manage.PutVersion)},
 		// The file stays on this node. The handler then sends putVersion, which is forwarded.
 		{Pattern: "PUT " + versionPath + "/file", ID: "publishFile", Summary: "Create a version from an image file",
@@ -93,7 +93,7 @@ func (h Handlers) versions() []Route {
 			Handler: jsonInOut(h.Manage.ResumeVersion)},
 		{Pattern: "POST " + versionPath + "/estimate", ID: "estimateVersion",
 			Summary: "Estimate the bytes that a change moves",
-			Mode:    Read, Action: versionsType + "/write", At: authz.Version, NoChange: true,
+			Mode:    Read, Action: versionsType + "/write", At: authz.NewVersion, NoChange: true,
 			Handler: jsonInOut(h.Manage.EstimateVersion)},
 		{Pattern: "GET " + imagePath + "/deleted-versions", ID: "listDeletedVersions",
 			Summary: "List soft-deleted versions",

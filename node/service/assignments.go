@@ -32,13 +32,13 @@ func (s *Roles) Roles(ctx context.Context) ([]rbac.Role, error) {
 
 // role finds a role by its name or id, and says where it may be assigned.
 func role(v *state.View, tenant gallery.TenantID, name string) (rbac.Role, error) {
-	if r, ok := rbac.BuiltInByName(name); ok {
+	row := v.RoleByName(tenant, name)
+	if r, ok := rbac.BuiltInByName(name); ok && row == nil { // a custom role can be older than the built-in one
 		return r, nil
 	}
 	if r, ok := rbac.BuiltInByID(name); ok {
 		return r, nil
 	}
-	row := v.RoleByName(tenant, name)
 	if row == nil {
 		row = v.Role(gallery.RoleID(strings.ToLower(name)))
 	}

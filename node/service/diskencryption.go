@@ -13,9 +13,11 @@ import (
 )
 
 // CheckEncryptionSets checks that the caller may use the sets that a version names and did not name before.
+// The image's default set needs no right.
 func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVersion, before []gallery.DiskEncryption) error {
+	image := cmp.Or(s.o.State().Image(row.Ref.ImageRef), &gallery.Image{})
 	for _, d := range row.Encryption {
-		if slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
+		if image.Defaults.UsesSet(d.Set) || slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
 			continue
 		}
 		if d.Set.Subscription != row.Ref.Subscription {

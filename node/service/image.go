@@ -32,8 +32,11 @@ func (s *Galleries) UpdateImage(ctx context.Context, ref gallery.ImageRef, w res
 		blank:        gallery.Image{Ref: ref, ResourceGroup: groupOf(w)},
 		load:         func(v *state.View) *gallery.Image { return inGroup(v, ref.GalleryRef, w, v.Image(ref)) },
 		meta:         func(i *gallery.Image) (uint64, gallery.RegionName) { return i.ETag, i.Location },
-		command: func(v *state.View, i, _ *gallery.Image, unchanged command.Precondition) (command.Command, error) {
+		command: func(v *state.View, i, old *gallery.Image, unchanged command.Precondition) (command.Command, error) {
 			if err := checkGroup(v, ref.GalleryRef, w); err != nil {
+				return nil, err
+			}
+			if err := s.checkDefaultSet(ctx, i, old); err != nil {
 				return nil, err
 			}
 			var home gallery.RegionName

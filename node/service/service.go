@@ -45,6 +45,9 @@ type Options struct {
 	Disk func(ctx context.Context, id gallery.DiskID) error
 	Now  func() time.Time
 
+	// FlushDownloads has all nodes commit their download counts, and fails if one has not. It may be nil.
+	FlushDownloads func(context.Context) error
+
 	Activity ActivityLog
 	// Reach returns the scopes of a tenant at which the caller may perform an action.
 	Reach func(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach

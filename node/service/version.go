@@ -102,7 +102,7 @@ func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersi
 	aliases := v.Aliases(image, state.Owner)
 	return func(row *gallery.ImageVersion) resource.Version {
 		out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref),
-			Revocation: v.Revocation(row.Ref), Aliases: aliases(row)}
+			Revocation: v.Revocation(row.Ref), Aliases: aliases(row), Downloads: v.Downloads(row.Ref)}
 		for _, d := range row.Disks {
 			out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
 		}
@@ -169,6 +169,9 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 			if other := v.VersionByNumber(ref); other != nil && other.Ref.Version != ref.Version {
 				return nil, gallery.SecondSpelling(ref, other.Ref.Version) // also in a dry run
 			}
+			if w.UseDefaults && old == nil {
+				fillFromDefaults(ctx, v, row)
+			}
 			if err := s.sources.admitVersionSources(ctx, w, row, old); err != nil {
 				return nil, err
 			}
@@ -177,6 +180,16 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 			}
 			if err := s.encryption.prepareEncryption(ctx, v, w, row, old); err != nil {
 				return nil, err
+			}
+			if w.MaybeCreateOnly && old != nil && (w.Restore || !repeatsCreation(row, old)) {
+				if err := s.o.Allowed(ctx, versionTypeOf(ref.ImageRef)+"/write", old.Scope(), ref.String()); err != nil {
+					return nil, err
+				}
+			}
+			if w.DryRun && (old == nil || w.Restore) { // otherwise apply refuses it
+				if err := v.Image(ref.ImageRef).CheckEncryption(row); err != nil {
+					return nil, err
+				}
 			}
 			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
 			c.Restore = w.Restore && v.Version(ref) == nil

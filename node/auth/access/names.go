@@ -106,7 +106,11 @@ func (n Names) Wanted(target string) (authz.Target, gallery.TenantID, error) {
 		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrInvalid, Op: "open upload", Field: "target",
 			Message: fmt.Sprintf("%q: must be the id of an image version, an application version or a snapshot", clipped(target))}
 	}
-	return authz.Target{Scope: id.String(), Action: action}, tenant, nil
+	t := authz.Target{Scope: id.String(), Action: action}
+	if action == anyWrite { // an image version
+		t.Or = rbac.ActionCreateVersion
+	}
+	return t, tenant, nil
 }
 
 func clipped(s string) string {
