@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -13,6 +14,8 @@ import (
 	"loggia/gallery"
 )
 
+const readGalleryAction = "Microsoft.Compute/galleries/read"
+
 // Feeds manages feeds. Names are resolved in the tenant of the request's subscription.
 type Feeds struct{ *core }
 
@@ -21,10 +24,10 @@ func (s *Feeds) CreateFeed(ctx context.Context, row gallery.Feed, anonymous bool
 	if !anonymous {
 		row.SecretID = gallery.AccessID(uuid.NewString())
 	}
-	if err := row.Validate(); err != nil {
+	if err := s.checkShare(ctx, s.o.State(), row.Gallery); err != nil {
 		return resource.Feed{}, err
 	}
-	if err := s.checkShare(ctx, s.o.State(), row.Gallery); err != nil {
+	if err := row.Validate(); err != nil {
 		return resource.Feed{}, err
 	}
 	return s.commitFeed(ctx, &command.FeedCreate{Feed: row})
@@ -37,8 +40,17 @@ func (s *Feeds) Feeds(ctx context.Context) (out []resource.Feed, err error) {
 	if err != nil {
 		return nil, err
 	}
+	subscription := v.Subscription(sub)
+	if subscription == nil {
+		return nil, notFound("list feeds", string(sub))
+	}
+	reach := slices.Concat(s.o.Reach(ctx, subscription.Tenant, readGalleryAction),
+		s.o.Reach(ctx, subscription.Tenant, gallery.ShareAction))
+	if len(reach) == 0 {
+		return nil, s.o.Allowed(ctx, readGalleryAction, sub.Scope(), "feeds")
+	}
 	for _, row := range v.Feeds() {
-		if row.Address == v.FeedAddress(sub, row.Name) && s.sees(ctx, v, row) {
+		if g := v.Gallery(row.Gallery); g.Tenant == subscription.Tenant && reach.Covers(g.Scope()) {
 			out = append(out, s.describe(v, row, false))
 		}
 	}
@@ -119,7 +131,7 @@ func (s *Feeds) checkShare(ctx context.Context, v *state.View, ref gallery.Galle
 }
 
 func (s *Feeds) sees(ctx context.Context, v *state.View, row *gallery.Feed) bool {
-	return s.may(ctx, v, row, "Microsoft.Compute/galleries/read") || s.may(ctx, v, row, gallery.ShareAction)
+	return s.may(ctx, v, row, readGalleryAction) || s.may(ctx, v, row, gallery.ShareAction)
 }
 
 // may checks a right without logging a denial.

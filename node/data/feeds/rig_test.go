@@ -1,0 +1,146 @@
+package feeds_test
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/api/audit"
+	"loggia/api/authn"
+	"loggia/api/data"
+	"loggia/api/feed"
+	feedfiles "loggia/api/feed/files"
+	"loggia/api/files"
+	"loggia/api/resource"
+	"loggia/cluster/pki"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node/data/feeds"
+	"loggia/testing/harness/memservice"
+)
+
+// rig serves the files protocol from a real state, with made-up disks.
+type rig struct {
+	*memservice.Cluster
+	t       *testing.T
+	image   gallery.Image
+	options feeds.Options
+	age     time.Duration
+	events  []gallery.Event
+	log     bytes.Buffer
+	// beforeRead runs before each read of a disk.
+	beforeRead func()
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{Cluster: memservice.New(t), t: t, beforeRead: func() {}}
+	r.image = r.AddImage()
+	r.options = feeds.Options{Region: "north", State: r.Machine.View, CaughtUp: func() bool { return true },
+		Settle:        func(context.Context, string) (time.Duration, bool, error) { return r.age, r.age > 0, nil },
+		ClusterSecret: make([]byte, pki.SecretSize), Access: r.Rights.Access, Source: r.source,
+		Server: files.NewServer(slog.New(slog.DiscardHandler))}
+	return r
+}
+
+const diskSize = 9 << 20 // several reads
+
+type hookedReader struct {
+	r     *rig
+	bytes *strings.Reader
+}
+
+func (h hookedReader) ReadAt(p []byte, offset int64) (int, error) {
+	h.r.beforeRead()
+	return h.bytes.ReadAt(p, offset)
+}
+
+// source returns a disk that starts with its version number.
+func (r *rig) source(_ context.Context, ref gallery.VersionRef, lun int, _ data.Hints) (files.Source, error) {
+	content := ref.Version.String()
+	if lun != gallery.LUNOS {
+		content += " data"
+	}
+	content += strings.Repeat(" ", diskSize-len(content))
+	return files.Source{Type: "versions", ID: r.Machine.View().Version(ref).Scope(), Check: func() error { return nil },
+		Open: func(context.Context) (files.File, error) {
+			return files.File{ReaderAt: hookedReader{r, strings.NewReader(content)}, Size: diskSize}, nil
+		}}, nil
+}
+
+func (r *rig) addImage(name gallery.ImageName) gallery.Image {
+	image := r.image
+	image.Ref.Image, image.Identifier.SKU = name, digest.Of([]byte(name)).String()[:8]
+	return *r.Apply(&command.ImagePut{Image: image}).(*gallery.Image)
+}
+
+// publish adds a version in north, without digests.
+func (r *rig) publish(image gallery.Image, major int, dataLUNs ...int) *gallery.ImageVersion {
+	number, err := gallery.ParseVersion(string(rune('0'+major)) + ".0.0")
+	r.Must(nil, err)
+	row := gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: image.Ref, Version: number}, Location: "north",
+		ResourceGroup: image.ResourceGroup}
+	for _, lun := range append([]int{gallery.LUNOS}, dataLUNs...) {
+		row.Disks = append(row.Disks, gallery.VersionDisk{LUN: lun, Disk: r.UploadDisk("north")})
+	}
+	return r.Apply(&command.VersionPut{Version: row}).(*gallery.ImageVersion)
+}
+
+func sumOf(disk gallery.VersionDisk) digest.Digest { return digest.Of([]byte(disk.Disk)) }
+
+func (r *rig) commitDigests(v *gallery.ImageVersion) *gallery.ImageVersion {
+	row := gallery.FeedDigests{Version: v.Ref, Layer: sumOf(v.Disks[0]), Fingerprint: sumOf(v.Disks[0]),
+		Architecture: gallery.ArchX64, Created: v.Created.Unix()}
+	for _, disk := range v.Disks {
+		row.Files = append(row.Files, gallery.FileDigests{LUN: disk.LUN, Disk: disk.Disk, Size: diskSize, SHA256: sumOf(disk),
+			SHA512: [64]byte{0xab}})
+	}
+	r.Apply(&command.FeedDigests{Digests: row})
+	return v
+}
+
+func (r *rig) createFeed(name string, anonymous bool, images ...gallery.ImageName) resource.Feed {
+	r.t.Helper()
+	created, err := r.Feeds.CreateFeed(r.Operator, gallery.Feed{Name: name, Gallery: r.image.Ref.GalleryRef, Images: images}, anonymous)
+	r.Must(nil, err)
+	return created
+}
+
+// token returns an access token of a new principal with one role.
+func (r *rig) token(tenant, role, scope string) string {
+	r.t.Helper()
+	p, _ := authn.From(r.As(tenant, role, scope))
+	_, text, err := r.Identity.CreateToken(r.Operator, "test", string(p.ID), "")
+	r.Must(nil, err)
+	return text
+}
+
+func (r *rig) get(path, password string) (response *httptest.ResponseRecorder) {
+	request, response := httptest.NewRequest(http.MethodGet, feed.FilesPath+path, nil), httptest.NewRecorder()
+	if password != "" {
+		request.SetBasicAuth("anyone", password)
+	}
+	defer func() {
+		if p := recover(); p != nil && p != http.ErrAbortHandler {
+			panic(p)
+		}
+	}()
+	handler := feedfiles.Handler(feeds.New(r.options), slog.New(slog.NewTextHandler(&r.log, nil)))
+	record := func(e gallery.Event) { r.events = append(r.events, e) }
+	audit.Handler(handler, record, func(audit.Use) {}, func(*http.Request) bool { return false }).ServeHTTP(response, request)
+	return response
+}
+
+// want expects a status, and a body or location that contains text.
+func (r *rig) want(path, password string, status int, text string) {
+	r.t.Helper()
+	got := r.get(path, password)
+	if all := got.Header().Get("Location") + got.Body.String(); got.Code != status || !strings.Contains(all, text) {
+		r.t.Errorf("GET %s: %d %.300q, want %d %q", path, got.Code, all, status, text)
+	}
+}
