@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ type delivery struct {
 	takes taker
 	known vouched
 	each  func(ref chunk.Ref, data []byte) // shown each verified chunk, where not nil
+	stall time.Duration                    // replaces Options.Stall if not 0
 }
 
 // taker knows what is wanted. It is used by many goroutines where the source shows frames to several at once.
@@ -39,7 +41,7 @@ type taker interface {
 func (r *run) ask(ctx context.Context, s *place, ids []chunk.ID, limit int64, d delivery) (failed, err error) {
 	watched, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stall := r.o.Stall()
+	stall := cmp.Or(d.stall, r.o.Stall())
 	watch := &watch{after: stall, timer: time.AfterFunc(stall, func() { cancel(errStalled) })}
 	defer watch.timer.Stop()
 	began := r.places.now()

@@ -31,7 +31,8 @@ type dispatcher struct {
 
 	began  time.Time
 	looked time.Time // when the sources were last asked for
-	strays []*place  // members that nobody listens to yet
+
+	topology topology
 
 	landed chan landing
 	heard  chan hearing
@@ -137,18 +138,15 @@ func (d *dispatcher) end(cancel context.CancelFunc) {
 
 // look asks for the sources, now and then.
 func (d *dispatcher) look() {
-	if now := d.r.places.now(); d.r.o.Refresh != nil && now.Sub(d.looked) >= refreshEvery {
+	if now := d.r.places.now(); d.r.o.Refresh != nil && (now.Sub(d.looked) >= refreshEvery || d.topology.forming) {
 		d.looked = now
 		d.refresh(d.r.o.Refresh())
 	}
 }
 
 func (d *dispatcher) refresh(sources []Source) {
-	for _, s := range d.r.places.refresh(sources) {
-		if s.member != nil {
-			d.strays = append(d.strays, s)
-		}
-	}
+	d.r.places.refresh(d.selectSources(sources))
+	d.markUpstream()
 	for f := range d.flights {
 		if d.r.places.away(f.from) {
 			f.cancel(errGone)
@@ -156,18 +154,19 @@ func (d *dispatcher) refresh(sources []Source) {
 	}
 }
 
-// attend listens to members that are new, and finds those that do their share.
+// attend listens to the current members, and finds those that do their share.
 func (d *dispatcher) attend(ctx context.Context) {
-	for _, s := range d.strays {
-		d.work.Go(func() { d.listen(ctx, s) })
-	}
-	d.strays = nil
 	d.members = d.members[:0]
 	for _, s := range d.r.places.list() {
-		if s.member != nil && d.r.places.good(s) && d.fit(s.member) {
+		if s.member == nil {
+			continue
+		}
+		d.updateListener(ctx, s)
+		if d.r.places.good(s) && d.fit(s.member) {
 			d.members = append(d.members, s.member)
 		}
 	}
+	d.checkUpstream()
 }
 
 // finish ends pieces: they are told of, and what else is under way for them is called back.

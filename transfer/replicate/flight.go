@@ -36,6 +36,8 @@ type flight struct {
 	mark   int   // of places
 	bytes  atomic.Int64
 	cancel context.CancelCauseFunc
+
+	counted int64 // of bytes, by countDelivered
 }
 
 // landing is how a flight ended: failed is the source's fault, err is the target's or that of ctx.
@@ -149,6 +151,7 @@ func (d *dispatcher) land(l landing) error {
 	delete(d.flights, l.flight)
 	s.flying--
 	s.landed = true
+	d.countDelivered(l.flight)
 	d.r.asked(s, -1)
 	if l.err != nil && !errors.Is(l.err, errSlow) && !errors.Is(l.err, errTwice) && !errors.Is(l.err, errGone) {
 		return l.err

@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,15 +20,18 @@ const (
 type member struct {
 	Member
 	have   map[int64]uint32 // pieces, by span
-	since  time.Time        // when we first knew of it
 	gained time.Time        // when it last announced something
 	deaf   int              // questions in a row that failed
 	own    int              // pieces gained of which it is the designee, the first announcement aside
 	from   time.Time        // of the first announcement
+
+	stopListening context.CancelFunc // nil while nothing listens
+	answered      bool               // since listening began
+	serving       atomic.Bool        // its run has begun; the survey reads this
 }
 
 func newMember(m Member, now time.Time) *member {
-	return &member{Member: m, have: map[int64]uint32{}, since: now, gained: now}
+	return &member{Member: m, have: map[int64]uint32{}, gained: now}
 }
 
 func (m *member) has(p Piece) bool { return m.have[p.Span]&(1<<p.Group) != 0 }
@@ -41,6 +45,21 @@ type hearing struct {
 	fresh bool // all heard before is void
 	have  Have
 	err   error
+}
+
+// updateListener listens to a member for as long as it is among the sources.
+func (d *dispatcher) updateListener(ctx context.Context, s *place) {
+	switch m := s.member; {
+	case s.gone && m.stopListening != nil:
+		m.stopListening()
+		m.stopListening, m.answered = nil, false
+		m.serving.Store(false)
+		m.have = map[int64]uint32{}
+	case !s.gone && m.stopListening == nil:
+		m.deaf, m.gained = 0, d.r.places.now()
+		ctx, m.stopListening = context.WithCancel(ctx)
+		d.work.Go(func() { d.listen(ctx, s) })
+	}
 }
 
 // listen asks a member for its pieces until ctx ends.
@@ -68,13 +87,17 @@ func (d *dispatcher) listen(ctx context.Context, s *place) {
 // hear takes an answer in.
 func (d *dispatcher) hear(h hearing) {
 	m := h.from.member
+	if m.stopListening == nil {
+		return
+	}
 	if h.err != nil {
 		if m.deaf++; m.deaf == maxDeaf {
 			d.leave(h.from)
 		}
 		return
 	}
-	m.deaf = 0
+	m.deaf, m.answered = 0, true
+	m.serving.Store(h.have.Epoch != 0)
 	now := d.r.places.now()
 	if h.fresh {
 		d.r.places.anew(h.from)
@@ -132,6 +155,9 @@ func (d *dispatcher) fit(m *member) bool {
 
 // designee is the fit member that is to fetch a piece from a whole holder; nil: we are. but is left out.
 func (d *dispatcher) designee(p Piece, but *member) *member {
+	if d.topology.outer() {
+		return nil // its upstream regions have no share to fetch for it
+	}
 	var who *member
 	best := weight(d.r.o.Region, d.r.o.Disk.Root, p)
 	for _, m := range d.members {

@@ -27,6 +27,9 @@ func (d *dispatcher) used() map[*place]bool {
 	for _, s := range chosen {
 		out[s] = true
 	}
+	if len(standing) == 0 || !slices.ContainsFunc(d.open, func(p *piece) bool { return len(p.not) > 0 }) {
+		return out
+	}
 	for _, s := range standing {
 		if d.needed(s, out) {
 			out[s] = true
@@ -46,6 +49,9 @@ const trialAfter = 10 * time.Second
 // once: where distances are said from the beginning, elsewhere in a copy that takes long. Where nothing is said and other regions make the copy, too, who stands
 // by is spared.
 func (d *dispatcher) choose(whole []*place) (chosen, standing []*place) {
+	if d.r.relayed.Load() {
+		return splitUpstream(whole)
+	}
 	n := min(maxWhole, len(whole))
 	chosen, standing = whole[:n:n], whole[n:]
 	said := slices.ContainsFunc(whole, (*place).said)

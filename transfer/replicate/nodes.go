@@ -24,6 +24,9 @@ type nodes struct {
 	ahead map[chunk.ID][]byte
 	order []chunk.ID // of ahead, oldest first
 	size  int        // bytes in ahead
+
+	upstreamMisses int  // requests that an upstream region did not satisfy
+	upstreamLags   bool // the last wait for upstream regions timed out
 }
 
 // maxAhead bounds the bytes of nodes kept for later: twice the leaves of mostLeaves spans as they
@@ -85,6 +88,9 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 			want = append(want, id)
 		}
 	}
+	if err := n.fromUpstream(ctx, want, left); err != nil {
+		return err
+	}
 	lacks := map[*place]bool{}
 	for len(left) > 0 {
 		var rest time.Duration // 0: nobody is left to ask
@@ -130,7 +136,11 @@ func (n *nodes) from(ctx context.Context, s *place, want []chunk.ID, left gather
 	defer r.asked(s, -1)
 	ctx, end := r.places.whileThere(ctx, s)
 	defer end()
-	failed, err := r.ask(ctx, s, ids, limit, delivery{kind: pack.Nodes, takes: arriving{r, s, left}, each: n.keep})
+	d := delivery{kind: pack.Nodes, takes: arriving{r, s, left}, each: n.keep}
+	if s.member != nil {
+		d.stall = leastPatience // a complete source has them too
+	}
+	failed, err := r.ask(ctx, s, ids, limit, d)
 	if errors.Is(err, errGone) {
 		return restBase, nil // by then somebody else may be known
 	}

@@ -33,6 +33,9 @@ const maxPeeked = 4 << 20
 // and Stall of o, and tells nobody of progress. Its error says that a copy would have begun with it, too; what was read before is no less good.
 func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	p := &Peeked{disk: o.Disk}
+	if largeSwarm(o.Sources) {
+		return p, nil // most regions will get the trees from each other
+	}
 	r, end, err := begin(ctx, p, Options{Disk: o.Disk, Sources: o.Sources, Speeds: o.Speeds, Pool: o.Pool, Decoder: o.Decoder, Stall: o.Stall})
 	if err != nil {
 		return p, err

@@ -113,8 +113,12 @@ type candidate struct {
 func (d *dispatcher) pick(s *place) []*piece {
 	var choice []candidate
 	switch {
-	case s.member != nil:
+	case s.member != nil, s.upstream.Load():
 		choice = d.offered(s)
+	case d.topology.forming:
+		return nil
+	case d.r.relayed.Load():
+		choice = d.lacking(s)
 	case len(d.members) == 0:
 		return d.join(s, d.waiting(s))
 	default:
@@ -179,7 +183,7 @@ func (d *dispatcher) dealt(s *place) (out []candidate) {
 
 // more returns what a source is asked for that has nothing of its own to do.
 func (d *dispatcher) more(s *place) []*piece {
-	if s.member == nil {
+	if s.member == nil && !d.r.relayed.Load() {
 		if d.r.quiet() > d.patience() {
 			for _, p := range d.open {
 				if p.flights == 0 && d.serves(s, p) {
@@ -261,7 +265,13 @@ func (d *dispatcher) overdue(s *place) *piece {
 	}
 	now := d.r.places.now()
 	for _, p := range slices.Backward(d.open) {
-		if p.flights != 1 || !d.serves(s, p) || s.member == nil && d.designee(p.Piece, nil) != nil {
+		if p.flights == 0 || !d.serves(s, p) || s.member == nil && d.designee(p.Piece, nil) != nil {
+			continue
+		}
+		if p.flights > 1 {
+			if rate, _ := s.speed.get(); rate > 0 && d.stranded(p, now) {
+				return p
+			}
 			continue
 		}
 		f := d.flightOf(p)
@@ -284,6 +294,20 @@ func (d *dispatcher) overdue(s *place) *piece {
 		}
 	}
 	return nil
+}
+
+// stranded reports whether all requests for a piece went to unmeasured sources that have long sent nothing. Unreachable
+// sources would otherwise pass the piece between them forever, since unmeasured sources are asked first.
+func (d *dispatcher) stranded(p *piece, now time.Time) bool {
+	for f := range d.flights {
+		if !slices.Contains(f.pieces, p) {
+			continue
+		}
+		if rate, _ := f.from.speed.get(); rate > 0 || f.bytes.Load() > 0 || now.Sub(f.began) < overdueBlind {
+			return false
+		}
+	}
+	return len(d.r.wants.still(p)) > 0
 }
 
 // A flight lags behind others from the same source after lagLeast, lagTrips round trips, and three times what it usually takes for the

@@ -29,12 +29,14 @@ type place struct {
 	speed  *speed
 	far    atomic.Uint32 // its distance, as it was last said; 0: nothing is
 
+	upstream atomic.Bool // this region is outside the core of a large swarm, and downloads from it
+
 	// Guarded by places.mu.
 	failures int       // in a row; what several flights see at once counts once
 	beaten   int       // in a row
 	dropped  bool      // for good
 	out      time.Time // before which it is dropped
-	gone     bool      // it is no source any more, for no fault of its own
+	gone     bool      // it is no source any more, for no fault of its own; the dispatcher sets it, and reads it freely
 	err      error
 	rest     time.Time // before which it is not asked
 
@@ -54,7 +56,7 @@ type places struct {
 }
 
 // maxPlaces bounds the sources of a run, over its whole life.
-const maxPlaces = 256
+const maxPlaces = 1024
 
 func keyOf(s Source) string {
 	if k, ok := s.(Keyed); ok {

@@ -3,6 +3,7 @@ package replicate
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -45,6 +46,9 @@ type Options struct {
 	Speeds  *Speeds // what is known of the sources, and is learned. nil: nothing
 	Streams int     // requests at once to each source; 0: as its distance wants
 	TempDir string  // for the plan
+	// Order is this region's position among Ordered members: unique, and higher than that of every region that
+	// started before it. With 0, the run follows all members, however many there are.
+	Order uint64
 	// Pool lends the memory for unpacking, 1 MiB for the whole run and before anything else is asked
 	// for: sources may use the same pool.
 	Pool    *buffer.Pool
@@ -103,6 +107,7 @@ type run struct {
 	places    *places
 	wants     *wants
 	unpacking chan []byte // holds the memory to unpack in, while nobody does
+	relayed   atomic.Bool // the data is to come from upstream regions
 
 	meter
 }

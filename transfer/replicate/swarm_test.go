@@ -49,6 +49,9 @@ type site struct {
 	name     string
 	up, down line
 	dead     atomic.Bool
+	order    atomic.Uint64 // 0: it has not started, or the swarm is not ordered
+	polls    atomic.Int64  // requests for announcements that it has sent
+	hidden   bool          // no site but the origin can be reached from it
 
 	mu    sync.Mutex
 	held  serve.Holding // nil: nothing yet
@@ -58,6 +61,7 @@ type site struct {
 	ended time.Time
 	last  Progress
 	w     *repository.Writer
+	peers map[*site]bool // that it has sent a request to
 }
 
 // swarm is an origin and regions that copy from it and each other, over lines with a rate and a distance.
@@ -67,6 +71,9 @@ type swarm struct {
 	v    intake.Result
 	rtt  time.Duration
 
+	ordered bool // as from cluster version 11
+	claims  atomic.Uint64
+
 	mu    sync.Mutex
 	sites []*site // guarded by mu; in its order of joining
 }
@@ -74,10 +81,13 @@ type swarm struct {
 const swarmRate = 1e6
 
 func newSwarm(t *testing.T, size, targets int) *swarm {
-	r := servetest.Random(t)
-	s := &swarm{t: t, disk: servetest.NewDisk(r, size), rtt: 20 * time.Millisecond}
+	return swarmOf(t, servetest.NewDisk(servetest.Random(t), size), servetest.Params(), targets)
+}
+
+func swarmOf(t *testing.T, disk servetest.Disk, p chunk.Params, targets int) *swarm {
+	s := &swarm{t: t, disk: disk, rtt: 20 * time.Millisecond}
 	origin := s.add("origin")
-	s.v = origin.Publish(s.disk, servetest.Params())
+	s.v = origin.Publish(s.disk, p)
 	origin.held, origin.whole = origin.View(), true
 	for i := range targets {
 		s.add(fmt.Sprintf("region-%d", i))
@@ -86,7 +96,7 @@ func newSwarm(t *testing.T, size, targets int) *swarm {
 }
 
 func (s *swarm) add(name string) *site {
-	x := &site{Region: servetest.New(s.t, servetest.Memory()), name: name}
+	x := &site{Region: servetest.New(s.t, servetest.Memory()), name: name, peers: map[*site]bool{}}
 	x.up.rate, x.down.rate = swarmRate, swarmRate
 	s.sites = append(s.sites, x)
 	return x
@@ -96,7 +106,10 @@ func (s *swarm) add(name string) *site {
 type way struct {
 	s        *swarm
 	from, to *site
+	order    uint64
 }
+
+func (w *way) Order() uint64 { return w.order }
 
 func (w *way) Name() string   { return w.from.name }
 func (w *way) Region() string { return w.from.name }
@@ -153,9 +166,12 @@ func (w *way) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) err
 	return missing, g.Wait()
 }
 
-// silent waits for ever where the site is dead.
+// silent waits for ever where the site is dead, or cannot be reached.
 func (w *way) silent(ctx context.Context) bool {
-	if w.from.dead.Load() {
+	w.to.mu.Lock()
+	w.to.peers[w.from] = true
+	w.to.mu.Unlock()
+	if w.from.dead.Load() || w.to.hidden && w.from.name != "origin" {
 		<-ctx.Done()
 	}
 	return ctx.Err() != nil
@@ -170,6 +186,7 @@ func (c carrier) Missing([]chunk.ID) error                    { return nil }
 type memberWay struct{ way }
 
 func (w *memberWay) Have(ctx context.Context, m Mark) (Have, error) {
+	w.to.polls.Add(1)
 	pause(ctx, nil, w.s.rtt)
 	if w.silent(ctx) {
 		return Have{}, ctx.Err()
@@ -197,9 +214,9 @@ func (s *swarm) sources(to *site) (out []Source) {
 		whole := x.whole
 		x.mu.Unlock()
 		if whole {
-			out = append(out, &way{s, x, to})
+			out = append(out, &way{s, x, to, x.order.Load()})
 		} else {
-			out = append(out, &memberWay{way{s, x, to}})
+			out = append(out, &memberWay{way{s, x, to, x.order.Load()}})
 		}
 	}
 	return out
@@ -220,8 +237,12 @@ func (s *swarm) copy(ctx context.Context, x *site, adopt ...uint64) error {
 	x.mu.Lock()
 	x.held, x.share, x.w, x.began = w, share, w, time.Now()
 	x.mu.Unlock()
+	if s.ordered && x.order.Load() == 0 {
+		x.order.Store(s.claims.Add(1))
+	}
 	m := &meterOf{t: s.t}
 	o := optionsFor(s.t, x.Region, s.v, m, s.sources(x)...)
+	o.Order = x.order.Load()
 	o.Region, o.Share, o.Refresh = x.name, share, func() []Source { return s.sources(x) }
 	err := Run(ctx, NewTarget(v, w), o)
 	x.mu.Lock()

@@ -194,9 +194,13 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	if view.Sound == view.View { // otherwise parts of what is whole may be damaged
 		like = base(v, disk, &g.Replica)
 	}
+	refresh := func() []replicate.Source { return o.Sources.Of(o.State(), disk, j.row.Key) }
+	if now := refresh(); len(now) > 0 {
+		sources = now // the state has every earlier claim by now
+	}
 	err = replicate.Run(peer.WithClass(ctx, j.class), replicate.NewTarget(view.Sound, w), replicate.Options{
 		Disk: identity(disk), Peeked: peeked, Base: like,
-		Sources: sources, Refresh: func() []replicate.Source { return o.Sources.Of(o.State(), disk, j.row.Key) },
+		Sources: sources, Refresh: refresh, Order: swarmOrder(v, g.Replica.Claim),
 		Region: string(o.Region), Share: share, Speeds: o.Speeds,
 		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.tell,
 		Stall: func() time.Duration { return usualStall + o.Patience() }})
@@ -215,6 +219,18 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	return stores.Complete(listed, func(add []gallery.Segment, remove []digest.Digest) error {
 		return j.complete(ctx, disk, g, &command.ReplicaComplete{Stored: w.Stats().StoredBytes, Add: add, Remove: remove})
 	})
+}
+
+// boundedSwarmSince is the cluster version from which large swarms have a core. Earlier releases expect every region
+// to download its share from the origin.
+const boundedSwarmSince = 11
+
+// swarmOrder returns replicate.Options.Order for a claim.
+func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
+	if c := v.Cluster(); c == nil || c.Version < boundedSwarmSince {
+		return 0
+	}
+	return claim.Epoch
 }
 
 // keepFor bounds how long a job that is to rest takes to keep what it has: a pack for each of its streams at most.

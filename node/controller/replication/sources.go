@@ -40,10 +40,12 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	rows := slices.Clone(v.ReplicasOfDisk(disk.ID))
 	// The newest copies first: the oldest has been asked most.
 	slices.SortStableFunc(rows, func(a, b *gallery.Replica) int { return b.Finished.Compare(a.Finished) })
+	var origin gallery.RegionName
 	for _, r := range rows {
 		if !r.Whole() || r.Key == but {
 			continue
 		}
+		origin = r.Key.Region
 		if r.Key.Region == f.Region && f.Depot.Has(r.Store) {
 			s := f.local(v, r)
 			if v.Readable(r) && r.Reason != gallery.ReasonDamaged {
@@ -69,6 +71,11 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	}
 	if len(remote) == 0 {
 		return f.Holders(v, disk, but) // together, the remains may have everything
+	}
+	for _, n := range remote {
+		if n.region != origin {
+			n.order = 1
+		}
 	}
 	if f.regionCanSupply(v, rows, but) {
 		remote = slices.DeleteFunc(remote, func(n *sourceNode) bool { return n.region != f.Region })
@@ -157,7 +164,11 @@ func (f *Finder) members(v *state.View, rows []*gallery.Replica, but map[gallery
 			for _, n := range v.Nodes(r.Key.Region) {
 				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Alive(n.ID) {
 					done[r.Key.Region] = true
-					found = append(found, &member{sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)}})
+					m := &member{sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)}}
+					if claimed {
+						m.order = r.Claim.Epoch
+					}
+					found = append(found, m)
 					break
 				}
 			}
@@ -190,7 +201,11 @@ type sourceNode struct {
 	region gallery.RegionName
 	disk   gallery.DiskID
 	far    uint32
+	order  uint64
 }
+
+// Order implements replicate.Ordered.
+func (n *sourceNode) Order() uint64 { return n.order }
 
 // Distance implements replicate.Distant.
 func (n *sourceNode) Distance() uint32 { return n.far }

@@ -19,10 +19,11 @@ const haveWait = 3 * time.Second
 type Seeds struct {
 	mu    sync.Mutex
 	seeds map[gallery.DiskID]*Seed
+	begun chan struct{} // closed and replaced by Begin
 }
 
 // NewSeeds returns an empty registry.
-func NewSeeds() *Seeds { return &Seeds{seeds: map[gallery.DiskID]*Seed{}} }
+func NewSeeds() *Seeds { return &Seeds{seeds: map[gallery.DiskID]*Seed{}, begun: make(chan struct{})} }
 
 // Seed is one copy under way: what its writer has so far. It is a serve.Holding whose parts end with it: then nothing
 // is found any more.
@@ -42,6 +43,8 @@ func (r *Seeds) Begin(disk gallery.DiskID, h serve.Holding, share *replicate.Sha
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.seeds[disk] = s
+	close(r.begun)
+	r.begun = make(chan struct{})
 	return s
 }
 
@@ -54,7 +57,10 @@ func (r *Seeds) Of(disk gallery.DiskID) *Seed {
 
 // Have returns the pieces of a disk announced after m. It waits a few seconds for some; a disk of which no copy is made has none.
 func (r *Seeds) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have {
-	if s := r.Of(disk); s != nil {
+	r.mu.Lock()
+	s, begun := r.seeds[disk], r.begun
+	r.mu.Unlock()
+	if s != nil {
 		return s.share.Since(ctx, m, haveWait)
 	}
 	// Whoever asks thinks that a copy will begin: not again at once.
@@ -62,6 +68,7 @@ func (r *Seeds) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark)
 	defer t.Stop()
 	select {
 	case <-t.C:
+	case <-begun:
 	case <-ctx.Done():
 	}
 	return replicate.Have{Mark: m}

@@ -1,0 +1,61 @@
+package replicate
+
+import (
+	"context"
+	"time"
+
+	"loggia/internal/backoff"
+	"loggia/transfer/chunk"
+)
+
+// Members do not announce tree nodes, so a region outside the core polls for them.
+const (
+	firstNodePoll = 50 * time.Millisecond
+	lastNodePoll  = 500 * time.Millisecond
+	nodeTimeout   = time.Minute
+)
+
+// fromUpstream requests tree nodes from the upstream regions in turn. Otherwise the origin would send the trees once
+// per region. What has not arrived after nodeTimeout remains in left, and later calls make one attempt without waiting
+// until one succeeds.
+func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left gathered) error {
+	r := n.r
+	deadline := r.places.now().Add(nodeTimeout)
+	for delay := firstNodePoll; len(left) > 0 && r.relayed.Load(); delay = min(2*delay, lastNodePoll) {
+		if s := n.nextUpstream(); s != nil {
+			before := len(left)
+			if _, err := n.from(ctx, s, want, left); err != nil {
+				return err
+			}
+			if len(left) == 0 {
+				n.upstreamLags = false
+				return nil
+			}
+			if len(left) < before {
+				deadline = r.places.now().Add(nodeTimeout)
+			}
+			n.upstreamMisses++
+		}
+		if n.upstreamLags = n.upstreamLags || r.places.now().After(deadline); n.upstreamLags {
+			return nil
+		}
+		if err := backoff.Sleep(ctx, delay); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nextUpstream returns an upstream region that can be asked now, or nil. It is the same one until a request misses.
+func (n *nodes) nextUpstream() *place {
+	var ready []*place
+	for _, s := range n.r.places.list() {
+		if s.upstream.Load() && n.r.places.ready(s) && (s.member == nil || s.member.serving.Load()) {
+			ready = append(ready, s)
+		}
+	}
+	if len(ready) == 0 {
+		return nil
+	}
+	return ready[n.upstreamMisses%len(ready)]
+}
