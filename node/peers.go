@@ -51,14 +51,21 @@ func (n *Node) expelled(id string) bool {
 }
 
 func (p *peerService) Propose(ctx context.Context, from gallery.NodeID, data []byte) ([]byte, error) {
+	defer p.expedite(ctx)
 	return p.n.reports.Accept(ctx, from, data)
 }
+
+// expedite sends the caller its pending Raft entries, because it will wait for them when it has the response.
+func (p *peerService) expedite(ctx context.Context) { p.n.raft.raft.Expedite(string(peer.Caller(ctx))) }
 
 func (p *peerService) Term() uint64 { return p.n.raft.raft.CurrentTerm() }
 
 func (p *peerService) Understands() uint32 { return p.n.versionLimit() }
 
-func (p *peerService) ReadIndex(ctx context.Context) (uint64, error) { return p.n.raft.ReadIndex(ctx) }
+func (p *peerService) ReadIndex(ctx context.Context) (uint64, error) {
+	defer p.expedite(ctx)
+	return p.n.raft.ReadIndex(ctx)
+}
 
 func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.m.HashAt(i) }
 
@@ -99,5 +106,8 @@ func (p *peerService) Shares(from gallery.NodeID, s peer.Shares) peer.Shares {
 
 func (p *peerService) Forwarded() http.Handler {
 	// The front is made after this: it is asked for when the request comes.
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.n.front.Forwarded().ServeHTTP(w, r) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer p.expedite(r.Context())
+		p.n.front.Forwarded().ServeHTTP(w, r)
+	})
 }

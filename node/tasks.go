@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -35,6 +36,9 @@ func (n *Node) firstToken(propose func(command.Command) error) error {
 // mingleEvery is how often a node that hears of fewer members than there are joins gossip anew.
 const mingleEvery = 10 * time.Second
 
+// mingleWith bounds the nodes contacted at a time. Each sends its list of all members.
+const mingleWith = 8
+
 // mingle keeps this node in gossip: the log says where the others are.
 func (n *Node) mingle(ctx context.Context) error {
 	for {
@@ -45,7 +49,8 @@ func (n *Node) mingle(ctx context.Context) error {
 				addrs = append(addrs, row.GossipAddress)
 			}
 		}
-		if len(addrs) > 0 {
+		rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
+		if addrs = addrs[:min(len(addrs), mingleWith)]; len(addrs) > 0 {
 			bounded, cancel := context.WithTimeout(ctx, mingleEvery)
 			if err := n.gossip.Join(bounded, addrs); err != nil && ctx.Err() == nil {
 				n.log.Debug("failed to join gossip", "error", err)

@@ -51,6 +51,7 @@ func NewClient(dial Dial) *Client {
 	return &Client{http: &http.Client{Transport: &http.Transport{
 		DialContext:         connect, // the scheme below is http: dial has done TLS
 		MaxIdleConnsPerHost: 32,      // two copies with all their flights, and what else there is
+		MaxIdleConns:        256,     // one to each of 100 regions for status, and those of transfers
 		IdleConnTimeout:     5 * time.Minute,
 		WriteBufferSize:     64 << 10,
 		ReadBufferSize:      32 << 10, // frames are larger, and pass it by

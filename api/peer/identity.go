@@ -12,6 +12,9 @@ func withNode(ctx context.Context, id gallery.NodeID) context.Context {
 	return context.WithValue(ctx, nodeKey{}, id)
 }
 
+// Caller returns the node whose request a Service is serving.
+func Caller(ctx context.Context) gallery.NodeID { return nodeOf(ctx) }
+
 // nodeOf returns the node that calls; the handler has put it there.
 func nodeOf(ctx context.Context) gallery.NodeID {
 	id, _ := ctx.Value(nodeKey{}).(gallery.NodeID)

@@ -78,6 +78,12 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
 	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, changed: make(chan struct{})}
 	n.o.news = &news{work: n.begin, followers: map[raft.ServerID]*follower{}}
+	n.o.batching = &batching{wakeUp: map[raft.ServerID]chan struct{}{}, servers: func() []raft.Server {
+		if r := st.raft.Load(); r != nil {
+			return r.GetConfiguration().Configuration().Servers
+		}
+		return nil
+	}}
 	n.o.follows = func(term uint64) bool {
 		r := st.raft.Load()
 		return r != nil && r.State() == raft.Follower && r.CurrentTerm() == term

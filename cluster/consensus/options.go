@@ -52,7 +52,8 @@ type Options struct {
 	// Open then checks whether that release wrote to the log, since it does not record the applied index.
 	RollbackPossible func() bool
 
-	news *news // of the node, for its transport
+	news     *news // of the node, for its transport
+	batching *batching
 	// follows reports whether the node is a follower in the term. Open sets it.
 	follows func(term uint64) bool
 }

@@ -109,7 +109,7 @@ type warmer interface {
 }
 
 // Warm makes sure that a spare connection to every other voter is at hand. It returns when all
-// have been tried.
+// have been tried. A non-voter never dials, so it keeps none.
 func (n *Node) Warm(ctx context.Context) error {
 	w, ok := n.transport.(warmer)
 	if !ok {
@@ -118,6 +118,9 @@ func (n *Node) Warm(ctx context.Context) error {
 	servers, err := n.Servers()
 	if err != nil {
 		return err
+	}
+	if !slices.ContainsFunc(servers, func(s Server) bool { return s.ID == n.o.NodeID && s.Voter }) {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, warmTime)
 	defer cancel()

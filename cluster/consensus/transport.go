@@ -47,7 +47,7 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 		})
 		o.news.say = t.AppendEntries
 		st := &streamTransport{NetworkTransport: t, stream: s, find: find, patience: patience(o.RTT), news: o.news,
-			inbox: newInbox(t.Consumer(), o.follows)}
+			batching: o.batching, inbox: newInbox(t.Consumer(), o.follows)}
 		return st, st, nil
 	}
 }
@@ -62,6 +62,7 @@ type streamTransport struct {
 	find     provider
 	patience time.Duration
 	news     *news
+	batching *batching
 	inbox    *inbox
 }
 
@@ -78,6 +79,7 @@ func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddr
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success {
 		t.news.taken(id, target, args)
+		t.batching.pause(t.stream.running, id, len(args.Entries))
 	}
 	return err
 }

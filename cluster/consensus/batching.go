@@ -1,0 +1,66 @@
+package consensus
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// The pause between two appends to a non-voter grows with their number, so the leader sends about 200 such appends per
+// second in a cluster of any size up to 100.
+const (
+	pausePerNonVoter = 5 * time.Millisecond
+	maxAppendPause   = 500 * time.Millisecond
+)
+
+// batching makes the leader send entries to non-voters in batches. Each append costs its receiver three syncs, and a
+// version for N regions takes 2N entries. Commits never wait for a non-voter, so they are not delayed.
+type batching struct {
+	servers func() []raft.Server
+
+	mu     sync.Mutex
+	wakeUp map[raft.ServerID]chan struct{}
+}
+
+// pause is called after a successful append. Raft builds the next request when it returns, from all entries that have
+// arrived meanwhile. An entry that follows an idle period is therefore sent at once.
+func (b *batching) pause(ctx context.Context, id raft.ServerID, entries int) {
+	if entries == 0 || entries >= maxAppend { // a heartbeat, or a node that is catching up
+		return
+	}
+	nonVoters := 0
+	for _, s := range b.servers() {
+		if s.Suffrage != raft.Voter {
+			nonVoters++
+		} else if s.ID == id {
+			return
+		}
+	}
+	timer := time.NewTimer(min(maxAppendPause, time.Duration(nonVoters)*pausePerNonVoter))
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-b.channel(id):
+	case <-ctx.Done():
+	}
+}
+
+func (b *batching) channel(id raft.ServerID) chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.wakeUp[id] == nil {
+		b.wakeUp[id] = make(chan struct{}, 1)
+	}
+	return b.wakeUp[id]
+}
+
+// Expedite makes the leader send a non-voter its pending entries now instead of with the next batch. Call it when that
+// node is about to wait for an index, after its write or its request for a read index.
+func (n *Node) Expedite(nodeID string) {
+	select {
+	case n.o.batching.channel(raft.ServerID(nodeID)) <- struct{}{}:
+	default:
+	}
+}
