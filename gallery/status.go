@@ -31,13 +31,18 @@ const (
 func (v *ImageVersion) Status(replicas []Replica) []RegionStatus {
 	targets := v.Publishing.Targets()
 	out := make([]RegionStatus, 0, len(targets))
+	byRegion := make(map[RegionName][]*Replica, len(targets))
+	for i := range replicas {
+		r := &replicas[i]
+		byRegion[r.Key.Region] = append(byRegion[r.Key.Region], r)
+	}
 	for _, t := range targets {
-		out = append(out, v.regionStatus(t, replicas))
+		out = append(out, v.regionStatus(t, byRegion[t.Region]))
 	}
 	return out
 }
 
-func (v *ImageVersion) regionStatus(t TargetRegion, replicas []Replica) RegionStatus {
+func (v *ImageVersion) regionStatus(t TargetRegion, replicas []*Replica) RegionStatus {
 	s := RegionStatus{Region: t.Region}
 	var slots []int
 	for _, set := range t.ReplicaSets() {
@@ -45,14 +50,14 @@ func (v *ImageVersion) regionStatus(t TargetRegion, replicas []Replica) RegionSt
 	}
 	whole := make(map[DiskID]bool, len(v.Disks))
 	for _, r := range replicas {
-		if r.Key.Region != t.Region || !v.hasDisk(r.Key.Disk) {
+		if !v.hasDisk(r.Key.Disk) {
 			continue
 		}
 		if r.Whole() {
 			whole[r.Key.Disk] = true
 		}
 		if slices.Contains(slots, r.Key.Slot) {
-			s.Replicas = append(s.Replicas, r)
+			s.Replicas = append(s.Replicas, *r)
 		}
 	}
 	s.Present = len(v.Disks) > 0 && len(v.Imports) == 0

@@ -57,7 +57,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 		if busy {
 			wait = tick
 		}
-		if err := rest(ctx, watch, wait, looked); err != nil {
+		if err := rest(ctx, watch, wait, looked.Add(b.spacing())); err != nil {
 			return err
 		}
 	}
@@ -79,16 +79,16 @@ func (b *Board) named(ctx context.Context, key string, age float64) (*gallery.Ve
 // tell sends what changed since it was last told, of one version or, with nil, of all. busy says that bytes are moving. Other subscriptions may have versions of the same
 // name.
 func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRef, told map[gallery.VersionRef]v1.VersionStatus, fn func(v1.Event) error) (busy, said bool, err error) {
-	live := b.live(ctx, v)
 	gone := map[gallery.VersionRef]bool{}
 	for ref := range told {
 		gone[ref] = true
 	}
 	var rows []*gallery.ImageVersion
+	var live map[gallery.ReplicaKey]detail
 	if only == nil {
-		rows = v.AllVersions()
+		rows, live = v.AllVersions(), b.live(ctx, v)
 	} else if row := v.Version(*only); row != nil {
-		rows = append(rows, row)
+		rows, live = append(rows, row), b.liveOf(ctx, v, row)
 	}
 	for _, row := range rows {
 		delete(gone, row.Ref)
@@ -112,13 +112,18 @@ func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRe
 	return busy, said, nil
 }
 
-// rest waits until what was read changes or the time is over. A change that comes apart from the last look is told at once.
-func rest(ctx context.Context, watch *state.Watch, d time.Duration, looked time.Time) error {
+// spacing is the least time between two events. It grows with the regions, as do the size and the rate of changes.
+func (b *Board) spacing() time.Duration {
+	return min(tick, apart*time.Duration(max(1, len(b.o.State().Regions())/5)))
+}
+
+// rest waits until what was read changes or the time is over. A change is told at once, but not before earliest.
+func rest(ctx context.Context, watch *state.Watch, d time.Duration, earliest time.Time) error {
 	bounded, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	if watch.Wait(bounded) == nil {
 		select {
-		case <-time.After(time.Until(looked.Add(apart))):
+		case <-time.After(time.Until(earliest)):
 		case <-ctx.Done():
 		}
 	}

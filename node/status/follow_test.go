@@ -29,7 +29,7 @@ func TestAChangeIsToldAtOnce(t *testing.T) {
 					t.Error(err)
 				}
 			})
-			if err := rest(t.Context(), watch, time.Second, looked); err != nil {
+			if err := rest(t.Context(), watch, time.Second, looked.Add(apart)); err != nil {
 				t.Fatal(err)
 			}
 			if took := time.Since(looked); took != want {

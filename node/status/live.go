@@ -21,17 +21,50 @@ type detail struct {
 // the last answer.
 const askFor = time.Second
 
-// live gathers the transfers of all nodes that hold a claim. Of a copy only the node that has its claim tells: what another one said last may be older.
+// Up to alwaysPolled nodes are polled for every request. More are polled at about pollsPerSecond in total, and their
+// last responses are reused in between.
+const (
+	alwaysPolled   = 8
+	pollsPerSecond = 50
+)
+
+// live gathers the transfers of all nodes that hold a claim.
 func (b *Board) live(ctx context.Context, v *state.View) map[gallery.ReplicaKey]detail {
+	return b.gather(ctx, v.ClaimedReplicas())
+}
+
+// liveOf gathers the transfers of one version.
+func (b *Board) liveOf(ctx context.Context, v *state.View, row *gallery.ImageVersion) map[gallery.ReplicaKey]detail {
+	var replicas []*gallery.Replica
+	for _, d := range row.Disks {
+		replicas = append(replicas, v.ReplicasOfDisk(d.Disk)...)
+	}
+	return b.gather(ctx, slices.DeleteFunc(replicas, func(r *gallery.Replica) bool { return r.Claim == nil }))
+}
+
+// due returns the workers that are to be polled now, and records that they are.
+func (b *Board) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now, interval := b.o.Now(), time.Duration(len(workers))*time.Second/pollsPerSecond
+	for id := range workers {
+		if len(workers) <= alwaysPolled || id == b.o.Self || now.Sub(b.polled[id]).Abs() >= interval {
+			b.polled[id], out = now, append(out, id)
+		}
+	}
+	return out
+}
+
+// gather returns the transfers of claimed replicas. Of a copy only the node that has its claim tells: what another one said last may be older.
+func (b *Board) gather(ctx context.Context, claimed []*gallery.Replica) map[gallery.ReplicaKey]detail {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
-	claimed := v.ClaimedReplicas()
 	workers := map[gallery.NodeID]bool{}
 	for _, r := range claimed {
 		workers[r.Claim.Node] = true
 	}
 	var work sync.WaitGroup
-	for id := range workers {
+	for _, id := range b.due(workers) {
 		work.Go(func() { b.ask(ctx, id) })
 	}
 	work.Wait()

@@ -58,8 +58,9 @@ type Board struct {
 	o      Options
 	queues queues
 
-	mu   sync.Mutex
-	seen map[gallery.NodeID]sighting // what nodes last said of themselves
+	mu     sync.Mutex
+	seen   map[gallery.NodeID]sighting // what nodes last said of themselves
+	polled map[gallery.NodeID]time.Time
 }
 
 type sighting struct {
@@ -68,7 +69,9 @@ type sighting struct {
 }
 
 // New returns a board.
-func New(o Options) *Board { return &Board{o: o, seen: map[gallery.NodeID]sighting{}} }
+func New(o Options) *Board {
+	return &Board{o: o, seen: map[gallery.NodeID]sighting{}, polled: map[gallery.NodeID]time.Time{}}
+}
 
 // Ready says why the node cannot serve.
 func (b *Board) Ready() error { return b.o.Ready() }
@@ -136,7 +139,7 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 	if err != nil {
 		return v1.VersionStatus{}, err
 	}
-	out := b.version(v, row, b.live(ctx, v))
+	out := b.version(v, row, b.liveOf(ctx, v, row))
 	out.StateAge = age
 	return out, nil
 }
@@ -240,7 +243,7 @@ func worker(out *v1.Replica, d detail) {
 // Notes says in words how the copies of a version stand that are not whole.
 func (b *Board) Notes(ctx context.Context, row *gallery.ImageVersion) map[gallery.ReplicaKey]string {
 	v := b.o.State()
-	live := b.live(ctx, v)
+	live := b.liveOf(ctx, v, row)
 	out := map[gallery.ReplicaKey]string{}
 	for _, r := range v.ObservedStatus(row) {
 		for _, p := range r.Replicas {
