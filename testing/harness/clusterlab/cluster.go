@@ -1,6 +1,7 @@
 package clusterlab
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -31,6 +33,7 @@ type Options struct {
 	Buffer   int      // the most that a TCP socket may buffer, in bytes; 0: the kernel's
 	S3       string   // versitygw or minio; empty: the filesystem store
 	S3Helper []string // the command that calls ServeS3 with the arguments that are added; default: Main's
+	Voters   int      // how many of the first regions vote; 0: all. The others run at a lower CPU priority.
 	LogLevel string
 	Config   string // further lines of every daemon's configuration
 }
@@ -107,6 +110,14 @@ func (c *Cluster) regionOf(name string) string {
 	return name
 }
 
+// seat is the Raft role that a region joins with.
+func (c *Cluster) seat(region string) string {
+	if c.o.Voters > 0 && slices.Index(c.o.Regions, region) >= c.o.Voters {
+		return "standby"
+	}
+	return "voter"
+}
+
 // host is the address of a region, or of a client's namespace.
 func (c *Cluster) host(region string) netip.Addr {
 	if c.Lab != nil {
@@ -172,7 +183,7 @@ func (c *Cluster) configure(ctx context.Context, region string, first bool) erro
 	if first {
 		cluster += ", bootstrap: true"
 	} else {
-		token, err := c.CLI(ctx, region, "members", "join-token", "--region", c.regionOf(region), "--seat", "voter", "--address", c.Address(c.o.Regions[0])).Output()
+		token, err := c.CLI(ctx, region, "members", "join-token", "--region", c.regionOf(region), "--seat", c.seat(region), "--address", c.Address(c.o.Regions[0])).Output()
 		if err != nil {
 			return fmt.Errorf("join token for %s: %w", region, describe(err))
 		}
@@ -277,7 +288,8 @@ func (c *Cluster) WaitReady(ctx context.Context, region string) error {
 func (c *Cluster) waitVoters(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	want := len(c.o.Regions) - (len(c.o.Regions)+1)%2
+	want := cmp.Or(c.o.Voters, len(c.o.Regions))
+	want -= (want + 1) % 2
 	return c.until(ctx, "all regions to vote", func() (bool, error) {
 		out, err := c.CLI(ctx, c.o.Regions[0], "operator", "raft", "list-peers", "-o", "json").Output()
 		return err == nil && strings.Count(string(out), `"voter": true`) >= want, nil

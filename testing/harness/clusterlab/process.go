@@ -97,7 +97,11 @@ func MaxRSS(cmd *exec.Cmd) int64 {
 
 // Start starts a region's daemon; it does not wait.
 func (c *Cluster) Start(ctx context.Context, region string) error {
-	p, err := c.spawn(c.command(ctx, region, c.o.Loggia, "server", "--config", filepath.Join(c.dir(region), "loggia.yaml")), filepath.Join(c.dir(region), "log"))
+	args := []string{c.o.Loggia, "server", "--config", filepath.Join(c.dir(region), "loggia.yaml")}
+	if c.seat(region) != "voter" {
+		args = append([]string{"nice", "-n", "10"}, args...)
+	}
+	p, err := c.spawn(c.command(ctx, region, args[0], args[1:]...), filepath.Join(c.dir(region), "log"))
 	if err != nil {
 		return fmt.Errorf("start region %s: %w", region, err)
 	}
