@@ -287,7 +287,7 @@ func (c aclCommands) groupCommand() *cobra.Command {
 }
 
 func (c aclCommands) roleCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "role", Short: "Manage role assignments"}
+	cmd := &cobra.Command{Use: "role", Short: "Manage roles and their assignments"}
 	var principal string
 	assignments := &cobra.Command{Use: "assignments", Short: "List role assignments", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		l, err := cl.Assignments(cmd.Context(), principal)
@@ -317,7 +317,7 @@ func (c aclCommands) roleCommand() *cobra.Command {
 				t.add(r.ID, r.Name, yes(r.BuiltIn), r.Description)
 			}
 			return c.print(l.Value, t)
-		})}, assignments, assign,
+		})}, c.roleShow(), c.roleCreate(), c.roleDelete(), assignments, assign,
 		&cobra.Command{Use: "unassign ASSIGNMENT-ID", Short: "Remove a role assignment", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.Unassign(cmd.Context(), args[0])
 		})})

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -52,6 +53,13 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 			return err
 		}
 		publish.Identify(&i)
+		var p v1.ImagePatch
+		if err := c.changedDefaults(cmd, cl, &p); err != nil {
+			return err
+		}
+		if i.DefaultEncryptionSet, i.RequireEncryption = p.DefaultEncryptionSet, p.RequireEncryption; p.DefaultRegions != nil {
+			i.DefaultRegions = *p.DefaultRegions
+		}
 		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
 			return c.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
@@ -73,6 +81,7 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 	f.StringVar(&i.Description, "description", "", "free-text description")
 	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&onlyNew, "only-new", false, "fail if it exists (exit 5)")
+	addDefaultsFlags(cmd)
 	return cmd
 }
 
@@ -80,6 +89,12 @@ func imageTable(list ...v1.Image) table {
 	t := table{head: []string{"IMAGE", "OS", "STATE", "GENERATION", "ARCHITECTURE", "PUBLISHER/OFFER/SKU", "UPDATED"}}
 	for _, i := range list {
 		t.add(i.Gallery+"/"+i.Name, i.OSType, i.OSState, i.HyperVGeneration, i.Architecture, i.Publisher+"/"+i.Offer+"/"+i.SKU, when(i.Updated))
+	}
+	if slices.ContainsFunc(list, func(i v1.Image) bool { return defaultsText(i) != "" }) {
+		t.head = append(t.head, "DEFAULTS")
+		for n, i := range list {
+			t.rows[n] = append(t.rows[n], dash(defaultsText(i)))
+		}
 	}
 	return t
 }

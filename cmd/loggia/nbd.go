@@ -142,6 +142,7 @@ func (c pullCommands) serveNBD(ctx context.Context, cl *client.Client, n []strin
 	}
 	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", size(d.Size), "socket", o.socket)
 	var filling sync.WaitGroup
+	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
 	if o.fill {
 		filling.Go(func() { fillCache(ctx, disk, log) })
 	}

@@ -70,3 +70,15 @@ func (s *retryingSource) deleted(ctx context.Context) bool {
 	d, err := findDisk(v, lun(s.disk.LUN))
 	return err != nil || d.Root != s.disk.Root
 }
+
+// markUsedInterval is well below gallery.MinRetentionAge.
+const markUsedInterval = 15 * time.Minute
+
+// markUsed keeps the version's last download current until ctx ends, because a guest can run from the cache for weeks.
+func markUsed(ctx context.Context, disk interface{ MarkUsed(context.Context) error }, log *slog.Logger) {
+	for backoff.Sleep(ctx, markUsedInterval) == nil {
+		if err := disk.MarkUsed(ctx); err != nil && ctx.Err() == nil {
+			log.Warn("cannot tell the cluster that this version is in use, so retention may delete it", "error", err)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/cli/publish"
+	"loggia/internal/printable"
 )
 
 // publishOptions is what the user asked of a publish.
@@ -31,6 +32,8 @@ type publishOptions struct {
 	fresh    bool
 	dryRun   bool
 	priority string
+
+	noDefaults bool
 }
 
 // publishCommands creates versions and snapshots.
@@ -41,14 +44,15 @@ func (c publishCommands) publishCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "publish FILE GALLERY/IMAGE/VERSION", Short: "Publish a disk image as a version", Args: cobra.ExactArgs(2),
 		Long: `Publish a disk image as a version and wait until it is replicated. Only data that the base versions lack
 is sent. A missing gallery or image definition is created (Linux, Generalized, V2, x64); create it first
-for other settings.
+for other settings. The image's defaults (loggia image update) apply where flags are absent.
 
 ` + imageFormatsHelp + ` Use - to read standard input.
 An OVA with several disks becomes an OS disk and data disks.
 
 Run the same command again to resume an interrupted publish. Interrupting the wait does not stop replication.`}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the connected node's region)")
+	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
+	f.BoolVar(&o.noDefaults, "no-defaults", false, noDefaultsHelp)
 	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
 	o.image.add(cmd)
 	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's 3 newest versions)")
@@ -87,7 +91,8 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 }
 
 func (c publishCommands) publisher(cl *client.Client) publish.Publisher {
-	return publish.Publisher{Client: cl, Track: func(name, path string) publish.Tracker {
+	warn := func(message string) { fmt.Fprintln(c.err, "warning:", printable.Line(message)) }
+	return publish.Publisher{Client: cl, Warn: warn, Track: func(name, path string) publish.Tracker {
 		return uploadBar{board: newBoard(c.err), name: name, path: path, started: time.Now()}
 	}}
 }
@@ -113,7 +118,7 @@ func (c publishCommands) request(cmd *cobra.Command, cl *client.Client, n []stri
 		}
 	}
 	bases, err := resolveBases(cmd.Context(), cl, o.base)
-	return publish.Request{Version: v, Validate: g.check, Bases: bases, Fresh: o.fresh, SHA256: o.sha256}, g, err
+	return publish.Request{Version: v, NoDefaults: o.noDefaults, Validate: g.check, Bases: bases, Fresh: o.fresh, SHA256: o.sha256}, g, err
 }
 
 func (c publishCommands) publishAndWait(ctx context.Context, cl *client.Client, r publish.Request, g goal) error {

@@ -41,19 +41,22 @@ func (c versionCommands) retentionSet() *cobra.Command {
 		Long: `Change the given rules of a definition's retention policy; 0 turns a rule off. The policy takes effect
 within a minute, so preview it with --dry-run. It never touches a region's latest version, a locked one,
 or one that is protected until its end of life. Name an application as GALLERY/@APP.`,
-		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --dry-run"}
+		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run"}
 	f := cmd.Flags()
 	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
 	maxVersions := f.Int("max-versions", 0, "delete versions beyond this many")
 	maxAge := f.Duration("max-age", 0, "delete versions published longer ago than this, except those covered by --keep")
+	keepUsed := f.Duration("keep-used", 0, "neither shrink nor delete versions that were downloaded within this time")
 	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 2)
 		switch {
 		case err != nil:
 			return err
-		case !f.Changed("keep") && !f.Changed("max-versions") && !f.Changed("max-age"):
-			return usageError{errors.New("give at least one of --keep, --max-versions and --max-age")}
+		case !f.Changed("keep") && !f.Changed("max-versions") && !f.Changed("max-age") && !f.Changed("keep-used"):
+			return usageError{errors.New("give at least one of --keep, --max-versions, --max-age and --keep-used")}
+		case gallery.RetentionPolicy{KeepUsed: *keepUsed}.Validate() != nil:
+			return usageError{fmt.Errorf("--keep-used %s: must be 0, or 1 hour to 100 years", keepUsed)}
 		case gallery.RetentionPolicy{MaxAge: *maxAge}.Validate() != nil:
 			return usageError{fmt.Errorf("--max-age %s: must be 0, or 1 hour to 100 years", maxAge)}
 		}
@@ -71,6 +74,9 @@ or one that is protected until its end of life. Name an application as GALLERY/@
 		if f.Changed("max-age") {
 			policy.MaxAgeSeconds = int64(*maxAge / time.Second)
 		}
+		if f.Changed("keep-used") {
+			policy.KeepUsedSeconds = int64(*keepUsed / time.Second)
+		}
 		if *dryRun {
 			fmt.Fprintln(c.err, dryRunNotice)
 			return c.printRetention(cl.PreviewRetention(cmd.Context(), n[0], n[1], policy))
@@ -87,7 +93,11 @@ func (c versionCommands) printRetention(r v1.Retention, err error) error {
 	if p := r.Policy; p == (v1.RetentionPolicy{}) {
 		fmt.Fprintln(c.err, "policy: none")
 	} else {
-		fmt.Fprintf(c.err, "policy: --keep %d --max-versions %d --max-age %.5gd\n", p.Keep, p.MaxVersions, float64(p.MaxAgeSeconds)/86400)
+		fmt.Fprintf(c.err, "policy: --keep %d --max-versions %d --max-age %.5gd", p.Keep, p.MaxVersions, float64(p.MaxAgeSeconds)/86400)
+		if p.KeepUsedSeconds > 0 {
+			fmt.Fprintf(c.err, " --keep-used %.5gd", float64(p.KeepUsedSeconds)/86400)
+		}
+		fmt.Fprintln(c.err)
 	}
 	t := table{head: []string{"VERSION", "PUBLISHED", "ACTION", "REASON"}}
 	for _, d := range r.Versions {

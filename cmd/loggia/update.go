@@ -103,6 +103,10 @@ func (c galleryCommands) definitionUpdate(parent string, parse func(arg string, 
 	var u updateFlags
 	u.add(cmd)
 	cmd.Flags().String("end-of-life", "", "a date, an RFC 3339 time, or none")
+	if parent == "image" {
+		addDefaultsFlags(cmd)
+		cmd.Example += "\n  loggia image update prod/web --default-regions west,east=2 --default-encryption-set prod --require-encryption"
+	}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := parse(args[0], 2)
 		if err != nil {
@@ -132,9 +136,15 @@ func (c galleryCommands) patchDefinition(cmd *cobra.Command, cl *client.Client, 
 	if p.EndOfLife, err = changedEndOfLife(cmd); err != nil {
 		return err
 	}
+	if err := c.changedDefaults(cmd, cl, &p); err != nil {
+		return err
+	}
 	i, err := cl.PatchImage(cmd.Context(), n[0], n[1], p, client.Precondition{IfMatch: u.ifMatch})
 	if err != nil {
 		return err
+	}
+	if p.RequireEncryption != nil && *p.RequireEncryption {
+		c.warnOfPlaintext(cmd.Context(), cl, i)
 	}
 	return c.print(i, imageTable(i))
 }

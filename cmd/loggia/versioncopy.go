@@ -19,7 +19,8 @@ the new version's home region. The copy remains when the source is unshared or d
 		Args: cobra.ExactArgs(2), Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`}
 	var o publishOptions
 	f := cmd.Flags()
-	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the home region)")
+	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
+	f.BoolVar(&o.noDefaults, "no-defaults", false, noDefaultsHelp)
 	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
 	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.StringSliceVar(&o.tag, "tag", nil, "tag as KEY=VALUE")

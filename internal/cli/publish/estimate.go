@@ -27,6 +27,18 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	} else if !errors.Is(err, gallery.ErrNotFound) {
 		return v1.Estimate{}, err
 	}
+	image, err := p.storedDefinition(ctx, v)
+	if err != nil {
+		return v1.Estimate{}, err
+	}
+	me, err := p.Client.Me(ctx)
+	if err != nil {
+		return v1.Estimate{}, err
+	}
+	v = r.withDefaults(image, me.Region)
+	if err := p.review(ctx, r, v, image); err != nil {
+		return v1.Estimate{}, err
+	}
 	request := v1.EstimateRequest{Location: v.Location, EncryptionSet: v.EncryptionSet,
 		VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags}}
 	return refineEstimate(ctx, p.Client, v, request, r.Bases, func(known *idset.Set, _ int64) (bytes int64, err error) {

@@ -19,10 +19,11 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 	if err != nil {
 		return v, request, err
 	}
-	v.Location = cmp.Or(v.Location, connected)
-	if len(v.TargetRegions) == 0 {
-		v.TargetRegions = []v1.TargetRegion{{Name: v.Location}}
+	image, err := p.storedDefinition(ctx, v)
+	if err != nil {
+		return v, request, err
 	}
+	v = r.withDefaults(image, connected)
 	definition := r.definition()
 	if err := cmp.Or(checkTargets(v, regions), checkVersion(v, r.Sources), checkDefinition(definition)); err != nil {
 		return v, request, err
@@ -42,7 +43,7 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 	case err == nil:
 		return v, request, versionExists(v, "already exists")
 	case errors.Is(err, gallery.ErrNotFound):
-		return v, request, nil
+		return v, request, p.review(ctx, r, v, image)
 	default:
 		return v, request, err
 	}

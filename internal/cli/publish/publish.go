@@ -18,12 +18,16 @@ type Publisher struct {
 	Client *client.Client
 	// Track is called before each disk is uploaded. name is "upload", or "publish" and the disk's LUN.
 	Track func(name, path string) Tracker
+	// Warn, if set, is told before the upload what the new version lacks compared with the previous one.
+	Warn func(message string)
 }
 
 // Request describes the version to create. No method changes it.
 type Request struct {
-	// Version has no disks. Its home region defaults to the connected node's, and its targets to the home region.
-	Version v1.Version
+	// Version has no disks. It is completed from the image's defaults, unless NoDefaults is set. Then its home region
+	// defaults to the connected node's, and its targets to the home region.
+	Version    v1.Version
+	NoDefaults bool
 	// Definition is created if it is missing. The zero value stands for a generalized Linux V2 x64 image.
 	Definition v1.Image
 	// Validate, if set, can refuse the version once its regions are known, before anything is created.
@@ -56,7 +60,7 @@ func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
 		return v, err
 	}
 	for _, s := range r.Sources {
-		if err := forgetUpload(s, request.Target+r.Version.EncryptionSet); err != nil {
+		if err := forgetUpload(s, request.Target+request.EncryptionSet); err != nil {
 			return v, err
 		}
 	}

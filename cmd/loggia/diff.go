@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/internal/cli/diff"
+)
+
+func (c versionCommands) diffCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "diff GALLERY/IMAGE/VERSION GALLERY/IMAGE/VERSION", Short: "Compare the settings, disks and bytes of two versions",
+		Long: `Show what changes from the first version to the second. VERSION may be latest or a channel. Bytes are
+counted in chunks from the manifests, so no disk data is downloaded. The connected region must hold both
+versions for that. The exit code is 0 whether or not the versions differ.`,
+		Args: cobra.ExactArgs(2), GroupID: groupImages, Example: "  loggia diff prod/debian/1.0.0 prod/debian/latest"}
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		var versions [2]v1.Version
+		for i, arg := range args {
+			n, err := names(arg, 3)
+			if err != nil {
+				return err
+			}
+			if versions[i], err = cl.Version(cmd.Context(), n[0], n[1], n[2], ""); err != nil {
+				return err
+			}
+		}
+		report, err := diff.Compare(cmd.Context(), cl, versions[0], versions[1])
+		if err != nil {
+			return err
+		}
+		return c.print(report, diffTable(report))
+	})
+	return cmd
+}
+
+func diffTable(r diff.Report) table {
+	t := table{head: []string{"", r.From, r.To, "CHANGE"}}
+	for _, s := range r.Settings {
+		change := "changed"
+		if s.From == "" {
+			change = "added"
+		} else if s.To == "" {
+			change = "removed"
+		}
+		t.add(s.Name, dash(s.From), dash(s.To), change)
+	}
+	for _, d := range r.Disks {
+		from, to, change := size(d.FromSize), size(d.ToSize), d.Change
+		switch {
+		case d.Bytes == nil:
+			change += "; bytes unknown: " + d.Note
+		case change == "added":
+			from, change = "-", fmt.Sprintf("added: %s of data", size(d.Bytes.Added))
+		case change == "removed":
+			to, change = "-", fmt.Sprintf("removed: %s of data", size(d.Bytes.Removed))
+		case change == "changed":
+			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", size(d.Bytes.Added), size(d.Bytes.Removed), size(d.Bytes.Shared))
+		}
+		t.add("disk "+lun(d.LUN), from, to, change)
+	}
+	return t
+}
