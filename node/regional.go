@@ -15,6 +15,7 @@ import (
 	"loggia/node/controller/schedule"
 	"loggia/node/controller/scrub"
 	"loggia/node/data/bandwidth"
+	"loggia/node/data/deltas"
 	"loggia/node/data/download"
 	"loggia/node/data/keyring"
 	"loggia/node/data/pages"
@@ -44,6 +45,7 @@ type regional struct {
 	live    *status.Registry
 	seeds   *download.Seeds
 	finder  *replication.Finder
+	deltas  *deltas.Engine
 
 	pages     *pages.Store
 	uploads   *upload.Uploads
@@ -77,6 +79,9 @@ func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc 
 			n.log.Error("stored data is corrupt or missing", "component", "reading", "error", err)
 		}}
 	r.damage = stores.NewDamageQueue(n.m.View, n.reports, n.clock.Now, r.log("stores"))
+	if r.deltas, err = r.newDeltas(); err != nil {
+		return nil, err
+	}
 	r.between()
 	r.doors(rights)
 	r.duties()
@@ -123,7 +128,7 @@ func (r *regional) doors(rights access.Rights) {
 		StoreFaults: func() map[string]string { return r.keeper.Faults() },
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
 	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
-		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache),
+		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache), Deltas: r.deltas, MayRead: r.mayRead(rights),
 		Linked: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
 		Settle: func(ctx context.Context) (time.Duration, error) {
 			age, _, err := r.settled.Settle(ctx, "")
@@ -159,7 +164,7 @@ func (r *regional) duties() {
 func (r *regional) replication() *replication.Loop {
 	n := r.n
 	return replication.New(replication.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
-		Sources: r.finder, Seeds: r.seeds, Speeds: replicate.NewSpeeds(), Depot: r.depot, Live: r.live,
+		Sources: r.finder, Seeds: r.seeds, Speeds: replicate.NewSpeeds(), Depot: r.depot, Live: r.live, Deltas: r.deltas,
 		Pool: r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		Patience: r.steer.Patience, Alive: r.finder.Alive, Holding: func() bool { return r.uploads.Active() > 0 || r.claims.Active() },
 		Return: r.claims.Return, Now: n.clock.Now, Log: r.log("replication")})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -182,6 +183,14 @@ func (t *tree) Close() error {
 
 // Fetch implements pull.Source.
 func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn func(stored []byte, refs []chunk.Ref) error) error {
+	if checked {
+		return d.fetchAll(ctx, want, nil, fn)
+	}
+	return d.fetchAll(ctx, want, map[string]string{v1.UncheckedHeader: "1"}, fn)
+}
+
+// fetchAll requests frames with additional headers until all have come.
+func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string]string, fn func(stored []byte, refs []chunk.Ref) error) error {
 	left, progress := owe(want), time.Now()
 	take := func(stored []byte, refs []chunk.Ref) error {
 		if err := fn(stored, refs); err != nil {
@@ -201,15 +210,13 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn fun
 		if err != nil {
 			return err
 		}
-		return d.fetch(ctx, node, body, checked, take)
+		return d.fetch(ctx, node, body, header, take)
 	})
 }
 
-func (d *Disk) fetch(ctx context.Context, node int64, body []byte, checked bool, fn func(stored []byte, refs []chunk.Ref) error) error {
+func (d *Disk) fetch(ctx context.Context, node int64, body []byte, header map[string]string, fn func(stored []byte, refs []chunk.Ref) error) error {
 	q := call{method: http.MethodPost, path: d.path + "/frames", body: body, header: d.hints()}
-	if !checked {
-		q.header[v1.UncheckedHeader] = "1"
-	}
+	maps.Copy(q.header, header)
 	answer, err := d.c.stream(ctx, node, q)
 	if err != nil {
 		return err

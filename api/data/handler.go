@@ -12,6 +12,7 @@ import (
 	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/publish"
@@ -254,6 +255,14 @@ func (h *Handler) frames(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		respond.Error(h.log, w, r, err)
 		return
+	}
+	if header := r.Header.Get(v1.SeedHeader); header != "" {
+		seed, err := digest.Parse(header)
+		if err != nil {
+			respond.Error(h.log, w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: v1.SeedHeader, Message: "must be 64 hexadecimal digits in lower case"})
+			return
+		}
+		v.Seed = &seed
 	}
 	unchecked := r.Header.Get(v1.UncheckedHeader) == "1"
 	h.stream(w, r, func(out *wire.Writer) error { return h.d.Frames(r.Context(), v, asks, unchecked, out) })

@@ -33,6 +33,7 @@ type Version struct {
 	Gallery, Image, Number string
 	LUN                    int
 	Hints                  Hints
+	Seed                   *chunk.ID // see v1.SeedHeader; nil: the client accepts no deltas
 }
 
 // Disks is what the handlers ask for pulling.

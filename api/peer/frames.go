@@ -24,13 +24,18 @@ type UseFrames func(frames []replicate.Arrived) error
 // Frames asks a node for chunks of a disk and calls fn for the frames that arrive, from the node or, by links that it gives, from its store.
 // The error of a node that has too much to do is a *replicate.Busy.
 func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
+	return c.frames(ctx, node, Asked{Disk: disk}, pool, want, fn)
+}
+
+func (c *Client) frames(ctx context.Context, node gallery.NodeID, asked Asked, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	room, err := pool.Get(ctx, usualRecord)
 	if err != nil {
 		return nil, err
 	}
 	defer room.Release()
-	a := &asking{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn,
-		asked: Asked{Disk: disk, Class: classOf(ctx), Sharers: Sharers{Part: Whole, Nodes: 1}, Links: c.free(node) && c.past.free(node)}}
+	asked.Class, asked.Sharers = classOf(ctx), Sharers{Part: Whole, Nodes: 1}
+	asked.Links = asked.Base == nil && c.free(node) && c.past.free(node)
+	a := &asking{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn, asked: asked}
 	if c.Steering != nil {
 		var end func()
 		a.asked.Sharers, end = c.Steering.Begin(node)

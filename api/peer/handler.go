@@ -117,6 +117,7 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	asked := readAsked(r)
+	asked.Base = readBase(r.Header, len(want))
 	way, err := h.s.Outgoing(r.Context(), nodeOf(r.Context()), asked, respond.Stream(w))
 	if err != nil {
 		respond.Error(h.log, w, r, err)
@@ -126,8 +127,12 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", wire.ContentType)
 	w.Header().Set("Cache-Control", "no-store")
 	out := wire.NewWriter(way)
-	// What is read from the store passes by every limit: then there is no link.
-	err = h.s.Frames(r.Context(), nodeOf(r.Context()), asked.Disk, want, asked.Links && way.Free, out)
+	if asked.Base != nil {
+		err = h.s.Deltas(r.Context(), nodeOf(r.Context()), asked.Disk, *asked.Base, want, out)
+	} else {
+		// What is read from the store passes by every limit: then there is no link.
+		err = h.s.Frames(r.Context(), nodeOf(r.Context()), asked.Disk, want, asked.Links && way.Free, out)
+	}
 	if err == nil {
 		err = out.End()
 	}

@@ -37,6 +37,8 @@ type Service interface {
 	// ends a stream with CodeBusy where too many are sent to already, before the first frame. With links it may write links to
 	// frames in its store instead.
 	Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error
+	// Deltas is Frames without links, but writes deltas against base where it can.
+	Deltas(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, base Base, want []chunk.ID, w *wire.Writer) error
 	// Outgoing returns w at the pace of what may go to a node; it may wait.
 	Outgoing(ctx context.Context, to gallery.NodeID, r Asked, w io.Writer) (Way, error)
 	// Shares notes what a node says of its limits, and returns what this one says to it.

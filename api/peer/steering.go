@@ -46,7 +46,8 @@ type Asked struct {
 	Disk    gallery.DiskID
 	Class   pace.Class
 	Sharers Sharers
-	Links   bool // whether the receiver follows links to a store
+	Links   bool  // whether the receiver follows links to a store
+	Base    *Base // nil: the receiver accepts no deltas
 }
 
 // Steering paces what a client takes in.
@@ -90,6 +91,7 @@ func (a Asked) header() http.Header {
 	if a.Links {
 		h[linksHeader] = []string{"1"}
 	}
+	a.Base.addTo(h)
 	return h
 }
 

@@ -15,6 +15,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/cli/localimage"
 	"loggia/internal/cli/publish"
+	"loggia/internal/deltapolicy"
 	"loggia/internal/digest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/known"
@@ -26,7 +27,7 @@ import (
 type pullCommands struct{ *cli }
 
 func (c pullCommands) pullCommand() *cobra.Command {
-	var out, seed, disk, region, links string
+	var out, seed, disk, region, links, deltas string
 	var noSync bool
 	var as outputFlags
 	var follow followFlags
@@ -44,6 +45,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.StringVar(&seed, "seed", "", "older local image to reuse data from; may be the output file")
 	f.StringVar(&links, "links", linksAuto, "read directly from the object store with presigned URLs: auto (if reachable), always or never")
 	f.Lookup("links").NoOptDefVal = linksAlways
+	f.StringVar(&deltas, "deltas", deltapolicy.Auto, "compress new data against similar data in the seed: auto (on slow links), always or never")
 	f.BoolVar(&noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
 	f.StringVar(&seedFlags.member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&seedFlags.asIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
@@ -64,6 +66,10 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		if links != linksAuto && links != linksAlways && links != linksNever {
 			return usageError{fmt.Errorf("--links %q: must be auto, always or never", links)}
 		}
+		deltaMode, err := parseDeltaMode(deltas, links, seed != "" || follow.enabled)
+		if err != nil {
+			return err
+		}
 		if seed == "" && seedFlags != (imageFlags{}) {
 			return usageError{errors.New("--member and --as-is apply to --seed, which is not set")}
 		}
@@ -77,7 +83,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 			return err
 		}
 		target := pulling{disk: disk, out: out, seed: seed, seedFlags: seedFlags,
-			links: links, noSync: noSync, as: as, verify: verify}
+			links: links, deltas: deltaMode, noSync: noSync, as: as, verify: verify}
 		if follow.enabled {
 			return c.follow(cmd.Context(), cl, n, region, target, follow)
 		}
@@ -118,12 +124,30 @@ func past(links string, d *client.Disk) *client.Direct {
 	return d.IfReachable()
 }
 
+// parseDeltaMode checks --deltas. Deltas come through the node, so --links=always turns automatic ones off.
+func parseDeltaMode(deltas, links string, seeded bool) (pull.DeltaMode, error) {
+	switch {
+	case !deltapolicy.Valid(deltas):
+		return 0, usageError{fmt.Errorf("--deltas %q: must be auto, always or never", deltas)}
+	case deltas == deltapolicy.Always && !seeded:
+		return 0, usageError{errors.New("--deltas=always needs --seed or --follow: deltas are made against an older image")}
+	case deltas == deltapolicy.Always && links == linksAlways:
+		return 0, usageError{errors.New("--deltas=always cannot be used with --links=always: deltas come through the node")}
+	case deltas == deltapolicy.Always:
+		return pull.DeltasAlways, nil
+	case deltas == deltapolicy.Auto && links != linksAlways:
+		return pull.DeltasAuto, nil
+	}
+	return pull.DeltasNever, nil
+}
+
 // pulling is what is pulled to where, and how.
 type pulling struct {
 	disk   string // its name
 	out    string
 	seed   string // "" for none
 	links  string // when past the node; "" is auto
+	deltas pull.DeltaMode
 	noSync bool
 	as     outputFlags
 	verify verifyFlags
@@ -167,7 +191,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 	b := newBoard(c.err)
 	started := time.Now()
 	nodes := known.NewRecorder()
-	opts := pull.Options{Root: root, Out: q.out, TempDir: roomFor(q.out), NoSync: q.noSync, Nodes: nodes.Put, Progress: func(p pull.Progress) {
+	opts := pull.Options{Root: root, Out: q.out, TempDir: roomFor(q.out), NoSync: q.noSync, Deltas: q.deltas, Nodes: nodes.Put, Progress: func(p pull.Progress) {
 		shown := bar{name: "pull", done: p.Done(), total: p.Total, note: size(p.Wire) + " fetched"}
 		shown.pace(time.Since(started))
 		b.set(shown)
@@ -198,6 +222,9 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 		localimage.RememberFile(ctx, nodes, q.out, root)
 	}
 	took, wire := time.Since(started), size(p.Wire)+" on the wire"
+	if p.Deltas > 0 {
+		wire += ", " + size(p.Deltas) + " of it as deltas"
+	}
 	if direct != nil && (p.Direct > 0 || q.links == linksAlways) {
 		wire += ": " + size(p.Direct) + " directly from the store, " + size(p.Wire-p.Direct) + " through the node"
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"loggia/fsm/command"
+	"loggia/internal/deltapolicy"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/node/debug"
@@ -41,6 +42,7 @@ type Options struct {
 	Encryption Encryption `yaml:"encryption"` // key provider for encrypted versions
 	Activity   Activity   `yaml:"activity"`
 	Backups    Backups    `yaml:"backups"` // scheduled backups of the cluster state
+	Deltas     Deltas     `yaml:"deltas"`  // delta compression on the wire
 }
 
 // Debug says where profiles of the node can be had. By default nowhere.
@@ -193,6 +195,7 @@ func Defaults() Options {
 
 		Collection: Collection{Period: 6 * time.Hour, Grace: 2 * time.Hour, Requests: 200, Bytes: 64 << 20},
 		Checks:     Checks{Period: 30 * 24 * time.Hour, Quick: 24 * time.Hour, Requests: 100, Bytes: 32 << 20, Repair: true},
+		Deltas:     Deltas{Mode: deltapolicy.Auto, Cache: defaultDeltaCache},
 	}
 }
 
@@ -300,6 +303,7 @@ func (o *Options) Validate() error {
 	}
 	o.Imports.validate(bad)
 	o.Activity.validate(bad)
+	o.Deltas.validate(bad)
 	o.Encryption.validate(bad)
 	o.Backups.validate(o.Data, bad)
 	if _, err := outgoing.ParseProxy(o.Issuers.Proxy, o.Issuers.NoProxy); err != nil {

@@ -17,6 +17,11 @@ const (
 
 	// stepBytes is how much of the base one call of Index.Step reads.
 	stepBytes = 4 << 20
+
+	// A run of base chunks, at most maxGap positions apart, must share minShared fingerprints with a delta's chunks.
+	// For a rebuilt Debian image, 4 instead of 1 halves the CPU time and costs no bytes.
+	minShared = 4
+	maxGap    = 8
 )
 
 // Index finds the chunks of a base that resemble new chunks. It covers the chunks of one window that the target disk no
@@ -83,6 +88,7 @@ func (x *Index) similar(refs []chunk.Ref, plain []byte) []chunk.Ref {
 		}
 		plain = plain[ref.Length:]
 	}
+	dropIsolated(shared)
 	best := slices.SortedFunc(maps.Keys(shared), func(a, b uint64) int {
 		return cmp.Or(cmp.Compare(shared[b], shared[a]), cmp.Compare(a, b))
 	})
@@ -99,6 +105,23 @@ func (x *Index) similar(refs []chunk.Ref, plain []byte) []chunk.Ref {
 		out[i] = x.chunks[number]
 	}
 	return out
+}
+
+// dropIsolated removes weak matches that have no neighbors. Each would make both sides read and decompress a whole
+// frame of the base to save a few bytes.
+func dropIsolated(shared map[uint64]int) {
+	for rest := slices.Sorted(maps.Keys(shared)); len(rest) > 0; {
+		n, sum := 1, shared[rest[0]]
+		for ; n < len(rest) && rest[n]-rest[n-1] <= maxGap; n++ {
+			sum += shared[rest[n]]
+		}
+		if sum < minShared {
+			for _, number := range rest[:n] {
+				delete(shared, number)
+			}
+		}
+		rest = rest[n:]
+	}
 }
 
 // MarshalBinary encodes a complete index for a cache. Only the same build of the program can read it.

@@ -74,6 +74,9 @@ func parse(b []byte) (*Manifest, error) {
 	return nil, fmt.Errorf("%w: it is truncated", ErrDamaged)
 }
 
+// Root returns the root of the manifest.
+func (m *Manifest) Root() chunk.ID { return m.root }
+
 // Chunks calls fn for every chunk and its guest offset, in order of address; every node is checked against the root.
 func (m *Manifest) Chunks(ctx context.Context, fn func(ref chunk.Ref, at int64) error) error {
 	root, err := manifest.Open(ctx, m, m.root)

@@ -9,12 +9,12 @@ import (
 
 // fromDirect takes of the job what can be had past the source. Bytes that are not what was asked for are left to the source; what
 // is returned concerns the output, or ctx.
-func (f *fetcher) fromDirect(ctx context.Context) error {
+func (f *fetcher) fromDirect(ctx context.Context, want []Want) error {
 	var own error
-	_ = f.o.Direct.Fetch(ctx, f.job.want, func(stored []byte, refs []chunk.Ref) error { // the source gives what it did not
+	_ = f.o.Direct.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { // the source gives what it did not
 		f.wire.Add(int64(len(stored)))
 		f.direct.Add(int64(len(stored)))
-		err := f.place(stored, refs)
+		err := f.receiveFrame(stored, refs)
 		if errors.Is(err, errUseless) {
 			return err
 		}

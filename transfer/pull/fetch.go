@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	"loggia/internal/deltapolicy"
 	"loggia/transfer/chunk"
+	"loggia/transfer/delta"
 	"loggia/transfer/frame"
 )
 
@@ -24,6 +27,10 @@ type fetcher struct {
 	memory []byte // if set, chunks are placed here instead of in the output
 
 	hasher chunk.Hasher
+
+	// Only if the pull may use deltas.
+	request      *deltapolicy.Request
+	deltaDecoder delta.Decoder
 }
 
 // run is bytes of plain and where they go: neighbours in both, so that they are one write.
@@ -46,9 +53,16 @@ func (p *puller) fetchJobs(ctx context.Context, jobs <-chan *job) error {
 
 func (f *fetcher) fetch(ctx context.Context, j *job) error {
 	f.begin(j)
-	requests := [][]Want{j.want}
+	if f.deltas != nil {
+		return f.fetchAdaptively(ctx)
+	}
+	return f.fetchFrames(ctx, [][]Want{j.want})
+}
+
+// fetchFrames fetches all that is left of the job, which requests list.
+func (f *fetcher) fetchFrames(ctx context.Context, requests [][]Want) error {
 	if f.o.Direct != nil {
-		if err := f.fromDirect(ctx); err != nil {
+		if err := f.fromDirect(ctx, slices.Concat(requests...)); err != nil {
 			return err
 		}
 		requests = f.rest()
@@ -83,7 +97,7 @@ func (f *fetcher) fromSource(ctx context.Context, requests [][]Want, checked boo
 		var own error
 		err := f.src.Fetch(ctx, want, checked, func(stored []byte, refs []chunk.Ref) error {
 			f.wire.Add(int64(len(stored)))
-			own = f.place(stored, refs)
+			own = f.receiveFrame(stored, refs)
 			return own
 		})
 		if own != nil {
@@ -98,7 +112,7 @@ func (f *fetcher) fromSource(ctx context.Context, requests [][]Want, checked boo
 
 // place unpacks a frame, checks the chunks that are wanted, and writes them where they belong. After an error all that the
 // frame was to bring is still wanted.
-func (f *fetcher) place(stored []byte, refs []chunk.Ref) (err error) {
+func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 	if !f.useful(refs) {
 		if f.waste += int64(len(stored)); f.waste > f.job.wasteLimit() {
 			return errUseless
@@ -113,6 +127,11 @@ func (f *fetcher) place(stored []byte, refs []chunk.Ref) (err error) {
 	if cap(b) > cap(f.plain) && (len(b) > len(stored) || &b[0] != &stored[len(stored)-len(b)]) {
 		f.plain = b // it has grown to what it needs, at most frame.MaxPlain, and is not the source's
 	}
+	return f.placePlain(b, refs)
+}
+
+// placePlain is place for the decoded bytes of a frame or delta.
+func (f *fetcher) placePlain(b []byte, refs []chunk.Ref) (err error) {
 	came, err := f.check(b, refs)
 	defer func() {
 		if err != nil {

@@ -53,6 +53,7 @@ type Progress struct {
 	Fetched int64 // fetched from the source
 	Wire    int64 // stored bytes that were fetched
 	Direct  int64 // of these, past the source
+	Deltas  int64 // of Wire, the bytes of deltas
 }
 
 // Done is the number of guest bytes in place.
@@ -68,6 +69,8 @@ type Options struct {
 	Known KnownChunks
 	// Direct, where it is set, is asked first for all that is to be fetched.
 	Direct Direct
+	// Deltas says when a Source that is a DeltaSource is asked for deltas against Seed. They never come from Direct.
+	Deltas DeltaMode
 	// Layout makes the layout of a disk of that many bytes, in a file of another format; nil writes the
 	// guest's bytes as they are.
 	Layout func(size int64) (diskformat.Layout, error)
@@ -105,7 +108,7 @@ var ErrOutput = errors.New("unusable output")
 // Run pulls the disk. It may be called again after any interruption: it goes on from the
 // unfinished file beside Out, every byte of which it checks. Memory does not grow with the disk.
 func Run(ctx context.Context, src Source, o Options) (Progress, error) {
-	p := &puller{src: src, o: o}
+	p := &puller{src: src, o: o, deltas: newDeltas(src, o)}
 	if p.o.InFlight < 1 {
 		p.o.InFlight = 4
 	}
@@ -125,13 +128,19 @@ type puller struct {
 	seed *idset.Set // chunk -> offset in the seed where it is said to be; nil where nothing is said
 	dec  *codec.Decoder
 
+	deltas *deltas // nil: none are requested
+
 	resumed, seeded, fetched, wire, direct atomic.Int64
 
 	telling sync.Mutex // held while Progress is told
 }
 
 func (p *puller) progress() Progress {
-	return Progress{Total: p.root.Data, Resumed: p.resumed.Load(), Seeded: p.seeded.Load(), Fetched: p.fetched.Load(), Wire: p.wire.Load(), Direct: p.direct.Load()}
+	out := Progress{Total: p.root.Data, Resumed: p.resumed.Load(), Seeded: p.seeded.Load(), Fetched: p.fetched.Load(), Wire: p.wire.Load(), Direct: p.direct.Load()}
+	if p.deltas != nil {
+		out.Deltas = p.deltas.wire.Load()
+	}
+	return out
 }
 
 func (p *puller) report() {
@@ -194,6 +203,10 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 		return err
 	}
 	defer kept.close()
+	if p.deltas != nil {
+		p.deltas.base.Offsets = idset.New(p.o.TempDir, idsInMemory)
+		defer p.deltas.base.Offsets.Close()
+	}
 	if err := p.takeSeed(ctx, kept); err != nil {
 		return err
 	}

@@ -25,6 +25,12 @@ func (p *puller) askKnown(ctx context.Context) error {
 	})
 	if err == nil {
 		p.seed = set
+		if p.deltas != nil {
+			p.deltas.base.Offsets = set
+			if known, ok := p.o.Known.(interface{ Root() chunk.ID }); ok {
+				p.deltas.root = known.Root()
+			}
+		}
 		return nil
 	}
 	set.Close()
@@ -61,16 +67,27 @@ func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
 	if err != nil {
 		return refuse(err)
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	var tree *manifest.Builder // of the seed, for its root; nil if that is not needed or the size is no disk's
+	if p.deltas != nil {
+		tree, _ = manifest.NewBuilder(p.root.Params, p.o.Seed.Size(), func(context.Context, chunk.ID, []byte) error { return nil })
+	}
+	g, cutting := errgroup.WithContext(ctx)
 	var next atomic.Int64
 	for range p.o.Workers {
-		g.Go(func() error { return p.cutSeed(ctx, &next, first) })
+		g.Go(func() error { return p.cutSeed(cutting, &next, first, tree) })
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil || tree == nil {
+		return err
+	}
+	root, err := tree.Finish(ctx)
+	if err == nil {
+		p.deltas.root = root.ID()
+	}
+	return err
 }
 
 // cutSeed takes spans of the seed until there are none left.
-func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.Set) error {
+func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.Set, tree *manifest.Builder) error {
 	params := p.root.Params
 	cut, err := chunk.NewCutter(params, make([]byte, params.BufferSize()+1<<20))
 	if err != nil {
@@ -82,12 +99,23 @@ func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.S
 		if start >= size {
 			return nil
 		}
+		var leaf manifest.Leaf
 		err := cut.Span(ctx, p.o.Seed, start, min(span, size-start), func(piece chunk.Piece, data []byte) error {
 			if piece.Hole {
+				leaf.AddHole(uint32(piece.Length))
 				return nil
+			}
+			if p.deltas != nil {
+				leaf.AddChunk(chunk.Ref{ID: piece.ID, Length: uint32(piece.Length)})
+				if err := p.deltas.base.Offsets.Add(piece.ID, uint64(start+piece.Offset)); err != nil {
+					return err
+				}
 			}
 			return p.fromSeed(piece.ID, data, first)
 		})
+		if err == nil && tree != nil {
+			_, _ = tree.AddLeaf(ctx, start/span, &leaf) // without it the root matches no version, and the source guesses
+		}
 		if err != nil {
 			return fmt.Errorf("read from seed: %w", err)
 		}

@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
+	"loggia/node/data/deltas"
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/status"
@@ -43,6 +44,7 @@ type Options struct {
 	Seeds   *download.Seeds
 	Speeds  *replicate.Speeds // of sources
 	Depot   *stores.Depot
+	Deltas  *deltas.Engine // nil: none are requested
 	Live    *status.Registry
 	Pool    *buffer.Pool // packs
 	Scratch *buffer.Pool // frames on their way

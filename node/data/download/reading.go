@@ -11,9 +11,11 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"loggia/api/data"
+	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
@@ -44,6 +46,10 @@ type Options struct {
 	Fallbacks func(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
 	// CacheBytes is the size of the cache that concurrent clients share. 0 turns it off.
 	CacheBytes int64
+
+	Deltas *deltas.Engine // nil: none are sent
+	// MayRead reports whether the caller may also download the version of that number.
+	MayRead func(ctx context.Context, v *state.View, g, i, number string) bool
 }
 
 // maxSending limits the responses to other nodes, which regions share. Each reads through some MiB of the pool.
@@ -110,7 +116,7 @@ func (r *Reader) Frames(ctx context.Context, d data.Version, asks []data.Ask, un
 	if !r.o.All(ctx, local.disk.Domain) {
 		o.Whole = serve.OnlyThose(may)
 	}
-	return damaged(local.sendFrames(ctx, ids, o, w))
+	return damaged(local.sendClientDeltas(ctx, d, asks, ids, o, w))
 }
 
 func asked(asks []data.Ask) []serve.Ask {
@@ -125,6 +131,15 @@ func asked(asks []data.Ask) []serve.Ask {
 // sends what is there, and so of one that is no longer whole. Where the other node can follow links, it gets such
 // to what it can read from the store. to is the other node's region. The error is a *replicate.Busy, and nothing was written, where too many are sent to already.
 func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
+	return r.sendToPeer(ctx, to, id, nil, want, links, w)
+}
+
+// DiskDeltas is DiskFrames without links, but writes deltas against base where it can.
+func (r *Reader) DiskDeltas(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base peer.Base, want []chunk.ID, w *wire.Writer) error {
+	return r.sendToPeer(ctx, to, id, &base, want, false, w)
+}
+
+func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base *peer.Base, want []chunk.ID, links bool, w *wire.Writer) error {
 	disk := r.o.State().Disk(id)
 	if disk == nil {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
@@ -137,7 +152,8 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 	local, err := r.openComplete(ctx, disk)
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {
-			return r.sendSeed(ctx, seed, want, w)
+			sendFrames := func(ids []chunk.ID) error { return r.sendSeed(ctx, seed, ids, w) }
+			return r.sendPeerDeltas(ctx, to, disk, base, nil, seed, want, sendFrames, w)
 		}
 		left := r.remains(ctx, disk)
 		if left == nil {
@@ -159,9 +175,12 @@ func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id galle
 		}
 	}
 	// No fallback here: the other node tries the other replicas itself.
-	missing, err := serve.Frames(ctx, local.view.View, want, r.forPeers(), w)
-	r.o.Damage.Add(local.row, local.view, missing)
-	return damaged(err)
+	sendFrames := func(ids []chunk.ID) error {
+		missing, err := serve.Frames(ctx, local.view.View, ids, r.forPeers(), w)
+		r.o.Damage.Add(local.row, local.view, missing)
+		return err
+	}
+	return damaged(r.sendPeerDeltas(ctx, to, disk, base, local, local.view.View, want, sendFrames, w))
 }
 
 // sendSeed sends from a copy that is being made: that it ends meanwhile is no damage.

@@ -1,0 +1,122 @@
+package pull
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	"loggia/internal/deltapolicy"
+	"loggia/transfer/chunk"
+	"loggia/transfer/delta"
+)
+
+// DeltaSource is a Source that can send deltas against a seed.
+type DeltaSource interface {
+	// FetchDeltas is Fetch without checks, but any frame may be a delta. seed is the root that the seed has as a disk,
+	// or zero if that is not known. The source chooses the base.
+	FetchDeltas(ctx context.Context, seed chunk.ID, want []Want, fn func(stored []byte, refs []chunk.Ref) error) error
+}
+
+// DeltaMode says when a seeded pull asks for deltas.
+type DeltaMode int
+
+// The modes. In every mode, a pull falls back to frames if the seed does not have the base's chunks.
+const (
+	DeltasNever DeltaMode = iota
+	DeltasAuto            // while the link is slow
+	DeltasAlways
+)
+
+// deltas is the receiving side of delta compression in one pull.
+type deltas struct {
+	source DeltaSource
+	policy *deltapolicy.Policy
+	root   chunk.ID // of the seed
+	base   delta.FileReader
+
+	wire                    atomic.Int64 // bytes of deltas
+	frameStored, framePlain atomic.Int64 // of the frames so far
+}
+
+// newDeltas returns nil if the pull cannot use deltas. The caller fills in the seed's root and chunks.
+func newDeltas(src Source, o Options) *deltas {
+	source, ok := src.(DeltaSource)
+	if !ok || o.Seed == nil || o.Deltas == DeltasNever {
+		return nil
+	}
+	return &deltas{source: source, policy: deltapolicy.New(o.Deltas == DeltasAlways), base: delta.FileReader{Disk: o.Seed}}
+}
+
+// saved estimates by how much a delta is smaller than the frame that it replaces.
+func (d *deltas) saved(encoded, plain int) int {
+	ratio := 0.4 // typical for the frames of an operating system
+	if n := d.framePlain.Load(); n > 0 {
+		ratio = float64(d.frameStored.Load()) / float64(n)
+	}
+	return max(1, int(ratio*float64(plain))-encoded)
+}
+
+// fetchAdaptively fetches the job in the encoding that the policy chooses, and starts over with the rest when that changes.
+func (f *fetcher) fetchAdaptively(ctx context.Context) error {
+	for f.left > 0 {
+		attempt, request := f.deltas.policy.Begin(ctx)
+		var err error
+		if f.request = request; request.Deltas {
+			err = f.fromDeltas(attempt)
+		}
+		if err == nil && f.left > 0 { // also the chunks of deltas that could not be decoded
+			err = f.fetchFrames(attempt, f.rest())
+		}
+		switched := errors.Is(context.Cause(attempt), deltapolicy.ErrSwitched)
+		request.End()
+		if !switched {
+			return err
+		}
+	}
+	return nil
+}
+
+// fromDeltas leaves the chunks that it could not verify wanted.
+func (f *fetcher) fromDeltas(ctx context.Context) error {
+	f.waste = 0
+	for _, want := range f.rest() {
+		err := f.deltas.source.FetchDeltas(ctx, f.deltas.root, want, func(stored []byte, refs []chunk.Ref) error {
+			f.wire.Add(int64(len(stored)))
+			if delta.Is(stored) {
+				f.deltas.wire.Add(int64(len(stored)))
+				return f.request.Receive(len(stored), func() (int, error) { return f.placeDelta(ctx, stored, refs) })
+			}
+			return f.receiveFrame(stored, refs)
+		})
+		if errors.Is(err, ErrVerification) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *fetcher) placeDelta(ctx context.Context, encoded []byte, refs []chunk.Ref) (saved int, err error) {
+	if !f.useful(refs) {
+		return -len(encoded), nil
+	}
+	plain, err := f.deltaDecoder.Decode(ctx, encoded, refs, f.deltas.base)
+	if err != nil {
+		return -len(encoded), ctx.Err()
+	}
+	return f.deltas.saved(len(encoded), len(plain)), f.placePlain(plain, refs)
+}
+
+// receiveFrame is place, measured for the policy.
+func (f *fetcher) receiveFrame(stored []byte, refs []chunk.Ref) error {
+	if f.deltas == nil {
+		return f.place(stored, refs)
+	}
+	f.deltas.frameStored.Add(int64(len(stored)))
+	for _, ref := range refs {
+		f.deltas.framePlain.Add(int64(ref.Length))
+	}
+	return f.request.Receive(len(stored), func() (int, error) { return 0, f.place(stored, refs) })
+}
