@@ -24,6 +24,8 @@ test /usr/share/doc/qemu-block-extra qemu-block-extra
 test hello hello
 test nbdcopy libnbd-bin
 test curl curl
+test jq jq
+test openssl openssl
 test xz xz-utils
 test zstd zstd
 test bzip2 bzip2

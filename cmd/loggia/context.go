@@ -80,7 +80,7 @@ func (c contextCommands) contextCommand() *cobra.Command {
 		Long: `A context saves a cluster's addresses, CA certificate and token under a name.
 
 Commands use the current context unless --address or LOGGIA_ADDRESS is set. --context selects one for a single
-command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN and LOGGIA_TOKEN_FILE.`}
+command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN, LOGGIA_TOKEN_FILE and LOGGIA_CLIENT_ID.`}
 	use := &cobra.Command{Use: "use NAME", Short: "Make a context the current one", Example: "  loggia context use prod",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: completeContexts}
 	use.RunE = func(_ *cobra.Command, args []string) error {

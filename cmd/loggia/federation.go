@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -63,11 +64,11 @@ provider. Issuer, subject and audience must equal the token's claims. A credenti
 			})
 		}
 		if jwks != "" && err == nil {
-			r.JWKS, err = parseFile("--jwks", jwks, func(text []byte) (json.RawMessage, error) {
-				if !json.Valid(text) {
-					return nil, errors.New(`must be a JWK set in JSON, {"keys": [...]}`)
+			r.JWKS, err = parseFile("--jwks", jwks, func(text []byte) (set json.RawMessage, err error) {
+				if err := json.Unmarshal(text, &set); err != nil {
+					return nil, fmt.Errorf("must be a JWK set in JSON: %w", err)
 				}
-				return text, nil
+				return set, nil
 			})
 		}
 		if err != nil {

@@ -34,7 +34,7 @@ type SignatureAdd struct {
 	Bundle    []byte             `cbor:"5,keyasint"`
 }
 
-// SignatureDelete removes a signature. It fails with ErrNotFound.
+// SignatureDelete removes a signature. It fails with ErrNotFound, or with ErrConflict if a channel needs it.
 type SignatureDelete struct {
 	Version gallery.VersionRef `cbor:"1,keyasint"`
 	ID      string             `cbor:"2,keyasint"`

@@ -42,6 +42,11 @@ func channelSet(e *entry, c *command.ChannelSet) (*none, error) {
 			e.recordMove(&row, gallery.ChannelActionSet, *c.Version, regions)
 		}
 	}
+	if row.RequiredKey != old.RequiredKey {
+		if _, err := e.dropUnsigned(&row); err != nil {
+			return nil, err
+		}
+	}
 	e.putChannel(&row)
 	return nil, nil
 }
@@ -88,7 +93,10 @@ func (e *entry) checkChannelVersion(c *gallery.Channel, number gallery.Version, 
 			return invalid("", "regions", "version %s is not replicated to %s; add the region with loggia version update", number, region)
 		}
 	}
-	return e.Withheld(ref, state.Owner)
+	if err := e.Withheld(ref, state.Owner); err != nil {
+		return err
+	}
+	return e.checkSignedForChannel(c, number)
 }
 
 func (e *entry) checkChannelRegions(regions []gallery.RegionName) error {

@@ -43,7 +43,7 @@ func signatureDelete(e *entry, c *command.SignatureDelete) (*none, error) {
 	for _, s := range e.Signatures(c.Version) {
 		if s.ID == c.ID {
 			state.Delete(e.Tx, s)
-			return nil, nil
+			return nil, e.dropUnsignedFromChannels(c.Version.ImageRef)
 		}
 	}
 	return nil, notFound("signature", c.ID)

@@ -2,6 +2,7 @@ package signature
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/sha256"
 	"encoding/json"
@@ -70,8 +71,12 @@ func ParseBundle(text []byte) (Bundle, error) {
 	}
 	var b bundleJSON
 	var compact bytes.Buffer
-	if !utf8.Valid(text) || json.Compact(&compact, text) != nil || json.Unmarshal(text, &b) != nil {
-		return Bundle{}, errors.New("must be a Sigstore bundle in JSON, as written by cosign sign-blob --bundle")
+	err := cmp.Or(json.Unmarshal(text, &b), json.Compact(&compact, text))
+	if !utf8.Valid(text) {
+		err = errors.New("invalid UTF-8")
+	}
+	if err != nil {
+		return Bundle{}, fmt.Errorf("must be a Sigstore bundle in JSON, as written by cosign sign-blob --bundle: %w", err)
 	}
 	key, message := b.Material.PublicKey, b.Message
 	switch {

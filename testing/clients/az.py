@@ -1,5 +1,5 @@
 """The Azure CLI (Debian's or the current one), unmodified: each command as a person types it, run inside one process."""
-import io, json, os, shlex, subprocess, sys, tempfile, time
+import io, json, os, shlex, shutil, subprocess, sys, tempfile, time
 
 if sys.argv[1:] == ["poll"]:  # the one who polls asks another node than the rest, so has a configuration of its own
     os.environ["AZURE_CONFIG_DIR"] = tempfile.mkdtemp(dir=os.environ["STORY_DIR"])
@@ -97,6 +97,24 @@ def login():
     assert az("provider show -n Microsoft.Compute")["registrationState"] == "Registered"
     az("provider register -n Microsoft.Compute")
     assert "Microsoft.Resources" in [x["namespace"] for x in az("provider list")]
+
+
+def federated_login():
+    """Uses new processes and a copy of the cloud's settings, because this process has a cached token."""
+    config = tempfile.mkdtemp(dir=E["STORY_DIR"])
+    for name in ("config", "clouds.config", "versionCheck.json"):
+        if os.path.exists(path := os.path.join(E["AZURE_CONFIG_DIR"], name)):
+            shutil.copy(path, config)
+
+    def job(line):
+        return subprocess.run([sys.executable, "-m", "azure.cli", *shlex.split(line)], env={**E, "AZURE_CONFIG_DIR": config},
+                              capture_output=True, text=True)
+
+    log_in = f"login --service-principal -u {E['LOGGIA_CLIENT_ID']} --tenant adfs --federated-token"
+    for line, code, text in [(f"{log_in} {E['STORY_OTHER_JOB_TOKEN']}", 1, "AADSTS700213"),
+                             (f"{log_in} {E['STORY_JOB_TOKEN']}", 0, SUB), ("group list", 0, "rg-base")]:
+        result = job(line)
+        assert result.returncode == code and text in result.stdout + result.stderr, result
 
 
 def groups():
@@ -308,7 +326,8 @@ def keep():
     az(f"sig image-version create -g rg-keep -r gal_keep -i debian -e 1.0.0 --os-snapshot {E['STORY_SNAPSHOT']} --target-regions {A}=1 {B}=1")
 
 
-steps = [("cloud register, login, account", login), ("group create, exists, list", groups), ("sig create, update, show, list", gallery),
+steps = [("cloud register, login, account", login), ("login --federated-token", federated_login),
+         ("group create, exists, list", groups), ("sig create, update, show, list", gallery),
          ("sig image-definition create, update, list", definition), ("snapshot create, update, grant-access, wait, delete", snapshots),
          ("sig image-version create --no-wait, wait, update", version), ("sig gallery-application and version", application),
          ("resource list, show, tag; tag create, update, list, delete", generic), ("deleted in the wrong order: refused", wrong),

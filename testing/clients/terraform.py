@@ -1,4 +1,5 @@
 """Runs the Packer and Terraform examples of the manual against `loggia dev`. Usage: terraform.py LOGGIA_BINARY"""
+import base64
 import functools
 import http.server
 import json
@@ -95,6 +96,50 @@ def soft_delete(disk, plugins):
     run("tofu destroy -auto-approve")
 
 
+def serve_job_token(directory, issuer, subject):
+    """Writes the documents of an OIDC provider, and a job's token as GitHub Actions serves it, to a served directory."""
+    def encode(data):
+        return base64.urlsafe_b64encode(data if isinstance(data, bytes) else json.dumps(data).encode()).decode().rstrip("=")
+
+    key = directory.parent / "issuer.pem"
+    if not key.exists():
+        run(f"openssl genrsa -out {key} 2048")
+    modulus = subprocess.check_output(["openssl", "rsa", "-in", key, "-noout", "-modulus"], text=True).split("=")[1]
+    claims = {"iss": issuer, "sub": subject, "aud": "api://AzureADTokenExchange", "exp": int(time.time()) + 3600}
+    signed = encode({"alg": "RS256"}) + "." + encode(claims)
+    signature = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", key], input=signed.encode())
+    (directory / ".well-known").mkdir(exist_ok=True)
+    for name, document in {
+        ".well-known/openid-configuration": {"issuer": issuer, "jwks_uri": issuer + "/jwks"},
+        "jwks": {"keys": [{"kty": "RSA", "e": "AQAB", "n": encode(bytes.fromhex(modulus))}]},
+        "token": {"value": signed + "." + encode(signature)},
+    }.items():
+        (directory / name).write_text(json.dumps(document))
+
+
+def oidc(served, issuer, plugins):
+    """Logs in with use_oidc and no secret, as docs/federation.md describes."""
+    saved = dict(os.environ)
+    os.chdir(tempfile.mkdtemp(dir=served.parent))
+    shutil.copy(ROOT / "testing/clients/oidc.tf", ".")
+    run(f"loggia acl principal federation add {saved['ARM_CLIENT_ID']} ci --issuer {issuer} --subject main")
+    del os.environ["ARM_CLIENT_SECRET"]
+    os.environ.update(ACTIONS_ID_TOKEN_REQUEST_URL=issuer + "/token", ACTIONS_ID_TOKEN_REQUEST_TOKEN="job")
+    run(f"tofu init -plugin-dir={plugins}")
+    serve_job_token(served, issuer, "other")
+    refused("tofu plan", "AADSTS700213")
+    serve_job_token(served, issuer, "main")
+    run("tofu apply -auto-approve")
+    assert read("loggia gallery show federated -o json")["location"] == "west"
+
+    del os.environ["ACTIONS_ID_TOKEN_REQUEST_URL"], os.environ["ACTIONS_ID_TOKEN_REQUEST_TOKEN"]
+    os.environ["ARM_OIDC_TOKEN"] = json.loads((served / "token").read_text())["value"]
+    run("tofu plan -detailed-exitcode")
+    run("loggia gallery delete federated")
+    os.environ.clear()
+    os.environ.update(saved)
+
+
 def terraform(disk, plugins):
     env = os.environ
     run(f"tofu init -plugin-dir={plugins}")
@@ -158,6 +203,7 @@ def main(work):
         os.chdir(work / "examples/packer")
         packer(disk)
         configure_provider(disk)
+        oidc(work / "packages", origin, plugins)
         # The provider mostly sleeps, so the two configurations run at the same time.
         other = multiprocessing.get_context("fork").Process(target=soft_delete, args=(disk, plugins))
         other.start()

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"loggia/api/azure/fault"
+	"loggia/testing/harness/ciissuer"
 	"loggia/testing/harness/seeded"
 )
 
@@ -101,6 +102,10 @@ func newStage(t *testing.T) *stage {
 	s.env = append(clientEnv(t), "STORY_PRINCIPAL="+principal.ID, "STORY_CLIENT_ID="+principal.ClientID, "STORY_CLIENT_SECRET="+principal.ClientSecret, "STORY_EXPIRED="+short.Secret, "STORY_REGIONS=north,east,south", "STORY_SNAPSHOT="+base, fmt.Sprintf("STORY_PAGED=%d", pagedSnapshots), "STORY_DIR="+work,
 		"STORY_PACKAGE="+packages.URL+"/agent.tgz", "STORY_VHD="+packages.URL+"/disk.vhd", "REQUESTS_CA_BUNDLE="+s.vars["LOGGIA_CACERT"], "NODE_EXTRA_CA_CERTS="+s.vars["LOGGIA_CACERT"],
 		"LOGGIA_ADDRESS="+s.address("north"))
+	ci := ciissuer.Start(t, httptest.NewServer)
+	s.ok(t, "acl", "principal", "federation", "add", s.vars["LOGGIA_CLIENT_ID"], "ci", "--issuer", ci.URL, "--subject", ciissuer.Subject)
+	s.env = append(s.env, "STORY_JOB_TOKEN="+ci.Token(time.Now(), nil),
+		"STORY_OTHER_JOB_TOKEN="+ci.Token(time.Now(), map[string]any{"sub": "other"}))
 	for _, name := range []string{"LOGGIA_CACERT", "LOGGIA_TENANT", "LOGGIA_SUBSCRIPTION", "LOGGIA_CLIENT_ID", "LOGGIA_CLIENT_SECRET"} {
 		if s.vars[name] == "" {
 			t.Fatalf("the environment lacks %s", name)

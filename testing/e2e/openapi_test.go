@@ -26,6 +26,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/member"
+	"loggia/testing/harness/signer"
 	"loggia/transfer/wire"
 )
 
@@ -51,6 +52,7 @@ func TestOpenAPI(t *testing.T) {
 		"IMAGE": "/galleries/g/images/i", "VERSION": "/galleries/g/images/i/versions/1.0.0", "UUID": uuid.NewString(),
 		"PROXY": proxy.URL, "NO_CHUNKS": noChunks.String(), "NOW": time.Now().UTC().Format(time.RFC3339),
 		"PUBLIC_KEY": base64.RawURLEncoding.EncodeToString(key)}}
+	script.variables["BUNDLE"] = string(signer.New(t).Sign([]byte(c.run(t, "sign", "g/i/1.0.0", "--print-statement").out)))
 	script.checkEvents()
 	for line := range strings.Lines(repositoryFile(t, "testing/e2e/testdata/openapi.txt")) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrUntrusted marks a version without a signature by a trusted key. It is wrapped in a gallery.ErrVerification.
-var ErrUntrusted = errors.New("signature verification failed")
+var ErrUntrusted = errors.New("no trusted signature")
 
 // Name is a version as the user named it. Version may be latest or a channel.
 type Name struct{ Gallery, Image, Version string }

@@ -107,7 +107,10 @@ func (s *Service) federatedKeys(ctx context.Context, f *gallery.FederatedCredent
 // parseKeySet reads a JWK set that an operator supplied. Unlike a fetched one, it must hold only usable public keys.
 func parseKeySet(text []byte) ([]jose.JSONWebKey, error) {
 	var set jose.JSONWebKeySet
-	if json.Unmarshal(text, &set) != nil || len(set.Keys) == 0 || len(set.Keys) > maxOutsideKeys {
+	if err := json.Unmarshal(text, &set); err != nil {
+		return nil, fmt.Errorf("must be a valid JWK set: %.200s", err)
+	}
+	if len(set.Keys) == 0 || len(set.Keys) > maxOutsideKeys {
 		return nil, fmt.Errorf(`must be a JWK set, {"keys": [...]}, with 1 to %d keys`, maxOutsideKeys)
 	}
 	if slices.ContainsFunc(set.Keys, func(k jose.JSONWebKey) bool { return !k.Valid() || !k.IsPublic() }) {
