@@ -122,6 +122,14 @@ groups:
           summary: "The data disk of {{ $labels.instance }} is more than 85% full."
           runbook_url: docs/operations/monitoring.md#a-data-disk-is-nearly-full
 
+      - alert: LoggiaMirrorFailing
+        expr: max by (job) (loggia_mirrors_failing) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A mirror does not keep its image current.
+          runbook_url: docs/mirrors.md#a-mirror-is-failing
+
       - alert: LoggiaExpiryHeld
         expr: max by (job) (loggia_expiry_held) == 1
         for: 15m

@@ -240,6 +240,21 @@ tests:
               summary: The data disk of a is more than 85% full.
               runbook_url: docs/operations/monitoring.md#a-data-disk-is-nearly-full
 
+  - name: LoggiaMirrorFailing
+    interval: 1m
+    input_series:
+      - {series: 'loggia_mirrors_failing{job="loggia", instance="a"}', values: '2x69 0x9'}
+    alert_rule_test:
+      - {alertname: LoggiaMirrorFailing, eval_time: 55m, exp_alerts: []}
+      - alertname: LoggiaMirrorFailing
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: A mirror does not keep its image current.
+              runbook_url: docs/mirrors.md#a-mirror-is-failing
+      - {alertname: LoggiaMirrorFailing, eval_time: 75m, exp_alerts: []}
+
   - name: LoggiaExpiryHeld
     interval: 1m
     input_series:

@@ -24,6 +24,7 @@ import (
 	"loggia/node/controller/deployer"
 	"loggia/node/controller/importer"
 	"loggia/node/controller/leader"
+	"loggia/node/controller/mirror"
 	"loggia/node/controller/replication"
 	"loggia/node/data/download"
 	"loggia/node/member"
@@ -113,12 +114,14 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	deployLog := n.log.With("component", "deployments")
 	registry := azure.NewRegistry(azure.Options{TemplateMemory: templateMemory, Services: svc.ForARM(), Access: who, Now: time.Now, Log: deployLog, Record: n.recordActivity})
 	n.deployer = deployer.Deployer{Watched: n.m.Watched, Deploy: registry.RunDeployment, Log: deployLog}
+	var mirrorChecks mirror.Checker
+	mirrorChecks, n.mirrors = n.newMirrors(r, svc.Mirrors, who)
 
 	loops := map[string]func(context.Context) error{
 		"uploads": r.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm, "founding": n.found, "hash": n.checkStateHashes,
 		"upkeep":  func(ctx context.Context) error { return n.lead(ctx, svc) },
 		"backups": n.afterFounding(backups.Run), "health": health.report,
-		"feed digests": n.afterFounding(feedDigests.Run),
+		"feed digests": n.afterFounding(feedDigests.Run), "mirrors": n.afterFounding(mirrorChecks.Run),
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run, "download counts": n.downloads.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(settled), "version hold": n.warnOfLateHold,
 	}
@@ -139,6 +142,7 @@ func (n *Node) lead(ctx context.Context, svc service.Services) error {
 		g.Go(func() error { return n.rotator().Run(ctx) })
 		g.Go(func() error { return n.deliverActivity(ctx) })
 		g.Go(func() error { return n.deployer.Run(ctx) })
+		g.Go(func() error { return n.mirrors.Run(ctx) })
 		return g.Wait()
 	})
 }

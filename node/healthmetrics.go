@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"loggia/gallery"
+	"loggia/node/status"
 )
 
 var (
@@ -13,6 +14,7 @@ var (
 	descIncomplete = desc("replicas_incomplete",
 		"Incomplete replicas of this node's region: pending (queued or copying), failed or paused.", "region", "state")
 	descFeedDigestsFailed = desc("feed_digests_failed", "Versions that feeds do not list because their digests could not be computed.")
+	descMirrorsFailing    = desc("mirrors_failing", "Mirrors whose last check or import failed, or is overdue.")
 	descStoreFull         = desc("store_full", "1 if the store has reached its reserve or quota, else 0.", "region", "store")
 	descStoreCapacity     = desc("store_capacity_bytes", "Size of the store. Absent if it is unknown.", "region", "store")
 	descStoreUsed         = desc("store_used_bytes", "Size of the store minus its free space. Absent if it is unknown.",
@@ -29,7 +31,7 @@ type healthMetrics struct {
 func (healthMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descStoreFull, descStoreCapacity, descStoreUsed,
-		descFeedDigestsFailed,
+		descFeedDigestsFailed, descMirrorsFailing,
 	} {
 		out <- d
 	}
@@ -45,6 +47,7 @@ func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
 	emit(descHasLeader, number(hasLeader))
 	emit(descExpiryHeld, number(view.ExpiryHold() != nil))
 	emit(descFeedDigestsFailed, float64(len(view.FailedDigestsInFeeds())))
+	emit(descMirrorsFailing, float64(len(status.MirrorProblems(view, h.node.clock.Now()))))
 	emit(descNodeInfo, 1, string(region), string(h.node.id.Node), h.version)
 
 	incomplete := map[string]float64{"pending": 0, "failed": 0, "paused": 0}

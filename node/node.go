@@ -31,6 +31,7 @@ import (
 	"loggia/node/activity"
 	"loggia/node/config"
 	"loggia/node/controller/deployer"
+	"loggia/node/controller/mirror"
 	"loggia/node/debug"
 	"loggia/node/discovery"
 	"loggia/node/member"
@@ -69,6 +70,7 @@ type Node struct {
 	reg       *prometheus.Registry
 	front     *router.Front
 	deployer  deployer.Deployer
+	mirrors   mirror.Publisher
 	version   string                   // of the binary
 	serving   func() map[string]string // stores that are not in service, and why
 

@@ -56,6 +56,7 @@ type regional struct {
 	loop      *replication.Loop
 	keeper    *stores.Keeper
 	importing *importer.Loop
+	web       *importer.Web
 }
 
 // newRegional makes the parts, each of those before it. Nothing runs yet.
@@ -172,10 +173,11 @@ func (r *regional) replication() *replication.Loop {
 
 func (r *regional) imports() (*importer.Loop, error) {
 	n := r.n
-	web, err := importer.NewWeb(n.opts.Imports, n.defaultSubscription)
+	web, err := importer.NewWeb(n.opts.Imports, n.defaultSubscription, n.world.Network.Dial)
 	if err != nil {
 		return nil, err
 	}
+	r.web = web
 	n.life.after("imports", func(context.Context) error { return web.Close() })
 	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: web,
 		Staged: r.pages.Open,

@@ -35,6 +35,7 @@ type Services struct {
 		StoreAdmin
 	}
 	Sharing   SharingService
+	Mirrors   MirrorService
 	Feeds     FeedService
 	Snapshots SnapshotService
 	Directory DirectoryService

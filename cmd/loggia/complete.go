@@ -26,6 +26,7 @@ func (c completer) complete(root *cobra.Command) {
 		"version list": {path(2)}, "version show": {path(3)}, "version update": {path(3)}, "version delete": {path(3)},
 		"publish": {nil, path(2)}, "import": {nothing, path(2)}, "verify": {nil, path(3)}, "pull": {path(3)}, "status": {path(3)}, "wait": {path(3)},
 		"gallery update": {path(1)}, "image update": {path(2)},
+		"mirror create": {path(2)}, "mirror show": {path(2)}, "mirror sync": {path(2)}, "mirror delete": {path(2)},
 		"region show": {knownRegions}, "region remove": {knownRegions},
 	} {
 		cmd, _, err := root.Find(strings.Fields(path))

@@ -106,6 +106,7 @@ func (c *cli) commands() []*cobra.Command {
 		versionCommands{c}.versionCommand(),
 		publishCommands{c}.publishCommand(),
 		publishCommands{c}.importCommand(),
+		mirrorCommands{c}.mirrorCommand(),
 		publishCommands{c}.uploadCommand(),
 		appCommands{c}.appCommand(),
 		statusCommands{c}.statusCommand(),

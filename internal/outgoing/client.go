@@ -28,6 +28,8 @@ type Options struct {
 	CA       *x509.CertPool // nil: the system's
 	Resolver *net.Resolver  // nil: the system's
 	Proxy    Proxy          // nil: none, whatever the environment says
+	// Dial replaces the machine's network, for simulations. It resolves no names.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // Client fetches what its policy allows. It is safe for use by many goroutines.
@@ -50,6 +52,14 @@ func New(o Options) (*Client, error) {
 	direct := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: headerTimeout, MaxResponseHeaderBytes: maxHeader, IdleConnTimeout: time.Minute,
 		MaxIdleConnsPerHost: 4, DisableCompression: true}
+	if o.Dial != nil {
+		direct.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+			if err := r.dials(address); err != nil {
+				return nil, err
+			}
+			return o.Dial(ctx, address)
+		}
+	}
 	c.http = &http.Client{Transport: direct, CheckRedirect: c.redirect}
 	if o.Proxy != nil {
 		c.http.Transport = newProxyTransport(direct, r, o)

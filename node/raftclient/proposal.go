@@ -139,6 +139,7 @@ var reports = map[command.Kind]bool{
 	command.KindRepositoryClaim: true, command.KindRepositoryRelease: true, command.KindRepositoryChecked: true, command.KindRepositorySweep: true,
 	command.KindRepositoryDoubt:  true,
 	command.KindSnapshotComplete: true, command.KindSnapshotFail: true, command.KindVersionImported: true, command.KindVersionImportFailed: true,
+	command.KindMirrorReport:         true,
 	command.KindFeedDigests:          true,
 	command.KindActivityReport:       true,
 	command.KindDownloadReport:       true,

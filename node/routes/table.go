@@ -82,6 +82,7 @@ func (h Handlers) Table() []Route {
 	add("Versions", h.signatures())
 	add("Downloads", h.downloads())
 	add("Feeds", h.feeds())
+	add("Mirrors", h.mirrors())
 	add("Uploads", h.uploads())
 	add("Sharing", h.sharing())
 	add("Usage", h.usage())

@@ -11,6 +11,7 @@ func (s Services) ForV1() manage.Services {
 		Reads:     s.Reads,
 		Galleries: s.Galleries,
 		Identity:  s.Identity,
+		Mirrors:   s.Mirrors,
 		Feeds:     s.Feeds,
 		Cluster:   s.Cluster,
 		Sharing:   s.Sharing,

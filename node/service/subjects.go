@@ -9,6 +9,7 @@ type Services struct {
 	Sources     *Sources
 	Encryption  *Encryption
 	Downloads   *Downloads
+	Mirrors     *Mirrors
 	Feeds       *Feeds
 	Resources   *Resources
 	Deployments *Deployments
@@ -32,6 +33,7 @@ func New(o Options) Services {
 	s.Galleries = &Galleries{core: c, directory: s.Directory, encryption: s.Encryption, sharing: s.Sharing, sources: s.Sources}
 	s.Snapshots = &Snapshots{core: c, directory: s.Directory, sources: s.Sources}
 	s.Downloads = &Downloads{core: c, Reads: s.Reads, galleries: s.Galleries}
+	s.Mirrors = &Mirrors{core: c, galleries: s.Galleries}
 	s.Feeds = &Feeds{core: c}
 	s.Resources = &Resources{core: c}
 	s.Deployments = &Deployments{core: c}

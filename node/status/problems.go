@@ -16,6 +16,7 @@ var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	keyProblems,
 	dataDiskProblems,
 	backupProblems,
+	MirrorProblems,
 	feedProblems,
 }
 

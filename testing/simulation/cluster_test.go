@@ -69,6 +69,7 @@ const (
 	distance = 40 * time.Millisecond // round trip
 	apiPort  = "7443"
 	rumours  = 7946
+	vendorIP = "10.0.2.1" // the one simulated host from which nodes may import
 
 	keyCacheTTL = 20 * time.Second
 )
@@ -102,6 +103,7 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 			t.Fatal(err)
 		}
 		m.conf.Encryption = config.Encryption{KeyFile: filepath.Join(c.dir, m.region+".key"), CacheTTL: keyCacheTTL}
+		m.conf.Imports.Allow, m.conf.Imports.Networks = []string{"http://" + vendorIP}, []string{vendorIP + "/32"}
 		key := sha256.Sum256([]byte(m.region))
 		c.require(os.WriteFile(m.conf.Encryption.KeyFile, []byte(base64.StdEncoding.EncodeToString(key[:])+"\n"), 0o600))
 		c.nodes = append(c.nodes, m)

@@ -61,26 +61,31 @@ var tenantSetup []func(*sim, *tenant)
 func (s *sim) createTenants() {
 	s.operator = &user{name: "operator", token: s.token}
 	for _, name := range []string{"ann", "bob"} {
-		t := &tenant{user: &user{}}
-		s.must(s.operator, "create tenant "+name, func(ctx context.Context, c *session) error {
-			created, err := c.CreateTenant(ctx, v1.Tenant{Name: name})
-			if err != nil {
-				return err
-			}
-			subscription, err := c.CreateSubscription(ctx, v1.Subscription{Tenant: created.ID, Name: name})
-			t.tenantID, t.subscription = created.ID, subscription.ID
-			return err
-		})
-		t.user = s.createUser(t, name, "Owner")
+		t := s.createTenant(name)
 		s.tenants = append(s.tenants, t)
-		for _, group := range []string{"images", "disks"} {
-			s.must(t.user, "create group "+group, arm(http.MethodPut, t.group(group), resourcesAPI, object{"location": "a"}))
-		}
 		s.createGalleries(t)
 		for _, setup := range tenantSetup {
 			setup(s, t)
 		}
 	}
+}
+
+func (s *sim) createTenant(name string) *tenant {
+	t := &tenant{user: &user{}}
+	s.must(s.operator, "create tenant "+name, func(ctx context.Context, c *session) error {
+		created, err := c.CreateTenant(ctx, v1.Tenant{Name: name})
+		if err != nil {
+			return err
+		}
+		subscription, err := c.CreateSubscription(ctx, v1.Subscription{Tenant: created.ID, Name: name})
+		t.tenantID, t.subscription = created.ID, subscription.ID
+		return err
+	})
+	t.user = s.createUser(t, name, "Owner")
+	for _, group := range []string{"images", "disks"} {
+		s.must(t.user, "create group "+group, arm(http.MethodPut, t.group(group), resourcesAPI, object{"location": "a"}))
+	}
+	return t
 }
 
 // createUser creates a principal with a role on the tenant's subscription.

@@ -67,3 +67,13 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 	}
 	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
 }
+
+// EnsureImage creates an image and its gallery as a publish would, if they are missing.
+func (p Publisher) EnsureImage(ctx context.Context, gallery, image, location string) error {
+	definition := Request{Version: v1.Version{Gallery: gallery, Image: image}}.definition()
+	err := checkDefinition(definition)
+	if err == nil {
+		_, err = p.ensureDefinition(ctx, definition, location)
+	}
+	return err
+}

@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/url"
 	"os"
 	"strings"
@@ -37,13 +39,13 @@ type account struct {
 
 var _ Fetcher = (*Web)(nil)
 
-// NewWeb reads the configuration of imports.
-func NewWeb(c config.Imports, home func() gallery.SubscriptionID) (*Web, error) {
+// NewWeb reads the configuration of imports. A nil dial uses the machine's network.
+func NewWeb(c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error)) (*Web, error) {
 	proxy, err := outgoing.ParseProxy(c.Proxy, c.NoProxy)
 	if err != nil {
 		return nil, fmt.Errorf("imports.%w", err)
 	}
-	o := outgoing.Options{Proxy: proxy, Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
+	o := outgoing.Options{Proxy: proxy, Dial: dial, Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
 	w := &Web{accounts: map[string]account{}, max: int64(c.MaxSize), home: home}
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)
@@ -125,6 +127,16 @@ func (w *Web) Open(ctx context.Context, i *gallery.Import, dir string, told func
 		return fetched(a.client.Open(ctx, i.URI, w.max, dir, told))
 	}
 	return w.object(ctx, a, key, dir, told)
+}
+
+// ReadAll downloads a file of at most limit bytes from an allowed origin. dir is for a temporary copy.
+func (w *Web) ReadAll(ctx context.Context, url string, limit int64, dir string) ([]byte, error) {
+	f, err := w.client.Open(ctx, url, limit, dir, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.NewSectionReader(f, 0, f.Size()))
 }
 
 // owns says whether an id names the account of the subscription that it belongs to. A bare name is one of the default subscription.

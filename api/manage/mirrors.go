@@ -1,0 +1,76 @@
+package manage
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"net/http"
+	"time"
+
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// MirrorService is what the mirror routes need.
+type MirrorService interface {
+	Mirrors(context.Context, gallery.SubscriptionID) ([]resource.Mirror, error)
+	Mirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
+	PutMirror(context.Context, gallery.Mirror) (resource.Mirror, error)
+	SyncMirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
+	DeleteMirror(context.Context, gallery.ImageRef) error
+}
+
+// ListMirrors serves GET /v1/mirrors.
+func (h *Handler) ListMirrors(r *http.Request) (v1.List[v1.Mirror], error) {
+	all, err := h.s.Mirrors.Mirrors(r.Context(), resource.ScopeOf(r.Context()).Subscription)
+	return list(each(all, toMirror)), err
+}
+
+// GetMirror serves GET .../{i}/mirror.
+func (h *Handler) GetMirror(r *http.Request) (v1.Mirror, error) {
+	return get(r, imageRef, h.s.Mirrors.Mirror, toMirror)
+}
+
+// PutMirror serves PUT .../{i}/mirror.
+func (h *Handler) PutMirror(r *http.Request, in v1.MirrorSettings) (v1.Mirror, error) {
+	interval := time.Duration(max(-1, min(in.IntervalSeconds, math.MaxInt32))) * time.Second // clamped against overflow
+	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
+		return h.s.Mirrors.PutMirror(ctx, gallery.Mirror{Image: ref, URL: in.URL, Checksums: in.Checksums, Member: in.Member,
+			Interval: cmp.Or(interval, gallery.DefaultMirrorInterval), Location: gallery.NormalizeRegion(in.Location)})
+	}, toMirror)
+}
+
+// SyncMirror serves POST .../{i}/mirror/sync.
+func (h *Handler) SyncMirror(r *http.Request) (v1.Mirror, error) {
+	return get(r, imageRef, h.s.Mirrors.SyncMirror, toMirror)
+}
+
+// DeleteMirror serves DELETE .../{i}/mirror.
+func (h *Handler) DeleteMirror(r *http.Request) error {
+	ref, err := imageRef(r)
+	if err != nil {
+		return err
+	}
+	return h.s.Mirrors.DeleteMirror(r.Context(), ref)
+}
+
+func toMirror(m resource.Mirror) v1.Mirror {
+	s := m.Status
+	out := v1.Mirror{Gallery: string(m.Image.Gallery), Image: string(m.Image.Image), CreatedBy: m.CreatedBy,
+		MirrorSettings: v1.MirrorSettings{URL: m.URL, Checksums: m.Checksums, Member: m.Member,
+			IntervalSeconds: int64(m.Interval / time.Second), Location: string(m.Location)},
+		State: v1.MirrorCurrent, Error: m.Problem, Failures: s.Failures, Checked: s.Checked, NextCheck: s.Due}
+	if s.Last != nil {
+		out.Version, out.Checksum = s.Last.Version.String(), s.Last.Checksum
+	}
+	switch {
+	case s.Pending != nil:
+		out.State, out.Importing = v1.MirrorImporting, s.Pending.Version.String()
+	case s.Requested:
+		out.State = v1.MirrorChecking
+	case m.Problem != "":
+		out.State = v1.MirrorFailing
+	}
+	return out
+}

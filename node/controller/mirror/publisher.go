@@ -1,0 +1,68 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/controller/schedule"
+)
+
+// Publisher creates the versions that mirrors have reserved, and reports the imports that failed. It runs on the leader.
+type Publisher struct {
+	Watched func() (*state.View, *state.Watch)
+	Reports Reporter
+	// Import creates the pending version with the rights of the mirror's creator.
+	Import func(context.Context, *gallery.Mirror) error
+}
+
+// task is a version to create, or with failed set, an import to give up.
+type task struct {
+	*gallery.Mirror
+	failed string
+}
+
+// Run works until ctx ends, which it must when the node loses leadership.
+func (p Publisher) Run(ctx context.Context) error {
+	return schedule.Workers[revision, task]{Watched: p.Watched, List: tasks,
+		Key: func(t task) revision { return revisionOf(t.Mirror) }, Work: p.work}.Run(ctx)
+}
+
+func tasks(v *state.View) (out []task) {
+	for _, m := range v.Mirrors("") {
+		pending := m.Status.Pending
+		if pending == nil {
+			continue
+		}
+		if !pending.Started {
+			out = append(out, task{Mirror: m})
+			continue
+		}
+		for _, i := range v.Version(gallery.VersionRef{ImageRef: m.Image, Version: pending.Version}).Imports {
+			if i.Failed() {
+				out = append(out, task{m, fmt.Sprintf("the import failed: %s: %s", i.Reason, i.Message)})
+			}
+		}
+	}
+	return out
+}
+
+func (p Publisher) work(ctx context.Context, t task) {
+	if t.failed == "" {
+		retry(ctx, func() bool {
+			switch err := p.Import(ctx, t.Mirror); gallery.KindOf(err) {
+			case gallery.ErrNoLeader, gallery.ErrUnavailable, gallery.ErrUnknownOutcome:
+				return false
+			default:
+				if err != nil {
+					t.failed = fmt.Sprintf("cannot add version %s: %v", t.Status.Pending.Version, err)
+				}
+				return true
+			}
+		})
+	}
+	if t.failed != "" {
+		send(ctx, p.Reports, failure(t.Mirror, t.failed))
+	}
+}
