@@ -41,7 +41,7 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: lint-web test-browser bench-console
+.PHONY: lint-web test-browser bench-console bench-feeds
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -185,6 +185,11 @@ bench-peers: build ## compare with other tools and the last release (STORE=minio
 	@scripts/images.sh - v1 v2 v2b rand sparse
 	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
 	@$(GO) run ./testing/bench/peers -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
+
+bench-feeds: build ## downloads from a feed, with and without zstd, beside docker-registry
+	@scripts/setup.sh demo test
+	@scripts/images.sh - v1
+	@$(GO) run ./testing/bench/feeds -loggia $(LOGGIA_BIN) -image $(LOGGIA_IMAGES)/v1.raw -clients "$$(scripts/feed-clients.sh)" $(ARGS)
 
 bench-fanout: build ## replicate from one origin to four regions
 	@scripts/setup.sh demo
