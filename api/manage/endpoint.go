@@ -71,6 +71,8 @@ func ETagOf(body any) string {
 		return body.ETag
 	case v1.Version:
 		return body.ETag
+	case v1.Channel:
+		return body.ETag
 	case v1.Snapshot:
 		return body.ETag
 	}

@@ -16,6 +16,7 @@ type Services struct {
 		GalleryService
 		ImageService
 		VersionService
+		ChannelService
 		RetentionService
 		SoftDeleteService
 		SignatureService

@@ -12,6 +12,7 @@ import (
 // SharingService is what the routes of catalogs and reports need.
 type SharingService interface {
 	resource.SharedReader
+	SharedChannels(context.Context, gallery.SharedRef, resource.SharedQuery) ([]v1.Channel, error)
 	ReportVersion(context.Context, gallery.SharedRef, gallery.Violation) error
 	Reports(context.Context) ([]v1.ReportedVersion, error)
 	DecideReports(ctx context.Context, id string, quarantine *gallery.Violation) error

@@ -84,7 +84,8 @@ type EstimateRequest struct {
 
 // Estimate is the result of a dry run.
 type Estimate struct {
-	Regions []RegionEstimate `json:"regions"`
+	Regions  []RegionEstimate `json:"regions"`
+	Warnings []Warning        `json:"warnings,omitempty"`
 }
 
 // RegionEstimate is what a change means for one region.

@@ -135,11 +135,11 @@ func (c appCommands) publishApp(cmd *cobra.Command, cl *client.Client, file stri
 func (c appCommands) appPull() *cobra.Command {
 	var out, region string
 	var config bool
-	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION", Short: "Download and verify an application package; VERSION may be latest", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION", Short: "Download and verify an application package; VERSION may be latest or a channel", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output")
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
-	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
+	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
 	_ = cmd.MarkFlagRequired("output")
 	var verify verifyFlags
 	verify.add(cmd)

@@ -23,6 +23,9 @@ func (c appCommands) resolveRelease(ctx context.Context, cl *client.Client, n []
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := checkUsable(v, c.err); err != nil {
+		return nil, nil, err
+	}
 	name := v.Gallery + "/" + v.Image + "/" + v.Name
 	if v.App == nil || len(v.Disks) == 0 || len(v.Imports) > 0 {
 		return nil, nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: name,

@@ -27,6 +27,8 @@ func (c completer) complete(root *cobra.Command) {
 		"publish": {nil, path(2)}, "import": {nothing, path(2)}, "verify": {nil, path(3)}, "pull": {path(3)}, "status": {path(3)}, "wait": {path(3)},
 		"gallery update": {path(1)}, "image update": {path(2)},
 		"mirror create": {path(2)}, "mirror show": {path(2)}, "mirror sync": {path(2)}, "mirror delete": {path(2)},
+		"version revoke": {path(3)}, "channel list": {path(2)}, "channel set": {channelPath, nothing},
+		"channel history": {channelPath}, "channel rollback": {channelPath}, "channel delete": {channelPath},
 		"region show": {knownRegions}, "region remove": {knownRegions},
 	} {
 		cmd, _, err := root.Find(strings.Fields(path))
@@ -125,6 +127,7 @@ func path(parts int) words {
 			if len(names) > 0 {
 				names = append(names, "latest")
 			}
+			names = append(names, channelNames(ctx, cl, have[0], have[1])...)
 		}
 		last := ""
 		if len(have)+1 < parts {

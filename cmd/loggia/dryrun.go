@@ -34,6 +34,7 @@ func (c publishCommands) dryRunUpdate(ctx context.Context, cl *client.Client, n 
 
 func (c publishCommands) printEstimate(estimate v1.Estimate) error {
 	fmt.Fprintln(c.err, dryRunNotice)
+	printWarnings(c.err, estimate.Warnings)
 	t := table{head: []string{"REGION", "REPLICAS", "TO SEND", "TIME"}}
 	for _, r := range estimate.Regions {
 		bytes, duration := size(r.Bytes), "no limit set"

@@ -49,8 +49,8 @@ func (c pullCommands) nbdCommand() *cobra.Command {
 		Long: `Serve one disk read-only on a Unix socket until interrupted. Chunks are fetched when they are read,
 verified, and kept in a cache that all versions share. The socket appears when the disk is ready.
 
-VERSION may be latest, but an overlay works only with the version that it was created on. Use the
-version number when you start the command again for an existing VM.`,
+VERSION may be latest or a channel, but an overlay works only with the version that it was created on.
+Use the version number when you start the command again for an existing VM.`,
 		Example: `  loggia nbd prod/debian/1.0.0 --socket /run/debian.sock --fill`}
 	f := cmd.Flags()
 	f.StringVar(&o.socket, "socket", "", "path of the Unix socket to create (required)")
@@ -108,6 +108,9 @@ func (c pullCommands) serveNBD(ctx context.Context, cl *client.Client, n []strin
 	}
 	v, err := o.verify.resolve(ctx, cl, n, "", c.err)
 	if err != nil {
+		return err
+	}
+	if err := checkUsable(v, c.err); err != nil {
 		return err
 	}
 	d, err := findDisk(v, o.disk)

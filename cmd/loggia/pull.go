@@ -33,7 +33,7 @@ func (c pullCommands) pullCommand() *cobra.Command {
 	var follow followFlags
 	var seedFlags imageFlags
 	var verify verifyFlags
-	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Download and verify a disk; VERSION may be latest", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Download and verify a disk; VERSION may be latest or a channel", Args: cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
 output itself. Run the same command again to resume an interrupted pull.
@@ -54,7 +54,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	verify.add(cmd)
 	f.StringVar(&c.zone, "zone", "", "prefer replicas in this zone, if it has a healthy one (LOGGIA_ZONE)")
 	f.StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
-	f.StringVar(&region, "region", "", "region in which to resolve latest (default: the connected node's region)")
+	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
@@ -164,6 +164,9 @@ func roomFor(out string) string {
 }
 
 func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version, q pulling) error {
+	if err := checkUsable(v, c.err); err != nil {
+		return err
+	}
 	d, err := findDisk(v, q.disk)
 	if err != nil {
 		return err

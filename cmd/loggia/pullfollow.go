@@ -24,7 +24,7 @@ type followFlags struct {
 
 func (o *followFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&o.enabled, "follow", false, "keep running, and replace the file whenever latest changes")
+	f.BoolVar(&o.enabled, "follow", false, "keep running, and replace the file whenever latest or the channel moves")
 	f.StringVar(&o.hook, "exec", "", "with --follow: shell command to run after each update, with LOGGIA_FILE and LOGGIA_VERSION set")
 	f.DurationVar(&o.interval, "interval", 30*time.Second, "with --follow: time between checks, at least 1s")
 }
@@ -34,8 +34,8 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 	case !o.enabled && (cmd.Flags().Changed("exec") || cmd.Flags().Changed("interval")):
 		return usageError{errors.New("--exec and --interval need --follow")}
 	case !o.enabled:
-	case number != "latest":
-		return usageError{fmt.Errorf("--follow: the version must be latest, not %q", number)}
+	case !invalidVersion(number):
+		return usageError{fmt.Errorf("--follow: the version must be latest or a channel, not %q", number)}
 	case out == stdio || isDevice(out):
 		return usageError{fmt.Errorf("--follow: the output %s must be a regular file, so that it can be replaced atomically", out)}
 	case o.interval < time.Second:

@@ -104,6 +104,7 @@ func (c *cli) commands() []*cobra.Command {
 		galleryCommands{c}.galleryCommand(),
 		galleryCommands{c}.imageCommand(),
 		versionCommands{c}.versionCommand(),
+		channelCommands{c}.channelCommand(),
 		publishCommands{c}.publishCommand(),
 		publishCommands{c}.importCommand(),
 		mirrorCommands{c}.mirrorCommand(),

@@ -24,7 +24,7 @@ func (c urlCommands) urlCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "url GALLERY/IMAGE/VERSION", GroupID: groupImages, Args: cobra.ExactArgs(1),
 		Short: "Print an expiring download URL that needs no token",
 		Long: `Print an HTTPS URL from which anyone can download one disk until the URL expires or is revoked.
-If VERSION is latest, the URL stays on the version that is latest now.
+If VERSION is latest or a channel, the URL stays on the version that it names now.
 
 The URL goes to standard output. With --output json you also get the URL of its SHA-256.`,
 		Example: `  loggia url prod/debian/latest --format qcow2 --ttl 4h`}
@@ -101,8 +101,8 @@ func (c urlCommands) urlRevoke() *cobra.Command {
 		id := args[1]
 		if path, signature, ok := strings.Cut(id, "?"+v1.SignatureParam+"="); ok {
 			id, _, _ = strings.Cut(signature, ".")
-			if pinned := urlVersion.FindStringSubmatch(path); pinned != nil && n[2] == "latest" {
-				n[2] = pinned[1] // latest may have changed since the URL was created
+			if pinned := urlVersion.FindStringSubmatch(path); pinned != nil && invalidVersion(n[2]) {
+				n[2] = pinned[1] // latest or the channel may have moved since the URL was created
 			}
 		}
 		if !gallery.ValidID(id) {

@@ -28,7 +28,7 @@ func (c versionCommands) versionCommand() *cobra.Command {
 			}
 			return c.print(l.Value, versionTable(l.Value...))
 		})},
-		c.versionShow(), publishCommands(c).versionCopy(), c.versionUpdate(), c.versionDelete(),
+		c.versionShow(), publishCommands(c).versionCopy(), c.versionUpdate(), c.versionDelete(), c.versionRevoke(),
 		c.versionListDeleted(), c.versionRestore(), c.versionPurge(),
 	)
 	return cmd
@@ -36,7 +36,7 @@ func (c versionCommands) versionCommand() *cobra.Command {
 
 func (c versionCommands) versionShow() *cobra.Command {
 	var region string
-	cmd := &cobra.Command{Use: "show GALLERY/IMAGE/VERSION", Short: "Show a version; VERSION may be latest", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	cmd := &cobra.Command{Use: "show GALLERY/IMAGE/VERSION", Short: "Show a version; VERSION may be latest or a channel", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
 			return err
@@ -47,7 +47,7 @@ func (c versionCommands) versionShow() *cobra.Command {
 		}
 		return c.print(v, versionTable(v))
 	})}
-	cmd.Flags().StringVar(&region, "region", "", "region in which to resolve latest")
+	cmd.Flags().StringVar(&region, "region", "", "region in which to resolve latest or a channel")
 	return cmd
 }
 
@@ -121,6 +121,7 @@ func (c versionCommands) versionUpdate() *cobra.Command {
 		if err != nil {
 			return explainRemoval(err)
 		}
+		printWarnings(c.err, v.Warnings)
 		return c.afterwards(cmd.Context(), cl, v, g)
 	})
 	return cmd
@@ -128,13 +129,24 @@ func (c versionCommands) versionUpdate() *cobra.Command {
 
 func (c versionCommands) versionDelete() *cobra.Command {
 	var ifMatch string
+	var dryRun bool
 	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION", Short: "Delete a version from all regions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
 			return err
 		}
-		return cl.DeleteVersion(cmd.Context(), n[0], n[1], n[2], client.Precondition{IfMatch: ifMatch})
+		if dryRun {
+			return c.dryRunRemoval(cmd, cl, n)
+		}
+		// A deletion needs neither the right to read nor a node that has this route.
+		impact, _ := cl.RemovalImpact(cmd.Context(), n[0], n[1], n[2])
+		if err := cl.DeleteVersion(cmd.Context(), n[0], n[1], n[2], client.Precondition{IfMatch: ifMatch}); err != nil {
+			return err
+		}
+		printWarnings(c.err, impact.Value)
+		return nil
 	})}
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, dryRunRemovalHelp)
 	cmd.Flags().StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
 	return cmd
 }
@@ -162,6 +174,9 @@ func versionTable(list ...v1.Version) table {
 		latest := "candidate"
 		if v.ExcludeFromLatest {
 			latest = "excluded"
+		}
+		if r := v.Revocation; r != nil {
+			v.State, latest = "Revoked ("+r.Reason+")", "excluded"
 		}
 		if q := v.Quarantine; q != nil {
 			v.State += " (quarantined: " + q.Details + ")"

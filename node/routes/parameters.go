@@ -44,7 +44,8 @@ var (
 var Parameters = map[string]Parameter{
 	"path.g":         inPath("g", text, "Gallery name, shared:NAME or community:NAME"),
 	"path.i":         inPath("i", text, "Definition name; @NAME for an application"),
-	"path.v":         inPath("v", text, "Major.Minor.Patch; getVersion and downloads also accept latest"),
+	"path.v":         inPath("v", text, "Major.Minor.Patch; getVersion and downloads also accept latest or a channel"),
+	"path.channel":   inPath("channel", text, "Channel name"),
 	"path.lun":       inPath("lun", text, "os, or the LUN of a data disk"),
 	"path.file":      inPath("file", text, "NAME.raw, NAME.qcow2 or NAME.vhd; append .sha256 for the checksum"),
 	"path.feed":      inPath("feed", text, "Feed name"),

@@ -80,6 +80,7 @@ func (h Handlers) Table() []Route {
 	add("Images", h.images())
 	add("Versions", h.versions())
 	add("Versions", h.signatures())
+	add("Channels", h.channels())
 	add("Downloads", h.downloads())
 	add("Feeds", h.feeds())
 	add("Mirrors", h.mirrors())

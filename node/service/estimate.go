@@ -82,6 +82,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 		}
 	}
 	estimateTimes(v, sources, out.Regions)
+	out.Warnings = resource.Warnings(v.LostAliases(ref, &row.Publishing))
 	return out, nil
 }
 

@@ -197,5 +197,8 @@ func (s *Sources) admitDisk(ctx context.Context, w resource.Write, id gallery.Di
 	if errors.Is(err, gallery.ErrNotFound) {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf("no disk %.80s", id)}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.checkDiskNotRevoked(ctx, id)
 }

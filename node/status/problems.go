@@ -17,6 +17,7 @@ var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	dataDiskProblems,
 	backupProblems,
 	MirrorProblems,
+	latestProblems,
 	feedProblems,
 }
 

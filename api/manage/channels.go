@@ -1,0 +1,110 @@
+package manage
+
+import (
+	"context"
+	"net/http"
+
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// ChannelService is what the channel and revocation routes need.
+type ChannelService interface {
+	Channels(context.Context, gallery.ImageRef) ([]v1.Channel, error)
+	Channel(context.Context, resource.ChannelRef) (v1.Channel, error)
+	ChannelHistory(context.Context, resource.ChannelRef) ([]gallery.ChannelMove, error)
+	SetChannel(context.Context, resource.ChannelRef, resource.Write, v1.ChannelRequest) (v1.Channel, error)
+	RollbackChannel(context.Context, resource.ChannelRef, resource.Write, v1.ChannelRollback) (v1.Channel, error)
+	DeleteChannel(context.Context, resource.ChannelRef, resource.Write) error
+	RevokeVersion(ctx context.Context, ref gallery.VersionRef, reason string) (resource.Version, error)
+	UndoRevocation(context.Context, gallery.VersionRef) (resource.Version, error)
+	RemovalImpact(context.Context, gallery.VersionRef) ([]gallery.Alias, error)
+}
+
+func channelRef(r *http.Request) (ref resource.ChannelRef, err error) {
+	if ref.Image, err = imageRef(r); err == nil {
+		ref.Name, err = gallery.ParseChannelName(r.PathValue("channel"))
+	}
+	return ref, err
+}
+
+// ListChannels serves GET .../{i}/channels.
+func (h *Handler) ListChannels(r *http.Request) (v1.List[v1.Channel], error) {
+	if ref, q, shared := sharedRequest(r); shared {
+		all, err := h.s.Sharing.SharedChannels(r.Context(), ref, q)
+		return list(all), err
+	}
+	return get(r, imageRef, h.s.Galleries.Channels, list)
+}
+
+// GetChannel serves GET .../channels/{channel}.
+func (h *Handler) GetChannel(r *http.Request) (v1.Channel, error) {
+	return get(r, channelRef, h.s.Galleries.Channel, func(c v1.Channel) v1.Channel { return c })
+}
+
+// GetChannelHistory serves GET .../channels/{channel}/history.
+func (h *Handler) GetChannelHistory(r *http.Request) (v1.List[v1.ChannelMove], error) {
+	return get(r, channelRef, h.s.Galleries.ChannelHistory, func(moves []gallery.ChannelMove) v1.List[v1.ChannelMove] {
+		return list(each(moves, func(m gallery.ChannelMove) v1.ChannelMove {
+			return v1.ChannelMove{Action: string(m.Action), Version: m.Version.String(), Regions: regionStrings(m.Regions), Time: m.Time, By: m.By}
+		}))
+	})
+}
+
+// PutChannel serves PUT .../channels/{channel}.
+func (h *Handler) PutChannel(r *http.Request, in v1.ChannelRequest) (out v1.Channel, err error) {
+	ref, write, err := parseWrite(r, channelRef)
+	if err != nil {
+		return out, err
+	}
+	return h.s.Galleries.SetChannel(r.Context(), ref, write, in)
+}
+
+// RollbackChannel serves POST .../channels/{channel}/rollback.
+func (h *Handler) RollbackChannel(r *http.Request, in v1.ChannelRollback) (out v1.Channel, err error) {
+	ref, write, err := parseWrite(r, channelRef)
+	if err != nil {
+		return out, err
+	}
+	return h.s.Galleries.RollbackChannel(r.Context(), ref, write, in)
+}
+
+// DeleteChannel serves DELETE .../channels/{channel}.
+func (h *Handler) DeleteChannel(r *http.Request) error {
+	return remove(r, channelRef, h.s.Galleries.DeleteChannel)
+}
+
+// RevokeVersion serves PUT .../{v}/revocation.
+func (h *Handler) RevokeVersion(r *http.Request, in v1.Revocation) (v1.Version, error) {
+	return get(r, versionRef, func(ctx context.Context, ref gallery.VersionRef) (resource.Version, error) {
+		return h.s.Galleries.RevokeVersion(ctx, ref, in.Reason)
+	}, toVersion)
+}
+
+// UndoRevocation serves DELETE .../{v}/revocation.
+func (h *Handler) UndoRevocation(r *http.Request) (v1.Version, error) {
+	return get(r, versionRef, h.s.Galleries.UndoRevocation, toVersion)
+}
+
+// GetRemovalImpact serves GET .../{v}/impact.
+func (h *Handler) GetRemovalImpact(r *http.Request) (v1.List[v1.Warning], error) {
+	return get(r, versionRef, h.s.Galleries.RemovalImpact, func(lost []gallery.Alias) v1.List[v1.Warning] {
+		return list(resource.Warnings(lost))
+	})
+}
+
+func regionStrings(regions []gallery.RegionName) []string {
+	return each(regions, func(r gallery.RegionName) string { return string(r) })
+}
+
+func toAliases(aliases []gallery.Alias) (latestIn []string, channels []v1.VersionChannel) {
+	for _, a := range aliases {
+		if a.Selector.Channel == "" {
+			latestIn = regionStrings(a.Regions)
+		} else {
+			channels = append(channels, v1.VersionChannel{Name: string(a.Selector.Channel), Regions: regionStrings(a.Regions)})
+		}
+	}
+	return latestIn, channels
+}

@@ -1,0 +1,216 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/textinput"
+)
+
+// channelCommands manages channels.
+type channelCommands struct{ *cli }
+
+func (c channelCommands) channelCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "channel", Short: "Release versions through channels such as stable", GroupID: groupResources,
+		Long: `A channel is a name that you move from version to version. GALLERY/IMAGE/CHANNEL works wherever latest does.
+For an application, write GALLERY/@APP in these commands.`}
+	cmd.AddCommand(c.channelSet(), c.channelList(), c.channelHistory(), c.channelRollback(), c.channelDelete())
+	return cmd
+}
+
+// onChannel makes the body of a command whose first argument is GALLERY/IMAGE/CHANNEL.
+func (c channelCommands) onChannel(run func(*cobra.Command, *client.Client, []string) error) func(*cobra.Command, []string) error {
+	return c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := names(args[0], 3)
+		if err != nil {
+			return usageError{fmt.Errorf("%.200q: must be GALLERY/IMAGE/CHANNEL, such as prod/debian/stable", args[0])}
+		}
+		if _, err := gallery.ParseChannelName(n[2]); err != nil {
+			return err
+		}
+		if regions, err := cmd.Flags().GetStringSlice("regions"); err == nil && len(regions) == 0 && cmd.Flags().Changed("regions") {
+			return usageError{errors.New("--regions: must name a region; omit the flag for all regions")}
+		}
+		return run(cmd, cl, n)
+	})
+}
+
+func addChannelETagFlag(cmd *cobra.Command) *client.Precondition {
+	var p client.Precondition
+	cmd.Flags().StringVar(&p.IfMatch, "if-match", "", "fail with exit code 5 unless the channel has this etag")
+	return &p
+}
+
+func (c channelCommands) channelSet() *cobra.Command {
+	cmd := &cobra.Command{Use: "set GALLERY/IMAGE/CHANNEL [VERSION]", Short: "Create a channel, or move it to a version",
+		Long: `Each region keeps serving the channel's previous version until the new one is complete there.
+VERSION may be latest or another channel, which is resolved once, in the connected node's region.
+Without VERSION, only --require-key is changed.`,
+		Args: cobra.RangeArgs(1, 2),
+		Example: `  loggia channel set prod/debian/stable 1.2.0 --regions east
+  loggia channel set prod/debian/stable 1.2.0`}
+	var request v1.ChannelRequest
+	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions (default: all)")
+	keyFile := cmd.Flags().String("require-key", "", "PEM file with the public key that must have signed each version, or none")
+	precondition := addChannelETagFlag(cmd)
+	cmd.RunE = c.onChannel(func(cmd *cobra.Command, cl *client.Client, n []string) (err error) {
+		if cmd.Flags().Changed("require-key") {
+			if request.RequiredKey, err = readRequiredKey(*keyFile); err != nil {
+				return err
+			}
+		}
+		if cmd.Flags().NArg() == 2 {
+			if request.Version, err = versionNumber(cmd, cl, n, cmd.Flags().Arg(1)); err != nil {
+				return err
+			}
+		} else if request.RequiredKey == nil || len(request.Regions) > 0 {
+			return usageError{fmt.Errorf("VERSION is required\nUsage: %s", cmd.UseLine())}
+		}
+		channel, err := cl.SetChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
+		if err != nil {
+			return err
+		}
+		return c.print(channel, channelTable(channel))
+	})
+	return cmd
+}
+
+func readRequiredKey(file string) (*string, error) {
+	if file == "none" {
+		return new(""), nil
+	}
+	text, err := textinput.ReadFile(file)
+	switch {
+	case err != nil:
+		return nil, usageError{fmt.Errorf("--require-key: %w", err)}
+	case len(text) == 0 || strings.Contains(string(text), "PRIVATE KEY"): // never send a private key
+		return nil, usageError{fmt.Errorf("--require-key: %s must hold a PEM public key and no private key", file)}
+	}
+	return new(string(text)), nil
+}
+
+// versionNumber resolves "latest" or a channel of the image n[0]/n[1]. A number needs no request.
+func versionNumber(cmd *cobra.Command, cl *client.Client, n []string, version string) (string, error) {
+	selector, err := gallery.ParseSelector(version)
+	if err != nil {
+		return "", usageError{fmt.Errorf("VERSION %.80q: must be a number such as 1.2.0, latest, or a channel", version)}
+	}
+	if selector.Number != nil {
+		return version, nil
+	}
+	v, err := cl.Version(cmd.Context(), n[0], n[1], version, "")
+	return v.Name, err
+}
+
+func (c channelCommands) channelList() *cobra.Command {
+	return &cobra.Command{Use: "list GALLERY/IMAGE", Aliases: []string{"ls"}, Short: "Show the version of each channel in each region",
+		Args: cobra.ExactArgs(1), Example: "  loggia channel list prod/debian",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			n, err := names(args[0], 2)
+			if err != nil {
+				return err
+			}
+			channels, err := cl.Channels(cmd.Context(), n[0], n[1])
+			if err != nil {
+				return err
+			}
+			return c.print(channels.Value, channelTable(channels.Value...))
+		})}
+}
+
+func channelTable(channels ...v1.Channel) table {
+	t := table{head: []string{"CHANNEL", "REGION", "VERSION", "PREVIOUS", "NOTE"}}
+	for _, channel := range channels {
+		for _, r := range channel.Regions {
+			var notes []string
+			if r.NotTargeted {
+				notes = append(notes, r.Pending+" is not replicated to this region")
+			} else if r.Pending != "" {
+				notes = append(notes, "waiting for "+r.Pending)
+			}
+			if channel.RequiredKey != "" {
+				notes = append(notes, "requires a signature")
+			}
+			t.add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, dash(r.Version), dash(r.Previous), dash(strings.Join(notes, "; ")))
+		}
+	}
+	return t
+}
+
+func (c channelCommands) channelHistory() *cobra.Command {
+	return &cobra.Command{Use: "history GALLERY/IMAGE/CHANNEL", Short: "List the recent moves of a channel, newest first",
+		Args: cobra.ExactArgs(1), Example: "  loggia channel history prod/debian/stable",
+		RunE: c.onChannel(func(cmd *cobra.Command, cl *client.Client, n []string) error {
+			moves, err := cl.ChannelHistory(cmd.Context(), n[0], n[1], n[2])
+			if err != nil {
+				return err
+			}
+			t := table{head: []string{"TIME", "ACTION", "VERSION", "REGIONS", "BY"}}
+			for _, m := range moves.Value {
+				action, regions := m.Action, strings.Join(m.Regions, ",")
+				if action == string(gallery.ChannelActionRollback) {
+					action += " from"
+				}
+				if regions == "" {
+					regions = "all"
+				}
+				t.add(when(m.Time), action, m.Version, regions, dash(m.By))
+			}
+			return c.print(moves.Value, t)
+		})}
+}
+
+func (c channelCommands) channelRollback() *cobra.Command {
+	cmd := &cobra.Command{Use: "rollback GALLERY/IMAGE/CHANNEL", Short: "Move a channel back to its previous version",
+		Long: `Take the version that was set last off the channel, in every region that it has reached. With --regions, move each
+of those regions back by one version. Run the command again to go back further.`,
+		Args: cobra.ExactArgs(1), Example: "  loggia channel rollback prod/debian/stable"}
+	var request v1.ChannelRollback
+	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions")
+	precondition := addChannelETagFlag(cmd)
+	cmd.RunE = c.onChannel(func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		channel, err := cl.RollbackChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
+		if err != nil {
+			return err
+		}
+		return c.print(channel, channelTable(channel))
+	})
+	return cmd
+}
+
+func (c channelCommands) channelDelete() *cobra.Command {
+	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/CHANNEL", Aliases: []string{"remove"}, Short: "Delete a channel; its versions remain",
+		Args: cobra.ExactArgs(1), Example: "  loggia channel delete prod/debian/beta"}
+	precondition := addChannelETagFlag(cmd)
+	cmd.RunE = c.onChannel(func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		return cl.DeleteChannel(cmd.Context(), n[0], n[1], n[2], *precondition)
+	})
+	return cmd
+}
+
+// channelPath proposes the next part of GALLERY/IMAGE/CHANNEL.
+func channelPath(ctx context.Context, cl *client.Client, typed string) (paths []string) {
+	n := strings.Split(typed, "/")
+	if len(n) != 3 {
+		return path(3)(ctx, cl, typed)
+	}
+	for _, name := range channelNames(ctx, cl, n[0], n[1]) {
+		paths = append(paths, n[0]+"/"+n[1]+"/"+name)
+	}
+	return paths
+}
+
+func channelNames(ctx context.Context, cl *client.Client, g, i string) (names []string) {
+	channels, _ := cl.Channels(ctx, g, i) // nothing to offer is no error
+	for _, c := range channels.Value {
+		names = append(names, c.Name)
+	}
+	return names
+}

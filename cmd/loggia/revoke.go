@@ -1,0 +1,81 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func (c versionCommands) versionRevoke() *cobra.Command {
+	cmd := &cobra.Command{Use: "revoke GALLERY/IMAGE/VERSION", Short: "Refuse all reads of a version, and move latest and channels back",
+		Long: `Readers get the reason as an error, also those of a shared gallery. The replicas are kept, so --undo takes effect
+at once. Copies that were made earlier are not affected. For an application, write GALLERY/@APP/VERSION.`,
+		Args: cobra.ExactArgs(1),
+		Example: `  loggia version revoke prod/debian/1.2.0 --reason "does not boot on UEFI hosts"
+  loggia version revoke prod/debian/1.2.0 --undo`}
+	reason := cmd.Flags().String("reason", "", fmt.Sprintf("what readers are told; one line of at most %d bytes", gallery.MaxRevocationReason))
+	undo := cmd.Flags().Bool("undo", false, "make the version readable again")
+	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		var v v1.Version
+		n, err := names(args[0], 3)
+		switch {
+		case err != nil:
+			return err
+		case *undo && (cmd.Flags().Changed("reason") || *dryRun):
+			return usageError{errors.New("--undo excludes --reason and --dry-run")}
+		case *dryRun:
+			return c.dryRunRemoval(cmd, cl, n)
+		case *undo:
+			v, err = cl.UndoRevocation(cmd.Context(), n[0], n[1], n[2])
+		default:
+			if err = gallery.CheckRevocationReason(*reason); err == nil {
+				v, err = cl.RevokeVersion(cmd.Context(), n[0], n[1], n[2], *reason)
+			}
+		}
+		if err != nil {
+			return err
+		}
+		printWarnings(c.err, v.Warnings)
+		return c.print(v, versionTable(v))
+	})
+	return cmd
+}
+
+const dryRunRemovalHelp = "list the regions that would be left without latest or a channel, and change nothing"
+
+func (c versionCommands) dryRunRemoval(cmd *cobra.Command, cl *client.Client, n []string) error {
+	impact, err := cl.RemovalImpact(cmd.Context(), n[0], n[1], n[2])
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(c.err, dryRunNotice)
+	printWarnings(c.err, impact.Value)
+	return c.print(impact.Value, table{})
+}
+
+func printWarnings(w io.Writer, warnings []v1.Warning) {
+	for _, warning := range warnings {
+		fmt.Fprintln(w, "warning:", warning.Message)
+	}
+}
+
+// checkUsable refuses a revoked version and warns about one that is past its end of life. The node refuses the former
+// too, but is not asked for data that a local cache has.
+func checkUsable(v v1.Version, warnings io.Writer) error {
+	if r := v.Revocation; r != nil {
+		return &gallery.Error{Kind: gallery.ErrRevoked, Resource: v.Gallery + "/" + v.Image,
+			Message: fmt.Sprintf("version %s was revoked: %s", v.Name, r.Reason)}
+	}
+	if v.EndOfLife != nil && v.EndOfLife.Before(time.Now()) {
+		fmt.Fprintf(warnings, "warning: %s/%s/%s reached its end of life on %s\n", v.Gallery, v.Image, v.Name, v.EndOfLife.Format(time.DateOnly))
+	}
+	return nil
+}

@@ -1,0 +1,154 @@
+package service
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/signature"
+)
+
+// Channels lists the channels of a definition by name.
+func (s *Galleries) Channels(_ context.Context, ref gallery.ImageRef) (out []v1.Channel, _ error) {
+	v := s.o.State()
+	if v.Image(ref) == nil {
+		return nil, notFound("list channels", ref.String())
+	}
+	for _, c := range v.Channels(ref) {
+		out = append(out, describeChannel(v, c))
+	}
+	return out, nil
+}
+
+// Channel returns one channel.
+func (s *Galleries) Channel(_ context.Context, ref resource.ChannelRef) (v1.Channel, error) {
+	v := s.o.State()
+	c, err := found(v.Channel(ref.Image, ref.Name), "get channel", ref.String())
+	if err != nil {
+		return v1.Channel{}, err
+	}
+	return describeChannel(v, &c), nil
+}
+
+// ChannelHistory lists the recent moves of a channel, newest first.
+func (s *Galleries) ChannelHistory(_ context.Context, ref resource.ChannelRef) ([]gallery.ChannelMove, error) {
+	c, err := found(s.o.State().Channel(ref.Image, ref.Name), "get channel", ref.String())
+	return c.History, err
+}
+
+func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
+	g, i, _ := strings.Cut(c.Image.String(), "/")
+	out := v1.Channel{Gallery: g, Image: i, Name: string(c.Name), Regions: []v1.ChannelRegion{}, RequiredKey: c.RequiredKey,
+		Updated: c.Updated, ETag: strconv.FormatUint(c.ETag, 10)}
+	for _, region := range v.Regions() {
+		p := v.ChannelPosition(c, region.Name, state.Owner)
+		r := v1.ChannelRegion{Name: string(region.Name), Version: versionNumber(p.Current), Previous: versionNumber(p.Previous)}
+		if p.Target != p.Current {
+			_, targeted := p.Target.Publishing.Target(region.Name)
+			r.Pending, r.NotTargeted = versionNumber(p.Target), !targeted
+		}
+		out.Regions = append(out.Regions, r)
+	}
+	return out
+}
+
+func versionNumber(row *gallery.ImageVersion) string {
+	if row == nil {
+		return ""
+	}
+	return row.Ref.Version.String()
+}
+
+// SharedChannels lists the channels of a shared image. Consumers learn only what each region serves to them.
+func (s *Sharing) SharedChannels(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (out []v1.Channel, _ error) {
+	v := s.o.State()
+	image, err := s.sharedImage(ctx, v, ref, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range v.Channels(image.Ref) {
+		public := v1.Channel{Gallery: ref.Gallery.String(), Image: string(image.Ref.Image), Name: string(c.Name)}
+		for _, region := range v.Regions() {
+			if row := v.ChannelPosition(c, region.Name, state.Consumer).Current; row != nil {
+				public.Regions = append(public.Regions, v1.ChannelRegion{Name: string(region.Name), Version: versionNumber(row)})
+			}
+		}
+		if len(public.Regions) > 0 {
+			out = append(out, public)
+		}
+	}
+	return out, nil
+}
+
+// SetChannel creates or moves a channel.
+func (s *Galleries) SetChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write, r v1.ChannelRequest) (v1.Channel, error) {
+	c := &command.ChannelSet{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w)}
+	if r.Version != "" {
+		number, err := gallery.ParseVersion(r.Version)
+		if err != nil {
+			return v1.Channel{}, err
+		}
+		c.Version = &number
+	}
+	if r.RequiredKey != nil {
+		c.SetKey, c.Key = true, *r.RequiredKey
+		if _, err := signature.ParsePublicKeys([]byte(c.Key)); err != nil && c.Key != "" {
+			return v1.Channel{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "requiredKey", Message: err.Error()}
+		}
+		if err := s.checkKeyChange(ctx, ref, c.Key); err != nil {
+			return v1.Channel{}, err
+		}
+	}
+	return s.moveChannel(ctx, ref, w, c)
+}
+
+// checkKeyChange asks for the right to write the definition if a channel's required key would change. Otherwise
+// whoever moves a channel could remove the key that restricts them.
+func (s *Galleries) checkKeyChange(ctx context.Context, ref resource.ChannelRef, key string) error {
+	v, current := s.o.State(), ""
+	if c := v.Channel(ref.Image, ref.Name); c != nil {
+		current = c.RequiredKey
+	}
+	image := v.Image(ref.Image)
+	if image == nil || key == current {
+		return nil
+	}
+	return s.o.Allowed(ctx, strings.TrimSuffix(versionTypeOf(ref.Image), "/versions")+"/write", image.Scope(), ref.String())
+}
+
+// RollbackChannel moves a channel back to the version that it had before.
+func (s *Galleries) RollbackChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write, r v1.ChannelRollback) (v1.Channel, error) {
+	return s.moveChannel(ctx, ref, w,
+		&command.ChannelRollback{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w)})
+}
+
+func (s *Galleries) moveChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write, c command.Command) (v1.Channel, error) {
+	if err := c.Check(); err != nil { // keeps oversized input out of the Raft log
+		return v1.Channel{}, err
+	}
+	if _, err := s.submit(ctx, w, c); err != nil {
+		return v1.Channel{}, err
+	}
+	return s.Channel(ctx, ref)
+}
+
+func normalizeRegions(names []string) (regions []gallery.RegionName) {
+	for _, name := range names {
+		regions = append(regions, gallery.NormalizeRegion(name))
+	}
+	return regions
+}
+
+// DeleteChannel deletes a channel. Its versions remain.
+func (s *Galleries) DeleteChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write) error {
+	if err := s.checkKeyChange(ctx, ref, ""); err != nil {
+		return err
+	}
+	_, err := s.submit(ctx, w, &command.ChannelDelete{Image: ref.Image, Name: ref.Name, If: precondition(w)})
+	return err
+}

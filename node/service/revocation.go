@@ -1,0 +1,57 @@
+package service
+
+import (
+	"context"
+
+	"loggia/api/resource"
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+// RevokeVersion refuses all further reads of a version, with a reason that readers see.
+func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, reason string) (resource.Version, error) {
+	if err := gallery.CheckRevocationReason(reason); err != nil {
+		return resource.Version{}, err
+	}
+	lost := s.o.State().LostAliases(ref, nil)
+	if _, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Reason: reason}); err != nil {
+		return resource.Version{}, err
+	}
+	out, err := s.Version(ctx, ref)
+	out.LostAliases = lost
+	return out, err
+}
+
+// UndoRevocation makes a version readable again. "latest" and its channels return to it, unless they have moved on.
+func (s *Galleries) UndoRevocation(ctx context.Context, ref gallery.VersionRef) (resource.Version, error) {
+	if _, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Undo: true}); err != nil {
+		return resource.Version{}, err
+	}
+	return s.Version(ctx, ref)
+}
+
+// RemovalImpact lists the aliases that would resolve to nothing if a version were deleted or revoked.
+func (s *Galleries) RemovalImpact(_ context.Context, ref gallery.VersionRef) ([]gallery.Alias, error) {
+	v := s.o.State()
+	_, err := found(v.Version(ref), "get version", ref.String())
+	return v.LostAliases(ref, nil), err
+}
+
+// checkDiskNotRevoked refuses a disk that the caller can read only as part of a revoked version.
+func (s *Sources) checkDiskNotRevoked(ctx context.Context, id gallery.DiskID) (revoked error) {
+	v := s.o.State()
+	for _, row := range v.VersionsOfDisk(id) {
+		if s.o.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/read", row.Scope(), "") != nil {
+			continue
+		}
+		if _, revoked = resolve(v, row.Ref.ImageRef, gallery.Selector{Number: &row.Ref.Version}, ""); revoked == nil {
+			return nil
+		}
+	}
+	for _, row := range v.SnapshotsOfDisk(id) {
+		if revoked != nil && s.o.Allowed(ctx, row.Ref.Kind.Type()+"/read", row.Scope(), "") == nil {
+			return nil
+		}
+	}
+	return revoked
+}

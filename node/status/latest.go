@@ -1,0 +1,59 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// maxLatestProblems limits the definitions that are named, so that one tenant cannot flood the status.
+const maxLatestProblems = 20
+
+// latestProblems reports the definitions that have versions in a region, but no "latest".
+func latestProblems(v *state.View, _ time.Time) (out []v1.Problem) {
+	unnamed := 0
+	for _, g := range v.Galleries("") {
+		for _, image := range v.Artifacts(g.Ref) {
+			regions := regionsWithoutLatest(v, image.Ref)
+			switch {
+			case len(regions) == 0:
+			case len(out) == maxLatestProblems:
+				unnamed++
+			default:
+				out = append(out, latestProblem(v, image.Ref, regions))
+			}
+		}
+	}
+	if unnamed > 0 {
+		out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "latest", Subject: "cluster",
+			Detail: fmt.Sprintf("%d more definitions have no latest version in some region", unnamed),
+			Advice: "Fix the listed ones to see the others."})
+	}
+	return out
+}
+
+// regionsWithoutLatest leaves out the regions in which a channel works: their owner releases through channels.
+func regionsWithoutLatest(v *state.View, image gallery.ImageRef) (regions []string) {
+	for _, region := range v.RegionsWithoutLatest(image) {
+		serves := func(c *gallery.Channel) bool { return v.ChannelPosition(c, region, state.Owner).Current != nil }
+		if !slices.ContainsFunc(v.Channels(image), serves) {
+			regions = append(regions, string(region))
+		}
+	}
+	return regions
+}
+
+func latestProblem(v *state.View, image gallery.ImageRef, regions []string) v1.Problem {
+	scope := ""
+	if image.Subscription != v.Cluster().Subscription {
+		scope = " --subscription " + string(image.Subscription)
+	}
+	return v1.Problem{Severity: v1.SeverityWarning, Check: "latest", Subject: image.String(),
+		Detail: "no latest version in " + strings.Join(regions, ", ") + ": every version there is excluded or revoked",
+		Advice: fmt.Sprintf("Publish a version, or include one again. To list them, run: loggia version list %s%s", image, scope)}
+}
