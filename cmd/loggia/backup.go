@@ -24,6 +24,9 @@ stays in the stores. If all nodes are lost, "loggia operator restore" rebuilds t
 The file contains the cluster's secrets. Protect it like a node's data directory.
 The backup is verified before it replaces an existing file.`,
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			if err := checkParentDirectory(args[0]); err != nil {
+				return err
+			}
 			m := machine.New()
 			err := atomicfile.WriteFunc(args[0], 0o600, func(w io.Writer) error {
 				from, err := cl.Backup(cmd.Context())

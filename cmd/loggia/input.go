@@ -44,7 +44,7 @@ func acceptDays(flag *pflag.Flag) {
 		return
 	}
 	flag.Value = durationFlag{flag.Value}
-	if flag.DefValue == time.Duration(0).String() {
+	if flag.DefValue = flag.Value.String(); flag.DefValue == time.Duration(0).String() {
 		flag.DefValue = "0" // pflag leaves this default out of the help
 	}
 }
@@ -58,4 +58,10 @@ func (f durationFlag) Set(text string) error {
 		return err
 	}
 	return f.Value.Set(d.String())
+}
+
+// String implements pflag.Value.
+func (f durationFlag) String() string {
+	d, _ := time.ParseDuration(f.Value.String()) // written by time.Duration.String
+	return textinput.FormatDuration(d)
 }

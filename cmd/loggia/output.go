@@ -13,6 +13,7 @@ import (
 
 	"loggia/internal/cli/display"
 	"loggia/internal/printable"
+	"loggia/internal/textinput"
 )
 
 // table is what a person sees of a value.
@@ -117,3 +118,6 @@ func (c *cli) printTable(t table) error {
 
 // Short names for table cells.
 var size, when, dash = display.Size, display.Time, display.Dash
+
+// duration formats a duration as a flag would accept it.
+var duration = textinput.FormatDuration

@@ -56,9 +56,9 @@ or one that is protected until its end of life. Name an application as GALLERY/@
 		case !f.Changed("keep") && !f.Changed("max-versions") && !f.Changed("max-age") && !f.Changed("keep-used"):
 			return usageError{errors.New("give at least one of --keep, --max-versions, --max-age and --keep-used")}
 		case gallery.RetentionPolicy{KeepUsed: *keepUsed}.Validate() != nil:
-			return usageError{fmt.Errorf("--keep-used %s: must be 0, or 1 hour to 100 years", keepUsed)}
+			return usageError{fmt.Errorf("--keep-used %s: must be 0, or 1 hour to 100 years", duration(*keepUsed))}
 		case gallery.RetentionPolicy{MaxAge: *maxAge}.Validate() != nil:
-			return usageError{fmt.Errorf("--max-age %s: must be 0, or 1 hour to 100 years", maxAge)}
+			return usageError{fmt.Errorf("--max-age %s: must be 0, or 1 hour to 100 years", duration(*maxAge))}
 		}
 		current, err := cl.Retention(cmd.Context(), n[0], n[1])
 		if err != nil {
@@ -93,9 +93,10 @@ func (c versionCommands) printRetention(r v1.Retention, err error) error {
 	if p := r.Policy; p == (v1.RetentionPolicy{}) {
 		fmt.Fprintln(c.err, "policy: none")
 	} else {
-		fmt.Fprintf(c.err, "policy: --keep %d --max-versions %d --max-age %.5gd", p.Keep, p.MaxVersions, float64(p.MaxAgeSeconds)/86400)
+		fmt.Fprintf(c.err, "policy: --keep %d --max-versions %d --max-age %s", p.Keep, p.MaxVersions,
+			duration(time.Duration(p.MaxAgeSeconds)*time.Second))
 		if p.KeepUsedSeconds > 0 {
-			fmt.Fprintf(c.err, " --keep-used %.5gd", float64(p.KeepUsedSeconds)/86400)
+			fmt.Fprintf(c.err, " --keep-used %s", duration(time.Duration(p.KeepUsedSeconds)*time.Second))
 		}
 		fmt.Fprintln(c.err)
 	}

@@ -47,7 +47,9 @@ Exit codes: 0 ok, 1 failed, 2 usage or invalid input, 3 not found, 4 denied, 5 c
 6 some regions failed, 7 no leader, 8 unreachable, 9 verification failed, 130 interrupted.
 
 Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_CACERT, LOGGIA_OUTPUT,
-LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in place of GALLERY[/IMAGE[/VERSION]].`,
+LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in place of GALLERY[/IMAGE[/VERSION]].
+
+On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_NO_PROMPT or CI is set.`,
 		Version:       version,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -62,7 +64,10 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 		if err := c.scope.resolveIDs(cmd, args); err != nil {
 			return err
 		}
-		return c.checkFormat(cmd)
+		if err := cmp.Or(checkRequired(cmd), c.checkFormat(cmd)); err != nil {
+			return err
+		}
+		return c.checkOutputFile(cmd)
 	}
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	c.scope.addFlags(root)
@@ -79,6 +84,7 @@ LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in pl
 	c.globalFlags = f
 	root.AddCommand(c.commands()...)
 	addHelp(root)
+	c.applyConventions(root)
 	wrapArgs(root)
 	visitFlags(root, acceptDays)
 	c.profiled(root)

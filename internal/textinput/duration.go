@@ -43,3 +43,24 @@ func ParseDuration(text string) (time.Duration, error) {
 		}
 	}
 }
+
+// FormatDuration is the inverse of ParseDuration. It writes days and omits zero terms: 1h, 90d, 1d12h, 1m30s.
+func FormatDuration(d time.Duration) string {
+	if d < time.Minute {
+		return d.String()
+	}
+	var text string
+	for _, unit := range []struct {
+		length time.Duration
+		symbol string
+	}{{24 * time.Hour, "d"}, {time.Hour, "h"}, {time.Minute, "m"}} {
+		if d >= unit.length {
+			text += fmt.Sprintf("%d%s", int64(d/unit.length), unit.symbol)
+			d %= unit.length
+		}
+	}
+	if d > 0 {
+		text += d.String()
+	}
+	return text
+}

@@ -46,3 +46,11 @@ func FuzzNormalize(f *testing.F) {
 		}
 	})
 }
+
+func TestFormatDuration(t *testing.T) {
+	for _, text := range []string{"0s", "250ms", "59s", "1m", "1m30s", "1h", "1h1s", "1d12h", "90d", "36500d", "1d1ns", "-5s"} {
+		if d, err := ParseDuration(text); err != nil || FormatDuration(d) != text {
+			t.Errorf("%s is formatted as %s (%v)", text, FormatDuration(d), err)
+		}
+	}
+}
