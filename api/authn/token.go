@@ -30,7 +30,12 @@ var encoding = base64.RawURLEncoding.Strict()
 func NewToken(id string) (text string, hash digest.Digest) {
 	var secret [32]byte
 	_, _ = rand.Read(secret[:]) // never fails since Go 1.24
-	return prefix + id + "." + encoding.EncodeToString(secret[:]), digest.Of(secret[:])
+	return FormatToken(id, secret), digest.Of(secret[:])
+}
+
+// FormatToken returns the text of the access token with an id and a secret.
+func FormatToken(id string, secret [32]byte) string {
+	return prefix + id + "." + encoding.EncodeToString(secret[:])
 }
 
 // ParseToken splits a token's text into its id and the hash of its secret.

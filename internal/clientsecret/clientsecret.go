@@ -4,6 +4,7 @@ package clientsecret
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/base64"
 )
 
@@ -16,11 +17,17 @@ var encoding = base64.RawURLEncoding.Strict()
 // command lines, would take that for a flag.
 func New() string {
 	var raw [size]byte
+	_, _ = rand.Read(raw[:]) // never fails since Go 1.24
+	return From(raw)
+}
+
+// From is New for given random bytes.
+func From(raw [size]byte) string {
 	for {
-		_, _ = rand.Read(raw[:]) // never fails since Go 1.24
 		if text := encoding.EncodeToString(raw[:]); text[0] != '-' {
 			return text
 		}
+		raw = sha256.Sum256(raw[:])
 	}
 }
 

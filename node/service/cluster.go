@@ -3,7 +3,6 @@ package service
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/digest"
 	"loggia/internal/textinput"
 )
 
@@ -170,13 +168,15 @@ func (s *Cluster) CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl 
 	if err != nil {
 		return t, "", err
 	}
-	var secret [32]byte
-	_, _ = rand.Read(secret[:]) // never fails since Go 1.24
-	t.ID, t.Hash, t.Expires, t.Uses = gallery.TokenID(uuid.NewString()), digest.Of(secret[:]), s.o.Now().Add(life), 1
-	if text, err = s.o.Cluster.JoinToken(t.ID, secret); err != nil {
+	id, secrets := gallery.TokenID(uuid.NewString()), s.secretSource(ctx)
+	t.ID, t.Hash, t.Expires, t.Uses = id, secrets.hash(id), s.o.Now().Add(life), 1
+	if t, err = put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t}); err != nil {
 		return t, "", err
 	}
-	t, err = put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t})
+	secret, err := secrets.tokenSecret(t.ID, t.Hash)
+	if err == nil {
+		text, err = s.o.Cluster.JoinToken(t.ID, secret)
+	}
 	return t, text, err
 }
 

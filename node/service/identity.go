@@ -41,13 +41,18 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	if r.Name == "" {
 		r.Name = "owner"
 	}
-	text, row, err := s.secret(r.Secret, "bootstrap", "")
+	secrets := s.secretSource(ctx)
+	row, err := s.newSecret(secrets, r.Secret, "bootstrap", "")
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
 	p, err := put[gallery.Principal](ctx, s.core, &command.ACLBootstrap{Assignment: gallery.AssignmentID(uuid.NewString()), Role: rbac.Owner,
 		Principal: gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: c.Tenant, Kind: gallery.KindServicePrincipal, AppID: gallery.AppID(uuid.NewString()),
 			Name: r.Name, Secrets: []gallery.Secret{row}}})
+	if err != nil {
+		return v1.Bootstrap{}, err
+	}
+	_, text, err := secrets.findClientSecret(&p, r.Secret)
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}

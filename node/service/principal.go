@@ -120,22 +120,17 @@ const (
 	maxSecretLife = 10 * secretLife
 )
 
-// secret makes a secret's row of a text that the client made, or makes the text.
-func (s *Identity) secret(text, name, ttl string) (string, gallery.Secret, error) {
+// newSecret makes the row of a client secret. If the caller chose no text, it is derived.
+func (s *Identity) newSecret(secrets secretSource, chosen, name, ttl string) (gallery.Secret, error) {
 	life, err := lifetime(ttl, secretLife)
 	if err != nil {
-		return "", gallery.Secret{}, err
+		return gallery.Secret{}, err
 	}
 	if life > maxSecretLife {
-		return "", gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: "must be at most 10 years"}
+		return gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: "must be at most 10 years"}
 	}
-	expires := s.o.Now().Add(life)
-	if text == "" {
-		text, row := tokens.NewSecret(name, expires)
-		return text, row, nil
-	}
-	row, err := tokens.SecretOf(text, name, expires)
-	return text, row, err
+	id := uuid.NewString()
+	return tokens.SecretOf(id, secrets.clientSecret(id, chosen), name, s.o.Now().Add(life))
 }
 
 // AddSecret implements manage.Services.Identity.
@@ -144,7 +139,8 @@ func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string)
 	if err != nil {
 		return gallery.Secret{}, "", err
 	}
-	text, row, err := s.secret(text, label, ttl)
+	secrets := s.secretSource(ctx)
+	row, err := s.newSecret(secrets, text, label, ttl)
 	if err != nil {
 		return gallery.Secret{}, "", err
 	}
@@ -152,11 +148,10 @@ func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string)
 	if err != nil {
 		return gallery.Secret{}, "", err
 	}
-	kept := made.SecretByHash(row.Hash, s.o.Now())
-	if kept == nil {
-		return gallery.Secret{}, "", &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: "add secret", Message: "the request id was already used for another request"}
+	if made.ID != p.ID {
+		return gallery.Secret{}, "", errSecretLost
 	}
-	return *kept, text, nil
+	return secrets.findClientSecret(&made, text)
 }
 
 // RemoveSecret implements manage.Services.Identity.

@@ -25,7 +25,7 @@ type Options struct {
 	Cluster Consensus
 	Settle  func(ctx context.Context, consistency string) (time.Duration, bool, error)
 	Age     func() time.Duration // since the state was last known to be current
-	// ClusterSecret encrypts the parameters of running deployments.
+	// ClusterSecret encrypts the parameters of running deployments, and is the root of derived secrets.
 	ClusterSecret []byte
 	// CheckKeys fails if removing a node could lose the only usable encryption key. It may be nil.
 	CheckKeys func(context.Context, *gallery.Node) error

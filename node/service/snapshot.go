@@ -87,12 +87,8 @@ func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w
 	if err != nil {
 		return "", err
 	}
-	for _, a := range row.Access {
-		if a.ID == c.Access {
-			return s.o.Link(row.Ref, a), nil
-		}
-	}
-	return "", notFound("grant access", string(c.Access))
+	// The grant is the last one. After a repeated request, it has the id of the first run.
+	return s.o.Link(row.Ref, row.Access[len(row.Access)-1]), nil
 }
 
 // RevokeAccess revokes all SAS URLs of the snapshot.

@@ -28,14 +28,16 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 	if err != nil {
 		return gallery.AccessToken{}, "", err
 	}
-	id := uuid.NewString()
-	text, hash := authn.NewToken(id)
-	t := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: name, Principal: name, Owner: owner}
+	id, secrets := gallery.TokenID(uuid.NewString()), s.secretSource(ctx)
+	t := gallery.AccessToken{ID: id, Hash: secrets.hash(id), Name: name, Principal: name, Owner: owner}
 	if life > 0 {
 		t.Expires = s.o.Now().Add(life)
 	}
-	made, err := put[gallery.AccessToken](ctx, s.core, &command.AccessTokenPut{Token: t})
-	return made, text, err
+	if t, err = put[gallery.AccessToken](ctx, s.core, &command.AccessTokenPut{Token: t}); err != nil {
+		return t, "", err
+	}
+	secret, err := secrets.tokenSecret(t.ID, t.Hash)
+	return t, authn.FormatToken(string(t.ID), secret), err
 }
 
 // DeleteToken implements manage.Services.Identity.

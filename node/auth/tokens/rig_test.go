@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
+	"github.com/google/uuid"
 
 	"loggia/api/sts"
 	"loggia/gallery"
+	"loggia/internal/clientsecret"
 )
 
 const (
@@ -103,7 +105,7 @@ func newRig(t *testing.T) *rig {
 	t.Helper()
 	key := firstKey()
 	r := &rig{now: start, settled: func() {}}
-	text, secret := NewSecret("one", start.Add(24*time.Hour))
+	text, secret := newSecret("one", start.Add(24*time.Hour))
 	r.secret = text
 	r.rows = &rows{cluster: gallery.Cluster{ID: clusterID, Tenant: tenantID}, keys: []*gallery.SigningKey{&key},
 		principals: []*gallery.Principal{{ID: objectID, Tenant: tenantID, Kind: gallery.KindServicePrincipal, AppID: appID, Name: "deployer", Secrets: []gallery.Secret{secret}}}}
@@ -173,4 +175,10 @@ func segment(v any) string {
 		panic(err)
 	}
 	return base64.RawURLEncoding.EncodeToString(b)
+}
+
+func newSecret(name string, expires time.Time) (string, gallery.Secret) {
+	text := clientsecret.New()
+	row, _ := SecretOf(uuid.NewString(), text, name, expires) // the text is valid
+	return text, row
 }

@@ -4,8 +4,6 @@ import (
 	"crypto/subtle"
 	"time"
 
-	"github.com/google/uuid"
-
 	"loggia/gallery"
 	"loggia/internal/clientsecret"
 	"loggia/internal/digest"
@@ -13,13 +11,6 @@ import (
 
 // hintLength is how much of a secret is kept in clear, so that people can tell theirs apart.
 const hintLength = 3
-
-// NewSecret makes a client secret of 256 random bits: its text, which is shown once, and the row that is kept. It is
-// random through and through, so a plain SHA-256 of it cannot be searched.
-func NewSecret(name string, expires time.Time) (string, gallery.Secret) {
-	text := clientsecret.New()
-	return text, gallery.Secret{ID: uuid.NewString(), Hash: digest.Of([]byte(text)), Hint: text[:hintLength], Name: name, Expires: expires}
-}
 
 // hasSecret says whether text is one of a principal's secrets that are good at now. Every secret is compared, in
 // constant time, and one comparison is made where there is none.
@@ -41,10 +32,10 @@ func hasSecret(p *gallery.Principal, text string, now time.Time) bool {
 	return good == 1
 }
 
-// SecretOf makes the row of a secret whose text the client made, as NewSecret makes it.
-func SecretOf(text, name string, expires time.Time) (gallery.Secret, error) {
+// SecretOf makes the row of a client secret. The text has 256 random bits, so a plain SHA-256 of it cannot be searched.
+func SecretOf(id, text, name string, expires time.Time) (gallery.Secret, error) {
 	if !clientsecret.Valid(text) {
 		return gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "add secret", Field: "secret", Message: "must be 32 random bytes in base64url without padding"}
 	}
-	return gallery.Secret{ID: uuid.NewString(), Hash: digest.Of([]byte(text)), Hint: text[:hintLength], Name: name, Expires: expires}, nil
+	return gallery.Secret{ID: id, Hash: digest.Of([]byte(text)), Hint: text[:hintLength], Name: name, Expires: expires}, nil
 }

@@ -72,7 +72,7 @@ func TestClientIsRefused(t *testing.T) {
 
 func TestSeveralSecrets(t *testing.T) {
 	r := newRig(t)
-	text, s := NewSecret("two", time.Time{})
+	text, s := newSecret("two", time.Time{})
 	r.rows.principals[0].Secrets = append(r.rows.principals[0].Secrets, s)
 	for _, secret := range []string{r.secret, text} {
 		g := r.grant()
