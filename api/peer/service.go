@@ -70,6 +70,8 @@ type Live struct {
 	Sources []LiveSource `json:"sources,omitempty"`
 	Retries int          `json:"retries,omitempty"`
 	Wasted  int64        `json:"wasted,omitempty"`
+	Deltas  bool         `json:"deltas,omitempty"` // the transfer may use them
+	Saved   int64        `json:"saved,omitempty"`  // the part of Have that they saved
 }
 
 // Left returns the bytes still to come.

@@ -88,6 +88,10 @@ type Replica struct {
 
 	SentLocally int64 `json:"bytesSentLocally,omitempty"` // the part of bytesSent that did not come from another region
 
+	// UpperBound says that deduplication or deltas may need fewer bytes than bytesLeft, and less time than etaSeconds.
+	UpperBound    bool  `json:"upperBound,omitempty"`
+	SavedByDeltas int64 `json:"bytesSavedByDeltas,omitempty"` // the part of bytesAlreadyThere, while the transfer runs
+
 	Zone string `json:"zone,omitempty"` // of its store
 	// Client reads since the region's nodes started, presigned URLs included. Only with ?reads=true.
 	Reads     int64 `json:"reads,omitempty"`

@@ -220,6 +220,7 @@ func (b *Board) replica(v *state.View, p gallery.Replica, lun int, live map[gall
 		out.Total = disk.Stored // until it is known what is there already
 		out.Left = max(0, out.Total-out.Have-out.Sent)
 	}
+	out.UpperBound = out.Left > 0 && (!ok || d.Deltas || d.Total == 0)
 	return out
 }
 
@@ -228,7 +229,7 @@ func worker(out *v1.Replica, d detail) {
 	out.Total, out.Have, out.Sent = d.Total, d.Have, d.Sent
 	out.Left = max(0, d.Total-d.Have-d.Sent)
 	out.Rate, out.ETA = d.Rate, d.ETA
-	out.Retries, out.Wasted = d.Retries, d.Wasted
+	out.Retries, out.Wasted, out.SavedByDeltas = d.Retries, d.Wasted, d.Saved
 	if d.Source != "" {
 		out.Source = d.Source
 	}

@@ -91,6 +91,9 @@ func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.R
 			text += fmt.Sprintf(", shared by %d transfers", transfers)
 		}
 	}
+	if l.Saved > 0 {
+		text += "; an upper bound, because deltas are in use"
+	}
 	return text
 }
 

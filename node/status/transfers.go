@@ -32,6 +32,8 @@ type Report struct {
 	Sources []Source // new ones come to the end; several may have one name
 	Retries int      // requests that were made again
 	Wasted  int64    // bytes that came and were not kept
+	Deltas  bool     // the transfer may use deltas, and so need fewer bytes than are left
+	Saved   int64    // the part of Have that deltas saved
 }
 
 // Detail is a transfer at one moment.
@@ -168,6 +170,7 @@ func (t *Transfer) Set(p Report) {
 	}
 	d.Total, d.Have, d.Sent = max(d.Total, p.Total), max(d.Have, p.Have), max(d.Sent, p.Sent)
 	d.Retries, d.Wasted, d.Sources = max(d.Retries, p.Retries), max(d.Wasted, p.Wasted), p.Sources
+	d.Deltas, d.Saved = p.Deltas, max(d.Saved, p.Saved)
 	if p.Source != "" {
 		d.Source = p.Source
 	}

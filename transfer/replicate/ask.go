@@ -23,6 +23,7 @@ type delivery struct {
 	kind  pack.Kind
 	takes taker
 	known vouched
+	fetch fetchFunc                        // replaces the source's Fetch if not nil
 	each  func(ref chunk.Ref, data []byte) // shown each verified chunk, where not nil
 	stall time.Duration                    // replaces Options.Stall if not 0
 }
@@ -47,7 +48,10 @@ func (r *run) ask(ctx context.Context, s *place, ids []chunk.ID, limit int64, d 
 	began := r.places.now()
 	var came atomic.Int64
 	var own atomic.Pointer[error] // of the target
-	_, failed = s.Fetch(watched, ids, func(frames []Arrived) error {
+	if d.fetch == nil {
+		d.fetch = s.Fetch
+	}
+	_, failed = d.fetch(watched, ids, func(frames []Arrived) error {
 		watch.pause()
 		defer watch.resume()
 		var stored int64

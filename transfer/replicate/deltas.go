@@ -2,7 +2,9 @@ package replicate
 
 import (
 	"context"
+	"time"
 
+	"loggia/internal/deltapolicy"
 	"loggia/transfer/chunk"
 	"loggia/transfer/delta"
 	"loggia/transfer/frame"
@@ -13,17 +15,136 @@ type DeltaSource interface {
 	// SendsDeltas reports whether deltas from this source can be worthwhile.
 	SendsDeltas() bool
 	// FetchDeltas is Fetch, but any frame may be a delta, and calls of fn do not overlap.
-	// spans[i] is a span that contains want[i].
-	FetchDeltas(ctx context.Context, want []chunk.ID, spans []int64, fn func(frames []Arrived) error) (missing []chunk.ID, err error)
+	// base is DeltaOptions.BaseID, and spans[i] is a span that contains want[i].
+	FetchDeltas(ctx context.Context, base string, want []chunk.ID, spans []int64,
+		fn func(frames []Arrived) error) (missing []chunk.ID, err error)
 }
 
 // DeltaOptions lets a replication receive deltas.
 type DeltaOptions struct {
 	Always  bool             // otherwise only while the link is slow
+	BaseID  string           // names Options.Base to the sources
 	Base    delta.Reader     // reads the chunks of Options.Base in the target
 	Encoder frame.Compressor // compresses the rebuilt chunks for the target
 	// Decoded, if set, is called with each delta that proved correct and the bytes that it saved. It keeps no argument.
 	Decoded func(refs []chunk.Ref, encoded []byte, saved int)
 	// Failed, if set, is called for each delta that could not be decoded. Its chunks are then requested as frames.
 	Failed func(error)
+}
+
+const (
+	// deltaDecoders is how many deltas a run decodes at once. Decoding waits for the store, and holds up to 4 MiB.
+	deltaDecoders = 3
+	// deltaGrace is how long a request for deltas is never overdue: its source may be indexing the base.
+	deltaGrace = 30 * time.Second
+)
+
+// deltas is the receiving side of delta compression in one run.
+type deltas struct {
+	DeltaOptions
+	policy   *deltapolicy.Policy // nil: deltas are off
+	decoders chan *delta.Decoder
+	meter    *meter
+}
+
+func newDeltas(o *DeltaOptions, m *meter) deltas {
+	if o == nil {
+		return deltas{}
+	}
+	d := deltas{DeltaOptions: *o, meter: m, policy: deltapolicy.New(o.Always), decoders: make(chan *delta.Decoder, deltaDecoders)}
+	for range deltaDecoders {
+		d.decoders <- new(delta.Decoder)
+	}
+	return d
+}
+
+// indexing reports whether a flight's source may still be indexing the base.
+func (f *flight) indexing(now time.Time) bool { return f.deltas && now.Sub(f.began) < deltaGrace }
+
+// fetchFunc is the signature of Source.Fetch.
+type fetchFunc func(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) ([]chunk.ID, error)
+
+// begin chooses the encoding of a flight. It returns the flight's context, how to fetch, and what to call at the end.
+func (d *deltas) begin(ctx context.Context, f *flight) (_ context.Context, fetch fetchFunc, end func()) {
+	source, ok := f.from.Source.(DeltaSource)
+	if d.policy == nil || !ok || !source.SendsDeltas() {
+		return ctx, f.from.Fetch, func() {}
+	}
+	ctx, request := d.policy.Begin(ctx)
+	f.deltas = request.Deltas
+	return ctx, func(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) (missing []chunk.ID, err error) {
+		measured := func(frames []Arrived) error {
+			size := 0
+			for _, a := range frames {
+				size += len(a.Stored)
+			}
+			return request.Receive(size, func() (int, error) { return 0, fn(frames) })
+		}
+		if !request.Deltas {
+			return f.from.Fetch(ctx, want, measured)
+		}
+		undecoded := map[chunk.ID]bool{}
+		missing, err = source.FetchDeltas(ctx, d.BaseID, want, f.spans, func(frames []Arrived) (err error) {
+			for i := 0; i < len(frames) && err == nil; i++ {
+				if a := frames[i]; delta.Is(a.Stored) {
+					err = request.Receive(len(a.Stored), func() (int, error) { return d.receive(ctx, f, a, undecoded, fn) })
+				} else {
+					err = measured(frames[i : i+1])
+				}
+			}
+			return err
+		})
+		if err != nil || len(undecoded) == 0 {
+			return missing, err
+		}
+		var again []chunk.ID
+		for _, id := range want {
+			if undecoded[id] {
+				again = append(again, id)
+			}
+		}
+		more, err := f.from.Fetch(ctx, again, measured)
+		return append(missing, more...), err
+	}, request.End
+}
+
+// receive passes a delta on as a frame, or adds its chunks to undecoded. A bad delta does not count against its
+// source, because the fault may lie with the target's copy of the base.
+func (d *deltas) receive(ctx context.Context, f *flight, a Arrived, undecoded map[chunk.ID]bool, fn func([]Arrived) error) (saved int, err error) {
+	stored, err := d.rebuild(ctx, a)
+	if ctx.Err() != nil {
+		return 0, ctx.Err()
+	}
+	if err != nil {
+		for _, ref := range a.Refs {
+			if len(undecoded) < len(f.ids) {
+				undecoded[ref.ID] = true
+			}
+		}
+		if d.Failed != nil {
+			d.Failed(err)
+		}
+		d.meter.wasted(f.from, int64(len(a.Stored)))
+		return -len(a.Stored), nil
+	}
+	saved = len(stored) - len(a.Stored)
+	if d.Decoded != nil {
+		d.Decoded(a.Refs, a.Stored, saved)
+	}
+	return saved, fn([]Arrived{{Stored: stored, Refs: a.Refs, saved: saved}})
+}
+
+func (d *deltas) rebuild(ctx context.Context, a Arrived) ([]byte, error) {
+	select {
+	case decoder := <-d.decoders:
+		defer func() { d.decoders <- decoder }()
+		plain, err := decoder.Decode(ctx, a.Stored, a.Refs, d.Base)
+		if err != nil {
+			return nil, err
+		}
+		stored, _, err := frame.Encode(nil, plain, d.Encoder)
+		return stored, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"loggia/internal/deltapolicy"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pack"
 )
@@ -29,6 +30,8 @@ type flight struct {
 	from   *place
 	pieces []*piece
 	ids    []chunk.ID
+	spans  []int64 // of ids, if the run may use deltas
+	deltas bool    // it asks for them
 	known  vouched
 	limit  int64
 	began  time.Time
@@ -64,12 +67,14 @@ func (d *dispatcher) start(ctx context.Context, s *place, pieces []*piece) error
 		return nil
 	}
 	ctx, f.cancel = context.WithCancelCause(ctx)
+	ctx, fetch, end := d.r.deltas.begin(ctx, f)
 	d.flights[f] = true
 	s.flying++
 	d.r.asked(s, 1)
 	d.work.Go(func() {
 		defer f.cancel(nil)
-		failed, err := d.r.ask(ctx, s, f.ids, f.limit, delivery{kind: pack.Data, known: f.known, takes: &carried{d.r, f}})
+		failed, err := d.r.ask(ctx, s, f.ids, f.limit, delivery{kind: pack.Data, fetch: fetch, known: f.known, takes: &carried{d.r, f}})
+		end()
 		d.landed <- landing{f, failed, err, d.r.places.now().Sub(f.began)}
 	})
 	return nil
@@ -93,6 +98,9 @@ func (d *dispatcher) board(f *flight, p *piece) error {
 	}
 	for _, ref := range refs {
 		f.ids = append(f.ids, ref.ID)
+		if d.r.o.Deltas != nil {
+			f.spans = append(f.spans, p.Span)
+		}
 		f.limit += 2*int64(ref.Length) + 128
 	}
 	p.flights++
@@ -153,7 +161,7 @@ func (d *dispatcher) land(l landing) error {
 	s.landed = true
 	d.countDelivered(l.flight)
 	d.r.asked(s, -1)
-	if l.err != nil && !errors.Is(l.err, errSlow) && !errors.Is(l.err, errTwice) && !errors.Is(l.err, errGone) {
+	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) && !errors.Is(l.err, errSlow) && !errors.Is(l.err, errTwice) && !errors.Is(l.err, errGone) {
 		return l.err
 	}
 	d.came()
@@ -191,6 +199,8 @@ func (d *dispatcher) came() {
 func (d *dispatcher) judge(l landing) {
 	places, bytes := d.r.places, l.bytes.Load()
 	switch {
+	case errors.Is(l.err, deltapolicy.ErrSwitched): // not a retry
+		return
 	case errors.Is(l.err, errGone), errors.Is(l.err, errTwice):
 	case errors.Is(l.err, errSlow):
 		places.overtaken(l.from)

@@ -12,7 +12,8 @@ import (
 // make Total.
 type Progress struct {
 	Total   int64 // of all frames that hold the disk's chunks, counted in every span that lists them
-	Have    int64 // of these, what needs not be fetched
+	Have    int64 // of these, what needs not be fetched, or was saved by deltas
+	Saved   int64 // of Have, what deltas saved
 	Sent    int64 // fetched and kept
 	Wire    int64 // frames that arrived, those of tree nodes too
 	Wasted  int64 // of Wire, what was of no use: another source was faster, or nobody had asked for it
@@ -46,6 +47,14 @@ func (m *meter) begin(total int64) { m.change(func(p *Progress) { p.Total = tota
 // there adds what needs not be fetched. Parts that were sent may have been counted for more than they were planned.
 func (m *meter) there(stored int64) {
 	m.change(func(p *Progress) { p.Have = min(p.Have+stored, p.Total-p.Sent) })
+}
+
+// saved adds the bytes by which a delta was smaller than its frame.
+func (m *meter) saved(stored int64) {
+	m.change(func(p *Progress) {
+		stored = min(stored, p.Total-p.Sent-p.Have)
+		p.Have, p.Saved = p.Have+stored, p.Saved+stored
+	})
 }
 
 // kept adds a frame that arrived. Frames that were made anew may be larger in sum than planned.

@@ -71,7 +71,7 @@ func (d *dispatcher) ways(s *place) int64 {
 
 // wide returns the source where it may get wide flights, and nil elsewhere.
 func (d *dispatcher) wide(s *place) Wide {
-	if w, ok := s.Source.(Wide); ok && len(d.members) == 0 && s.speed.near() && len(d.used()) <= 1 {
+	if w, ok := s.Source.(Wide); ok && len(d.members) == 0 && s.speed.near() && len(d.used()) <= 1 && !d.r.deltas.policy.Deltas() {
 		return w
 	}
 	return nil
@@ -275,7 +275,7 @@ func (d *dispatcher) overdue(s *place) *piece {
 			continue
 		}
 		f := d.flightOf(p)
-		if f == nil || len(d.r.wants.still(p)) == 0 {
+		if f == nil || f.indexing(now) || len(d.r.wants.still(p)) == 0 {
 			continue
 		}
 		took := now.Sub(f.began)

@@ -34,9 +34,11 @@ type Identity struct {
 
 // Options says what is copied and how.
 type Options struct {
-	Disk    Identity
-	Peeked  *Peeked  // what Peek read of the disk; nil: nothing
-	Base    Identity // a disk that is whole in the target already: its equal parts are passed over
+	Disk   Identity
+	Peeked *Peeked  // what Peek read of the disk; nil: nothing
+	Base   Identity // a disk that is whole in the target already: its equal parts are passed over
+	// Deltas, if set, lets sources send deltas against Base.
+	Deltas  *DeltaOptions
 	Sources []Source // nearest first; at least one that is no Member
 	// Refresh returns the sources as they are now: it is asked about once a second, and must be quick. nil: they
 	// stay as they are.
@@ -107,6 +109,7 @@ type run struct {
 	places    *places
 	wants     *wants
 	unpacking chan []byte // holds the memory to unpack in, while nobody does
+	deltas    deltas
 	relayed   atomic.Bool // the data is to come from upstream regions
 
 	meter
@@ -115,6 +118,7 @@ type run struct {
 func newRun(target Target, o Options) *run {
 	r := &run{target: target, o: o, places: &places{speeds: o.Speeds, now: time.Now}, wants: newWants(), unpacking: make(chan []byte, 1),
 		meter: meter{tell: o.Progress, now: time.Now, last: time.Now(), at: map[*place]int{}}}
+	r.deltas = newDeltas(o.Deltas, &r.meter)
 	return r
 }
 

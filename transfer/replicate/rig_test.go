@@ -77,7 +77,7 @@ func (h *holder) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []Ar
 			continue
 		}
 		h.stored.Add(int64(len(rec.Data)))
-		if err := fn([]Arrived{{rec.Data, rec.Refs}}); err != nil {
+		if err := fn([]Arrived{{Stored: rec.Data, Refs: rec.Refs}}); err != nil {
 			return missing, err
 		}
 	}
@@ -105,7 +105,7 @@ type source struct {
 }
 
 func (s *source) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) ([]chunk.ID, error) {
-	return s.fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{stored, refs}}) })
+	return s.fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{Stored: stored, Refs: refs}}) })
 }
 
 // several shows what a source brings up to n frames at a time, once change has seen them.
@@ -126,7 +126,7 @@ func (s *several) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived)
 		return fn(frames)
 	}
 	missing, err := s.Source.Fetch(ctx, want, singly(func(stored []byte, refs []chunk.Ref) error {
-		if held = append(held, Arrived{bytes.Clone(stored), slices.Clone(refs)}); len(held) < s.n {
+		if held = append(held, Arrived{Stored: bytes.Clone(stored), Refs: slices.Clone(refs)}); len(held) < s.n {
 			return nil
 		}
 		return show()

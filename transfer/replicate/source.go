@@ -26,6 +26,8 @@ type Source interface {
 type Arrived struct {
 	Stored []byte
 	Refs   []chunk.Ref // what it unpacks to, as the source says
+
+	saved int // bytes by which the delta that it came as was smaller
 }
 
 // Single is what a Source is, but that it shows frames one by one.
@@ -41,7 +43,7 @@ type oneByOne struct{ Single }
 
 // Fetch implements Source.
 func (o oneByOne) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) ([]chunk.ID, error) {
-	return o.Single.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{stored, refs}}) })
+	return o.Single.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{Stored: stored, Refs: refs}}) })
 }
 
 // Member is a Source in another region that makes the same copy now, and so holds a part of the disk.

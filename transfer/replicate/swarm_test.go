@@ -157,7 +157,7 @@ func (w *way) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) err
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if err := fn([]Arrived{{p.stored, p.refs}}); err != nil {
+			if err := fn([]Arrived{{Stored: p.stored, Refs: p.refs}}); err != nil {
 				return err
 			}
 		}

@@ -38,7 +38,7 @@ func (r *run) admit(ctx context.Context, s *place, id chunk.ID, f Arrived, d del
 	listed, known := d.known[id]
 	known = known && slices.Equal(listed, refs) // the same bytes may be cut in another way
 	if !d.takes.wants(refs) {
-		r.wasted(s, int64(len(stored)))
+		r.wasted(s, int64(len(stored)-f.saved))
 		return nil
 	}
 	if !known {
@@ -46,9 +46,12 @@ func (r *run) admit(ctx context.Context, s *place, id chunk.ID, f Arrived, d del
 			return err
 		}
 	}
-	return d.takes.keep(refs, len(stored), func(lane uint64) error {
+	return d.takes.keep(refs, len(stored)-f.saved, func(lane uint64) error {
 		if err := r.target.Add(ctx, d.kind, lane, stored, id, head.Plain, refs); err != nil {
 			return fmt.Errorf("store frame: %w", err)
+		}
+		if f.saved > 0 {
+			r.saved(int64(f.saved))
 		}
 		return nil
 	})

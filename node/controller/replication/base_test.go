@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -56,7 +57,7 @@ func TestWhatADiskIsComparedWith(t *testing.T) {
 			if c.want != 0 {
 				want = root(c.want)
 			}
-			got := base(v, v.Disk(disk(c.disk)), v.Replica(gallery.ReplicaKey{Disk: disk(c.disk), Region: "r"}))
+			got := cmp.Or(base(v, v.Disk(disk(c.disk)), v.Replica(gallery.ReplicaKey{Disk: disk(c.disk), Region: "r"})), &gallery.Disk{})
 			if got.Root != want {
 				t.Errorf("disk %d is compared with %s, want disk %d", c.disk, got.Root.Short(), c.want)
 			}
@@ -66,7 +67,7 @@ func TestWhatADiskIsComparedWith(t *testing.T) {
 			if err := tx.Commit(); err != nil {
 				t.Fatal(err)
 			}
-			if got := base(s.View(), v.Disk(disk(c.disk)), v.Replica(gallery.ReplicaKey{Disk: disk(c.disk), Region: "r"})); !got.Root.IsZero() {
+			if got := base(s.View(), v.Disk(disk(c.disk)), v.Replica(gallery.ReplicaKey{Disk: disk(c.disk), Region: "r"})); got != nil {
 				t.Errorf("disk %d is compared with %s, which was whole before a recovery", c.disk, got.Root.Short())
 			}
 		})

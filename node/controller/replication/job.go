@@ -16,6 +16,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/node/status"
@@ -39,11 +40,14 @@ type job struct {
 	rank    atomic.Int64 // of the replica's priority now
 	stopped bool         // guarded by l.mu
 
+	mayUseDeltas bool // set before the transfer starts
+
 	mu            sync.Mutex
 	claim         uint64 // epoch; 0 before it is granted
 	relies        uint64 // epoch of the repository that it was granted with
 	last          gallery.Progress
 	copiedLocally int64 // the part of last.Sent that came from this region
+	savedByDeltas int64
 	source        string
 	tracked       *status.Transfer
 }
@@ -98,7 +102,8 @@ func (j *job) run(ctx context.Context) {
 	err = j.copy(ctx, disk, granted, sources, peeked(peekGrace))
 	switch {
 	case err == nil:
-		log.Info("replica completed", "took", j.l.o.Now().Sub(started).Round(time.Millisecond), "sent", j.last.Sent, "source", j.source)
+		log.Info("replica completed", "took", j.l.o.Now().Sub(started).Round(time.Millisecond), "sent", j.last.Sent,
+			"saved_by_deltas", j.savedByDeltas, "source", j.source)
 	case errors.Is(context.Cause(ctx), errUnwanted):
 		log.Info("replication stopped", "why", errUnwanted)
 	case errors.Is(err, gallery.ErrStaleClaim), errors.Is(context.Cause(ctx), errSuperseded):
@@ -191,15 +196,20 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	share := replicate.NewShare(g.Replica.Claim.Epoch)
 	defer o.Seeds.Begin(disk.ID, w, share).End()
 	var like replicate.Identity
+	var deltaOptions *replicate.DeltaOptions
 	if view.Sound == view.View { // otherwise parts of what is whole may be damaged
-		like = base(v, disk, &g.Replica)
+		if old := base(v, disk, &g.Replica); old != nil {
+			like = identity(old)
+			deltaOptions = o.Deltas.Receiving(deltas.Pair{Disk: disk, Base: old}, view.View, o.Encoder)
+		}
 	}
+	j.mayUseDeltas = deltaOptions != nil
 	refresh := func() []replicate.Source { return o.Sources.Of(o.State(), disk, j.row.Key) }
 	if now := refresh(); len(now) > 0 {
 		sources = now // the state has every earlier claim by now
 	}
 	err = replicate.Run(peer.WithClass(ctx, j.class), replicate.NewTarget(view.Sound, w), replicate.Options{
-		Disk: identity(disk), Peeked: peeked, Base: like,
+		Disk: identity(disk), Peeked: peeked, Base: like, Deltas: deltaOptions,
 		Sources: sources, Refresh: refresh, Order: swarmOrder(v, g.Replica.Claim),
 		Region: string(o.Region), Share: share, Speeds: o.Speeds,
 		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.tell,
@@ -286,7 +296,7 @@ func passing(err error) bool {
 
 // base is the disk that has the same LUN in another version of the image and is whole in the same repository, of the newest such version. Disks with other
 // LUNs have next to nothing in common. What was whole before the cluster was recovered may lack something by now.
-func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) replicate.Identity {
+func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
 	for _, version := range v.VersionsOfDisk(disk.ID) {
 		at := slices.IndexFunc(version.Disks, func(d gallery.VersionDisk) bool { return d.Disk == disk.ID })
 		for _, sibling := range slices.Backward(v.Versions(version.Ref.ImageRef)) {
@@ -296,17 +306,19 @@ func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) replicate.Ident
 				}
 				other := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: r.Key.Region, Slot: r.Key.Final().Slot})
 				if old := v.Disk(d.Disk); old != nil && old.Domain == disk.Domain && other != nil && other.Whole() && other.Finished.After(v.Cluster().Recovered) && other.Store == r.Store && other.Reason == "" {
-					return replicate.Identity{Root: old.Root, Table: old.Table}
+					return old
 				}
 			}
 		}
 	}
-	return replicate.Identity{}
+	return nil
 }
 
 // tell passes progress on to whoever looks.
 func (j *job) tell(p replicate.Progress) {
-	j.tracked.Set(toldOf(p))
+	report := toldOf(p)
+	report.Deltas, report.Saved = j.mayUseDeltas, p.Saved
+	j.tracked.Set(report)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.last = gallery.Progress{Total: p.Total, Have: p.Have, Sent: p.Sent, Left: p.Total - p.Have - p.Sent}
@@ -316,7 +328,7 @@ func (j *job) tell(p replicate.Progress) {
 			local += s.Bytes
 		}
 	}
-	j.copiedLocally = min(local, p.Sent)
+	j.copiedLocally, j.savedByDeltas = min(local, p.Sent), p.Saved
 	if p.Source != "" {
 		j.source = p.Source
 	}

@@ -147,7 +147,8 @@ func (e *Engine) Receiving(p Pair, target *repository.View, encoder frame.Compre
 		return nil
 	}
 	var logged sync.Once
-	return &replicate.DeltaOptions{Always: e.o.Mode == deltapolicy.Always, Base: chunkReader{e, target}, Encoder: encoder,
+	return &replicate.DeltaOptions{Always: e.o.Mode == deltapolicy.Always,
+		BaseID: string(p.Base.ID), Base: chunkReader{e, target}, Encoder: encoder,
 		Decoded: func(refs []chunk.Ref, encoded []byte, saved int) {
 			e.use()
 			e.savedReceiving.Add(int64(max(saved, 0)))

@@ -28,8 +28,9 @@ func (r *Reader) sendPeerDeltas(ctx context.Context, to gallery.RegionName, disk
 	if request.Base == nil {
 		return sendFrames(want)
 	}
-	if _, err := r.o.Depot.DataKey(ctx, disk.Domain); err != nil { // cached deltas are not encrypted with it
-		return err
+	// Deltas are plaintext, so a region without the data key sends only its encrypted frames.
+	if _, err := r.o.Depot.DataKey(ctx, disk.Domain); err != nil {
+		return sendFrames(want)
 	}
 	if local != nil {
 		if old, err := r.openComplete(ctx, request.Base); err == nil {
