@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"loggia/testing/bench/measure"
+)
+
+// job is measured once with each binary.
+type job func(ctx context.Context, s sites) (result, error)
+
+// compare runs a job with the release and with the current binary in turn. It returns the ratios of the medians.
+func (b *bench) compare(ctx context.Context, dir, name string, mbit, repetitions int, run job) (bytes, time float64, err error) {
+	results := map[string][]result{}
+	for range repetitions {
+		for _, p := range []struct{ name, binary string }{{released, b.baseline}, {current, b.loggia}} {
+			err := withSites(ctx, dir, p.binary, mbit, "", func(s sites) error {
+				r, err := run(ctx, s)
+				if err == nil {
+					r.Job, r.Program = fmt.Sprintf("%s at %d Mbit/s", name, mbit), p.name
+					results[p.name] = append(results[p.name], r)
+					b.keep(r)
+				}
+				return err
+			})
+			if err != nil {
+				return 0, 0, fmt.Errorf("%s: %w", p.name, err)
+			}
+		}
+	}
+	ratio := func(number func(result) float64) float64 {
+		return measure.Over(results[current], number).Median / measure.Over(results[released], number).Median
+	}
+	return ratio(func(r result) float64 { return float64(r.Bytes) }), ratio(func(r result) float64 { return r.Cost.Wall.Seconds() }), nil
+}
+
+// replication sends an image to a region that has v1, and then verifies that region's store.
+func (b *bench) replication(image string) job {
+	return func(ctx context.Context, s sites) (result, error) {
+		if err := s.prepare(ctx, b.image("v1"), b.image(image)); err != nil {
+			return result{}, err
+		}
+		r, err := s.replicate(ctx, newVersion, source, target)
+		if err == nil {
+			_, err = s.Run(ctx, io.Discard, target, "verify", "--region", target)
+		}
+		return r, err
+	}
+}
+
+// seededPull pulls an image over the link, with v1 as the seed.
+func (b *bench) seededPull(image string) job {
+	return func(ctx context.Context, s sites) (result, error) {
+		if err := s.publish(ctx, source, b.image("v1"), oldVersion); err != nil {
+			return result{}, err
+		}
+		if err := s.publish(ctx, source, b.image(image), newVersion); err != nil {
+			return result{}, err
+		}
+		return s.pull(ctx, target, source, newVersion, b.image(image), "--seed", b.image("v1"))
+	}
+}
+
+const (
+	rebuildGoal = 0.6 // of the release's bytes
+	upgradeGoal = 0.45
+)
+
+func (b *bench) rebuild(ctx context.Context, dir string) error {
+	bytes, time, err := b.compare(ctx, dir, "replicate the rebuild", slowMbit, 1, b.replication("v2"))
+	if err == nil {
+		b.AtMost("rebuild: bytes relative to the release", bytes, rebuildGoal, "")
+		b.AtMost("rebuild: time at 20 Mbit/s relative to the release", time, 0.7, "")
+	}
+	return err
+}
+
+func (b *bench) upgrade(ctx context.Context, dir string) error {
+	bytes, _, err := b.compare(ctx, dir, "replicate the upgrade", slowMbit, 1, b.replication("v2b"))
+	if err == nil {
+		b.AtMost("in-place upgrade: bytes relative to the release", bytes, upgradeGoal, "")
+	}
+	return err
+}
+
+func (b *bench) fast(ctx context.Context, dir string) error {
+	_, time, err := b.compare(ctx, dir, "replicate the rebuild", fastMbit, b.repetitions, b.replication("v2"))
+	if err == nil {
+		b.AtMost("rebuild: time at 1 Gbit/s relative to the release", time, 1.1, "")
+	}
+	return err
+}
+
+func (b *bench) pullUpgrade(ctx context.Context, dir string) error {
+	bytes, _, err := b.compare(ctx, dir, "pull the upgrade", slowMbit, 1, b.seededPull("v2b"))
+	if err == nil {
+		b.AtMost("pull of the in-place upgrade: bytes relative to the release", bytes, upgradeGoal, "")
+	}
+	return err
+}
+
+func (b *bench) pullRebuild(ctx context.Context, dir string) error {
+	bytes, _, err := b.compare(ctx, dir, "pull the rebuild", slowMbit, 1, b.seededPull("v2"))
+	if err == nil {
+		b.AtMost("pull of the rebuild: bytes relative to the release", bytes, rebuildGoal, "")
+	}
+	return err
+}
