@@ -105,11 +105,11 @@ func TestMirrorImportsEachChangeOnce(t *testing.T) {
 	s.begin(home)
 	inState(other, v1.MirrorCurrent)
 
-	var versions v1.List[v1.Version]
-	if err := json.Unmarshal([]byte(s.at(other).ok(t, "version", "list", "g/i", "-o", "json")), &versions); err != nil || len(versions.Value) != 3 {
-		t.Fatalf("want exactly 3 versions: %+v, %v", versions.Value, err)
+	var versions []v1.Version
+	if err := json.Unmarshal([]byte(s.at(other).ok(t, "version", "list", "g/i", "-o", "json")), &versions); err != nil || len(versions) != 3 {
+		t.Fatalf("want exactly 3 versions: %+v, %v", versions, err)
 	}
-	for n, v := range versions.Value {
+	for n, v := range versions {
 		out := filepath.Join(t.TempDir(), "out")
 		s.at(other).ok(t, "wait", "g/i/"+v.Name)
 		s.at(other).ok(t, "pull", "g/i/"+v.Name, "-o", out)

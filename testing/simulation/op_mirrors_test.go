@@ -125,7 +125,7 @@ func (s *sim) changeVendorFile() {
 	v := version{gallery: mirrorGallery, image: "os", name: got.Version}
 	v.content = content{owner: m.owner, id: m.gallery().id() + "/images/os/versions/" + v.name, data: data}
 	s.read(s.ownPull(v), v.content, got.Location)
-	s.write(request{by: pick(s, s.tenants).visiting(m.owner), what: "sync another tenant's mirror", refused: refusals{gallery.ErrNotFound},
+	s.write(request{by: pick(s, s.tenants).visiting(m.owner), what: "sync another tenant's mirror", refused: refusals{gallery.ErrForbidden},
 		do: func(ctx context.Context, c *session) error {
 			_, err := c.SyncMirror(ctx, mirrorGallery, "os")
 			return err
