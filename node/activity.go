@@ -29,7 +29,7 @@ func (n *Node) openActivity() {
 	n.activity = &activity.Log{State: n.m.View, Archive: activity.ArchiveIn(n.opts.Data), PeerCopies: n.peerSegments,
 		Now: n.clock.Now, Logger: logger}
 	n.recorder = activity.NewRecorder(n.reports.Report, n.clock.Now, logger)
-	n.downloads = activity.NewCounter(n.m.View, n.reports.Report, n.clock.Now, logger)
+	n.downloads = activity.NewDownloadCounter(n.m.View, n.reports.Report, n.clock.Now, logger)
 	n.reg.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "loggia_activity_queued_events",
 			Help: "Events that this node has not yet committed to the activity log."},

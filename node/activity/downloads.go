@@ -42,8 +42,8 @@ type Counter struct {
 	lastRead *lru.Cache[audit.Use, time.Time] // by resource and client
 }
 
-// NewCounter returns an empty counter.
-func NewCounter(state func() *state.View, report Report, now func() time.Time, log *slog.Logger) *Counter {
+// NewDownloadCounter returns an empty counter.
+func NewDownloadCounter(state func() *state.View, report Report, now func() time.Time, log *slog.Logger) *Counter {
 	lastRead, _ := lru.New[audit.Use, time.Time](maxRangeClients) // fails only for a size below 1
 	return &Counter{state: state, report: report, now: now, log: log, flushing: make(chan struct{}, 1),
 		pending: map[gallery.VersionRef]command.DownloadEntry{}, lastRead: lastRead}
