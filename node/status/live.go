@@ -33,22 +33,34 @@ func (b *Board) live(ctx context.Context, v *state.View) map[gallery.ReplicaKey]
 	return b.gather(ctx, v.ClaimedReplicas())
 }
 
-// liveOf gathers the transfers of one version.
+// liveOf gathers the transfers of one version, and those that may share a bandwidth limit with them.
 func (b *Board) liveOf(ctx context.Context, v *state.View, row *gallery.ImageVersion) map[gallery.ReplicaKey]detail {
 	var replicas []*gallery.Replica
 	for _, d := range row.Disks {
 		replicas = append(replicas, v.ReplicasOfDisk(d.Disk)...)
 	}
-	return b.gather(ctx, slices.DeleteFunc(replicas, func(r *gallery.Replica) bool { return r.Claim == nil }))
+	replicas = slices.DeleteFunc(replicas, func(r *gallery.Replica) bool { return r.Claim == nil })
+	if len(replicas) > 0 && len(v.Limits()) > 0 {
+		return b.live(ctx, v)
+	}
+	return b.gather(ctx, replicas)
+}
+
+// pollInterval is the least time between two polls of one of so many nodes.
+func pollInterval(workers int) time.Duration {
+	if workers <= alwaysPolled {
+		return 0
+	}
+	return time.Duration(workers) * time.Second / pollsPerSecond
 }
 
 // due returns the workers that are to be polled now, and records that they are.
 func (b *Board) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now, interval := b.o.Now(), time.Duration(len(workers))*time.Second/pollsPerSecond
+	now, interval := b.o.Now(), pollInterval(len(workers))
 	for id := range workers {
-		if len(workers) <= alwaysPolled || id == b.o.Self || now.Sub(b.polled[id]).Abs() >= interval {
+		if id == b.o.Self || now.Sub(b.polled[id]).Abs() >= interval {
 			b.polled[id], out = now, append(out, id)
 		}
 	}
@@ -75,7 +87,11 @@ func (b *Board) gather(ctx context.Context, claimed []*gallery.Replica) map[gall
 	for _, r := range claimed {
 		s := b.seen[r.Claim.Node]
 		if i := slices.IndexFunc(s.live, func(l peer.Live) bool { return l.Disk == r.Key.Disk && l.Slot == r.Key.Slot }); i >= 0 {
-			out[r.Key] = detail{s.live[i], now.Sub(s.at)}
+			d := detail{s.live[i], now.Sub(s.at)}
+			if d.age <= pollInterval(len(workers))+askFor {
+				d.age = 0 // the node has not missed a poll
+			}
+			out[r.Key] = d
 		}
 	}
 	return out
