@@ -45,6 +45,7 @@ The command fails if a run aborts. "loggia operator gc status" shows the reason.
 			return c.print(asked, table{rows: [][]string{{fmt.Sprintf("%d repositories", asked.Repositories)}}})
 		}
 		all, err := c.collected(cmd.Context(), cl, r, asked)
+		err = stoppedWaiting(cmd.Context(), err, "garbage collection continues (see loggia operator gc status)")
 		if len(all.Value) > 0 || err == nil {
 			err = errors.Join(c.print(all, collectionTable(all)), err)
 		}

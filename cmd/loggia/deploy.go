@@ -162,7 +162,7 @@ func (c deployCommands) deploy(ctx context.Context, cl *client.Client, o deployO
 		}
 	}
 	if err == nil && !o.noWait {
-		err = cl.WaitARM(ctx, started)
+		err = stoppedWaiting(ctx, cl.WaitARM(ctx, started), "the deployment continues (see loggia deployment list)")
 	}
 	if err != nil {
 		return err

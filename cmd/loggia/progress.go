@@ -20,13 +20,15 @@ type bar struct {
 	rate        float64 // bytes per second
 	eta         time.Duration
 	note        string
+	keepNote    bool // a terminal shows the note on a second line instead of cutting it
 }
 
 // board shows bars: redrawn in place on a terminal, as plain lines elsewhere.
 type board struct {
-	out   io.Writer
-	tty   bool
-	width int
+	out    io.Writer
+	tty    bool
+	width  int
+	height int // 0: unknown
 
 	mu    sync.Mutex
 	bars  []bar
@@ -45,8 +47,8 @@ func newBoard(out io.Writer) *board {
 	b := &board{out: out, width: 100, stop: make(chan struct{}), ended: make(chan struct{})}
 	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		b.tty = true
-		if w, _, err := term.GetSize(int(f.Fd())); err == nil && w > 40 {
-			b.width = w
+		if w, h, err := term.GetSize(int(f.Fd())); err == nil && w > 40 {
+			b.width, b.height = w, h
 		}
 	}
 	go b.run()
@@ -64,6 +66,13 @@ func (b *board) set(n bar) {
 		}
 	}
 	b.bars = append(b.bars, n)
+}
+
+// replace shows these bars and no others.
+func (b *board) replace(bars []bar) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.bars = bars
 }
 
 // close draws the last state and ends the display.
@@ -107,10 +116,31 @@ func (b *board) draw(last map[string]string) {
 	if b.drawn > 0 {
 		fmt.Fprintf(b.out, "\x1b[%dA", b.drawn)
 	}
+	var lines []string
 	for _, n := range b.bars {
-		fmt.Fprintf(b.out, "\x1b[2K%s\n", n.graphic(b.width))
+		lines = append(lines, n.lines(b.width)...)
 	}
-	b.drawn = len(b.bars)
+	if b.height > 1 { // the cursor cannot return to lines that have scrolled away
+		lines = lines[:min(len(lines), b.height-1)]
+	}
+	for _, line := range lines {
+		fmt.Fprintf(b.out, "\x1b[2K%s\n", line)
+	}
+	if len(lines) < b.drawn {
+		fmt.Fprint(b.out, "\x1b[J")
+	}
+	b.drawn = len(lines)
+}
+
+// lines is a bar as one or two lines of a terminal of that width.
+func (n bar) lines(width int) []string {
+	line := n.graphic(width)
+	if !n.keepNote || strings.HasSuffix(line, n.tail()) {
+		return []string{line}
+	}
+	note := n.note
+	n.note = ""
+	return []string{n.graphic(width), clip("  "+note, width-1)}
 }
 
 // pace sets rate and ETA from what was done since the beginning.

@@ -45,7 +45,7 @@ Run the same command again to continue an interrupted drain.`,
 				fmt.Fprintln(c.err, line)
 			}
 			if err := backoff.Sleep(cmd.Context(), time.Second); err != nil {
-				return err
+				return stoppedWaiting(cmd.Context(), err, "replication continues; run the command again to finish the drain")
 			}
 		}
 	})

@@ -20,14 +20,16 @@ import (
 type statusCommands struct{ *cli }
 
 func (c statusCommands) statusCommand() *cobra.Command {
-	var watch bool
+	var watch, wide bool
 	var query v1.StatusQuery
 	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]", Short: "Show the cluster, or the replicas of one version", Args: cobra.MaximumNArgs(1)}
 	cmd.Example = `  loggia status
   loggia status --gallery prod --region west --limit 20
+  loggia status prod/debian/1.0.0 --wide
   loggia status prod/debian/1.0.0 --watch`
 	addStatusFilters(cmd, &query)
 	cmd.Flags().BoolVar(&watch, "watch", false, "show each change until interrupted")
+	cmd.Flags().BoolVar(&wide, "wide", false, "list every region, and for a version every replica with all columns")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if (watch || len(args) == 1) && query != (v1.StatusQuery{}) {
 			return usageError{errors.New("filter and paging flags cannot be combined with --watch or a version argument")}
@@ -38,22 +40,25 @@ func (c statusCommands) statusCommand() *cobra.Command {
 				return err
 			}
 			if watch {
-				return c.follow(cmd.Context(), cl, args[0])
+				return c.follow(cmd.Context(), cl, args[0], statusView{wide: wide})
 			}
 			s, err := cl.VersionReads(cmd.Context(), n[0], n[1], n[2])
 			if err != nil {
 				return err
 			}
 			c.aged(s.StateAge)
-			return c.print(s, replicaTable(s))
+			if wide || c.format == "json" || c.format == "yaml" {
+				return c.print(s, replicaTable(s))
+			}
+			return c.printVersionStatus(s)
 		}
 		if cmd.Flags().Changed("subscription") || cmd.Flags().Changed("resource-group") {
 			return usageError{errors.New("--subscription and --resource-group need a version argument; the cluster status covers all subscriptions")}
 		}
 		if watch {
-			return c.follow(cmd.Context(), cl, "")
+			return c.follow(cmd.Context(), cl, "", statusView{wide: wide})
 		}
-		return c.clusterStatus(cmd.Context(), cl, query, cmd.Flags().Changed("limit"))
+		return c.clusterStatus(cmd.Context(), cl, query, cmd.Flags().Changed("limit"), wide)
 	})
 	return cmd
 }
@@ -70,9 +75,10 @@ func (c *cli) aged(age float64) {
 	}
 }
 
-// follow prints every change: one JSON object a line for programs, a line per region for people.
-func (c statusCommands) follow(ctx context.Context, cl *client.Client, version string) error {
-	return c.stream(ctx, cl, version, func(e v1.Event) error {
+// follow prints every change: one JSON object a line for programs, a line per changed region for people.
+func (c statusCommands) follow(ctx context.Context, cl *client.Client, version string, view statusView) error {
+	shown := map[string][]string{} // the latest lines of each version
+	err := c.stream(ctx, cl, version, func(e v1.Event) error {
 		if c.format == "json" {
 			return c.line(e)
 		}
@@ -80,16 +86,25 @@ func (c statusCommands) follow(ctx context.Context, cl *client.Client, version s
 		case e.StateAge > 0:
 			fmt.Fprintf(c.out, "%s  %s\n", time.Now().Format(time.TimeOnly), ageText(e.StateAge))
 		case e.Type == "deleted":
+			delete(shown, e.Key)
 			fmt.Fprintf(c.out, "%s  %s  deleted\n", time.Now().Format(time.TimeOnly), e.Key)
 		case e.Version != nil && e.Version.Reason != "":
 			fmt.Fprintf(c.out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, stateText(*e.Version))
 		case e.Version != nil:
-			for _, r := range e.Version.Regions {
-				fmt.Fprintf(c.out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, regionBar(r).text())
+			var lines []string
+			for _, b := range view.bars(e.Version.Regions) {
+				if lines = append(lines, b.text()); !slices.Contains(shown[e.Key], b.text()) {
+					fmt.Fprintf(c.out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, b.text())
+				}
 			}
+			shown[e.Key] = lines
 		}
 		return nil
 	})
+	if ctx.Err() != nil {
+		return interruption("stopped watching")
+	}
+	return err
 }
 
 // stream follows events and connects again, to another node too, when the stream breaks.
@@ -121,42 +136,13 @@ func (c *cli) stream(ctx context.Context, cl *client.Client, version string, fn 
 	}
 }
 
-// regions shows each region of a version that was told from a state of that age.
+// regions shows the progress of a version, from a state of that age.
 func (b *board) regions(s v1.VersionStatus, age float64) {
-	for _, r := range s.Regions {
-		n := regionBar(r)
-		if age > 0 {
-			n.note += "; " + ageText(age)
-		}
-		b.set(n)
+	bars := regionBars(s.Regions)
+	if age > 0 && len(bars) > 0 {
+		bars[0].note, bars[0].keepNote = bars[0].note+"; "+ageText(age), true
 	}
-}
-
-// regionBar sums a region's replicas up as one bar.
-func regionBar(r v1.RegionStatus) bar {
-	b := bar{name: r.Region, note: r.State}
-	for _, p := range r.Replicas {
-		b.total += p.Total
-		b.done += p.Have + p.Sent
-		b.rate += p.Rate
-		b.eta = max(b.eta, time.Duration(p.ETA*float64(time.Second)))
-		if p.Source != "" && p.State == "Replicating" {
-			b.note = "from " + sourceText(p)
-		}
-		if p.Step != "" && p.Step != "copying" {
-			b.note = stepText(p)
-		}
-		if p.ETANote != "" && p.State != "Completed" {
-			b.note += ", " + p.ETANote
-		}
-		if p.Reason != "" && p.State != "Completed" && p.Paused == nil {
-			b.note = p.Reason + ": " + p.LastError
-		}
-	}
-	if r.State == "Completed" {
-		b.done, b.rate, b.eta = b.total, 0, 0
-	}
-	return b
+	b.replace(bars)
 }
 
 func replicaTable(list ...v1.VersionStatus) table {
@@ -241,7 +227,7 @@ func lun(n int) string {
 	return fmt.Sprint(n)
 }
 
-func statusTable(s v1.Status) table {
+func statusTable(s v1.Status, view statusView) table {
 	t := table{}
 	t.add("cluster", s.Cluster)
 	t.add("served by", s.Node+" in "+s.Region)
@@ -253,25 +239,12 @@ func statusTable(s v1.Status) table {
 		t.add(p.Severity, p.Subject+": "+p.Detail)
 		t.add("", p.Advice)
 	}
-	for _, r := range s.Regions {
-		t.add("region "+r.Name, fmt.Sprintf("%d nodes, %d stores", r.Nodes, len(r.Stores)))
-		addStoreProblems(&t, r)
-	}
-	for _, r := range s.Regions {
-		if text := collectionText(r.Collection); text != "" {
-			t.add("garbage collection in "+r.Name, text)
-		}
-		if text := checkText(r.Check); text != "" {
-			t.add("scrub of "+r.Name, text)
-		}
-	}
-	for _, l := range s.Limits {
-		t.add("limit "+limitSide(l.From, l.FromNode)+"->"+limitSide(l.To, l.ToNode), l.Rate)
-	}
+	view.addRegions(&t, s.Regions)
+	view.addLimits(&t, s.Limits)
 	for _, v := range s.Versions {
 		t.add("version "+v.Gallery+"/"+v.Image+"/"+v.Name, stateText(v))
-		for _, r := range v.Regions {
-			t.add("", regionBar(r).text())
+		for _, b := range view.bars(v.Regions) {
+			t.add("", b.text())
 		}
 	}
 	return t

@@ -39,7 +39,7 @@ func TestSources(t *testing.T) {
 // TestBarTellsTheStep: a copy that rests or waits says so in its bar, and not from where it once came.
 func TestBarTellsTheStep(t *testing.T) {
 	for want, p := range map[string]v1.Replica{
-		"from a, limited to 12.5 MB/s by a->b":  {State: "Replicating", Step: "copying", Source: "a", ETANote: "limited to 12.5 MB/s by a->b"},
+		"limited to 12.5 MB/s by a->b, from a":  {State: "Replicating", Step: "copying", Source: "a", ETANote: "limited to 12.5 MB/s by a->b"},
 		"waiting for a slot, behind 1 transfer": {State: "Unknown", Step: "waiting for a slot", ETANote: "behind 1 transfer"},
 		"paused":                                {State: "Unknown", Step: "paused", Reason: "Unreachable", LastError: "x", Paused: &v1.Pause{}},
 		"Unreachable: no answer":                {State: "Failed", Step: "retry", Reason: "Unreachable", LastError: "no answer"},
@@ -57,7 +57,7 @@ func TestBarTellsTheStep(t *testing.T) {
 // TestAFailedImportIsShown: the version has no copy that could tell of it.
 func TestAFailedImportIsShown(t *testing.T) {
 	v := v1.VersionStatus{Gallery: "g", Image: "i", Name: "1.0.0", State: "Failed", Reason: "SourceMissing", LastError: "404", Regions: []v1.RegionStatus{{Region: "a", State: "Unknown"}}}
-	for name, x := range map[string]table{"status": statusTable(v1.Status{Versions: []v1.VersionStatus{v}}), "status of it": replicaTable(v)} {
+	for name, x := range map[string]table{"status": statusTable(v1.Status{Versions: []v1.VersionStatus{v}}, statusView{}), "status of it": replicaTable(v)} {
 		row := x.rows[len(x.rows)-1]
 		if name == "status" {
 			row = x.rows[len(x.rows)-2] // its region follows

@@ -56,7 +56,7 @@ Each replica stays readable until its new copy is complete. The drain runs on th
 			err = cl.DrainStore(cmd.Context(), region, name)
 		}
 		if err == nil && *wait {
-			err = c.awaitDrain(cmd.Context(), cl, region, name)
+			err = stoppedWaiting(cmd.Context(), c.awaitDrain(cmd.Context(), cl, region, name), "the drain continues")
 		}
 		if err != nil {
 			return err

@@ -131,7 +131,8 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 	defer b.close()
 	var last v1.VersionStatus
 	var age float64
-	err := c.stream(ctx, cl, v.Gallery+"/"+v.Image+"/"+v.Name, func(e v1.Event) error {
+	name := v.Gallery + "/" + v.Image + "/" + v.Name
+	err := c.stream(ctx, cl, name, func(e v1.Event) error {
 		if e.Type == "deleted" {
 			return fmt.Errorf("%s was deleted during the wait: %w", e.Key, errSomeFailed)
 		}
@@ -150,17 +151,14 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 			return errReached
 		}
 		if len(failed) > 0 && !patient && settled(last) {
-			return fmt.Errorf("%w: %v; replication keeps retrying (see loggia status %s)", errSomeFailed, failed, e.Key)
+			return fmt.Errorf("%w: %s; replication keeps retrying (see loggia status %s)", errSomeFailed, abridge(failed, maxRegionLines), e.Key)
 		}
 		return nil
 	})
 	if errors.Is(err, errReached) {
 		return last, nil
 	}
-	if ctx.Err() != nil {
-		return last, context.Cause(ctx)
-	}
-	return last, err
+	return last, stoppedWaiting(ctx, err, "replication continues (see loggia status "+name+")")
 }
 
 // afterwards waits until a version that was written meets the goal, and prints it.
