@@ -39,7 +39,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity profiles
+.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: lint-web test-browser bench-console bench-feeds
 .DEFAULT_GOAL := help
@@ -190,6 +190,12 @@ bench-feeds: build ## downloads from a feed, with and without zstd, beside docke
 	@scripts/setup.sh demo test
 	@scripts/images.sh - v1
 	@$(GO) run ./testing/bench/feeds -loggia $(LOGGIA_BIN) -image $(LOGGIA_IMAGES)/v1.raw -clients "$$(scripts/feed-clients.sh)" $(ARGS)
+
+bench-delta: build ## bytes, time and memory of delta compression, compared with the last release and zstd
+	@scripts/setup.sh demo
+	@scripts/images.sh - v1 v2 v2b
+	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
+	@$(GO) run ./testing/bench/delta -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/delta $(ARGS)
 
 bench-fanout: build ## replicate from one origin to four regions
 	@scripts/setup.sh demo

@@ -95,7 +95,7 @@ type RegionEstimate struct {
 	Replicas       int    `json:"replicas"`
 	Upload         bool   `json:"upload,omitempty"`     // the bytes come from the client
 	Bytes          int64  `json:"bytes"`                // compressed bytes to send to the region
-	UpperBound     bool   `json:"upperBound,omitempty"` // Bytes ignores deduplication
+	UpperBound     bool   `json:"upperBound,omitempty"` // Bytes and Seconds ignore deduplication or deltas
 	// Seconds is the transfer time under the bandwidth limits. It is absent if none applies.
 	Seconds *float64 `json:"seconds,omitempty"`
 	Bases   []string `json:"bases,omitempty"` // the newest versions of the definition that the region has

@@ -48,6 +48,9 @@ func (c publishCommands) printEstimate(estimate v1.Estimate) error {
 		}
 		if r.UpperBound {
 			bytes = "at most " + bytes
+			if r.Seconds != nil {
+				duration = "at most " + duration
+			}
 		}
 		t.add(r.Region, fmt.Sprintf("%d -> %d", r.ReplicasBefore, r.Replicas), bytes, duration)
 	}

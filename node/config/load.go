@@ -95,6 +95,7 @@ func Settings() []Setting {
 			o.Checks.Quick, err = textinput.ParseDuration(v)
 			return err
 		}},
+		{"deltas-mode", "delta compression on the wire: auto (on slow links), always or never", text(func(o *Options) *string { return &o.Deltas.Mode })},
 		{"log-level", "log level: debug, info, warn or error", text(func(o *Options) *string { return &o.Log.Level })},
 		{"log-format", "log format: text or json", text(func(o *Options) *string { return &o.Log.Format })},
 		{"debug-listen", "pprof listener: unix:/PATH or a loopback IP:PORT", text(func(o *Options) *string { return &o.Debug.Listen })},

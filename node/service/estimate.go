@@ -78,7 +78,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 		if n, ok := request.Bytes[e.Region]; n < 0 {
 			return out, errorf(gallery.ErrInvalid, "bytes: %d for region %s must not be negative", n, region)
 		} else if ok {
-			e.Bytes, e.UpperBound = n, false
+			e.Bytes, e.UpperBound = n, n > 0 && !e.Upload && len(e.Bases) > 0 // deltas against a base may send less
 		}
 	}
 	estimateTimes(v, sources, out.Regions)

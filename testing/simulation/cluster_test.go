@@ -89,6 +89,9 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 		}
 		flags := map[string]string{"data": filepath.Join(c.dir, name), "region": m.region, "listen": m.ip + ":" + apiPort, "gossip-listen": fmt.Sprintf("%s:%d", m.ip, rumours),
 			"rtt": distance.String(), "store-path": "/" + m.region, "collection-period": "10m", "collection-grace": "5m", "checks-quick": "20m"}
+		if seed%2 == 0 { // the simulated links are too fast for the automatic choice
+			flags["deltas-mode"] = "always"
+		}
 		if i == 0 {
 			flags["bootstrap"] = "true"
 		} else {
