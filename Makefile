@@ -39,7 +39,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta profiles
+.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: lint-web test-browser bench-console bench-feeds
 .DEFAULT_GOAL := help
@@ -200,6 +200,9 @@ bench-delta: build ## bytes, time and memory of delta compression, compared with
 bench-fanout: build ## replicate from one origin to four regions
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/bench/fanout -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/fanout $(ARGS)
+
+bench-regions: build ## CPU time per region at 10, 40 and 100 regions
+	@$(GO) run ./testing/bench/regions -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/regions $(ARGS)
 
 bench-longpipe: build ## replicate over 1 Gbit/s links with high latency
 	@scripts/setup.sh demo

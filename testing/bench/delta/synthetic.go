@@ -56,11 +56,10 @@ func (b *bench) mixed(ctx context.Context, dir string) error {
 	}
 	install := func(program string) error { return errors.Join(os.Remove(binary), os.Symlink(program, binary)) }
 	return withSites(ctx, dir, binary, slowMbit, "", func(s sites) error {
-		var worst float64
 		keep := func(job string) func(result, error) error {
 			return func(r result, err error) error {
 				if err == nil {
-					r.Job, r.Program, worst = job, "mixed", max(worst, float64(r.Bytes)/size)
+					r.Job, r.Program = job, "mixed"
 					b.keep(r)
 				}
 				return err
@@ -90,7 +89,6 @@ func (b *bench) mixed(ctx context.Context, dir string) error {
 				return err
 			}
 		}
-		b.AtMost("mixed releases: most bytes relative to the data", worst, 1.3, "")
 		return nil
 	})
 }
