@@ -32,14 +32,13 @@ func channelSet(e *entry, c *command.ChannelSet) (*none, error) {
 			return nil, named(err, row.String())
 		}
 		moved := changeStacks(&row, regions, func(stack channelStack) channelStack {
-			if len(stack) > 0 && stack[0].Version == *c.Version {
-				return stack
-			}
 			return append(channelStack{{Version: *c.Version, Index: e.Index()}}, withoutVersion(stack, *c.Version)...)
 		})
 		if moved {
 			e.trimStacks(&row)
 			e.recordMove(&row, gallery.ChannelActionSet, *c.Version, regions)
+		} else { // a repeated request must not change which version was set last
+			row.Default, row.Regional = old.Default, old.Regional
 		}
 	}
 	if row.RequiredKey != old.RequiredKey {
@@ -221,7 +220,7 @@ func changeStacks(c *gallery.Channel, regions []gallery.RegionName, change func(
 			apply(&c.Regional[i].Entries)
 		}
 	}
-	c.Regional = slices.DeleteFunc(c.Regional, func(s gallery.ChannelStack) bool { return sameVersions(s.Entries, c.Default) })
+	c.Regional = slices.DeleteFunc(c.Regional, func(s gallery.ChannelStack) bool { return slices.Equal(s.Entries, c.Default) })
 	return changed
 }
 
