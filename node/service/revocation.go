@@ -37,7 +37,7 @@ func (s *Galleries) RemovalImpact(_ context.Context, ref gallery.VersionRef) ([]
 	return v.LostAliases(ref, nil), err
 }
 
-// checkDiskNotRevoked refuses a disk that the caller can read only as part of a revoked version.
+// checkDiskNotRevoked refuses a disk that the caller can read only as part of a revoked version or its export.
 func (s *Sources) checkDiskNotRevoked(ctx context.Context, id gallery.DiskID) (revoked error) {
 	v := s.o.State()
 	for _, row := range v.VersionsOfDisk(id) {
@@ -49,7 +49,7 @@ func (s *Sources) checkDiskNotRevoked(ctx context.Context, id gallery.DiskID) (r
 		}
 	}
 	for _, row := range v.SnapshotsOfDisk(id) {
-		if revoked != nil && s.o.Allowed(ctx, row.Ref.Kind.Type()+"/read", row.Scope(), "") == nil {
+		if revoked != nil && v.ExportWithheld(row) == nil && s.o.Allowed(ctx, row.Ref.Kind.Type()+"/read", row.Scope(), "") == nil {
 			return nil
 		}
 	}

@@ -81,6 +81,9 @@ func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w
 		if err := gallery.ExportPolicyOf(row.Wire).Check(); err != nil {
 			return "", err
 		}
+		if err := s.o.State().ExportWithheld(row); err != nil {
+			return "", err
+		}
 	}
 	c.Access = gallery.AccessID(uuid.NewString())
 	row, err := commit[gallery.Snapshot](ctx, s.core, w, c)

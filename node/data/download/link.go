@@ -106,6 +106,9 @@ func (l Links) Resolve(ctx context.Context, ref gallery.SnapshotRef, access gall
 	if err := l.Authorize(ctx, s); err != nil {
 		return files.Source{}, err
 	}
+	if err := v.ExportWithheld(s); err != nil {
+		return files.Source{}, err
+	}
 	local, err := r.readable(ctx, v.Disk(s.Disk), data.Hints{})
 	if gallery.KindOf(err) == gallery.ErrNotFound {
 		err = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open SAS URL", Resource: string(s.Ref.Name),
