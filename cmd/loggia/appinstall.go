@@ -131,7 +131,7 @@ func (c appCommands) appInstall() *cobra.Command {
 	cmd := &cobra.Command{Use: "install GALLERY/APP/VERSION...", Short: "Install applications on this machine",
 		Args: cobra.MinimumNArgs(1),
 		Long: `Download and verify each application, then run its install script, in the order given. VERSION may be
-latest. Nothing runs if the version is already installed; another installed version is updated.
+latest or a channel. Nothing runs if the version is already installed; another installed version is updated.
 
 If a script fails, the command prints its output and exits with its exit code (124 for a timeout).`,
 		Example: "  loggia app install prod/runtime/2.1.0 prod/agent/latest"}
@@ -151,8 +151,8 @@ func (c appCommands) appUpdate() *cobra.Command {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { isDefinitionFlag[f.Name] = true })
 	cmd.Use, cmd.Args = "update GALLERY/APP[/VERSION]...", cobra.MinimumNArgs(1)
 	cmd.Short = "Update applications on this machine, or change a definition"
-	cmd.Long = `With a VERSION, which may be latest: update applications that are installed on this machine. If the new
-version has no update script, the old version is removed and the new one installed.
+	cmd.Long = `With a VERSION, which may be latest or a channel: update applications that are installed on this machine.
+If the new version has no update script, the old version is removed and the new one installed.
 
 Without a VERSION: change the given settings of the definition in the gallery.`
 	cmd.Example = "  loggia app update prod/agent/latest\n" + cmd.Example

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,7 +34,7 @@ at once. Copies that were made earlier are not affected. For an application, wri
 		case *undo && (cmd.Flags().Changed("reason") || *dryRun):
 			return usageError{errors.New("--undo excludes --reason and --dry-run")}
 		case *dryRun:
-			return c.dryRunRemoval(cmd, cl, n)
+			return c.printRemovalImpact(cmd, cl, n)
 		case *undo:
 			v, err = cl.UndoRevocation(cmd.Context(), n[0], n[1], n[2])
 		default:
@@ -51,7 +53,22 @@ at once. Copies that were made earlier are not affected. For an application, wri
 
 const dryRunRemovalHelp = "list the regions that would be left without latest or a channel, and change nothing"
 
+// dryRunRemoval previews a deletion. Like the deletion, it fails for a version that is on a channel.
 func (c versionCommands) dryRunRemoval(cmd *cobra.Command, cl *client.Client, n []string) error {
+	channels, err := cl.Channels(cmd.Context(), n[0], n[1])
+	if err != nil && !errors.Is(err, gallery.ErrForbidden) { // the caller's rights may end at the version
+		return err
+	}
+	for _, channel := range channels.Value {
+		if slices.ContainsFunc(channel.Regions, func(r v1.ChannelRegion) bool { return r.Version == n[2] || r.Pending == n[2] }) {
+			return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
+				Message: "it is on channel " + channel.Name + "; move or delete the channel first"}
+		}
+	}
+	return c.printRemovalImpact(cmd, cl, n)
+}
+
+func (c versionCommands) printRemovalImpact(cmd *cobra.Command, cl *client.Client, n []string) error {
 	impact, err := cl.RemovalImpact(cmd.Context(), n[0], n[1], n[2])
 	if err != nil {
 		return err

@@ -62,9 +62,9 @@ func parseResourceID(arg string) (string, scope, error) {
 	if err == nil && !id.Collection() && !id.Extension() && id.Group() != "" {
 		parts, of := slices.Clone(id.Names()), scope{string(id.Subscription()), id.Group()}
 		switch strings.TrimPrefix(id.Type(), "Microsoft.Compute/") {
-		case "galleries", "galleries/images", "galleries/images/versions":
+		case "galleries", "galleries/images", "galleries/images/versions", "galleries/images/channels":
 			return strings.Join(parts, "/"), of, nil
-		case "galleries/applications", "galleries/applications/versions":
+		case "galleries/applications", "galleries/applications/versions", "galleries/applications/channels":
 			parts[1] = "@" + parts[1]
 			return strings.Join(parts, "/"), of, nil
 		}

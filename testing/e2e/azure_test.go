@@ -327,3 +327,11 @@ func TestAzure(t *testing.T) {
 		a.want(404, "ResourceGroupNotFound", "GET", group+"/providers/Microsoft.Compute/snapshots/snap1", nil)
 	})
 }
+
+func diskBody(region string, creation map[string]any) map[string]any {
+	return map[string]any{"location": region, "properties": map[string]any{"creationData": creation}}
+}
+
+func (a *arm) diskURL(disk, level string) string {
+	return a.want(200, "", "POST", disk+"/beginGetAccess", map[string]any{"access": level, "durationInSeconds": 3600}).body["accessSAS"].(string)
+}

@@ -88,6 +88,7 @@ func planned(t *testing.T, s *servers) {
 func leaderless(t *testing.T, s *servers, dir, one, two string) {
 	s.at("c").ok(t, "gallery", "create", "strict", "--max-stale", "10s")
 	s.at("c").ok(t, "publish", one, "strict/i/1.0.0", "--wait", "local")
+	s.at("c").ok(t, "channel", "set", "g/i/stable", "1.0.0")
 	s.daemons["a"].kill(t)
 	s.daemons["b"].kill(t)
 	eventually(t, "region c to see that nobody leads", func() error {
@@ -99,6 +100,8 @@ func leaderless(t *testing.T, s *servers, dir, one, two string) {
 	out := filepath.Join(dir, "alone")
 	s.at("c").ok(t, "pull", "g/i/2.0.0", "-o", out)
 	same(t, out, two)
+	s.at("c").ok(t, "pull", "g/i/stable", "-o", out+".stable")
+	same(t, out+".stable", one)
 	r := s.at("c").run(t, "publish", one, "g/i/3.0.0")
 	r.failed(7, "leader", "nothing was sent")
 	s.at("c").fails(t, 7, []string{"leader"}, "gallery", "create", "alone")

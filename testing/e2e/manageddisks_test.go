@@ -96,14 +96,6 @@ func costAndDryRuns(t *testing.T, u user) {
 	u.ok(t, "quota", "remove", "DiskSize")
 }
 
-func diskBody(region string, creation map[string]any) map[string]any {
-	return map[string]any{"location": region, "properties": map[string]any{"creationData": creation}}
-}
-
-func (a *arm) diskURL(disk, level string) string {
-	return a.want(200, "", "POST", disk+"/beginGetAccess", map[string]any{"access": level, "durationInSeconds": 3600}).body["accessSAS"].(string)
-}
-
 // blobRequest downloads a blob, or writes pages at an offset.
 func (a *arm) blobRequest(url string, offset int, pages []byte) (int, []byte) {
 	r, _ := http.NewRequest("GET", url, nil)
