@@ -24,6 +24,7 @@ test /usr/share/doc/qemu-block-extra qemu-block-extra
 test hello hello
 test nbdcopy libnbd-bin
 test curl curl
+test wget wget
 test jq jq
 test openssl openssl
 test xz xz-utils

@@ -13,6 +13,7 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/admission"
 	"loggia/node/data/feeds"
 	"loggia/testing/harness/memservice"
 )
@@ -146,6 +147,21 @@ func TestDownloadsStopWhenAccessEnds(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestDownloadsNeedASlot(t *testing.T) {
+	defer func(limits admission.Options) { files.DownloadLimits = limits }(files.DownloadLimits)
+	files.DownloadLimits = admission.Options{Capacity: 1, MaxWait: time.Millisecond}
+	r := newRig(t)
+	r.commitDigests(r.publish(r.image, 1))
+	r.createFeed("f", true)
+	r.beforeRead = func() { // while the first download holds the slot
+		r.beforeRead = func() {}
+		r.want("f/i/i-1.0.0.qcow2", "", 429, "too many downloads")
+		r.want("f/i/SHA256SUMS", "", 200, "1.0.0")
+	}
+	r.want("f/i/i-1.0.0.qcow2", "", 200, "1.0.0")
+	r.want("f/i/i-1.0.0.qcow2", "", 200, "1.0.0")
 }
 
 func TestStalenessLimit(t *testing.T) {

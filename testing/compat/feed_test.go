@@ -1,0 +1,34 @@
+package compat
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"testing"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/testing/harness/bubble"
+)
+
+// pinnedIndexes are the OCI digests of g/i/1.0.0 in the fixtures, by cluster version. An index covers the bytes of the
+// qcow2 file, the layer and all documents. Clients pin these digests, so no release may change them.
+var pinnedIndexes = map[uint32]string{
+	9:  "ce053c3c1f3c6c1ba309beba689430d20892f0b5195610b50b2890a095524767",
+	10: "8e667825a23573d1063b486a1a5e5551f326abd38e5eb634d6814e8746318090",
+}
+
+func TestFeedDigestsOfReleasedVersions(t *testing.T) {
+	eachFixture(t, func(t *testing.T, f fixture) {
+		bubble.Test(t, func(t *testing.T) {
+			s := newServer(t, f)
+			defer s.start()()
+			feed, err := s.client("data/admin.token").CreateFeed(t.Context(), v1.FeedRequest{Name: "golden", Gallery: "g"})
+			check(t, err)
+			<-time.After(time.Minute)
+			index := s.get("/v2/golden/i/manifests/1.0.0", feed.Secret)
+			if got, want := fmt.Sprintf("%x", sha256.Sum256(index)), pinnedIndexes[s.released]; got != want {
+				t.Errorf("cluster version %d: the index has the digest %s, want %s:\n%s", s.released, got, want, index)
+			}
+		})
+	})
+}
