@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Puts the programs that read feeds into one directory of the project's cache, and prints that directory:
-# skopeo, oras, crane, cosign, containerd, ctr, incus and docker-registry.
+# skopeo, oras, crane, cosign, containerd, ctr, incus, docker-registry and the OCI distribution conformance suite.
 #
-# Needs apt and conda (see conda.sh) the first time. Debian packages are only unpacked, because installing them would
+# Needs Go, apt and conda (see conda.sh) the first time. Debian packages are only unpacked, because installing them would
 # start their services.
 set -euo pipefail
 
@@ -15,6 +15,13 @@ for package in skopeo=1.22.0 oras=1.2.3 crane=0.21.6 cosign=3.0.4; do
   from=$("$(dirname "$0")/conda.sh" "$package")
   ln -sf "$from/${package%=*}" "$bin/"
 done
+
+conformance=v0.0.0-20260831232431-97274622c111
+if [[ ! -x $bin/$conformance/conformance ]]; then
+  echo "installing: the OCI distribution conformance suite into $bin" >&2
+  GOBIN=$bin/$conformance go install "github.com/opencontainers/distribution-spec/conformance@$conformance"
+fi
+ln -sf "$conformance/conformance" "$bin/"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
