@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -100,7 +101,14 @@ func (h *handler) updateVersion(r *request, a artifact, w resource.Write, e edit
 		return shown{}, invalidName(err)
 	}
 	show := func(v gallery.ImageVersion) shown { return showVersion(resource.Version{ImageVersion: v}) }
-	apply := func(v *gallery.ImageVersion, tree schema.Tree) error { return h.applyVersion(r, a, v, tree) }
+	apply := func(v *gallery.ImageVersion, tree schema.Tree) error {
+		stored := *v
+		err := h.applyVersion(r, a, v, tree)
+		if err == nil && w.MaybeCreateOnly && stored.ETag != 0 && reflect.DeepEqual(show(*v).tree, show(stored).tree) {
+			*v = stored // a repeated PUT spells out defaults, which must not count as a change
+		}
+		return err
+	}
 	ctx := r.Context()
 	if h.sourceReplaced(r, a) {
 		w.Operation.Warning, ctx = sourceReplacedWarning, audit.WithNote(ctx, sourceReplacedWarning)

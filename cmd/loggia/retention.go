@@ -99,6 +99,9 @@ func (c versionCommands) printRetention(r v1.Retention, err error) error {
 			fmt.Fprintf(c.err, " --keep-used %s", duration(time.Duration(p.KeepUsedSeconds)*time.Second))
 		}
 		fmt.Fprintln(c.err)
+		if p == (v1.RetentionPolicy{KeepUsedSeconds: p.KeepUsedSeconds}) {
+			fmt.Fprintln(c.err, "warning: --keep-used only spares versions; it has no effect without --keep, --max-versions or --max-age")
+		}
 	}
 	t := table{head: []string{"VERSION", "PUBLISHED", "ACTION", "REASON"}}
 	for _, d := range r.Versions {

@@ -73,8 +73,11 @@ func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1
 	warn := func(format string, args ...any) { p.Warn(v.Name + " " + fmt.Sprintf(format, args...)) }
 	defaultRegions := len(r.Version.TargetRegions) == 0 && len(image.DefaultRegions) > 0 && !r.NoDefaults
 	if lost := lostRegions(previous, v); len(lost) > 0 && !defaultRegions {
-		warn("will not be in %s, unlike %s; name all regions with --regions, or set them once with loggia image update --default-regions",
-			strings.Join(lost, ", "), previous.Name)
+		advice := "name all regions with --regions, or set them once with loggia image update --default-regions"
+		if len(image.DefaultRegions) > 0 {
+			advice = "the image's default regions apply only without --regions and --no-defaults"
+		}
+		warn("will not be in %s, unlike %s; %s", strings.Join(lost, ", "), previous.Name, advice)
 	}
 	if lost := lostDisks(previous, r.Sources); len(r.Sources) > 0 && len(lost) > 0 {
 		warn("has no data disk at LUN %s, unlike %s; publish adds one with --data-disk LUN=FILE", strings.Join(lost, ", "), previous.Name)

@@ -1,0 +1,45 @@
+//go:build full
+
+package e2e
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+// shellBlocks returns the sh blocks of a manual page.
+func shellBlocks(page string) (blocks []string) {
+	for _, match := range regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(page, -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
+// scriptEnv is the user's environment with the program under test in PATH. Requests to other hosts than loopback go
+// to a proxy that fails the test.
+func scriptEnv(t *testing.T, u user) []string {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		t.Errorf("a script tried to reach %s", r.Host)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	t.Cleanup(proxy.Close)
+	const direct = "127.0.0.1,localhost"
+	return u.with("PATH="+filepath.Dir(loggia)+":"+u.value("PATH"), "https_proxy="+proxy.URL, "HTTPS_PROXY="+proxy.URL,
+		"http_proxy="+proxy.URL, "HTTP_PROXY="+proxy.URL, "no_proxy="+direct, "NO_PROXY="+direct).env
+}
+
+// runScript runs commands in dir, stops at the first failure, and returns their output.
+func runScript(t *testing.T, u user, dir, script string) string {
+	t.Helper()
+	shell := exec.Command("timeout", "5m", "bash", "-exo", "pipefail", "-c", script) // timeout ends the process group
+	shell.Dir, shell.Env = dir, scriptEnv(t, u)
+	out, err := shell.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return string(out)
+}
