@@ -168,11 +168,18 @@ func replicaTable(list ...v1.VersionStatus) table {
 					fault = p.Reason + ": " + p.LastError
 				}
 				t.add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, p.State, lun(p.LUN), fmt.Sprint(p.Slot), p.Store,
-					size(p.Total), size(p.Have), size(p.Sent), size(p.Left), rate, eta, dash(sourceText(p)), dash(stepText(p)), fmt.Sprint(p.Retries), dash(p.Priority), size(p.BytesRead), fault)
+					size(p.Total), size(p.Have), size(p.Sent), leftText(p), rate, eta, dash(sourceText(p)), dash(stepText(p)), fmt.Sprint(p.Retries), dash(p.Priority), size(p.BytesRead), fault)
 			}
 		}
 	}
 	return t
+}
+
+func leftText(p v1.Replica) string {
+	if p.UpperBound {
+		return "at most " + size(p.Left)
+	}
+	return size(p.Left)
 }
 
 // stateText is a version's state, and why a disk of it could not be imported.
