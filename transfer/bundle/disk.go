@@ -1,0 +1,245 @@
+package bundle
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sort"
+	"sync"
+
+	"loggia/transfer/chunk"
+	"loggia/transfer/delta"
+	"loggia/transfer/manifest"
+)
+
+// Disk is one disk of a bundle. It is a publish.Source and a pull.Source, which verify the bytes that they read.
+// It is safe for concurrent use.
+type Disk struct {
+	ctx      context.Context // of ReadAt and NextData
+	root     manifest.Root
+	records  *records
+	base     *Source // may be nil
+	decoders sync.Pool
+}
+
+// Disk returns the disk at a position of a loaded bundle, after verifying that all of its data is in the bundle or
+// in base. base is the Source that the disk was written with, or nil. ctx also applies to ReadAt and NextData.
+func (r *Reader) Disk(ctx context.Context, position int, root chunk.ID, base *Source) (_ *Disk, err error) {
+	if position < 0 || position >= len(r.loaded) {
+		return nil, fmt.Errorf("disk %d of the bundle is not loaded", position)
+	}
+	d := &Disk{ctx: ctx, records: r.loaded[position], base: base}
+	d.decoders.New = func() any { return new(delta.Decoder) }
+	if d.root, err = manifest.Open(ctx, d.records, root); err == nil {
+		err = d.verify(ctx)
+	}
+	if errors.Is(err, errAbsent) || isManifestFault(err) {
+		err = corrupt("%v", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *Disk) verify(ctx context.Context) error {
+	verified := d.records.scratch.newTable()
+	return eachChunk(ctx, diskNodes{d}, d.root, func(ref chunk.Ref, _ int64) error {
+		if _, ok, err := d.records.chunks.get(ref.ID); err != nil {
+			return err
+		} else if !ok && d.base != nil {
+			_, err = d.base.locate(ref)
+			return err
+		}
+		if first, err := verified.add(ref.ID, 0); !first || err != nil {
+			return err
+		}
+		_, err := d.records.chunk(ref, d.decoder(ctx))
+		return err
+	})
+}
+
+// diskNodes finds the nodes of a manifest in the bundle, or else in the base.
+type diskNodes struct{ *Disk }
+
+func (d diskNodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+	node, err := d.records.Node(ctx, id)
+	if errors.Is(err, errAbsent) && d.base != nil {
+		return d.base.records.Node(ctx, id)
+	}
+	return node, err
+}
+
+// decoder blames the bundle for every failure, except for one to read a chunk that the base has.
+func (d *Disk) decoder(ctx context.Context) decodeFunc {
+	return func(encoded []byte, refs []chunk.Ref) (decoded, error) {
+		if !delta.Is(encoded) || d.base == nil {
+			chunks, err := d.records.scratch.decodeFrame(encoded, refs)
+			if err != nil {
+				return nil, corrupt("%v", err)
+			}
+			return chunks, nil
+		}
+		decoder := d.decoders.Get().(*delta.Decoder)
+		defer d.decoders.Put(decoder)
+		plain, err := decoder.Decode(ctx, encoded, refs, d.base)
+		switch {
+		case err == nil:
+			return split(bytes.Clone(plain), refs), nil
+		case ctx.Err() != nil, errors.Is(err, delta.ErrBase) && !errors.Is(err, errAbsent):
+			return nil, err
+		}
+		return nil, corrupt("%v", err)
+	}
+}
+
+// readChunks fills dst with the chunks, one after the other.
+func (d *Disk) readChunks(ctx context.Context, refs []chunk.Ref, dst []byte) error {
+	var fromBase []chunk.Ref
+	var targets [][]byte
+	for _, ref := range refs {
+		data, err := d.records.chunk(ref, d.decoder(ctx))
+		if errors.Is(err, errAbsent) && d.base != nil {
+			fromBase, targets = append(fromBase, ref), append(targets, dst[:ref.Length])
+		} else if err != nil {
+			return blameBundle(err)
+		}
+		copy(dst[:ref.Length], data)
+		dst = dst[ref.Length:]
+	}
+	if len(fromBase) == 0 {
+		return nil
+	}
+	data := make([]byte, totalLength(fromBase)) // so that one request fetches them all
+	if err := d.base.ReadChunks(ctx, fromBase, data); err != nil {
+		return fmt.Errorf("read the base: %w", blameBundle(err))
+	}
+	for _, target := range targets {
+		data = data[copy(target, data):]
+	}
+	return nil
+}
+
+// blameBundle reports a chunk that verify found, but which has another length here.
+func blameBundle(err error) error {
+	if errors.Is(err, errAbsent) {
+		return corrupt("%v", err)
+	}
+	return err
+}
+
+// extent is a chunk at an offset of the disk.
+type extent struct {
+	chunk.Ref
+	offset int64
+}
+
+func (e extent) end() int64 { return e.offset + int64(e.Length) }
+
+func extentsOf(root manifest.Root, span int64, leaf *manifest.Leaf) []extent {
+	extents, offset := make([]extent, 0, len(leaf.Entries)), span*root.Shape().Span
+	for _, e := range leaf.Entries {
+		if !e.Hole() {
+			extents = append(extents, extent{chunk.Ref(e), offset})
+		}
+		offset += int64(e.Length)
+	}
+	return extents
+}
+
+// extents returns the chunks of a span.
+func (d *Disk) extents(ctx context.Context, span int64) ([]extent, error) {
+	return cached(d.records.scratch, cacheKey{d, span}, func() ([]extent, int, error) {
+		const bytesPerExtent = 48
+		leaves := manifest.Leaves(diskNodes{d}, d.root)
+		leaves.SeekSpan(span)
+		ref, err := leaves.NextRef(ctx)
+		if errors.Is(err, io.EOF) || err == nil && ref.Span != span {
+			return nil, 0, nil
+		} else if err != nil {
+			return nil, 0, err
+		}
+		leaf, err := manifest.ReadLeaf(ctx, diskNodes{d}, d.root, ref)
+		if err != nil {
+			return nil, 0, err
+		}
+		return extentsOf(d.root, span, leaf), bytesPerExtent * len(leaf.Entries), nil
+	})
+}
+
+// extentsFrom returns the chunks of the span of offset that end after it.
+func (d *Disk) extentsFrom(offset int64) ([]extent, error) {
+	all, err := d.extents(d.ctx, offset/d.root.Shape().Span)
+	return all[sort.Search(len(all), func(i int) bool { return all[i].end() > offset }):], err
+}
+
+func (d *Disk) nextSpan(offset int64) int64 {
+	span := d.root.Shape().Span
+	return (offset/span + 1) * span
+}
+
+// Size returns the length of the disk.
+func (d *Disk) Size() int64 { return d.root.Length }
+
+// NextData returns the first run of data at or after offset. At the end it returns the disk's size twice.
+func (d *Disk) NextData(offset int64) (start, end int64, err error) {
+	extents, err := d.extentsFrom(offset)
+	if err == nil && len(extents) == 0 {
+		leaves := manifest.Leaves(diskNodes{d}, d.root)
+		leaves.SeekSpan(offset/d.root.Shape().Span + 1)
+		var next manifest.SpanRef
+		if next, err = leaves.NextRef(d.ctx); errors.Is(err, io.EOF) {
+			return d.Size(), d.Size(), nil
+		} else if err == nil {
+			extents, err = d.extents(d.ctx, next.Span)
+		}
+	}
+	if err != nil {
+		return 0, 0, err
+	}
+	start, end = max(offset, extents[0].offset), extents[0].end()
+	for _, e := range extents[1:] {
+		if e.offset != end {
+			break
+		}
+		end = e.end()
+	}
+	return start, end, nil
+}
+
+// ReadAt implements io.ReaderAt.
+func (d *Disk) ReadAt(b []byte, offset int64) (int, error) {
+	if offset < 0 {
+		return 0, fmt.Errorf("negative offset %d", offset)
+	}
+	n := max(0, min(int64(len(b)), d.Size()-offset))
+	var overlapping []extent
+	var refs []chunk.Ref
+	for at := offset; at < offset+n; at = d.nextSpan(at) {
+		extents, err := d.extentsFrom(at)
+		if err != nil {
+			return 0, err
+		}
+		for _, e := range extents {
+			if e.offset >= offset+n {
+				break
+			}
+			overlapping, refs = append(overlapping, e), append(refs, e.Ref)
+		}
+	}
+	data := make([]byte, totalLength(refs))
+	if err := d.readChunks(d.ctx, refs, data); err != nil {
+		return 0, err
+	}
+	clear(b[:n])
+	for _, e := range overlapping {
+		copy(b[max(0, e.offset-offset):n], data[max(0, offset-e.offset):e.Length])
+		data = data[e.Length:]
+	}
+	if n < int64(len(b)) {
+		return int(n), io.EOF
+	}
+	return int(n), nil
+}
