@@ -44,6 +44,7 @@ type Source struct {
 	LUN  int
 	Path string
 	Disk localimage.Disk
+	Root string // if known, the manifest root that Disk must have
 }
 
 // Publish uploads the sources and creates the version. It does not wait for replication.
@@ -85,6 +86,10 @@ func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRe
 		done, err := p.send(ctx, upload{name: name, source: s, request: request, fresh: r.Fresh, sha256: r.SHA256})
 		if uploads = append(uploads, done.ID); err != nil {
 			return v, err
+		}
+		if s.Root != "" && done.Root != s.Root {
+			return v, &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Resource: s.Path,
+				Message: fmt.Sprintf("its content has the digest %s instead of %s, so no version was created", done.Root, s.Root)}
 		}
 		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk})
 	}

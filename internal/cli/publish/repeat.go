@@ -38,11 +38,14 @@ func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, s
 		return have, otherContent
 	}
 	for i, s := range sources {
-		local, err := transfer.Root(ctx, s.Disk, transferOptions())
-		if err != nil {
-			return have, fmt.Errorf("%s: %w", s.Path, err)
+		if s.Root == "" {
+			local, err := transfer.Root(ctx, s.Disk, transferOptions())
+			if err != nil {
+				return have, fmt.Errorf("%s: %w", s.Path, err)
+			}
+			s.Root = local.Root.String()
 		}
-		if local.Root.String() != have.Disks[i].Root {
+		if s.Root != have.Disks[i].Root {
 			return have, otherContent
 		}
 	}

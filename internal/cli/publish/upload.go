@@ -59,6 +59,7 @@ func (p Publisher) send(ctx context.Context, u upload) (v1.Upload, error) {
 		return v1.Upload{ID: id}, fmt.Errorf("%s %s: %w", u.name, u.source.Path, err)
 	}
 	if !result.Root.IsZero() { // zero if an earlier run had completed the upload
+		done.Root = result.Root.String()
 		localimage.Remember(ctx, nodes, u.source.Disk.CacheKey(), result.Root)
 	}
 	return done, nil

@@ -20,9 +20,9 @@ var ErrUntrusted = errors.New("no trusted signature")
 // Name is a version as the user named it. Version may be latest or a channel.
 type Name struct{ Gallery, Image, Version string }
 
-// signedImage returns the GALLERY/IMAGE that the statement names. A directly shared gallery is signed under the name
+// SignedImage returns the GALLERY/IMAGE that the statement names. A directly shared gallery is signed under the name
 // in its unique name, SUBSCRIPTION-GALLERY.
-func (n Name) signedImage() string {
+func (n Name) SignedImage() string {
 	name := n.Gallery
 	if shared, ok := gallery.ParseSharedName(name); ok && shared.Kind == gallery.SharedDirect {
 		name = shared.Name[strings.LastIndexByte(shared.Name, '-')+1:] // gallery names have no dashes
@@ -38,7 +38,7 @@ func Statement(n Name, signedAs string, v v1.Version, actions []v1.CustomAction)
 	if err != nil || notNumber == nil && want.Compare(got) != 0 || !strings.EqualFold(v.Image, n.Image) {
 		return nil, fmt.Errorf("asked for %s/%s, but the cluster returned %.80q", n.Image, n.Version, v.Image+"/"+v.Name)
 	}
-	return v.Statement(cmp.Or(signedAs, n.signedImage()), actions)
+	return v.Statement(cmp.Or(signedAs, n.SignedImage()), actions)
 }
 
 // Actions returns the custom actions that the statement of v includes. An image has none.
@@ -60,28 +60,34 @@ type Policy struct {
 // scripts and actions that it passed here.
 func (p Policy) Verify(ctx context.Context, cl *client.Client, n Name, v v1.Version,
 	actions []v1.CustomAction) (signature.PublicKey, error) {
-	untrusted := func(why string) (signature.PublicKey, error) {
-		return signature.PublicKey{}, &gallery.Error{Kind: gallery.ErrVerification,
-			Resource: n.Gallery + "/" + n.Image + "/" + v.Name, Err: fmt.Errorf("%w: %s", ErrUntrusted, why)}
-	}
-	statement, err := Statement(n, p.SignedAs, v, actions)
-	if err != nil {
-		return untrusted(err.Error())
-	}
 	list, err := cl.Signatures(ctx, n.Gallery, n.Image, v.Name)
 	if errors.Is(err, gallery.ErrNotFound) { // deleted just now, or a cluster of an earlier release
-		return untrusted("the cluster has no signatures for it: " + err.Error())
+		return untrusted(n, v, "the cluster has no signatures for it: "+err.Error())
 	} else if err != nil {
 		return signature.PublicKey{}, err
 	}
+	return p.VerifyList(n, v, actions, list.Value)
+}
+
+// VerifyList is Verify for signatures that the caller already has.
+func (p Policy) VerifyList(n Name, v v1.Version, actions []v1.CustomAction, all []v1.Signature) (signature.PublicKey, error) {
+	statement, err := Statement(n, p.SignedAs, v, actions)
+	if err != nil {
+		return untrusted(n, v, err.Error())
+	}
 	var bundles [][]byte
-	for _, s := range list.Value {
+	for _, s := range all {
 		bundles = append(bundles, s.Bundle)
 	}
 	if key, ok := signature.Verify(statement, bundles, p.Keys); ok {
 		return key, nil
 	}
-	return untrusted(p.explain(list.Value))
+	return untrusted(n, v, p.explain(all))
+}
+
+func untrusted(n Name, v v1.Version, why string) (signature.PublicKey, error) {
+	return signature.PublicKey{}, &gallery.Error{Kind: gallery.ErrVerification,
+		Resource: n.Gallery + "/" + n.Image + "/" + v.Name, Err: fmt.Errorf("%w: %s", ErrUntrusted, why)}
 }
 
 // explain says why no signature passed. It relies on unauthenticated hints.
