@@ -15,7 +15,8 @@ import (
 
 func init() { register(operation{"apply a retention policy", 1, with((*sim).retain)}) }
 
-// retain keeps a policy of one version in effect for a pass of the leader. It must spare locked versions and the newest.
+// retain keeps a policy of one version in effect for a pass of the leader. It must spare locked versions, the
+// newest, and those that a channel needs.
 func (s *sim) retain(g galleryState) {
 	s.awaitCalm()
 	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1}) {
@@ -40,7 +41,7 @@ func (s *sim) endRetention(g galleryState) (deleted int) {
 		newest := !slices.ContainsFunc(versions, func(o version) bool {
 			return cmp.Or(len(o.name)-len(v.name), strings.Compare(o.name, v.name)) > 0
 		})
-		if newest || len(s.deleteLocks(v.id)) > 0 {
+		if onChannel, _ := s.channelNeeds(v, 2); newest || onChannel || len(s.deleteLocks(v.id)) > 0 {
 			s.violate(protected, "retention deleted %s", v)
 		}
 		s.note("    retention deleted %s", v)

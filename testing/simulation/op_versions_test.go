@@ -219,7 +219,12 @@ func (s *sim) pullOf(v version, by *user, galleryName string) reader {
 }
 
 func (s *sim) deleteVersion(v version) {
-	if s.write(request{by: v.owner.user, what: "delete " + v.String(), refused: s.deleteLocks(v.id), repeated: gallery.ErrNotFound,
+	onChannel, predictable := s.channelNeeds(v, 1)
+	if !predictable {
+		return
+	}
+	if s.write(request{by: v.owner.user, what: "delete " + v.String(), repeated: gallery.ErrNotFound,
+		refused: s.deleteLocks(v.id).when(onChannel, gallery.ErrInUse),
 		do: func(ctx context.Context, c *session) error {
 			return c.DeleteVersion(ctx, v.gallery, v.image, v.name, client.Precondition{})
 		}}) {
