@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/pem"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -53,5 +54,23 @@ func TestServiceLoginRenewsWithTheCurrentTokenFile(t *testing.T) {
 	c.session.renewAt = time.Time{}
 	if renewed := next("a.b.3"); renewed != "for a.b.3" {
 		t.Errorf("renewed as %q", renewed)
+	}
+}
+
+func TestIssuerAddWarnsOfPublicCI(t *testing.T) {
+	isolateUser(t)
+	url, ca := serveTLS(t, func(w http.ResponseWriter, r *http.Request) { // echoes the issuer, and contacts nobody
+		body, _ := io.ReadAll(r.Body)
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = w.Write(body)
+	})
+	for flag, want := range map[string]bool{"--auto-create": true, "--auto-create=false": false} {
+		var warnings strings.Builder
+		root := newRoot(io.Discard, &warnings)
+		root.SetArgs([]string{"acl", "issuer", "add", "ci", "--url", "https://gitlab.com", "--client-id", "loggia", flag,
+			"--address", url, "--cacert", ca, "--token", "t"})
+		if err := root.ExecuteContext(t.Context()); err != nil || strings.Contains(warnings.String(), "any stranger") != want {
+			t.Errorf("%s: %v, %q", flag, err, warnings.String())
+		}
 	}
 }

@@ -38,7 +38,13 @@ func (s *sim) checkEvents() {
 	if s.disturbed() {
 		return
 	}
-	for _, t := range s.tenants {
+	owners := slices.Clone(s.tenants)
+	for _, d := range s.unlogged {
+		if !slices.Contains(owners, d.owner) { // an operation can have a tenant of its own
+			owners = append(owners, d.owner)
+		}
+	}
+	for _, t := range owners {
 		i := slices.IndexFunc(s.unlogged, func(d download) bool { return d.owner == t })
 		if i < 0 || time.Since(s.unlogged[i].began) < 2*time.Second {
 			continue
