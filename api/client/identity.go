@@ -124,6 +124,12 @@ func (c *Client) Unassign(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "acl", "assignments", id)})
 }
 
+// UnassignRole removes the assignment that Assign makes for the same request.
+func (c *Client) UnassignRole(ctx context.Context, r v1.AssignmentRequest) error {
+	q := url.Values{"role": {r.Role}, "principal": {r.Principal}, "scope": {r.Scope}}
+	return c.do(ctx, call{method: remove, path: "/v1/acl/assignments", query: q})
+}
+
 func send[T any](ctx context.Context, c *Client, method, path string, in any) (T, error) {
 	var out T
 	return out, c.do(ctx, call{method: method, path: path, in: in, out: &out})

@@ -67,6 +67,11 @@ func (c *Client) Images(ctx context.Context, g string) (v1.List[v1.Image], error
 	return fetch[v1.List[v1.Image]](ctx, c, escape("v1", "galleries", g, "images"), nil)
 }
 
+// Applications lists the application definitions of a gallery. Their names start with "@".
+func (c *Client) Applications(ctx context.Context, g string) (v1.List[v1.Image], error) {
+	return fetch[v1.List[v1.Image]](ctx, c, escape("v1", "galleries", g, "applications"), nil)
+}
+
 // Image returns one image definition.
 func (c *Client) Image(ctx context.Context, g, i string) (v1.Image, error) {
 	return fetch[v1.Image](ctx, c, escape("v1", "galleries", g, "images", i), nil)

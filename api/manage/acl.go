@@ -62,6 +62,8 @@ type RoleService interface {
 	Assignments(ctx context.Context, principal string) ([]resource.Assignment, error)
 	Assign(ctx context.Context, a gallery.RoleAssignment) (resource.Assignment, error)
 	Unassign(ctx context.Context, id string) error
+	// UnassignRole removes what Assign makes of the same names.
+	UnassignRole(ctx context.Context, a gallery.RoleAssignment) error
 }
 
 // ListLoginIssuers serves GET /v1/login.
@@ -167,6 +169,13 @@ func (h *Handler) CreateAssignment(r *http.Request, in v1.AssignmentRequest) (v1
 // DeleteAssignment serves DELETE /v1/acl/assignments/{id}.
 func (h *Handler) DeleteAssignment(r *http.Request) error {
 	return h.s.Roles.Unassign(r.Context(), r.PathValue("id"))
+}
+
+// UnassignRole serves DELETE /v1/acl/assignments.
+func (h *Handler) UnassignRole(r *http.Request) error {
+	q := r.URL.Query()
+	return h.s.Roles.UnassignRole(r.Context(), gallery.RoleAssignment{
+		Principal: gallery.PrincipalID(q.Get("principal")), Role: gallery.RoleID(q.Get("role")), Scope: q.Get("scope")})
 }
 
 // ListPrincipals serves GET /v1/acl/principals.

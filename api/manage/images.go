@@ -26,6 +26,15 @@ func (h *Handler) ListImages(r *http.Request) (out v1.List[v1.Image], err error)
 		all, err := h.s.Sharing.SharedImages(r.Context(), ref, q)
 		return list(each(all, toSharedImage)), err
 	}
+	return h.listDefinitions(r, gallery.ArtifactImage)
+}
+
+// ListApplications serves GET /v1/galleries/{g}/applications.
+func (h *Handler) ListApplications(r *http.Request) (v1.List[v1.Image], error) {
+	return h.listDefinitions(r, gallery.ArtifactApplication)
+}
+
+func (h *Handler) listDefinitions(r *http.Request, kind gallery.ArtifactKind) (out v1.List[v1.Image], err error) {
 	ref, err := galleryRef(r)
 	if err != nil {
 		return out, err
@@ -33,7 +42,7 @@ func (h *Handler) ListImages(r *http.Request) (out v1.List[v1.Image], err error)
 	if _, err := h.s.Galleries.Gallery(r.Context(), ref); err != nil {
 		return out, err
 	}
-	all, err := h.s.Galleries.Images(r.Context(), ref, gallery.ArtifactImage)
+	all, err := h.s.Galleries.Images(r.Context(), ref, kind)
 	return list(each(all, toImage)), err
 }
 

@@ -90,6 +90,9 @@ func (h Handlers) identity() []Route {
 		{Pattern: "POST /v1/acl/assignments", ID: "createAssignment", Summary: "Assign a role",
 			Mode: Write, At: authz.ByHandler,
 			Params: "subscription resourceGroup", Handler: jsonInOut(h.Manage.CreateAssignment)},
+		{Pattern: "DELETE /v1/acl/assignments", ID: "unassignRole", Summary: "Remove the assignment of a role to a principal at a scope",
+			Mode: Write, At: authz.ByHandler, Handler: noBody(h.Manage.UnassignRole),
+			Params: "assignment.role assignment.principal assignment.scope subscription resourceGroup"},
 		// The row names the scope.
 		{Pattern: "DELETE /v1/acl/assignments/{id}", ID: "deleteAssignment", Summary: "Remove a role assignment",
 			Mode: Write, At: authz.ByHandler, Handler: noBody(h.Manage.DeleteAssignment)},

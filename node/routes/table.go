@@ -78,6 +78,7 @@ func (h Handlers) Table() []Route {
 	}
 	add("Galleries", h.galleries())
 	add("Images", h.images())
+	add("Images", h.applications())
 	add("Versions", h.versions())
 	add("Versions", h.signatures())
 	add("Channels", h.channels())

@@ -117,10 +117,7 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 		return resource.Assignment{}, err
 	}
 	name := string(r.Principal)
-	p, err := s.principal(ctx, v, name, tenant)
-	if guest := v.Principal(gallery.PrincipalID(strings.ToLower(name))); guest != nil {
-		p, err = guest, nil // a principal of another tenant can be named by its object id only
-	}
+	p, err := s.assignee(ctx, v, name, tenant)
 	if err != nil {
 		return resource.Assignment{}, err
 	}
@@ -148,6 +145,40 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 		return resource.Assignment{}, err
 	}
 	return withNames(s.o.State(), &made), nil
+}
+
+// assignee resolves the principal of an assignment in a tenant.
+func (s *Roles) assignee(ctx context.Context, v *state.View, name string, tenant gallery.TenantID) (*gallery.Principal, error) {
+	if guest := v.Principal(gallery.PrincipalID(strings.ToLower(name))); guest != nil {
+		return guest, nil // a principal of another tenant can be named by its object id only
+	}
+	return s.principal(ctx, v, name, tenant)
+}
+
+// UnassignRole implements manage.Services.Roles.
+func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) error {
+	v := s.o.State()
+	scope, tenant, err := s.scope(ctx, v, r.Scope)
+	if err != nil {
+		return err
+	}
+	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", scope, scope); err != nil {
+		return err
+	}
+	p, err := s.assignee(ctx, v, string(r.Principal), tenant)
+	if err != nil {
+		return err
+	}
+	what, err := role(v, tenant, string(r.Role))
+	if err != nil {
+		return err
+	}
+	a := v.AssignmentOf(p.ID, gallery.RoleID(what.ID), scope)
+	if a == nil {
+		return errorf(gallery.ErrNotFound, "the role %s is not assigned to %.100q at exactly the scope %s", what.Name, r.Principal, scope)
+	}
+	_, err = s.propose(ctx, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID})
+	return err
 }
 
 // Unassign implements manage.Services.Roles. Without the right to see an assignment it does not exist.
