@@ -12,6 +12,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/internal/cli/doctor"
+	"loggia/internal/cli/lookup"
 	"loggia/internal/clientsecret"
 	"loggia/internal/textinput"
 )
@@ -193,8 +194,9 @@ func (c aclCommands) showPrincipalCommand() *cobra.Command {
 		if err := addFederationRows(cmd.Context(), cl, p, &t); err != nil {
 			return err
 		}
+		groups := c.labels(cmd.Context(), cl, lookup.Principals)
 		for _, g := range p.Groups {
-			t.add("in group "+g, "", "", "", "", "")
+			t.add("in group "+groups.Label(g), "", "", "", "", "")
 		}
 		return c.print(p, t)
 	})}
@@ -224,8 +226,12 @@ func (c aclCommands) secretCommand() *cobra.Command {
 	})}
 	add.Flags().StringVar(&r.Name, "name", "", "label for the secret")
 	add.Flags().StringVar(&r.TTL, "ttl", "", "lifetime of the secret (default: 1 year)")
-	cmd.AddCommand(add, &cobra.Command{Use: "remove PRINCIPAL SECRET-ID", Short: "Remove a client secret", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		return cl.RemoveSecret(cmd.Context(), args[0], args[1])
+	cmd.AddCommand(add, &cobra.Command{Use: "remove PRINCIPAL SECRET", Short: "Remove a client secret, by name or id", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		id, err := lookup.Secret(cmd.Context(), cl, args[0], args[1])
+		if err != nil {
+			return err
+		}
+		return cl.RemoveSecret(cmd.Context(), args[0], id)
 	})})
 	return cmd
 }
@@ -288,24 +294,6 @@ func (c aclCommands) groupCommand() *cobra.Command {
 
 func (c aclCommands) roleCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "role", Short: "Manage roles and their assignments"}
-	var principal string
-	assignments := &cobra.Command{Use: "assignments", Short: "List role assignments", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		l, err := cl.Assignments(cmd.Context(), principal)
-		if err != nil {
-			return err
-		}
-		return c.print(l.Value, assignmentTable(l.Value...))
-	})}
-	assignments.Flags().StringVar(&principal, "principal", "", "list only this principal's assignments")
-	var scope string
-	assign := &cobra.Command{Use: "assign ROLE PRINCIPAL", Short: "Assign a role to a principal at a scope", Args: cobra.ExactArgs(2), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		a, err := cl.Assign(cmd.Context(), v1.AssignmentRequest{Role: args[0], Principal: args[1], Scope: scope})
-		if err != nil {
-			return err
-		}
-		return c.print(a, assignmentTable(a))
-	})}
-	assign.Flags().StringVar(&scope, "scope", "", "a resource's id, or / for everything (default: the selected subscription or resource group)")
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the roles that can be assigned", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Roles(cmd.Context())
@@ -317,19 +305,8 @@ func (c aclCommands) roleCommand() *cobra.Command {
 				t.add(r.ID, r.Name, yes(r.BuiltIn), r.Description)
 			}
 			return c.print(l.Value, t)
-		})}, c.roleShow(), c.roleCreate(), c.roleDelete(), assignments, assign,
-		&cobra.Command{Use: "unassign ASSIGNMENT-ID", Short: "Remove a role assignment", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.Unassign(cmd.Context(), args[0])
-		})})
+		})}, c.roleShow(), c.roleCreate(), c.roleDelete(), c.roleAssignments(), c.roleAssign(), c.roleUnassign())
 	return cmd
-}
-
-func assignmentTable(list ...v1.Assignment) table {
-	t := table{head: []string{"ID", "ROLE", "PRINCIPAL", "NAME", "SCOPE"}}
-	for _, a := range list {
-		t.add(a.ID, a.Role, a.Principal, a.Name, a.Scope)
-	}
-	return t
 }
 
 func issuerTable(list ...v1.Issuer) table {

@@ -72,7 +72,7 @@ func (c activityCommands) activityExportList() *cobra.Command {
 func (c activityCommands) activityExportCreate() *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create or replace an export of new events", Args: cobra.ExactArgs(1),
 		Example: "  loggia activity export create audit --destination siem --category Administrative,Security"}
-	destination := cmd.Flags().String("destination", "", "name of an entry of activity.destinations in the server configuration")
+	destination := cmd.Flags().String("destination", "", "name of an entry of activity.destinations in the server configuration (required)")
 	categories := cmd.Flags().StringSlice("category", gallery.EventCategories(), "categories to deliver")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if *destination == "" || strings.Contains(*destination, "/") {

@@ -31,38 +31,79 @@ func (c appCommands) appCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "app", Short: "Manage VM applications",
 		Long: `A VM application is a package with an optional default configuration. It is published, replicated and
 verified like an image. In status, wait and version commands, refer to it as GALLERY/@APP/VERSION.`}
-	cmd.AddCommand(c.appCreate(), c.appUpdate(), c.appPublish(), c.appPull(),
+	cmd.AddCommand(c.appList(), c.appShow(), c.appCreate(), c.appUpdate(), c.appPublish(), c.appPull(),
 		c.appInstall(), c.appRemove(), c.appRun(), c.appStatus(),
-		c.definitionDelete("delete GALLERY/APP", "Delete an application that has no versions", appName))
+		c.definitionDelete("delete GALLERY/APP", "Delete an application from its gallery", appName))
 	return cmd
+}
+
+func (c appCommands) appList() *cobra.Command {
+	return &cobra.Command{Use: "list GALLERY", Short: "List the applications of a gallery", Args: cobra.ExactArgs(1),
+		Example: "  loggia app list prod",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			apps, err := cl.Applications(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			t := table{head: []string{"APPLICATION", "OS", "DESCRIPTION", "UPDATED"}}
+			for _, a := range apps.Value {
+				t.add(a.Gallery+"/"+a.Name, a.OSType, dash(a.Description), when(a.Updated))
+			}
+			return c.print(apps.Value, t)
+		})}
+}
+
+func (c appCommands) appShow() *cobra.Command {
+	return &cobra.Command{Use: "show GALLERY/APP[/VERSION]", Short: "Show an application, or a version with its scripts",
+		Args: cobra.ExactArgs(1), Example: "  loggia app show prod/agent\n  loggia app show prod/agent/latest",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			n, err := appName(args[0], min(max(strings.Count(args[0], "/")+1, 2), 3))
+			if err != nil {
+				return err
+			}
+			if len(n) == 3 {
+				return c.showVersion(cmd.Context(), cl, n, "")
+			}
+			a, err := cl.Image(cmd.Context(), n[0], n[1])
+			if err != nil {
+				return err
+			}
+			t := definitionDetails(a)
+			versions, _ := cl.Versions(cmd.Context(), n[0], n[1]) // a role may cover only the definition
+			var numbers []string
+			for _, v := range versions.Value {
+				numbers = append(numbers, v.Name)
+			}
+			t.detail("Versions", strings.Join(numbers, ", "))
+			return c.print(a, t)
+		})}
 }
 
 func (c appCommands) appCreate() *cobra.Command {
 	var i v1.Image
-	var tag []string
 	cmd := &cobra.Command{Use: "create GALLERY/APP", Short: "Create or change an application definition", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
 	f.StringVar(&i.OSType, "os-type", "Linux", "Linux or Windows")
-	f.StringVar(&i.Description, "description", "", "")
+	f.StringVar(&i.Description, "description", "", "free-text description")
 	f.StringVar(&i.Location, "location", "", "region (default: the gallery's)")
-	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
+	addTagFlags(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[0], 2)
 		if err != nil {
 			return err
 		}
 		i.Gallery, i.Name = n[0], n[1]
-		if i.Tags, err = tags(tag); err != nil {
+		if i.Tags, err = initialTags(cmd); err != nil {
 			return err
 		}
 		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) {
-			return galleryCommands(c).patchDefinition(cmd, cl, n, updateFlags{tags: tag})
+			return galleryCommands(c).patchDefinition(cmd, cl, n, updateFlags{})
 		}
 		if err != nil {
 			return err
 		}
-		return c.print(made, imageTable(made))
+		return c.print(made, definitionDetails(made))
 	})
 	return cmd
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -193,24 +192,4 @@ func (c channelCommands) channelDelete() *cobra.Command {
 		return cl.DeleteChannel(cmd.Context(), n[0], n[1], n[2], *precondition)
 	})
 	return cmd
-}
-
-// channelPath proposes the next part of GALLERY/IMAGE/CHANNEL.
-func channelPath(ctx context.Context, cl *client.Client, typed string) (paths []string) {
-	n := strings.Split(typed, "/")
-	if len(n) != 3 {
-		return path(3)(ctx, cl, typed)
-	}
-	for _, name := range channelNames(ctx, cl, n[0], n[1]) {
-		paths = append(paths, n[0]+"/"+n[1]+"/"+name)
-	}
-	return paths
-}
-
-func channelNames(ctx context.Context, cl *client.Client, g, i string) (names []string) {
-	channels, _ := cl.Channels(ctx, g, i) // nothing to offer is no error
-	for _, c := range channels.Value {
-		names = append(names, c.Name)
-	}
-	return names
 }

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/internal/cli/lookup"
 )
 
 // clusterCommands manages regions and members.
@@ -101,7 +103,7 @@ func regionTable(list ...v1.Region) table {
 }
 
 func (c clusterCommands) membersCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+	list := &cobra.Command{Use: "list", Short: "List the cluster's nodes", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		l, err := cl.Members(cmd.Context())
 		if err != nil {
 			return err
@@ -112,7 +114,9 @@ func (c clusterCommands) membersCommand() *cobra.Command {
 		}
 		return c.print(l.Value, t)
 	})}
-	cmd.AddCommand(c.removeMemberCommand(), c.joinTokenCommand())
+	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: list.RunE,
+		Long: "List and manage the cluster's nodes. NODE is an id, its first 8 characters, an address, a host name, or a region with one node."}
+	cmd.AddCommand(list, c.removeMemberCommand(), c.joinTokenCommand())
 	return cmd
 }
 
@@ -139,7 +143,7 @@ func (c clusterCommands) joinTokenCommand() *cobra.Command {
 		return c.print(tok, table{rows: [][]string{{tok.Token}}})
 	})}
 	f := cmd.Flags()
-	f.StringVar(&r.Region, "region", "", "region of the node")
+	f.StringVar(&r.Region, "region", "", "region of the node (required)")
 	f.StringVar(&r.Zone, "zone", "", "zone of the node")
 	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter or standby (non-voter)")
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token")
@@ -165,7 +169,7 @@ func (c clusterCommands) tokenCommand() *cobra.Command {
 		return c.print(t, table{rows: [][]string{{t.Secret}}})
 	})}
 	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you)")
-	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 720h (default: does not expire)")
+	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 30d (default: does not expire)")
 	cmd.AddCommand(create,
 		&cobra.Command{Use: "list", Short: "List the access tokens", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Tokens(cmd.Context())
@@ -173,13 +177,18 @@ func (c clusterCommands) tokenCommand() *cobra.Command {
 				return err
 			}
 			t := table{head: []string{"ID", "NAME", "PRINCIPAL", "CREATED", "EXPIRES"}}
+			principals := c.labels(cmd.Context(), cl, lookup.Principals)
 			for _, k := range l.Value {
-				t.add(k.ID, k.Name, dash(k.Principal), when(k.Created), when(k.Expires))
+				t.add(k.ID, k.Name, cmp.Or(principals.Label(k.Principal), "(operator)"), when(k.Created), when(k.Expires))
 			}
 			return c.print(l.Value, t)
 		})},
-		&cobra.Command{Use: "delete ID", Short: "Revoke an access token", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.DeleteToken(cmd.Context(), args[0])
+		&cobra.Command{Use: "delete TOKEN", Short: "Revoke an access token, by name or id", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			id, err := lookup.Token(cmd.Context(), cl, args[0])
+			if err != nil {
+				return err
+			}
+			return cl.DeleteToken(cmd.Context(), id)
 		})},
 	)
 	return cmd

@@ -2,82 +2,145 @@ package main
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"loggia/api/client"
+	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // completeFor is how long a shell waits for names from the cluster.
 const completeFor = 2 * time.Second
 
-// words are what a shell may put where something was typed. One that ends with / or = may go on.
+// words are what a shell may put where something was typed. One that ends with / may go on.
+// A list that cannot be read offers nothing, because completion has no way to show an error.
 type words func(ctx context.Context, cl *client.Client, typed string) []string
 
 // completer offers names from the cluster to a shell.
 type completer struct{ *cli }
 
-// complete lets the shell complete arguments and flags with what the cluster has.
-func (c completer) complete(root *cobra.Command) {
-	for path, steps := range map[string][]words{
-		"gallery show": {path(1)}, "gallery delete": {path(1)}, "image list": {path(1)}, "image show": {path(2)}, "image delete": {path(2)},
-		"version list": {path(2)}, "version show": {path(3)}, "version update": {path(3)}, "version delete": {path(3)},
-		"publish": {nil, path(2)}, "import": {nothing, path(2)}, "verify": {nil, path(3)}, "pull": {path(3)}, "status": {path(3)}, "wait": {path(3)},
-		"gallery update": {path(1)}, "image update": {path(2)},
-		"mirror create": {path(2)}, "mirror show": {path(2)}, "mirror sync": {path(2)}, "mirror delete": {path(2)},
-		"version revoke": {path(3)}, "channel list": {path(2)}, "channel set": {channelPath, nothing},
-		"channel history": {channelPath}, "channel rollback": {channelPath}, "channel delete": {channelPath},
-		"region show": {knownRegions}, "region remove": {knownRegions},
-	} {
-		cmd, _, err := root.Find(strings.Fields(path))
-		if err != nil {
-			panic(err) // a path above is wrong
-		}
-		cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-			switch {
-			case len(args) >= len(steps):
-				return nil, cobra.ShellCompDirectiveNoFileComp
-			case steps[len(args)] == nil:
-				return nil, cobra.ShellCompDirectiveDefault // a file
-			}
-			return c.propose(steps[len(args)], typed)
-		}
+// complete gives all commands completion by the placeholders of their usage lines and the names of their flags.
+// A command's own ValidArgsFunction or flag completion takes precedence.
+func (c completer) complete(cmd *cobra.Command) {
+	if cmd.ValidArgsFunction == nil && len(placeholders(cmd)) > 0 {
+		cmd.ValidArgsFunction = c.completeArgument
 	}
-	c.completeFlags(root)
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+		if f := c.flagCompletion(cmd, flag.Name); f != nil {
+			_ = cmd.RegisterFlagCompletionFunc(flag.Name, f) // fails if the flag has its own
+		}
+	})
+	for _, sub := range cmd.Commands() {
+		c.complete(sub)
+	}
 }
 
-// completeFlags goes through all commands. The daemons' regions are new names: nothing is proposed there.
-func (c completer) completeFlags(cmd *cobra.Command) {
+// fileForms are the placeholders of local paths.
+var fileForms = []string{"FILE", "DIR", "PACKAGE", "BUNDLE"}
+
+func (c completer) completeArgument(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	forms := placeholders(cmd)
+	form := forms[min(len(args), len(forms)-1)]
+	if len(args) >= len(forms) && !strings.HasSuffix(form, "...") {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	if slices.Contains(fileForms, strings.Trim(form, "[].")) {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	if ask := c.argumentWords(cmd, form, args); ask != nil {
+		return c.propose(ask, typed)
+	}
+	return nil, cobra.ShellCompDirectiveNoFileComp
+}
+
+// argumentWords returns the source of an argument's values, or nil if only the user knows them.
+func (c completer) argumentWords(cmd *cobra.Command, form string, before []string) words {
+	parent := cmd.Parent().Name()
+	if form = strings.TrimSuffix(form, "..."); strings.Contains(form, "GALLERY") {
+		return pathFormOf(cmd, form).words
+	}
+	if cmd.Name() == "create" && len(before) == 0 { // a new name
+		return nil
+	}
+	switch form = strings.Trim(form, "[]"); {
+	case form == "SOURCE":
+		return path(3)
+	case form == "VERSION" && len(before) > 0:
+		return versionsOf(before[0])
+	case form == "SECRET" && len(before) > 0:
+		return secretsOf(before[0])
+	case form == "KEY-ID" && cmd.Name() != "add" && len(before) > 0:
+		return keysOf(before[0])
+	case form == "GROUP" && parent == "resource-group":
+		return resourceGroupNames
+	case form == "NAME" && cmd.Name() != "add":
+		return c.namesOfKind(cmd)
+	}
+	return map[string]words{
+		"REGION": knownRegions, "REGION/NAME": storeNames, "NODE": nodeIDs, "ROLE": roleNames, "TOKEN": tokenNames, "QUOTA": quotaNames,
+		"PRINCIPAL": principalNames(""), "GROUP": principalNames(gallery.KindGroup), "SUBSCRIPTION": subscriptionNames,
+	}[form]
+}
+
+// pathFormOf reads a placeholder such as GALLERY/APP[/VERSION].
+func pathFormOf(cmd *cobra.Command, form string) pathForm {
+	inner := strings.TrimPrefix(form, "[")
+	required, _, _ := strings.Cut(inner, "[")
+	p := pathForm{min: strings.Count(required, "/") + 1, max: strings.Count(form, "/") + 1,
+		images: true, apps: cmd.Parent().Name() != "image", onlyChannels: strings.HasSuffix(form, "CHANNEL")}
+	if strings.Contains(form, "APP") {
+		p.images, p.bareApps = false, true
+	}
+	if slices.Contains([]string{"publish", "import", "copy"}, cmd.Name()) && p.max == 3 { // the version is new
+		p.min, p.max, p.apps = 2, 2, p.bareApps
+	}
+	return p
+}
+
+// flagCompletion returns nil for a flag that the shell completes as a file.
+func (c completer) flagCompletion(cmd *cobra.Command, flag string) cobra.CompletionFunc {
+	top, _, _ := strings.Cut(subcommandPath(cmd), " ")
 	fixed := map[string][]string{
 		"format": {"raw", "qcow2", "vhd", "vhdx", "vmdk", "vdi"}, "wait": {"all", "local", "none"}, "for": {"all", "local"}, "seat": {"voter", "standby"},
 		"os-type": {"Linux", "Windows"}, "os-state": {"Generalized", "Specialized"}, "generation": {"V1", "V2"}, "architecture": {"x64", "Arm64"},
-		"links": {linksAuto, linksAlways, linksNever},
+		"links": {linksAuto, linksAlways, linksNever}, "deltas": {"auto", "always", "never"}, "priority": {"high", "normal", "low"},
+		"kind": {"service", "user", "group"}, "level": {string(gallery.LockCanNotDelete), string(gallery.LockReadOnly)},
+		"category": gallery.EventCategories(),
 	}
-	if cmd.Name() == "pull" { // what is written, not what is read
+	asked := map[string]words{
+		"regions": listOf(knownRegions), "default-regions": listOf(knownRegions), "region": knownRegions, "location": knownRegions,
+		"base": path(3), "gallery": path(1), "scope": pathForm{min: 1, max: 3, images: true, apps: true}.words,
+		"principal": principalNames(""), "caller": principalNames(""), "tenant": tenantNames, "tenant-ids": listOf(tenantNames),
+		"subscription": subscriptionNames, "subscription-ids": listOf(subscriptionNames), "resource-group": resourceGroupNames,
+		"encryption-set": c.encryptionSetNames, "default-encryption-set": c.encryptionSetNames,
+	}
+	switch top {
+	case cmd.Root().Name():
+		fixed["output"] = formats[:3]
+	case "pull": // what is written, not what is read
 		fixed["format"] = outputFormats
+	case "url":
+		fixed["format"] = []string{"raw", "qcow2", "vhd"}
+	case "limit", "region":
+		maps.Copy(asked, map[string]words{"from": knownRegions, "to": knownRegions, "from-node": nodeIDs, "to-node": nodeIDs})
+	case "server", "dev", "init", "config": // their regions are new names
+		asked = nil
 	}
-	asked := map[string]words{"regions": moreRegions, "region": knownRegions, "location": knownRegions, "base": path(3)}
-	has := func(flag string) bool { return cmd.LocalNonPersistentFlags().Lookup(flag) != nil }
-	for flag, list := range fixed {
-		if has(flag) {
-			_ = cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(list, cobra.ShellCompDirectiveNoFileComp)) // it is there, and once
+	if list := fixed[flag]; list != nil {
+		return cobra.FixedCompletions(list, cobra.ShellCompDirectiveNoFileComp)
+	}
+	if ask := asked[flag]; ask != nil {
+		return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+			return c.propose(ask, typed)
 		}
 	}
-	for flag, ask := range asked {
-		if has(flag) && cmd.Name() != "server" && cmd.Name() != "dev" {
-			_ = cmd.RegisterFlagCompletionFunc(flag, func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-				return c.propose(ask, typed)
-			})
-		}
-	}
-	if !cmd.HasParent() {
-		_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats[:3], cobra.ShellCompDirectiveNoFileComp))
-	}
-	for _, sub := range cmd.Commands() {
-		c.completeFlags(sub)
-	}
+	return nil
 }
 
 // propose asks for words that begin with what was typed. A cluster that cannot be asked has none to offer.
@@ -92,74 +155,18 @@ func (c completer) propose(ask words, typed string) ([]string, cobra.ShellCompDi
 	directive := cobra.ShellCompDirectiveNoFileComp
 	var out []string
 	for _, w := range ask(ctx, cl, typed) {
-		if strings.HasPrefix(w, typed) {
-			out = append(out, w)
+		if !strings.HasPrefix(w, typed) || !safeForShell(w) {
+			continue
 		}
-		if strings.HasSuffix(w, "/") {
+		if out = append(out, w); strings.HasSuffix(w, "/") {
 			directive |= cobra.ShellCompDirectiveNoSpace
 		}
 	}
 	return out, directive
 }
 
-// path proposes the next part of a name of so many parts: GALLERY, GALLERY/IMAGE or GALLERY/IMAGE/VERSION.
-func path(parts int) words {
-	return func(ctx context.Context, cl *client.Client, typed string) []string {
-		have := strings.Split(typed, "/")
-		have = have[:len(have)-1]
-		var names []string
-		switch len(have) {
-		case 0:
-			l, _ := cl.Galleries(ctx) // nothing to offer is no error
-			for _, g := range l.Value {
-				names = append(names, g.Name)
-			}
-		case 1:
-			l, _ := cl.Images(ctx, have[0])
-			for _, i := range l.Value {
-				names = append(names, i.Name)
-			}
-		case 2:
-			l, _ := cl.Versions(ctx, have[0], have[1])
-			for _, v := range l.Value {
-				names = append(names, v.Name)
-			}
-			if len(names) > 0 {
-				names = append(names, "latest")
-			}
-			names = append(names, channelNames(ctx, cl, have[0], have[1])...)
-		}
-		last := ""
-		if len(have)+1 < parts {
-			last = "/"
-		}
-		for i, n := range names {
-			names[i] = strings.Join(append(have, n), "/") + last
-		}
-		return names
-	}
-}
-
-// nothing is proposed where only the user knows.
-func nothing(context.Context, *client.Client, string) []string { return nil }
-
-func knownRegions(ctx context.Context, cl *client.Client, _ string) []string {
-	var out []string
-	l, _ := cl.Regions(ctx) // nothing to offer is no error
-	for _, r := range l.Value {
-		out = append(out, r.Name)
-	}
-	return out
-}
-
-// moreRegions proposes the next of REGION,REGION,...
-func moreRegions(ctx context.Context, cl *client.Client, typed string) []string {
-	before := typed[:strings.LastIndexByte(typed, ',')+1]
-	var out []string
-	for _, r := range knownRegions(ctx, cl, "") {
-		if !strings.Contains(","+before, ","+r+",") && !strings.Contains(","+before, ","+r+"=") {
-			out = append(out, before+r)
-		}
-	}
-	return out
+// safeForShell rejects names that other users chose and that a completion script could expand or misread.
+func safeForShell(word string) bool {
+	return word != "" && !strings.HasPrefix(word, ":") && !strings.ContainsAny(word, "$`\\\"';&|<>(){}[]*?!~#") &&
+		printable.Line(word) == word && !strings.Contains(word, "\t")
 }

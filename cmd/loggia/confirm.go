@@ -46,8 +46,7 @@ var deletions = map[string]deletion{
 }
 
 // nouns names what a parent command manages, where its name does not.
-var nouns = map[string]string{"app": "application", "export": "activity export", "federation": "federated credential",
-	"resource-group": "resource group"}
+var nouns = map[string]string{"export": "activity export", "federation": "federated credential"}
 
 func defaultDeletion(cmd *cobra.Command) deletion {
 	noun := cmd.Parent().Name()

@@ -50,7 +50,11 @@ func addSynonyms(cmd *cobra.Command) {
 			return slices.Contains(verbs, sibling.Name()) || slices.ContainsFunc(verbs, sibling.HasAlias)
 		}
 		other := func(sibling *cobra.Command) bool { return sibling != cmd && answers(sibling) }
-		if !answers(cmd) || slices.ContainsFunc(cmd.Parent().Commands(), other) {
+		if !answers(cmd) {
+			continue
+		}
+		if slices.ContainsFunc(cmd.Parent().Commands(), other) {
+			cmd.SuggestFor = append(cmd.SuggestFor, verbs...)
 			continue
 		}
 		for _, verb := range verbs {

@@ -40,6 +40,8 @@ func TestConventions(t *testing.T) {
 			checkConfirmation(t, cmd)
 			checkRequiredFlags(t, cmd)
 			checkFlagHelp(t, cmd)
+			checkTagFlags(t, cmd)
+			checkCompletion(t, cmd)
 		})
 	}
 }
@@ -97,6 +99,37 @@ func checkFlagHelp(t *testing.T, cmd *cobra.Command) {
 			t.Errorf("--%s shows its default as %s", flag.Name, flag.DefValue)
 		}
 	})
+}
+
+func checkTagFlags(t *testing.T, cmd *cobra.Command) {
+	changes := cmd.Name() == "update" || strings.Contains(cmd.Short, "or change")
+	if changes && cmd.Flag("tag") != nil && (cmd.Flag("add-tag") == nil || cmd.Flag("remove-tag") == nil) {
+		t.Error("can only replace all tags; use addTagFlags")
+	}
+}
+
+// checkCompletion requires a source for each argument that names something in the cluster.
+func checkCompletion(t *testing.T, cmd *cobra.Command) {
+	freeText := append([]string{"URL", "REASON", "RATE", "LIMIT", "N", "ACTION", "ID", "ID|URL"}, fileForms...)
+	isNew := cmd.Name() == "create" || cmd.Name() == "add"
+	for i, form := range placeholders(cmd) {
+		bare := strings.Trim(form, "[].")
+		if cmd.ValidArgsFunction != nil || slices.Contains(freeText, bare) || isNew && (i == 0 || bare == "KEY-ID") {
+			continue
+		}
+		if (completer{}).argumentWords(cmd, form, make([]string, i)) == nil {
+			t.Errorf("%s has no completion; use a placeholder from complete.go", form)
+		}
+	}
+}
+
+func TestCompletionOmitsShellSyntax(t *testing.T) {
+	for word, want := range map[string]bool{"Image Publisher": true, "prod/@agent/": true, "alice@example.org": true,
+		"$(id)": false, "`id`": false, "a\nb": false, "a\tb": false, ":4": false, "\x1b[2J": false, "": false} {
+		if safeForShell(word) != want {
+			t.Errorf("safeForShell(%q) = %t", word, !want)
+		}
+	}
 }
 
 func TestMissingOutputDirectoryIsAUsageError(t *testing.T) {

@@ -41,7 +41,7 @@ The deployment runs in the cluster and continues if the command is interrupted.`
   loggia deploy -g images -f gallery.json -p galleryName=golden
   loggia deploy --subscription-scope -f subscription.json -p team=web`}
 	f := cmd.Flags()
-	f.StringVarP(&o.file, "file", "f", "", "template file, or - for standard input")
+	f.StringVarP(&o.file, "file", "f", "", "template file, or - for standard input (required)")
 	f.StringArrayVarP(&o.parameters, "parameters", "p", nil, "parameter file or NAME=VALUE; repeatable, and later values win")
 	f.StringVar(&o.name, "name", "", "name of the deployment (default: the name of the file)")
 	f.StringVar(&o.mode, "mode", deploy.Incremental, "Incremental, or Complete to delete the group's resources that are not in the template")
@@ -49,10 +49,17 @@ The deployment runs in the cluster and continues if the command is interrupted.`
 	f.BoolVar(&o.noWait, "no-wait", false, "return once the deployment has started")
 	f.StringVar(&o.location, "location", "", "region that deployment().location returns at subscription scope (default: the node's region)")
 	o.addFlag(cmd)
+	addYesFlag(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		body, err := o.body(cmd.InOrStdin())
 		if err != nil {
 			return usageError{err}
+		}
+		if strings.EqualFold(o.mode, deploy.Complete) && !o.whatIf && !o.atSubscription {
+			if err := c.confirm(cmd, fmt.Sprintf("Permanently delete everything in resource group %s that is not in the template "+
+				"(--what-if lists it)?", cmp.Or(c.scope.resourceGroup, gallery.DefaultGroup))); err != nil {
+				return err
+			}
 		}
 		return withFaultDetails(c.deploy(cmd.Context(), cl, o, body))
 	})

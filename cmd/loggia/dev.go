@@ -68,6 +68,9 @@ func (c devCommands) printEnvironment(cluster dev.Cluster, envFile string) error
 		}
 	}
 	if envFile != "" {
+		if err := checkParentDirectory(envFile); err != nil { // not earlier, because it may be in --data
+			return err
+		}
 		if err := atomicfile.Write(envFile, []byte(b.String()), 0o600); err != nil {
 			return err
 		}

@@ -37,22 +37,22 @@ func (c publishCommands) printEstimate(estimate v1.Estimate) error {
 	printWarnings(c.err, estimate.Warnings)
 	t := table{head: []string{"REGION", "REPLICAS", "TO SEND", "TIME"}}
 	for _, r := range estimate.Regions {
-		bytes, duration := size(r.Bytes), "no limit set"
+		bytes, took := size(r.Bytes), "no limit set"
 		switch {
 		case r.Bytes == 0:
-			duration = "-"
+			took = "-"
 		case r.Upload:
-			duration = "upload, not limited"
+			took = "upload, not limited"
 		case r.Seconds != nil:
-			duration = (time.Duration(math.Ceil(*r.Seconds)) * time.Second).String()
+			took = duration(time.Duration(math.Ceil(*r.Seconds)) * time.Second)
 		}
 		if r.UpperBound {
 			bytes = "at most " + bytes
 			if r.Seconds != nil {
-				duration = "at most " + duration
+				took = "at most " + took
 			}
 		}
-		t.add(r.Region, fmt.Sprintf("%d -> %d", r.ReplicasBefore, r.Replicas), bytes, duration)
+		t.add(r.Region, fmt.Sprintf("%d -> %d", r.ReplicasBefore, r.Replicas), bytes, took)
 	}
 	return c.print(estimate, t)
 }

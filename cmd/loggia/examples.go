@@ -11,14 +11,16 @@ loggia acl principal disable ci
 loggia acl principal enable ci
 loggia acl principal delete ci
 loggia acl principal secret add ci --name pipeline --ttl 90d
-loggia acl principal secret remove ci "$SECRET_ID"
+loggia acl principal secret remove ci pipeline
 loggia acl principal key add ci key1 public.jwk
 loggia acl principal key remove ci key1
 loggia acl group add publishers alice
 loggia acl group remove publishers alice
-loggia acl role assign Reader ci --scope "/subscriptions/$SUBSCRIPTION_ID"
+loggia acl role assign Reader ci --scope prod/debian
+loggia acl role assign Contributor ci --subscription staging
 loggia acl role assignments --principal ci
 loggia acl role list
+loggia acl role unassign Reader ci --scope prod/debian
 loggia acl role unassign "$ASSIGNMENT_ID"
 loggia acl issuer add corp --url https://login.example.org --client-id loggia --auto-create
 loggia acl issuer list
@@ -36,16 +38,18 @@ loggia gallery create prod --description "Production images"
 loggia gallery list
 loggia gallery show prod
 loggia gallery delete prod
+loggia gallery delete scratch --recursive --dry-run
 loggia image create prod/debian --os-type Linux --generation V2
 loggia image list prod
 loggia image show prod/debian
-loggia image delete prod/debian
+loggia image delete prod/debian --recursive
 loggia import https://images.example.org/debian.qcow2 prod/debian/1.0.0 --regions west,east
 loggia limit list
 loggia limit remove --from west --to east
 loggia login --browser
 loggia logout
 loggia members
+loggia members list
 loggia members join-token --region east
 loggia members remove "$NODE_ID"
 loggia operator backup cluster.backup
@@ -72,13 +76,14 @@ loggia resume prod/debian/1.0.0
 loggia server --config /etc/loggia/loggia.yaml
 loggia token create pipeline --principal ci --ttl 30d
 loggia token list
-loggia token delete "$TOKEN_ID"
+loggia token delete pipeline
 loggia upload disk.vhd --name debian-base
 loggia verify disk.raw prod/debian/1.0.0
 loggia scrub --region west --repair
 loggia version list prod/debian
 loggia version show prod/debian/latest
 loggia version update prod/debian/1.0.0 --regions west,east=3,south
+loggia version update prod/debian/1.0.0 --add-tag tested=yes --remove-tag draft
 loggia version delete prod/debian/1.0.0
 loggia wait prod/debian/1.0.0 --for all --timeout 30m
 loggia whoami`

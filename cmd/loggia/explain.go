@@ -35,12 +35,17 @@ func explain(cmd *cobra.Command, err error) string {
 	if cmd == nil || !errors.As(err, &apiErr) {
 		return text
 	}
-	if raftCommandKind.MatchString(apiErr.Op) {
-		separator := " "
-		if apiErr.Resource == "" {
-			separator = ": "
-		}
-		text = strings.Replace(text, apiErr.Op+separator, "", 1)
+	separator := " "
+	if apiErr.Resource == "" {
+		separator = ": "
+	}
+	// A node's response has the operation only at the start of its message.
+	op, rest, _ := strings.Cut(apiErr.Message, separator)
+	if apiErr.Op != "" || op == apiErr.Field || !strings.HasPrefix(rest, apiErr.Resource) {
+		op = apiErr.Op
+	}
+	if raftCommandKind.MatchString(op) {
+		text = strings.Replace(text, op+separator, "", 1)
 	}
 	if apiErr.Field == "" {
 		return text

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -15,7 +16,7 @@ func TestErrorsNameTheFlag(t *testing.T) {
 			"must be one of Standard_LRS", `--regions "a=1=Tape": must be one of Standard_LRS`},
 		{"image create g/i --os-type x --generation y", "properties.osType",
 			"properties.osType: bad; properties.hyperVGeneration: bad", `--os-type "x": bad; --generation "y": bad`},
-		{"token delete abc", "id", "bad", `id "abc": bad`},
+		{"acl role unassign abc", "id", "bad", `id "abc": bad`},
 		{"acl issuer add x --client-secret hunter2", "clientSecret", "bad", "--client-secret: bad"},
 		{"gallery create g", "name", "bad", "name: bad"},
 		{"members join-token", "region", "bad", "--region: bad"},
@@ -37,9 +38,14 @@ func TestErrorsOmitRaftCommandKinds(t *testing.T) {
 		"g: in use":             {Op: "gallery.delete", Resource: "g", Message: "in use"},
 		"in use":                {Op: "gallery.delete", Message: "in use"},
 		"get gallery g: in use": {Op: "get gallery", Resource: "g", Message: "in use"},
+		"my.gallery: in use":    {Resource: "my.gallery", Message: "in use"},
+		"some.field: in use":    {Field: "some.field", Message: "in use"},
 	} {
-		if got := explain(newRoot(io.Discard, io.Discard), err); got != want {
-			t.Errorf("got %q, want %q", got, want)
+		response := v1.ToGallery(v1.Error{Resource: err.Resource, Target: err.Field, Message: err.Error()})
+		for _, err := range []error{err, response} {
+			if got := explain(newRoot(io.Discard, io.Discard), err); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
 		}
 	}
 }

@@ -29,25 +29,21 @@ func (c galleryCommands) galleryCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.print(g, galleryTable(g))
+			return c.print(g, galleryDetails(g))
 		})},
-		c.galleryCreate(), c.galleryUpdate(),
-		&cobra.Command{Use: "delete GALLERY", Short: "Delete an empty gallery", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.DeleteGallery(cmd.Context(), args[0], client.Precondition{})
-		})},
+		c.galleryCreate(), c.galleryUpdate(), c.galleryDelete(),
 	)
 	return cmd
 }
 
 func (c galleryCommands) galleryCreate() *cobra.Command {
 	var g v1.Gallery
-	var tag []string
 	var onlyNew bool
 	var stale time.Duration
 	cmd := &cobra.Command{Use: "create GALLERY", Short: "Create or change a gallery", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		g.Name, g.MaxStale = args[0], stale.Seconds()
 		var err error
-		if g.Tags, err = tags(tag); err != nil {
+		if g.Tags, err = initialTags(cmd); err != nil {
 			return err
 		}
 		if g.SoftDelete, g.SoftDeleteDays, err = changedSoftDelete(cmd); err != nil {
@@ -55,19 +51,19 @@ func (c galleryCommands) galleryCreate() *cobra.Command {
 		}
 		made, err := cl.PutGallery(cmd.Context(), g, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
-			return c.patchGallery(cmd, cl, g.Name, updateFlags{tags: tag}, stale)
+			return c.patchGallery(cmd, cl, g.Name, updateFlags{}, stale)
 		}
 		if err != nil {
 			return err
 		}
-		return c.print(made, galleryTable(made))
+		return c.print(made, galleryDetails(made))
 	})}
 	addSoftDeleteFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&g.Location, "location", "", "home region (default: the connected node's region)")
 	f.StringVar(&g.Description, "description", "", "free-text description")
 	f.DurationVar(&stale, "max-stale", 0, "reject reads in a region that has had no leader contact for this long (default: serve stale reads)")
-	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
+	addTagFlags(cmd)
 	f.BoolVar(&onlyNew, "only-new", false, "fail if it exists (exit 5)")
 	return cmd
 }

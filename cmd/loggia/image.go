@@ -31,17 +31,16 @@ func (c galleryCommands) imageCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.print(i, imageTable(i))
+			return c.print(i, definitionDetails(i))
 		})},
 		c.imageCreate(), c.definitionUpdate("image", names),
-		c.definitionDelete("delete GALLERY/IMAGE", "Delete an image definition that has no versions", names),
+		c.definitionDelete("delete GALLERY/IMAGE", "Delete an image definition", names),
 	)
 	return cmd
 }
 
 func (c galleryCommands) imageCreate() *cobra.Command {
 	var i v1.Image
-	var tag []string
 	var onlyNew bool
 	cmd := &cobra.Command{Use: "create GALLERY/IMAGE", Short: "Create or change an image definition", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 2)
@@ -49,7 +48,7 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 			return err
 		}
 		i.Gallery, i.Name = n[0], n[1]
-		if i.Tags, err = tags(tag); err != nil {
+		if i.Tags, err = initialTags(cmd); err != nil {
 			return err
 		}
 		publish.Identify(&i)
@@ -62,12 +61,12 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 		}
 		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
 		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
-			return c.patchDefinition(cmd, cl, n, updateFlags{tags: tag})
+			return c.patchDefinition(cmd, cl, n, updateFlags{})
 		}
 		if err != nil {
 			return err
 		}
-		return c.print(made, imageTable(made))
+		return c.print(made, definitionDetails(made))
 	})}
 	f := cmd.Flags()
 	f.StringVar(&i.Location, "location", "", "home region (default: the gallery's)")
@@ -79,7 +78,7 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 	f.StringVar(&i.HyperVGeneration, "generation", "V2", "Hyper-V generation: V1 or V2")
 	f.StringVar(&i.Architecture, "architecture", "x64", "x64 or Arm64")
 	f.StringVar(&i.Description, "description", "", "free-text description")
-	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
+	addTagFlags(cmd)
 	f.BoolVar(&onlyNew, "only-new", false, "fail if it exists (exit 5)")
 	addDefaultsFlags(cmd)
 	return cmd

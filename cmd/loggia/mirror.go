@@ -140,7 +140,7 @@ func (c mirrorCommands) show(m v1.Mirror) error {
 	for _, row := range [][2]string{
 		{"Image", m.Gallery + "/" + m.Image}, {"State", m.State}, {"Error", m.Error}, {"Importing", m.Importing},
 		{"Version", m.Version}, {"Checksum", m.Checksum}, {"URL", m.URL}, {"Checksums", m.Checksums}, {"Member", m.Member},
-		{"Region", m.Location}, {"Interval", (time.Duration(m.IntervalSeconds) * time.Second).String()},
+		{"Region", m.Location}, {"Interval", duration(time.Duration(m.IntervalSeconds) * time.Second)},
 		{"Checked", when(m.Checked)}, {"Next check", when(m.NextCheck)}, {"Runs as", m.CreatedBy},
 	} {
 		if row[1] != "" {

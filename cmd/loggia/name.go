@@ -46,18 +46,3 @@ func targets(list []string) ([]v1.TargetRegion, error) {
 	}
 	return out, nil
 }
-
-func tags(list []string) (map[string]string, error) {
-	if len(list) == 0 {
-		return nil, nil
-	}
-	m := map[string]string{}
-	for _, item := range list {
-		k, v, ok := strings.Cut(item, "=")
-		if !ok || k == "" {
-			return nil, usageError{fmt.Errorf("--tag: %q: must be KEY=VALUE", item)}
-		}
-		m[k] = v
-	}
-	return m, nil
-}

@@ -13,7 +13,7 @@ func (c operatorCommands) operatorCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "operator", Short: "Maintain the cluster: backup, recovery, garbage collection, keys, Raft"}
 	raft := &cobra.Command{Use: "raft", Short: "Inspect and manage Raft"}
 	raft.AddCommand(
-		&cobra.Command{Use: "list-peers", Short: "List the Raft peers", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		&cobra.Command{Use: "list-peers", Aliases: []string{"list"}, Short: "List the Raft peers", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.RaftPeers(cmd.Context())
 			if err != nil {
 				return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
+	"loggia/api/client"
 	"loggia/internal/cli/display"
+	"loggia/internal/cli/lookup"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
@@ -23,6 +26,28 @@ type table struct {
 }
 
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
+
+// detail adds one field of a detail view, with a row for each value. It leaves out empty values.
+func (t *table) detail(label string, values ...string) {
+	label += ":"
+	for _, value := range values {
+		if value != "" {
+			t.add(label, value)
+			label = ""
+		}
+	}
+}
+
+// printsTables reports whether the output is for people.
+func (c *cli) printsTables() bool { return c.format == "table" || c.format == "" }
+
+// labels fetches the names that a table shows in place of ids. Other formats keep the ids and need no request.
+func (c *cli) labels(ctx context.Context, cl *client.Client, fetch func(context.Context, *client.Client) lookup.Names) lookup.Names {
+	if !c.printsTables() {
+		return nil
+	}
+	return fetch(ctx, cl)
+}
 
 // checkFormat refuses an unknown --output before anything is done. Commands with an --output of their own name a file.
 func (c *cli) checkFormat(cmd *cobra.Command) error {

@@ -92,7 +92,8 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 
 func (c publishCommands) publisher(cl *client.Client) publish.Publisher {
 	warn := func(message string) { fmt.Fprintln(c.err, "warning:", printable.Line(message)) }
-	return publish.Publisher{Client: cl, Warn: warn, Track: func(name, path string) publish.Tracker {
+	created := func(message string) { fmt.Fprintln(c.err, printable.Line(message)) }
+	return publish.Publisher{Client: cl, Warn: warn, Created: created, Track: func(name, path string) publish.Tracker {
 		return uploadBar{board: newBoard(c.err), name: name, path: path, started: time.Now()}
 	}}
 }

@@ -41,7 +41,7 @@ output itself. Run the same command again to resume an interrupted pull.
 Data comes directly from the region's object store if it is reachable over HTTPS, otherwise through the
 node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`}
 	f := cmd.Flags()
-	f.StringVarP(&out, "output", "o", "", "file or block device to write, or - for standard output")
+	f.StringVarP(&out, "output", "o", "", "file or block device to write, or - for standard output (required)")
 	f.StringVar(&seed, "seed", "", "older local image to reuse data from; may be the output file")
 	f.StringVar(&links, "links", linksAuto, "read directly from the object store with presigned URLs: auto (if reachable), always or never")
 	f.Lookup("links").NoOptDefVal = linksAlways
@@ -293,7 +293,7 @@ func (c pullCommands) compare(ctx context.Context, cl *client.Client, args []str
 	if err != nil {
 		return err
 	}
-	v, err := cl.Version(ctx, n[0], n[1], n[2], "")
+	v, err := resolveVersion(ctx, cl, n, "", c.err)
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func (c pullCommands) follow(ctx context.Context, cl *client.Client, n []string,
 			return exitCode(err) == exitUsage || exitCode(err) == exitDenied || errors.Is(err, signing.ErrUntrusted)
 		},
 		Warn: func(err error) {
-			fmt.Fprintf(c.err, "%swarning: %s; retrying in %s\n", journalPrefix(c.err, slog.LevelWarn), errorText(err), flags.interval)
+			fmt.Fprintf(c.err, "%swarning: %s; retrying in %s\n", journalPrefix(c.err, slog.LevelWarn), errorText(err), duration(flags.interval))
 		},
 	})
 }

@@ -6,34 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"loggia/api/client"
 	"loggia/api/v1"
 )
 
 const purgePreviewHelp = "list the soft-deleted versions that this would purge, and change nothing"
-
-// definitionDelete returns the delete command of the parent command "image" or "app".
-func (c *cli) definitionDelete(use, short string, parse func(arg string, parts int) ([]string, error)) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1)}
-	dryRun := cmd.Flags().Bool("dry-run", false, purgePreviewHelp)
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := parse(args[0], 2)
-		if err != nil {
-			return err
-		}
-		if !*dryRun {
-			return cl.DeleteImage(cmd.Context(), n[0], n[1], client.Precondition{})
-		}
-		deleted, err := cl.DeletedVersions(cmd.Context(), n[0], n[1])
-		if err != nil {
-			return err
-		}
-		return c.printPurges(deleted.Value, "the deletion would purge these soft-deleted versions, or fail while soft delete is on")
-	})
-	return cmd
-}
 
 // previewGalleryPatch says what a change of a gallery would do to its soft-deleted versions.
 func (c *cli) previewGalleryPatch(ctx context.Context, cl *client.Client, name string, p v1.GalleryPatch) error {

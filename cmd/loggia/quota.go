@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strconv"
 
@@ -10,6 +11,7 @@ import (
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/cli/lookup"
 	"loggia/node/config"
 )
 
@@ -60,7 +62,7 @@ func (c usageCommands) quotaCommand() *cobra.Command {
 			if q, err = cl.PutQuota(cmd.Context(), q); err != nil {
 				return err
 			}
-			return c.print(q, quotaTable(q))
+			return c.print(q, c.quotaTable(cmd.Context(), cl, q))
 		})}
 	remove := &cobra.Command{Use: "remove QUOTA", Short: "Remove an override", Args: cobra.ExactArgs(1),
 		Example: "  loggia quota remove DiskSize --all-subscriptions",
@@ -82,7 +84,7 @@ func (c usageCommands) quotaCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.print(quotas.Value, quotaTable(quotas.Value...))
+			return c.print(quotas.Value, c.quotaTable(cmd.Context(), cl, quotas.Value...))
 		})})
 	return cmd
 }
@@ -122,10 +124,11 @@ func parseQuotaLimit(name, text string) (int64, error) {
 	return n, nil
 }
 
-func quotaTable(quotas ...v1.Quota) table {
+func (c usageCommands) quotaTable(ctx context.Context, cl *client.Client, quotas ...v1.Quota) table {
+	directory := c.labels(ctx, cl, lookup.Directory)
 	t := table{head: []string{"QUOTA", "SUBSCRIPTION", "REGION", "LIMIT"}}
 	for _, q := range quotas {
-		t.add(q.Name, cmp.Or(q.Subscription, "each"), cmp.Or(q.Region, "each"), quotaValue(q.Name, q.Limit))
+		t.add(q.Name, cmp.Or(directory.Label(q.Subscription), "each"), cmp.Or(q.Region, "each"), quotaValue(q.Name, q.Limit))
 	}
 	return t
 }

@@ -2,15 +2,18 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/cli/tagedit"
 )
 
 const resourcesAPIVersion = "2021-04-01"
@@ -55,14 +58,15 @@ func (c resourceGroupCommands) resourceGroupCreate() *cobra.Command {
 		Args: cobra.ExactArgs(1), Example: "  loggia resource-group create images --tag team=platform"}
 	var group resourceGroup
 	cmd.Flags().StringVar(&group.Location, "location", "", "region (default: the region of the node)")
-	tag := cmd.Flags().StringSlice("tag", nil, "KEY=VALUE; replaces all tags")
+	addTagFlags(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
 		id, err := resourceGroupID(ctx, cl, args[0])
 		if err != nil {
 			return err
 		}
-		if group.Tags, err = tags(*tag); err != nil {
+		edit, err := tagEdit(cmd)
+		if err != nil {
 			return err
 		}
 		me, err := cl.Me(ctx)
@@ -71,11 +75,10 @@ func (c resourceGroupCommands) resourceGroupCreate() *cobra.Command {
 		}
 		var made resourceGroup
 		request := client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: resourcesAPIVersion,
-			Body: resourceGroup{Location: cmp.Or(group.Location, me.Region), Tags: group.Tags},
+			Body: resourceGroup{Location: cmp.Or(group.Location, me.Region), Tags: edit.Apply(nil)},
 			If:   client.Precondition{OnlyNew: true}}
 		if _, err = cl.ARM(ctx, request, &made); errors.Is(err, gallery.ErrPrecondition) {
-			request.Method, request.Body, request.If = http.MethodPatch, group, client.Precondition{}
-			_, err = cl.ARM(ctx, request, &made)
+			made, err = patchResourceGroup(ctx, cl, id, group.Location, edit)
 		}
 		if err != nil {
 			return err
@@ -85,11 +88,31 @@ func (c resourceGroupCommands) resourceGroupCreate() *cobra.Command {
 	return cmd
 }
 
+func patchResourceGroup(ctx context.Context, cl *client.Client, id, location string, edit tagedit.Edit) (out resourceGroup, err error) {
+	request := client.ARMRequest{Path: id, APIVersion: resourcesAPIVersion}
+	err = edit.Write("", func() (map[string]string, string, error) {
+		var current resourceGroup
+		response, err := cl.ARM(ctx, request, &current)
+		return current.Tags, response.ETag, err
+	}, func(tags *map[string]string, ifMatch string) error {
+		patch := request
+		patch.Method, patch.If.IfMatch = http.MethodPatch, ifMatch
+		patch.Body = struct {
+			Location string             `json:"location,omitempty"`
+			Tags     *map[string]string `json:"tags,omitempty"`
+		}{location, tags}
+		_, err := cl.ARM(ctx, patch, &out)
+		return err
+	})
+	return out, err
+}
+
 func (c resourceGroupCommands) resourceGroupDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete GROUP", Short: "Delete a resource group", Args: cobra.ExactArgs(1),
 		Example: "  loggia resource-group delete scratch --recursive"}
 	recursive := cmd.Flags().Bool("recursive", false, "also delete all galleries, versions and snapshots in it")
 	dryRun := cmd.Flags().Bool("dry-run", false, purgePreviewHelp)
+	addYesFlag(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
 		id, err := resourceGroupID(ctx, cl, args[0])
@@ -113,19 +136,30 @@ func (c resourceGroupCommands) resourceGroupDelete() *cobra.Command {
 			}
 			return c.printPurges(deleted, "the deletion would purge these soft-deleted versions, or fail while soft delete is on")
 		}
+		question := "Permanently delete resource group " + args[0]
+		if *recursive {
+			question += " with all its galleries, versions, snapshots and encryption sets"
+		}
+		if err := c.confirm(cmd, question+"?"); err != nil {
+			return err
+		}
 		started, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodDelete, Path: id, APIVersion: resourcesAPIVersion}, nil)
 		if err != nil {
 			return err
 		}
-		return cl.WaitARM(ctx, started)
+		if err := cl.WaitARM(ctx, started); err != nil {
+			return err
+		}
+		c.report("Deleted resource group " + args[0] + ".")
+		return nil
 	})
 	return cmd
 }
 
 func resourceGroupTable(groups ...resourceGroup) table {
-	t := table{head: []string{"GROUP", "LOCATION", "ID"}}
+	t := table{head: []string{"GROUP", "LOCATION", "TAGS", "ID"}}
 	for _, g := range groups {
-		t.add(g.Name, g.Location, g.ID)
+		t.add(g.Name, g.Location, dash(strings.Join(tagLines(g.Tags), ",")), g.ID)
 	}
 	return t
 }

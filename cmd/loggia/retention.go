@@ -48,6 +48,7 @@ or one that is protected until its end of life. Name an application as GALLERY/@
 	maxAge := f.Duration("max-age", 0, "delete versions published longer ago than this, except those covered by --keep")
 	keepUsed := f.Duration("keep-used", 0, "neither shrink nor delete versions that were downloaded within this time")
 	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
+	addYesFlag(cmd)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 2)
 		switch {
@@ -81,9 +82,31 @@ or one that is protected until its end of life. Name an application as GALLERY/@
 			fmt.Fprintln(c.err, dryRunNotice)
 			return c.printRetention(cl.PreviewRetention(cmd.Context(), n[0], n[1], policy))
 		}
+		if err := c.confirmRetention(cmd, cl, n, policy); err != nil {
+			return err
+		}
 		return c.printRetention(cl.PutRetention(cmd.Context(), n[0], n[1], policy))
 	})
 	return cmd
+}
+
+// confirmRetention asks before a policy that deletes existing versions is stored.
+func (c versionCommands) confirmRetention(cmd *cobra.Command, cl *client.Client, n []string, policy v1.RetentionPolicy) error {
+	if !c.asks(cmd) {
+		return nil
+	}
+	preview, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], policy)
+	var deleted []string
+	for _, d := range preview.Versions {
+		if d.Action == string(gallery.RetentionDelete) {
+			deleted = append(deleted, d.Version)
+		}
+	}
+	if err != nil || len(deleted) == 0 {
+		return err
+	}
+	return c.confirm(cmd, fmt.Sprintf("Within a minute, this policy deletes %d of the versions of %s/%s (%s). Store it?",
+		len(deleted), n[0], n[1], abbreviate(deleted)))
 }
 
 func (c versionCommands) printRetention(r v1.Retention, err error) error {

@@ -42,7 +42,7 @@ func (r roleDefinition) builtIn() bool { return r.Properties.Type == "BuiltInRol
 
 func (c aclCommands) roleShow() *cobra.Command {
 	return &cobra.Command{Use: "show ROLE", Short: "Show the actions of a role", Args: cobra.ExactArgs(1),
-		Example: `  loggia acl role show "Image Publisher"`, ValidArgsFunction: c.completeRole,
+		Example: `  loggia acl role show "Image Publisher"`,
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			role, err := findRole(cmd.Context(), cl, args[0])
 			if err != nil {
@@ -63,12 +63,20 @@ a similar role, run loggia acl role show.`,
 	f.StringSliceVar(&permission.Actions, "actions", nil, "actions that the role allows (required)")
 	f.StringSliceVar(&permission.NotActions, "not-actions", nil, "exceptions to --actions")
 	f.StringVar(&p.Description, "description", "", "free-text description")
-	f.StringSliceVar(&p.AssignableScopes, "scope", nil, "ids at and below which the role can be assigned (default: the selected subscription)")
+	f.StringSliceVar(&p.AssignableScopes, "scope", nil, "galleries, images or ARM ids at and below which the role can be assigned (default: the selected subscription)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(permission.Actions) == 0 {
 			return usageError{errors.New("--actions is required; for examples, run loggia acl role show ROLE")}
 		}
 		p.RoleName, p.Permissions = args[0], []rolePermission{permission}
+		for i, value := range p.AssignableScopes {
+			id, err := c.idOfScope(cmd.Context(), cl, value)
+			if err != nil {
+				return err
+			}
+			p.AssignableScopes[i] = id
+			c.warnOfMissingScope(cmd.Context(), cl, id)
+		}
 		if len(p.AssignableScopes) == 0 {
 			sub, err := cl.SubscriptionID(cmd.Context())
 			if err != nil {
@@ -89,7 +97,7 @@ a similar role, run loggia acl role show.`,
 
 func (c aclCommands) roleDelete() *cobra.Command {
 	return &cobra.Command{Use: "delete ROLE", Aliases: []string{"remove"}, Short: "Delete a custom role that has no assignments",
-		Args: cobra.ExactArgs(1), Example: "  loggia acl role delete Cleaner", ValidArgsFunction: c.completeRole,
+		Args: cobra.ExactArgs(1), Example: "  loggia acl role delete Cleaner",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			role, err := findRole(cmd.Context(), cl, args[0])
 			if err != nil {
@@ -120,19 +128,6 @@ func findRole(ctx context.Context, cl *client.Client, name string) (found roleDe
 		err = &gallery.Error{Kind: gallery.ErrNotFound, Resource: name, Message: "no such role; see loggia acl role list"}
 	}
 	return found, err
-}
-
-func (c aclCommands) completeRole(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return completer(c).propose(func(ctx context.Context, cl *client.Client, _ string) (names []string) {
-		roles, _ := cl.Roles(ctx) // nothing to offer is no error
-		for _, role := range roles.Value {
-			names = append(names, role.Name)
-		}
-		return names
-	}, typed)
 }
 
 func roleTable(r roleDefinition) (t table) {

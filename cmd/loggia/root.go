@@ -136,6 +136,7 @@ func (c *cli) commands() []*cobra.Command {
 		usageCommands{c}.costCommand(),
 		usageCommands{c}.priceCommand(),
 		versionCommands{c}.retentionCommand(),
+		versionCommands{c}.diffCommand(),
 		clusterCommands{c}.membersCommand(),
 		clusterCommands{c}.tokenCommand(),
 		operatorCommands{c}.operatorCommand(),
@@ -205,6 +206,6 @@ func (c *cli) call(run func(cmd *cobra.Command, cl *client.Client, args []string
 			return err
 		}
 		defer cl.Close()
-		return run(cmd, cl, args)
+		return withSuggestion(cmd, cl, args, run(cmd, cl, args))
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/gallery"
+	"loggia/internal/cli/lookup"
 )
 
 const sharingAPIVersion = "2024-03-03"
@@ -70,14 +71,14 @@ func (c shareCommands) shareCommand() *cobra.Command {
 func (c shareCommands) shareRecipients(operation gallery.SharingOperation, short string) *cobra.Command {
 	verb := strings.ToLower(string(operation))
 	cmd := &cobra.Command{Use: verb + " GALLERY", Short: short, Args: cobra.ExactArgs(1),
-		Example: "  loggia share " + verb + ` prod --subscription-ids "$SUBSCRIPTION_ID"`}
-	subscriptions := cmd.Flags().StringSlice("subscription-ids", nil, "ids of the consumers' subscriptions (at most 30 per gallery)")
-	tenants := cmd.Flags().StringSlice("tenant-ids", nil, "ids of the consumers' tenants (at most 5 per gallery)")
+		Example: "  loggia share " + verb + ` prod --subscription-ids teamb,"$SUBSCRIPTION_ID"`}
+	subscriptions := cmd.Flags().StringSlice("subscription-ids", nil, "the consumers' subscriptions, by id or, in your tenant, by name (at most 30 per gallery)")
+	tenants := cmd.Flags().StringSlice("tenant-ids", nil, "the consumers' tenants, by id or, if you can list them, by name (at most 5 per gallery)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(*subscriptions)+len(*tenants) == 0 {
 			return usageError{errors.New("give --subscription-ids or --tenant-ids")}
 		}
-		if err := cmp.Or(checkRecipients("--subscription-ids", *subscriptions), checkRecipients("--tenant-ids", *tenants)); err != nil {
+		if err := c.resolveRecipients(cmd.Context(), cl, *subscriptions, *tenants); err != nil {
 			return err
 		}
 		return c.updateSharing(cmd.Context(), cl, args[0], sharingUpdate{Operation: operation,
@@ -86,10 +87,21 @@ func (c shareCommands) shareRecipients(operation gallery.SharingOperation, short
 	return cmd
 }
 
-func checkRecipients(flag string, ids []string) error {
-	for _, id := range ids {
-		if !gallery.ValidID(strings.ToLower(id)) {
-			return usageError{fmt.Errorf("%s: %.80q must be a UUID; consumers see theirs in `loggia whoami -o json`", flag, id)}
+// resolveRecipients replaces names with ids.
+func (c shareCommands) resolveRecipients(ctx context.Context, cl *client.Client, subscriptions, tenants []string) (err error) {
+	connect := func(subscription string) (*client.Client, error) {
+		scoped := *c.cli
+		scoped.scope = scope{subscription: subscription}
+		return scoped.client()
+	}
+	for i, name := range subscriptions {
+		if subscriptions[i], err = lookup.Subscription(ctx, name, connect); err != nil {
+			return fmt.Errorf("--subscription-ids: %w", err)
+		}
+	}
+	for i, name := range tenants {
+		if tenants[i], err = lookup.Tenant(ctx, cl, name); err != nil {
+			return fmt.Errorf("--tenant-ids: %w", err)
 		}
 	}
 	return nil
@@ -155,9 +167,17 @@ func (c shareCommands) showSharing(ctx context.Context, cl *client.Client, id st
 	p.Permissions = cmp.Or(p.Permissions, gallery.SharingPrivate)
 	var t table
 	t.add("Permissions:", string(p.Permissions))
+	directory := c.labels(ctx, cl, lookup.Directory)
 	for _, group := range p.Groups {
 		p.UniqueID = "/SharedGalleries/" + g.Properties.Identifier.UniqueName
-		t.add(strings.TrimPrefix(group.Type, "AAD")+":", strings.Join(group.IDs, ", "))
+		var recipients []string
+		for _, id := range group.IDs {
+			if name := directory[id]; name != "" {
+				id += " (" + name + ")"
+			}
+			recipients = append(recipients, id)
+		}
+		t.detail(strings.TrimPrefix(group.Type, "AAD"), recipients...)
 	}
 	if p.Community.Enabled && len(p.Community.PublicNames) > 0 {
 		p.UniqueID = "/CommunityGalleries/" + p.Community.PublicNames[0]

@@ -12,23 +12,25 @@ import (
 
 	"loggia/api/client"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // targetUsage is the optional argument of commands that work on any scope.
 const targetUsage = "[GALLERY[/IMAGE[/VERSION]]]"
 
 func addScopeFlag(flags *pflag.FlagSet) {
-	flags.String("scope", "", "ARM id of the scope, in place of a gallery; for example that of a snapshot")
+	flags.String("scope", "", "the scope as GALLERY[/IMAGE[/VERSION]] or an ARM id, for example that of a snapshot")
 }
 
 // targetScope returns the id given by --scope, the argument, the resource group or the subscription, in that order.
 func (c *cli) targetScope(cmd *cobra.Command, cl *client.Client, args []string) (string, error) {
 	ctx := cmd.Context()
 	switch id := changedText(cmd, "scope"); {
-	case id != nil && (len(args) > 0 || !strings.HasPrefix(*id, "/")):
-		return "", usageError{fmt.Errorf("--scope: %.100q: must be an ARM id, and excludes a gallery argument", *id)}
+	case id != nil && len(args) > 0:
+		return "", usageError{fmt.Errorf("--scope: %.100q: excludes a gallery argument", *id)}
 	case id != nil:
-		return strings.TrimRight(*id, "/"), nil
+		scope, err := c.idOfScope(ctx, cl, *id)
+		return strings.TrimRight(scope, "/"), err
 	case len(args) > 0:
 		return c.idOfTarget(ctx, cl, args[0])
 	case c.scope.resourceGroup != "":
@@ -36,6 +38,39 @@ func (c *cli) targetScope(cmd *cobra.Command, cl *client.Client, args []string) 
 	}
 	sub, err := cl.SubscriptionID(ctx)
 	return sub.Scope(), err
+}
+
+// idOfScope converts the value of a --scope flag, which is an ARM id or a short name.
+func (c *cli) idOfScope(ctx context.Context, cl *client.Client, value string) (string, error) {
+	if strings.HasPrefix(value, "/") {
+		return value, nil
+	}
+	id, err := c.idOfTarget(ctx, cl, value)
+	if err != nil {
+		return "", fmt.Errorf("--scope %.100q: %w", value, err)
+	}
+	return id, nil
+}
+
+// warnOfMissingScope catches a typo in the scope of a role, which the cluster accepts: the resource may be created later.
+func (c *cli) warnOfMissingScope(ctx context.Context, cl *client.Client, id string) {
+	apiVersion := resourcesAPIVersion
+	if strings.Contains(strings.ToLower(id), "/providers/microsoft.compute/galleries/") {
+		apiVersion = sharingAPIVersion
+	} else if strings.Contains(strings.ToLower(id), "/providers/") {
+		apiVersion = encryptionSetAPIVersion // also of disks and snapshots
+	}
+	if strings.Trim(id, "/") == "" {
+		return
+	}
+	if _, err := cl.ARM(ctx, client.ARMRequest{Path: id, APIVersion: apiVersion}, nil); !errors.Is(err, gallery.ErrNotFound) {
+		return
+	}
+	warning := fmt.Sprintf("warning: the scope %s does not exist; the role applies once it is created", id)
+	if name, _, err := parseResourceID(id); err == nil {
+		warning += didYouMean(ctx, cl, name)
+	}
+	fmt.Fprintln(c.err, printable.Line(warning))
 }
 
 // idOfTarget converts a short name. A gallery that is deleted or unreadable is taken to be in the selected resource group.

@@ -2,13 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/gallery"
+	"loggia/internal/cli/lookup"
 )
 
 func (c aclCommands) tenantCommand() *cobra.Command {
@@ -38,7 +37,6 @@ func (c aclCommands) tenantCommand() *cobra.Command {
 
 func (c aclCommands) subscriptionCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "subscription", Short: "Manage subscriptions, which contain a tenant's resource groups"}
-	heads := []string{"ID", "TENANT", "NAME", "DEFAULT"}
 	s := v1.Subscription{}
 	create := &cobra.Command{Use: "create NAME", Short: "Create a subscription", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		s.Name = args[0]
@@ -46,35 +44,26 @@ func (c aclCommands) subscriptionCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return c.print(x, table{head: heads, rows: [][]string{{x.ID, x.Tenant, x.Name, mark(x.Default)}}})
+		return c.print(x, c.subscriptionTable(cmd.Context(), cl, x))
 	})}
 	create.Flags().StringVar(&s.Tenant, "tenant", "", "its tenant, by name or id (default: the default one)")
 	cmd.AddCommand(create, &cobra.Command{Use: "list", Short: "List the subscriptions", Args: cobra.NoArgs, RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		l, err := cl.Subscriptions(cmd.Context())
-		if errors.Is(err, gallery.ErrForbidden) {
-			l.Value, err = visibleSubscriptions(cmd.Context(), cl)
-		}
+		all, err := lookup.Subscriptions(cmd.Context(), cl)
 		if err != nil {
 			return err
 		}
-		t := table{head: heads}
-		for _, x := range l.Value {
-			t.add(x.ID, x.Tenant, x.Name, mark(x.Default))
-		}
-		return c.print(l.Value, t)
+		return c.print(all, c.subscriptionTable(cmd.Context(), cl, all...))
 	})})
 	return cmd
 }
 
-// visibleSubscriptions lists the caller's subscriptions. It needs no cluster-wide role.
-func visibleSubscriptions(ctx context.Context, cl *client.Client) ([]v1.Subscription, error) {
-	all, err := client.ARMList[struct{ SubscriptionID, TenantID, DisplayName string }](ctx, cl,
-		client.ARMRequest{Path: "/subscriptions", APIVersion: resourcesAPIVersion})
-	out := []v1.Subscription{}
-	for _, s := range all {
-		out = append(out, v1.Subscription{ID: s.SubscriptionID, Tenant: s.TenantID, Name: s.DisplayName})
+func (c aclCommands) subscriptionTable(ctx context.Context, cl *client.Client, list ...v1.Subscription) table {
+	directory := c.labels(ctx, cl, lookup.Directory)
+	t := table{head: []string{"ID", "TENANT", "NAME", "DEFAULT"}}
+	for _, s := range list {
+		t.add(s.ID, directory.Label(s.Tenant), s.Name, mark(s.Default))
 	}
-	return out, err
+	return t
 }
 
 // mark shows what is true.

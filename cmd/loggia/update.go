@@ -21,18 +21,6 @@ func changedText(cmd *cobra.Command, flag string) *string {
 	return &value
 }
 
-// changedTags returns the new set of tags if the user gave --tag. An empty value removes all tags.
-func changedTags(cmd *cobra.Command, list []string) (*map[string]string, error) {
-	if !cmd.Flags().Changed("tag") {
-		return nil, nil
-	}
-	set, err := tags(list)
-	if set == nil {
-		set = map[string]string{} // JSON null would mean "unchanged"
-	}
-	return &set, err
-}
-
 // changedEndOfLife returns the new date if the user gave --end-of-life. The value "none" removes the date.
 func changedEndOfLife(cmd *cobra.Command) (*time.Time, error) {
 	text := changedText(cmd, "end-of-life")
@@ -48,7 +36,6 @@ func changedEndOfLife(cmd *cobra.Command) (*time.Time, error) {
 
 // updateFlags are the flags that the update commands of galleries and definitions share.
 type updateFlags struct {
-	tags    []string
 	ifMatch string
 	dryRun  bool // of a gallery
 }
@@ -56,7 +43,7 @@ type updateFlags struct {
 func (u *updateFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.String("description", "", "new description")
-	f.StringSliceVar(&u.tags, "tag", nil, `KEY=VALUE; replaces all tags, and "" removes them`)
+	addTagFlags(cmd)
 	f.StringVar(&u.ifMatch, "if-match", "", "update only if the etag still has this value (else exit 5)")
 }
 
@@ -77,7 +64,8 @@ func (c galleryCommands) galleryUpdate() *cobra.Command {
 // patchGallery sends the flags that the user gave and prints the gallery.
 func (c galleryCommands) patchGallery(cmd *cobra.Command, cl *client.Client, name string, u updateFlags, maxStale time.Duration) (err error) {
 	p := v1.GalleryPatch{Description: changedText(cmd, "description"), Location: changedText(cmd, "location")}
-	if p.Tags, err = changedTags(cmd, u.tags); err != nil {
+	edit, err := tagEdit(cmd)
+	if err != nil {
 		return err
 	}
 	if p.SoftDelete, p.SoftDeleteDays, err = changedSoftDelete(cmd); err != nil {
@@ -89,11 +77,19 @@ func (c galleryCommands) patchGallery(cmd *cobra.Command, cl *client.Client, nam
 	if u.dryRun {
 		return c.previewGalleryPatch(cmd.Context(), cl, name, p)
 	}
-	g, err := cl.PatchGallery(cmd.Context(), name, p, client.Precondition{IfMatch: u.ifMatch})
+	var g v1.Gallery
+	err = edit.Write(u.ifMatch, func() (map[string]string, string, error) {
+		current, err := cl.Gallery(cmd.Context(), name)
+		return current.Tags, current.ETag, err
+	}, func(tags *map[string]string, ifMatch string) (err error) {
+		p.Tags = tags
+		g, err = cl.PatchGallery(cmd.Context(), name, p, client.Precondition{IfMatch: ifMatch})
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	return c.print(g, galleryTable(g))
+	return c.print(g, galleryDetails(g))
 }
 
 // definitionUpdate returns the update command of the parent command "image" or "app".
@@ -130,7 +126,8 @@ func (c galleryCommands) patchDefinition(cmd *cobra.Command, cl *client.Client, 
 		HyperVGeneration: changedText(cmd, "generation"),
 		Architecture:     changedText(cmd, "architecture"),
 	}
-	if p.Tags, err = changedTags(cmd, u.tags); err != nil {
+	edit, err := tagEdit(cmd)
+	if err != nil {
 		return err
 	}
 	if p.EndOfLife, err = changedEndOfLife(cmd); err != nil {
@@ -139,14 +136,22 @@ func (c galleryCommands) patchDefinition(cmd *cobra.Command, cl *client.Client, 
 	if err := c.changedDefaults(cmd, cl, &p); err != nil {
 		return err
 	}
-	i, err := cl.PatchImage(cmd.Context(), n[0], n[1], p, client.Precondition{IfMatch: u.ifMatch})
+	var i v1.Image
+	err = edit.Write(u.ifMatch, func() (map[string]string, string, error) {
+		current, err := cl.Image(cmd.Context(), n[0], n[1])
+		return current.Tags, current.ETag, err
+	}, func(tags *map[string]string, ifMatch string) (err error) {
+		p.Tags = tags
+		i, err = cl.PatchImage(cmd.Context(), n[0], n[1], p, client.Precondition{IfMatch: ifMatch})
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	if p.RequireEncryption != nil && *p.RequireEncryption {
 		c.warnOfPlaintext(cmd.Context(), cl, i)
 	}
-	return c.print(i, imageTable(i))
+	return c.print(i, definitionDetails(i))
 }
 
 // explainRemoval points to --allow-removal where the server's error points to the ARM field.

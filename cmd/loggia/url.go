@@ -38,7 +38,7 @@ The URL goes to standard output. With --output json you also get the URL of its 
 		case err != nil:
 			return err
 		case ttl < time.Second || ttl > gallery.MaxDownloadTTL:
-			return usageError{fmt.Errorf("--ttl %s: must be between 1s and 7d", ttl)}
+			return usageError{fmt.Errorf("--ttl %s: must be between 1s and 7d", duration(ttl))}
 		case !slices.Contains([]string{"raw", "qcow2", "vhd"}, request.Format):
 			return usageError{fmt.Errorf("--format %q: must be raw, qcow2 or vhd; loggia pull writes other formats", request.Format)}
 		}

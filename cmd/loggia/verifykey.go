@@ -66,7 +66,7 @@ func parseFile[T any](flag, path string, parse func([]byte) (T, error)) (value T
 
 // resolve looks up a version, and verifies its signature if keys were given.
 func (o *verifyFlags) resolve(ctx context.Context, cl *client.Client, n []string, region string, log io.Writer) (v1.Version, error) {
-	v, err := cl.Version(ctx, n[0], n[1], n[2], region)
+	v, err := resolveVersion(ctx, cl, n, region, log)
 	if err != nil || !o.enabled() {
 		return v, err
 	}

@@ -41,18 +41,14 @@ func (c versionCommands) versionShow() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
-		if err != nil {
-			return err
-		}
-		return c.print(v, versionTable(v))
+		return c.showVersion(cmd.Context(), cl, n, region)
 	})}
 	cmd.Flags().StringVar(&region, "region", "", "region in which to resolve latest or a channel")
 	return cmd
 }
 
 func (c versionCommands) versionUpdate() *cobra.Command {
-	var regions, tag []string
+	var regions []string
 	var exclude, allow, block bool
 	var ifMatch, priority, wait string
 	cmd := &cobra.Command{Use: "update GALLERY/IMAGE/VERSION", Short: "Change target regions, replica counts, flags, end of life, tags", Args: cobra.ExactArgs(1)}
@@ -63,7 +59,7 @@ func (c versionCommands) versionUpdate() *cobra.Command {
 	f.BoolVar(&block, "block-deletion-before-end-of-life", false, "block deletion until the end-of-life date")
 	f.StringVar(&priority, "priority", "", "replication priority: high, normal or low")
 	f.String("end-of-life", "", "a date, an RFC 3339 time, or none")
-	f.StringSliceVar(&tag, "tag", nil, "replace all tags: KEY=VALUE")
+	addTagFlags(cmd)
 	f.StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
 	dryRun := f.Bool("dry-run", false, dryRunHelp)
 	f.StringVar(&wait, "wait", "none", "regions to wait for: local, a number, all or none")
@@ -108,7 +104,8 @@ func (c versionCommands) versionUpdate() *cobra.Command {
 		if f.Changed("block-deletion-before-end-of-life") {
 			p.BlockDeletionBeforeEOL = &block
 		}
-		if p.Tags, err = changedTags(cmd, tag); err != nil {
+		edit, err := tagEdit(cmd)
+		if err != nil {
 			return err
 		}
 		if p.EndOfLife, err = changedEndOfLife(cmd); err != nil {
@@ -117,37 +114,21 @@ func (c versionCommands) versionUpdate() *cobra.Command {
 		if *dryRun {
 			return publishCommands(c).dryRunUpdate(cmd.Context(), cl, n, p)
 		}
-		v, err := cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
+		var v v1.Version
+		err = edit.Write(ifMatch, func() (map[string]string, string, error) {
+			current, err := cl.Version(cmd.Context(), n[0], n[1], n[2], "")
+			return current.Tags, current.ETag, err
+		}, func(tags *map[string]string, ifMatch string) (err error) {
+			p.Tags = tags
+			v, err = cl.PatchVersion(cmd.Context(), n[0], n[1], n[2], p, client.Precondition{IfMatch: ifMatch})
+			return err
+		})
 		if err != nil {
 			return explainRemoval(err)
 		}
 		printWarnings(c.err, v.Warnings)
 		return c.afterwards(cmd.Context(), cl, v, g)
 	})
-	return cmd
-}
-
-func (c versionCommands) versionDelete() *cobra.Command {
-	var ifMatch string
-	var dryRun bool
-	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION", Short: "Delete a version from all regions", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
-		if dryRun {
-			return c.dryRunRemoval(cmd, cl, n)
-		}
-		// A deletion needs neither the right to read nor a node that has this route.
-		impact, _ := cl.RemovalImpact(cmd.Context(), n[0], n[1], n[2])
-		if err := cl.DeleteVersion(cmd.Context(), n[0], n[1], n[2], client.Precondition{IfMatch: ifMatch}); err != nil {
-			return err
-		}
-		printWarnings(c.err, impact.Value)
-		return nil
-	})}
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, dryRunRemovalHelp)
-	cmd.Flags().StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
 	return cmd
 }
 
@@ -158,32 +139,6 @@ func date(s string) (time.Time, error) {
 		}
 	}
 	return time.Time{}, usageError{fmt.Errorf("--end-of-life: %q: must be a date such as 2030-01-31 or RFC 3339", s)}
-}
-
-func versionTable(list ...v1.Version) table {
-	t := table{head: []string{"VERSION", "STATE", "SIZE", "DISKS", "REGIONS", "LATEST", "PUBLISHED"}}
-	for _, v := range list {
-		var size64 int64
-		for _, d := range v.Disks {
-			size64 += d.Size
-		}
-		disks := fmt.Sprint(len(v.Disks))
-		if v.Encrypted {
-			disks += " (encrypted)"
-		}
-		latest := "candidate"
-		if v.ExcludeFromLatest {
-			latest = "excluded"
-		}
-		if r := v.Revocation; r != nil {
-			v.State, latest = "Revoked ("+r.Reason+")", "excluded"
-		}
-		if q := v.Quarantine; q != nil {
-			v.State += " (quarantined: " + q.Details + ")"
-		}
-		t.add(v.Gallery+"/"+v.Image+"/"+v.Name, dash(v.State), size(size64), disks, targetText(v.TargetRegions), latest, when(v.Published))
-	}
-	return t
 }
 
 func targetText(list []v1.TargetRegion) string {

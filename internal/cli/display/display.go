@@ -35,3 +35,19 @@ func Dash(s string) string {
 	}
 	return s
 }
+
+// Ago formats the time from t to now in its largest unit, or returns "never" for the zero time.
+func Ago(t, now time.Time) string {
+	switch age := now.Sub(t); {
+	case t.IsZero():
+		return "never"
+	case age < time.Minute:
+		return "just now"
+	case age < time.Hour:
+		return fmt.Sprintf("%dm ago", int(age.Minutes()))
+	case age < 48*time.Hour:
+		return fmt.Sprintf("%dh ago", int(age.Hours()))
+	default:
+		return fmt.Sprintf("%dd ago", int(age.Hours()/24))
+	}
+}

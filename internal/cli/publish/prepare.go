@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/cli/lookup"
 )
 
 // prepare applies the defaults, checks the rules and creates a missing gallery and definition. It returns the version
@@ -80,13 +82,10 @@ func (p Publisher) regions(ctx context.Context, op string) (connected string, al
 
 // ensureDefinition creates a definition and its gallery if they are missing, and returns the definition's ARM id.
 func (p Publisher) ensureDefinition(ctx context.Context, d v1.Image, location string) (string, error) {
-	cl, onlyNew := p.Client, client.Precondition{OnlyNew: true}
+	cl := p.Client
 	found, err := cl.Image(ctx, d.Gallery, d.Name)
 	if err != nil {
-		if err := IgnoreConflict(cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)); err != nil {
-			return "", err
-		}
-		if err := IgnoreConflict(cl.PutImage(ctx, d, onlyNew)); err != nil {
+		if err := p.createDefinition(ctx, d, location); err != nil {
 			return "", err
 		}
 		found, err = cl.Image(ctx, d.Gallery, d.Name)
@@ -100,6 +99,34 @@ func (p Publisher) ensureDefinition(ctx context.Context, d v1.Image, location st
 		return g.ID + "/applications/" + app, err
 	}
 	return g.ID + "/images/" + d.Name, err
+}
+
+// createDefinition creates a definition and, if it is missing, its gallery. A typo would go unnoticed, so it reports both
+// and names a similar one that exists.
+func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location string) error {
+	cl, onlyNew := p.Client, client.Precondition{OnlyNew: true}
+	similar := lookup.Suggest(ctx, cl, d.Gallery, d.Name)
+	report := func(err error, message string) {
+		if err == nil && p.Created != nil {
+			p.Created(message)
+		}
+	}
+	g, err := cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)
+	report(err, "created gallery "+d.Gallery)
+	if err := IgnoreConflict(g, err); err != nil {
+		return err
+	}
+	made, err := cl.PutImage(ctx, d, onlyNew)
+	name := d.Gallery + "/" + d.Name
+	if strings.HasPrefix(d.Name, "@") {
+		report(err, fmt.Sprintf("created application %s (%s)", name, made.OSType))
+	} else {
+		report(err, fmt.Sprintf("created image %s (%s, %s, %s, %s)", name, made.OSType, made.OSState, made.HyperVGeneration, made.Architecture))
+	}
+	if err == nil && similar != "" && p.Warn != nil {
+		p.Warn(fmt.Sprintf("%s did not exist; did you mean %s?", name, similar))
+	}
+	return IgnoreConflict(made, err)
 }
 
 // IgnoreConflict drops the answer that a thing exists already, or is not the caller's to make: what comes next says

@@ -20,6 +20,8 @@ type Publisher struct {
 	Track func(name, path string) Tracker
 	// Warn, if set, is told before the upload what the new version lacks compared with the previous one.
 	Warn func(message string)
+	// Created, if set, is told of each gallery and definition that is created because it was missing.
+	Created func(message string)
 }
 
 // Request describes the version to create. No method changes it.

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/gallery"
+	"loggia/internal/cli/lookup"
+)
+
+// suggestTimeout bounds the requests that only improve a message.
+const suggestTimeout = 2 * time.Second
+
+// withSuggestion adds a similar name to the error about a missing gallery, image or application in the arguments.
+func withSuggestion(cmd *cobra.Command, cl *client.Client, args []string, err error) error {
+	if !errors.Is(err, gallery.ErrNotFound) {
+		return err
+	}
+	forms := placeholders(cmd)
+	for i, arg := range args[:min(len(args), len(forms))] {
+		if !strings.Contains(forms[i], "GALLERY") {
+			continue
+		}
+		if g, rest, ok := strings.Cut(arg, "/"); ok && strings.Contains(forms[i], "APP") {
+			arg = g + "/@" + strings.TrimPrefix(rest, "@")
+		}
+		if hint := didYouMean(cmd.Context(), cl, arg); hint != "" {
+			return fmt.Errorf("%w%s", err, hint)
+		}
+	}
+	return err
+}
+
+// didYouMean returns the end of a message about GALLERY[/IMAGE[/VERSION]], or "" if nothing similar exists.
+func didYouMean(ctx context.Context, cl *client.Client, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, suggestTimeout)
+	defer cancel()
+	g, rest, _ := strings.Cut(name, "/")
+	image, version, _ := strings.Cut(rest, "/")
+	similar := lookup.Suggest(ctx, cl, g, image)
+	if similar == "" {
+		return ""
+	}
+	kind := ""
+	if isApp := strings.Contains(similar, "/@"); isApp && !strings.HasPrefix(image, "@") {
+		kind = "the application "
+	} else if !isApp && strings.HasPrefix(image, "@") {
+		kind = "the image "
+	}
+	return fmt.Sprintf("; did you mean %s%s?", kind, strings.TrimSuffix(similar+"/"+version, "/"))
+}

@@ -1,0 +1,169 @@
+// Package removal deletes a gallery or a definition with everything in it.
+package removal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// Plan lists what a deletion removes. Run deletes no version and no definition that was created after the plan.
+type Plan struct {
+	Gallery     string       `json:"gallery"`
+	Image       string       `json:"image,omitempty"` // empty if the gallery itself is deleted
+	Definitions []Definition `json:"definitions"`
+
+	softDelete bool
+}
+
+// Definition is an image or application with its versions.
+type Definition struct {
+	Name        string              `json:"name"`
+	Versions    []v1.Version        `json:"versions"`
+	SoftDeleted []v1.DeletedVersion `json:"softDeletedVersions"`
+}
+
+// Name returns GALLERY or GALLERY/IMAGE.
+func (p Plan) Name() string {
+	if p.Image == "" {
+		return p.Gallery
+	}
+	return p.Gallery + "/" + p.Image
+}
+
+// Count returns the numbers of live and of soft-deleted versions.
+func (p Plan) Count() (live, softDeleted int) {
+	for _, d := range p.Definitions {
+		live, softDeleted = live+len(d.Versions), softDeleted+len(d.SoftDeleted)
+	}
+	return live, softDeleted
+}
+
+// Empty reports whether the deletion needs no recursion.
+func (p Plan) Empty() bool {
+	live, _ := p.Count()
+	return live == 0 && (p.Image != "" || len(p.Definitions) == 0)
+}
+
+// Read plans the deletion of a definition, or of the gallery if image is empty.
+func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Plan, error) {
+	p := Plan{Gallery: galleryName, Image: image, Definitions: []Definition{}}
+	g, err := cl.Gallery(ctx, galleryName)
+	if err != nil && (image == "" || !errors.Is(err, gallery.ErrForbidden)) { // a role may cover only the definition
+		return p, err
+	}
+	p.softDelete = g.SoftDelete != nil && *g.SoftDelete
+	definitions := []v1.Image{{Name: image}}
+	if image == "" {
+		images, imagesErr := cl.Images(ctx, galleryName)
+		apps, appsErr := cl.Applications(ctx, galleryName)
+		if err := errors.Join(imagesErr, ignoreNotFound(appsErr)); err != nil { // older nodes lack the route
+			return p, err
+		}
+		definitions = slices.Concat(images.Value, apps.Value)
+	}
+	for _, d := range definitions {
+		versions, err := cl.Versions(ctx, galleryName, d.Name)
+		if err != nil {
+			return p, err
+		}
+		deleted, err := cl.DeletedVersions(ctx, galleryName, d.Name)
+		if err != nil {
+			return p, err
+		}
+		p.Definitions = append(p.Definitions, Definition{d.Name, versions.Value, deleted.Value})
+	}
+	return p, nil
+}
+
+// Check refuses a plan that the cluster would stop halfway.
+func (p Plan) Check(now time.Time) error {
+	if live, softDeleted := p.Count(); p.softDelete && live+softDeleted > 0 {
+		return &gallery.Error{Kind: gallery.ErrInUse, Resource: p.Name(), Message: fmt.Sprintf(
+			"soft delete protects %d of its versions; delete and purge them, or first run loggia gallery update %s --soft-delete=false",
+			live+softDeleted, p.Gallery)}
+	}
+	for _, d := range p.Definitions {
+		for _, v := range d.Versions {
+			if v.BlockDeletionBeforeEOL && v.EndOfLife != nil && now.Before(*v.EndOfLife) {
+				return &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: p.Gallery + "/" + d.Name + "/" + v.Name, Message: fmt.Sprintf(
+					"it cannot be deleted before its end of life on %s, so nothing was deleted", v.EndOfLife.UTC().Format(time.RFC3339))}
+			}
+		}
+	}
+	return nil
+}
+
+// Run deletes the versions, then the definitions, then the gallery. After a failure, it can be planned and run again.
+func (p Plan) Run(ctx context.Context, cl *client.Client) error {
+	// The cluster checks the caller's right, the locks at all levels and community sharing before it looks for children.
+	// So this attempt finds those obstacles while nothing is lost.
+	if err := p.DeleteEmpty(ctx, cl); !errors.Is(err, gallery.ErrInUse) || p.Empty() {
+		return err
+	}
+	deleted, err := p.deleteContents(ctx, cl)
+	if err == nil {
+		err = p.DeleteEmpty(ctx, cl)
+	}
+	if total, _ := p.Count(); err != nil && deleted > 0 {
+		err = fmt.Errorf("%w; %d of %d versions were deleted, and the same command deletes the rest", err, deleted, total)
+	}
+	return err
+}
+
+// DeleteEmpty deletes only the gallery or definition itself.
+func (p Plan) DeleteEmpty(ctx context.Context, cl *client.Client) error {
+	if p.Image == "" {
+		return cl.DeleteGallery(ctx, p.Gallery, client.Precondition{})
+	}
+	return cl.DeleteImage(ctx, p.Gallery, p.Image, client.Precondition{})
+}
+
+// deleteContents accepts that retention or another user was faster.
+func (p Plan) deleteContents(ctx context.Context, cl *client.Client) (deleted int, _ error) {
+	for _, d := range p.Definitions {
+		for _, v := range d.Versions {
+			if err := ignoreNotFound(deleteVersion(ctx, cl, p.Gallery, d.Name, v.Name)); err != nil {
+				return deleted, err
+			}
+			deleted++
+		}
+		if p.Image == "" {
+			if err := ignoreNotFound(cl.DeleteImage(ctx, p.Gallery, d.Name, client.Precondition{})); err != nil {
+				return deleted, err
+			}
+		}
+	}
+	return deleted, nil
+}
+
+// deleteVersion deletes the image's channels only when one is in the way, which proves the right to delete the version.
+func deleteVersion(ctx context.Context, cl *client.Client, g, image, version string) error {
+	err := cl.DeleteVersion(ctx, g, image, version, client.Precondition{})
+	if !errors.Is(err, gallery.ErrInUse) {
+		return err
+	}
+	channels, err := cl.Channels(ctx, g, image)
+	if err != nil {
+		return err
+	}
+	for _, channel := range channels.Value {
+		if err := ignoreNotFound(cl.DeleteChannel(ctx, g, image, channel.Name, client.Precondition{})); err != nil {
+			return err
+		}
+	}
+	return cl.DeleteVersion(ctx, g, image, version, client.Precondition{})
+}
+
+func ignoreNotFound(err error) error {
+	if errors.Is(err, gallery.ErrNotFound) {
+		return nil
+	}
+	return err
+}
