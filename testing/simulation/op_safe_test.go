@@ -1,0 +1,121 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func init() {
+	register(operation{"require encryption", 1, with((*sim).requireEncryption, func(g galleryState) bool { return g.name == "private" })})
+	register(operation{"keep used versions", 1, with((*sim).keepUsed)})
+}
+
+// requireEncryption tries each way to add a plaintext version while the image refuses them.
+func (s *sim) requireEncryption(g galleryState) {
+	setRequired := func(required bool) bool {
+		return s.write(request{by: g.owner.user, what: fmt.Sprintf("set required encryption of %s to %t", g, required),
+			refused: s.writeLocks(g.id()), do: func(ctx context.Context, c *session) error {
+				_, err := c.PatchImage(ctx, g.name, "os", v1.ImagePatch{RequireEncryption: &required}, client.Precondition{})
+				return err
+			}})
+	}
+	v := s.newVersion(g, "os", pick(s, s.regionNames()), s.newData())
+	disk := s.upload(v.content, v1.UploadRequest{}, s.admission(v))
+	if disk == "" || !setRequired(true) {
+		return
+	}
+	s.must(g.owner.user, "write the image through ARM", arm(http.MethodPut, g.id()+"/images/os", galleriesAPI, object{"location": "a",
+		"properties": object{"osType": "Linux", "osState": "Generalized", "hyperVGeneration": "V2", "architecture": "x64",
+			"identifier": object{"publisher": "p", "offer": "o", "sku": "s"}}}))
+	refuse := func(what string, v version, do call) {
+		s.write(request{by: g.owner.user, what: what + " without encryption", refused: append(s.admission(v), gallery.ErrNotAllowed), do: do})
+	}
+	s.upload(v.content, v1.UploadRequest{}, append(s.admission(v), gallery.ErrNotAllowed))
+	refuse("create "+v.String(), v, func(ctx context.Context, c *session) error {
+		_, err := c.PutVersion(ctx, v1.Version{Gallery: v.gallery, Image: v.image, Name: v.name, Location: v.regions[0],
+			Disks: []v1.Disk{{LUN: v.lun(), Disk: disk}}}, client.Precondition{})
+		return err
+	})
+	if old, ok := some(s, g.holds("os"), version.softDeleted, func(v version) bool { return !v.encrypted }); ok {
+		refuse("restore "+old.String(), old, func(ctx context.Context, c *session) error {
+			_, err := c.RestoreVersion(ctx, old.gallery, old.image, old.name)
+			return err
+		})
+	}
+	v.encrypted = true
+	s.publishVersion(v)
+	setRequired(false)
+}
+
+// keepUsed publishes three versions, and pulls the middle one from a node that then cannot report the download.
+// Retention must spare that version, and delete the unused one.
+func (s *sim) keepUsed(g galleryState) {
+	s.awaitCalm()
+	m := s.nodeIn()
+	var made []version
+	for range 3 {
+		v := s.newVersion(g, "os", m.region, s.newData())
+		v.regions = v.regions[:1]
+		if s.publishVersion(v); s.model[v.id] == nil {
+			return
+		}
+		made = append(made, v)
+	}
+	unused, used := made[0], made[1]
+	downloads := func(ctx context.Context, c *session, want int64) error {
+		found, err := c.Version(ctx, used.gallery, used.image, used.name, "")
+		if err == nil && found.DownloadCount != want {
+			err = fmt.Errorf("%d downloads, want %d", found.DownloadCount, want)
+		}
+		return err
+	}
+	s.eventually(agreed, g.owner.user, m, "read the new version", func(ctx context.Context, c *session) error { return downloads(ctx, c, 0) })
+	partitioned := len(s.nodes) > 1
+	if partitioned {
+		s.note("FAULT: %s is cut off from the other nodes", m.name)
+		for _, other := range s.nodes {
+			if other != m {
+				s.net.Cut(m.ip, other.ip)
+				s.net.Cut(other.ip, m.ip)
+			}
+		}
+		<-time.After(30 * time.Second)
+	}
+	if err := s.attempt(s.ownPull(used), used.content, m); err != nil {
+		s.violate(identical, "pull of %s at %s: %v", used, m.name, err)
+	}
+	policy := v1.RetentionPolicy{MaxVersions: 1, KeepUsedSeconds: 3600}
+	s.eventually(documented, g.owner.user, s.beside(m, 0), "set a policy", func(ctx context.Context, c *session) error {
+		got, err := c.PutRetention(ctx, g.name, "os", policy)
+		if slices.ContainsFunc(got.Versions, func(d v1.RetentionDecision) bool { return d.Version == used.name && d.Action != "keep" }) {
+			s.violate(protected, "the preview does not keep %s: %+v", used, got.Versions)
+		}
+		return err
+	})
+	<-time.After(retentionPass)
+	if partitioned {
+		for _, other := range s.nodes {
+			s.net.Heal(m.ip, other.ip)
+			s.net.Heal(other.ip, m.ip)
+		}
+		s.awaitNodes()
+		<-time.After(retentionPass)
+	}
+	s.endRetention(g)
+	if v, ok := s.model[used.id].(version); !ok || v.deleted {
+		s.violate(protected, "retention deleted %s after its download", used)
+	}
+	if v, ok := s.model[unused.id].(version); ok && !v.deleted && len(s.deleteLocks(v.id)) == 0 {
+		s.violate(documented, "retention kept %s, which was never downloaded", unused)
+	}
+	s.eventually(logged, g.owner.user, s.nodeIn(), "count one download", func(ctx context.Context, c *session) error { return downloads(ctx, c, 1) })
+}
