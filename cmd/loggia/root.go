@@ -124,6 +124,7 @@ func (c *cli) commands() []*cobra.Command {
 		steeringCommands{c}.resumeCommand(),
 		pullCommands{c}.pullCommand(),
 		pullCommands{c}.verifyCommand(),
+		bundleCommands{c}.bundleCommand(),
 		signatureCommands{c}.signCommand(),
 		signatureCommands{c}.signatureCommand(),
 		urlCommands{c}.urlCommand(),

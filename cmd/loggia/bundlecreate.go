@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/internal/cli/bundling"
+	"loggia/transfer/bundle"
+)
+
+func (c bundleCommands) createCommand() *cobra.Command {
+	var out, base, region string
+	o := bundling.CreateOptions{Warn: c.warn}
+	cmd := &cobra.Command{Use: "create GALLERY/IMAGE/VERSION", Short: "Write a version to a bundle; VERSION may be latest or a channel",
+		Args: cobra.ExactArgs(1),
+		Long: `Write a version's disks, settings and signatures to a bundle. Name an application as GALLERY/@APP/VERSION.
+
+With --base, the bundle leaves out the data of that version and compresses the rest against it. The
+receiver then needs the base: as a version for import, or as a local image for extract.`,
+		Example: `  loggia bundle create golden/debian/1.0.0 -o debian.bundle
+  loggia bundle create golden/debian/1.1.0 --base golden/debian/1.0.0 -o update.bundle`}
+	f := cmd.Flags()
+	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output"+requiredSuffix)
+	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that the receiver already has")
+	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
+	f.BoolVar(&o.AllowPlaintext, "allow-plaintext", false, "accept an encrypted version, although the bundle is not encrypted")
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := names(args[0], 3)
+		if err != nil {
+			return err
+		}
+		if out == "" {
+			return usageError{errors.New("--output must not be empty; name a file, or - for standard output")}
+		}
+		if out == stdio && isTerminalFile(c.out) {
+			return usageError{errors.New("--output -: standard output is a terminal; redirect it or name a file")}
+		}
+		if o.Base, err = c.resolveBase(cmd, cl, base, region); err != nil {
+			return err
+		}
+		if o.Version, err = cl.Version(cmd.Context(), n[0], n[1], n[2], region); err != nil {
+			return err
+		}
+		if err := checkUsable(o.Version, c.err); err != nil {
+			return err
+		}
+		return c.create(cmd.Context(), cl, o, out)
+	})
+	return cmd
+}
+
+func (c bundleCommands) create(ctx context.Context, cl *client.Client, o bundling.CreateOptions, out string) error {
+	limitBundleMemory()
+	started := time.Now()
+	export, err := bundling.Prepare(ctx, cl, o)
+	if err != nil {
+		return err
+	}
+	defer export.Close()
+	var written int64
+	write := func(w io.Writer) (err error) {
+		b := newBoard(c.err)
+		defer b.close()
+		written, err = export.Write(ctx, w, func(p bundle.Progress) {
+			shown := bar{name: "bundle", done: p.Done, total: p.Total, note: size(p.Written) + " written"}
+			shown.pace(time.Since(started))
+			b.set(shown)
+		})
+		return err
+	}
+	if out == stdio {
+		out, err = "standard output", write(c.out)
+	} else {
+		err = bundling.WriteFile(out, export.Encrypted, write)
+	}
+	if err != nil {
+		return err
+	}
+	what := export.Name
+	if export.Base != "" {
+		what += " against " + export.Base
+	}
+	fmt.Fprintf(c.err, "%s: wrote %s, %s in %s\n", out, what, size(written), time.Since(started).Round(10*time.Millisecond))
+	return nil
+}

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/internal/cli/bundling"
+	"loggia/internal/cli/signing"
+)
+
+func (c bundleCommands) importCommand() *cobra.Command {
+	var o publishOptions
+	var verify verifyFlags
+	var base string
+	var dropSignatures bool
+	cmd := &cobra.Command{Use: "import FILE [GALLERY/IMAGE/VERSION]", Short: "Publish the version in a bundle",
+		Args: cobra.RangeArgs(1, 2),
+		Long: `Verify a bundle, publish its version with its settings and signatures, and wait for replication. The
+default name is the one in the bundle. Use - to read standard input. A missing gallery or definition is
+created. The image's defaults, locks and quotas apply as they do to loggia publish.
+
+A bundle with a base needs that content in this cluster. Importing a bundle again changes nothing.`,
+		Example: `  loggia bundle import debian.bundle --verify-key pub.pem
+  loggia bundle import debian.bundle site/debian/1.0.0 --regions west,east`}
+	f := cmd.Flags()
+	f.StringSliceVar(&o.regions, "regions", nil,
+		"target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
+	f.BoolVar(&o.noDefaults, "no-defaults", false, noDefaultsHelp)
+	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
+	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	f.StringSliceVar(&o.tag, "tag", nil, "add or replace a tag, as KEY=VALUE")
+	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
+	f.String("encryption-set", "", encryptionSetFlagHelp)
+	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that holds the bundle's base (default: search the image, and the base's name)")
+	f.BoolVar(&dropSignatures, "drop-signatures", false, "do not attach the signatures; needed to change a signed version's number")
+	verify.add(cmd)
+	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
+		var n []string
+		if len(args) == 2 {
+			n, err = names(args[1], 3)
+		}
+		if err := cmp.Or(err, verify.load()); err != nil {
+			return err
+		}
+		ctx, commands := cmd.Context(), publishCommands(c)
+		b, closeBundle, err := c.open(ctx, args[0], "")
+		if err != nil {
+			return err
+		}
+		defer closeBundle()
+		if n == nil {
+			n = strings.Split(b.Name, "/")
+		}
+		request, goal, err := commands.request(cmd, cl, n, o)
+		if err != nil {
+			return err
+		}
+		if err := c.verifyBundle(b, verify, signing.Name{Gallery: n[0], Image: n[1], Version: n[2]}); err != nil {
+			return err
+		}
+		options := bundling.ImportOptions{Request: request, DropSignatures: dropSignatures}
+		if b.Base == "" && base != "" {
+			c.warn("the bundle is complete, so --base is not used")
+		} else if options.Base, err = c.resolveBase(cmd, cl, base, ""); err != nil {
+			return err
+		}
+		v, existed, err := b.Import(ctx, commands.publisher(cl), options)
+		if err != nil {
+			return err
+		}
+		if existed {
+			fmt.Fprintf(c.err, "%s already exists with this content\n", strings.Join(n, "/"))
+		} else {
+			fmt.Fprintf(c.err, "%s is durable in %s\n", strings.Join(n, "/"), v.Location)
+		}
+		return c.afterwards(ctx, cl, v, goal)
+	})
+	return cmd
+}
