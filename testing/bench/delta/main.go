@@ -29,6 +29,8 @@ var rows = []row{
 	{name: "fast", run: (*bench).fast},
 	{name: "pull", run: (*bench).pullUpgrade},
 	{name: "pull-rebuild", run: (*bench).pullRebuild, optional: true},
+	{name: "bundle", run: (*bench).bundles},
+	{name: "bundle-tib", run: (*bench).tebibyteBundle},
 	{name: "zstd", run: (*bench).zstd},
 	{name: "tib", run: (*bench).tebibyte},
 	{name: "mixed", run: (*bench).mixed},
