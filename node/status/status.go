@@ -203,6 +203,9 @@ func (b *Board) replica(v *state.View, p gallery.Replica, lun int, live map[gall
 			out.Total = p.Stored // it was uploaded here
 			out.Sent, out.SentLocally = p.Stored, p.Stored
 		}
+		if p.Attempts == 0 { // created by the upload
+			out.SentLocally = out.Sent
+		}
 		return out
 	}
 	d, ok := live[p.Key]

@@ -248,13 +248,15 @@ func TestTransfersThatShareALimitNameIt(t *testing.T) {
 
 func TestBytesFromTheSameRegion(t *testing.T) {
 	mixed := peer.Live{Total: 100, Sent: 70, Sources: []peer.LiveSource{{Name: "a", Bytes: 40}, {Name: "b slot", Bytes: 30}}}
+	all := gallery.Progress{Total: 100, Sent: 100}
 	for name, x := range map[string]struct {
 		row  gallery.Replica
 		want int64
 	}{
-		"uploaded":   {gallery.Replica{State: gallery.ReplicaCompleted, Stored: 100}, 100},
-		"replicated": {gallery.Replica{State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: 100, Sent: 100}}, 0},
-		"second":     {gallery.Replica{State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: 100, Sent: 90}, CopiedLocally: 90}, 90},
+		"uploaded":   {gallery.Replica{State: gallery.ReplicaCompleted, Progress: all, Stored: 100}, 100},
+		"no counts":  {gallery.Replica{State: gallery.ReplicaCompleted, Stored: 100}, 100},
+		"replicated": {gallery.Replica{State: gallery.ReplicaCompleted, Progress: all, Attempts: 1}, 0},
+		"second":     {gallery.Replica{State: gallery.ReplicaCompleted, Progress: all, Attempts: 1, CopiedLocally: 90}, 90},
 		"running":    {gallery.Replica{Store: "s", Claim: &gallery.Claim{Node: worker1}}, 30},
 	} {
 		x.row.Key = keyOf("d")
