@@ -111,7 +111,7 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 		}
 	}
 	in.Disks = []v1.Disk{{LUN: gallery.LUNOS, Disk: uuid.NewString()}} // a placeholder
-	write := resource.Write{Group: resource.ScopeOf(ctx).Group, DryRun: true, DisksFromSource: true}
+	write := resource.Write{Group: resource.ScopeOf(ctx).Group, DryRun: true, DisksFromSource: true, UseDefaults: true}
 	row, err := h.s.Galleries.UpdateVersion(ctx, ref, write, with(replaceVersion, in))
 	if err != nil {
 		return in, err

@@ -69,7 +69,7 @@ func (h Handlers) versions() []Route {
 			Params: conditional, Handler: jsonInOut(h.Manage.PutVersion)},
 		// The file stays on this node. The handler then sends putVersion, which is forwarded.
 		{Pattern: "PUT " + versionPath + "/file", ID: "publishFile", Summary: "Create a version from an image file",
-			Mode: Read, Action: versionsType + "/write", At: authz.Version,
+			Mode: Read, Action: versionsType + "/write", At: authz.NewVersion,
 			Params: "file.regions file.location file.encryptionSet file.excludeFromLatest file.endOfLifeDate file.tag " +
 				"file.checksum file.member file.asIs",
 			Handler: custom(h.Manage.PublishFile, file, v1.Version{})},
