@@ -125,7 +125,7 @@ test-terraform: build ## the Terraform and Packer examples, with tools from cond
 
 test-browser: build web/node_modules ## the web console in Chromium, with axe-core (SCREENSHOTS=dir)
 	@$(GO) -C testing/harness/oidcop build -o $(CURDIR)/$(BIN)/oidcop .
-	node --test-reporter=spec web/test/console.test.js
+	node --test --test-concurrency=1 --test-reporter=spec web/test/*.test.js
 
 test-dist: ## build and check this platform's packages and the Helm chart
 	@scripts/setup.sh test-dist

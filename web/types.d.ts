@@ -9,16 +9,25 @@ type List<T> = { value: T[]; nextLink?: string };
 /** What a view returns. It is loaded again after refreshSeconds (default 5). */
 interface View { title: string; content: Child; refreshSeconds?: number }
 
-interface Page<T> { rows: T[]; total: number; page: number; pages: number; scope: string; latest?: Record<string, string> }
+interface Page<T> { rows: T[]; total: number; page: number; pages: number; scope: string }
 interface GalleryRow { name: string; images: number; group?: string; location?: string; description?: string; sharing?: string }
-interface ImageRow { name: string; osType: string; versions: number; newest?: VersionRow; latest: Record<string, string> }
-interface VersionRow {
-  subscription: string; gallery: string; image: string; name: string;
-  size: number; published: string; excluded?: boolean; error?: string; cells: Cell[];
+interface Summary {
+  versions: number; aliases?: { name: string; version: string; regions: number }[]; withoutLatest?: string[];
+  downloads: number; lastDownloaded?: string;
 }
-interface Progress { state: string; percent: number; rate?: number; eta?: number; step?: string; error?: string }
-interface Cell extends Progress { region: string; replicas: number }
-interface Attention { healthy: number; problems: Page<VersionRow>; transfers: Page<VersionRow> }
+interface ImageRow extends Summary { name: string; osType: string; newest?: VersionRow }
+interface VersionPage extends Page<VersionRow>, Summary { retention: RetentionPolicy; encrypted: number; signed: number }
+interface VersionRow {
+  subscription: string; gallery: string; image: string; name: string; size: number; published: string; error?: string;
+  excluded?: boolean; importing?: boolean; revoked?: boolean; encrypted?: boolean; signed?: boolean; endOfLife?: string;
+  downloads?: number; lastDownloaded?: string; regions: number; complete: number; cells: Cell[];
+}
+interface Progress { state: string; percent: number; rate?: number; eta?: number; atMost?: boolean; step?: string; note?: string; error?: string }
+interface Cell extends Progress { region: string; replicas: number; latest?: boolean }
+interface Match { subscription: string; names: string[]; description?: string; tags?: Record<string, string> }
+interface Attention {
+  healthy: number; problems: Page<VersionRow>; transfers: Page<VersionRow>; withoutLatest: Page<Match & { regions: string[] }>;
+}
 
 interface Identity { name: string; kind: string; region: string; subscription?: string }
 interface Subscription { subscriptionId: string; displayName: string }
@@ -37,25 +46,63 @@ interface Problem { severity: 'failed' | 'warning'; check: string; subject: stri
 interface Status { node: string; leader?: string; regions: Region[]; members: Member[]; problems?: Problem[] }
 
 interface Resource { id: string; name: string; location: string; description?: string; tags?: Record<string, string>; etag: string }
-interface Gallery extends Resource { softDelete?: boolean }
+interface Gallery extends Resource { softDelete?: boolean; softDeleteDays?: number }
 interface Definition extends Resource {
   gallery: string; osType: string; architecture: string; hyperVGeneration: string; publisher: string; offer: string; sku: string;
+  endOfLifeDate?: string; defaultRegions?: Target[]; defaultEncryptionSet?: string; requireEncryption?: boolean;
 }
 interface Target { name: string; regionalReplicaCount?: number; storageAccountType?: string }
 interface Disk { lun: number; size?: number; data?: number; root?: string; sha256?: string }
 interface Version extends Resource {
   gallery: string; image: string; state: string; published: string; endOfLifeDate?: string;
   disks: Disk[] | null; targetRegions: Target[]; replicaCount?: number; storageAccountType?: string;
-  excludeFromLatest?: boolean; encrypted?: boolean; application?: object; quarantine?: { category: string; details: string };
+  excludeFromLatest?: boolean; encrypted?: boolean; encryptionSet?: string; blockDeletionBeforeEndOfLife?: boolean;
+  application?: Application; imports?: { reason?: string }[]; quarantine?: { category: string; details: string };
+  revocation?: { reason: string; by?: string; time: string }; latestIn?: string[]; channels?: { name: string; regions: string[] }[];
+  downloadCount?: number; lastDownloaded?: string;
 }
+interface Application {
+  install: string; remove: string; update?: string; packageFileName?: string; configFileName?: string; rerunAfterReboot?: boolean;
+}
+interface AppActions {
+  osType: string; customActions?: { name: string; script: string; description?: string; parameters?: { name: string }[] }[];
+}
+interface Signature { id: string; key?: string; signedAs?: string; created: string; createdBy?: string }
 interface Replica {
   lun: number; store: string; zone?: string; state: string; step?: string; source?: string; reason?: string; lastError?: string;
   bytesTotal: number; bytesAlreadyThere: number; bytesSent: number; bytesLeft: number;
-  bytesPerSecond?: number; etaSeconds?: number; paused?: object;
+  bytesSentLocally?: number; bytesPerSecond?: number; etaSeconds?: number; etaNote?: string; paused?: object;
+  attempts?: number; upperBound?: boolean;
 }
 interface VersionStatus { size: number; state: string; lastError?: string; regions: { region: string; replicas: Replica[] }[] }
 interface DeletedVersion { name: string; deleted: string; deletedBy?: string; expires: string }
 interface RegionEstimate { region: string; replicasBefore: number; replicas: number; bytes: number; upperBound?: boolean; seconds?: number }
+interface Warning { alias: string; regions: string[] }
+interface Estimate { regions: RegionEstimate[]; warnings?: Warning[] }
+interface RetentionPolicy { keep: number; maxVersions: number; maxAgeSeconds: number; keepUsedSeconds?: number }
+interface RetentionDecision { version: string; action: string; reason: string }
+
+interface Channel { gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string }
+interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean }
+interface ChannelMove { action: string; version: string; regions?: string[]; time: string; by?: string }
+interface Feed {
+  name: string; subscription: string; gallery: string; images?: string[]; anonymous: boolean; gzip: boolean;
+  filesUrl: string; registry: string; simplestreamsUrl?: string; secret?: string;
+  versions: number; pendingVersions: number; failure?: string; created: string; rotated?: string;
+}
+interface Mirror {
+  gallery: string; image: string; url: string; checksums: string; member?: string; intervalSeconds: number; location?: string;
+  state: string; error?: string; version?: string; importing?: string; checked?: string;
+}
+
+interface Token { id: string; name: string; principal?: string; secret?: string; created: string; expires?: string }
+interface Principal {
+  id: string; tenant: string; kind: string; name: string; clientId?: string; userName?: string; issuer?: string; subject?: string;
+  groups?: string[]; secrets?: ClientSecret[]; disabled?: boolean; created: string;
+}
+interface ClientSecret { id: string; name?: string; hint: string; secret?: string; expires?: string }
+interface FederatedCredential { name: string; issuer: string; subject: string; audience: string }
+interface Limit { from?: string; to?: string; fromNode?: string; toNode?: string; rate: string; updated: string; by?: string }
 
 interface Publisher { publisherUri?: string; publisherContact?: string; eula?: string }
 interface CatalogImage extends Definition, Publisher { latest: Version }

@@ -12,16 +12,23 @@ import (
 	"loggia/gallery"
 )
 
-// PageSize is the number of rows in a Page.
-const PageSize = 25
+const (
+	// PageSize is the number of rows in a Page.
+	PageSize = 25
+	// MaxCells limits Version.Cells, so that the size of a page does not depend on the number of regions.
+	MaxCells = 4
+
+	maxSearch = 800 // bytes; the search boxes take 200 characters
+)
 
 // Views computes the paged lists of the console. Each one contains only what the caller may read.
 // They are not a public API: web/types.d.ts changes with them.
 type Views interface {
 	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
-	Galleries(context.Context, Query) (Page[Gallery], error)
+	Galleries(context.Context, Query) (GalleryPage, error)
 	Images(context.Context, Query) (Page[Image], error)
-	Versions(context.Context, Query) (Page[Version], error)
+	Versions(context.Context, Query) (VersionPage, error)
+	Search(context.Context, Query) (Page[Match], error)
 	Attention(context.Context, Query) (Attention, error)
 	Assignments(context.Context, Query) (Page[v1.Assignment], error)
 }
@@ -41,8 +48,46 @@ type Page[T any] struct {
 	Page  int `json:"page"`
 	Pages int `json:"pages"`
 
-	Scope  string            `json:"scope,omitempty"`  // resource id of the gallery or image whose children are listed
-	Latest map[string]string `json:"latest,omitempty"` // of a list of versions, by region
+	Scope string `json:"scope,omitempty"` // resource id of the gallery or image whose children are listed
+}
+
+// GalleryPage is a page of galleries.
+type GalleryPage struct {
+	Page[Gallery]
+	Groups []string `json:"groups,omitempty"` // resource groups in which the caller may create a gallery
+}
+
+// VersionPage is a page of versions, with facts about all versions of their image.
+type VersionPage struct {
+	Page[Version]
+	Summary
+	Retention v1.RetentionPolicy `json:"retention"`
+	Encrypted int                `json:"encrypted"` // versions
+	Signed    int                `json:"signed"`    // versions
+}
+
+// Summary describes the versions of one image that the caller may read.
+type Summary struct {
+	Versions       int       `json:"versions"`
+	Aliases        []Alias   `json:"aliases,omitempty"`
+	WithoutLatest  []string  `json:"withoutLatest,omitempty"` // regions in which neither "latest" nor a channel works
+	Downloads      int64     `json:"downloads"`
+	LastDownloaded time.Time `json:"lastDownloaded,omitzero"`
+}
+
+// Alias says that "latest" or a channel resolves to a version in some regions.
+type Alias struct {
+	Name    string `json:"name"`
+	Version string `json:"version"`
+	Regions int    `json:"regions"`
+}
+
+// Match is a result of the search. It names a gallery, an image or a version.
+type Match struct {
+	Subscription string            `json:"subscription"`
+	Names        []string          `json:"names"`
+	Description  string            `json:"description,omitempty"`
+	Tags         map[string]string `json:"tags,omitempty"` // those that match
 }
 
 // Gallery is a row of the gallery list. A caller who may read only some of its images gets just Name and Images.
@@ -55,13 +100,12 @@ type Gallery struct {
 	Sharing     string `json:"sharing,omitempty"`
 }
 
-// Image is a row of a gallery's matrix.
+// Image is a row of a gallery.
 type Image struct {
-	Name     string            `json:"name"` // @NAME for an application
-	OSType   string            `json:"osType"`
-	Versions int               `json:"versions"`
-	Newest   *Version          `json:"newest,omitempty"`
-	Latest   map[string]string `json:"latest"` // by region
+	Name   string   `json:"name"` // @NAME for an application
+	OSType string   `json:"osType"`
+	Newest *Version `json:"newest,omitempty"`
+	Summary
 }
 
 // Version is a row of an image's matrix.
@@ -74,7 +118,19 @@ type Version struct {
 	Published    time.Time `json:"published"`
 	Excluded     bool      `json:"excluded,omitempty"`
 	Error        string    `json:"error,omitempty"` // of an import
-	Cells        []Cell    `json:"cells"`
+	Importing    bool      `json:"importing,omitempty"`
+	Revoked      bool      `json:"revoked,omitempty"`
+	Encrypted    bool      `json:"encrypted,omitempty"`
+	Signed       bool      `json:"signed,omitempty"`
+	EndOfLife    time.Time `json:"endOfLife,omitzero"`
+
+	Downloads      int64     `json:"downloads,omitempty"`
+	LastDownloaded time.Time `json:"lastDownloaded,omitzero"`
+
+	Regions  int `json:"regions"`  // targets
+	Complete int `json:"complete"` // targets that need no attention
+	// Cells has all targets if there are at most MaxCells, and otherwise those that most need attention.
+	Cells []Cell `json:"cells"`
 }
 
 // Cell sums up the replicas of a version in one region.
@@ -85,7 +141,10 @@ type Cell struct {
 	Replicas int     `json:"replicas"`
 	Rate     float64 `json:"rate,omitempty"`
 	ETA      float64 `json:"eta,omitempty"`
+	AtMost   bool    `json:"atMost,omitempty"` // deduplication or deltas may beat the ETA
 	Step     string  `json:"step,omitempty"`
+	Note     string  `json:"note,omitempty"` // the bandwidth limit that applies, or the position in the queue
+	Latest   bool    `json:"latest,omitempty"`
 	Error    string  `json:"error,omitempty"`
 }
 
@@ -94,6 +153,14 @@ type Attention struct {
 	Healthy   int           `json:"healthy"`
 	Problems  Page[Version] `json:"problems"`  // always the first page
 	Transfers Page[Version] `json:"transfers"` // running ones first
+
+	WithoutLatest Page[MissingLatest] `json:"withoutLatest"` // always the first page
+}
+
+// MissingLatest is an image whose versions are all excluded or revoked in some regions.
+type MissingLatest struct {
+	Match
+	Regions []string `json:"regions"`
 }
 
 func (h *handler) views() http.Handler {
@@ -101,6 +168,7 @@ func (h *handler) views() http.Handler {
 	mux.Handle("GET /ui/data/galleries", h.serve(view(h.o.Views.Galleries)))
 	mux.Handle("GET /ui/data/images", h.serve(view(h.o.Views.Images)))
 	mux.Handle("GET /ui/data/versions", h.serve(view(h.o.Views.Versions)))
+	mux.Handle("GET /ui/data/search", h.serve(view(h.o.Views.Search)))
 	mux.Handle("GET /ui/data/attention", h.serve(view(h.o.Views.Attention)))
 	mux.Handle("GET /ui/data/assignments", h.serve(view(h.o.Views.Assignments)))
 	return mux
@@ -111,6 +179,9 @@ func view[T any](load func(context.Context, Query) (T, error)) endpoint {
 		values := r.URL.Query()
 		q := Query{Subscription: gallery.SubscriptionID(values.Get(v1.SubscriptionParam)), Gallery: values.Get("gallery"),
 			Image: values.Get("image"), Search: strings.ToLower(strings.TrimSpace(values.Get("q"))), Page: 1}
+		if len(q.Search) > maxSearch {
+			return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "q", Message: fmt.Sprintf("must be at most %d bytes", maxSearch)}
+		}
 		if text := values.Get("page"); text != "" {
 			if q.Page, err = strconv.Atoi(text); err != nil || q.Page < 1 {
 				return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "page", Message: fmt.Sprintf("%.20q must be 1 or more", text)}

@@ -33,7 +33,7 @@ func (s Views) Settle(ctx context.Context, consistency string) (time.Duration, b
 }
 
 // Galleries lists the galleries that the caller may read, or in which it may read a definition.
-func (s Views) Galleries(ctx context.Context, q console.Query) (console.Page[console.Gallery], error) {
+func (s Views) Galleries(ctx context.Context, q console.Query) (console.GalleryPage, error) {
 	r := s.reader(ctx)
 	var rows []console.Gallery
 	for _, g := range r.view.Galleries(q.Subscription) {
@@ -49,7 +49,7 @@ func (s Views) Galleries(ctx context.Context, q console.Query) (console.Page[con
 			rows = append(rows, row)
 		}
 	}
-	return paged(rows, q.Page, same), nil
+	return console.GalleryPage{Page: paged(rows, q.Page, same), Groups: r.groupsForGallery(q.Subscription)}, nil
 }
 
 // Images lists the image and application definitions of a gallery.
@@ -65,9 +65,9 @@ func (s Views) Images(ctx context.Context, q console.Query) (page console.Page[c
 	describe := s.Board.Describer(ctx, r.view)
 	page = paged(images, q.Page, func(i *gallery.Image) console.Image {
 		versions := r.versions(i)
-		row := console.Image{Name: imageName(i.Ref), OSType: i.OSType, Versions: len(versions), Latest: r.latest(i)}
+		row := console.Image{Name: imageName(i.Ref), OSType: i.OSType, Summary: r.summary(i, versions)}
 		if len(versions) > 0 {
-			row.Newest = new(summarize(versions[0], describe(versions[0])))
+			row.Newest = new(summarize(r.view, versions[0], describe(versions[0])))
 		}
 		return row
 	})
@@ -76,7 +76,7 @@ func (s Views) Images(ctx context.Context, q console.Query) (page console.Page[c
 }
 
 // Versions lists the versions of a definition, highest first.
-func (s Views) Versions(ctx context.Context, q console.Query) (page console.Page[console.Version], err error) {
+func (s Views) Versions(ctx context.Context, q console.Query) (page console.VersionPage, err error) {
 	r := s.reader(ctx)
 	ref, err := gallery.ParseImageRef(q.Subscription, q.Gallery+"/"+q.Image)
 	if err != nil {
@@ -89,13 +89,38 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Page
 	if err := s.Reads.Fresh(ctx, ref.GalleryRef); err != nil {
 		return page, err
 	}
-	versions := slices.DeleteFunc(r.versions(image), func(v *gallery.ImageVersion) bool {
+	versions := r.versions(image)
+	page.Summary, page.Retention = r.summary(image, versions), retentionOf(image)
+	for _, v := range versions {
+		if v.Encrypted() {
+			page.Encrypted++
+		}
+		if len(r.view.Signatures(v.Ref)) > 0 {
+			page.Signed++
+		}
+	}
+	versions = slices.DeleteFunc(versions, func(v *gallery.ImageVersion) bool {
 		return !matches(q.Search, v.Tags, v.Ref.Version.String())
 	})
 	describe := s.Board.Describer(ctx, r.view)
-	page = paged(versions, q.Page, func(v *gallery.ImageVersion) console.Version { return summarize(v, describe(v)) })
-	page.Scope, page.Latest = image.Scope(), r.latest(image)
+	aliases := r.view.Aliases(image.Ref, state.Owner)
+	page.Page = paged(versions, q.Page, func(v *gallery.ImageVersion) console.Version {
+		row := summarize(r.view, v, describe(v))
+		if all := aliases(v); len(all) > 0 && all[0].Selector == (gallery.Selector{}) {
+			for i, cell := range row.Cells {
+				row.Cells[i].Latest = slices.Contains(all[0].Regions, gallery.RegionName(cell.Region))
+			}
+		}
+		return row
+	})
+	page.Scope = image.Scope()
 	return page, nil
+}
+
+func retentionOf(image *gallery.Image) v1.RetentionPolicy {
+	p := image.Retention
+	return v1.RetentionPolicy{Keep: p.Keep, MaxVersions: p.MaxVersions, MaxAgeSeconds: int64(p.MaxAge.Seconds()),
+		KeepUsedSeconds: int64(p.KeepUsed.Seconds())}
 }
 
 // Assignments lists the role assignments that concern a gallery.

@@ -10,6 +10,7 @@ import (
 	"loggia/api/console"
 	"loggia/api/peer"
 	"loggia/api/resource"
+	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -60,6 +61,12 @@ func TestListsShowOnlyWhatTheCallerMayRead(t *testing.T) {
 		if got != test.want || errors.Is(err, gallery.ErrNotFound) != (versions.Total == 0) {
 			t.Errorf("%s: got %v and %v, want %v", name, got, err, test.want)
 		}
+		if found, _ := views.Search(test.ctx, console.Query{Search: "g/i/1.0"}); found.Total != versions.Total {
+			t.Errorf("%s: the search finds %d versions, and the list has %d", name, found.Total, versions.Total)
+		}
+		if mayCreate := len(galleries.Groups) > 0; mayCreate != (name == "operator") {
+			t.Errorf("%s may create galleries in %v", name, galleries.Groups)
+		}
 		if name == "image" && galleries.Rows[0] != (console.Gallery{Name: "g", Images: 1}) {
 			t.Errorf("a role on an image reveals its gallery: %+v", galleries.Rows[0])
 		}
@@ -78,8 +85,8 @@ func TestSearchAndPaging(t *testing.T) {
 		q.Subscription, q.Gallery, q.Image = memservice.Subscription, "g", "i"
 		page, err := views.Versions(c.Operator, q)
 		c.Must(nil, err)
-		if got := fmt.Sprint(len(page.Rows), " from ", page.Rows[0].Name); got != want || fmt.Sprint(page.Latest) != "map[north:1.0.29]" {
-			t.Errorf("%+v: %s with latest %v, want %s", q, got, page.Latest, want)
+		if got := fmt.Sprint(len(page.Rows), " from ", page.Rows[0].Name); got != want || fmt.Sprint(page.Aliases) != "[{latest 1.0.29 1}]" {
+			t.Errorf("%+v: %s with latest %v, want %s", q, got, page.Aliases, want)
 		}
 	}
 }
@@ -113,4 +120,47 @@ func BenchmarkHealthyVersion(b *testing.B) {
 			fullyReplicated(v, row)
 		}
 	})
+}
+
+func TestSearchAcrossGalleries(t *testing.T) {
+	c, views, _ := newViews(t)
+	for text, want := range map[string]string{
+		"":                 "[]",
+		"g/i":              "[[g i]]",
+		"g/i 0.29":         "[[g i 1.0.29]]",
+		"g/i/1.0.29":       "[[g i 1.0.29]]",
+		"beta":             "[[g i 1.0.29]]",
+		"channel=beta g/i": "[[g i 1.0.29]]",
+		"beta 0.28":        "[]",
+	} {
+		page, err := views.Search(c.Operator, console.Query{Search: text})
+		c.Must(nil, err)
+		var names [][]string
+		for _, row := range page.Rows {
+			names = append(names, row.Names)
+		}
+		if got := fmt.Sprint(names); got != want {
+			t.Errorf("%q finds %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestManyRegionsShowThoseThatNeedAttention(t *testing.T) {
+	var status v1.VersionStatus
+	for i := range 100 {
+		status.Regions = append(status.Regions, v1.RegionStatus{Region: fmt.Sprint(i), State: "Completed"})
+	}
+	for i := 10; i < 20; i++ {
+		status.Regions[i].State = "Unknown"
+	}
+	status.Regions[50] = v1.RegionStatus{Region: "running", State: "Replicating", Replicas: []v1.Replica{{Rate: 1}}}
+	status.Regions[99] = v1.RegionStatus{Region: "failed", State: "Failed", Replicas: []v1.Replica{{Reason: "StoreFull"}}}
+	row := summarize(state.New().View(), &gallery.ImageVersion{}, status)
+	got := fmt.Sprint(row.Complete, " of ", row.Regions)
+	for _, cell := range row.Cells {
+		got += " " + cell.Region
+	}
+	if want := "88 of 100 failed running 10 11"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -1,12 +1,16 @@
 package consoleview
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strings"
 
+	"loggia/api/console"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/node/status"
 )
 
 // reader filters one view of the state by the caller's rights.
@@ -63,13 +67,52 @@ func (r *reader) versions(i *gallery.Image) []*gallery.ImageVersion {
 	return rows
 }
 
-// latest resolves "latest" in each region.
-func (r *reader) latest(i *gallery.Image) map[string]string {
-	out := map[string]string{}
-	for _, region := range r.view.Regions() {
-		if v := r.view.Latest(region.Name, i.Ref); v != nil && r.readsVersion(v) {
-			out[string(region.Name)] = v.Ref.Version.String()
+// summary describes the readable versions of an image.
+func (r *reader) summary(i *gallery.Image, versions []*gallery.ImageVersion) console.Summary {
+	out := console.Summary{Versions: len(versions)}
+	if len(versions) == 0 {
+		return out
+	}
+	out.Aliases, out.WithoutLatest = r.aliases(i, versions), status.RegionsWithoutLatest(r.view, i.Ref)
+	for _, v := range versions {
+		use := r.view.Downloads(v.Ref)
+		if out.Downloads += use.Count; use.Last.After(out.LastDownloaded) {
+			out.LastDownloaded = use.Last
 		}
 	}
 	return out
+}
+
+// aliases lists what "latest" and then each channel resolve to, in the order of versions.
+func (r *reader) aliases(i *gallery.Image, versions []*gallery.ImageVersion) (out []console.Alias) {
+	of := r.view.Aliases(i.Ref, state.Owner)
+	for _, v := range versions {
+		for _, alias := range of(v) {
+			out = append(out, console.Alias{Name: alias.Selector.String(), Version: v.Ref.Version.String(), Regions: len(alias.Regions)})
+		}
+	}
+	sortKey := func(a console.Alias) string {
+		if a.Name == (gallery.Selector{}).String() {
+			return ""
+		}
+		return a.Name
+	}
+	slices.SortStableFunc(out, func(a, b console.Alias) int { return cmp.Compare(sortKey(a), sortKey(b)) })
+	return out
+}
+
+// groupsForGallery lists the resource groups in which the caller may create a gallery. The default group need not exist.
+func (r *reader) groupsForGallery(sub gallery.SubscriptionID) (names []string) {
+	groups := []gallery.GroupRef{{Subscription: sub, Group: gallery.DefaultGroup}}
+	for _, g := range r.view.Groups(sub) {
+		if !strings.EqualFold(string(g.Ref.Group), string(gallery.DefaultGroup)) {
+			groups = append(groups, g.Ref)
+		}
+	}
+	for _, g := range groups {
+		if r.allowed(sub, "Microsoft.Compute/galleries/write", g.Scope()) {
+			names = append(names, string(g.Group))
+		}
+	}
+	return names
 }

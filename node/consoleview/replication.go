@@ -9,6 +9,7 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/status"
 )
 
 // Attention implements console.Views.
@@ -29,7 +30,7 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 			out.Healthy++
 			continue
 		}
-		version := summarize(row, status)
+		version := summarize(r.view, row, status)
 		failed := version.Error != "" || slices.ContainsFunc(version.Cells, func(c console.Cell) bool { return c.Error != "" })
 		if failed {
 			problems = append(problems, version)
@@ -41,7 +42,21 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 		}
 	}
 	out.Problems, out.Transfers = paged(problems, 1, same), paged(append(running, waiting...), q.Page, same)
+	out.WithoutLatest = paged(r.imagesWithoutLatest(), 1, same)
 	return out, nil
+}
+
+func (r *reader) imagesWithoutLatest() (out []console.MissingLatest) {
+	for _, g := range r.view.Galleries("") {
+		for _, image := range r.images(g) {
+			if regions := status.RegionsWithoutLatest(r.view, image.Ref); len(regions) > 0 && len(r.versions(image)) > 0 {
+				names := []string{string(g.Ref.Gallery), imageName(image.Ref)}
+				out = append(out, console.MissingLatest{Regions: regions,
+					Match: console.Match{Subscription: string(g.Ref.Subscription), Names: names}})
+			}
+		}
+	}
+	return out
 }
 
 // fullyReplicated reports whether every wanted replica is complete and has no fault. It is cheaper than a status.
@@ -67,17 +82,41 @@ func fullyReplicated(v *state.View, row *gallery.ImageVersion) bool {
 }
 
 // summarize drops the single replicas, so that the size of a page does not depend on replica counts.
-func summarize(row *gallery.ImageVersion, status v1.VersionStatus) console.Version {
+func summarize(v *state.View, row *gallery.ImageVersion, status v1.VersionStatus) console.Version {
 	out := console.Version{Subscription: string(row.Ref.Subscription), Gallery: status.Gallery, Image: imageName(row.Ref.ImageRef),
 		Name: status.Name, Size: status.Size, Published: row.Created, Excluded: row.Publishing.ExcludeFromLatest,
-		Error: cmp.Or(status.LastError, status.Reason), Cells: []console.Cell{}}
+		Error: cmp.Or(status.LastError, status.Reason), Cells: []console.Cell{}, Regions: len(status.Regions),
+		Importing: row.Importing(), Revoked: v.Revocation(row.Ref) != nil, Encrypted: row.Encrypted(),
+		Signed: len(v.Signatures(row.Ref)) > 0, EndOfLife: row.Publishing.EndOfLife}
+	use := v.Downloads(row.Ref)
+	out.Downloads, out.LastDownloaded = use.Count, use.Last
 	for _, region := range status.Regions {
 		cell := summarizeRegion(region)
 		target, _ := row.Publishing.Target(gallery.RegionName(region.Region))
 		cell.Replicas = cmp.Or(target.ReplicaCount, row.Publishing.ReplicaCount, 1)
 		out.Cells = append(out.Cells, cell)
+		if urgency(cell) == 0 {
+			out.Complete++
+		}
+	}
+	if len(out.Cells) > console.MaxCells {
+		slices.SortStableFunc(out.Cells, func(a, b console.Cell) int { return urgency(b) - urgency(a) })
+		out.Cells = out.Cells[:min(console.MaxCells, out.Regions-out.Complete)]
 	}
 	return out
+}
+
+// urgency orders regions: failing, receiving data, waiting, complete.
+func urgency(c console.Cell) int {
+	switch {
+	case c.Error != "":
+		return 3
+	case c.Rate > 0:
+		return 2
+	case c.State != string(gallery.ReplicaCompleted) || c.Step != "":
+		return 1
+	}
+	return 0
 }
 
 func summarizeRegion(region v1.RegionStatus) console.Cell {
@@ -86,7 +125,8 @@ func summarizeRegion(region v1.RegionStatus) console.Cell {
 	for _, replica := range region.Replicas {
 		total, left = total+replica.Total, left+replica.Left
 		cell.Rate, cell.ETA = cell.Rate+replica.Rate, max(cell.ETA, replica.ETA)
-		cell.Step = cmp.Or(cell.Step, replica.Step)
+		cell.AtMost = cell.AtMost || replica.UpperBound
+		cell.Step, cell.Note = cmp.Or(cell.Step, replica.Step), cmp.Or(cell.Note, replica.ETANote)
 		if replica.Reason != "" && replica.Rate == 0 {
 			cell.Error = cmp.Or(cell.Error, replica.LastError, replica.Reason)
 		}

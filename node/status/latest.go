@@ -19,7 +19,7 @@ func latestProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 	unnamed := 0
 	for _, g := range v.Galleries("") {
 		for _, image := range v.Artifacts(g.Ref) {
-			regions := regionsWithoutLatest(v, image.Ref)
+			regions := RegionsWithoutLatest(v, image.Ref)
 			switch {
 			case len(regions) == 0:
 			case len(out) == maxLatestProblems:
@@ -37,8 +37,8 @@ func latestProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 	return out
 }
 
-// regionsWithoutLatest leaves out the regions in which a channel works: their owner releases through channels.
-func regionsWithoutLatest(v *state.View, image gallery.ImageRef) (regions []string) {
+// RegionsWithoutLatest leaves out the regions in which a channel works: their owner releases through channels.
+func RegionsWithoutLatest(v *state.View, image gallery.ImageRef) (regions []string) {
 	for _, region := range v.RegionsWithoutLatest(image) {
 		serves := func(c *gallery.Channel) bool { return v.ChannelPosition(c, region, state.Owner).Current != nil }
 		if !slices.ContainsFunc(v.Channels(image), serves) {

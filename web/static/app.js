@@ -13,11 +13,20 @@ const ROUTES = [
   [/^galleries$/, () => import('./views/galleries.js')],
   [/^galleries\/([^/]+)$/, () => import('./views/gallery.js')],
   [/^galleries\/([^/]+)\/access$/, () => import('./views/access.js')],
+  [/^galleries\/([^/]+)\/mirrors$/, () => import('./views/mirrors.js')],
+  [/^galleries\/([^/]+)\/feeds$/, () => import('./views/feeds.js')],
+  [/^galleries\/([^/]+)\/feeds\/([^/]+)$/, () => import('./views/feed.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)$/, () => import('./views/image.js')],
+  [/^galleries\/([^/]+)\/images\/([^/]+)\/policies$/, () => import('./views/policies.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)\/versions\/([^/]+)$/, () => import('./views/version.js')],
   [/^catalog$/, () => import('./views/catalog.js')],
   [/^activity$/, () => import('./views/activity.js')],
   [/^usage$/, () => import('./views/usage.js')],
+  [/^search$/, () => import('./views/search.js')],
+  [/^settings$/, () => import('./views/principals.js')],
+  [/^settings\/principals\/([^/]+)$/, () => import('./views/principal.js')],
+  [/^settings\/tokens$/, () => import('./views/tokens.js')],
+  [/^settings\/limits$/, () => import('./views/limits.js')],
 ];
 
 let generation = 0;

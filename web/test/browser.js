@@ -4,7 +4,8 @@ import axe from 'axe-core';
 import { chromium } from 'playwright-core';
 
 const DESKTOP = { width: 1280, height: 800 };
-const PHONE = { width: 360, height: 740 };
+const PHONE = { width: 390, height: 800 };
+const SMALL_PHONE = { width: 360, height: 740 };
 
 export function launch() {
   return chromium.launch({
@@ -27,20 +28,36 @@ export async function newPage(browser, faults) {
   return page;
 }
 
-/** Returns what axe-core finds and whether the page overflows, on a dark phone and a light desktop. */
-export async function inspect(page, name) {
-  const faults = [];
-  if (!await page.evaluate(() => 'axe' in window)) await page.evaluate(axe.source);
-  for (const [colorScheme, viewport] of [['dark', PHONE], ['light', DESKTOP]]) {
+async function saveScreenshots(page, name) {
+  for (const [suffix, colorScheme, viewport] of [['light', 'light', DESKTOP], ['dark', 'dark', DESKTOP], ['phone', 'light', PHONE]]) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize(viewport);
-    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}-${colorScheme}.png`, fullPage: true });
-    const found = await page.evaluate(async () => {
-      const { violations } = await window.axe.run({ resultTypes: ['violations'], preload: false });
-      return violations.map(({ impact, id, nodes }) => `${impact} ${id}: ${nodes[0].html} ${nodes[0].failureSummary}`);
-    });
-    if (await page.evaluate(() => document.documentElement.scrollWidth > innerWidth)) found.push('scrolls sideways');
-    faults.push(...found.map((fault) => `${name} (${colorScheme}): ${fault}`));
+    const fullPage = await page.getByRole('dialog').count() === 0;
+    await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}-${suffix}.png`, fullPage });
+  }
+}
+
+/** Runs in the page. */
+async function findFaults() {
+  const { violations } = await window.axe.run(document.querySelector('dialog') ?? document, { resultTypes: ['violations'], preload: false });
+  const offScreen = [...document.querySelectorAll('button, progress, input, select')]
+    .filter((control) => control.getBoundingClientRect().right > (control.closest('.scroll')?.getBoundingClientRect().right ?? innerWidth));
+  return [
+    ...violations.map(({ impact, id, nodes }) => `${impact} ${id}: ${nodes[0].html} ${nodes[0].failureSummary}`),
+    ...offScreen.map((control) => `off screen: ${control.localName} ${control.ariaLabel ?? control.textContent}`),
+    ...document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : [],
+  ];
+}
+
+/** Returns what axe-core finds and what does not fit, on a dark phone and a light desktop. */
+export async function inspect(page, name) {
+  const faults = [];
+  if (process.env.SCREENSHOTS) await saveScreenshots(page, name);
+  if (!await page.evaluate(() => 'axe' in window)) await page.evaluate(axe.source);
+  for (const [colorScheme, viewport] of [['dark', SMALL_PHONE], ['light', DESKTOP]]) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize(viewport);
+    faults.push(...(await page.evaluate(findFaults)).map((fault) => `${name} (${colorScheme}): ${fault}`));
   }
   return faults;
 }

@@ -1,4 +1,4 @@
-// A development cluster with the regions west, east and asia.
+// A development cluster. Its regions are west, east and asia, unless a test sets others.
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -15,11 +15,12 @@ const built = (name) => fileURLToPath(new URL(`../../bin/${name}`, import.meta.u
 export class Cluster {
   dir = mkdtempSync(join(tmpdir(), 'loggia-console-'));
   env = { PATH: `${built('')}:${process.env.PATH}`, HOME: this.dir };
+  regions = ['west', 'east', 'asia'];
   #children = [];
 
   async start(...flags) {
     [this.loginLink] = await this.#spawn(/https:\S+#login=\S+/, 'loggia',
-      'dev', '--regions', 'west,east,asia', '--port', '0', '--data', this.dir, '--env-file', 'env', ...flags);
+      'dev', '--regions', this.regions.join(','), '--port', '0', '--data', this.dir, '--env-file', 'env', ...flags);
     for (const [, name, value] of this.#read('env').matchAll(/^export (LOGGIA_\w+)='?(.*?)'?$/gm)) this.env[name] = value;
   }
 

@@ -1,72 +1,17 @@
-// One story in Chromium against a real cluster: later tests use what earlier ones created.
+// Login, replication, sharing, activity and failures.
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
-import { after, before, describe, it } from 'node:test';
-import { inspect, launch, newPage } from './browser.js';
-import { Cluster } from './cluster.js';
+import {
+  check, cluster, command, createDisk, createUser, dialog, follow, HOSTILE, logIn, open, page, press, row, see, step, story, submit,
+} from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
 const VERSION = `${IMAGE}/versions/1.2.0`;
-const HOSTILE = `<img src=x onerror=alert(1)>'"$(echo no)</script>`;
 
-const cluster = new Cluster();
 const emptyMirror = createServer((_, response) => response.writeHead(404).end()).listen(0, '127.0.0.1').unref();
 const mirrorURL = () => `http://127.0.0.1:${emptyMirror.address().port}`;
-const faults = [];
-let browser, page;
 
-const open = (path, region = 'east') => page.goto(`${cluster.address(region)}/ui${path}`); // east forwards writes to west
-const see = (text, within = page) => within.getByText(text).filter({ visible: true }).first().waitFor();
-const press = (name, within = page) => within.getByRole('button', { name, exact: true }).click();
-const follow = (name) => page.getByRole('link', { name, exact: true }).first().click();
-const row = (hasText) => page.locator('tbody tr', { hasText });
-const dialog = () => page.getByRole('dialog');
-const command = () => dialog().locator('code').first().textContent();
-const check = async (name) => faults.push(...await inspect(page, name));
-
-/** Fills and submits the open dialog, after checking that the CLI knows the flags of the command that it shows. */
-async function submit(fields = {}) {
-  for (const [label, value] of Object.entries(fields)) await dialog().getByLabel(label).fill(value);
-  const shown = await command();
-  await cluster.sh(`${shown} --help`);
-  await dialog().locator('footer button').last().click();
-  await dialog().waitFor({ state: 'detached' });
-  return shown;
-}
-
-async function logIn(token, path) {
-  await page.context().clearCookies();
-  await open(path);
-  await page.getByLabel('Access token').fill(token);
-  await page.keyboard.press('Enter');
-}
-
-async function createUser(name, scope) {
-  const { id } = await cluster.api('POST', '/acl/principals', { kind: 'ServicePrincipal', name });
-  if (scope) await cluster.api('POST', '/acl/assignments', { principal: id, role: 'Reader', scope });
-  return { id, token: await cluster.api('POST', '/tokens', { name: id, principal: id }) };
-}
-
-function step(name, run) {
-  it(name, async (t) => {
-    try {
-      await run();
-    } catch (error) {
-      t.diagnostic(`${page.url()}: ${(await page.locator('body').innerText()).replace(/\s+/g, ' ')}`);
-      throw error;
-    }
-    assert.deepEqual(faults.splice(0), []);
-  });
-}
-
-describe('console', () => {
-  before(async () => {
-    browser = await launch();
-    page = await newPage(browser, faults);
-    await cluster.start('--premium', '--imports-allow', mirrorURL());
-  });
-  after(() => Promise.all([browser?.close(), cluster.close()]));
-
+story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()), () => {
   step('a browser at / logs in with a link that works once, on any node', async () => {
     await page.goto(cluster.address());
     await see('Access token');
@@ -85,12 +30,11 @@ describe('console', () => {
   });
 
   step('editing regions previews the bytes, and the replica reaches 100% without a reload', async () => {
-    await cluster.sh(`head -c 16M /dev/urandom >disk.raw
-      printf '\\125\\252' | dd of=disk.raw bs=1 seek=510 conv=notrunc
-      loggia publish disk.raw prod/debian/1.0.0 --regions west,east
+    await createDisk('disk.raw', '16M');
+    await cluster.sh(`loggia publish disk.raw prod/debian/1.0.0 --regions west,east
       loggia publish disk.raw prod/debian/1.1.0 --regions west,east,asia
       head -c 48M /dev/urandom >>disk.raw
-      loggia publish disk.raw prod/debian/1.2.0 --regions west,east --tag channel=stable
+      loggia publish disk.raw prod/debian/1.2.0 --regions west,east --tag team=web
       loggia image update prod/debian --description 'Debian 12 base image'
       loggia gallery update prod --soft-delete --description 'Production images'
       loggia limit set 500kB/s --to asia`);
@@ -103,6 +47,7 @@ describe('console', () => {
     assert.equal(await submit(),
       'loggia version update prod/debian/1.2.0 --regions west=1=Standard_LRS,east=1=Standard_LRS,asia=1=Standard_LRS');
     await see(/B\/s · .* left/, row('asia'));
+    await see(/limited to .* asia/, row('asia'));
     await check('version');
     await follow('Overview');
     await see('Replicating', row('prod/debian/1.2.0'));
@@ -115,7 +60,7 @@ describe('console', () => {
     await submit();
 
     await follow('debian');
-    const inAsia = (version) => row(version).locator('td').first();
+    const inAsia = (version) => row(version).locator('td[data-label=asia]');
     await see('latest', inAsia('1.1.0'));
     await see(/B\/s · .* left/, inAsia('1.2.0'));
     await check('image');
@@ -140,11 +85,15 @@ describe('console', () => {
     const { targetRegions } = await cluster.api('GET', `${IMAGE}/versions/1.0.0`);
     assert.deepEqual(targetRegions.map((target) => [target.name, target.regionalReplicaCount]), [['west', 2], ['asia', 1]]);
     assert.equal(targetRegions[1].storageAccountType, 'Premium_LRS');
+    // The second replica in west is a copy within the region, so only the disk for asia counts.
+    await see('3 of 3');
+    await see('within the region', row('west'));
+    assert.match(await page.locator('.tiles > div', { hasText: 'Between regions' }).innerText(), /Transferred\s+(0\sB|1[56]\.\d\sMiB)/);
   });
 
   step('download URL, exclude from latest by keyboard, delete and restore', async () => {
     await open(VERSION);
-    await see(/1[56]\.\d\sMiB/, row('east').locator('td').nth(4)); // deduplicated against 1.1.0
+    await see(/1[56]\.\d\sMiB/, row('east').locator('td[data-label="Already there"]')); // deduplicated against 1.1.0
     await press('Download URL');
     await press('Create URL');
     for (const url of [await dialog().getByRole('link').getAttribute('href'), await cluster.sh(await command())]) {
@@ -177,7 +126,7 @@ describe('console', () => {
     await page.reload();
     await see('Page 2 of 2');
     assert.equal(await row('1.0.').count(), 5);
-    await page.getByRole('searchbox').fill('1.0.2');
+    await page.getByLabel('Filter by version').fill('1.0.2');
     await see('11 versions');
     await page.keyboard.type('x');
     await see('Nothing matches “1.0.2x”');
@@ -189,9 +138,9 @@ describe('console', () => {
   step('sharing, roles and locks', async () => {
     const { id } = await createUser('build-farm');
     await open('/galleries/prod');
-    await see('latest is 1.1.0');
+    await see('1.1.0', row('debian'));
     await check('gallery');
-    await follow('Sharing, roles and locks');
+    await follow('Access');
     const recipient = crypto.randomUUID();
     await press('Share');
     await submit({ 'Recipient id': recipient });
@@ -247,11 +196,12 @@ describe('console', () => {
   step('activity filters, usage and cost', async () => {
     await open(`/activity?hours=1&scope=${(await cluster.api('GET', VERSION)).id}`);
     await see('Succeeded', row('prod/debian/1.2.0'));
-    assert.equal(await row('versions/write').count(), 4); // publish, regions, exclude and restore, but no preview
+    // Regions and exclusion are the edits; previews are not logged.
+    assert.deepEqual(await Promise.all(['Publish', 'Edit', 'Restore'].map((verb) => row(`${verb} version`).count())), [1, 2, 1]);
     await check('activity');
     await page.getByLabel('Status').selectOption('Failed');
     await row('Succeeded').first().waitFor({ state: 'detached' });
-    await see('versions/delete', row('Failed'));
+    await see('Delete version', row('Failed'));
     assert.match(await cluster.sh(await page.locator('code').textContent()), /delete/);
 
     await cluster.api('PUT', '/prices', { currency: 'EUR', storage: [{ class: 'Standard_LRS', price: 100 }], egress: [{ price: 100 }] });
@@ -266,15 +216,19 @@ describe('console', () => {
   step('an application in another subscription', async () => {
     const { tenant } = await cluster.api('GET', '/status');
     await cluster.api('POST', '/acl/subscriptions', { name: 'lab', tenant });
-    await cluster.sh('echo hello >agent; loggia app publish agent tools/agent/1.0.0 --install true --remove true --subscription lab');
+    await cluster.sh(`echo hello >agent
+      loggia app publish agent tools/agent/1.0.0 --install 'sh ./install.sh' --remove 'rm -r /opt/agent' --subscription lab`);
     await open('/galleries');
     await page.getByLabel('Subscription').selectOption('lab');
     await follow('tools');
     await follow('@agent');
-    await see('Latest in west');
+    await see('latest', row('1.0.0'));
+    await check('application');
     await follow('1.0.0');
-    await see('Package');
-    await cluster.sh(`${await page.locator('.copyable code').textContent()}; cmp agent package`);
+    await see('sh ./install.sh');
+    assert.doesNotMatch(await page.locator('main').innerText(), /Disk/);
+    await check('application-version');
+    await cluster.sh(`${await page.locator('.copyable code').last().textContent()}; cmp agent package`);
   });
 
   step('a failed import is a problem on the overview', async () => {
@@ -296,7 +250,7 @@ describe('console', () => {
       await open(path);
       await page.locator('table').first().waitFor();
       const buttons = await page.locator('main button').allTextContents();
-      assert.deepEqual(buttons.filter((name) => !['Copy', 'Download URL'].includes(name)), [], path);
+      assert.deepEqual(buttons.filter((name) => !['Copy', 'Download URL', 'History'].includes(name)), [], path);
     }
     for (const [method, path, data] of [
       ['PATCH', `/v1${VERSION}`, { excludeFromLatest: false }], ['DELETE', `/v1${VERSION}`],

@@ -11,19 +11,47 @@ export class ApiError extends Error {
   }
 }
 
-/** @typedef {{method?: string, params?: Params, body?: unknown, etag?: string}} RequestOptions */
+/** @typedef {{method?: string, params?: Params, body?: unknown, etag?: string, onlyNew?: boolean}} RequestOptions */
 
 /** @param {string} path below /ui @param {RequestOptions} [options] */
-export async function send(path, { method = 'GET', params = {}, body, etag } = {}) {
-  const headers = { 'Loggia-Console': '1', 'Content-Type': 'application/json', ...(etag && { 'If-Match': `"${etag}"` }) };
+export async function send(path, { method = 'GET', params = {}, body, etag, onlyNew } = {}) {
+  const headers = {
+    'Loggia-Console': '1', 'Content-Type': 'application/json',
+    ...(etag && { 'If-Match': `"${etag}"` }), ...(onlyNew && { 'If-None-Match': '*' }),
+  };
   const response = await fetch(`/ui${path}${queryString(params)}`, {
     method, headers, body: JSON.stringify(body), cache: 'no-store', signal: AbortSignal.timeout(TIMEOUT_MS),
   }).catch(() => {
     throw new ApiError(0, `The node does not respond.${method === 'GET' ? '' : ' The request may have taken effect.'}`);
   });
   if (response.ok) return response;
-  const failure = await response.json().catch(() => null);
-  throw new ApiError(response.status, failure?.error?.message ?? `The request failed with HTTP status ${response.status}.`);
+  if (onlyNew && response.status === 412) throw new ApiError(409, 'This name is taken. Choose another one.');
+  throw failure(response.status, await response.json().catch(() => null));
+}
+
+/** @param {number} status @param {{error?: {message?: string}} | null} body */
+const failure = (status, body) => new ApiError(status, body?.error?.message ?? `The request failed with HTTP status ${status}.`);
+
+/**
+ * Sends a file with PUT, without reading it into memory. Unlike fetch, XMLHttpRequest reports upload progress.
+ * @param {string} path below /v1 @param {URLSearchParams} query @param {File} file
+ * @param {(sent: number) => void} onProgress @param {AbortSignal} signal @returns {Promise<unknown>}
+ */
+export function upload(path, query, file, onProgress, signal) {
+  return new Promise((resolve, reject) => {
+    const xhr = new XMLHttpRequest();
+    query.set('subscription', param('subscription'));
+    xhr.open('PUT', `/ui/api/v1${path}?${query}`);
+    xhr.setRequestHeader('Loggia-Console', '1');
+    xhr.setRequestHeader('Content-Type', 'application/octet-stream');
+    xhr.responseType = 'json';
+    xhr.upload.onprogress = (event) => onProgress(event.loaded);
+    xhr.onload = () => (xhr.status === 200 ? resolve(xhr.response) : reject(failure(xhr.status, xhr.response)));
+    xhr.onerror = () => reject(new ApiError(0, 'The upload was interrupted, or the file could not be read.'));
+    xhr.onabort = () => reject(new Error('The upload was canceled.'));
+    signal.addEventListener('abort', () => xhr.abort());
+    xhr.send(file);
+  });
 }
 
 /** @template T @param {string} path @param {RequestOptions} [options] @returns {Promise<T>} */
@@ -35,6 +63,13 @@ export async function request(path, options) {
 /** @template T @param {string} path @param {RequestOptions} [options] @returns {Promise<T>} */
 export function v1(path, options) {
   return request(`/api/v1${path}`, { ...options, params: { subscription: param('subscription'), ...options?.params } });
+}
+
+/** @template T @param {string} path @param {Params} [params] @returns {Promise<T[]>} */
+export async function v1List(path, params) {
+  /** @type {List<T>} */
+  const { value } = await v1(path, { params });
+  return value ?? [];
 }
 
 /** @template T @param {string} id @param {RequestOptions} [options] @returns {Promise<T>} */

@@ -50,6 +50,8 @@ export function patch(parent, content) {
 /** @param {HTMLElement} old @param {HTMLElement} wanted */
 function patchElement(old, wanted) {
   const value = valueOf(wanted);
+  if (old instanceof HTMLDetailsElement) wanted.toggleAttribute('open', old.open);
+  if (old instanceof HTMLInputElement && wanted instanceof HTMLInputElement) old.checked = wanted.checked;
   for (const name of old.getAttributeNames()) {
     if (!wanted.hasAttribute(name)) old.removeAttribute(name);
   }
@@ -66,10 +68,10 @@ export function valueOf(control) {
   return control instanceof HTMLInputElement || control instanceof HTMLSelectElement ? control.value : '';
 }
 
-/** @param {EventTarget | null} form @returns {Record<string, string>} */
+/** A file is represented by its name. @param {EventTarget | null} form @returns {Record<string, string>} */
 export function formValues(form) {
   const data = new FormData(/** @type {HTMLFormElement} */ (form));
-  return Object.fromEntries([...data].map(([name, value]) => [name, String(value).trim()]));
+  return Object.fromEntries([...data].map(([name, value]) => [name, value instanceof File ? value.name : value.trim()]));
 }
 
 /** @param {string} id */

@@ -18,6 +18,36 @@ export const number = (value) => value.toLocaleString('en');
 /** @param {number} value @param {string} noun */
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? '' : 's'}`;
 
+/** A list that stays short with 100 regions. @param {string[]} names */
+export function nameList(names, limit = 5) {
+  return names.length > limit + 1 ? `${names.slice(0, limit).join(', ')} and ${names.length - limit} more` : names.join(', ');
+}
+
+/** A configured period, exactly: 90d, 36h. @param {number} seconds */
+export function period(seconds) {
+  const [size, unit] = /** @type {const} */ ([[86400, 'd'], [3600, 'h'], [60, 'm']]).find(([n]) => seconds % n === 0) ?? [1, 's'];
+  return `${seconds / size}${unit}`;
+}
+
+/** The inverse of period; empty text is 0. @param {string} text */
+export const parsePeriod = (text) => (parseInt(text) || 0) * ({ d: 86400, h: 3600, m: 60 }[text.slice(-1)] ?? 1);
+
+/** @param {string} text an RFC 3339 time */
+export const ago = (text) => `${duration(Math.max(1, (Date.now() - Date.parse(text)) / 1000))} ago`;
+
+/** @param {string} [text] an RFC 3339 time */
+export const isPast = (text) => Boolean(text) && Date.parse(text ?? '') < Date.now();
+
+/** The last segment of an ARM id. @param {string} [id] */
+export const lastSegment = (id = '') => id.slice(id.lastIndexOf('/') + 1);
+
+/** A target region as the CLI writes it. @param {Target} target */
+export function targetText({ name, regionalReplicaCount, storageAccountType = 'Standard_LRS' }) {
+  const replicas = regionalReplicaCount || 1;
+  if (storageAccountType !== 'Standard_LRS') return `${name}=${replicas}=${storageAccountType}`;
+  return replicas > 1 ? `${name}=${replicas}` : name;
+}
+
 /** @param {number} value @param {string} currency */
 export function money(value, currency) {
   const amount = value.toLocaleString('en', { minimumFractionDigits: 2, maximumFractionDigits: value < 1 ? 4 : 2 });

@@ -1,6 +1,6 @@
 import { h, valueOf } from './dom.js';
 import { param, setFilter } from './route.js';
-import { empty } from './widgets.js';
+import { detail, empty } from './widgets.js';
 
 /** @typedef {import('./dom.js').Attributes} Attributes */
 /** @typedef {(string | [value: string, label: string])[]} Options */
@@ -12,6 +12,33 @@ export const field = (label, control) => h('label.field', {}, h('span', {}, labe
 export function textField(label, name, attributes) {
   return field(label, h('input', { name, required: true, autocomplete: 'off', ...attributes }));
 }
+
+/** @param {string} label @param {string} name @param {Attributes} [attributes] */
+export const optionalField = (label, name, attributes) => textField(label, name, { required: false, ...attributes });
+
+/** For a period such as 90d. @param {string} label @param {string} name @param {Attributes} [attributes] */
+export function periodField(label, name, attributes) {
+  return optionalField(label, name, { pattern: '\\d{1,9}[dhms]', title: 'A number and a unit, such as 90d or 12h', ...attributes });
+}
+
+/** @param {string} label @param {string} name @param {string} [text] @param {Attributes} [attributes] */
+export function textArea(label, name, text, attributes) {
+  return field(label, h('textarea', { name, rows: 2, spellcheck: 'false', ...attributes }, text));
+}
+
+/** @param {Child} label @param {string} name @param {boolean} [checked] @param {Attributes} [attributes] */
+export function checkbox(label, name, checked, attributes) {
+  return h('label.check', {}, h('input', { type: 'checkbox', name, checked, ...attributes }), label);
+}
+
+/** Fields side by side. @param {...Child} fields */
+export const fieldRow = (...fields) => h('div.field-row', {}, fields);
+
+/** Fields that most users skip. @param {...Child} fields */
+export const moreOptions = (...fields) => h('details', {}, h('summary', {}, 'More options'), h('div.fields', {}, fields));
+
+/** @param {string} title @param {string} hint @param {...Child} fields */
+export const fieldset = (title, hint, ...fields) => h('fieldset', {}, h('legend', {}, title), hint && detail(hint), fields);
 
 /** @param {Attributes} attributes @param {Options} options @param {string} [selected] */
 export function select(attributes, options, selected) {

@@ -1,6 +1,9 @@
 // Decides what to offer. The server checks every request itself.
 import { armList } from './api.js';
 
+/** Only a role that names this action grants it; wildcards do not. */
+export const CREATE_VERSION = 'Microsoft.Compute/galleries/images/versions/create/action';
+
 /** @param {string} pattern with * as a wildcard @param {string} action */
 function matches(pattern, action) {
   const [first, ...pieces] = pattern.toLowerCase().split('*');
@@ -21,11 +24,13 @@ export async function permissions(scope) {
   const granted = await armList(`${scope}/providers/Microsoft.Authorization/permissions`);
   return (action) => {
     const covers = (/** @type {string} */ pattern) => matches(pattern, action.toLowerCase());
-    return granted.some((grant) => grant.actions.some(covers) && !grant.notActions?.some(covers));
+    const gives = (/** @type {string} */ pattern) => covers(pattern) && !(action === CREATE_VERSION && pattern.includes('*'));
+    return granted.some((grant) => grant.actions.some(gives) && !grant.notActions?.some(covers));
   };
 }
 
 /** @param {string} image @param {string} verb */
-export function versionAction(image, verb) {
-  return `Microsoft.Compute/galleries/${image.startsWith('@') ? 'applications' : 'images'}/versions/${verb}`;
-}
+export const imageAction = (image, verb) => `Microsoft.Compute/galleries/${image.startsWith('@') ? 'applications' : 'images'}/${verb}`;
+
+/** @param {string} image @param {string} verb */
+export const versionAction = (image, verb) => imageAction(image, `versions/${verb}`);

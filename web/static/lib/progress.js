@@ -1,5 +1,5 @@
 import { h } from './dom.js';
-import { bytes, count, duration } from './format.js';
+import { bytes, count, duration, nameList } from './format.js';
 import { badge, bar, detail } from './widgets.js';
 
 /** @param {Progress} progress @returns {[Tone, string]} */
@@ -11,21 +11,41 @@ function stateOf({ state, step, error }) {
   return ['info', state === 'Unknown' ? 'Waiting' : 'Replicating'];
 }
 
-/** State, bar, rate and ETA of a replica or a region. @param {Progress} progress @param {Child} [note] */
-export function progressView(progress, note) {
-  const { percent, rate, eta, step, error } = progress;
+/** State, bar, rate and ETA of a replica or a region. @param {Progress} progress @param {Child} [mark] */
+export function progressView(progress, mark) {
+  const { percent, rate, eta, atMost, step, error, note } = progress;
   const [tone, label] = stateOf(progress);
-  const activity = rate ? [`${bytes(rate)}/s`, eta ? ` · ${duration(eta)} left` : ''] : step !== 'paused' && step;
+  const activity = rate ? [`${bytes(rate)}/s`, eta ? ` · ${atMost ? 'up to ' : ''}${duration(eta)} left` : ''] : step !== 'paused' && step;
   return h('div.progress', { title: error },
-    h('div', {}, h(`span.state.${tone}`, {}, label), ' ', h('span.detail', {}, `${percent}%`), ' ', note),
-    tone !== 'ok' && [bar(tone, 'Replication progress', percent / 100), detail(activity)]);
+    h('div', {}, h(`span.state.${tone}`, {}, label), ' ', h('span.detail', {}, `${percent}%`), ' ', mark),
+    tone !== 'ok' && [bar(tone, 'Replication progress', percent / 100), detail(activity),
+      note && !note.startsWith('at the rate') && detail(note)]);
 }
 
-/** @param {VersionRow | undefined} version @param {string} region */
-export function matrixCell(version, region, latest = false) {
-  const cell = version?.cells.find((candidate) => candidate.region === region);
+const MAX_REGION_COLUMNS = 4;
+
+/** The regions of a table with a column for each, or undefined if there are too many. @param {VersionRow[]} versions */
+export function regionColumns(versions) {
+  const names = [...new Set(versions.flatMap(({ cells }) => cells.map((cell) => cell.region)))].sort();
+  return names.length > MAX_REGION_COLUMNS || versions.some((v) => v.cells.length < v.regions) ? undefined : names;
+}
+
+/** @param {VersionRow} version @param {string} region */
+export function matrixCell(version, region) {
+  const cell = version.cells.find((candidate) => candidate.region === region);
   if (!cell) return detail('Not a target');
-  return [progressView(cell, latest && badge('info', 'latest')), cell.replicas > 1 && detail(count(cell.replicas, 'replica'))];
+  return [progressView(cell, cell.latest && badge('info', 'latest')), cell.replicas > 1 && detail(count(cell.replicas, 'replica'))];
+}
+
+/** All regions of a version in one cell: the count, and the region that most needs attention. @param {VersionRow} version */
+export function replicationSummary({ regions, complete, cells, importing, error }) {
+  if (error || importing) return h(`span.state.${error ? 'bad' : 'info'}`, {}, error ? 'Import failed' : 'Importing');
+  const unfinished = cells.filter((cell) => stateOf(cell)[0] !== 'ok');
+  if (!unfinished.length) {
+    return [h('span.state.ok', {}, `Complete in ${count(regions, 'region')}`), detail(nameList(cells.map((cell) => cell.region)))];
+  }
+  const cell = unfinished.find((candidate) => candidate.error) ?? unfinished[0];
+  return [progressView(cell, h('span.detail', {}, `in ${cell.region}`)), detail(`${complete} of ${count(regions, 'region')} complete`)];
 }
 
 /** Views refresh every second while data moves. @param {{step?: string}[]} transfers */

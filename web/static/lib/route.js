@@ -27,8 +27,12 @@ export const versionPath = (version) => resourcePath(version.gallery, version.im
 
 export const refresh = () => dispatchEvent(new Event('refresh'));
 
+/** False until the user has left the page on which the console opened. */
+export let navigated = false;
+
 /** @param {string} address */
 export function navigate(address) {
+  navigated = true;
   history.pushState(null, '', address);
   refresh();
 }
@@ -37,7 +41,7 @@ let filterTimer = 0;
 
 /** Changes a filter and returns to the first page. @param {string} name @param {string} value */
 export function setFilter(name, value) {
-  history.replaceState(null, '', withParams({ [name]: value, page: '', before: '' }));
+  history.replaceState(null, '', withParams({ [name]: value, [`${name}Page`]: '', page: '', before: '' }));
   clearTimeout(filterTimer);
   filterTimer = setTimeout(refresh, 150);
 }

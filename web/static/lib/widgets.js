@@ -1,6 +1,6 @@
 import { ApiError } from './api.js';
 import { byId, h } from './dom.js';
-import { localTime, number } from './format.js';
+import { localTime, nameList, number } from './format.js';
 import { href, resourcePath, withParams } from './route.js';
 
 /** @param {string} address @param {Child} text */
@@ -16,6 +16,15 @@ export function button(label, action, kind = 'plain') {
   const onclick = () => Promise.resolve(action()).catch((error) => toast(error.message));
   return h(`button.${kind}`, { type: 'button', onclick }, label);
 }
+
+/** @param {string} label @param {Record<string, string | false>} addresses by title @param {string} current */
+export function tabs(label, addresses, current) {
+  return h('nav.tabs', { 'aria-label': label }, Object.entries(addresses).map(([title, address]) =>
+    address && h('a', { href: address, 'aria-current': title === current && 'page' }, title)));
+}
+
+/** Text from users, which may be long. @param {...Child} content */
+export const prose = (...content) => h('div.prose', {}, content);
 
 /** @param {Tone} tone @param {Child} text */
 export const badge = (tone, text) => h(`span.badge.${tone}`, {}, text);
@@ -63,7 +72,7 @@ export function facts(items) {
 export const tags = (all) => all && Object.entries(all).map(([key, value]) => h('span.tag', {}, `${key}=${value}`));
 
 /**
- * The first cell of a row is its header. A column without a name holds actions.
+ * The first cell of a row is its header. A column without a name holds actions. On a phone, each row becomes a block.
  * @param {string} label @param {string[]} columns @param {Child[][]} rows @param {Child} [whenEmpty]
  */
 export function table(label, columns, rows, whenEmpty) {
@@ -72,24 +81,27 @@ export function table(label, columns, rows, whenEmpty) {
     h('table', {},
       h('thead', {}, h('tr', {}, columns.map((name) => h('th', { scope: 'col' }, name || h('span.offscreen', {}, 'Actions'))))),
       h('tbody', {}, rows.map(([first, ...cells]) =>
-        h('tr', {}, h('th', { scope: 'row' }, first), cells.map((cell, i) => h(columns[i + 1] ? 'td' : 'td.end', {}, cell)))))));
+        h('tr', {}, h('th', { scope: 'row' }, first),
+          cells.map((cell, i) => h(columns[i + 1] ? 'td' : 'td.end', { 'data-label': columns[i + 1] }, cell)))))));
 }
 
-/** @param {{page: number, pages: number, total: number}} list */
-export function pager({ page, pages, total }) {
-  return pages > 1 && h('nav.pager', { 'aria-label': 'Pages' },
+/** @param {{page: number, pages: number, total: number}} list @param {string} name of the address's parameter */
+export function pager({ page, pages, total }, name = 'page', label = 'Pages') {
+  return pages > 1 && h('nav.pager', { 'aria-label': label },
     h('span', {}, `Page ${number(page)} of ${number(pages)} · ${number(total)} in total`),
-    page > 1 && link(withParams({ page: page - 1 }), 'Previous'),
-    page < pages && link(withParams({ page: page + 1 }), 'Next'));
+    page > 1 && link(withParams({ [name]: page - 1 }), 'Previous'),
+    page < pages && link(withParams({ [name]: page + 1 }), 'Next'));
 }
 
-/** A command or URL with a button that copies it. @param {string} text */
-export function copyable(text) {
+/** A command or URL with a button that copies it. @param {string} text @param {string} shown differs if text has a secret */
+export function copyable(text, shown = text) {
   const onclick = async (/** @type {Event} */ event) => {
     const target = /** @type {HTMLElement} */ (event.currentTarget);
     target.textContent = await navigator.clipboard.writeText(text).then(() => 'Copied', () => 'Not allowed');
   };
-  return h('div.copyable', {}, h('code', {}, text), h('button', { type: 'button', onclick }, 'Copy'));
+  // Each word is a box, so that a line does not break after the dashes of a flag.
+  const words = shown.split(/(\s+)/).map((part, i) => (i % 2 ? part : h('span', {}, part)));
+  return h('div.copyable', {}, h('code', {}, words), h('button', { type: 'button', onclick }, 'Copy'));
 }
 
 /** @param {string} title @param {Child} advice @param {string} [command] */
@@ -102,6 +114,10 @@ export const notAllowed = (action) => empty('Your roles do not cover this', `Ask
 
 /** @param {Tone} tone @param {Child} title @param {...Child} content */
 export const notice = (tone, title, ...content) => h(`div.notice.${tone}`, {}, h('strong', {}, title), h('div', {}, content));
+
+/** The regions that a change leaves without latest or a channel. @param {Warning[]} [all] */
+export const warnings = (all = []) => all.length > 0 && h('div.stack', {}, all.map(({ alias, regions }) =>
+  notice('warn', `${alias} will have no version in ${nameList(regions)}`, `Pulls of ${alias} will fail there.`)));
 
 /** @type {Record<number, string>} */
 const ADVICE = {

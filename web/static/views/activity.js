@@ -45,9 +45,18 @@ export default async function activity() {
 function eventRow({ operation, resourceId, status, ...event }) {
   return [
     time(event.time),
-    [h('div.prose', { title: operation }, operation.replace(/\/action$/, '').split('/').slice(-2).join('/')), detail(event.note)],
+    h('div.prose', { title: operation }, describe(operation, event.note)),
     h('div.prose', { title: resourceId }, link(withParams({ scope: resourceId, before: '' }), scopeName(resourceId))),
     [h('div.prose', {}, event.callerName ?? event.caller ?? '–'), detail(event.address)],
     [badge(TONES[status], status), event.count > 1 && ` × ${event.count}`, detail(event.code)],
   ];
+}
+
+/** Azure has one operation for creating and editing; the note tells them apart. @param {string} operation */
+function describe(operation, note = '') {
+  const [type, verb] = operation.replace(/\/action$/, '').split('/').slice(-2);
+  const [, noted, rest] = /^(publish|create|edit|restore)\b[:;]? ?(.*)$/s.exec(note) ?? [];
+  const action = verb === 'write' && noted ? noted : type === 'versions' && verb === 'read' ? 'download' : verb;
+  const noun = type.replace(/ies$/, 'y').replace(/s$/, '').replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+  return [verb ? `${action[0].toUpperCase()}${action.slice(1)} ${noun}` : operation, detail(action === noted ? rest : note)];
 }

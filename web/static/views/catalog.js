@@ -1,7 +1,7 @@
 import { regionNames, v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { bytes, sum } from '../lib/format.js';
+import { bytes, nameList, sum } from '../lib/format.js';
 import { filterMenu, noMatches, searchBox, selectField, textField } from '../lib/forms.js';
 import { param, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
@@ -23,12 +23,13 @@ export default async function catalog() {
     title: 'Catalog',
     refreshSeconds: 60,
     content: [
-      heading('Catalog', community ? 'Community images are not verified. Use only those whose publisher you trust.' : '',
+      heading(community ? 'Catalog' : 'Shared with you',
+        community ? 'Community images are not verified. Use only those whose publisher you trust.' : '',
         filterMenu('Catalog', 'kind', [['', 'Community'], ['shared', 'Shared with me']]),
         filterMenu('Region', 'region', [['', 'Any region'], ...regions]), searchBox('Search the catalog')),
       images.length
         ? h('div.columns', {}, images.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE).map((image) => imageCard(image, community)))
-        : h('div.card', {}, noMatches() || empty('No images here yet', 'To offer yours, open a gallery and choose its Sharing tab.')),
+        : h('div.card', {}, noMatches() || empty('No images here yet', 'To offer yours, open a gallery and choose its Access tab.')),
       pager({ page, pages, total: images.length }),
     ],
   };
@@ -40,12 +41,15 @@ const galleryName = (image) => image.gallery.replace(/^\w+:/, '');
 /** @param {CatalogImage} image @param {boolean} community */
 function imageCard(image, community) {
   const { latest } = image;
-  return card(image.name, [badge('info', latest.name), community && button('Report', () => report(latest))],
+  const [disk] = latest.disks ?? [];
+  const download = disk && button('Download URL', async () => (await import('./version-actions.js')).createDownloadURL(latest, disk));
+  return card(image.name, [badge('info', latest.name), download, community && button('Report', () => report(latest))],
     facts({
       'Platform': `${image.osType} · ${image.architecture} · ${image.hyperVGeneration}`,
       'Size': bytes(sum((latest.disks ?? []).map((disk) => disk.size ?? 0))),
       'Published': time(latest.published),
-      'Regions': latest.targetRegions.map((region) => region.name).join(', '),
+      'Regions': nameList(latest.targetRegions.map((region) => region.name)),
+      'Channels': latest.channels?.map(({ name }) => badge('ok', name)),
       'Identifier': `${image.publisher}:${image.offer}:${image.sku}`,
       'Gallery': galleryName(image),
       'Publisher': externalLink(image.publisherUri),

@@ -1,6 +1,6 @@
 // The navigation and the banners around every view.
 import { request } from '../lib/api.js';
-import { byId, h, valueOf } from '../lib/dom.js';
+import { byId, formValues, h, valueOf } from '../lib/dom.js';
 import { duration } from '../lib/format.js';
 import { field, select } from '../lib/forms.js';
 import { href, navigate, param } from '../lib/route.js';
@@ -13,6 +13,7 @@ const SECTIONS = [
   { path: 'catalog', label: 'Catalog', icon: 'M3 12a9 9 0 1018 0 9 9 0 10-18 0h18M12 3c-5 5-5 13 0 18 5-5 5-13 0-18' },
   { path: 'activity', label: 'Activity', icon: 'M3 12h4l3-8 4 16 3-8h4' },
   { path: 'usage', label: 'Usage', icon: 'M4 20h16M7 16v-5M12 16V5M17 16V8' },
+  { path: 'settings', label: 'Settings', icon: 'M4 7h9M19 7h1M4 17h1M11 17h9M13 7a3 3 0 106 0 3 3 0 10-6 0M5 17a3 3 0 106 0 3 3 0 10-6 0' },
 ];
 
 export const brand = () => h('div.brand', {}, h('img', { src: '/ui/static/logo.svg', alt: '' }), 'Loggia');
@@ -37,6 +38,16 @@ export function freshness(failure) {
     'Changes fail until it reaches a quorum again. For current data, open the console on a node of another region.');
 }
 
+function searchForm() {
+  const onsubmit = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    navigate(href('/search', formValues(event.target)));
+  };
+  const label = 'Search all galleries';
+  return h('form.search', { role: 'search', onsubmit }, h('input', { type: 'search', name: 'q', maxlength: 200, 'aria-label': label,
+    placeholder: label, value: location.pathname === '/ui/search' ? param('q') : '' }));
+}
+
 /** @param {Child} content */
 export function frame(content) {
   const section = location.pathname.split('/')[2];
@@ -51,7 +62,7 @@ export function frame(content) {
       SECTIONS.map(({ path, label, icon }) => h('a', { href: href(`/${path}`), 'aria-current': path === section && 'page' },
         h('svg', { viewBox: '0 0 24 24', 'aria-hidden': 'true' }, h('path', { d: icon })), label))),
     h('header.topbar', {},
-      field('Subscription', subscriptions),
+      session.subscriptions.length > 0 && field('Subscription', subscriptions), searchForm(),
       session.user && h('span.user', {}, h('strong', {}, session.user.name), ` via ${session.user.region}`),
       themes, button('Log out', logOut)),
     h('main', { id: 'content', tabindex: -1 }, h('div.stack', { id: 'freshness' }, freshness()), content));

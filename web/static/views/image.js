@@ -1,56 +1,84 @@
-import { list, regionNames, v1 } from '../lib/api.js';
+import { list, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
-import { bytes, count } from '../lib/format.js';
-import { noMatches, searchBox } from '../lib/forms.js';
-import { permissions, versionAction } from '../lib/permissions.js';
-import { matrixCell, refreshSecondsFor } from '../lib/progress.js';
-import { href, param, resourcePath, versionPath } from '../lib/route.js';
+import { h } from '../lib/dom.js';
+import { ago, count, isPast, lastSegment, nameList, number, targetText } from '../lib/format.js';
+import { CREATE_VERSION, imageAction, permissions, versionAction } from '../lib/permissions.js';
+import { refreshSecondsFor } from '../lib/progress.js';
+import { href, param, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { badge, breadcrumbs, button, card, detail, empty, facts, heading, link, pager, table, tags, time } from '../lib/widgets.js';
+import { breadcrumbs, button, card, detail, facts, heading, link, notice, table, tabs, tags, time } from '../lib/widgets.js';
+import { channelsCard } from './channels.js';
+import { versionsCard } from './image-versions.js';
+import { loadLocks } from './locks.js';
+import { retentionText } from './retention.js';
 
 const MAX_DELETED_ROWS = 25;
+const actions = () => import('./image-actions.js');
 
-/** @param {string} gallery @param {string} image @returns {Promise<View>} */
-export default async function imageView(gallery, image) {
-  /** @type {[Page<VersionRow>, string[], Definition]} */
-  const [page, regions, definition] =
-    await Promise.all([list('versions', { gallery, image }), regionNames(), v1(resourcePath(gallery, image))]);
-  const can = await permissions(page.scope);
-  const rows = page.rows.map((version) => [
-    [link(href(versionPath(version)), version.name), ' ', version.excluded && badge('plain', 'excluded from latest'),
-      version.error && badge('bad', 'import failed'), detail(bytes(version.size), ' · ', time(version.published))],
-    ...regions.map((region) => matrixCell(version, region, page.latest?.[region] === version.name)),
+/** @param {Definition} image @param {Can} can @param {string} current the label of the open tab */
+export function imageHeader(image, can, current) {
+  const path = resourcePath(image.gallery, image.name);
+  const publish = async (/** @type {'file' | 'url'} */ source) => (await import('./publish.js')).publish(image, source);
+  return [
+    breadcrumbs(image.gallery, image.name),
+    heading(image.name, [image.description, ' ', tags(image.tags)],
+      !image.name.startsWith('@') && (can(versionAction(image.name, 'write')) || can(CREATE_VERSION)) &&
+        [button('Upload file', () => publish('file'), 'primary'), button('Import URL', () => publish('url'))],
+      can(imageAction(image.name, 'write')) && button('Edit', async () => (await actions()).editImage(image)),
+      can(imageAction(image.name, 'delete')) && button('Delete', async () => (await actions()).deleteImage(image), 'danger')),
+    tabs('Image', { Versions: href(path), Policies: href(`${path}/policies`), Activity: href('/activity', { scope: image.id }) }, current),
+  ];
+}
+
+/** @param {string} gallery @param {string} name @returns {Promise<View>} */
+export default async function imageView(gallery, name) {
+  const path = resourcePath(gallery, name);
+  /** @type {[VersionPage, Definition]} */
+  const [page, image] = await Promise.all([list('versions', { gallery, image: name }), v1(path)]);
+  const can = await permissions(image.id);
+  const readsVersions = can(versionAction(name, 'read'));
+  /** @type {[Channel[], ManagementLock[] | undefined, Child]} */
+  const [channels, locks, deleted] = await Promise.all([
+    readsVersions ? v1List(`${path}/channels`) : [], loadLocks(image.id, can), readsVersions && deletedVersions(gallery, name, can),
   ]);
-  const publish = image.startsWith('@') ? cli('app', 'publish', '--help') : cli('publish', 'disk.qcow2', `${gallery}/${image}/1.0.0`);
-  const latest = regions.map((region) => {
-    const name = page.latest?.[region];
-    return [`Latest in ${region}`, name ? link(href(resourcePath(gallery, image, name)), name) : 'None'];
-  });
   return {
-    title: `${gallery}/${image}`,
-    refreshSeconds: refreshSecondsFor(page.rows.flatMap((version) => version.cells)),
+    title: `${gallery}/${name}`,
+    refreshSeconds: page.rows.some((row) => row.importing) ? 1 : refreshSecondsFor(page.rows.flatMap((version) => version.cells)),
     content: [
-      breadcrumbs(gallery, image),
-      heading(image, [definition.description, ' ', tags(definition.tags)], link(href('/activity', { scope: page.scope }), 'Activity')),
-      facts({
-        Platform: [definition.osType, definition.architecture, definition.hyperVGeneration].filter(Boolean).join(' · '),
-        Identifier: [definition.publisher, definition.offer, definition.sku].filter(Boolean).join(':'),
-        ...Object.fromEntries(latest),
-      }),
-      card(count(page.total, 'version'), searchBox('Search versions or tags'),
-        table('Versions', ['Version', ...regions], rows, noMatches() || empty('No versions yet', 'Publish the first one.', publish)),
-        pager(page)),
-      can(versionAction(image, 'read')) && await deletedVersions(gallery, image, can),
+      imageHeader(image, can, 'Versions'),
+      page.withoutLatest && notice('warn', `No latest version in ${nameList(page.withoutLatest)}`,
+        'Every version there is excluded or revoked, so pulls of latest fail. Include a version, or publish a new one.'),
+      isPast(image.endOfLifeDate) && notice('warn', 'This image is past its end of life'),
+      imageFacts(image, page, locks),
+      channelsCard(image, channels, page, can), versionsCard(image, page, locks ?? [], can), deleted,
     ],
   };
+}
+
+/** @param {Definition} image @param {VersionPage} page @param {ManagementLock[]} [locks] */
+function imageFacts(image, page, locks) {
+  const policy = (/** @type {string} */ text) => link(href(`${resourcePath(image.gallery, image.name)}/policies`), text);
+  const share = (/** @type {number} */ part) => (part ? `${number(part)} of ${count(page.versions, 'version')}` : 'None');
+  const encryption = [image.requireEncryption && 'required', image.defaultEncryptionSet && `default ${lastSegment(image.defaultEncryptionSet)}`];
+  return facts({
+    'Platform': [image.osType, image.architecture, image.hyperVGeneration].filter(Boolean).join(' · '),
+    'Identifier': [image.publisher, image.offer, image.sku].filter(Boolean).join(':'),
+    'End of life': image.endOfLifeDate?.slice(0, 10) ?? 'None',
+    'Default regions': image.defaultRegions && policy(nameList(image.defaultRegions.map(targetText), 3)),
+    'Encrypted': !image.name.startsWith('@') && policy([share(page.encrypted), ...encryption].filter(Boolean).join(', ')),
+    'Signed': share(page.signed),
+    'Retention': policy(retentionText(page.retention)),
+    'Locks': locks && policy(nameList([...new Set(locks.map((lock) => lock.properties.level))]) || 'None'),
+    'Downloads': page.lastDownloaded ? `${number(page.downloads)}, last ${ago(page.lastDownloaded)}` : 'None',
+  });
 }
 
 /** @param {string} gallery @param {string} image @param {Can} can */
 async function deletedVersions(gallery, image, can) {
   const path = `${resourcePath(gallery, image)}/deleted-versions`;
-  /** @type {List<DeletedVersion>} */
-  const { value } = await v1(path);
-  const deleted = value.filter(({ name }) => name.includes(param('q'))).sort((a, b) => b.deleted.localeCompare(a.deleted));
+  /** @type {DeletedVersion[]} */
+  const all = await v1List(path);
+  const deleted = all.filter(({ name }) => name.includes(param('q'))).sort((a, b) => b.deleted.localeCompare(a.deleted));
   const restore = (/** @type {string} */ name) => confirmAction({
     title: `Restore ${gallery}/${image}/${name}`,
     text: 'The version becomes available again, and can become latest.',
@@ -58,10 +86,19 @@ async function deletedVersions(gallery, image, can) {
     command: () => cli('version', 'restore', `${gallery}/${image}/${name}`),
     run: () => v1(`${path}/${name}/restore`, { method: 'POST' }),
   });
+  const purge = (/** @type {string} */ name) => confirmAction({
+    title: `Purge ${gallery}/${image}/${name}`,
+    text: 'The version can no longer be restored, and its number becomes free.',
+    verb: 'Purge',
+    danger: true,
+    command: () => cli('version', 'purge', `${gallery}/${image}/${name}`),
+    run: () => v1(`${path}/${name}`, { method: 'DELETE' }),
+  });
   const more = deleted.length - MAX_DELETED_ROWS;
   return deleted.length > 0 && card('Deleted versions', more > 0 && detail(`Search above to find ${more} older ones`),
     table('Deleted versions', ['Version', 'Deleted', 'By', 'Restorable until', ''], deleted.slice(0, MAX_DELETED_ROWS).map((row) => [
       row.name, time(row.deleted), row.deletedBy, time(row.expires),
-      can(versionAction(image, 'write')) && button('Restore', () => restore(row.name)),
+      h('div.actions', {}, can(versionAction(image, 'write')) && button('Restore', () => restore(row.name)),
+        can(versionAction(image, 'purge/action')) && button('Purge', () => purge(row.name), 'danger')),
     ])));
 }

@@ -8,11 +8,15 @@ import { badge, button, card, empty, notAllowed, table } from '../lib/widgets.js
 
 const TYPE = 'Microsoft.Authorization/locks';
 
-/** The locks above, at and below a resource. @param {string} scope @param {Can} can */
-export async function locksCard(scope, can) {
-  if (!can(`${TYPE}/read`)) return card('Locks', '', notAllowed(`${TYPE}/read`));
-  /** @type {ManagementLock[]} */
-  const locks = await armList(`${scope}/providers/${TYPE}`);
+/**
+ * The locks above, at and below a resource, or undefined if the user may not read them.
+ * @param {string} scope @param {Can} can @returns {Promise<ManagementLock[] | undefined>}
+ */
+export const loadLocks = async (scope, can) => (can(`${TYPE}/read`) ? armList(`${scope}/providers/${TYPE}`) : undefined);
+
+/** @param {string} scope @param {ManagementLock[] | undefined} locks @param {Can} can */
+export function locksCard(scope, locks, can) {
+  if (!locks) return card('Locks', '', notAllowed(`${TYPE}/read`));
   const rows = locks.map((lock) => [
     h('div.prose', {}, lock.name), badge('warn', lock.properties.level), scopeName(scopeOf(lock)),
     h('div.prose', {}, lock.properties.notes),

@@ -1,14 +1,16 @@
-import { list, v1 } from '../lib/api.js';
+import { list, v1, v1List } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { bytes, count, number, sum, versionName } from '../lib/format.js';
+import { bytes, count, nameList, number, sum, versionName } from '../lib/format.js';
+import { listCard } from '../lib/paging.js';
 import { permissions } from '../lib/permissions.js';
-import { progressView, refreshSecondsFor } from '../lib/progress.js';
-import { href, versionPath } from '../lib/route.js';
+import { progressView, refreshSecondsFor, replicationSummary } from '../lib/progress.js';
+import { href, navigated, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, bar, card, detail, empty, heading, link, notAllowed, notice, pager, table, tiles } from '../lib/widgets.js';
 
 const READ_STATUS = 'Loggia.Cluster/status/read';
 const LOW_SPACE = 0.1;
+const MAX_PROBLEMS = 6;
 
 /** @typedef {Status & {voters: string[], reachable: number, quorum: number}} Cluster */
 
@@ -16,19 +18,31 @@ const LOW_SPACE = 0.1;
 export default async function overview() {
   /** @type {[Attention, Cluster | undefined]} */
   const [attention, cluster] = await Promise.all([list('attention'), loadCluster()]);
-  const problems = [cluster ? clusterProblems(cluster) : [], versionProblems(attention.problems)].flat().filter(Boolean);
+  if (!navigated && !cluster && await isConsumer(attention)) {
+    history.replaceState(null, '', href('/catalog', { kind: 'shared' }));
+    return (await import('./catalog.js')).default();
+  }
+  const problems = [cluster ? clusterProblems(cluster) : [], missingLatest(attention.withoutLatest), versionProblems(attention.problems)]
+    .flat().filter(Boolean);
+  const folded = problems.splice(MAX_PROBLEMS);
   return {
     title: 'Overview',
     refreshSeconds: refreshSecondsFor(attention.transfers.rows.flatMap((version) => version.cells)),
     content: [
       heading('Overview', ''),
       h('section.stack', { 'aria-label': 'Problems' },
-        problems.length ? problems : notice('ok', cluster ? 'No problems' : 'No problems in the versions that you can read')),
+        problems.length ? problems : notice('ok', cluster ? 'No problems' : 'No problems in the versions that you can read'),
+        folded.length > 0 && h('details', {}, h('summary', {}, count(folded.length, 'more problem')), h('div.stack', {}, folded))),
       cluster && summary(cluster, attention),
       transfers(attention),
       cluster ? [stores(cluster), nodes(cluster)] : card('Nodes and stores', '', notAllowed(`${READ_STATUS} at the scope /`)),
     ],
   };
+}
+
+/** A consumer can read no version of their own, but images are shared with them. @param {Attention} attention */
+async function isConsumer({ healthy, problems, transfers: running }) {
+  return healthy + problems.total + running.total === 0 && (await v1List('/catalog/shared')).length > 0;
 }
 
 async function loadCluster() {
@@ -59,7 +73,7 @@ function clusterProblems({ leader, members, regions, voters, quorum, problems = 
     ...members.map((member) => member.gossip !== 'alive' &&
       notice('bad', `Node ${member.address} in ${member.region} is unreachable`, 'Check its process and its network.')),
     ...regions.flatMap((region) => [...region.stores.map((store) => storeProblem(region, store)), scrubProblem(region)]),
-    ...problems.map((problem) =>
+    ...problems.map((problem) => problem.check !== 'latest' && // missingLatest has these, with links
       notice(problem.severity === 'failed' ? 'bad' : 'warn', `${problem.subject}: ${problem.detail}`, problem.advice)),
   ];
 }
@@ -82,6 +96,14 @@ function scrubProblem({ name, check }) {
 /** @param {VersionRow} version */
 const versionLink = (version) => link(href(versionPath(version), { subscription: version.subscription }), versionName(version));
 
+/** @param {Attention['withoutLatest']} images */
+function missingLatest({ rows, total }) {
+  const shown = rows.map(({ subscription, names, regions }) =>
+    notice('warn', [link(href(resourcePath(...names), { subscription }), names.join('/')), ` has no latest version in ${nameList(regions)}`],
+      'Every version there is excluded or revoked. Include a version, or publish a new one.'));
+  return [...shown, total > rows.length && notice('warn', `${count(total - rows.length, 'more image')} without latest`, run('loggia status'))];
+}
+
 /** @param {Page<VersionRow>} problems */
 function versionProblems({ rows, total }) {
   const shown = rows.slice(0, 5).map((version) =>
@@ -103,33 +125,52 @@ function summary({ regions, members, voters, reachable, quorum }, attention) {
 
 /** @param {Attention} attention */
 function transfers({ transfers: page, healthy, problems }) {
-  const rows = page.rows.flatMap((version) => version.cells.filter((cell) => cell.state !== 'Completed' || cell.step)
-    .map((cell) => [versionLink(version), cell.region, bytes(version.size), progressView(cell)]));
+  const rows = page.rows.flatMap((version) => {
+    const cells = version.cells.filter((cell) => cell.state !== 'Completed' || cell.step);
+    if (version.importing) return [[versionLink(version), '', '', replicationSummary(version)]];
+    const more = version.regions - version.complete - cells.length;
+    return cells.map((cell, i) => [versionLink(version),
+      [cell.region, i === cells.length - 1 && more > 0 && detail(`and ${count(more, 'more region')}`)], bytes(version.size), progressView(cell)]);
+  });
   const idle = healthy + problems.total > 0
     ? empty('Nothing is being transferred', 'Publish a version, or add a region to one, and watch it here.')
-    : empty('No versions yet', 'Publish a disk image to get started.', cli('publish', 'disk.qcow2', 'prod/debian/1.0.0'));
+    : empty('No versions yet', [link(href('/galleries'), 'Create a gallery'), ' and upload a disk image, or use the CLI.'],
+      cli('publish', 'disk.qcow2', 'prod/debian/1.0.0'));
   return card('Live transfers', '', table('Live transfers', ['Version', 'To', 'Size', 'Progress'], rows, idle), pager(page));
 }
 
-/** @param {Cluster} cluster */
+/** Stores that need attention come first. @param {Cluster} cluster */
 function stores({ regions }) {
-  const rows = regions.flatMap((region) => region.stores.map((store) => [
-    region.name, store.name, store.zone ?? '–', `${store.class}, ${store.kind}`,
-    [badge(store.state === 'ok' ? 'ok' : 'bad', store.state), store.draining && badge('warn', 'draining')],
-    store.totalBytes
-      ? [bar(freeFraction(store) < LOW_SPACE ? 'warn' : 'info', 'Used space', 1 - freeFraction(store)),
-        detail(`${bytes(store.freeBytes)} free of ${bytes(store.totalBytes)}`)]
-      : detail('Not reported'),
-  ]));
-  return card('Stores', '', table('Stores', ['Region', 'Store', 'Zone', 'Class', 'State', 'Space'], rows,
-    empty('No stores', 'Add one under stores: in the configuration of a node.')));
+  const urgency = (/** @type {Store} */ store) => (store.state === 'ok' ? Number(freeFraction(store) < LOW_SPACE) : 2);
+  return listCard({
+    title: 'Stores',
+    columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Space'],
+    items: regions.flatMap((region) => region.stores.map((store) => ({ ...store, region: region.name }))).sort((a, b) => urgency(b) - urgency(a)),
+    texts: (store) => [store.region, store.name, store.zone, store.state],
+    row: (store) => [
+      store.region, store.name, store.zone ?? '–', `${store.class}, ${store.kind}`,
+      [badge(store.state === 'ok' ? 'ok' : 'bad', store.state), store.draining && badge('warn', 'draining')],
+      store.totalBytes
+        ? [bar(freeFraction(store) < LOW_SPACE ? 'warn' : 'info', 'Used space', 1 - freeFraction(store)),
+          detail(`${bytes(store.freeBytes)} free of ${bytes(store.totalBytes)}`)]
+        : detail('Not reported'),
+    ],
+    whenEmpty: empty('No stores', 'Add one under stores: in the configuration of a node.'),
+  });
 }
 
-/** @param {Cluster} cluster */
+/** Unreachable nodes come first, then voters. @param {Cluster} cluster */
 function nodes({ members, voters, node }) {
-  return card('Nodes', '', table('Nodes', ['Region', 'Address', 'Zone', 'Role', 'State', 'Version'], members.map((member) => [
-    member.region, [member.address, ' ', member.id === node && badge('plain', 'this node')], member.zone ?? '–',
-    [voters.includes(member.id) ? 'voter ' : 'non-voter ', member.leader && badge('info', 'leader')],
-    member.gossip === 'alive' ? badge('ok', 'alive') : badge('bad', 'unreachable'), member.version,
-  ])));
+  const rank = (/** @type {Member} */ member) => (member.gossip === 'alive' ? Number(voters.includes(member.id)) : 2);
+  return listCard({
+    title: 'Nodes',
+    columns: ['Region', 'Address', 'Zone', 'Role', 'State', 'Version'],
+    items: members.toSorted((a, b) => rank(b) - rank(a)),
+    texts: (member) => [member.region, member.address, member.zone, member.version],
+    row: (member) => [
+      member.region, [member.address, ' ', member.id === node && badge('plain', 'this node')], member.zone ?? '–',
+      [voters.includes(member.id) ? 'voter ' : 'non-voter ', member.leader && badge('info', 'leader')],
+      member.gossip === 'alive' ? badge('ok', 'alive') : badge('bad', 'unreachable'), member.version,
+    ],
+  });
 }

@@ -38,7 +38,7 @@ async function assign({ id: scope, name }) {
 }
 
 /** @param {Assignment} assignment */
-function unassign({ id, role, name, principal }) {
+export function unassign({ id, role, name, principal }) {
   confirmAction({
     title: `Remove the role ${role} from ${name ?? principal}`,
     verb: 'Remove',

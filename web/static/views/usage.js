@@ -1,7 +1,7 @@
 import { v1 } from '../lib/api.js';
 import { barChart } from '../lib/chart.js';
 import { h } from '../lib/dom.js';
-import { bytes, money, number } from '../lib/format.js';
+import { bytes, money, nameList, number } from '../lib/format.js';
 import { filterMenu } from '../lib/forms.js';
 import { permissions } from '../lib/permissions.js';
 import { param } from '../lib/route.js';
@@ -11,6 +11,7 @@ import { bar, card, copyable, detail, empty, heading, notAllowed, notice, table,
 const READ_COST = 'Microsoft.CostManagement/query/read';
 const READ_USAGE = 'Microsoft.Compute/locations/usages/read';
 const CHART_ROWS = 10;
+const MAX_QUOTA_COLUMNS = 4;
 
 /** @returns {Promise<View>} */
 export default async function usage() {
@@ -47,7 +48,7 @@ async function costs() {
   const note = () => rows.length > CHART_ROWS && detail(`The largest ${CHART_ROWS} of ${number(rows.length)}`);
   return [
     unpriced && notice('info', 'Some usage has no price and counts as 0',
-      detail(unpriced.join(', ')), 'An operator sets prices with ', h('code', {}, 'loggia price set'), '.'),
+      detail(nameList(unpriced, 10)), 'An operator sets prices with ', h('code', {}, 'loggia price set'), '.'),
     tiles(
       ['Total', price(total.cost)],
       ['Storage', price(total.storageCost), `${bytes(total.storageBytes)} in all replicas`],
@@ -65,11 +66,13 @@ async function costs() {
 async function quotas() {
   /** @type {List<Usage>} */
   const { value } = await v1('/usage');
-  const regions = [...new Set(value.map((quota) => quota.region))];
+  const all = [...new Set(value.map((quota) => quota.region))];
+  const regions = all.length > MAX_QUOTA_COLUMNS ? [all.includes(param('region')) ? param('region') : all[0]] : all;
   const rows = [...new Set(value.map((quota) => quota.description))].map((description) => [
     description, ...regions.map((region) => value.filter((q) => q.region === region && q.description === description).map(quotaCell)),
   ]);
-  return card('Quotas', '', table('Quotas', ['Resource', ...regions], rows), copyable(cli('usage')));
+  return card('Quotas', regions !== all && filterMenu('Region', 'region', [['', all[0]], ...all.slice(1)]),
+    table('Quotas', ['Resource', ...regions], rows), copyable(cli('usage')));
 }
 
 /** @param {Usage} quota */

@@ -1,25 +1,32 @@
-import { v1 } from '../lib/api.js';
+import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { diskName, versionName } from '../lib/format.js';
-import { selectField } from '../lib/forms.js';
-import { versionAction } from '../lib/permissions.js';
-import { href, navigate, resourcePath, versionPath } from '../lib/route.js';
+import { checkbox, selectField, textField } from '../lib/forms.js';
+import { imageAction, versionAction } from '../lib/permissions.js';
+import { versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { button, copyable, detail, notice, time } from '../lib/widgets.js';
-import { editRegions } from './version-regions.js';
+import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
+import { button, copyable, detail, time, warnings } from '../lib/widgets.js';
+import { changedEndOfLife, endOfLifeField, endOfLifeFlag } from './image-actions.js';
 
 /** @param {Version} version @param {Replica[]} replicas @param {Can} can */
 export function versionActions(version, replicas, can) {
   const running = replicas.some((replica) => replica.state !== 'Completed' && !replica.paused);
   return [
+    can(imageAction(version.image, 'channels/write')) && !version.revocation &&
+      button('Promote', async () => (await import('./channel-actions.js')).promote(version.gallery, version.image, version.name), 'primary'),
     can(versionAction(version.image, 'write')) && [
-      button('Edit regions', () => editRegions(version), 'primary'),
+      button('Edit', () => editVersion(version)),
+      button('Edit regions', async () => (await import('./version-regions.js')).editRegions(version)),
       running && button('Pause', () => steer(version, 'Pause')),
       replicas.some((replica) => replica.paused) && button('Resume', () => steer(version, 'Resume')),
       button(version.excludeFromLatest ? 'Include in latest' : 'Exclude from latest', () => toggleLatest(version)),
     ],
-    can(versionAction(version.image, 'delete')) && button('Delete', () => deleteVersion(version), 'danger'),
+    can(versionAction(version.image, 'revoke/action')) &&
+      (version.revocation ? button('Undo revocation', () => undoRevocation(version)) : button('Revoke', () => revoke(version), 'danger')),
+    can(versionAction(version.image, 'delete')) &&
+      button('Delete', async () => (await import('./version-delete.js')).deleteVersion(version), 'danger'),
   ];
 }
 
@@ -44,42 +51,72 @@ function toggleLatest(version) {
     text: 'In each region, latest is the highest complete version that is not excluded. A setting for a region takes precedence.',
     verb: exclude ? 'Exclude' : 'Include',
     command: () => cli('version', 'update', versionName(version), `--exclude-from-latest=${exclude}`),
+    preview: async () => {
+      /** @type {Estimate} */
+      const estimate = await v1(`${versionPath(version)}/estimate`, { method: 'POST', body: { excludeFromLatest: exclude } });
+      return warnings(estimate.warnings);
+    },
     run: () => v1(versionPath(version), { method: 'PATCH', body: { excludeFromLatest: exclude } }),
   });
 }
 
 /** @param {Version} version */
-async function deleteVersion(version) {
-  /** @type {Gallery | undefined} */
-  const gallery = await v1(resourcePath(version.gallery)).catch(() => undefined); // the role may not cover the gallery
+function editVersion(version) {
   confirmAction({
-    title: `Delete ${versionName(version)}`,
-    text: 'The version is deleted in all regions.',
-    fields: gallery?.softDelete
-      ? notice('info', 'Soft delete is on', 'You can restore the version on the page of its image until it expires.')
-      : notice('bad', gallery ? 'This cannot be undone' : 'This cannot be undone unless the gallery has soft delete'),
-    verb: 'Delete',
+    title: `Edit ${versionName(version)}`,
+    verb: 'Save',
+    fields: [
+      tagsField(version.tags), endOfLifeField(version.endOfLifeDate),
+      checkbox('Block deletion until the end of life', 'block', version.blockDeletionBeforeEndOfLife),
+    ],
+    command: ({ tags, endOfLife, block }) => cli('version', 'update', versionName(version), ...tagFlags(tags, version.tags),
+      endOfLifeFlag(endOfLife, version.endOfLifeDate), `--block-deletion-before-end-of-life=${Boolean(block)}`),
+    run: ({ tags, endOfLife, block }) => v1(versionPath(version), { method: 'PATCH', etag: version.etag, body: {
+      tags: changedTags(tags, version.tags), endOfLifeDate: changedEndOfLife(endOfLife, version.endOfLifeDate),
+      blockDeletionBeforeEndOfLife: Boolean(block),
+    } }),
+  });
+}
+
+/** @param {Version} version */
+async function revoke(version) {
+  const lost = warnings(await v1List(`${versionPath(version)}/impact`));
+  confirmAction({
+    title: `Revoke ${versionName(version)}`,
+    text: 'All new downloads are refused, and latest and channels move back. The data is kept, and you can undo this.',
+    verb: 'Revoke',
     danger: true,
-    command: () => cli('version', 'delete', versionName(version)),
-    run: async () => {
-      await v1(versionPath(version), { method: 'DELETE', etag: version.etag });
-      navigate(href(resourcePath(version.gallery, version.image)));
-    },
+    fields: [lost, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
+    command: ({ reason }) => cli('version', 'revoke', versionName(version), `--reason=${reason || 'TEXT'}`),
+    run: (body) => v1(`${versionPath(version)}/revocation`, { method: 'PUT', body }),
+  });
+}
+
+/** @param {Version} version */
+function undoRevocation(version) {
+  confirmAction({
+    title: `Undo the revocation of ${versionName(version)}`,
+    text: 'The version can be downloaded again. Latest and channels may return to it.',
+    verb: 'Undo revocation',
+    command: () => cli('version', 'revoke', versionName(version), '--undo'),
+    run: () => v1(`${versionPath(version)}/revocation`, { method: 'DELETE' }),
   });
 }
 
 /** @param {Version} version @param {Disk} disk */
 export function createDownloadURL(version, { lun }) {
   const disk = lun < 0 ? 'os' : String(lun);
+  const name = version.gallery.includes(':') ? version.id : versionName(version); // a shared version is named by its id
   confirmAction({
-    title: `Download URL: ${diskName(version, lun)} of ${versionName(version)}`,
+    title: `Download URL: ${diskName(version, lun)} of ${version.image} ${version.name}`,
     text: 'Anyone who has the URL can download this disk until the URL expires.',
     verb: 'Create URL',
+    repeatable: true,
     fields: [
       selectField('Format', 'format', version.application ? ['raw'] : ['raw', 'qcow2', 'vhd']),
       selectField('Valid for', 'hours', [['1', '1 hour'], ['24', '1 day'], ['168', '7 days']]),
     ],
-    command: ({ format, hours }) => cli('url', versionName(version), '--disk', disk, '--format', format, '--ttl', `${hours}h`),
+    command: ({ format, hours }) => cli('url', name, '--disk', disk, '--format', format, '--ttl', `${hours}h`),
     run: async ({ format, hours }) => {
       /** @type {{url: string, file: string, expires: string}} */
       const { url, file, expires } =

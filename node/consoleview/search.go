@@ -1,0 +1,72 @@
+package consoleview
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"loggia/api/console"
+	"loggia/gallery"
+)
+
+// maxSearchWords bounds the work of one search.
+const maxSearchWords = 10
+
+// Search finds galleries, images and versions in all subscriptions, in that order. Each word must occur in the path,
+// description or tags of a result or of its parents. A match hides its children, so "debian" lists no versions.
+func (s Views) Search(ctx context.Context, q console.Query) (console.Page[console.Match], error) {
+	r, words := s.reader(ctx), strings.Fields(q.Search)
+	if len(words) > maxSearchWords {
+		return console.Page[console.Match]{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "q", Message: "must have at most 10 words"}
+	}
+	var found [3][]console.Match
+	// visit returns the words that a resource does not match. It is a result if there are none.
+	visit := func(words []string, m console.Match, texts ...string) []string {
+		texts = append(texts, strings.Join(m.Names, "/"), m.Description)
+		left := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return matches(word, m.Tags, texts...) })
+		if len(left) == 0 {
+			m.Tags = matchingTags(words, m.Tags)
+			found[len(m.Names)-1] = append(found[len(m.Names)-1], m)
+		}
+		return left
+	}
+	for _, g := range r.view.Galleries("") {
+		images := r.images(g)
+		if len(words) == 0 || len(images) == 0 && !r.readsGallery(g) {
+			continue
+		}
+		if err := s.Reads.Fresh(ctx, g.Ref); err != nil {
+			continue // its max_stale forbids reads on this node
+		}
+		sub, name := string(g.Ref.Subscription), string(g.Ref.Gallery)
+		match := console.Match{Subscription: sub, Names: []string{name}}
+		if r.readsGallery(g) {
+			match.Description, match.Tags = g.Description, g.Tags
+		}
+		inGallery := visit(words, match)
+		if len(inGallery) == 0 {
+			continue
+		}
+		for _, i := range images {
+			inImage := visit(inGallery, console.Match{Subscription: sub, Names: []string{name, imageName(i.Ref)},
+				Description: i.Description, Tags: i.Tags}, i.Identifier.Publisher, i.Identifier.Offer, i.Identifier.SKU)
+			if len(inImage) == 0 {
+				continue
+			}
+			for _, v := range r.versions(i) {
+				visit(inImage, console.Match{Subscription: sub, Names: []string{name, imageName(i.Ref), v.Ref.Version.String()}, Tags: v.Tags})
+			}
+		}
+	}
+	return paged(slices.Concat(found[:]...), q.Page, same), nil
+}
+
+func matchingTags(words []string, tags map[string]string) map[string]string {
+	out := map[string]string{}
+	for key, value := range tags {
+		if slices.ContainsFunc(words, func(word string) bool { return matches(word, nil, key+"="+value) }) {
+			out[key] = value
+		}
+	}
+	return out
+}

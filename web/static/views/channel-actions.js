@@ -1,0 +1,104 @@
+import { regionNames, v1, v1List } from '../lib/api.js';
+import { confirmAction, inform } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
+import { nameList } from '../lib/format.js';
+import { fieldRow, fieldset, moreOptions, textArea, textField } from '../lib/forms.js';
+import { namePicker, pickedNames } from '../lib/pickers.js';
+import { resourcePath } from '../lib/route.js';
+import { cli } from '../lib/session.js';
+import { detail, notice, prose, table, time } from '../lib/widgets.js';
+import { regionsByVersion } from './channels.js';
+
+/** @param {{gallery: string, image: string, name: string}} channel */
+const channelPath = ({ gallery, image, name }) => `${resourcePath(gallery, image)}/channels/${encodeURIComponent(name)}`;
+
+/** @param {{gallery: string, image: string, name: string}} channel */
+const channelName = ({ gallery, image, name }) => `${gallery}/${image}/${name}`;
+
+/** @param {string[]} regions */
+const regionsFlag = (regions) => regions.length > 0 && `--regions=${regions.join(',')}`;
+
+/** Creates or moves a channel. @param {string} gallery @param {string} image @param {string} [version] @param {string} [name] */
+export async function promote(gallery, image, version, name) {
+  /** @type {[Channel[], string[]]} */
+  const [channels, regions] = await Promise.all([v1List(`${resourcePath(gallery, image)}/channels`), regionNames()]);
+  const find = (/** @type {string} */ wanted) => channels.find((channel) => channel.name === wanted);
+  confirmAction({
+    title: `Promote a version of ${gallery}/${image}`,
+    text: 'Each region keeps its current version until the new one is complete there.',
+    verb: 'Promote',
+    fields: [
+      fieldRow(
+        textField('Version', 'version', { value: version, pattern: '\\d+\\.\\d+\\.\\d+', title: 'Three numbers, such as 1.2.0' }),
+        textField('Channel', 'name', { value: name ?? (channels.length === 1 ? channels[0].name : 'stable'), list: 'channel-names',
+          maxlength: 63, pattern: '[a-z][a-z0-9\\-]*', title: 'Lowercase letters, digits and dashes' })),
+      h('datalist', { id: 'channel-names' }, channels.map((channel) => h('option', { value: channel.name }))),
+      fieldset('Stage the rollout', 'Select regions to move the channel only there. With none selected, it moves everywhere.',
+        namePicker(regions, [])),
+      moreOptions(textArea('From now on, require a signature by this public key (PEM)', 'key', '', { rows: 4 })),
+    ],
+    command: (values) => cli('channel', 'set', channelName({ gallery, image, name: values.name || 'CHANNEL' }), values.version || 'VERSION',
+      regionsFlag(pickedNames(regions, values)), values.key && '--require-key=key.pub'),
+    preview: async (values) => movePreview(find(values.name), await v1(resourcePath(gallery, image, values.version)), pickedNames(regions, values)),
+    // The conditions keep a concurrent move or rollback from being overwritten.
+    run: (values) => v1(channelPath({ gallery, image, name: values.name }), { method: 'PUT', etag: find(values.name)?.etag, onlyNew: !find(values.name),
+      body: { version: values.version, regions: pickedNames(regions, values), requiredKey: values.key || undefined } }),
+  });
+}
+
+/** @param {Channel | undefined} channel @param {Version} version @param {string[]} picked */
+function movePreview(channel, version, picked) {
+  const targets = version.targetRegions.map(({ name }) => name);
+  const affected = (channel?.regions ?? []).filter(({ name }) => !picked.length || picked.includes(name));
+  const replaced = regionsByVersion(affected.filter(({ name }) => targets.includes(name)), 'version').filter((old) => old.version !== version.name);
+  const lacking = (picked.length ? picked : affected.filter((region) => region.version).map(({ name }) => name)).filter((name) => !targets.includes(name));
+  const title = `${channel ? `Moves ${channel.name} to` : 'Creates a channel at'} ${version.name} in ${picked.length ? nameList(picked) : 'all regions'}`;
+  return notice(lacking.length ? 'warn' : 'info', title,
+    replaced.map((old) => h('div', {}, `Replaces ${old.version} in ${nameList(old.names)}.`)),
+    lacking.length > 0 && h('div', {}, `${version.name} is not replicated to ${nameList(lacking)}, so the channel will not serve it there.`));
+}
+
+/** @param {Channel} channel */
+export function rollBack(channel) {
+  const candidates = channel.regions.filter((region) => region.previous || region.pending);
+  const regions = candidates.map(({ name }) => name);
+  const steps = candidates.map(({ version, pending, previous }) => (pending ? `${pending} → ${version ?? 'nothing'}` : `${version} → ${previous}`));
+  confirmAction({
+    title: `Roll back ${channelName(channel)}`,
+    verb: 'Roll back',
+    danger: true,
+    fields: [
+      notice('info', 'One step back means', [...new Set(steps)].map((step) =>
+        h('div', {}, `${step} in ${nameList(regions.filter((_, i) => steps[i] === step))}`))),
+      fieldset('Regions', 'With none selected, the channel moves back wherever it points to the version that was promoted last.',
+        namePicker(regions, [])),
+    ],
+    command: (values) => cli('channel', 'rollback', channelName(channel), regionsFlag(pickedNames(regions, values))),
+    run: (values) => v1(`${channelPath(channel)}/rollback`, { method: 'POST', etag: channel.etag, body: { regions: pickedNames(regions, values) } }),
+  });
+}
+
+/** @type {Record<string, string>} */
+const MOVES = { set: 'Promoted', rollback: 'Rolled back from', revoke: 'Left the revoked', unrevoke: 'Revocation undone for' };
+
+/** @param {Channel} channel */
+export async function showHistory(channel) {
+  /** @type {ChannelMove[]} */
+  const moves = await v1List(`${channelPath(channel)}/history`);
+  inform(`History of ${channelName(channel)}`, table('Moves', ['Move', 'Regions', 'Time'], moves.map((move) => [
+    prose(`${MOVES[move.action] ?? move.action} ${move.version}`), prose(move.regions ? nameList(move.regions, 3) : 'All'),
+    [time(move.time), move.by && detail(`by ${move.by}`)],
+  ])));
+}
+
+/** @param {Channel} channel */
+export function deleteChannel(channel) {
+  confirmAction({
+    title: `Remove the channel ${channelName(channel)}`,
+    text: 'Pulls and feeds that name the channel will fail. Its versions remain, but retention may then delete them.',
+    verb: 'Remove',
+    danger: true,
+    command: () => cli('channel', 'delete', channelName(channel)),
+    run: () => v1(channelPath(channel), { method: 'DELETE', etag: channel.etag }),
+  });
+}

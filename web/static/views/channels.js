@@ -1,0 +1,52 @@
+import { h } from '../lib/dom.js';
+import { count, nameList } from '../lib/format.js';
+import { imageAction } from '../lib/permissions.js';
+import { href, resourcePath } from '../lib/route.js';
+import { badge, button, card, detail, link, table, time } from '../lib/widgets.js';
+
+const actions = () => import('./channel-actions.js');
+
+/** Groups a channel's regions by one of their versions. @param {ChannelRegion[]} regions @param {'version' | 'pending'} key */
+export function regionsByVersion(regions, key) {
+  const versions = [...new Set(regions.flatMap((region) => region[key] ?? []))].sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
+  return versions.map((version) => ({ version, names: regions.filter((region) => region[key] === version).map(({ name }) => name) }));
+}
+
+/** @param {Definition} image @param {Channel[]} channels @param {VersionPage} page @param {Can} can */
+export function channelsCard(image, channels, page, can) {
+  const moves = can(imageAction(image.name, 'channels/write'));
+  const newest = page.rows.find((version) => !version.revoked && !version.error)?.name;
+  const promote = (/** @type {string | undefined} */ channel, /** @type {string | undefined} */ version) => async () =>
+    (await actions()).promote(image.gallery, image.name, version, channel);
+  const rows = channels.map((channel) => {
+    const serving = regionsByVersion(channel.regions, 'version');
+    return [
+      [badge('ok', channel.name), serving.length > 1 && badge('plain', 'staged'), channel.requiredKey && badge('plain', 'signature required')],
+      position(channel), time(channel.updated),
+      h('div.actions', {},
+        moves && button('Move', promote(channel.name, serving.length > 1 ? serving[0].version : newest)),
+        moves && channel.regions.some((region) => region.previous || region.pending) &&
+          button('Roll back', async () => (await actions()).rollBack(channel)),
+        button('History', async () => (await actions()).showHistory(channel)),
+        can(imageAction(image.name, 'channels/delete')) && button('Remove', async () => (await actions()).deleteChannel(channel), 'danger')),
+    ];
+  });
+  return (channels.length > 0 || moves && page.versions > 0) &&
+    card('Channels', moves && button(channels.length ? 'New channel' : 'Promote a version', promote(channels.length ? '' : undefined, newest)),
+      table('Channels', ['Channel', 'Serves', 'Last moved', ''], rows,
+        h('p.hint', {}, 'A channel such as stable names a version that you have tested. You can move it region by region, and roll it back.')));
+}
+
+/** @param {Channel} channel */
+function position({ gallery, image, regions }) {
+  const versionLink = (/** @type {string} */ version) => link(href(resourcePath(gallery, image, version)), version);
+  const serving = regionsByVersion(regions, 'version');
+  const waiting = (/** @type {boolean} */ notTargeted) => regionsByVersion(regions.filter((r) => Boolean(r.notTargeted) === notTargeted), 'pending');
+  return [
+    serving.map(({ version, names }) => h('div.wrap', {}, h('div', {}, versionLink(version)),
+      detail(`in ${names.length > 4 ? count(names.length, 'region') : nameList(names)}`))),
+    !serving.length && badge('warn', 'no version'),
+    waiting(false).map(({ version, names }) => detail(`Moves to ${version} when it is complete in ${nameList(names, 3)}`)),
+    waiting(true).map(({ version, names }) => detail(`${version} is not replicated to ${nameList(names, 3)}`)),
+  ];
+}

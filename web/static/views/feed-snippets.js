@@ -1,0 +1,94 @@
+// Commands that read a feed, as in docs/platforms. They are written for a POSIX shell.
+import { shellWord } from '../lib/format.js';
+
+/** @typedef {{feed: Feed, image: string, release: string}} Source */
+
+/** Empty for an anonymous feed. @param {Feed} feed */
+const secretOf = (feed) => (feed.anonymous ? '' : feed.secret ?? 'SECRET');
+
+/** The path has the secret, for clients that cannot send a password. @param {Source} source */
+export function fileURL({ feed, image, release }) {
+  return [feed.filesUrl, secretOf(feed), image, `${image}-${release}.qcow2`].filter(Boolean).join('/');
+}
+
+/** @param {Source} source */
+const reference = ({ feed, image, release }) => `${feed.registry}/${image.toLowerCase()}:${release}`;
+
+/** A Kubernetes name. @param {string} image */
+const objectName = (image) => image.toLowerCase().replace(/[^a-z0-9]+/g, '-');
+
+/** Sets URL to the version's own file, which never changes. @param {Source} source */
+const resolve = (source) => `URL=$(curl -fsS -o /dev/null -w '%{redirect_url}' ${shellWord(fileURL(source))})`;
+
+/** @param {string} algorithm */
+const checksum = (algorithm) => `$(curl -fsS "$URL.${algorithm}" | cut -d' ' -f1)`;
+
+/** @param {...(string | false)} parts */
+const lines = (...parts) => parts.filter(Boolean).join('\n');
+
+/** @type {{name: string, note: string, snippet: (source: Source) => string}[]} */
+export const PLATFORMS = [
+  {
+    name: 'curl',
+    note: 'Downloads the disk and verifies it.',
+    snippet: (source) => lines(resolve(source), 'curl -f --compressed -O "$URL"', 'curl -fsS "$URL.sha256" | sha256sum -c'),
+  },
+  {
+    name: 'KubeVirt',
+    note: 'CDI checks every hour and imports each new version. The storage request must cover the size of the disk.',
+    snippet: (source) => {
+      const [name, secret] = [objectName(source.image), secretOf(source.feed)];
+      const secretName = `loggia-${objectName(source.feed.name)}`;
+      return lines('kubectl create configmap loggia-ca --from-file=ca.crt="$LOGGIA_CACERT"',
+        secret && `kubectl create secret generic ${secretName} --from-literal=accessKeyId=feed --from-literal=secretKey=${secret}`,
+        'kubectl apply -f - <<YAML', 'apiVersion: cdi.kubevirt.io/v1beta1', 'kind: DataImportCron', `metadata: {name: "${name}"}`, 'spec:',
+        '  schedule: "17 * * * *"', `  managedDataSource: "${name}"`, '  template:', '    spec:', '      source:', '        registry:',
+        `          url: docker://${reference(source)}`, secret && `          secretRef: ${secretName}`, '          certConfigMap: loggia-ca',
+        '      storage: {resources: {requests: {storage: 20Gi}}}', 'YAML');
+    },
+  },
+  {
+    name: 'Incus',
+    note: 'For LXD, replace incus with lxc. Both try plain HTTP first, so the secret of a private feed crosses the network unencrypted.',
+    snippet: ({ feed, image, release }) => lines(
+      `incus remote add ${feed.name} ${shellWord(feed.simplestreamsUrl ?? 'SIMPLESTREAMS_URL')} --protocol simplestreams`,
+      `incus launch ${feed.name}:${image}/${release} --vm`),
+  },
+  {
+    name: 'Proxmox',
+    note: 'Run this on a Proxmox VE node whose storage “local” allows the content type import.',
+    snippet: (source) => lines(resolve(source), 'pvesh create "/nodes/$(hostname)/storage/local/download-url" --content import \\',
+      `  --url "$URL" --filename "\${URL##*/}" --checksum-algorithm sha256 --checksum "${checksum('sha256')}"`),
+  },
+  {
+    name: 'OpenStack',
+    note: 'By default, Glance imports only from the ports 80 and 443.',
+    snippet: (source) => lines(resolve(source), 'glance image-create-via-import --import-method web-download --uri "$URL" \\',
+      '  --name "${URL##*/}" --disk-format qcow2 --container-format bare <&-'),
+  },
+  {
+    name: 'Harvester',
+    note: 'Harvester fetches the URL again to repair a volume, so keep the feed and its secret, and lock the version.',
+    snippet: (source) => lines(resolve(source), 'kubectl create -f - <<YAML', 'apiVersion: harvesterhci.io/v1beta1', 'kind: VirtualMachineImage',
+      `metadata: {generateName: ${objectName(source.image)}-, namespace: default}`, 'spec:', '  displayName: ${URL##*/}', '  sourceType: download',
+      '  url: $URL', `  checksum: ${checksum('sha512')}`, 'YAML'),
+  },
+  {
+    name: 'Metal3',
+    note: 'Replace node-0 with the name of your BareMetalHost.',
+    snippet: (source) => lines(resolve(source), 'kubectl patch baremetalhost node-0 --type merge --patch-file /dev/stdin <<YAML', 'spec:', '  image:',
+      '    url: $URL', `    checksum: ${checksum('sha256')}`, '    checksumType: sha256', '    format: qcow2', 'YAML'),
+  },
+  {
+    name: 'Ironic',
+    note: 'Ironic resolves the tag at each deployment. It calls its OCI support experimental.',
+    snippet: (source) => [`baremetal node set "$NODE" --instance-info ${shellWord(`image_source=oci://${reference(source)}`)}`,
+      secretOf(source.feed) && `  --instance-info image_pull_secret=${secretOf(source.feed)}`].filter(Boolean).join(' \\\n'),
+  },
+  {
+    name: 'oras',
+    note: 'Pulls the disk as a qcow2 file. skopeo, crane and containerd get a containerDisk from the same address.',
+    snippet: (source) => ['oras pull --plain-http=false', secretOf(source.feed) && `--username feed --password=${secretOf(source.feed)}`,
+      shellWord(reference(source))].filter(Boolean).join(' '),
+  },
+];

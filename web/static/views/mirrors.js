@@ -1,0 +1,97 @@
+import { v1, v1List } from '../lib/api.js';
+import { confirmAction } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
+import { ago, parsePeriod, period } from '../lib/format.js';
+import { fieldRow, optionalField, periodField, selectField, textField } from '../lib/forms.js';
+import { listCard } from '../lib/paging.js';
+import { imageAction } from '../lib/permissions.js';
+import { href, resourcePath } from '../lib/route.js';
+import { cli } from '../lib/session.js';
+import { badge, button, detail, empty, link, prose } from '../lib/widgets.js';
+import { imageNames } from './feeds.js';
+import { galleryHeader, loadGallery } from './gallery.js';
+
+/** @type {Record<string, Tone>} */
+const TONES = { checking: 'info', importing: 'info', current: 'ok', failing: 'bad' };
+
+/** @param {string} gallery @param {string} image */
+const mirrorPath = (gallery, image) => `${resourcePath(gallery, image)}/mirror`;
+
+/** @param {string} name @returns {Promise<View>} */
+export default async function mirrorsView(name) {
+  /** @type {[[Gallery, Can], Mirror[]]} */
+  const [[gallery, can], all] = await Promise.all([loadGallery(name), v1List('/mirrors')]);
+  const mirrors = all.filter((mirror) => mirror.gallery === gallery.name);
+  const may = (/** @type {string} */ verb) => can(imageAction('', `mirrors/${verb}`));
+  return {
+    title: `Mirrors of ${name}`,
+    refreshSeconds: mirrors.some(({ state }) => TONES[state] === 'info') ? 1 : 5,
+    content: [galleryHeader(gallery, can, 'Mirrors'), listCard({
+      title: 'Mirrors',
+      columns: ['Image', 'Source', 'State', 'Last version', ''],
+      items: mirrors,
+      texts: ({ image, url, state }) => [image, url, state],
+      row: (mirror) => [
+        link(href(resourcePath(name, mirror.image)), mirror.image),
+        [prose(mirror.url), detail(`Every ${period(mirror.intervalSeconds)}`, mirror.checked && `, last checked ${ago(mirror.checked)}`)],
+        [badge(TONES[mirror.state] ?? 'plain', mirror.state), mirror.importing, detail(mirror.error)],
+        mirror.version && link(href(resourcePath(name, mirror.image, mirror.version)), mirror.version),
+        h('div.actions', {}, may('sync/action') && button('Check now', () => sync(mirror)),
+          may('write') && button('Edit', () => edit(name, [], mirror)), may('delete') && button('Remove', () => remove(mirror), 'danger')),
+      ],
+      actions: may('write') && button('New mirror', () => create(name, mirrors), 'primary'),
+      whenEmpty: empty('No mirrors', 'A mirror imports a vendor’s image as a new version whenever its checksum changes.'),
+    })],
+  };
+}
+
+/** @param {string} gallery @param {Mirror[]} mirrors */
+async function create(gallery, mirrors) {
+  const images = (await imageNames(gallery)).filter((name) => !mirrors.some(({ image }) => image === name));
+  if (!images.length) throw new Error('Create an image for the mirror first. Each image can have one mirror.');
+  edit(gallery, images);
+}
+
+/** @param {string} gallery @param {string[]} images to choose from @param {Mirror} [mirror] */
+function edit(gallery, images, mirror) {
+  confirmAction({
+    title: mirror ? `Edit the mirror of ${gallery}/${mirror.image}` : `New mirror in ${gallery}`,
+    text: 'Versions are added with your rights and the image’s defaults. Both origins must be in the nodes’ imports.allow. ' +
+      'A PGP signature on the list is not checked.',
+    verb: 'Save',
+    fields: [
+      !mirror && selectField('Image', 'image', images),
+      textField('URL of the disk image', 'url', { type: 'url', value: mirror?.url }),
+      textField('URL of its checksum list', 'checksums', { type: 'url', value: mirror?.checksums, placeholder: 'https://…/SHA512SUMS' }),
+      fieldRow(periodField('Check every', 'interval', { required: true, value: period(mirror?.intervalSeconds ?? 6 * 3600) }),
+        optionalField('Name of the disk, in an archive', 'member', { value: mirror?.member })),
+    ],
+    command: ({ image = mirror?.image, url, checksums, interval, member }) => cli('mirror', 'create', `${gallery}/${image}`, `--url=${url || 'URL'}`,
+      `--checksums=${checksums || 'URL'}`, `--interval=${interval}`, member && `--member=${member}`, Boolean(mirror?.location) && `--location=${mirror?.location}`),
+    run: ({ image, interval, ...settings }) => v1(mirrorPath(gallery, mirror?.image ?? image),
+      { method: 'PUT', body: { ...settings, intervalSeconds: parsePeriod(interval), location: mirror?.location } }),
+  });
+}
+
+/** @param {Mirror} mirror */
+function sync({ gallery, image }) {
+  confirmAction({
+    title: `Check the source of ${gallery}/${image}`,
+    text: 'If the checksum has changed, the file is imported as a new version.',
+    verb: 'Check now',
+    command: () => cli('mirror', 'sync', `${gallery}/${image}`),
+    run: () => v1(`${mirrorPath(gallery, image)}/sync`, { method: 'POST' }),
+  });
+}
+
+/** @param {Mirror} mirror */
+function remove({ gallery, image }) {
+  confirmAction({
+    title: `Remove the mirror of ${gallery}/${image}`,
+    text: 'The versions that it has imported remain.',
+    verb: 'Remove',
+    danger: true,
+    command: () => cli('mirror', 'delete', `${gallery}/${image}`),
+    run: () => v1(mirrorPath(gallery, image), { method: 'DELETE' }),
+  });
+}

@@ -1,0 +1,30 @@
+// The rules of an image: defaults, retention and locks.
+import { list, v1 } from '../lib/api.js';
+import { lastSegment, nameList, targetText } from '../lib/format.js';
+import { imageAction, permissions } from '../lib/permissions.js';
+import { resourcePath } from '../lib/route.js';
+import { button, card, facts } from '../lib/widgets.js';
+import { editDefaults } from './image-actions.js';
+import { imageHeader } from './image.js';
+import { loadLocks, locksCard } from './locks.js';
+import { retentionCard } from './retention.js';
+
+/** @param {string} gallery @param {string} name @returns {Promise<View>} */
+export default async function policies(gallery, name) {
+  /** @type {[VersionPage, Definition]} */
+  const [{ retention }, image] = await Promise.all([list('versions', { gallery, image: name }), v1(resourcePath(gallery, name))]);
+  const can = await permissions(image.id);
+  return {
+    title: `Policies of ${gallery}/${name}`,
+    content: [
+      imageHeader(image, can, 'Policies'),
+      !name.startsWith('@') && card('Defaults for new versions', can(imageAction(name, 'write')) && button('Edit defaults', () => editDefaults(image)),
+        facts({
+          'Regions': image.defaultRegions ? nameList(image.defaultRegions.map(targetText), 20) : 'The publisher’s region',
+          'Encryption set': lastSegment(image.defaultEncryptionSet) || 'None',
+          'Unencrypted versions': image.requireEncryption ? 'Refused' : 'Allowed',
+        })),
+      retentionCard(image, retention, can), locksCard(image.id, await loadLocks(image.id, can), can),
+    ],
+  };
+}

@@ -1,0 +1,125 @@
+import { v1, v1List } from '../lib/api.js';
+import { confirmAction } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
+import { scopeName } from '../lib/format.js';
+import { fieldRow, optionalField, selectField } from '../lib/forms.js';
+import { permissions } from '../lib/permissions.js';
+import { href, navigate, param, resourcePath } from '../lib/route.js';
+import { cli } from '../lib/session.js';
+import { badge, button, card, empty, facts, heading, link, notAllowed, prose, table, time } from '../lib/widgets.js';
+import { federationCard, secretsCard } from './credentials.js';
+import { KINDS, PRINCIPALS, principalAddress } from './principals.js';
+import { unassign } from './roles.js';
+
+const ASSIGNMENTS = 'Microsoft.Authorization/roleAssignments';
+
+/** @param {string} name or id @returns {Promise<View>} */
+export default async function principalView(name) {
+  /** @type {[Principal, Principal[], Can]} */
+  const [principal, groups, can] =
+    await Promise.all([v1(`/acl/principals/${encodeURIComponent(name)}`), v1List('/acl/principals', { kind: 'Group' }), permissions('')]);
+  const writes = can(`${PRINCIPALS}/write`);
+  const service = principal.kind === 'ServicePrincipal';
+  const [roles, federation] = await Promise.all([rolesCard(principal, can), service && federationCard(principal, writes)]);
+  return {
+    title: principal.name,
+    refreshSeconds: 15,
+    content: [
+      h('nav.breadcrumbs', { 'aria-label': 'Breadcrumbs' }, h('span', {}, link(href('/settings'), 'Principals')), h('span', {}, principal.name)),
+      heading(principal.name, [KINDS[principal.kind].label, ' ', principal.disabled && badge('warn', 'disabled')],
+        writes && button(principal.disabled ? 'Enable' : 'Disable', () => toggle(principal)),
+        can(`${PRINCIPALS}/delete`) && button('Delete', () => remove(principal), 'danger')),
+      facts({
+        'Object id': principal.id, 'Client id': principal.clientId, 'Login name': principal.userName, 'Tenant': principal.tenant,
+        'OIDC provider': principal.issuer, 'Subject': principal.subject, 'Created': time(principal.created),
+        'History': link(href('/activity', { caller: principal.id }), 'Activity'),
+      }),
+      roles, groupsCard(principal, groups, writes), service && secretsCard(principal, writes), federation,
+    ],
+  };
+}
+
+/** @param {Principal} principal */
+function toggle({ id, name, disabled }) {
+  const verb = disabled ? 'Enable' : 'Disable';
+  confirmAction({
+    title: `${verb} ${name}`,
+    text: !disabled && 'Its logins and tokens are refused until you enable it again.',
+    verb,
+    command: () => cli('acl', 'principal', verb.toLowerCase(), id),
+    run: () => v1(`/acl/principals/${id}`, { method: 'PATCH', body: { disabled: !disabled } }),
+  });
+}
+
+/** @param {Principal} principal */
+function remove({ id, name }) {
+  confirmAction({
+    title: `Delete ${name}`,
+    text: 'Its role assignments and credentials are deleted too. This cannot be undone.',
+    verb: 'Delete',
+    danger: true,
+    command: () => cli('acl', 'principal', 'delete', id),
+    run: async () => {
+      await v1(`/acl/principals/${id}`, { method: 'DELETE' });
+      navigate(href('/settings'));
+    },
+  });
+}
+
+/** @param {Principal} principal @param {Can} can */
+async function rolesCard(principal, can) {
+  if (!can(`${ASSIGNMENTS}/read`)) return card('Roles', '', notAllowed(`${ASSIGNMENTS}/read`));
+  /** @type {Assignment[]} */
+  const assignments = await v1List('/acl/assignments', { principal: principal.id });
+  const rows = assignments.map((row) => [
+    prose(row.role), h('div.prose', { title: row.scope }, scopeName(row.scope)), can(`${ASSIGNMENTS}/delete`) && button('Remove', () => unassign(row)),
+  ]);
+  return card('Roles', can(`${ASSIGNMENTS}/write`) && button('Assign role', () => assign(principal)),
+    table('Roles', ['Role', 'Scope', ''], rows, empty('No roles of its own', 'It has only the roles of its groups.')));
+}
+
+/** @param {Principal} principal */
+async function assign({ id, name }) {
+  /** @type {{name: string}[]} */
+  const roles = await v1List('/acl/roles');
+  /** @param {string} text a scope as the dialog takes it */
+  const scopeOf = async (text) => {
+    if (!text || text.startsWith('/')) return text || `/subscriptions/${param('subscription')}`;
+    /** @type {Resource} */
+    const resource = await v1(resourcePath(...text.split('/').slice(0, 3)));
+    return resource.id;
+  };
+  confirmAction({
+    title: `Assign a role to ${name}`,
+    text: 'The scope is GALLERY, GALLERY/IMAGE, a resource id, or / for the whole cluster.',
+    verb: 'Assign',
+    fields: fieldRow(selectField('Role', 'role', roles.map((role) => role.name).sort(), 'Reader'),
+      optionalField('Scope', 'scope', { placeholder: 'The selected subscription' })),
+    command: ({ role, scope }) => cli('acl', 'role', 'assign', role, id, '--scope', scope || `/subscriptions/${param('subscription')}`),
+    run: async ({ role, scope }) => v1('/acl/assignments', { method: 'POST', body: { principal: id, role, scope: await scopeOf(scope) } }),
+  });
+}
+
+/** @param {Principal} principal @param {Principal[]} groups @param {boolean} writes */
+function groupsCard({ id, name, tenant, groups: joined = [] }, groups, writes) {
+  const path = (/** @type {string} */ group) => `/acl/principals/${id}/groups/${group}`;
+  const others = groups.filter((group) => group.tenant === tenant && group.id !== id && !joined.includes(group.id));
+  const join = () => confirmAction({
+    title: `Add ${name} to a group`,
+    verb: 'Add',
+    fields: selectField('Group', 'group', others.map((group) => [group.id, group.name])),
+    command: ({ group }) => cli('acl', 'group', 'add', group, id),
+    run: ({ group }) => v1(path(group), { method: 'PUT' }),
+  });
+  const leave = (/** @type {Principal} */ group) => confirmAction({
+    title: `Remove ${name} from ${group.name}`,
+    verb: 'Remove',
+    danger: true,
+    command: () => cli('acl', 'group', 'remove', group.id, id),
+    run: () => v1(path(group.id), { method: 'DELETE' }),
+  });
+  const rows = groups.filter((group) => joined.includes(group.id))
+    .map((group) => [prose(link(principalAddress(group.id), group.name)), writes && button('Remove', () => leave(group))]);
+  return card('Groups', writes && others.length > 0 && button('Add to group', join),
+    table('Groups', ['Group', ''], rows, h('p.hint', {}, 'Not a member of any group.')));
+}

@@ -1,0 +1,84 @@
+import { v1 } from '../lib/api.js';
+import { confirmAction } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
+import { count, parsePeriod, period } from '../lib/format.js';
+import { fieldRow, optionalField, periodField } from '../lib/forms.js';
+import { imageAction } from '../lib/permissions.js';
+import { resourcePath } from '../lib/route.js';
+import { cli } from '../lib/session.js';
+import { badge, button, card, detail, empty, facts, notice, prose, table } from '../lib/widgets.js';
+
+const PREVIEW_ROWS = 100;
+/** @type {Record<string, Tone>} */
+const TONES = { keep: 'ok', shrink: 'warn', delete: 'bad' };
+
+/** @param {RetentionPolicy} policy */
+export function retentionText({ keep, maxVersions, maxAgeSeconds }) {
+  return [keep && `keep ${keep}`, maxVersions && `at most ${maxVersions}`, maxAgeSeconds && `up to ${period(maxAgeSeconds)}`]
+    .filter(Boolean).join(', ') || 'None';
+}
+
+/** @param {Definition} image @param {RetentionPolicy} policy @param {Can} can */
+export function retentionCard(image, policy, can) {
+  const { keep, maxVersions, maxAgeSeconds, keepUsedSeconds } = policy;
+  const active = Object.values(policy).some(Boolean);
+  return card('Retention',
+    can(imageAction(image.name, 'write')) && [button('Edit retention', () => edit(image, policy)), active && button('Turn off', () => turnOff(image))],
+    active
+      ? facts({
+        'Kept in all regions': keep > 0 && `The newest ${count(keep, 'version')}`,
+        'Deleted beyond': maxVersions > 0 && count(maxVersions, 'version'),
+        'Deleted after': maxAgeSeconds > 0 && period(maxAgeSeconds),
+        'Spared if downloaded within': keepUsedSeconds ? period(keepUsedSeconds) : '',
+      })
+      : empty('No retention policy', 'A policy shrinks old versions to their home region, or deletes them.'));
+}
+
+/** @param {Definition} image */
+const retentionPath = ({ gallery, name }) => `${resourcePath(gallery, name)}/retention`;
+
+/** @param {Record<string, string>} values @returns {RetentionPolicy} */
+const policyOf = ({ keep, maxVersions, maxAge, keepUsed }) =>
+  ({ keep: Number(keep), maxVersions: Number(maxVersions), maxAgeSeconds: parsePeriod(maxAge), keepUsedSeconds: parsePeriod(keepUsed) });
+
+/** @param {Definition} image @param {RetentionPolicy} policy */
+function edit(image, { keep, maxVersions, maxAgeSeconds, keepUsedSeconds }) {
+  confirmAction({
+    title: `Retention of ${image.gallery}/${image.name}`,
+    text: 'An empty field turns its rule off. The policy applies as soon as you save it.',
+    verb: 'Save',
+    fields: [
+      fieldRow(optionalField('Newest versions to keep in all regions', 'keep', { type: 'number', min: 0, value: keep || '' }),
+        optionalField('Delete versions beyond this many', 'maxVersions', { type: 'number', min: 0, value: maxVersions || '' })),
+      fieldRow(periodField('Delete versions older than', 'maxAge', { placeholder: 'such as 90d', value: maxAgeSeconds ? period(maxAgeSeconds) : '' }),
+        periodField('Spare versions downloaded within', 'keepUsed', { placeholder: 'such as 30d', value: keepUsedSeconds ? period(keepUsedSeconds) : '' })),
+    ],
+    command: (values) => cli('retention', 'set', `${image.gallery}/${image.name}`, `--keep=${values.keep || 0}`,
+      `--max-versions=${values.maxVersions || 0}`, `--max-age=${values.maxAge || 0}`, `--keep-used=${values.keepUsed || 0}`),
+    preview: async (values) => preview(await v1(`${retentionPath(image)}/preview`, { method: 'POST', body: policyOf(values) })),
+    run: (values) => v1(retentionPath(image), { method: 'PUT', body: policyOf(values) }),
+  });
+}
+
+/** @param {{versions?: RetentionDecision[]}} retention */
+function preview({ versions }) {
+  const all = versions ?? [];
+  const [kept, shrunk, deleted] = Object.keys(TONES).map((action) => all.filter((decision) => decision.action === action).length);
+  const shown = all.length > PREVIEW_ROWS ? all.filter(({ action }) => action !== 'keep') : all;
+  return h('div.stack', {},
+    notice(deleted ? 'warn' : 'info', `Keeps ${kept}, shrinks ${shrunk} and deletes ${count(deleted, 'version')}`),
+    shown.length > 0 && h('div.picker', {}, table('Preview', ['Version', 'Action', 'Reason'], shown.slice(0, PREVIEW_ROWS)
+      .map(({ version, action, reason }) => [version, badge(TONES[action], action), prose(reason)]))),
+    all.length > PREVIEW_ROWS && detail(`The list has only the newest ${PREVIEW_ROWS} versions that change.`));
+}
+
+/** @param {Definition} image */
+function turnOff(image) {
+  confirmAction({
+    title: `Turn off the retention of ${image.gallery}/${image.name}`,
+    text: 'Versions that were shrunk stay in their home region.',
+    verb: 'Turn off',
+    command: () => cli('retention', 'remove', `${image.gallery}/${image.name}`),
+    run: () => v1(retentionPath(image), { method: 'DELETE' }),
+  });
+}

@@ -1,0 +1,52 @@
+// Views stay short in a large cluster. 16 regions exceed every limit of the views; REGIONS=100 takes longer.
+import assert from 'node:assert/strict';
+import { check, cluster, createDisk, dialog, follow, gone, open, page, press, row, see, step, story, submit, table } from './story.js';
+
+const COUNT = Number(process.env.REGIONS ?? 16);
+const IMAGE = '/galleries/prod/images/debian';
+const MAX_ROWS = 15;
+
+cluster.regions.push(...Array.from({ length: COUNT - 3 }, (_, i) => `site${String(i + 1).padStart(2, '0')}`));
+
+story(`${COUNT} regions`, () => cluster.start(), () => {
+  step('the regions that need attention stand out', async () => {
+    await createDisk('disk.raw', '256K');
+    await createDisk('next.raw', '4M');
+    await cluster.sh(`loggia publish disk.raw prod/debian/1.0.0 --regions ${cluster.regions}
+      loggia channel set prod/debian/stable 1.0.0
+      loggia limit set 10kB/s --to site07
+      loggia publish next.raw prod/debian/1.1.0 --regions ${cluster.regions} --wait none`);
+    await page.goto(cluster.loginLink);
+    await open(IMAGE, 'west');
+    await see(`Complete in ${COUNT} regions`, row('1.0.0', table('Versions')));
+    await see(`${COUNT - 1} of ${COUNT} regions complete`);
+    await see('in site07', row('1.1.0'));
+
+    await press('Move');
+    await dialog().getByLabel('Filter').fill('site0');
+    await press('Select shown');
+    await see('and 4 more', dialog());
+    await check('many-promote');
+    await submit();
+    await see('Moves to 1.1.0 when it is complete in site07');
+    await check('many-image');
+
+    await follow('1.1.0', table('Versions'));
+    await see('site07', table('Replicas').locator('tbody tr').first());
+    assert.equal(await row('', table('Replicas')).count(), MAX_ROWS);
+    await check('many-version');
+  });
+
+  step('long lists are paged and can be searched', async () => {
+    await follow('Overview');
+    await see('site07', table('Live transfers'));
+    assert.deepEqual(await Promise.all(['Live transfers', 'Stores', 'Nodes'].map((name) => row('', table(name)).count())), [1, MAX_ROWS, MAX_ROWS]);
+    await check('many-overview');
+    await page.getByLabel('Search nodes').fill('site13');
+    await gone(row('west', table('Nodes')));
+    await see('site13', table('Nodes'));
+    await follow('Usage');
+    await table('Quotas').waitFor();
+    assert.equal(await table('Quotas').getByRole('columnheader').count(), 2);
+  });
+});
