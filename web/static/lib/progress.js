@@ -19,7 +19,7 @@ export function progressView(progress, mark) {
   return h('div.progress', { title: error },
     h('div', {}, h(`span.state.${tone}`, {}, label), ' ', h('span.detail', {}, `${percent}%`), ' ', mark),
     tone !== 'ok' && [bar(tone, 'Replication progress', percent / 100), detail(activity),
-      note && !note.startsWith('at the rate') && detail(note)]);
+      note && !note.startsWith('at the rate') && detail(note.replaceAll('*', 'any region').replace('->', ' → '))]);
 }
 
 const MAX_REGION_COLUMNS = 4;
