@@ -198,6 +198,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await see('Succeeded', row('prod/debian/1.2.0'));
     // Regions and exclusion are the edits; previews are not logged.
     assert.deepEqual(await Promise.all(['Publish', 'Edit', 'Restore'].map((verb) => row(`${verb} version`).count())), [1, 2, 1]);
+    await see('Create download URL for version');
     await check('activity');
     await page.getByLabel('Status').selectOption('Failed');
     await row('Succeeded').first().waitFor({ state: 'detached' });
@@ -228,7 +229,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await see('sh ./install.sh');
     assert.doesNotMatch(await page.locator('main').innerText(), /Disk/);
     await check('application-version');
-    await cluster.sh(`${await page.locator('.copyable code').last().textContent()}; cmp agent package`);
+    await cluster.sh(`${await page.locator('code', { hasText: 'app pull' }).textContent()}; cmp agent package`);
   });
 
   step('a failed import is a problem on the overview', async () => {

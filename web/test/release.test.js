@@ -321,13 +321,20 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     }
   });
 
-  step('an Image Publisher can upload, and is offered nothing else', async () => {
-    const { token } = await createUser('builder', (await cluster.api('GET', '/galleries/prod')).id, 'Image Publisher');
-    await logIn(token.secret, IMAGE);
+  step('an Image Publisher can upload with the image’s regions and key, and is offered nothing else', async () => {
+    await cluster.sh('loggia gallery create secure; loggia image create secure/vault; loggia encryption-set create disks');
+    await logIn(cluster.env.LOGGIA_TOKEN, '/galleries/secure/images/vault/policies');
+    await press('Edit defaults');
+    for (const name of ['west', 'asia', 'Refuse unencrypted']) await tick(name);
+    await dialog().getByLabel('Encryption set').selectOption('disks');
+    await submit();
+    const { token } = await createUser('builder', (await cluster.api('GET', '/galleries/secure')).id, 'Image Publisher');
+    await logIn(token.secret, '/galleries/secure/images/vault');
     await press('Upload file');
     await chooseFile('disk.raw');
-    await submit({ Version: '1.2.0' });
-    await see('2 of 2'); // the image's default regions
+    await submit();
+    await see('2 of 2'); // east received the file, but is not a target
+    await see('encrypted', page.locator('.subtitle'));
     assert.deepEqual((await page.locator('main button').allTextContents()).filter((name) => !['Copy', 'Download URL'].includes(name)), []);
   });
 
@@ -339,7 +346,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await cluster.sh(`loggia share add prod --subscription-ids ${subscription}`);
     await logIn((await cluster.api('POST', '/tokens', { name: 'consumer', principal: id })).secret, '/');
     await heading('Shared with you');
-    await see('stable');
+    await see('stable 1.1.0');
     await check('shared');
     await page.locator('.card', { hasText: 'debian' }).getByRole('button', { name: 'Download URL' }).first().click();
     await press('Create URL');
@@ -359,7 +366,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
       await submit();
     }
     await heading('Galleries');
-    assert.deepEqual(await page.locator('tbody a').allTextContents(), ['prod']);
+    assert.deepEqual(await page.locator('tbody a').allTextContents(), ['prod', 'secure']);
     for (const path of ['/limits', '/mirrors', '/feeds', `${IMAGE}/channels`, `${IMAGE}/versions/1.1.0/signatures`]) {
       assert.deepEqual((await cluster.api('GET', path)).value ?? [], [], path);
     }

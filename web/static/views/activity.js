@@ -57,6 +57,10 @@ function describe(operation, note = '') {
   const [type, verb] = operation.replace(/\/action$/, '').split('/').slice(-2);
   const [, noted, rest] = /^(publish|create|edit|restore)\b[:;]? ?(.*)$/s.exec(note) ?? [];
   const action = verb === 'write' && noted ? noted : type === 'versions' && verb === 'read' ? 'download' : verb;
-  const noun = type.replace(/ies$/, 'y').replace(/s$/, '').replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-  return [verb ? `${action[0].toUpperCase()}${action.slice(1)} ${noun}` : operation, detail(action === noted ? rest : note)];
+  const noun = type.replace(/ies$/, 'y').replace(/s$/, '');
+  const text = verb && `${words(action)}${/[A-Z]/.test(action) ? ' for' : ''} ${words(noun)}`;
+  return [text ? text[0].toUpperCase() + text.slice(1) : operation, detail(action === noted ? rest : note)];
 }
+
+/** @param {string} name in camel case */
+const words = (name) => name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`).replace(/\burl/, 'URL').trim();

@@ -1,11 +1,12 @@
-import { regionNames, v1 } from '../lib/api.js';
+import { regionNames, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { bytes, nameList, sum } from '../lib/format.js';
 import { filterMenu, noMatches, searchBox, selectField, textField } from '../lib/forms.js';
-import { param, versionPath } from '../lib/route.js';
+import { param, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, copyable, empty, externalLink, facts, heading, pager, time } from '../lib/widgets.js';
+import { regionsByVersion } from './channels.js';
 
 const PAGE_SIZE = 24;
 
@@ -19,6 +20,7 @@ export default async function catalog() {
     .join(' ').toLowerCase().includes(param('q').trim().toLowerCase()));
   const pages = Math.ceil(images.length / PAGE_SIZE);
   const page = Math.max(1, Math.min(pages, parseInt(param('page')) || 1));
+  const cards = await Promise.all(images.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE).map((image) => imageCard(image, community)));
   return {
     title: 'Catalog',
     refreshSeconds: 60,
@@ -28,7 +30,7 @@ export default async function catalog() {
         filterMenu('Catalog', 'kind', [['', 'Community'], ['shared', 'Shared with me']]),
         filterMenu('Region', 'region', [['', 'Any region'], ...regions]), searchBox('Search the catalog')),
       images.length
-        ? h('div.columns', {}, images.slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE).map((image) => imageCard(image, community)))
+        ? h('div.columns', {}, cards)
         : h('div.card', {}, noMatches() || empty('No images here yet', 'To offer yours, open a gallery and choose its Access tab.')),
       pager({ page, pages, total: images.length }),
     ],
@@ -39,17 +41,20 @@ export default async function catalog() {
 const galleryName = (image) => image.gallery.replace(/^\w+:/, '');
 
 /** @param {CatalogImage} image @param {boolean} community */
-function imageCard(image, community) {
+async function imageCard(image, community) {
   const { latest } = image;
+  /** @type {Channel[]} */
+  const channels = await v1List(`${resourcePath(latest.gallery, latest.image)}/channels`);
   const [disk] = latest.disks ?? [];
   const download = disk && button('Download URL', async () => (await import('./version-actions.js')).createDownloadURL(latest, disk));
-  return card(image.name, [badge('info', latest.name), download, community && button('Report', () => report(latest))],
+  return card(image.name, [badge('info', `latest ${latest.name}`), download, community && button('Report', () => report(latest))],
     facts({
       'Platform': `${image.osType} · ${image.architecture} · ${image.hyperVGeneration}`,
       'Size': bytes(sum((latest.disks ?? []).map((disk) => disk.size ?? 0))),
       'Published': time(latest.published),
       'Regions': nameList(latest.targetRegions.map((region) => region.name)),
-      'Channels': latest.channels?.map(({ name }) => badge('ok', name)),
+      'Channels': channels.length > 0 && channels.map(({ name, regions }) =>
+        badge('ok', `${name} ${regionsByVersion(regions, 'version').map(({ version }) => version).join(', ')}`)),
       'Identifier': `${image.publisher}:${image.offer}:${image.sku}`,
       'Gallery': galleryName(image),
       'Publisher': externalLink(image.publisherUri),

@@ -76,7 +76,7 @@ export async function editDefaults(image) {
   const [names, sets] = await Promise.all([regionNames(), encryptionSets(image.defaultEncryptionSet)]);
   const regions = targetsFirst(targets, names);
   confirmAction({
-    title: `Defaults of ${image.gallery}/${image.name}`,
+    title: `Edit the defaults of ${image.gallery}/${image.name}`,
     text: 'New versions get these settings unless their publisher names others. Existing versions do not change.',
     verb: 'Save',
     fields: [

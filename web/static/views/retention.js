@@ -44,7 +44,7 @@ const policyOf = ({ keep, maxVersions, maxAge, keepUsed }) =>
 /** @param {Definition} image @param {RetentionPolicy} policy */
 function edit(image, { keep, maxVersions, maxAgeSeconds, keepUsedSeconds }) {
   confirmAction({
-    title: `Retention of ${image.gallery}/${image.name}`,
+    title: `Edit the retention of ${image.gallery}/${image.name}`,
     text: 'An empty field turns its rule off. The policy applies as soon as you save it.',
     verb: 'Save',
     fields: [

@@ -38,7 +38,9 @@ export async function deleteVersion(version) {
  */
 export async function deleteVersions(image, names, { aliases = [] }, onDeleted) {
   names.sort((a, b) => a.localeCompare(b, 'en', { numeric: true })); // oldest first, so that latest moves only once
-  const inUse = aliases.filter(({ version }) => names.includes(version)).map(({ name, version, regions }) => h('div', {},
+  const onChannel = (/** @type {string} */ version) => aliases.some((alias) => alias.version === version && alias.name !== 'latest');
+  const affected = aliases.filter(({ name, version }) => names.includes(version) && !(name === 'latest' && onChannel(version)));
+  const inUse = affected.map(({ name, version, regions }) => h('div', {},
     name === 'latest'
       ? `${version} is latest in ${count(regions, 'region')}. There, latest moves to an older version, or to none if none is left.`
       : `${version} is on the channel ${name}, so it will be kept.`));
@@ -58,8 +60,9 @@ export async function deleteVersions(image, names, { aliases = [] }, onDeleted) 
           await v1(resourcePath(image.gallery, image.name, name), { method: 'DELETE' });
           onDeleted(name);
         } catch (error) {
-          if (!(error instanceof ApiError) || ![403, 409].includes(error.status)) throw error;
-          refused.push(h('div', {}, h('strong', {}, name), `: ${error.message}`));
+          if (!(error instanceof ApiError) || ![403, 404, 409].includes(error.status)) throw error;
+          if (error.status === 404) onDeleted(name); // by someone else
+          else refused.push(h('div', {}, h('strong', {}, name), `: ${error.message}`));
         }
       }
       return refused.length > 0 && notice('warn', `Deleted ${names.length - refused.length}, kept ${refused.length}`, refused);
