@@ -14,7 +14,7 @@ import { changedEndOfLife, endOfLifeField, endOfLifeFlag } from './image-actions
 export function versionActions(version, replicas, can) {
   const running = replicas.some((replica) => replica.state !== 'Completed' && !replica.paused);
   return [
-    can(imageAction(version.image, 'channels/write')) && !version.revocation &&
+    can(imageAction(version.image, 'channels/write')) && !version.revocation && !version.imports?.length &&
       button('Promote', async () => (await import('./channel-actions.js')).promote(version.gallery, version.image, version.name), 'primary'),
     can(versionAction(version.image, 'write')) && [
       button('Edit', () => editVersion(version)),

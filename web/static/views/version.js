@@ -50,7 +50,8 @@ export default async function versionView(...names) {
       }),
       replicas.length > 0 && summary(version, status, replicas),
       version.application && scriptsCard(version.application, appActions),
-      replicasCard(version, replicas), disksCard(version), signaturesCard(version, signatures, can), locksCard(version.id, locks, can),
+      replicasCard(version, replicas), disksCard(version), !version.imports?.length && signaturesCard(version, signatures, can),
+      locksCard(version.id, locks, can),
     ],
   };
 }
