@@ -14,8 +14,9 @@ story(`${COUNT} regions`, () => cluster.start(), () => {
     await createDisk('next.raw', '4M');
     await cluster.sh(`loggia publish disk.raw prod/debian/1.0.0 --regions ${cluster.regions}
       loggia channel set prod/debian/stable 1.0.0
-      loggia limit set 10kB/s --to site07
-      loggia publish next.raw prod/debian/1.1.0 --regions ${cluster.regions} --wait none`);
+      loggia limit set 70kB/s --to site07
+      loggia publish next.raw prod/debian/1.1.0 --regions ${cluster.regions} --wait none
+      loggia pause prod/debian/1.1.0 --region site07`);
     await page.goto(cluster.loginLink);
     await open(IMAGE, 'west');
     await see(`Complete in ${COUNT} regions`, row('1.0.0', table('Versions')));
