@@ -123,7 +123,7 @@ func (c completer) flagCompletion(cmd *cobra.Command, flag string) cobra.Complet
 	switch top {
 	case cmd.Root().Name():
 		fixed["output"] = formats[:3]
-	case "pull", "extract": // what is written, not what is read
+	case "pull", "bundle": // what is written, not what is read
 		fixed["format"] = outputFormats
 	case "url":
 		fixed["format"] = []string{"raw", "qcow2", "vhd"}
