@@ -267,6 +267,9 @@ func (s *sim) revokeAndUndo(v version) {
 	for _, u := range all(s, func(u downloadURL) bool { return u.of.id == v.id && u.valid(s) }) {
 		routes = append(routes, reader{by: v.owner.user, what: "use a URL", get: fetch(u.URL)})
 	}
+	for _, f := range all(s, func(f feed) bool { return f.covers(v) && f.serves(v) }) {
+		routes = append(routes, f.reader(s, v))
+	}
 	if v.copyable() {
 		export := arm(http.MethodPut, s.newDisk(v.owner, "disks", v.regions[0], nil).id, disksAPI, object{"location": v.regions[0],
 			"properties": object{"creationData": object{"createOption": "FromImage", "galleryImageReference": object{"id": v.id}}}})
