@@ -106,6 +106,14 @@ groups:
           summary: "Encrypted versions cannot be read in {{ $labels.region }}."
           runbook_url: docs/encryption.md#when-a-key-is-unavailable
 
+      - alert: LoggiaFeedDigestsFailing
+        expr: max by (job) (loggia_feed_digests_failed and on (job, instance) loggia_leader == 1) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Feeds omit versions whose digests cannot be computed."
+          runbook_url: docs/feeds.md#digests-cannot-be-computed
+
       - alert: LoggiaBackupOverdue
         expr: time() - max by (job) (loggia_backup_last_timestamp_seconds) > 2 * min by (job) (loggia_backup_interval_seconds)
         for: 15m

@@ -207,6 +207,22 @@ tests:
               runbook_url: docs/encryption.md#when-a-key-is-unavailable
       - {alertname: LoggiaEncryptionKeyUnavailable, eval_time: 11m, exp_alerts: []}
 
+  - name: LoggiaFeedDigestsFailing allows time for retries
+    interval: 1m
+    input_series:
+      - {series: 'loggia_leader{job="loggia", instance="a"}', values: '1x50'}
+      - {series: 'loggia_feed_digests_failed{job="loggia", instance="a"}', values: '2x39 0x9'}
+    alert_rule_test:
+      - {alertname: LoggiaFeedDigestsFailing, eval_time: 29m, exp_alerts: []}
+      - alertname: LoggiaFeedDigestsFailing
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: Feeds omit versions whose digests cannot be computed.
+              runbook_url: docs/feeds.md#digests-cannot-be-computed
+      - {alertname: LoggiaFeedDigestsFailing, eval_time: 41m, exp_alerts: []}
+
   - name: LoggiaBackupOverdue goes by the newest backup of any node
     interval: 1m
     input_series:
