@@ -3,9 +3,15 @@
 package e2e
 
 import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strconv"
 	"testing"
 
 	"loggia/api/v1"
+	"loggia/testing/harness/disks"
+	"loggia/testing/harness/seeded"
 )
 
 func TestEncryptedDeltas(t *testing.T) {
@@ -23,5 +29,43 @@ func TestEncryptedDeltas(t *testing.T) {
 	s.ok(t, "verify", "--region", "b")
 	if markers, frames := s.scanStores(t); markers+frames > 0 {
 		t.Errorf("the stores hold %d markers and %d unencrypted data frames", markers, frames)
+	}
+}
+
+func TestDeltasResumeAfterKill(t *testing.T) {
+	t.Parallel()
+	const size = 96 * mib
+	s := federateWith(t, []string{"a", "b", "c"}, nil, "deltas: {mode: always}\n")
+	one := filepath.Join(t.TempDir(), "disk.raw")
+	if err := disks.Random(one, size, seeded.Seed(t)); err != nil {
+		t.Fatal(err)
+	}
+	two := rebuild(t, one, one+".2")
+	if err := disks.Overwrite(two, disks.Extent{Offset: size - 4*mib, Length: 4 * mib}, seeded.Seed(t)+1); err != nil {
+		t.Fatal(err)
+	}
+	s.ok(t, "publish", one, "g/i/1.0.0", "--regions", "a,b")
+	s.ok(t, "publish", two, "g/i/2.0.0", "--regions", "a")
+	s.ok(t, "limit", "set", "64KiB/s", "--to", "b") // the deltas take about 5 s, and the new end a minute
+	s.ok(t, "version", "update", "g/i/2.0.0", "--regions", "a,b")
+	eventually(t, "deltas for three quarters of the disk", func() error {
+		if r := read[v1.VersionStatus](t, s.at("b"), "status", "g/i/2.0.0").Regions; len(r) < 2 || r[1].Replicas[0].SavedByDeltas < size*3/4 {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	})
+	s.daemons["b"].kill(t)
+	s.begin("b")
+	s.ready(t, "b")
+	s.ok(t, "limit", "set", "50Mbit/s", "--to", "b")
+	s.ok(t, "wait", "g/i/2.0.0")
+	pullEnds(t, s.at("b"), 0, "g/i/2.0.0", two)
+	s.daemons["b"].stop(t)
+	completions := regexp.MustCompile(`saved_by_deltas=(\d+)`).FindAllStringSubmatch(loadText(t, s.daemons["b"].log), -1)
+	if len(completions) != 2 {
+		t.Fatalf("the log has %d completed replicas, want 2", len(completions))
+	}
+	if saved, _ := strconv.Atoi(completions[1][1]); saved > size*7/8 {
+		t.Errorf("deltas saved %d of %d bytes after the restart: want only the rest", saved, size)
 	}
 }

@@ -16,6 +16,8 @@ const (
 	// maxIndexes is the number of indexes in memory, complete or not. Each takes at most 13 MiB, and 4 MiB more while
 	// it is built. Complete ones are also in the cache.
 	maxIndexes = 2
+	// maxPairs is the number of pairs of disks whose windows are remembered.
+	maxPairs = 64
 	// abandonedAfter is the idle time after which an incomplete index gives way to another.
 	abandonedAfter = 5 * time.Second
 )
@@ -26,8 +28,24 @@ var errNoRoom = errors.New("the node is indexing other bases")
 // indexes holds the indexes that are in memory. An index is built by the requests that need it, one step at a time, so
 // the work stops when nobody waits for it and resumes with the next request.
 type indexes struct {
-	mu   sync.Mutex
-	held []*heldIndex // least recently used first
+	mu      sync.Mutex
+	held    []*heldIndex                     // least recently used first
+	windows map[digest.Digest][]delta.Window // by pair
+}
+
+func (x *indexes) windowsOf(pair digest.Digest) []delta.Window {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.windows[pair]
+}
+
+func (x *indexes) setWindows(pair digest.Digest, windows []delta.Window) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.windows == nil || len(x.windows) == maxPairs {
+		x.windows = map[digest.Digest][]delta.Window{}
+	}
+	x.windows[pair] = windows
 }
 
 type heldIndex struct {

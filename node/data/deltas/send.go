@@ -151,9 +151,15 @@ func (s *sending) openManifests(ctx context.Context) (err error) {
 	if s.disk.Root, err = manifest.Open(ctx, s.View, s.Disk.Root); err != nil {
 		return err
 	}
+	// Finding the windows walks both trees, which is too much for every request of a large disk.
+	key, indexes := s.key('w', nil), &s.engine.use().indexes
+	if s.windows = indexes.windowsOf(key); s.windows != nil {
+		return nil
+	}
 	windows, err := delta.Windows(ctx, s.base, s.disk)
 	if err == nil {
 		s.windows = windows
+		indexes.setWindows(key, windows)
 	}
 	return err
 }

@@ -33,6 +33,7 @@ var rows = []row{
 	{name: "bundle-tib", run: (*bench).tebibyteBundle},
 	{name: "zstd", run: (*bench).zstd},
 	{name: "tib", run: (*bench).tebibyte},
+	{name: "tib-dense", run: (*bench).denseTebibyte, optional: true},
 	{name: "mixed", run: (*bench).mixed},
 }
 

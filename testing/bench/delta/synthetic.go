@@ -15,10 +15,20 @@ func rebuiltPair(dir string, size int64, extents []disks.Extent, seed uint64) (b
 	return before, after, errors.Join(disks.Spread(before, size, extents, seed), disks.Spread(after, size, extents, seed), disks.RebuildFile(after))
 }
 
-// tebibyte forces deltas for a disk of 1 TiB that has 1 GiB of data, some in each span, all of it changed.
+// tebibyte has data in each span of 64 MiB, which makes the largest tree.
 func (b *bench) tebibyte(ctx context.Context, dir string) error {
-	const size, data, span = 1 << 40, 1 << 30, 64 << 20
-	before, after, err := rebuiltPair(dir, size, disks.Evenly(size, data, size/span), 1)
+	return b.largeDisk(ctx, dir, "1 TiB", 1<<30, 1<<14)
+}
+
+// denseTebibyte has enough data in a few places to make the largest index.
+func (b *bench) denseTebibyte(ctx context.Context, dir string) error {
+	return b.largeDisk(ctx, dir, "1 TiB, dense", 4<<30, 4)
+}
+
+// largeDisk forces deltas for a disk of 1 TiB, all of whose data has changed.
+func (b *bench) largeDisk(ctx context.Context, dir, name string, data int64, extents int) error {
+	const size = 1 << 40
+	before, after, err := rebuiltPair(dir, size, disks.Evenly(size, data, extents), 1)
 	if err != nil {
 		return err
 	}
@@ -26,7 +36,7 @@ func (b *bench) tebibyte(ctx context.Context, dir string) error {
 		keep := func(job string, r result) {
 			r.Job, r.Program = job, current
 			b.keep(r)
-			b.AtMost(job+": bytes relative to its data", float64(r.Bytes)/data, 0.1, "")
+			b.AtMost(job+": bytes relative to its data", float64(r.Bytes)/float64(data), 0.1, "")
 		}
 		if err := s.prepare(ctx, before, after); err != nil {
 			return err
@@ -35,9 +45,9 @@ func (b *bench) tebibyte(ctx context.Context, dir string) error {
 		if err != nil {
 			return err
 		}
-		keep("replicate 1 TiB", r)
+		keep("replicate "+name, r)
 		if r, err = s.pull(ctx, source, target, newVersion, after, "--seed", before, "--deltas", "always"); err == nil {
-			keep("pull 1 TiB", r)
+			keep("pull "+name, r)
 		}
 		return err
 	})
