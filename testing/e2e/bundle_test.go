@@ -168,6 +168,12 @@ func TestBundles(t *testing.T) {
 		same(t, out, pkg)
 		offline.ok(t, "bundle", "extract", at("app"), "--disk", "1", "-o", out)
 		same(t, out, pub)
+
+		hq.ok(t, "deploy", "-f", writeIn(t, dir, "actions.json", `{"contentVersion": "1.0.0.0",
+			"$schema": "https://schema.management.azure.com/schemas/2019-04-01/deploymentTemplate.json#",
+			"resources": [{"type": "Microsoft.Compute/galleries/applications", "apiVersion": "2024-03-03", "name": "apps/agent",
+				"location": "hq", "properties": {"supportedOSType": "Linux", "customActions": [{"name": "x", "script": "true"}]}}]}`))
+		hq.fails(t, 5, []string{"custom actions"}, "bundle", "create", "apps/@agent/1.0.0", "-o", at("app"))
 	})
 
 	t.Run("encryption", func(t *testing.T) {
@@ -185,6 +191,19 @@ func TestBundles(t *testing.T) {
 		if v := read[v1.Version](t, site.user, "bundle", "import", at("secret")); !v.Encrypted {
 			t.Errorf("imported as %+v", v)
 		}
+	})
+
+	t.Run("community galleries and quotas", func(t *testing.T) {
+		hq.ok(t, "publish", data, "public/os/1.0.0")
+		id := read[struct{ UniqueID string }](t, hq.user, "share", "community", "public", "--prefix", "example", "--eula", "terms",
+			"--publisher-email", "images@example.org", "--publisher-url", "https://example.org").UniqueID
+		hq.ok(t, "sign", "public/os/1.0.0", "--key", key)
+		hq.ok(t, "bundle", "create", id+"/Images/os/Versions/latest", "-o", at("community"))
+		site.fails(t, 2, []string{"of your own"}, "bundle", "import", at("community"))
+		site.ok(t, "bundle", "import", at("community"), "vendor/os/1.0.0", "--verify-key", pub,
+			"--signed-as", "community:"+filepath.Base(id)+"/os")
+		site.ok(t, "quota", "set", "DiskSize", "2MiB", "--all-subscriptions")
+		site.fails(t, 5, []string{"DiskSize"}, "bundle", "import", full, "vendor/large/1.1.0")
 	})
 
 	t.Run("rights, sharing, channels and revocation", func(t *testing.T) {
