@@ -60,6 +60,14 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 		if err := rest(ctx, watch, wait, looked.Add(b.spacing())); err != nil {
 			return err
 		}
+		if age > 0 { // a busy stream is never silent, so the client would not learn that the state is current again
+			if age, err = b.settle(ctx); err == nil && age == 0 {
+				err = fn(v1.Event{Type: "hello"})
+			}
+			if err != nil {
+				return err
+			}
+		}
 	}
 }
 

@@ -98,3 +98,39 @@ func TestAnOldStateSaysSo(t *testing.T) {
 		}
 	}
 }
+
+// agedOnce is stale at the first read barrier only.
+type agedOnce struct {
+	resource.Reads
+	calls int
+}
+
+func (a *agedOnce) Settle(context.Context, string) (time.Duration, bool, error) {
+	a.calls++
+	return time.Minute, a.calls == 1, nil
+}
+
+func TestBusyStreamReportsThatItsStateIsCurrentAgain(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := state.New()
+		b := New(Options{Barrier: &agedOnce{}, State: s.View, Now: time.Now,
+			Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }})
+		ctx, cancel := context.WithTimeout(t.Context(), silence/2)
+		defer cancel()
+		time.AfterFunc(time.Second, func() {
+			tx := s.Begin(1, 1, time.Time{})
+			state.Put(tx, &gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: gallery.GalleryRef{Gallery: "g"}, Image: "i"}}})
+			if err := tx.Commit(); err != nil {
+				t.Error(err)
+			}
+		})
+		var got []v1.Event
+		err := b.Follow(ctx, "", func(e v1.Event) error {
+			got = append(got, e)
+			return nil
+		})
+		if len(got) != 3 || got[0].StateAge != 60 || got[1] != (v1.Event{Type: "hello"}) || got[2].Type != "version" {
+			t.Errorf("want a stale hello, a current one and the version: %+v, %v", got, err)
+		}
+	})
+}
