@@ -46,9 +46,12 @@ func (e *entry) mustMove(r *gallery.Replica) bool {
 
 // assignStore gives an incomplete replica a store, or a better one if its own cannot be written.
 func (e *entry) assignStore(r *gallery.Replica) {
+	if r.Claim != nil {
+		return
+	}
 	current := e.Store(r.Store)
 	usable := current != nil && current.AcceptsReplicas()
-	if r.Claim != nil || usable && current.State == gallery.StoreOK {
+	if usable && current.State == gallery.StoreOK {
 		return
 	}
 	if r.Remains() && !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), e.healthy) {
