@@ -29,7 +29,7 @@ func main() {
 	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
 	flag.StringVar(&b.out, "out", "bin/bench/regions", "directory for regions.json")
 	flag.IntVar(&b.mib, "mib", 32, "size of the image, which does not compress")
-	flag.DurationVar(&b.timeout, "timeout", 3*time.Minute, "limit for each cluster, including its start")
+	flag.DurationVar(&b.timeout, "timeout", 10*time.Minute, "limit for each cluster, including its start")
 	sizes := flag.String("regions", "10,40,100", "cluster sizes; the last is compared with the first")
 	clusterlab.Main("regions", func(ctx context.Context) error {
 		flag.Parse()
