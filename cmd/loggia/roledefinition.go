@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/google/uuid"
@@ -68,6 +71,9 @@ a similar role, run loggia acl role show.`,
 		if len(permission.Actions) == 0 {
 			return usageError{errors.New("--actions is required; for examples, run loggia acl role show ROLE")}
 		}
+		if err := cmp.Or(cleanActions("--actions", permission.Actions), cleanActions("--not-actions", permission.NotActions)); err != nil {
+			return err
+		}
 		p.RoleName, p.Permissions = args[0], []rolePermission{permission}
 		for i, value := range p.AssignableScopes {
 			id, err := c.idOfScope(cmd.Context(), cl, value)
@@ -93,6 +99,20 @@ a similar role, run loggia acl role show.`,
 		return c.print(made, roleTable(made))
 	})
 	return cmd
+}
+
+var actionPattern = regexp.MustCompile(`(?i)\*[^/]*$|.+/(read|write|delete|action)$`)
+
+// cleanActions trims the actions, and refuses one whose ending can match nothing. As an exception, it would leave the
+// role with a right that its author meant to remove.
+func cleanActions(flag string, actions []string) error {
+	for i, action := range actions {
+		if actions[i] = strings.TrimSpace(action); !actionPattern.MatchString(actions[i]) {
+			return usageError{fmt.Errorf("%s %.200q: must end in /read, /write, /delete, /action or *; "+
+				"for examples, run loggia acl role show ROLE", flag, action)}
+		}
+	}
+	return nil
 }
 
 func (c aclCommands) roleDelete() *cobra.Command {

@@ -134,6 +134,8 @@ func TestSafePublishing(t *testing.T) {
 	t.Run("custom roles", func(t *testing.T) {
 		s.ok(t, "acl", "role", "create", "Cleaner", "--actions", "Microsoft.Compute/galleries/*", "--not-actions", "*/write")
 		s.fails(t, 5, nil, "acl", "role", "create", "Image Publisher", "--actions", "*/read")
+		s.fails(t, 2, []string{"--not-actions", "must end in"}, "acl", "role", "create", "Typo", "--actions", "*/read, */delete",
+			"--not-actions", "Microsoft.Compute/galleries/images/versions/purge")
 		s.fails(t, 5, []string{"built-in"}, "acl", "role", "delete", "Reader")
 		if out := s.ok(t, "acl", "role", "show", "cleaner"); !strings.Contains(out, "*/write") {
 			t.Errorf("the role lacks its exception: %s", out)
