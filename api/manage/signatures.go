@@ -20,8 +20,6 @@ type SignatureService interface {
 	// AddSignature attaches a bundle whose digest the caller has compared with the statement of version.
 	AddSignature(ctx context.Context, version *gallery.ImageVersion, signedAs string, bundle []byte) (gallery.Signature, error)
 	DeleteSignature(ctx context.Context, ref gallery.VersionRef, id string) error
-	// CommunityName returns the public name of a community gallery, and "" for other galleries.
-	CommunityName(gallery.GalleryRef) string
 }
 
 // ListSignatures serves GET .../versions/{v}/signatures.
@@ -74,7 +72,9 @@ func (h *Handler) AddSignature(r *http.Request, in v1.Signature) (out v1.Signatu
 	}
 	row, err := h.s.Galleries.AddSignature(r.Context(), &version.ImageVersion, name, bundle.JSON)
 	out = toSignature(row)
-	out.CommunityName = h.s.Galleries.CommunityName(ref.GalleryRef)
+	if g, err := h.s.Galleries.Gallery(r.Context(), ref.GalleryRef); err == nil && g.Sharing.Mode == gallery.SharingCommunity {
+		out.CommunityName = g.Sharing.PublicName
+	}
 	return out, err
 }
 

@@ -62,11 +62,3 @@ func (s *Galleries) DeleteSignature(ctx context.Context, ref gallery.VersionRef,
 	_, err := s.propose(ctx, &command.SignatureDelete{Version: ref, ID: id})
 	return err
 }
-
-// CommunityName implements manage.SignatureService.
-func (s *Galleries) CommunityName(ref gallery.GalleryRef) string {
-	if g := s.o.State().Gallery(ref); g != nil && g.Sharing.Mode == gallery.SharingCommunity {
-		return g.Sharing.PublicName
-	}
-	return ""
-}
