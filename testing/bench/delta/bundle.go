@@ -10,30 +10,26 @@ import (
 	"loggia/testing/harness/disks"
 )
 
-// bundles compares bundles of the Debian images with replications that use deltas from the first byte.
-func (b *bench) bundles(ctx context.Context, dir string) error {
-	for _, c := range []struct{ name, image string }{{"upgrade", "v2b"}, {"rebuild", "v2"}} {
-		err := withSites(ctx, dir, b.loggia, 0, "deltas: {mode: always}\n", func(s sites) error {
-			if err := s.prepare(ctx, b.image("v1"), b.image(c.image)); err != nil {
+// bundleRow compares a bundle of a Debian image with a replication that uses deltas from the first byte.
+func bundleRow(name, image string) func(*bench, context.Context, string) error {
+	return func(b *bench, ctx context.Context, dir string) error {
+		return withSites(ctx, dir, b.loggia, 0, "deltas: {mode: always}\n", func(s sites) error {
+			if err := s.prepare(ctx, b.image("v1"), b.image(image)); err != nil {
 				return err
 			}
 			replicated, err := s.replicate(ctx, newVersion, source, target)
 			if err != nil {
 				return err
 			}
-			replicated.Job, replicated.Program = "replicate the "+c.name+" with forced deltas", current
+			replicated.Job, replicated.Program = "replicate "+name+" with forced deltas", current
 			b.keep(replicated)
-			size, err := b.carry(ctx, s, "the "+c.name, b.image("v1"), b.image(c.image))
+			size, err := b.carry(ctx, s, name, b.image("v1"), b.image(image))
 			if err == nil {
-				b.AtMost("bundle of the "+c.name+": bytes relative to its replication", float64(size)/float64(replicated.Bytes), 1.05, "")
+				b.AtMost("bundle of "+name+": bytes relative to its replication", float64(size)/float64(replicated.Bytes), 1.05, "")
 			}
 			return err
 		})
-		if err != nil {
-			return err
-		}
 	}
-	return nil
 }
 
 // tebibyteBundle measures the memory of the commands with a disk of 1 TiB, like tebibyte.
