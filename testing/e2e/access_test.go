@@ -35,7 +35,7 @@ func TestAccess(t *testing.T) {
 			{strings.Repeat("A", 9000), "malformed"},
 			{other, "unknown or revoked"},
 		} {
-			r := token(bad.token).run(t, "gallery", "list")
+			r := token(bad.token).with("LOGGIA_CLIENT_SECRET=").run(t, "gallery", "list") // the secret would log in
 			r.failed(4, bad.says)
 			if len(bad.token) > 20 && strings.Contains(r.err, bad.token) {
 				t.Error("the message repeats the token")
