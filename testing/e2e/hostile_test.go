@@ -31,7 +31,7 @@ var routes = []string{
 	"GET /v1/galleries/g/images/i/versions/1.0.0/status", "GET /v1/galleries/g/images/i/versions/1.0.0/disks/os/tree",
 	"POST /v1/galleries/g/images/i/versions/1.0.0/disks/os/frames", "POST /v1/uploads", "GET /v1/uploads/x", "POST /v1/uploads/x/open",
 	"GET /v1/uploads/x/known", "GET /v1/uploads/x/spans", "POST /v1/uploads/x/batches", "POST /v1/uploads/x/commit", "DELETE /v1/uploads/x",
-	"GET /", "GET /v1", "GET /v2/status", "GET /debug/pprof/", "GET /peer", "POST /v1/forward", "TRACE /v1/status", "GET /v1/join", "PUT /livez",
+	"GET /", "GET /v1", "GET /v3/status", "GET /debug/pprof/", "GET /peer", "POST /v1/forward", "TRACE /v1/status", "GET /v1/join", "PUT /livez",
 }
 
 // TestHostile sends what no client of ours would.
@@ -63,7 +63,7 @@ func TestHostile(t *testing.T) {
 
 	t.Run("methods and routes", func(t *testing.T) {
 		for route, want := range map[string]int{
-			"GET /v2/status": 404, "GET /": 404, "GET /v1/nothing": 404, "GET /v1/galleries/g/nothing": 404,
+			"GET /v3/status": 404, "GET /": 404, "GET /v1/nothing": 404, "GET /v1/galleries/g/nothing": 404,
 			"POST /v1/galleries/g": 405, "DELETE /v1/status": 405, "PATCH /v1/tokens": 405, "DELETE /v1/galleries": 405,
 		} {
 			method, path, _ := strings.Cut(route, " ")
