@@ -47,7 +47,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     assert.equal(await submit(),
       'loggia version update prod/debian/1.2.0 --regions west=1=Standard_LRS,east=1=Standard_LRS,asia=1=Standard_LRS');
     await see(/B\/s · .* left/, row('asia'));
-    await see('limited to 500 kB/s by any region → asia', row('asia'));
+    await see('limited to 500 kB/s into asia', row('asia'));
     await check('version');
     await follow('Overview');
     await see('Replicating', row('prod/debian/1.2.0'));
@@ -211,6 +211,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     const { total } = JSON.parse(await cluster.sh(`${await page.locator('.copyable code').first().textContent()} -o json`));
     await see(`${total.cost.toFixed(2)} EUR`);
     await see('33 of 10,000');
+    await see('no limit', row('Stored bytes'));
     await check('usage');
   });
 

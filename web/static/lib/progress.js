@@ -11,6 +11,9 @@ function stateOf({ state, step, error }) {
   return ['info', state === 'Unknown' ? 'Waiting' : 'Replicating'];
 }
 
+/** Spells out the route of a bandwidth limit, such as *->asia. @param {string} _ @param {string} from @param {string} to */
+const routeText = (_, from, to) => `${from === '*' ? '' : ` out of ${from}`}${to === '*' ? '' : ` into ${to}`}`;
+
 /** State, bar, rate and ETA of a replica or a region. @param {Progress} progress @param {Child} [mark] */
 export function progressView(progress, mark) {
   const { percent, rate, eta, atMost, step, error, note } = progress;
@@ -19,7 +22,7 @@ export function progressView(progress, mark) {
   return h('div.progress', { title: error },
     h('div', {}, h(`span.state.${tone}`, {}, label), ' ', h('span.detail', {}, `${percent}%`), ' ', mark),
     tone !== 'ok' && [bar(tone, 'Replication progress', percent / 100), detail(activity),
-      note && !note.startsWith('at the rate') && detail(note.replaceAll('*', 'any region').replace('->', ' → '))]);
+      note && !note.startsWith('at the rate') && detail(note.replace(/ by (.+)->([^,]+)/, routeText))]);
 }
 
 const MAX_REGION_COLUMNS = 4;

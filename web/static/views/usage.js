@@ -78,6 +78,7 @@ async function quotas() {
 /** @param {Usage} quota */
 function quotaCell({ currentValue, limit, unit, description }) {
   const format = unit === 'Bytes' ? bytes : number;
+  if (limit < 0) return detail(`${format(currentValue)}, no limit`);
   const used = limit > 0 ? currentValue / limit : 1;
   return [bar(used >= 0.9 ? 'warn' : 'info', description, used), detail(`${format(currentValue)} of ${format(limit)}`)];
 }
