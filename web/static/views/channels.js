@@ -43,7 +43,7 @@ function position({ gallery, image, regions }) {
   const serving = regionsByVersion(regions, 'version');
   const waiting = (/** @type {boolean} */ notTargeted) => regionsByVersion(regions.filter((r) => Boolean(r.notTargeted) === notTargeted), 'pending');
   return [
-    serving.map(({ version, names }) => h('div.wrap', {}, h('div', {}, versionLink(version)),
+    serving.map(({ version, names }) => h('div.wrap', {}, versionLink(version),
       detail(`in ${names.length > 4 ? count(names.length, 'region') : nameList(names)}`))),
     !serving.length && badge('warn', 'no version'),
     waiting(false).map(({ version, names }) => detail(`Moves to ${version} when it is complete in ${nameList(names, 3)}`)),

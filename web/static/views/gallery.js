@@ -66,7 +66,7 @@ export default async function galleryView(name) {
 function releases(gallery, { name, aliases = [], withoutLatest }) {
   const lines = [...new Set(aliases.map((alias) => alias.name))].map((alias) => {
     const [first, ...others] = aliases.filter((candidate) => candidate.name === alias);
-    return h('div', {}, badge(alias === 'latest' ? 'info' : 'ok', alias), link(href(resourcePath(gallery, name, first.version)), first.version),
+    return h('div.wrap', {}, badge(alias === 'latest' ? 'info' : 'ok', alias), link(href(resourcePath(gallery, name, first.version)), first.version),
       others.length > 0 && h('span.detail', {}, ` and ${nameList(others.map(({ version }) => version), 1)}`));
   });
   return [lines, withoutLatest && h('div.prose', {}, badge('warn', `no latest in ${nameList(withoutLatest, 2)}`))];

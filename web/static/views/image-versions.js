@@ -25,7 +25,7 @@ export function versionsCard(image, page, locks, can) {
   const regions = regionColumns(page.rows);
   const rows = page.rows.map((version) => [
     h('div.selectable', {}, selectable && selectBox(version.name), h('div', {},
-      h('div.prose', {}, link(href(versionPath(version)), version.name), ' ',
+      h('div.prose.wrap', {}, link(href(versionPath(version)), version.name),
         (page.aliases ?? []).map(({ name, ...alias }) => alias.version === version.name && !(regions && name === 'latest') &&
           aliasBadge(name, alias.regions, version.regions)),
         stateBadges({ ...version, locked: locks.some((lock) => lock.id.includes(`/versions/${version.name}/`)) })),

@@ -1,5 +1,6 @@
 import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
 import { fieldRow, moreOptions, optionalField, selectField, textField } from '../lib/forms.js';
 import { listCard } from '../lib/paging.js';
 import { href, navigate } from '../lib/route.js';
@@ -28,7 +29,7 @@ export default () => settingsView('Principals', `${PRINCIPALS}/read`, async (can
     items: principals.sort((a, b) => a.name.localeCompare(b.name)),
     texts: ({ name, id, kind, clientId, userName }) => [name, id, KINDS[kind].label, clientId, userName],
     row: ({ id, name, kind, disabled, clientId, userName, issuer, created }) => [
-      prose(link(principalAddress(id), name), ' ', disabled && badge('warn', 'disabled')), KINDS[kind].label,
+      h('div.prose.wrap', {}, link(principalAddress(id), name), disabled && badge('warn', 'disabled')), KINDS[kind].label,
       [prose(clientId ?? userName), issuer && detail(`through ${issuer}`)], time(created),
     ],
     actions: can(`${PRINCIPALS}/write`) && button('New principal', create, 'primary'),
