@@ -106,7 +106,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await check('feeds');
   });
 
-  step('a refused upload explains itself and leaves no version', async () => {
+  step('a refused or canceled upload explains itself and leaves no version', async () => {
     await cluster.sh('echo "<html>Not found</html>" >page.html');
     await open(IMAGE);
     await press('Upload file');
@@ -119,7 +119,18 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await see('already exists', dialog());
     await dialog().getByRole('checkbox', { name: 'asia' }).uncheck();
     await see('It will not be in asia');
+
+    const network = await page.context().newCDPSession(page);
+    const limitUpload = (uploadThroughput) =>
+      network.send('Network.emulateNetworkConditions', { offline: false, latency: 0, downloadThroughput: -1, uploadThroughput });
+    await network.send('Network.enable');
+    await limitUpload(30_000);
+    await send({ Version: '1.0.1' });
+    await see(/Uploaded .* of 4\.0\sMiB · .* left/);
+    await check('uploading');
     await press('Cancel');
+    await see('The upload was canceled');
+    await limitUpload(-1);
     assert.equal((await cluster.api('GET', `${IMAGE}/versions`)).value.length, 1);
   });
 
