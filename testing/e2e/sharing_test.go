@@ -44,7 +44,7 @@ func TestSharingCommands(t *testing.T) {
 	type profile struct{ UniqueID string }
 
 	t.Run("direct", func(t *testing.T) {
-		c.fails(t, 2, []string{"--tenant-ids"}, "share", "add", "g", "--tenant-ids", "acme")
+		c.fails(t, 2, []string{"--tenant-ids"}, "share", "add", "g", "--tenant-ids", "absent")
 		id := read[profile](t, c.user, "share", "add", "g", "--subscription-ids", sub.ID).UniqueID
 		short := strings.Replace(id, "/SharedGalleries/", "shared:", 1)
 		pulls(t, inB, id+"/Images/base/Versions/latest")
