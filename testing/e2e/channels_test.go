@@ -16,7 +16,7 @@ import (
 func (u user) awaitVersion(t *testing.T, name, want string) {
 	t.Helper()
 	eventually(t, name+" to be "+want, func() error {
-		if r := u.run(t, "version", "show", name); !strings.Contains(r.out, "/"+want+" ") {
+		if r := u.run(t, "version", "show", name); !strings.Contains(r.out, "/"+want+"\n") {
 			return errors.New(r.out + r.err)
 		}
 		return nil
