@@ -1,11 +1,6 @@
 package gallery
 
-import (
-	"net/url"
-	"path"
-	"strings"
-	"time"
-)
+import "time"
 
 // Limits of mirrors.
 const (
@@ -55,33 +50,17 @@ type MirrorImport struct {
 	Started  bool     `cbor:"4,keyasint,omitempty"` // the version was created
 }
 
-// File returns the name to look for in the list.
-func (m *Mirror) File() string {
-	u, err := url.Parse(m.URL)
-	if err != nil {
-		return ""
-	}
-	return path.Base(u.Path)
-}
-
-// Validate checks what needs no other row.
+// Validate checks what needs no other row, except the form of the URLs, since URL parsing can differ between releases.
 func (m *Mirror) Validate() error {
 	var f faults
 	f.unless(m.Image.Kind == ArtifactImage, "image", "only images can be mirrored, not applications")
-	f.mirrorURL("url", m.URL)
-	f.mirrorURL("checksums", m.Checksums)
+	f.text("url", m.URL, MaxText)
+	f.text("checksums", m.Checksums, MaxText)
 	f.text("member", m.Member, MaxText)
 	f.unless(m.Interval >= MinMirrorInterval && m.Interval <= MaxMirrorInterval,
 		"interval", "%v must be between 1 minute and 90 days", m.Interval)
 	f.region("location", m.Location)
 	return f.err()
-}
-
-func (f *faults) mirrorURL(field, text string) {
-	f.text(field, text, MaxText)
-	u, err := url.Parse(text)
-	f.unless(err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil &&
-		u.Path != "" && !strings.HasSuffix(u.Path, "/"), field, "must be the http or https URL of a file, without credentials")
 }
 
 // Problem says why the mirror does not keep its image current, or returns "".

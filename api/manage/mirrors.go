@@ -14,7 +14,7 @@ import (
 
 // MirrorService is what the mirror routes need.
 type MirrorService interface {
-	Mirrors(context.Context, gallery.SubscriptionID) ([]resource.Mirror, error)
+	Mirrors(context.Context) ([]resource.Mirror, error)
 	Mirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
 	PutMirror(context.Context, gallery.Mirror) (resource.Mirror, error)
 	SyncMirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
@@ -23,7 +23,7 @@ type MirrorService interface {
 
 // ListMirrors serves GET /v1/mirrors.
 func (h *Handler) ListMirrors(r *http.Request) (v1.List[v1.Mirror], error) {
-	all, err := h.s.Mirrors.Mirrors(r.Context(), resource.ScopeOf(r.Context()).Subscription)
+	all, err := h.s.Mirrors.Mirrors(r.Context())
 	return list(each(all, toMirror)), err
 }
 

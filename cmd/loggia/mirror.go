@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -57,7 +58,7 @@ func (c mirrorCommands) create() *cobra.Command {
 			return usageError{errors.New("give both --url and --checksums")}
 		}
 		check := gallery.Mirror{URL: s.URL, Checksums: s.Checksums, Member: s.Member, Interval: interval, Location: "any"}
-		if err := check.Validate(); err != nil { // before an image is created for it
+		if err := resource.CheckMirror(check); err != nil { // before an image is created for it
 			return err
 		}
 		if err := publishCommands(c).publisher(cl).EnsureImage(ctx, g, i, s.Location); err != nil {

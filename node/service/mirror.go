@@ -18,14 +18,24 @@ type Mirrors struct {
 	galleries *Galleries
 }
 
-// Mirrors lists the mirrors of a subscription whose images the caller may read.
-func (s *Mirrors) Mirrors(ctx context.Context, sub gallery.SubscriptionID) (out []resource.Mirror, _ error) {
-	if sub == "" {
-		return nil, nil
-	}
+// Mirrors lists the mirrors of the request's subscription whose images the caller may read.
+func (s *Mirrors) Mirrors(ctx context.Context) (out []resource.Mirror, _ error) {
+	const action = "Microsoft.Compute/galleries/images/read"
 	v := s.o.State()
+	sub, err := s.currentSubscription(ctx, v)
+	if err != nil {
+		return nil, err
+	}
+	subscription := v.Subscription(sub)
+	if subscription == nil {
+		return nil, notFound("list mirrors", string(sub))
+	}
+	reach := s.o.Reach(ctx, subscription.Tenant, action)
+	if len(reach) == 0 {
+		return nil, s.o.Allowed(ctx, action, sub.Scope(), "mirrors")
+	}
 	for _, m := range v.Mirrors(sub) {
-		if s.o.Allowed(ctx, "Microsoft.Compute/galleries/images/read", v.Image(m.Image).Scope(), "") == nil {
+		if reach.Covers(v.Image(m.Image).Scope()) {
 			out = append(out, s.withProblem(*m))
 		}
 	}
@@ -52,6 +62,9 @@ func (s *Mirrors) PutMirror(ctx context.Context, m gallery.Mirror) (resource.Mir
 	version := gallery.ImageVersion{Location: m.Location}
 	image.Defaults.Fill(&version, region)
 	m.Location = cmp.Or(version.Location, region)
+	if err := resource.CheckMirror(m); err != nil {
+		return resource.Mirror{}, err
+	}
 	caller, _ := authn.From(ctx)
 	m.Principal, m.Groups, m.Token = caller.ID, vouchedGroups(v, caller), caller.Token
 	row, err := put[gallery.Mirror](ctx, s.core, &command.MirrorPut{Mirror: m})

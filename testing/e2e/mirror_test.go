@@ -116,6 +116,10 @@ func TestMirrorImportsEachChangeOnce(t *testing.T) {
 		same(t, out, images[n])
 	}
 
+	for _, bad := range []string{"ftp://host/d.raw", "https://user:secret@host/d.raw", "https://host/images/"} {
+		s.at(other).fails(t, 2, []string{"URL of a file"}, "mirror", "create", "g/i", "--url", bad, "--checksums", web.URL+"/SHA512SUMS")
+	}
+
 	// Another port of the same host is another origin.
 	refused := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("imports.allow was ignored") }))
 	t.Cleanup(refused.Close)

@@ -1,4 +1,4 @@
-// Package files serves a feed as a tree of qcow2 files and checksum lists:
+// Package files serves a feed as a tree of qcow2 files and checksum lists.
 //
 //	IMAGE/IMAGE-VERSION.qcow2         the OS disk; "latest" or a channel in place of VERSION redirects
 //	IMAGE/IMAGE.lunN-VERSION.qcow2    a data disk

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
+	"path"
 	"slices"
 	"time"
 
@@ -14,7 +16,6 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/backoff"
-	"loggia/internal/checksum"
 	"loggia/internal/outgoing"
 	"loggia/node/controller/schedule"
 )
@@ -79,14 +80,18 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	list, err := c.Fetch(ctx, m.Checksums, checksum.MaxList)
+	list, err := c.Fetch(ctx, m.Checksums, maxList)
 	if errors.Is(err, outgoing.ErrForbidden) {
 		err = fmt.Errorf("%w; see imports.allow on the nodes of region %s", err, c.Region)
 	}
 	if err != nil {
 		return failure(m, "cannot read the checksum list: "+err.Error())
 	}
-	sum, err := checksum.Find(list, m.File())
+	file, err := url.Parse(m.URL)
+	if err != nil {
+		return failure(m, err.Error())
+	}
+	sum, err := findChecksum(list, path.Base(file.Path))
 	if err != nil {
 		return failure(m, err.Error())
 	}

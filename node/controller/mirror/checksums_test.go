@@ -1,8 +1,10 @@
-package checksum
+package mirror
 
 import (
 	"strings"
 	"testing"
+
+	"loggia/internal/checksum"
 )
 
 var (
@@ -26,26 +28,26 @@ var (
 		"other file": {a256 + "  d.img.xz\n", "does not name"},
 		"two bare":   {a256 + "\n" + b256, "does not name"},
 		"HTML":       {"<html>Not found</html>", "has no lines"},
-		"too long":   {strings.Repeat("\n", MaxList+1), "more than"},
+		"too long":   {strings.Repeat("\n", maxList+1), "more than"},
 	}
 )
 
-func TestFind(t *testing.T) {
+func TestFindChecksum(t *testing.T) {
 	for name, c := range lists {
-		sum, err := Find([]byte(c.list), "d.img")
+		sum, err := findChecksum([]byte(c.list), "d.img")
 		if err == nil && sum.Hex != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, %v; want %s", name, sum, err, c.want)
 		}
 	}
 }
 
-func FuzzFind(f *testing.F) {
+func FuzzFindChecksum(f *testing.F) {
 	for _, c := range lists {
 		f.Add([]byte(c.list[:min(len(c.list), 1000)]))
 	}
 	f.Fuzz(func(t *testing.T, list []byte) {
-		if sum, err := Find(list, "d.img"); err == nil {
-			if parsed, err := Parse(sum.Algorithm + ":" + sum.Hex); err != nil || parsed != sum {
+		if sum, err := findChecksum(list, "d.img"); err == nil {
+			if parsed, err := checksum.Parse(sum.Algorithm + ":" + sum.Hex); err != nil || parsed != sum {
 				t.Errorf("found %v, which parses as %v, %v", sum, parsed, err)
 			}
 		}
