@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import {
-  check, cluster, command, createDisk, createUser, dialog, follow, HOSTILE, logIn, open, page, press, row, see, step, story, submit,
+  check, cluster, command, createDisk, createUser, dialog, follow, heading, HOSTILE, logIn, open, page, press, row, see, step, story, submit,
 } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
@@ -224,6 +224,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await page.getByLabel('Subscription').selectOption('lab');
     await follow('tools');
     await follow('@agent');
+    await heading('@agent');
     await see('latest', row('1.0.0'));
     await check('application');
     await follow('1.0.0');

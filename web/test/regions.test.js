@@ -1,8 +1,8 @@
-// Views stay short in a large cluster. 16 regions exceed every limit of the views; REGIONS=100 takes longer.
+// Views stay short in a large cluster. With 16 regions, every list is already summarized or paged.
 import assert from 'node:assert/strict';
 import { check, cluster, createDisk, dialog, follow, gone, open, page, press, row, see, step, story, submit, table } from './story.js';
 
-const COUNT = Number(process.env.REGIONS ?? 16);
+const COUNT = 16;
 const IMAGE = '/galleries/prod/images/debian';
 const MAX_ROWS = 15;
 
@@ -12,6 +12,7 @@ story(`${COUNT} regions`, () => cluster.start(), () => {
   step('the regions that need attention stand out', async () => {
     await createDisk('disk.raw', '256K');
     await createDisk('next.raw', '4M');
+    await cluster.api('PUT', '/galleries/prod', {}); // waits for a leader
     await cluster.sh(`loggia publish disk.raw prod/debian/1.0.0 --regions ${cluster.regions}
       loggia channel set prod/debian/stable 1.0.0
       loggia limit set 70kB/s --to site07
