@@ -174,7 +174,7 @@ func (n bar) tail() string {
 		s += fmt.Sprintf("  %s/s", size(int64(n.rate)))
 	}
 	if n.eta > 0 {
-		s += fmt.Sprintf("  %s left", n.eta.Round(time.Second))
+		s += fmt.Sprintf("  %s left", duration(n.eta.Round(time.Second)))
 	}
 	if n.note != "" {
 		s += "  " + printable.Line(n.note)

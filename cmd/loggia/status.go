@@ -65,7 +65,7 @@ func (c statusCommands) statusCommand() *cobra.Command {
 
 // ageText says of a state of so many seconds that it may be old.
 func ageText(age float64) string {
-	return fmt.Sprintf("the connected node has no leader; its state is %s old", time.Duration(age*float64(time.Second)).Round(time.Second))
+	return fmt.Sprintf("the connected node has no leader; its state is %s old", duration(time.Duration(age*float64(time.Second)).Round(time.Second)))
 }
 
 // aged tells a person that an answer may be old.

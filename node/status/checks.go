@@ -6,6 +6,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/fsm/state"
+	"loggia/internal/textinput"
 )
 
 func gcProblems(v *state.View, _ time.Time) []v1.Problem {
@@ -66,7 +67,8 @@ func backupProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	case last == 0 && len(out) > 0:
 		detail = "no scheduled backup has succeeded"
 	case last > 0 && age > 2*interval+time.Minute:
-		detail = fmt.Sprintf("the newest backup is %v old, but the interval is %v", age.Round(time.Second), interval)
+		detail = fmt.Sprintf("the newest backup is %v old, but the interval is %v",
+			textinput.FormatDuration(age.Round(time.Second)), textinput.FormatDuration(interval))
 	default:
 		return out
 	}

@@ -164,15 +164,18 @@ func (e *Engine) Receiving(p Pair, target *repository.View, encoder frame.Compre
 
 // Collectors returns the Engine's metrics.
 func (e *Engine) Collectors() []prometheus.Collector {
-	counter := func(name, help string, n *atomic.Int64) prometheus.Collector {
-		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(n.Load()) })
-	}
+	load := func(n *atomic.Int64) func() float64 { return func() float64 { return float64(n.Load()) } }
 	return []prometheus.Collector{
-		counter("loggia_deltas_computed_total", "Deltas that this node computed.", &e.computed),
-		counter("loggia_deltas_reused_total", "Deltas that this node sent from its cache.", &e.reused),
-		counter("loggia_delta_sent_saved_bytes_total", "Bytes saved by sending deltas to regions and clients.", &e.savedSending),
-		counter("loggia_delta_received_saved_bytes_total", "Bytes saved by receiving deltas from other regions.", &e.savedReceiving),
-		counter("loggia_delta_failures_total", "Failures to compute or decode a delta, after which frames were used.", &e.failures),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_deltas_computed_total",
+			Help: "Deltas that this node computed."}, load(&e.computed)),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_deltas_reused_total",
+			Help: "Deltas that this node sent from its cache."}, load(&e.reused)),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_delta_sent_saved_bytes_total",
+			Help: "Bytes saved by sending deltas to regions and clients."}, load(&e.savedSending)),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_delta_received_saved_bytes_total",
+			Help: "Bytes saved by receiving deltas from other regions."}, load(&e.savedReceiving)),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_delta_failures_total",
+			Help: "Failures to compute or decode a delta, after which frames were used."}, load(&e.failures)),
 	}
 }
 
