@@ -56,7 +56,12 @@ func (b *bench) measure(ctx context.Context, size int) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	defer func() { err = errors.Join(err, c.Close()) }()
+	defer func() {
+		if err != nil && ctx.Err() == nil { // a timeout kills the servers
+			err = errors.Join(err, c.Exited())
+		}
+		err = errors.Join(err, c.Close())
+	}()
 	file, imageSize := filepath.Join(dir, "disk.raw"), int64(b.mib)<<20
 	if err := disks.Random(file, imageSize, 1); err != nil {
 		return r, err

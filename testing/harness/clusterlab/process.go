@@ -63,6 +63,16 @@ func (p *Process) alive() error {
 	}
 }
 
+// Exited returns an error, with the end of its log, for the first daemon that is no longer running.
+func (c *Cluster) Exited() error {
+	for _, region := range c.o.Regions {
+		if err := c.nodes[region].alive(); err != nil {
+			return fmt.Errorf("region %s: %w", region, err)
+		}
+	}
+	return nil
+}
+
 // Kill sends SIGKILL and waits.
 func (p *Process) Kill() error { return p.signal(syscall.SIGKILL) }
 
