@@ -99,7 +99,7 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 		ctx := cmd.Context()
 		if timeout > 0 {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w: timed out after %v", errSomeFailed, timeout))
+			ctx, cancel = context.WithTimeoutCause(ctx, timeout, waitTimeout(timeout))
 			defer cancel()
 		}
 		v, err := cl.Version(ctx, n[0], n[1], n[2], "")
@@ -187,3 +187,12 @@ func settled(s v1.VersionStatus) bool {
 
 // line prints v as one line of JSON.
 func (c *cli) line(v any) error { return c.printJSON(json.Marshal(v)) }
+
+// waitTimeout has the exit code of a failed region, although no region need have failed.
+type waitTimeout time.Duration
+
+func (d waitTimeout) Error() string {
+	return "timed out after " + duration(time.Duration(d)) + "; replication continues"
+}
+
+func (waitTimeout) Is(target error) bool { return target == errSomeFailed }
