@@ -15,6 +15,10 @@ const (
 	maxAppendPause   = 500 * time.Millisecond
 )
 
+// Raft sends a heartbeat every 0.1 to 0.2 of its timeout, which is at least 1 s. That rate keeps the leader's lease, to
+// which non-voters do not contribute. With the longest pause they still get two heartbeats per timeout.
+const maxHeartbeatPause = 300 * time.Millisecond
+
 // batching makes the leader send entries to non-voters in batches. Each append costs its receiver three syncs, and a
 // version for N regions takes 2N entries. Commits never wait for a non-voter, so they are not delayed.
 type batching struct {
@@ -26,8 +30,10 @@ type batching struct {
 
 // pause is called after a successful append. Raft builds the next request when it returns, from all entries that have
 // arrived meanwhile. An entry that follows an idle period is therefore sent at once.
-func (b *batching) pause(ctx context.Context, id raft.ServerID, entries int) {
-	if entries == 0 || entries >= maxAppend { // a heartbeat, or a node that is catching up
+func (b *batching) pause(ctx context.Context, id raft.ServerID, sent *raft.AppendEntriesRequest) {
+	entries := len(sent.Entries)
+	heartbeat := entries == 0 && sent.PrevLogEntry == 0 && sent.LeaderCommitIndex == 0 // from a goroutine of its own
+	if entries == 0 && !heartbeat || entries >= maxAppend {                            // only the commit index, or a node that is catching up
 		return
 	}
 	nonVoters := 0
@@ -38,11 +44,15 @@ func (b *batching) pause(ctx context.Context, id raft.ServerID, entries int) {
 			return
 		}
 	}
-	timer := time.NewTimer(min(maxAppendPause, time.Duration(nonVoters)*pausePerNonVoter))
+	limit, wakeUp := maxAppendPause, b.channel(id)
+	if heartbeat {
+		limit, wakeUp = maxHeartbeatPause, nil
+	}
+	timer := time.NewTimer(min(limit, time.Duration(nonVoters)*pausePerNonVoter))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-b.channel(id):
+	case <-wakeUp:
 	case <-ctx.Done():
 	}
 }

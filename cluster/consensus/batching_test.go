@@ -52,6 +52,20 @@ func TestNonVotersGetBatches(t *testing.T) {
 			t.Errorf("a non-voter applied 100 entries in %d steps, want at most %d", steps, most)
 		}
 
+		contacts, last := 0, time.Time{}
+		for range 1000 { // 10 idle seconds
+			pause(10 * time.Millisecond)
+			if at := follower.Stats().LastContact; at != last {
+				contacts, last = contacts+1, at
+			}
+			if silent := time.Since(last); silent > 700*time.Millisecond {
+				t.Fatalf("a non-voter heard nothing for %s, which is too close to its timeout", silent)
+			}
+		}
+		if contacts > 42 { // with Raft's own rate, about 60
+			t.Errorf("an idle non-voter got %d messages in 10 s", contacts)
+		}
+
 		var waiting sync.WaitGroup
 		for i, m := range l.all[1:11] {
 			waiting.Go(func() {

@@ -79,7 +79,7 @@ func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddr
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success {
 		t.news.taken(id, target, args)
-		t.batching.pause(t.stream.running, id, len(args.Entries))
+		t.batching.pause(t.stream.running, id, args)
 	}
 	return err
 }

@@ -109,7 +109,7 @@ func MaxRSS(cmd *exec.Cmd) int64 {
 func (c *Cluster) Start(ctx context.Context, region string) error {
 	args := []string{c.o.Loggia, "server", "--config", filepath.Join(c.dir(region), "loggia.yaml")}
 	if c.seat(region) != "voter" {
-		args = append([]string{"nice", "-n", "10"}, args...)
+		args = append([]string{"nice", "-n", "19"}, args...)
 	}
 	p, err := c.spawn(c.command(ctx, region, args[0], args[1:]...), filepath.Join(c.dir(region), "log"))
 	if err != nil {
