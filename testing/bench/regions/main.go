@@ -19,15 +19,16 @@ import (
 const voters = 3
 
 type bench struct {
-	loggia, out string
-	mib         int
-	timeout     time.Duration
+	loggia, out, work string
+	mib               int
+	timeout           time.Duration
 }
 
 func main() {
 	var b bench
 	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
 	flag.StringVar(&b.out, "out", "bin/bench/regions", "directory for regions.json")
+	flag.StringVar(&b.work, "work", "/dev/shm", "directory for the servers' data; 100 servers overload one disk with syncs")
 	flag.IntVar(&b.mib, "mib", 32, "size of the image, which does not compress")
 	flag.DurationVar(&b.timeout, "timeout", 10*time.Minute, "limit for each cluster, including its start")
 	sizes := flag.String("regions", "10,40,100", "cluster sizes; the last is compared with the first")

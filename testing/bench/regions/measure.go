@@ -29,7 +29,7 @@ type result struct {
 	MostOfNonVoter int     `json:"mostSocketsOfNonVoter"`
 	Entries        uint64  `json:"raftEntries"`
 	Elections      int     `json:"elections"`    // attempts, including those that failed their pre-vote
-	OriginCopies   float64 `json:"originCopies"` // an upper bound: all that it wrote, including its Raft log
+	OriginCopies   float64 `json:"originCopies"` // what it read from its store or its cache
 }
 
 const version = "bench/disk/1.0.0"
@@ -43,7 +43,7 @@ type cluster struct {
 func (b *bench) measure(ctx context.Context, size int) (r result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	dir, err := os.MkdirTemp("", "loggia-regions-")
+	dir, err := os.MkdirTemp(b.work, "loggia-regions-")
 	if err != nil {
 		return r, err
 	}
@@ -94,7 +94,7 @@ func (c cluster) replicate(ctx context.Context, imageSize int64) (result, error)
 	r.CPUPerRegion = (after.cpu - before.cpu).Seconds() / float64(r.Regions)
 	r.LeaderCPU = (after.leaderCPU - before.leaderCPU).Seconds()
 	r.Entries, r.Elections = after.applied-before.applied, after.elections-before.elections
-	r.OriginCopies = float64(after.originWritten-before.originWritten) / float64(imageSize)
+	r.OriginCopies = (after.originRead - before.originRead) / float64(imageSize)
 	return r, err
 }
 
@@ -103,7 +103,7 @@ type counters struct {
 	cpu, leaderCPU time.Duration
 	applied        uint64
 	elections      int
-	originWritten  int64
+	originRead     float64
 }
 
 func (c cluster) counters(ctx context.Context) (n counters, err error) {
@@ -131,18 +131,14 @@ func (c cluster) counters(ctx context.Context) (n counters, err error) {
 		return n, err
 	}
 	n.applied = status.Applied
-	n.originWritten, err = written(c.Node(c.regions[1]).PID())
-	return n, err
-}
-
-// written returns the bytes that a process has written to files and sockets.
-func written(pid int) (n int64, err error) {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-	if err == nil {
-		_, rest, _ := strings.Cut(string(raw), "wchar:")
-		_, err = fmt.Sscan(rest, &n)
+	for _, metric := range []string{`loggia_store_bytes_total{direction="received"`, "loggia_read_cache_hit_bytes_total"} {
+		read, err := c.Metric(ctx, c.regions[1], metric)
+		if err != nil {
+			return n, err
+		}
+		n.originRead += read
 	}
-	return n, err
+	return n, nil
 }
 
 // sampleSockets records the peak numbers of sockets, every 2 s and once more when ctx ends.

@@ -61,6 +61,28 @@ func (c *Cluster) listed(ctx context.Context, region string, s *Bucket) (Usage, 
 	return u, nil
 }
 
+// Metric sums the samples of a region's node whose name and labels begin with prefix.
+func (c *Cluster) Metric(ctx context.Context, region, prefix string) (sum float64, err error) {
+	raw, err := c.get(ctx, region, "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	found := false
+	for line := range strings.Lines(string(raw)) {
+		if strings.HasPrefix(line, prefix) {
+			var n float64
+			if _, err := fmt.Sscan(line[strings.LastIndexByte(line, ' '):], &n); err != nil {
+				return 0, fmt.Errorf("metrics: %q: %w", line, err)
+			}
+			sum, found = sum+n, true
+		}
+	}
+	if !found {
+		return 0, fmt.Errorf("region %s has no metric %s", region, prefix)
+	}
+	return sum, nil
+}
+
 // Requests is how many requests a region's node has made to its store since it started, by operation.
 func (c *Cluster) Requests(ctx context.Context, region string) (map[string]int64, error) {
 	raw, err := c.get(ctx, region, "/metrics")
