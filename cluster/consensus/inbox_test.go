@@ -22,7 +22,8 @@ func TestHeartbeatsReachRaftOnlyThroughItsMainLoop(t *testing.T) {
 	}
 	transport, closer, err := StreamTransport(listener, dial)(Options{NodeID: "a", Address: address,
 		Logger: slog.New(slog.DiscardHandler), news: &news{followers: map[raft.ServerID]*follower{}},
-		follows: func(term uint64) bool { return term == 5 }})
+		batching: &batching{wakeUp: map[raft.ServerID]chan struct{}{}, servers: func() []raft.Server { return nil }},
+		follows:  func(term uint64) bool { return term == 5 }})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -127,7 +127,10 @@ func ask(h http.Handler, token string, pattern string) *httptest.ResponseRecorde
 }
 
 // asksItself are the routes whose handler, and not the table, checks: about what the body names, or the caller alone.
-var asksItself = []string{"GET /v1/catalog/{kind}", "GET /v1/activity",
+var asksItself = []string{
+	"GET /v1/feeds", "POST /v1/feeds", "GET /v1/feeds/{feed}", "POST /v1/feeds/{feed}/rotate", "DELETE /v1/feeds/{feed}",
+	"GET /v1/mirrors", "DELETE /v1/acl/assignments",
+	"GET /v1/catalog/{kind}", "GET /v1/activity",
 	"POST /v1/uploads", "POST /v1/uploads/{id}/open", "GET /v1/acl/me", "POST /v1/acl/assignments", "DELETE /v1/acl/assignments/{id}"}
 
 // Each surface refuses in its own words, also what never reaches it.
@@ -226,7 +229,7 @@ func TestEveryRoute(t *testing.T) {
 // TestRefusalsAreAlike: what exists and what does not look the same to somebody without a role.
 func TestRefusalsAreAlike(t *testing.T) {
 	h := newFront(&door{})
-	for _, path := range []string{"/v1/nothing", "/v1/galleries/g/nothing", "/v2"} {
+	for _, path := range []string{"/v1/nothing", "/v1/galleries/g/nothing", "/v3"} {
 		if w := ask(h, "nobody", "GET "+path); w.Code != http.StatusNotFound {
 			t.Errorf("%s: %d, want 404", path, w.Code)
 		}

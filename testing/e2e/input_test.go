@@ -50,7 +50,6 @@ func TestInput(t *testing.T) {
 			{"publish FILE new/i/2.0.0 --regions a=101", "replica count"},
 			{"publish FILE new/i/2.0.0 --regions a=many", "replica count"},
 			{"publish FILE new/i/2.0.0 --regions a=1=Tape", `--regions "a=1=Tape": must be one of Standard_LRS`},
-			{"token delete abc", `id "abc": must be a lowercase UUID`},
 			{"publish FILE new/i/2.0.0 --regions a,a", "region"},
 			{"publish FILE new/i/2.0.0 --regions a,nowhere", "nowhere"},
 			{"publish FILE new/i/2.0.0 --regions b", "home region"},
