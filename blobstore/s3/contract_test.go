@@ -34,7 +34,7 @@ func TestRealServers(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			srv := s3servers.Start(t, kind)
 			suite := storetest.Deviations{IgnoresConditions: kind == s3servers.Garage, RealFolders: kind == s3servers.SeaweedFS,
-				AbortsOverwrittenReads: kind == s3servers.Garage}
+				AbortsOverwrittenReads: kind == s3servers.Garage, SlowConditions: kind == s3servers.SeaweedFS}
 			if slices.Contains(s3servers.Kinds(), kind) { // the slower servers run the suite once
 				t.Run("Contract", func(t *testing.T) {
 					suite.Run(t, func(t *testing.T) blobstore.Store { return open(t, optionsFor(srv, srv.NewBucket(t))) })

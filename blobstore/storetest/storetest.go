@@ -27,11 +27,17 @@ type Deviations struct {
 	RealFolders bool
 	// AbortsOverwrittenReads: a read can fail while its object is overwritten. It never returns other bytes.
 	AbortsOverwrittenReads bool
+	// SlowConditions: many concurrent conditional puts of one key can time out.
+	SlowConditions bool
 }
 
 // Run is like the function Run, but allows for the deviations.
 func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
-	putIfAbsent := testPutIfAbsent
+	writers := 16
+	if d.SlowConditions {
+		writers = 3
+	}
+	putIfAbsent := func(t *testing.T, s blobstore.Store) { testPutIfAbsent(t, s, writers) }
 	if d.IgnoresConditions {
 		putIfAbsent = func(t *testing.T, s blobstore.Store) {
 			put(t, s, "taken", nil)

@@ -30,19 +30,19 @@ func parallel(t *testing.T, width, n int, fn func(int) error) {
 }
 
 // testPutIfAbsent has many put under one name: one of them succeeds, and knows it.
-func testPutIfAbsent(t *testing.T, s blobstore.Store) {
+func testPutIfAbsent(t *testing.T, s blobstore.Store, writers int) {
 	c, ok := s.(blobstore.ConditionalPutter)
 	if !ok {
 		return
 	}
 	for i := range 4 {
 		key := keyf("d/first-%d", i)
-		var stored [16]bool
+		stored := make([]bool, writers)
 		parallel(t, len(stored), len(stored), func(n int) (err error) {
 			stored[n], err = c.PutIfAbsent(within(t), key, content(keyf("by %d", n), 10_000))
 			return err
 		})
-		winner := slices.Index(stored[:], true)
+		winner := slices.Index(stored, true)
 		if winner < 0 || slices.Contains(stored[winner+1:], true) {
 			t.Fatalf("who stored it: %v, want one", stored)
 		}
