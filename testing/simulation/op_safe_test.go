@@ -114,8 +114,18 @@ func (s *sim) keepUsed(g galleryState) {
 	if v, ok := s.model[used.id].(version); !ok || v.deleted {
 		s.violate(protected, "retention deleted %s after its download", used)
 	}
-	if v, ok := s.model[unused.id].(version); ok && !v.deleted && len(s.deleteLocks(v.id)) == 0 {
+	if v, ok := s.model[unused.id].(version); ok && !v.deleted && len(s.deleteLocks(v.id)) == 0 && !s.expiryHeld() {
 		s.violate(documented, "retention kept %s, which was never downloaded", unused)
 	}
 	s.eventually(logged, g.owner.user, s.nodeIn(), "count one download", func(ctx context.Context, c *session) error { return downloads(ctx, c, 1) })
+}
+
+// expiryHeld reports whether retention is on hold, as it stays after a sole node's restore or clock jump.
+func (s *sim) expiryHeld() (held bool) {
+	s.must(s.operator, "look for a hold on expiry", func(ctx context.Context, c *session) error {
+		status, err := c.Status(ctx)
+		held = slices.ContainsFunc(status.Problems, func(p v1.Problem) bool { return p.Check == "expiry" })
+		return err
+	})
+	return held
 }
