@@ -212,7 +212,7 @@ func checkRegistryContent(t *testing.T, f *feedFixture, d ociDigests, qcow2 []by
 		if err != nil || ociDigest(layer) != d.layer || !bytes.Equal(diskInLayer(t, bytes.NewReader(layer)), qcow2) {
 			t.Errorf("%s: the decoded layer has the digest %s (%v)", coding, ociDigest(layer), err)
 		}
-		if coding == "zstd" { // compressing the tar anew would give other frames
+		if coding == "zstd" { // compressing the tar again would give other frames
 			if _, file := f.fetch(t, "GET", repository+"blobs/"+d.qcow2, "Accept-Encoding", coding); !bytes.Contains(body, file) {
 				t.Error("the layer does not reuse the zstd frames of the qcow2 file")
 			}
