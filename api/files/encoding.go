@@ -3,6 +3,7 @@ package files
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -38,26 +39,35 @@ func (d *Download) encoding() string {
 	if r.Method != http.MethodGet || r.Header.Get("Range") != "" || !r.ProtoAtLeast(1, 1) || d.ReadFrames == nil || d.Size == 0 {
 		return ""
 	}
-	accepted := strings.Join(r.Header.Values("Accept-Encoding"), ",")
+	// HTTP libraries offer several codings by default, and some then save the body undecoded or stop after the first
+	// zstd frame. A single coding is a deliberate choice, or Go's default, which it decodes.
+	accepted := acceptedCodings(strings.Join(r.Header.Values("Accept-Encoding"), ","))
+	if product, _, _ := strings.Cut(r.UserAgent(), "/"); len(accepted) > 1 && !slices.Contains(decodingClients, product) {
+		return ""
+	}
 	switch {
-	case accepts(accepted, "zstd"):
+	case slices.Contains(accepted, "zstd"):
 		return "zstd"
-	case d.gzip && accepts(accepted, "gzip"):
+	case d.gzip && slices.Contains(accepted, "gzip"):
 		return "gzip"
 	}
 	return ""
 }
 
-// accepts reports whether an Accept-Encoding header names a coding with a weight above 0. A wildcard does not count.
-func accepts(header, coding string) bool {
+// decodingClients are the User-Agent products that decode every coding that they offer, including multi-frame zstd.
+var decodingClients = []string{"curl", "containerd"}
+
+// acceptedCodings returns the codings of an Accept-Encoding header that have a weight above 0, except identity.
+func acceptedCodings(header string) (codings []string) {
 	for item := range strings.SplitSeq(strings.ToLower(header), ",") {
 		name, weight, weighted := strings.Cut(item, ";")
-		if strings.TrimSpace(name) == coding {
-			q, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(weight), "q="), 64)
-			return !weighted || err == nil && q > 0
+		name = strings.TrimSpace(name)
+		q, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(weight), "q="), 64)
+		if name != "" && name != "identity" && (!weighted || err == nil && q > 0) {
+			codings = append(codings, name)
 		}
 	}
-	return false
+	return codings
 }
 
 // sendZstd writes the whole file as a sequence of zstd frames.

@@ -26,27 +26,36 @@ func compressible(content []byte, gzip bool) Source {
 func TestContentEncoding(t *testing.T) {
 	content := bytes.Repeat([]byte("0123456789"), maxBuffer/8)
 	for _, c := range []struct {
-		method, accept, ranges, want string
-		gzip                         bool
+		method, agent, accept, ranges, want string
+		gzip                                bool
 	}{
-		{"GET", "deflate, gzip, ZSTD", "", "zstd", true},
-		{"GET", "gzip;q=1.0, zstd; q=0.5", "", "zstd", false},
-		{"GET", "gzip, zstd;q=0", "", "gzip", true},
-		{"GET", "gzip", "", "", false},
-		{"GET", "*", "", "", true},
-		{"GET", "zstd;q=x", "", "", true},
-		{"GET", "zstd", "bytes=0-", "", true},
-		{"GET", "zstd", "bytes=0-0,2-2", "zstd", true}, // several ranges get the whole file
-		{"HEAD", "zstd", "", "", true},
+		{"GET", "curl/7.88.1", "deflate, gzip, ZSTD", "", "zstd", true},
+		{"GET", "curl/7.61.1", "deflate, gzip", "", "gzip", true},
+		{"GET", "containerd/v2.1.0", "zstd;q=1.0, gzip; q=0.8, deflate;q=0.5", "", "zstd", false},
+		{"GET", "python-requests/2.32.5", "gzip, deflate, zstd", "", "", true},
+		{"GET", "python-requests/2.32.5", "gzip, deflate", "", "", true},
+		{"GET", "python-httpx/0.28.1", "gzip, deflate, zstd", "", "", false},
+		{"GET", "node", "br, gzip, deflate, zstd", "", "", false},
+		{"GET", "Go-http-client/2.0", "gzip", "", "gzip", true},
+		{"GET", "", "zstd, identity;q=0.5,", "", "zstd", false},
+		{"GET", "", "zstd, *", "", "", false},
+		{"GET", "", "gzip, zstd;q=0", "", "gzip", true},
+		{"GET", "", "gzip", "", "", false},
+		{"GET", "", "*", "", "", true},
+		{"GET", "", "zstd;q=x", "", "", true},
+		{"GET", "", "zstd", "bytes=0-", "", true},
+		{"GET", "", "zstd", "bytes=0-0,2-2", "zstd", true}, // several ranges get the whole file
+		{"HEAD", "", "zstd", "", "", true},
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(c.method, "/", nil)
 		r.Header.Set("Accept-Encoding", c.accept)
 		r.Header.Set("Range", c.ranges)
+		r.Header.Set("User-Agent", c.agent)
 		if err := newServer().Serve(w, r, compressible(content, c.gzip), (*Download).Send); err != nil {
 			t.Fatal(err)
 		}
 		h, plain := w.Header(), c.want == ""
-		if h.Get("Content-Encoding") != c.want || h.Get("Vary") != "Accept-Encoding" ||
+		if h.Get("Content-Encoding") != c.want || h.Get("Vary") != "Accept-Encoding, User-Agent" ||
 			(h.Get("Content-Length") != "") != plain || (h.Get("ETag") == `"tag"`) != plain {
 			t.Errorf("%+v: headers %v", c, h)
 		}

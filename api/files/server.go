@@ -127,7 +127,7 @@ func (d *Download) Send() error {
 		r.Header.Del("Range")
 	}
 	if d.ReadFrames != nil {
-		header.Add("Vary", "Accept-Encoding")
+		header.Add("Vary", "Accept-Encoding, User-Agent")
 	}
 	out := &bodyWriter{ResponseWriter: d.Writer, download: d, encoding: d.encoding()}
 	http.ServeContent(out, r, "", d.Modified, io.NewSectionReader(d, 0, d.Size))
