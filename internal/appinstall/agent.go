@@ -33,8 +33,8 @@ type Agent struct {
 // Download writes a verified file to path.
 type Download func(ctx context.Context, f File, path string) error
 
-// withRecord calls fn with the machine locked.
-func (a *Agent) withRecord(ctx context.Context, name string, fn func(*Record) error) error {
+// withRecord calls fn with the machine locked. want is the release that the caller is installing, or nil.
+func (a *Agent) withRecord(ctx context.Context, name string, want *Release, fn func(*Record) error) error {
 	if err := CheckFileName(strings.Replace(name, "/", "@", 1)); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (a *Agent) withRecord(ctx context.Context, name string, fn func(*Record) er
 		return err
 	}
 	r.Name = name
-	if err = a.resume(ctx, r); err == nil {
+	if err = a.resume(ctx, r, want); err == nil {
 		err = fn(r)
 	}
 	if err != nil {
@@ -60,8 +60,9 @@ func (a *Agent) withRecord(ctx context.Context, name string, fn func(*Record) er
 	return nil
 }
 
-// resume settles a script that an earlier process left unfinished.
-func (a *Agent) resume(ctx context.Context, r *Record) error {
+// resume settles a script that an earlier process left unfinished. An install or update script runs again only if it
+// belongs to want: the caller has just resolved that release, and any other may have been revoked.
+func (a *Agent) resume(ctx context.Context, r *Record, want *Release) error {
 	switch last := r.Last; {
 	case last.State != Unfinished:
 		return nil
@@ -70,6 +71,8 @@ func (a *Agent) resume(ctx context.Context, r *Record) error {
 	case !last.Release.Rerun:
 		fmt.Fprintf(a.Progress, "%s: the machine rebooted during the %s script, which counts as success\n", r.Name, last.Action)
 		return a.finish(r, nil)
+	case last.Action != actionRemove && last.Release.id() != want.id():
+		return nil // stays unfinished until another script replaces it
 	case last.Reruns >= maxReruns:
 		err := fmt.Errorf("the machine rebooted %d times during the %s script", last.Reruns+1, last.Action)
 		return errors.Join(err, a.finish(r, err))
@@ -80,12 +83,12 @@ func (a *Agent) resume(ctx context.Context, r *Record) error {
 
 // Install makes want the installed release, by an update if another one is installed.
 func (a *Agent) Install(ctx context.Context, name string, want *Release, download Download) error {
-	return a.withRecord(ctx, name, func(r *Record) error { return a.converge(ctx, r, want, download) })
+	return a.withRecord(ctx, name, want, func(r *Record) error { return a.converge(ctx, r, want, download) })
 }
 
 // Update is Install for an application that has been installed before.
 func (a *Agent) Update(ctx context.Context, name string, want *Release, download Download) error {
-	return a.withRecord(ctx, name, func(r *Record) error {
+	return a.withRecord(ctx, name, want, func(r *Record) error {
 		if r.Last.Release == nil { // not r.Installed: an update may have stopped between remove and install
 			return ErrNotInstalled
 		}
@@ -142,9 +145,9 @@ func (a *Agent) fetch(ctx context.Context, name string, r *Release, download Dow
 // Remove runs the remove script, also after a failed install, and forgets the application.
 // With force, it forgets it even if the script fails.
 func (a *Agent) Remove(ctx context.Context, name string, force bool) error {
-	return a.withRecord(ctx, name, func(r *Record) error {
+	return a.withRecord(ctx, name, nil, func(r *Record) error {
 		release := r.Installed
-		if release == nil && r.Last.State == Failed {
+		if release == nil && r.Last.State != Succeeded {
 			release = r.Last.Release
 		}
 		if release == nil {
@@ -161,7 +164,11 @@ func (a *Agent) Remove(ctx context.Context, name string, force bool) error {
 
 // Run runs a custom action of the installed release and copies its output to out.
 func (a *Agent) Run(ctx context.Context, name, action string, parameters map[string]string, out io.Writer) error {
-	return a.withRecord(ctx, name, func(r *Record) error {
+	return a.withRecord(ctx, name, nil, func(r *Record) error {
+		if last := r.Last; last.State == Unfinished {
+			return fmt.Errorf("a reboot interrupted the %s script of version %s; run loggia app install first",
+				last.Action, last.Release.Version)
+		}
 		if r.Installed == nil {
 			return ErrNotInstalled
 		}

@@ -129,3 +129,32 @@ func TestReboots(t *testing.T) {
 	m.expect(m.install(r), "", "install1")
 	m.expect(m.install(r), "", "")
 }
+
+// A version can be revoked during the reboot. Its script must not run for a command that did not resolve it.
+func TestOnlyTheRequestedReleaseRunsAgain(t *testing.T) {
+	rebootDuring := func(m *machine, wantScripts string) {
+		r := release("2")
+		r.Rerun, r.Install, r.Update = true, r.Install+"; kill -TERM $PPID $$", traced("update")+"; kill -TERM $PPID $$"
+		m.expect(m.install(r), "terminated", wantScripts)
+		m.BootID += "+"
+	}
+	m := newMachine(t)
+	rebootDuring(m, "install2")
+	m.expect(m.Run(t.Context(), "g/app", "action", nil, io.Discard), "a reboot interrupted", "")
+	m.expect(m.Remove(t.Context(), "g/app", false), "", "remove2")
+	rebootDuring(m, "install2")
+	m.expect(m.install(release("1")), "", "install1")
+	rebootDuring(m, "update2")
+	m.expect(m.Update(t.Context(), "g/app", release("1"), download), "", "install1")
+}
+
+func TestScriptsGetNoCredentials(t *testing.T) {
+	for _, name := range []string{"LOGGIA_TOKEN", "LOGGIA_TOKEN_FILE", "LOGGIA_CLIENT_ID", "LOGGIA_CLIENT_SECRET",
+		"LOGGIA_FEDERATED_TOKEN_FILE", "LOGGIA_CONTEXT", "LOGGIA_SERVER_CONFIG", "Loggia_Token"} {
+		t.Setenv(name, "marker")
+	}
+	t.Setenv("LOGGIA_ZONE", "marker-TOKEN")
+	m, r := newMachine(t), release("1")
+	r.Install = `env | grep =marker >>"$TRACE"`
+	m.expect(m.install(r), "", "LOGGIA_ZONE=marker-TOKEN")
+}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -46,6 +47,11 @@ type script struct {
 	env             []string
 }
 
+// credentialVariable matches Loggia's variables that hold a credential or say where one is. Windows ignores their case.
+var credentialVariable = regexp.MustCompile(`(?i)^LOGGIA_(CLIENT_|SERVER_|CONTEXT=|[^=]*(TOKEN|SECRET|PASSWORD))`)
+
+func isCredential(variable string) bool { return credentialVariable.MatchString(variable) }
+
 func (s script) run(ctx context.Context, timeout, shutdownWait time.Duration) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
@@ -60,8 +66,7 @@ func (s script) run(ctx context.Context, timeout, shutdownWait time.Duration) er
 	defer cancel()
 	cmd := shell.Command(limited, s.command)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, log, log
-	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, "LOGGIA_TOKEN") })
-	cmd.Env = append(cmd.Env, s.env...)
+	cmd.Env = append(slices.DeleteFunc(cmd.Environ(), isCredential), s.env...)
 
 	ctrlC := make(chan os.Signal, 1) // must not be mistaken for a shutdown
 	signal.Notify(ctrlC, os.Interrupt)
