@@ -82,7 +82,8 @@ func Allowed(k Kind, clusterVersion uint32) bool {
 //	9  after a recovery no index is relied on before its store was looked through
 //	10 the kinds from 230 on, and the fields and apply rules that are gated on 10
 //	11 the kinds from 400 on, and the fields and apply rules that are gated on 11; the hash omits message text
-const CurrentVersion = 11
+//	12 the kinds from 600 on, and the fields and apply rules that are gated on 12
+const CurrentVersion = 12
 
 // def describes a kind with a body of type B and a result of type R; noValue stands for none.
 func def[B any, P interface {

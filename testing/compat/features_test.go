@@ -95,22 +95,27 @@ func (s *server) checkContains(path string, got, want any) {
 
 // get returns the body of a successful response. The token may be empty.
 func (s *server) get(path, token string) []byte {
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(s.read(s.t, "data/ca.crt"))
-	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.host.Dial(ctx, addr) }}
-	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "https://127.0.0.1:7443"+path, nil)
+	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, address+path, nil)
 	check(s.t, err)
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
+	return s.send(request)
+}
+
+// send returns the body of a successful response.
+func (s *server) send(request *http.Request) []byte {
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(s.read(s.t, "data/ca.crt"))
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.host.Dial(ctx, addr) }}
 	response, err := transport.RoundTrip(request)
 	check(s.t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	check(s.t, err)
 	if response.StatusCode != http.StatusOK {
-		s.t.Fatalf("GET %s: %s: %s", path, response.Status, body)
+		s.t.Fatalf("%s %s: %s: %s", request.Method, request.URL.Path, response.Status, body)
 	}
 	return body
 }

@@ -15,6 +15,7 @@ import (
 var pinnedIndexes = map[uint32]string{
 	9:  "ce053c3c1f3c6c1ba309beba689430d20892f0b5195610b50b2890a095524767",
 	10: "8e667825a23573d1063b486a1a5e5551f326abd38e5eb634d6814e8746318090",
+	11: "ac19425fa642582ebe77870fe7d6597a82027f52f8b16289ddcd0f4e9b2d5f24",
 }
 
 func TestFeedDigestsOfReleasedVersions(t *testing.T) {

@@ -47,7 +47,10 @@ func TestReleasedBackupRestores(t *testing.T) {
 	})
 }
 
-const buildVersion = "upgraded"
+const (
+	buildVersion = "upgraded"
+	address      = "https://127.0.0.1:7443"
+)
 
 // server runs a node on a fixture, on a simulated network and in virtual time.
 type server struct {
@@ -109,7 +112,7 @@ func (s *server) start() (stop func()) {
 }
 
 func (s *server) client(tokenFile string) *client.Client {
-	c, err := client.New(client.Options{Addresses: []string{"https://127.0.0.1:7443"},
+	c, err := client.New(client.Options{Addresses: []string{address},
 		Token: s.line(s.t, tokenFile), CACert: s.path("data/ca.crt"),
 		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.host.Dial(ctx, addr) }})
 	check(s.t, err)
@@ -133,6 +136,9 @@ func (s *server) checkContent() {
 	}
 	if s.released >= 10 {
 		s.checkFeatures()
+	}
+	if s.released >= 11 {
+		s.checkReleases()
 	}
 	check(t, admin.Check(ctx, "west", v1.CheckRequest{}, func(e v1.CheckEvent) error {
 		if e.Finding != nil && e.Finding.Bad() {

@@ -1,16 +1,18 @@
 #!/bin/bash
 # Writes the golden fixture of a release: generate.sh RELEASED_BINARY NAME.tar.gz
-# Needs curl, jq and two free ports from PORT on. Never regenerate a committed fixture.
+# Needs curl, jq and three free ports from PORT on. Never regenerate a committed fixture.
 #
 # The archive holds two stages of one throwaway cluster, keys included. Each has data/, store/, a backup,
 # the CLI's list of versions and the SHA-256 of their images:
 #   log/       a Raft log that starts at bootstrap
 #   snapshot/  a Raft snapshot (written by "operator restore") and the log entries after it
-# A release with cluster version 10 or later also gets the resources of features.sh.
+# A release with cluster version 10 or later also gets the resources of features.sh, and one with version 11 or later
+# those of releases.sh.
 set -euo pipefail
-loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid=
+loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid= vendor= releases=
+vendor_url=http://127.0.0.1:$((port + 2))
 here=$(dirname "$(realpath "$0")") work=$(mktemp -d)
-trap '[ -z "$pid" ] || kill "$pid"; rm -rf "$work"' EXIT
+trap '[ -z "$pid$vendor" ] || kill $pid $vendor; rm -rf "$work"' EXIT
 cd "$work"
 export XDG_CACHE_HOME=$work/home XDG_CONFIG_HOME=$work/home XDG_STATE_HOME=$work/home
 export LOGGIA_ADDRESS=https://127.0.0.1:$port LOGGIA_CACERT=$work/data/ca.crt LOGGIA_TOKEN
@@ -23,6 +25,10 @@ cluster: {bootstrap: true}
 collection: {grace: 1s}
 stores: [{name: main, kind: filesystem, path: $work/store, reserve: 1MiB}]
 EOF
+if "$loggia" mirror --help >/dev/null 2>&1; then
+	releases=true
+	echo "imports: {allow: ['$vendor_url'], networks: [127.0.0.1/32]}" >>loggia.yaml
+fi
 
 start() {
 	"$loggia" server --config loggia.yaml 2>>server.log &
@@ -47,6 +53,7 @@ save() {
 	mkdir "$1"
 	"$loggia" version list g/i -o json >"$1/versions.json"
 	[ -z "$features" ] || save_features "$1"
+	[ -z "$releases" ] || save_releases "$1"
 	"$loggia" operator backup "$1/backup"
 	kill "$pid"
 	wait "$pid"
@@ -75,6 +82,10 @@ features=$("$loggia" status -o json | jq 'select(.clusterVersion >= 10) | true')
 if [ -n "$features" ]; then
 	. "$here/features.sh"
 	create_features
+fi
+if [ -n "$releases" ]; then
+	. "$here/releases.sh"
+	create_releases
 fi
 "$loggia" operator collect --region west
 save log
