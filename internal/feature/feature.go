@@ -1,0 +1,55 @@
+// Package feature is the table of cluster version gates. Each constant is the cluster version from which a behavior is
+// in effect: compare the cluster's version with it before relying on what older members would not understand.
+//
+// A released value never changes, because old Raft logs must replay to the same state. Commands and their fields carry
+// their own versions (command.Needs).
+package feature
+
+// Cluster versions 2 to 9, all in release 0.1.0.
+const (
+	Tenancy           = 2 // tenants, resource groups, roles and quotas
+	Operations        = 2 // a command's header may request an asynchronous operation
+	GarbageCollection = 3 // the collector holds a repository's lease
+	Scrubs            = 4 // a repository's lease may be flagged as a scrub
+	SpareLastReplica  = 5 // apply refuses to give up the last complete replica
+	RecheckOnDamage   = 7 // writers of a repository revalidate when a scrub finds damage there
+	RemovedNodes      = 8 // a removed node cannot join again
+	BoundedRequests   = 8 // idempotency keys are limited in number, and their errors are hashed by kind
+	ReindexOnRecovery = 9 // after a recovery, a repository is reindexed before it is trusted
+)
+
+// Cluster version 10, release 0.2.0.
+const (
+	ActivityLog       = 10 // events are recorded, and a command's header may have an origin
+	Admission         = 10 // locks, regional quotas and sharing rules are checked before each change
+	AllowRemoval      = 10 // command.VersionPut.AllowRemoval
+	GossipByAddress   = 10 // gossip names include the member's address
+	OperationWarnings = 10 // gallery.OperationStart.Warning
+	ReplicaSets       = 10 // replicas are planned by storage class and placed on stores
+	RequestScopes     = 10 // all nodes honor the subscription and resource group of a /v1 request
+	SoftDelete        = 10
+	StoreOperations   = 10 // draining, tracking of served stores and read repair
+	UsageRecords      = 10
+)
+
+// Cluster version 11, release 0.3.0.
+const (
+	Adoption                = 11 // a recovered cluster finds replicas that have moved to another store
+	BoundedSwarms           = 11 // large swarms have a core
+	DownloadCounts          = 11
+	ExpiryHold              = 11 // the hold is stored in the cluster row
+	GroupDeleter            = 11 // a resource group records who is deleting it
+	ImagePublisher          = 11 // the built-in role
+	InlineDeletionList      = 11 // garbage collection works without writing to the store
+	KeyHealth               = 11 // regions report whether they can unwrap their data keys
+	PurgeRight              = 11 // discarding soft-deleted versions needs the right to purge
+	RegionDrain             = 11 // versions may leave their home region
+	StoredBytes             = 11 // the quota
+	SubscriptionDeployments = 11 // a deployment may lack a resource group
+	UnhashedText            = 11 // the state hash omits the messages in rows
+	UploadAdmission         = 11 // an upload is admitted by the rules of the write that will create its target
+	WiderQuotas             = 11 // soft-deleted versions and application packages count against quotas
+)
+
+// Cluster version 12.
+const ()
