@@ -41,7 +41,7 @@ type call struct {
 // a write that had taken effect answer as it did the first time.
 const leaderless = 15 * time.Second
 
-// do sends the call to the node in use and, where that cannot be reached, to the others.
+// do sends the call to the node in use and, where that cannot be reached or is unavailable, to the others.
 func (c *Client) do(ctx context.Context, k call) error {
 	if k.method != get && k.header == nil {
 		k.header = map[string]string{}
@@ -103,24 +103,25 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	if k.pin {
 		tries = 1
 	}
-	var errs []error
-	kind := gallery.ErrUnavailable
+	var failed failures
 	start := c.current.Load()
 	for i := range tries {
 		resp, sent, err := c.try(ctx, c.base(start+i), k)
-		if err == nil {
+		if err != nil {
+			failed.network = append(failed.network, err)
+			failed.maybe = failed.maybe || sent && k.header[v1.RequestIDHeader] != ""
+			if ctx.Err() != nil || !unreachable(err) {
+				break
+			}
+			continue
+		}
+		if resp, err = answer(k, resp); !worthAnotherAddress(err) {
 			c.prefer(start, start+i)
-			return answer(k, resp)
+			return resp, err
 		}
-		errs = append(errs, err)
-		if sent && k.header[v1.RequestIDHeader] != "" {
-			kind = gallery.ErrUnknownOutcome // of a write
-		}
-		if ctx.Err() != nil || !unreachable(err) {
-			break
-		}
+		failed.responses = append(failed.responses, err)
 	}
-	return nil, &gallery.Error{Kind: kind, Op: k.method + " " + k.path, Err: errors.Join(errs...)}
+	return nil, failed.err(k)
 }
 
 // unreachable says whether another node may be asked: nothing of the request can have been done,
@@ -170,7 +171,7 @@ func answer(k call, resp *http.Response) (*http.Response, error) {
 		}
 		return nil, v1.ToGallery(e.Error)
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Message: "unexpected response " + resp.Status}
+	return nil, proxyError(k, resp.StatusCode)
 }
 
 // escape joins path segments, each escaped.

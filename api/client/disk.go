@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,6 +76,8 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 				if !errors.Is(lacking, gallery.ErrKeyUnavailable) { // it says more than a region without a replica
 					lacking = err
 				}
+			case errors.Is(err, ErrRejected):
+				lacking = cmp.Or(lacking, err)
 			case errors.As(err, &overload): // the node is alive, so wait as long as it takes
 				silent, *progress = err, time.Now()
 			case broken(err):

@@ -37,7 +37,7 @@ func (c *Client) requestToken(ctx context.Context, form url.Values) (token strin
 	start := c.current.Load()
 	for i := range int64(c.Nodes()) {
 		token, expires, err = c.requestTokenFrom(ctx, start+i, form.Encode())
-		if !errors.Is(err, gallery.ErrUnavailable) {
+		if !worthAnotherAddress(err) {
 			c.prefer(start, start+i)
 			break
 		}
@@ -66,6 +66,8 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 	}
 	err = json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&out)
 	switch {
+	case resp.StatusCode != http.StatusOK && out.Error == "":
+		return "", time.Time{}, proxyError(call{method: post, path: req.URL.Path, body: []byte(form)}, resp.StatusCode)
 	case resp.StatusCode >= http.StatusBadGateway:
 		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "log in", Message: cmp.Or(out.Description, resp.Status)}
 	case err != nil:

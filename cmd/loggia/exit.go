@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 
+	"loggia/api/client"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
@@ -58,6 +59,7 @@ var exitTable = []struct {
 	{gallery.ErrUnknownOutcome, exitNoLeader},
 	{gallery.ErrKeyUnavailable, exitUnreachable},
 	{gallery.ErrUnavailable, exitUnreachable},
+	{client.ErrRejected, exitUnreachable},
 	{context.Canceled, exitInterrupted},
 	{diskformat.ErrEmpty, exitUsage},
 	{diskformat.ErrNotRegular, exitUsage},

@@ -1,0 +1,58 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// ErrRejected matches a permanent error response that is not in the API's format, and so comes from a proxy or from a
+// server that is not a node. Repeating the request does not help. For status 413, gallery.TooLarge is true as well.
+var ErrRejected = errors.New("rejected by a proxy")
+
+// rejection is an ErrRejected with advice.
+type rejection struct {
+	message string
+	status  int
+}
+
+func (r rejection) Error() string { return r.message }
+
+func (r rejection) Unwrap() []error {
+	if r.status == http.StatusRequestEntityTooLarge {
+		return []error{ErrRejected, &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: r.message}}
+	}
+	return []error{ErrRejected}
+}
+
+// proxyError classifies an error response that is not in the API's format. The body is not quoted: anyone may have
+// written it.
+func proxyError(k call, status int) error {
+	op, response := k.method+" "+k.path, fmt.Sprintf("unexpected response %d %s", status, http.StatusText(status))
+	advice := "check that the address leads to a Loggia node, and that any proxy passes on all paths and methods"
+	switch status {
+	case http.StatusRequestTimeout, http.StatusMisdirectedRequest, http.StatusTooEarly, http.StatusTooManyRequests:
+		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy"}
+	case http.StatusServiceUnavailable:
+		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy; check that it can reach a node"}
+	case http.StatusRequestEntityTooLarge:
+		advice = fmt.Sprintf("a proxy refused a request body of %d bytes; remove its limit (nginx: client_max_body_size 0)", len(k.body))
+	case http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
+		advice = "raise the proxy's limit on request headers (nginx: large_client_header_buffers)"
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
+		advice = "a proxy or firewall denied the request; it must admit this client and pass on the Authorization header"
+	case http.StatusNotImplemented, http.StatusHTTPVersionNotSupported, http.StatusNetworkAuthenticationRequired:
+	default:
+		if status >= http.StatusInternalServerError {
+			kind := gallery.ErrUnavailable
+			if k.header[v1.RequestIDHeader] != "" { // the proxy may have passed the write on
+				kind = gallery.ErrUnknownOutcome
+			}
+			return &gallery.Error{Kind: kind, Op: op, Message: response + " from a proxy; check its timeouts and that it can reach a node"}
+		}
+	}
+	return rejection{message: op + ": " + response + ": " + advice, status: status}
+}
