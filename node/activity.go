@@ -12,8 +12,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"loggia/api/audit"
-	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/activity"
 	"loggia/node/activity/destination"
 )
@@ -46,7 +46,7 @@ func (n *Node) openActivity() {
 }
 
 func (n *Node) recordActivity(e gallery.Event) {
-	if n.clusterVersion() >= command.ActivitySince {
+	if n.clusterVersion() >= feature.ActivityLog {
 		n.recorder.Record(e)
 	}
 	if use, ok := audit.SourceUse(e); ok {

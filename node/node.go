@@ -26,6 +26,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/internal/logbridge"
 	"loggia/internal/steady"
 	"loggia/node/activity"
@@ -241,7 +242,7 @@ func (n *Node) openLog(ctx context.Context) error {
 		OnFatal: n.die, Addresses: n.address, Begin: n.setClock, Began: n.id.Began,
 		RollbackPossible: func() bool {
 			cluster := n.m.View().Cluster()
-			return cluster == nil || cluster.Version <= 9
+			return cluster == nil || cluster.Version <= command.FirstReleasedVersion
 		},
 	})
 	if err != nil {
@@ -278,7 +279,7 @@ func (n *Node) openGossip(context.Context) error {
 		return err
 	}
 	g, err := gossip.Start(gossip.Options{Node: string(n.id.Node), Cluster: string(n.id.Cluster), Bind: n.opts.Gossip.Listen,
-		Advertise: n.opts.Gossip.Advertise, Key: keys[0], NameByAddress: n.clusterVersion() >= 10,
+		Advertise: n.opts.Gossip.Advertise, Key: keys[0], NameByAddress: n.clusterVersion() >= feature.GossipByAddress,
 		Meta: gossip.Meta{Region: n.opts.Region, Zone: n.opts.Zone, Address: n.opts.Advertise,
 			HoldVersion: uint32(n.opts.Cluster.HoldVersion)},
 		Output: logbridge.Writer(n.log.With("component", "gossip")), OnFatal: n.die, Transport: n.world.Gossip})

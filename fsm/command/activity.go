@@ -1,6 +1,9 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
 // The kinds of the activity log.
 const (
@@ -12,7 +15,7 @@ const (
 )
 
 // ActivitySince is the cluster version from which events are recorded and a header may have an Origin.
-const ActivitySince = 10
+const ActivitySince = feature.ActivityLog
 
 func activityDefs() []Def {
 	return from(ActivitySince,

@@ -1,9 +1,12 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
 // AdoptionSince is the cluster version from which a recovered cluster finds replicas that have moved to another store.
-const AdoptionSince = 11
+const AdoptionSince = feature.Adoption
 
 // KindReplicaAdopt is the kind of ReplicaAdopt.
 const KindReplicaAdopt Kind = 440

@@ -15,9 +15,6 @@ func deploymentTarget(ref gallery.DeploymentRef) Target {
 	return Target{Type: gallery.DeploymentType, ID: ref.Scope()}
 }
 
-// subscriptionDeploymentsSince is the cluster version from which a DeploymentRef can lack a resource group.
-const subscriptionDeploymentsSince = 11
-
 func namesSubscriptionDeployment(c Command) bool {
 	switch c := c.(type) {
 	case *DeploymentStart:

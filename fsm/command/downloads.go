@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // KindDownloadReport is the kind of DownloadReport.
@@ -11,7 +12,7 @@ const KindDownloadReport Kind = 570
 
 const (
 	// DownloadsSince is the cluster version from which downloads are counted.
-	DownloadsSince = 11
+	DownloadsSince = feature.DownloadCounts
 	// MaxDownloadEntries limits one DownloadReport.
 	MaxDownloadEntries = 100
 )

@@ -3,6 +3,7 @@ package command
 import (
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 func encryptionSetDefs() []Def {
@@ -61,7 +62,7 @@ type DataKeyReport struct {
 }
 
 // KeyHealthSince is the cluster version that records whether a region can unwrap its data keys.
-const KeyHealthSince = 11
+const KeyHealthSince = feature.KeyHealth
 
 // Kind implements Command.
 func (*DataKeyReport) Kind() Kind { return KindDataKeyReport }

@@ -35,9 +35,6 @@ type Header struct {
 	Origin *gallery.Origin
 }
 
-// operationsSince is the cluster version from which a header may ask for an operation.
-const operationsSince = 2
-
 // MaxRequestID and MaxPrincipal bound a header, in bytes.
 const (
 	MaxRequestID = 128

@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // The kinds that guard against a wrong clock and a rolled-back state.
@@ -15,7 +16,7 @@ const (
 )
 
 // ExpiryHoldSince is the cluster version from which a hold is stored in the cluster row.
-const ExpiryHoldSince = 11
+const ExpiryHoldSince = feature.ExpiryHold
 
 func expiryHoldDefs() []Def {
 	return from(ExpiryHoldSince,

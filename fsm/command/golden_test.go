@@ -15,6 +15,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 // fill sets every field under v to a value that is not zero and depends only on the order of the fields, so that a golden file shows
@@ -112,7 +113,7 @@ func golden(t *testing.T, d Def, version uint16) {
 func TestGoldenOperation(t *testing.T) {
 	var start gallery.OperationStart
 	n := 0
-	fill(reflect.ValueOf(&start).Elem(), &n, operationsSince)
+	fill(reflect.ValueOf(&start).Elem(), &n, feature.Operations)
 	raw, err := Marshal(&ExpireClaims{})
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 func repositoryDefs() []Def {
@@ -54,7 +55,7 @@ type RepositoryCondemn struct {
 }
 
 // InlineListSince is the cluster version from which garbage collection works without writing to the store.
-const InlineListSince = 11
+const InlineListSince = feature.InlineDeletionList
 
 // RepositorySwept ends a collection: its keys are deleted. Tombstones up to the Condemn's index go with it.
 type RepositorySwept struct {

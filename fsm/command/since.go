@@ -8,6 +8,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/feature"
 )
 
 // A field that a body gained after its kind was released carries `since:"N"`: from cluster version N on it may be written.
@@ -124,16 +125,16 @@ func Needs(h Header, c Command) uint32 {
 		n = max(n, ActivitySince)
 	}
 	if h.Operation != nil {
-		n = max(n, operationsSince, used(reflect.ValueOf(h.Operation)))
+		n = max(n, feature.Operations, used(reflect.ValueOf(h.Operation)))
 	}
 	if namesStoredBytes(c) { // older nodes refuse the name
-		n = max(n, 11)
+		n = max(n, feature.StoredBytes)
 	}
 	if namesSubscriptionDeployment(c) {
-		n = max(n, subscriptionDeploymentsSince)
+		n = max(n, feature.SubscriptionDeployments)
 	}
 	if put, ok := c.(*AssignmentPut); ok && put.Assignment.Role == rbac.ImagePublisher {
-		n = max(n, rbac.ImagePublisherSince)
+		n = max(n, feature.ImagePublisher)
 	}
 	if put, ok := c.(*ImagePut); ok {
 		for _, feature := range put.Image.Features { // older nodes refuse leading zeros here

@@ -3,10 +3,11 @@ package command
 import (
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 // StoreOperationsSince is the cluster version that added draining, tracking of served stores and read repair.
-const StoreOperationsSince = 10
+const StoreOperationsSince = feature.StoreOperations
 
 func storeOperationDefs() []Def {
 	return from(StoreOperationsSince,

@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // Archive stores the events that leave the state.
@@ -24,7 +25,7 @@ func NewWithArchive(a Archive) *Machine {
 // newEvent describes a user command, from the state before it runs. Events are part of the state hash, so changing any
 // of this text needs a new cluster version.
 func (e *entry) newEvent(c command.UserCommand) *gallery.Event {
-	if !e.knows(command.ActivitySince) {
+	if !e.knows(feature.ActivityLog) {
 		return nil
 	}
 	action := c.Action(e.Tx)

@@ -1,6 +1,9 @@
 package machine
 
-import "loggia/fsm/command"
+import (
+	"loggia/fsm/command"
+	"loggia/internal/feature"
+)
 
 // admissionRules decide, in order, whether a user command may run. A rule reads e.action and the state before the change,
 // and writes nothing. Node reports bypass the rules, so replication and repair always continue.
@@ -18,7 +21,7 @@ func (e *entry) admit(c command.Command) error {
 	if e.action == nil {
 		return nil
 	}
-	if !e.knows(10) {
+	if !e.knows(feature.Admission) {
 		// Older releases had only quotas, and reported them after most of the handler's checks. The kind of a remembered
 		// error is part of the state hash, so their entries must keep that order.
 		e.lateRefusal = checkQuota(e, c)

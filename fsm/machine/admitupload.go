@@ -6,12 +6,13 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // admitUpload refuses a new upload, before any data is stored, if its disk could not be used. Imports are uploads too.
 func (e *entry) admitUpload(c *command.UploadOpen) error {
 	sub := e.SubscriptionOfUpload(c.Target)
-	if e.knows(11) {
+	if e.knows(feature.UploadAdmission) {
 		return cmp.Or(e.admitUploadTarget(c.Target, c), e.checkStorageLeft(sub, c.Region, c.Target))
 	}
 	if strings.Contains(c.Target, "/versions/") && e.lockableScope(c.Target) == "" {
@@ -19,7 +20,7 @@ func (e *entry) admitUpload(c *command.UploadOpen) error {
 			return err
 		}
 	}
-	if c.Content != gallery.ContentDisk || !e.knows(10) {
+	if c.Content != gallery.ContentDisk || !e.knows(feature.Admission) {
 		return nil
 	}
 	return e.checkDiskSize(sub, c.Region, c.Size)

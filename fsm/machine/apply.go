@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // apply writes one entry. Its error is fatal; a business failure is in the result, and has changed nothing but
@@ -114,11 +115,11 @@ func remember(tx *state.Tx, requestID string, r command.Result) error {
 		return nil
 	}
 	c := tx.Cluster()
-	if tx.Meta().Requests >= MaxRequests && c != nil && c.Version >= 8 {
+	if tx.Meta().Requests >= MaxRequests && c != nil && c.Version >= feature.BoundedRequests {
 		return nil // it was refused for that: what is remembered would fill the room that becomes free
 	}
 	var words []byte
-	if r.Err != nil && c != nil && c.Version >= 8 {
+	if r.Err != nil && c != nil && c.Version >= feature.BoundedRequests {
 		var err error
 		if words, err = command.Marshal(r.Err); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 // repositoryChecked keeps the report of a turn, and what is remembered beyond it: rounds, repairs, and when something was bad last.
@@ -38,7 +39,7 @@ func repositoryChecked(e *entry, c *command.RepositoryChecked) (*none, error) {
 	}
 	row := *old
 	row.Checked = &now
-	if e.knows(7) && slices.ContainsFunc(now.Damaged, func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }) {
+	if e.knows(feature.RecheckOnDamage) && slices.ContainsFunc(now.Damaged, func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }) {
 		row.Epoch = e.Index() // copies and uploads that rely on it look again (D5)
 	}
 	e.concludeRepair(&row)

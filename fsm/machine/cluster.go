@@ -4,6 +4,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func clusterInit(e *entry, c *command.ClusterInit) (*gallery.Cluster, error) {
@@ -15,7 +16,7 @@ func clusterInit(e *entry, c *command.ClusterInit) (*gallery.Cluster, error) {
 	row.Version = max(row.Version, 1)
 	row.Bootstrapped, row.CollectionOff, row.Recovered, row.ExpiryHold = zeroTime, false, zeroTime, nil
 	state.Put(e.Tx, &row)
-	if row.Version >= 2 {
+	if row.Version >= feature.Tenancy {
 		e.introduce(&row)
 	}
 	return &row, nil
@@ -26,16 +27,16 @@ func clusterSetVersion(e *entry, c *command.ClusterSetVersion) (*none, error) {
 		if c.Version < row.Version {
 			return invalid("", "version", "it is %d and cannot be lowered", row.Version)
 		}
-		if row.Version < 2 && c.Version >= 2 {
+		if row.Version < feature.Tenancy && c.Version >= feature.Tenancy {
 			e.introduce(row)
 		}
-		if row.Version < 9 && c.Version >= 9 && row.Generation > 1 { // it was recovered by nodes that knew nothing of doubts
+		if row.Version < feature.ReindexOnRecovery && c.Version >= feature.ReindexOnRecovery && row.Generation > 1 { // it was recovered by nodes that knew nothing of doubts
 			e.doubt(row)
 		}
-		if c.Version >= command.ExpiryHoldSince {
+		if c.Version >= feature.ExpiryHold {
 			row.ExpiryHold = e.ExpiryHold() // older versions only imply it
 		}
-		if row.Version < command.AdoptionSince && c.Version >= command.AdoptionSince && !row.Recovered.IsZero() {
+		if row.Version < feature.Adoption && c.Version >= feature.Adoption && !row.Recovered.IsZero() {
 			e.doubtUnknownRepositories(e.Stores("")...)
 		}
 		row.Version = c.Version
@@ -49,14 +50,14 @@ func clusterSetGeneration(e *entry, c *command.ClusterSetGeneration) (*none, err
 			return invalid("", "generation", "it is %d and only grows", row.Generation)
 		}
 		row.Generation = c.Generation
-		row.CollectionOff = row.CollectionOff || e.knows(3)
-		if e.knows(9) {
+		row.CollectionOff = row.CollectionOff || e.knows(feature.GarbageCollection)
+		if e.knows(feature.ReindexOnRecovery) {
 			e.doubt(row)
 		}
-		if e.knows(command.AdoptionSince) {
+		if e.knows(feature.Adoption) {
 			e.doubtUnknownRepositories(e.Stores("")...)
 		}
-		if e.knows(command.ExpiryHoldSince) {
+		if e.knows(feature.ExpiryHold) {
 			row.ExpiryHold = &gallery.ExpiryHold{Reason: gallery.HoldRecovery, Since: e.Now()}
 		}
 		return nil

@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func encryptionSetPut(e *entry, c *command.EncryptionSetPut) (*gallery.EncryptionSet, error) {
@@ -143,7 +144,7 @@ func (e *entry) removeEncryptionSet(set *gallery.EncryptionSet) {
 func (e *entry) onlyDataKeyIn(set *gallery.EncryptionSet, region gallery.RegionName) bool {
 	regions := e.dataKeyRegions(set)
 	usableElsewhere := func(other gallery.RegionName) bool {
-		return other != region && (!e.knows(command.KeyHealthSince) || !set.KeyIn(other).Unreadable && len(e.Nodes(other)) > 0)
+		return other != region && (!e.knows(feature.KeyHealth) || !set.KeyIn(other).Unreadable && len(e.Nodes(other)) > 0)
 	}
 	return slices.Contains(regions, region) && !slices.ContainsFunc(regions, usableElsewhere)
 }

@@ -6,13 +6,14 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // clockTolerance is how far the state's time may be ahead of a confirmed time without being moved back.
 const clockTolerance = 30 * time.Second
 
 // expiryHeld reports whether apply must not delete anything by age or policy.
-func (e *entry) expiryHeld() bool { return e.knows(command.ExpiryHoldSince) && e.ExpiryHold() != nil }
+func (e *entry) expiryHeld() bool { return e.knows(feature.ExpiryHold) && e.ExpiryHold() != nil }
 
 func expiryHold(e *entry, c *command.ExpiryHold) (*none, error) {
 	return nil, e.changeCluster(func(row *gallery.Cluster) error {

@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func galleryPut(e *entry, c *command.GalleryPut) (*gallery.Gallery, error) {
@@ -41,7 +42,7 @@ func galleryPut(e *entry, c *command.GalleryPut) (*gallery.Gallery, error) {
 
 // newGallery checks a gallery that is created against its subscription and its resource group.
 func (e *entry) newGallery(row *gallery.Gallery) error {
-	if !e.knows(2) {
+	if !e.knows(feature.Tenancy) {
 		return nil
 	}
 	name := row.Ref.String()

@@ -4,6 +4,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func groupPut(e *entry, c *command.GroupPut) (*gallery.ResourceGroup, error) {
@@ -99,7 +100,7 @@ func groupDelete(e *entry, c *command.GroupDelete) (*command.GroupDeleted, error
 	}
 	row := *old
 	row.Deleting = true
-	if e.knows(11) { // for the events of later sweeps, which the leader proposes
+	if e.knows(feature.GroupDeleter) { // for the events of later sweeps, which the leader proposes
 		row.UpdatedBy = e.Principal
 	}
 	if id := e.waitForGroup(old.Ref); id != "" {

@@ -6,6 +6,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func nodeJoin(e *entry, c *command.NodeJoin) (*gallery.Node, error) {
@@ -87,7 +88,7 @@ func nodeRemove(e *entry, c *command.NodeRemove) (*none, error) {
 	for _, r := range e.RepositoriesOfNode(c.ID) {
 		e.stopCollecting(r)
 	}
-	if e.knows(command.StoreOperationsSince) {
+	if e.knows(feature.StoreOperations) {
 		e.setServed(row.Region, &command.StoresServed{Node: c.ID})
 	}
 	e.expel(row)
@@ -97,7 +98,7 @@ func nodeRemove(e *entry, c *command.NodeRemove) (*none, error) {
 // expel deletes a node, and notes that it is not to be let in again.
 func (e *entry) expel(n *gallery.Node) {
 	state.Delete(e.Tx, n)
-	if e.knows(8) {
+	if e.knows(feature.RemovedNodes) {
 		c := *e.Cluster()
 		c.Removed = append(slices.Clone(c.Removed[max(0, len(c.Removed)+1-gallery.MaxRemoved):]), n.ID)
 		state.Put(e.Tx, &c)

@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // begin prepares the operation that a header asks for. It has ended with the entry, unless a handler lets it wait.
@@ -255,7 +256,7 @@ func (e *entry) timeOut(o *gallery.Operation) {
 	message := state.DataTimeoutMessage
 	if o.Group != nil {
 		message = fmt.Sprintf("after %s the resource group is not empty", gallery.OperationLife)
-	} else if !e.knows(state.UnhashedTextSince) {
+	} else if !e.knows(feature.UnhashedText) {
 		message = state.LegacyDataTimeoutMessage
 	}
 	o.Fail(e.Now(), gallery.CodeTimedOut, message)

@@ -4,15 +4,15 @@ import (
 	"cmp"
 	"slices"
 
-	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // place assigns stores to a disk's incomplete replicas and keeps one move for each complete replica on a draining
 // store. It never removes a complete replica.
 func (e *entry) place(disk gallery.DiskID) {
-	if !e.knows(command.StoreOperationsSince) {
+	if !e.knows(feature.StoreOperations) {
 		return
 	}
 	for _, r := range e.ReplicasOfDisk(disk) {
@@ -33,7 +33,7 @@ func (e *entry) place(disk gallery.DiskID) {
 // healthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version 10 on,
 // readable and not known to be damaged. A handler that makes a replica healthy must settle its disk.
 func (e *entry) healthy(r *gallery.Replica) bool {
-	return r.Whole() && (!e.knows(command.StoreOperationsSince) || r.Reason != gallery.ReasonDamaged && e.Readable(r))
+	return r.Whole() && (!e.knows(feature.StoreOperations) || r.Reason != gallery.ReasonDamaged && e.Readable(r))
 }
 
 func (e *entry) mustMove(r *gallery.Replica) bool {
@@ -132,7 +132,7 @@ func (e *entry) bestStore(k gallery.ReplicaKey, eligible func(*gallery.Store) bo
 
 // placeRegion revisits placement after a store of the region changed.
 func (e *entry) placeRegion(region gallery.RegionName) {
-	if !e.knows(command.StoreOperationsSince) {
+	if !e.knows(feature.StoreOperations) {
 		return
 	}
 	unsettled := func(r *gallery.Replica) bool {

@@ -5,6 +5,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // plan makes the replica rows of a disk what its versions and snapshots want, the largest count of each region and class. New rows are Unknown.
@@ -19,7 +20,7 @@ func (e *entry) plan(disk gallery.DiskID) {
 // planForOne is plan after a single version or snapshot was written or deleted. The caller updates the operations of that
 // resource. Those of the others, which may be thousands, are visited only if a replica changed.
 func (e *entry) planForOne(disk gallery.DiskID) {
-	if !e.knows(10) {
+	if !e.knows(feature.ReplicaSets) {
 		e.plan(disk)
 		return
 	}
@@ -66,7 +67,7 @@ func (e *entry) slots(disk gallery.DiskID, t gallery.TargetRegion) []gallery.Slo
 			kept = append(kept, gallery.Slot{Number: r.Key.Slot, Store: r.Store})
 		}
 	}
-	if !e.knows(10) { // from version 10 on, place assigns the stores of new slots
+	if !e.knows(feature.ReplicaSets) { // from version 10 on, place assigns the stores of new slots
 		if placed, err := gallery.Slots(t, e.storesOf(t.Region), kept...); err == nil {
 			return placed
 		}
@@ -188,7 +189,7 @@ func (e *entry) remove(r *gallery.Replica) {
 		t := &gallery.Tombstone{Repository: r.Repository(), Index: e.Index(), Disk: r.Key.Disk, Time: e.Now()}
 		if d := e.Disk(r.Key.Disk); d != nil && held {
 			t.Root = d.Root
-			if e.knows(3) {
+			if e.knows(feature.GarbageCollection) {
 				t.Table = r.Table
 			}
 		}

@@ -6,6 +6,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func nameReserved(ref gallery.VersionRef, by *gallery.DeletedVersion) error {
@@ -22,7 +23,7 @@ func (e *entry) recordPurge(ref gallery.VersionRef, caller, why string) {
 
 // purgeWithParent purges a version whose definition or resource group is deleted.
 func (e *entry) purgeWithParent(d *gallery.DeletedVersion, caller, why string) {
-	if e.knows(11) {
+	if e.knows(feature.PurgeRight) {
 		e.recordPurge(d.Version.Ref, caller, why)
 	}
 	e.purgeVersion(d)
@@ -30,7 +31,7 @@ func (e *entry) purgeWithParent(d *gallery.DeletedVersion, caller, why string) {
 
 // noteSoftDeleteOff marks the event of a gallery write that turns soft delete off.
 func (e *entry) noteSoftDeleteOff(row, old *gallery.Gallery) {
-	if e.knows(11) && old.SoftDeletePolicy().Enabled && !row.SoftDeletePolicy().Enabled {
+	if e.knows(feature.PurgeRight) && old.SoftDeletePolicy().Enabled && !row.SoftDeletePolicy().Enabled {
 		e.event.Note = strings.TrimSuffix("soft delete turned off; "+e.event.Note, "; ")
 	}
 }

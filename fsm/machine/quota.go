@@ -3,6 +3,7 @@ package machine
 import (
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // checkQuota refuses a command that would create one resource too many. Updates are never refused. Bounds within a single
@@ -11,7 +12,7 @@ func checkQuota(e *entry, c command.Command) error {
 	switch c := c.(type) {
 	case *command.GalleryPut:
 		g := &c.Gallery
-		if e.knows(2) && e.Gallery(g.Ref) == nil {
+		if e.knows(feature.Tenancy) && e.Gallery(g.Ref) == nil {
 			return e.regionalQuota(gallery.QuotaGalleries, g.Ref.Subscription, g.Location, g.Ref.String(), "galleries")
 		}
 	case *command.ImagePut:
@@ -54,7 +55,7 @@ func checkQuota(e *entry, c command.Command) error {
 
 func (e *entry) definitionQuota(ref gallery.ImageRef, home gallery.RegionName) error {
 	g := e.Gallery(ref.GalleryRef)
-	if !e.knows(2) || g == nil || e.Image(ref) != nil {
+	if !e.knows(feature.Tenancy) || g == nil || e.Image(ref) != nil {
 		return nil
 	}
 	ref.GalleryRef = g.Ref // the stored spelling
@@ -63,11 +64,11 @@ func (e *entry) definitionQuota(ref gallery.ImageRef, home gallery.RegionName) e
 
 // isNewVersion reports whether a write would add to the counts. From cluster version 11 on, a soft-deleted version is counted already.
 func (e *entry) isNewVersion(ref gallery.VersionRef) bool {
-	return e.Version(ref) == nil && (!e.knows(11) || e.DeletedVersion(ref) == nil)
+	return e.Version(ref) == nil && (!e.knows(feature.WiderQuotas) || e.DeletedVersion(ref) == nil)
 }
 
 func (e *entry) versionQuota(ref gallery.VersionRef, home gallery.RegionName) error {
-	if !e.knows(2) || !e.isNewVersion(ref) {
+	if !e.knows(feature.Tenancy) || !e.isNewVersion(ref) {
 		return nil
 	}
 	if ref.Kind == gallery.ArtifactApplication {
@@ -75,7 +76,7 @@ func (e *entry) versionQuota(ref gallery.VersionRef, home gallery.RegionName) er
 		if live >= gallery.MaxAppVersions {
 			return fail(gallery.ErrQuota, ref.String(), "an application has at most %d versions", gallery.MaxAppVersions)
 		}
-		if e.knows(11) && live+len(e.DeletedVersionsOfImage(ref.ImageRef)) >= gallery.MaxAppVersions {
+		if e.knows(feature.WiderQuotas) && live+len(e.DeletedVersionsOfImage(ref.ImageRef)) >= gallery.MaxAppVersions {
 			return fail(gallery.ErrQuota, ref.String(),
 				"an application has at most %d versions, including soft-deleted ones; purge some", gallery.MaxAppVersions)
 		}

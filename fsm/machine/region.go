@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func regionPut(e *entry, c *command.RegionPut) (*gallery.Region, error) {
@@ -62,7 +63,7 @@ func (e *entry) regionFree(name gallery.RegionName) error {
 	if n := e.Nodes(name); len(n) > 0 {
 		hasNodes = fail(gallery.ErrInUse, string(name), "it has %s", some(n, "node", func(n *gallery.Node) string { return string(n.ID) }))
 	}
-	if e.knows(11) { // the nodes come last, since moving the data needs them
+	if e.knows(feature.RegionDrain) { // the nodes come last, since moving the data needs them
 		return cmp.Or(e.checkNoVersionNeeds(name), e.checkNoDataIn(name), hasNodes)
 	}
 	if v := e.VersionsOfRegion(name); len(v) > 0 {

@@ -4,6 +4,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // regionalQuota refuses a new resource if the subscription is at its limit in the region.
@@ -13,7 +14,7 @@ func (e *entry) regionalQuota(name gallery.QuotaName, sub gallery.SubscriptionID
 		return nil
 	}
 	advice := ""
-	if e.knows(10) { // the text of older errors can be part of the state
+	if e.knows(feature.Admission) { // the text of older errors can be part of the state
 		advice = "; delete some, or ask an operator to raise the quota " + string(name)
 	}
 	if name == gallery.QuotaVersions && e.QuotaUsed(name, sub, at) > int64(e.VersionsIn(sub, at)) {
@@ -26,7 +27,7 @@ func (e *entry) regionalQuota(name gallery.QuotaName, sub gallery.SubscriptionID
 func checkDiskQuotas(e *entry, c command.Command) error {
 	switch c := c.(type) {
 	case *command.VersionPut:
-		if v := &c.Version; e.isNewVersion(v.Ref) && (v.Ref.Kind == gallery.ArtifactImage || e.knows(11)) {
+		if v := &c.Version; e.isNewVersion(v.Ref) && (v.Ref.Kind == gallery.ArtifactImage || e.knows(feature.WiderQuotas)) {
 			return e.checkDiskSize(v.Ref.Subscription, v.Location, e.largest(v.Disks))
 		}
 	case *command.SnapshotPut:

@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func replicaClaim(e *entry, c *command.ReplicaClaim) (*command.ReplicaGranted, error) {
@@ -39,7 +40,7 @@ func replicaClaim(e *entry, c *command.ReplicaClaim) (*command.ReplicaGranted, e
 		row.Started = e.Now()
 	}
 	state.Put(e.Tx, &row)
-	if e.knows(5) {
+	if e.knows(feature.SpareLastReplica) {
 		e.settle(row.Key.Disk) // one that is made from what is left somewhere still has no source
 		row = *e.Replica(row.Key)
 	}
@@ -183,12 +184,12 @@ func replicaMarkLost(e *entry, c *command.ReplicaMarkLost) (*gallery.Replica, er
 		return nil, fail(gallery.ErrConflict, c.Replica.String(), "it is %s", r.State)
 	}
 	last := !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool { return o.Key != r.Key && o.Whole() })
-	if last && (c.Spare || e.knows(5) && r.State == gallery.ReplicaRetiring) {
+	if last && (c.Spare || e.knows(feature.SpareLastReplica) && r.State == gallery.ReplicaRetiring) {
 		return nil, fail(gallery.ErrNotAllowed, c.Replica.String(), "the disk has no other complete replica")
 	}
 	row := gallery.Replica{Key: r.Key, Domain: r.Domain, Store: r.Store, State: gallery.ReplicaUnknown,
 		Reason: c.Reason, LastError: c.Error, Wanted: r.Wanted, Priority: r.Priority}
-	if e.knows(5) {
+	if e.knows(feature.SpareLastReplica) {
 		row.Table = r.Table // it was whole once
 	}
 	state.Put(e.Tx, &row)

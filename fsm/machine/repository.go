@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
 // changeSegments changes a repository's live segments, if its epoch has not moved and those to remove are live (D5).
@@ -39,10 +40,10 @@ func (e *entry) changeSegments(k gallery.RepositoryKey, epoch uint64, add []gall
 	if len(kept) > gallery.MaxSegments {
 		return fail(gallery.ErrLimit, "", "%d live segments, at most %d: merge them", len(kept), gallery.MaxSegments)
 	}
-	if len(add) > 0 || len(remove) > 0 || e.knows(3) {
+	if len(add) > 0 || len(remove) > 0 || e.knows(feature.GarbageCollection) {
 		row := *old
 		row.Segments = kept
-		if e.knows(3) {
+		if e.knows(feature.GarbageCollection) {
 			row.Changed = e.Index()
 		}
 		state.Put(e.Tx, &row)
@@ -56,7 +57,7 @@ func repositoryCompact(e *entry, c *command.RepositoryCompact) (*gallery.Reposit
 	if e.Store(c.Repository.Store) == nil {
 		return nil, notFound("store", c.Repository.Store)
 	}
-	if e.knows(3) {
+	if e.knows(feature.GarbageCollection) {
 		if _, err := e.collecting(c.Repository, c.Claim); err != nil {
 			return nil, err
 		}
@@ -64,7 +65,7 @@ func repositoryCompact(e *entry, c *command.RepositoryCompact) (*gallery.Reposit
 	if err := e.changeSegments(c.Repository, c.Epoch, c.Add, c.Remove); err != nil {
 		return nil, named(err, repositoryName(c.Repository))
 	}
-	if e.knows(4) && len(c.Remove) > 0 { // what is lost goes with them: copies and uploads that relied on it look again
+	if e.knows(feature.Scrubs) && len(c.Remove) > 0 { // what is lost goes with them: copies and uploads that relied on it look again
 		row := *e.Repository(c.Repository)
 		row.Epoch = e.Index()
 		state.Put(e.Tx, &row)
@@ -93,7 +94,7 @@ func repositoryCondemn(e *entry, c *command.RepositoryCondemn) (*gallery.Reposit
 	if old.Condemned != nil {
 		return nil, fail(gallery.ErrConflict, repositoryName(c.Repository), "the collection of epoch %d has not ended", old.Condemned.Epoch)
 	}
-	if e.knows(3) {
+	if e.knows(feature.GarbageCollection) {
 		if err := e.mayCondemn(c, old); err != nil {
 			return nil, err
 		}
@@ -119,7 +120,7 @@ func repositorySwept(e *entry, c *command.RepositorySwept) (*none, error) {
 		return nil, fail(gallery.ErrStaleRepository, repositoryName(c.Repository), "no collection of epoch %d is under way", c.Epoch)
 	}
 	accounted := c.Epoch
-	if e.knows(3) {
+	if e.knows(feature.GarbageCollection) {
 		if _, err := e.collecting(c.Repository, c.Claim); err != nil {
 			return nil, err
 		}

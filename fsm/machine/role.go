@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/feature"
 )
 
 func rolePut(e *entry, c *command.RolePut) (*gallery.RoleDefinition, error) {
@@ -56,7 +57,7 @@ func (e *entry) fitRole(row, old *gallery.RoleDefinition) error {
 // isBuiltInRole reports whether the entry's cluster version has a built-in role with this id.
 func (e *entry) isBuiltInRole(id string) bool {
 	role, ok := rbac.BuiltInByID(id)
-	return ok && (role.ID != rbac.ImagePublisher || e.knows(rbac.ImagePublisherSince))
+	return ok && (role.ID != rbac.ImagePublisher || e.knows(feature.ImagePublisher))
 }
 
 func roleDelete(e *entry, c *command.RoleDelete) (*none, error) {

@@ -4,10 +4,11 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func (e *entry) softDeletePolicy(ref gallery.GalleryRef) gallery.SoftDeletePolicy {
-	if g := e.Gallery(ref); g != nil && e.knows(10) {
+	if g := e.Gallery(ref); g != nil && e.knows(feature.SoftDelete) {
 		return g.SoftDeletePolicy()
 	}
 	return gallery.SoftDeletePolicy{}

@@ -4,6 +4,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func storePut(e *entry, c *command.StorePut) (*gallery.Store, error) {
@@ -27,12 +28,12 @@ func storePut(e *entry, c *command.StorePut) (*gallery.Store, error) {
 	if row.State == "" {
 		row.State = gallery.StoreOK
 	}
-	if e.knows(command.AdoptionSince) && !e.Cluster().Recovered.IsZero() && e.Store(row.ID) == nil {
+	if e.knows(feature.Adoption) && !e.Cluster().Recovered.IsZero() && e.Store(row.ID) == nil {
 		e.doubtUnknownRepositories(&row)
 	}
 	state.Put(e.Tx, &row)
 	for _, r := range e.ReplicasOfRegion(row.Region) {
-		if r.Store == "" && !e.knows(10) {
+		if r.Store == "" && !e.knows(feature.StoreOperations) {
 			e.plan(r.Key.Disk)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error) {
@@ -15,7 +16,7 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 		if u.Domain != c.Domain || u.Region != c.Region || u.Size != c.Size || u.Kind != c.Content {
 			return nil, fail(gallery.ErrConflict, name, "another upload has this id")
 		}
-		if u.State == gallery.UploadOpen && e.knows(11) { // a lock or a quota may have come since
+		if u.State == gallery.UploadOpen && e.knows(feature.UploadAdmission) { // a lock or a quota may have come since
 			if err := e.admitUploadTarget(u.Target, c); err != nil {
 				return nil, err
 			}
@@ -112,7 +113,7 @@ func uploadAbandon(e *entry, c *command.UploadAbandon) (*none, error) {
 	if u.State == gallery.UploadAbandoned {
 		return nil, nil
 	}
-	if u.State == gallery.UploadCompleted && e.knows(11) && !e.Referred(u.Disk) {
+	if u.State == gallery.UploadCompleted && e.knows(feature.UploadAdmission) && !e.Referred(u.Disk) {
 		e.discard(u)
 		return nil, nil
 	}
@@ -150,7 +151,7 @@ func (e *entry) discard(u *gallery.Upload) {
 
 // discardImports frees the data of the unfinished imports of a resource that is deleted.
 func (e *entry) discardImports(sub gallery.SubscriptionID, id string) {
-	if !e.knows(11) {
+	if !e.knows(feature.UploadAdmission) {
 		return
 	}
 	for _, u := range e.UnusedUploads(sub) {

@@ -6,6 +6,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // writesPerRecord bounds the size of a row.
@@ -14,7 +15,7 @@ const writesPerRecord = 128
 // recordUsage preserves, for cost reports, what a change from old to next removes from the state.
 // It must run before the replicas are planned again. next is nil for a deletion.
 func (e *entry) recordUsage(old, next *gallery.ImageVersion) {
-	if old == nil || len(old.Imports) > 0 || !e.knows(10) {
+	if old == nil || len(old.Imports) > 0 || !e.knows(feature.UsageRecords) {
 		return
 	}
 	var remaining []gallery.TargetRegion

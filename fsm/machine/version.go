@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) {
@@ -200,7 +201,7 @@ func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
 			}
 		}
 	}
-	if !home && e.knows(11) && old != nil && !old.TargetsHome() {
+	if !home && e.knows(feature.RegionDrain) && old != nil && !old.TargetsHome() {
 		return nil // its home region was drained or removed
 	}
 	if !home && e.Region(row.Location) != nil {
@@ -216,7 +217,7 @@ func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
 // From cluster version 10 on, only the per-region limit of Validate applies.
 func (e *entry) checkReplicas(row, old *gallery.ImageVersion) error {
 	n := copies(row)
-	if !e.knows(2) || e.knows(10) || n <= gallery.MaxVersionReplicas || old != nil && n <= copies(old) {
+	if !e.knows(feature.Tenancy) || e.knows(feature.ReplicaSets) || n <= gallery.MaxVersionReplicas || old != nil && n <= copies(old) {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrQuota, Field: targetsField,
@@ -246,7 +247,7 @@ func (e *entry) checkDropped(row, old *gallery.ImageVersion) error {
 	}
 	var dropped []string
 	for _, was := range old.Publishing.ReplicaSets() {
-		if _, stays := row.Publishing.Target(was.Region); stays && e.knows(10) {
+		if _, stays := row.Publishing.Target(was.Region); stays && e.knows(feature.ReplicaSets) {
 			continue
 		}
 		keep := row.Publishing.ReplicasIn(was.Region, was.StorageClass)
@@ -295,7 +296,7 @@ func versionDelete(e *entry, c *command.VersionDelete) (*none, error) {
 // mayDelete refuses to delete a version that is guarded until its end of life.
 func (e *entry) mayDelete(row *gallery.ImageVersion) error {
 	kind := gallery.ErrNotAllowed
-	if e.knows(2) {
+	if e.knows(feature.Tenancy) {
 		kind = gallery.ErrBlockedBeforeEOL
 	}
 	if end := row.Publishing.EndOfLife; row.Safety.BlockDeletionBeforeEndOfLife && e.Now().Before(end) {

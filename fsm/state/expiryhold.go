@@ -3,8 +3,8 @@ package state
 import (
 	"time"
 
-	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // ExpiryHold returns the hold on expiry, or nil.
@@ -16,7 +16,7 @@ func (v *View) ExpiryHold() *gallery.ExpiryHold {
 	switch {
 	case c == nil:
 		return nil
-	case c.Version < command.ExpiryHoldSince && c.CollectionOff && c.Generation > 1:
+	case c.Version < feature.ExpiryHold && c.CollectionOff && c.Generation > 1:
 		return &gallery.ExpiryHold{Reason: gallery.HoldRecovery, Since: c.Recovered}
 	}
 	return c.ExpiryHold

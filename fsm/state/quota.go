@@ -1,6 +1,9 @@
 package state
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
 var quotas = &table[gallery.Quota]{name: "quota", key: func(q *gallery.Quota) []byte { return quotaKey(q.Key) }}
 
@@ -35,7 +38,7 @@ func (v *View) QuotaUsed(name gallery.QuotaName, sub gallery.SubscriptionID, at 
 		return int64(v.DefinitionsIn(sub, at))
 	case gallery.QuotaVersions:
 		n := v.VersionsIn(sub, at)
-		if c := v.Cluster(); c != nil && c.Version >= 11 {
+		if c := v.Cluster(); c != nil && c.Version >= feature.WiderQuotas {
 			n += v.rowsIn(key(tallyDeletedHomes, sub), at)
 		}
 		return int64(n)

@@ -5,11 +5,12 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // UnhashedTextSince is the cluster version from which the hash omits the messages that apply writes into rows, so
 // that releases may word them differently. To reword one, keep its old text for entries below this version.
-const UnhashedTextSince = 11
+const UnhashedTextSince = feature.UnhashedText
 
 // The message of an operation whose data did not arrive in time, and its text below UnhashedTextSince.
 const (

@@ -1,10 +1,12 @@
 package rbac
 
+import "loggia/internal/feature"
+
 // ImagePublisher is the id of a built-in role that Azure lacks. It exists from cluster version ImagePublisherSince.
 // A custom role of an earlier release can have the same name, and keeps it.
 const (
 	ImagePublisher      = "5f0c6a5e-7b1d-4c39-9a48-6d2e1b7c90a4"
-	ImagePublisherSince = 11
+	ImagePublisherSince = feature.ImagePublisher
 )
 
 // ActionCreateVersion allows adding an image version without the right to change one. Only a role that names it

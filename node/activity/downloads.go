@@ -17,6 +17,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 const (
@@ -77,7 +78,7 @@ func (c *Counter) Add(use audit.Use) {
 // versionOf returns the version with an ARM id, if the cluster counts downloads.
 func versionOf(v *state.View, text string) *gallery.ImageVersion {
 	id, err := armid.ParseID(text)
-	if cluster := v.Cluster(); err != nil || cluster == nil || cluster.Version < command.DownloadsSince {
+	if cluster := v.Cluster(); err != nil || cluster == nil || cluster.Version < feature.DownloadCounts {
 		return nil
 	}
 	name := strings.Join(id.Names(), "/")

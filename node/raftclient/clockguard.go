@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/internal/steady"
 )
 
@@ -49,11 +50,11 @@ func (g *ClockGuard) dueHold() *command.ExpiryHold {
 	if from, to := g.clock.Unconfirmed(); hold == nil && to.Sub(from) > maxUnconfirmedJump {
 		hold = &command.ExpiryHold{Reason: gallery.HoldClock,
 			Detail: fmt.Sprintf("from %s to %s", from.UTC().Format(time.RFC3339), to.UTC().Format(time.RFC3339))}
-		if cluster.Version < command.ExpiryHoldSince && g.deferred.CompareAndSwap(nil, hold) {
+		if cluster.Version < feature.ExpiryHold && g.deferred.CompareAndSwap(nil, hold) {
 			g.log.Warn("the clock jumped; this process holds expiry until the cluster upgrade is finished", "jump", hold.Detail)
 		}
 	}
-	if cluster.Version < command.ExpiryHoldSince {
+	if cluster.Version < feature.ExpiryHold {
 		return nil
 	}
 	return hold

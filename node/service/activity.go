@@ -8,9 +8,9 @@ import (
 
 	"loggia/api/audit"
 	"loggia/api/authn"
-	"loggia/api/v1"
-	"loggia/fsm/command"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // ActivityLog is this node's copy of the activity log.
@@ -36,7 +36,7 @@ func (s *Activity) Activity(ctx context.Context, q v1.ActivityQuery) (v1.Activit
 	}
 	if !s.logsActivity() {
 		return v1.ActivityPage{}, errorf(gallery.ErrNotAllowed,
-			"the activity log starts with cluster version %d; finish the upgrade first", command.ActivitySince)
+			"the activity log starts with cluster version %d; finish the upgrade first", feature.ActivityLog)
 	}
 	return s.o.Activity.Query(ctx, q, visible)
 }
@@ -76,5 +76,5 @@ func (s *Activity) VerifyActivity(ctx context.Context) (v1.ActivityVerified, err
 
 func (s *core) logsActivity() bool {
 	c := s.o.State().Cluster()
-	return c != nil && c.Version >= command.ActivitySince
+	return c != nil && c.Version >= feature.ActivityLog
 }

@@ -4,17 +4,15 @@ import (
 	"context"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
-
-// operationWarningsSince is the cluster version that introduced gallery.OperationStart.Warning.
-const operationWarningsSince = 10
 
 // SourceReplaced reports whether source, the disk that a version's source has now, differs from the version's disk.
 // It is false while the cluster version is too low to record a warning.
 func (s *Galleries) SourceReplaced(_ context.Context, version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
 	v := s.o.State()
 	now := v.Disk(source)
-	if now == nil || v.Cluster().Version < operationWarningsSince {
+	if now == nil || v.Cluster().Version < feature.OperationWarnings {
 		return false
 	}
 	for _, d := range version.Disks {

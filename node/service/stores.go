@@ -8,10 +8,11 @@ import (
 	"slices"
 
 	"loggia/api/resource"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // Stores implements manage.StoreAdmin.
@@ -78,7 +79,7 @@ func (s *Cluster) RemoveStore(ctx context.Context, region, name string, r v1.Sto
 		return v1.StoreRemoved{}, err
 	}
 	removed, err := put[command.RegionRemoved](ctx, s.core, &command.StoreRemove{ID: row.ID, Lost: r.Lost,
-		KeepLastCopies: r.Lost && !r.Force && v.Cluster().Version >= command.StoreOperationsSince})
+		KeepLastCopies: r.Lost && !r.Force && v.Cluster().Version >= feature.StoreOperations})
 	return v1.StoreRemoved{Replicas: removed.Replicas, LastCopies: v.LastCopies(row.ID)}, err
 }
 

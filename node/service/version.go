@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // Find looks up a version by its /v1 names, in the scope of the request, for a read of its bytes. The number may be
@@ -150,7 +151,7 @@ func (s *Galleries) Notes(ctx context.Context, v resource.Version) map[gallery.R
 // An import without an id is a new request to fetch a disk.
 func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write,
 	change resource.Change[gallery.ImageVersion]) (resource.Version, error) {
-	if c := s.o.State().Cluster(); w.AllowRemoval && c != nil && c.Version < allowRemovalSince {
+	if c := s.o.State().Cluster(); w.AllowRemoval && c != nil && c.Version < feature.AllowRemoval {
 		return s.updateWithStoredAllowance(ctx, ref, w, change)
 	}
 	before := s.o.State()
@@ -207,9 +208,6 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 	out.LostAliases = before.LostAliases(ref, &row.Publishing)
 	return out, nil
 }
-
-// allowRemovalSince is the cluster version that introduced command.VersionPut.AllowRemoval.
-const allowRemovalSince = 10
 
 // updateWithStoredAllowance implements Write.AllowRemoval for older cluster versions: it sets the flag of the
 // safety profile with the change, and clears it in a second write.

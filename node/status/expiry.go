@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"loggia/api/v1"
-	"loggia/fsm/command"
+	v1 "loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // expiryProblems reports a hold on expiry.
@@ -17,7 +17,7 @@ func expiryProblems(v *state.View, _ time.Time) []v1.Problem {
 		return nil
 	}
 	release := "loggia operator expiry resume"
-	if v.Cluster().Version < command.ExpiryHoldSince {
+	if v.Cluster().Version < feature.ExpiryHold {
 		release = "loggia operator gc on"
 	}
 	var cause, first string

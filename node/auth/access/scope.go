@@ -11,11 +11,8 @@ import (
 	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/feature"
 )
-
-// scopesSince is the cluster version from which all nodes honor the scope of a /v1 request. An older leader would
-// ignore the scope of a forwarded write and change the default subscription.
-const scopesSince = 10
 
 // In implements authz.Names.
 func (n Names) In(ctx context.Context, subscription, group string) (authz.Names, resource.Scope, error) {
@@ -36,14 +33,14 @@ func (n Names) In(ctx context.Context, subscription, group string) (authz.Names,
 		if scope.Subscription, err = findSubscription(v, p, subscription); err != nil {
 			return n, n.scope, err
 		}
-	} else if c.Version >= scopesSince {
+	} else if c.Version >= feature.RequestScopes {
 		scope.Subscription = ownSubscription(v, p)
 	}
 	otherGroup := group != "" && scope.Group.Fold() != gallery.DefaultGroup
-	if c.Version < scopesSince && (scope.Subscription != c.Subscription || otherGroup) {
+	if c.Version < feature.RequestScopes && (scope.Subscription != c.Subscription || otherGroup) {
 		return n, n.scope, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
 			"selecting a subscription or resource group needs cluster version %d, and the cluster is at %d; finish the upgrade first",
-			scopesSince, c.Version)}
+			feature.RequestScopes, c.Version)}
 	}
 	n.scope = scope
 	return n, scope, nil

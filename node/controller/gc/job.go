@@ -14,6 +14,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
 	"loggia/transfer/collect"
@@ -119,7 +120,7 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 		j.log.Warn("the store is full: collecting without repacking, using its reserved space")
 		counted, condemned, err = j.condemn(reserve.WithFloorAccess(ctx), report, metadataOnly)
 	}
-	if errors.Is(err, blobstore.ErrFull) && !j.purging() && j.o.Claims.Version() >= command.InlineListSince {
+	if errors.Is(err, blobstore.ErrFull) && !j.purging() && j.o.Claims.Version() >= feature.InlineDeletionList {
 		j.log.Warn("the store rejects every write: deleting unreferenced packs first, and updating the index later")
 		counted, condemned, err = j.condemn(ctx, report, noWrites)
 	}

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"time"
 
-	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
 	"loggia/transfer/buffer"
@@ -46,16 +46,13 @@ type Loop struct {
 // New returns a loop; Run makes it go.
 func New(o Options) *Loop {
 	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Now()}}
-	l.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Depot.Has(id) }, Since: since,
+	l.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Depot.Has(id) }, Since: feature.GarbageCollection,
 		Due: func(r *gallery.Repository, b schedule.Beginning, c *gallery.Cluster) (time.Time, bool) {
 			return l.due(r, b, c.CollectionOff)
 		},
 		Turn: l.turn, Pause: min(o.Grace/10+time.Second, time.Minute), Now: o.Now, Log: o.Log})
 	return l
 }
-
-// since is the cluster version from which collectors have claims.
-const since = 3
 
 // turn does one step for one repository.
 func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
@@ -70,7 +67,7 @@ const firstPart = 24
 func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.Time, bool) {
 	// A full store can keep a reindex from ending. An operator may then ask for a run that writes nothing.
 	unblocking := r.Condemned == nil && r.Due() && !r.Asked.Purge && r.Checked != nil && r.Checked.Failed &&
-		l.o.Claims.Version() >= command.InlineListSince
+		l.o.Claims.Version() >= feature.InlineDeletionList
 	switch {
 	case r.Claim != nil && r.Claim.Node != l.o.Self, r.Unsure && !r.Condemned.Inline() && !unblocking:
 		return time.Time{}, false

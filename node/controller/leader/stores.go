@@ -8,6 +8,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 const (
@@ -50,7 +51,7 @@ func (l *Leader) monitorStores(ctx context.Context) error {
 // withdrawals returns, for each node that may serve a store, the command to propose if it is unreachable.
 func (l *Leader) withdrawals() (reports []*command.StoresServed) {
 	v, _ := l.o.Watched()
-	if c := v.Cluster(); c == nil || c.Version < command.StoreOperationsSince {
+	if c := v.Cluster(); c == nil || c.Version < feature.StoreOperations {
 		return nil
 	}
 	for _, n := range v.Nodes("") {

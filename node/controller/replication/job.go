@@ -16,6 +16,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
@@ -231,13 +232,9 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	})
 }
 
-// boundedSwarmSince is the cluster version from which large swarms have a core. Earlier releases expect every region
-// to download its share from the origin.
-const boundedSwarmSince = 11
-
 // swarmOrder returns replicate.Options.Order for a claim.
 func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
-	if c := v.Cluster(); c == nil || c.Version < boundedSwarmSince {
+	if c := v.Cluster(); c == nil || c.Version < feature.BoundedSwarms {
 		return 0
 	}
 	return claim.Epoch

@@ -10,6 +10,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/raftclient"
 )
 
@@ -17,9 +18,6 @@ import (
 type Reporter interface {
 	Report(ctx context.Context, c command.Command) (command.Result, error)
 }
-
-// checkingSince is the cluster version from which a claim says what it is held for.
-const checkingSince = 4
 
 // Claims takes the collectors' claims of this node and gives them back. In the log a node's claim supersedes its own; so among the duties of
 // one node this is what lets one at a time have a repository. It is safe for use by many goroutines.
@@ -46,7 +44,7 @@ func (c *Claims) Take(ctx context.Context, k gallery.RepositoryKey, checking, no
 	if err := c.hold(ctx, k, now); err != nil {
 		return nil, err
 	}
-	cmd := &command.RepositoryClaim{Repository: k, Node: c.Self, Lease: c.Lease, Checking: checking && c.Version() >= checkingSince}
+	cmd := &command.RepositoryClaim{Repository: k, Node: c.Self, Lease: c.Lease, Checking: checking && c.Version() >= feature.Scrubs}
 	row, err := raftclient.As[gallery.Repository](c.Reports.Report(ctx, cmd))
 	if err != nil {
 		c.drop(k)

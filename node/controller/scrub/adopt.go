@@ -7,6 +7,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/transfer/collect"
 	"loggia/transfer/scrub"
@@ -38,7 +39,7 @@ func (c *Checker) RunAdoption(ctx context.Context) error {
 
 func (a *adopter) step(ctx context.Context, v *state.View) time.Duration {
 	wait := time.Hour
-	if c := v.Cluster(); c.Recovered.IsZero() || c.Version < command.AdoptionSince {
+	if c := v.Cluster(); c.Recovered.IsZero() || c.Version < feature.Adoption {
 		return wait
 	}
 	due, lacking := map[gallery.ReplicaKey]time.Time{}, map[adoption]bool{}

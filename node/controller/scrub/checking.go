@@ -10,10 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/controller/gc"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
@@ -60,7 +61,7 @@ func New(o Options) *Checker {
 	c := &Checker{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Now()}}
 	c.weigh.o = o
 	c.o.Own.Weight = c.weigh.weight
-	c.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Depot.Has(id) }, Since: since,
+	c.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Depot.Has(id) }, Since: feature.Scrubs,
 		Due: func(r *gallery.Repository, b schedule.Beginning, _ *gallery.Cluster) (time.Time, bool) {
 			return c.due(r, b)
 		},

@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/controller/gc"
 	"loggia/node/data/stores"
 	"loggia/transfer/collect"
@@ -160,7 +161,7 @@ func (j *job) lost(ctx context.Context, d collect.Disk, why string) error {
 			continue
 		}
 		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged, Error: gallery.ErrorText("a scrub found it incomplete: " + why),
-			Spare: j.spare && j.o.Claims.Version() >= sparingSince}
+			Spare: j.spare && j.o.Claims.Version() >= feature.SpareLastReplica}
 		_, err := j.o.Reports.Report(ctx, c)
 		if errors.Is(err, gallery.ErrNotAllowed) {
 			j.o.Log.Warn("cannot repair replica: no other complete replica exists", "replica", d.Name, "why", why)

@@ -43,9 +43,6 @@ func elsewhere(v *state.View, r *gallery.Replica) bool {
 	return false
 }
 
-// sparingSince is the cluster version from which the log itself spares the last whole copy.
-const sparingSince = 5
-
 // giveUp has the log say which copies are no longer whole before what they need is taken out of the index. Where two regions repair their copies of
 // a disk at once it refuses that to the second, whose copy is an only one from then on. Should the node end in between, the next turn finds what is bad again.
 func (j *job) giveUp(ctx context.Context, v *repository.View) error {

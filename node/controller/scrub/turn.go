@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -16,9 +16,6 @@ import (
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
 )
-
-// since is the cluster version from which a repository keeps how its checks stand.
-const since = 4
 
 // The bounds of a turn. Its claim keeps the collector away, so one that reads for long gives its place up and goes on after a while.
 const (

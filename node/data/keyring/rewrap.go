@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/transfer/frame"
 )
@@ -70,7 +71,7 @@ func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 		}
 	}
 	report := k.reportOn(c)
-	report.Unreadable = unreadable && k.o.State().Cluster().Version >= command.KeyHealthSince
+	report.Unreadable = unreadable && k.o.State().Cluster().Version >= feature.KeyHealth
 	mayClear := c.ErrorNode == k.o.Self || k.o.State().Node(c.ErrorNode) == nil
 	known := c.Error != "" && (report.Unreadable == c.Unreadable || c.Unreadable && !mayClear)
 	switch {

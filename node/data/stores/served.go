@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/config"
 )
 
@@ -31,7 +32,7 @@ func (k *Keeper) setServed(name string, id gallery.StoreID) (duplicate string) {
 
 func tracksServed(v *state.View) bool {
 	c := v.Cluster()
-	return c != nil && c.Version >= command.StoreOperationsSince
+	return c != nil && c.Version >= feature.StoreOperations
 }
 
 // reportServed keeps the cluster's record of the stores that this node serves up to date, until ctx ends.
