@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"path"
 	"slices"
 	"time"
 
@@ -16,7 +15,9 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/backoff"
+	"loggia/internal/checksum"
 	"loggia/internal/outgoing"
+	"loggia/internal/textinput"
 	"loggia/node/controller/schedule"
 )
 
@@ -80,7 +81,7 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 	}
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	list, err := c.Fetch(ctx, m.Checksums, maxList)
+	list, err := c.Fetch(ctx, m.Checksums, checksum.MaxList)
 	if errors.Is(err, outgoing.ErrForbidden) {
 		err = fmt.Errorf("%w; see imports.allow on the nodes of region %s", err, c.Region)
 	}
@@ -91,7 +92,11 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 	if err != nil {
 		return failure(m, err.Error())
 	}
-	sum, err := findChecksum(list, path.Base(file.Path))
+	entries, err := checksum.ParseList(textinput.Normalize(list))
+	if err != nil {
+		return failure(m, err.Error())
+	}
+	sum, err := entries.Find(file.Path)
 	if err != nil {
 		return failure(m, err.Error())
 	}
