@@ -1,5 +1,5 @@
 // Package backup writes backups of the cluster state to a directory or a bucket, at an interval and after changes of
-// the topology.
+// the topology and withdrawals of access.
 package backup
 
 import (
@@ -68,15 +68,16 @@ func (s *Scheduler) Status() gallery.BackupStatus {
 func (s *Scheduler) Run(ctx context.Context) error {
 	var next time.Time
 	var topology string
+	withdrawn := newWithdrawals()
 	for s.destination != nil && backoff.Sleep(ctx, min(pollInterval, s.o.Config.Interval)) == nil {
 		current := topologyOf(s.o.State())
-		if current == topology && time.Now().Before(next) {
+		if !withdrawn.poll(s.o.State()) && current == topology && time.Now().Before(next) {
 			continue
 		}
 		if backoff.Sleep(ctx, s.delay()) != nil {
 			break
 		}
-		newest, err := s.backUpIfDue(ctx)
+		newest, err := s.backUpIfDue(ctx, withdrawn.index)
 		if ctx.Err() != nil {
 			break
 		}
@@ -110,8 +111,8 @@ func (s *Scheduler) record(newest file, err error) {
 	}
 }
 
-// backUpIfDue returns the newest backup in the destination, also with an error.
-func (s *Scheduler) backUpIfDue(ctx context.Context) (newest file, err error) {
+// backUpIfDue returns the newest backup in the destination, also with an error. Backups below minIndex are outdated.
+func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest file, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	names, err := s.destination.list(ctx)
@@ -124,7 +125,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context) (newest file, err error) {
 	if len(files) > 0 {
 		newest = files[len(files)-1]
 	}
-	fresh := next.time.Sub(newest.time).Abs() < s.o.Config.Interval && newest.topology == next.topology
+	fresh := next.time.Sub(newest.time).Abs() < s.o.Config.Interval && newest.topology == next.topology && newest.index >= minIndex
 	if fresh || newest.index > next.index { // a node that is behind must not push out newer backups
 		return newest, nil
 	}
@@ -132,7 +133,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context) (newest file, err error) {
 		return newest, err
 	}
 	s.o.Log.Info("wrote a backup", "file", next.name())
-	for _, old := range files[:max(0, len(files)+1-s.o.Config.Keep)] {
+	for _, old := range rotationOf(v, s.o.Config.Keep, s.o.Config.Interval).surplus(append(files, next)) {
 		err = errors.Join(err, s.destination.remove(ctx, old.name()))
 	}
 	return next, err

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/config"
@@ -69,6 +70,14 @@ func TestSchedule(t *testing.T) {
 		if after(2*time.Minute, "a retry", 4, 2); b.Status().Error != "" {
 			t.Errorf("status after a retry: %+v", b.Status())
 		}
+		tx, revocation := s.Begin(3, 1, time.Now()), eventOf(&command.VersionRevoke{})
+		revocation.Sequence = 1
+		state.Put(tx, revocation)
+		state.Put(tx, &gallery.ActivityHead{Sequence: 1})
+		if err := tx.Commit(); err != nil {
+			t.Fatal(err)
+		}
+		after(pollInterval+time.Second, "a revocation", 5, 2)
 		if _, err := os.Stat(foreign); err != nil {
 			t.Errorf("another cluster's backup: %v", err)
 		}

@@ -1,0 +1,68 @@
+package backup
+
+import (
+	"path"
+	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Tenants can withdraw access as often as they like, so these backups have a rate limit.
+const (
+	withdrawalBurst    = 5
+	withdrawalInterval = time.Minute
+)
+
+// withdrawals finds the changes that a restore must not undo, by following the activity log.
+type withdrawals struct {
+	limiter *rate.Limiter
+	seen    uint64 // sequence number of the last event that was examined
+	pending bool
+	index   uint64 // a backup from this Raft index on has every withdrawal that poll has reported
+}
+
+// newWithdrawals starts with a pending withdrawal, because one may have happened while the node was stopped.
+func newWithdrawals() *withdrawals {
+	return &withdrawals{limiter: rate.NewLimiter(rate.Every(withdrawalInterval), withdrawalBurst), pending: true}
+}
+
+// poll reports whether a backup is due for a withdrawal. One that exceeds the rate limit is reported later.
+func (w *withdrawals) poll(v *state.View) bool {
+	if head := v.ActivityHead().Sequence; head != w.seen {
+		for _, event := range v.RecentEvents() {
+			if event.Sequence == w.seen+1 {
+				w.seen, w.pending = event.Sequence, w.pending || mayWithdraw(event)
+			}
+		}
+		w.seen, w.pending = head, w.pending || w.seen != head // events that were archived unseen could be anything
+	}
+	if !w.pending || !w.limiter.Allow() {
+		return false
+	}
+	w.pending, w.index = false, v.Index()
+	return true
+}
+
+// mayWithdraw reports whether an event can have taken a version or a right away from someone.
+func mayWithdraw(e *gallery.Event) bool {
+	if e.Category != gallery.CategoryAdministrative || e.Status == gallery.EventFailed {
+		return false
+	}
+	parent, verb := path.Split(strings.TrimSuffix(e.Operation, "/action"))
+	switch verb {
+	case "delete", "purge", "revoke", "revokeDownloadUrl", "endGetAccess", "quarantine", "share", "rotate", "restrict",
+		"deny", "removeSecret", "setMembership":
+		return true
+	case "write": // of the types whose update can narrow access
+		switch path.Base(parent) {
+		case "principals", "federatedCredentials", "issuers", "roleDefinitions", "roleAssignments", "locks",
+			"galleries", "channels", "disks", "snapshots":
+			return true
+		}
+	}
+	return false
+}
