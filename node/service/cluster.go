@@ -168,7 +168,8 @@ func (s *Cluster) CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl 
 	if err != nil {
 		return t, "", err
 	}
-	id, secrets := gallery.TokenID(uuid.NewString()), s.secretSource(ctx)
+	ctx, secrets := s.secretSource(ctx)
+	id := gallery.TokenID(uuid.NewString())
 	t.ID, t.Hash, t.Expires, t.Uses = id, secrets.hash(id), s.o.Now().Add(life), 1
 	if t, err = put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t}); err != nil {
 		return t, "", err

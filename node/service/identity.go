@@ -41,7 +41,7 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	if r.Name == "" {
 		r.Name = "owner"
 	}
-	secrets := s.secretSource(ctx)
+	ctx, secrets := s.secretSource(ctx)
 	row, err := s.newSecret(secrets, r.Secret, "bootstrap", "")
 	if err != nil {
 		return v1.Bootstrap{}, err

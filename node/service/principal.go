@@ -139,7 +139,7 @@ func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string)
 	if err != nil {
 		return gallery.Secret{}, "", err
 	}
-	secrets := s.secretSource(ctx)
+	ctx, secrets := s.secretSource(ctx)
 	row, err := s.newSecret(secrets, text, label, ttl)
 	if err != nil {
 		return gallery.Secret{}, "", err

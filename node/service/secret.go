@@ -17,18 +17,21 @@ import (
 // secretSource derives the secrets of the credentials that one request creates.
 //
 // A repeated request gets the row of its first run, which holds only a hash. So a secret is derived from the cluster
-// secret, the row's id and the request's idempotency key. The state forgets that key after a day.
+// secret, the row's id and the request's idempotency key. The state and its backups get only a hash of that key.
 type secretSource struct {
 	clusterSecret []byte
 	requestID     string
 }
 
-func (s *core) secretSource(ctx context.Context) secretSource {
-	id := resource.CallerOf(ctx).RequestID
+// secretSource also returns the context in which to propose the credential, whose idempotency key is that hash.
+func (s *core) secretSource(ctx context.Context) (context.Context, secretSource) {
+	caller := resource.CallerOf(ctx)
+	id := caller.RequestID
 	if id == "" {
-		id = rand.Text()
+		return ctx, secretSource{s.o.ClusterSecret, rand.Text()}
 	}
-	return secretSource{s.o.ClusterSecret, id}
+	caller.RequestID = digest.Of([]byte(id)).String()
+	return resource.WithCaller(ctx, caller), secretSource{s.o.ClusterSecret, id}
 }
 
 func (s secretSource) derive(id string) [32]byte {

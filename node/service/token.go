@@ -28,7 +28,8 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 	if err != nil {
 		return gallery.AccessToken{}, "", err
 	}
-	id, secrets := gallery.TokenID(uuid.NewString()), s.secretSource(ctx)
+	ctx, secrets := s.secretSource(ctx)
+	id := gallery.TokenID(uuid.NewString())
 	t := gallery.AccessToken{ID: id, Hash: secrets.hash(id), Name: name, Principal: name, Owner: owner}
 	if life > 0 {
 		t.Expires = s.o.Now().Add(life)
