@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 	"sync"
@@ -19,15 +18,7 @@ func (c *cli) currentToken() (string, error) {
 		return token, nil
 	}
 	if c.tokenFile != "" {
-		content, err := textinput.ReadFile(c.tokenFile)
-		token := textinput.Trim(string(content))
-		if err == nil && (token == "" || strings.ContainsFunc(token, unicode.IsControl)) {
-			err = errors.New("must contain one token")
-		}
-		if err != nil {
-			return "", usageError{fmt.Errorf("--token-file %s: %w", c.tokenFile, err)}
-		}
-		return token, nil
+		return parseFile("--token-file", c.tokenFile, parseToken)
 	}
 	if token := env("LOGGIA_TOKEN", ""); token != "" && !c.ignoreTokenVariable {
 		return token, nil
@@ -37,6 +28,14 @@ func (c *cli) currentToken() (string, error) {
 		return c.serviceToken(credentials)
 	}
 	return token, err
+}
+
+func parseToken(text []byte) (string, error) {
+	token := textinput.Trim(string(text))
+	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
+		return "", errors.New("must contain one token")
+	}
+	return token, nil
 }
 
 // renewing lets a long-running command pick up a new token file or login. It keeps the last token that it could read.

@@ -16,9 +16,12 @@ const MaxFileSize = 4 << 20
 
 const byteOrderMark = "\ufeff"
 
-// ReadFile returns the normalized content of a text file.
+// ReadFile returns the normalized content of a text file. It returns ErrSecretAsPath if path looks like a secret.
 func ReadFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
+	if err != nil && LooksLikeSecret(path) {
+		return nil, ErrSecretAsPath
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/url"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -236,6 +237,9 @@ var regionName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`)
 
 // Validate reports every fault at once. Each names the field and the rule.
 func (o *Options) Validate() error {
+	if err := checkSecretReferences("", reflect.ValueOf(o)); err != nil {
+		return err
+	}
 	var errs []error
 	bad := func(field, format string, a ...any) {
 		errs = append(errs, fmt.Errorf("%s: %s", field, fmt.Sprintf(format, a...)))

@@ -246,6 +246,9 @@ func PermanentPath(flag, path string) (string, error) {
 		return "", nil
 	}
 	info, err := os.Stat(path)
+	if textinput.LooksLikeSecret(path) {
+		err = textinput.ErrSecretAsPath
+	}
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	}
