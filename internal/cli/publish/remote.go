@@ -17,6 +17,9 @@ func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (v1.Ve
 	v, _, err := p.prepare(ctx, r)
 	if errors.Is(err, errVersionExists) {
 		old, failed := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
+		if err := checkNotRevoked(old); err != nil {
+			return v, err
+		}
 		if failed != nil || len(old.Imports) == 0 {
 			return v, errors.Join(err, failed)
 		}

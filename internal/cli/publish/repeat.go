@@ -22,11 +22,21 @@ func versionExists(v v1.Version, message string) error {
 		Message: message, Err: errVersionExists}
 }
 
+// checkNotRevoked refuses to report a version as published that nobody can read.
+func checkNotRevoked(v v1.Version) error {
+	if v.Revocation == nil {
+		return nil
+	}
+	return &gallery.Error{Kind: gallery.ErrRevoked, Op: "publish", Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
+		Message: fmt.Sprintf("already exists and was revoked: %s; publish a fixed build under a new number, "+
+			"or run loggia version revoke --undo", v.Revocation.Reason)}
+}
+
 // alreadyPublished returns the existing version if it is what this publish would have created, so that repeating an
 // interrupted publish succeeds. It reads the local disks and uploads nothing.
 func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, sources []Source) (v1.Version, error) {
 	have, err := cl.Version(ctx, want.Gallery, want.Image, want.Name, "")
-	if err != nil {
+	if err := cmp.Or(err, checkNotRevoked(have)); err != nil {
 		return have, err
 	}
 	if want.EncryptionSet != "" && want.EncryptionSet != have.EncryptionSet {
