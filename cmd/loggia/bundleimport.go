@@ -54,6 +54,9 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		}
 		defer closeBundle()
 		if n == nil {
+			if err := b.CheckOwnName(verify.policy); err != nil {
+				return err
+			}
 			n = strings.Split(b.Name, "/")
 		}
 		request, goal, err := commands.request(cmd, cl, n, o)

@@ -148,6 +148,8 @@ func TestBundles(t *testing.T) {
 		site.ok(t, "signature", "verify", "local/arm/1.1.0", "--verify-key", pub, "--signed-as", "golden/os")
 		site.ok(t, "bundle", "create", "local/arm/1.1.0", "-o", at("onward"))
 		offline.ok(t, "bundle", "extract", at("onward"), "-o", out, "--verify-key", pub, "--signed-as", "golden/os")
+		site.fails(t, 9, []string{"give the destination"}, "bundle", "import", at("onward"), "--verify-key", pub, "--signed-as", "golden/os")
+		site.fails(t, 2, []string{"loggia bundle import"}, "publish", full, "local/arm/3.0.0")
 
 		// The identifier of golden/os is now taken in this gallery.
 		site.ok(t, "bundle", "import", full, "local/arm2/1.0.0", "--drop-signatures")
@@ -219,6 +221,7 @@ func TestBundles(t *testing.T) {
 		offline.ok(t, "bundle", "extract", at("shared"), "-o", out, "--seed", old, "--verify-key", pub)
 		same(t, out, next)
 		hq.ok(t, "version", "revoke", "golden/os/1.0.0", "--reason", "CVE")
+		hq.fails(t, 5, []string{"revoked: CVE"}, "bundle", "import", full, "golden/os/1.0.0", "--drop-signatures")
 		hq.fails(t, 5, []string{"revoked"}, "bundle", "create", "golden/os/1.0.0", "-o", at("revoked"))
 		guest.fails(t, 5, []string{"revoked"}, "bundle", "create", id+"/Images/os/Versions/1.0.0", "-o", at("revoked"))
 	})

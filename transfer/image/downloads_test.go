@@ -161,6 +161,7 @@ func TestRefusesDownloads(t *testing.T) {
 		{`echo hi >$'a\e'; tar -cf f a*`, format, `its files: "a\x1b"`},
 		{`echo disk | cpio -o >f`, format, "cpio"},
 		{`echo disk | cpio -o -H newc >f`, format, "cpio"},
+		{`put disk 0 'LgBn\1\0'; cp disk f`, format, "loggia bundle import"},
 		{`put disk 0 'VMA\0'; zstd <disk >f`, format, "vma extract"},
 		{`conv qed f`, format, "qemu-img convert"},
 		{`cp disk a.img; conv qcow2 b; tar -cf f a.img b`, format, `--member: "a.img", "b"`},

@@ -36,6 +36,7 @@ var foreignSignatures = []struct {
 	{0, "070701", cpioArchive},
 	{0, "070702", cpioArchive},
 	{0, "070707", cpioArchive},
+	{0, "LgBn\x01\x00", foreign{"a Loggia bundle, or its first piece", "use loggia bundle import; join pieces with cat"}},
 	{0, "VMA\x00", foreign{"a Proxmox VMA backup", "extract its disks with vma extract"}},
 	{0, "\xbe\xba\xfe\xca\x00\x00\x00\x00", foreign{"an ESXi seSparse snapshot", "clone the disk with vmkfstools -i"}},
 	{0, "shdw\x00\x00\x00", foreign{"an Apple ASIF image", "convert it to raw with diskutil image"}},

@@ -197,6 +197,16 @@ func (d Description) Verify(policy signing.Policy, n signing.Name) (signature.Pu
 	return policy.VerifyList(n, d.version(n), nil, d.signaturesAs(n))
 }
 
+// CheckOwnName refuses the bundle's name as a destination if Verify would not cover it. Anyone can change that name,
+// and with policy.SignedAs it is not part of the statement.
+func (d Description) CheckOwnName(policy signing.Policy) error {
+	if policy.SignedAs == "" || strings.EqualFold(policy.SignedAs, d.Source().SignedImage()) {
+		return nil
+	}
+	return &gallery.Error{Kind: gallery.ErrVerification, Message: fmt.Sprintf("the bundle calls itself %s, which a signature "+
+		"of %s does not cover; give the destination GALLERY/IMAGE/VERSION as an argument", d.Name, policy.SignedAs)}
+}
+
 // describe returns the description of a version without its base and signatures.
 func describe(v v1.Version, image v1.Image) (Description, error) {
 	d := Description{Name: nameOf(v), Published: v.Published, Encrypted: isEncrypted(v),
