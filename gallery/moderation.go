@@ -38,6 +38,8 @@ type Moderation struct {
 	Reports    []Violation `cbor:"3,keyasint,omitempty"` // at most one per principal
 	Quarantine *Violation  `cbor:"4,keyasint,omitempty"`
 	Revocation *Revocation `cbor:"5,keyasint,omitempty" since:"11"`
+	// RevocationUndone is the index of the last undo. It lets a host tell an undo from a revocation that a restore lost.
+	RevocationUndone uint64 `cbor:"6,keyasint,omitempty" since:"12"`
 }
 
 // Reported says whether the version has open reports or is quarantined.

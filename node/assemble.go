@@ -100,6 +100,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	templateMemory := azure.NewTemplateMemory()
 	n.front = router.New(router.Options{Links: shown, Feeds: feeds, Azure: azure.Options{TemplateMemory: templateMemory, Services: svc.ForARM(), Access: who, Verifier: who, Now: time.Now, Record: n.recordActivity},
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
+		Position: n.position, Confirm: settled.Confirm,
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
 		Files:   files.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
 		Uploads: r.uploads, Ingest: importer.NewStreams(r.importing), Disks: r.reader, Check: r.checker, Record: n.recordActivity, Count: n.downloads.Add, Keys: n.keyRotation(), Console: ui,

@@ -190,6 +190,7 @@ func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
 		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run, "page uploads": r.pages.Run, "encryption keys": r.keys.Run,
-		"adoption": r.checker.RunAdoption,
+		"adoption":  r.checker.RunAdoption,
+		"freshness": func(ctx context.Context) error { return r.settled.KeepFresh(ctx, r.n.tightestMaxStale) },
 	}
 }

@@ -60,7 +60,7 @@ func toSharedVersion(v resource.SharedVersion) v1.Version {
 	latestIn, channels := toAliases(v.Aliases)
 	return v1.Version{Gallery: v.Ref.Gallery.String(), Image: v.Ref.Image, Name: v.Ref.Version, ID: v.Ref.ID(),
 		State: string(gallery.AggregatedCompleted), Published: v.Published, EndOfLife: timeOrNil(v.EndOfLife),
-		ExcludeFromLatest: v.ExcludeFromLatest, LatestIn: latestIn, Channels: channels,
+		ExcludeFromLatest: v.ExcludeFromLatest, LatestIn: latestIn, Channels: channels, RevocationUndone: v.RevocationUndone,
 		TargetRegions: each(v.Regions, func(r gallery.RegionName) v1.TargetRegion { return v1.TargetRegion{Name: string(r)} }),
 		Disks: each(v.Disks, func(d resource.SharedDisk) v1.Disk {
 			return v1.Disk{LUN: d.LUN, Size: d.Size, Data: d.Data, Root: d.Root, SHA256: d.SHA256}

@@ -39,6 +39,7 @@ type SharedVersion struct {
 	Regions              []gallery.RegionName // that have a complete replica
 	Disks                []SharedDisk
 	Aliases              []gallery.Alias // that resolve to the version for consumers
+	RevocationUndone     uint64
 }
 
 // SharedDisk is one disk of a SharedVersion.

@@ -13,6 +13,9 @@ type Version struct {
 	Revocation   *gallery.Revocation
 	Aliases      []gallery.Alias // that resolve to the version
 	LostAliases  []gallery.Alias // after a change: those that it left without a version
+
+	RevocationUndone   uint64
+	UnconfirmedRegions []gallery.RegionName // after a revocation: those that may not know of it
 }
 
 // Snapshot is a snapshot with its disk.

@@ -81,6 +81,11 @@ type Version struct {
 	Channels   []VersionChannel `json:"channels,omitempty"`   // that resolve to it
 	Warnings   []Warning        `json:"warnings,omitempty"`   // only in the response to a change
 
+	// UnconfirmedRegions is only in the response to a revocation: the regions that may not know of it yet.
+	UnconfirmedRegions []string `json:"unconfirmedRegions,omitempty"`
+	// RevocationUndone is read-only: the Raft index at which a revocation was last undone.
+	RevocationUndone uint64 `json:"revocationUndone,omitempty"`
+
 	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id of the set that encrypts the disks; immutable
 	Encrypted     bool   `json:"encrypted,omitempty"`     // read-only: all disks are encrypted
 

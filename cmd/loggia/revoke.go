@@ -18,7 +18,9 @@ import (
 func (c versionCommands) versionRevoke() *cobra.Command {
 	cmd := &cobra.Command{Use: "revoke GALLERY/IMAGE/VERSION", Short: "Refuse all reads of a version, and move latest and channels back",
 		Long: `Readers get the reason as an error, also those of a shared gallery. The replicas are kept, so --undo takes effect
-at once. Copies that were made earlier are not affected. For an application, write GALLERY/@APP/VERSION.`,
+at once. Copies that were made earlier are not affected. For an application, write GALLERY/@APP/VERSION.
+
+The command waits up to 5 seconds for every node to confirm, and names the regions that have not.`,
 		Args: cobra.ExactArgs(1),
 		Example: `  loggia version revoke prod/debian/1.2.0 --reason "does not boot on UEFI hosts"
   loggia version revoke prod/debian/1.2.0 --undo`}
@@ -46,6 +48,10 @@ at once. Copies that were made earlier are not affected. For an application, wri
 			return err
 		}
 		printWarnings(c.err, v.Warnings)
+		if len(v.UnconfirmedRegions) > 0 {
+			fmt.Fprintf(c.err, "warning: %s did not confirm the revocation and may still serve the version until reconnected "+
+				"or past the gallery's --max-stale; repeat this command to check again\n", strings.Join(v.UnconfirmedRegions, ", "))
+		}
 		return c.print(v, versionTable(v))
 	})
 	return cmd

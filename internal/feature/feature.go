@@ -52,4 +52,6 @@ const (
 )
 
 // Cluster version 12.
-const ()
+const (
+	RecordedUndo = 12 // the undo of a revocation records its index
+)

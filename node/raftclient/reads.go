@@ -28,11 +28,12 @@ type ReadForwarder interface {
 	ReadIndex(ctx context.Context, leader gallery.NodeID) (uint64, error)
 }
 
-// patience is how long a read of the default consistency waits before it answers from the state
-// at hand, so that deployments in a cut-off region go on; strict is how long a strong one tries.
+// A read of the default consistency waits for two round trips to the leader, between patience and maxPatience. Then it
+// uses the local state, so that deployments in a partitioned region continue. strict is the timeout of a strong read.
 const (
-	patience = 500 * time.Millisecond
-	strict   = 10 * time.Second
+	patience    = 500 * time.Millisecond
+	maxPatience = 3 * time.Second
+	strict      = 10 * time.Second
 )
 
 // Reads is safe for use by many goroutines.
@@ -46,7 +47,8 @@ type Reads struct {
 	settled time.Time // when the state was last known to be current
 	caught  bool      // it has been, once since the start
 
-	timedOut atomic.Bool // a wait for the leader has timed out, and none has succeeded since
+	timedOut  atomic.Bool  // a wait for the leader has timed out, and none has succeeded since
+	roundTrip atomic.Int64 // nanoseconds that the last successful request for a read index took
 }
 
 // NewReads returns Reads. last is the time of the last entry in the state that the node begins with: without a leader nobody knows how much it lacks. Zero: it has none.
@@ -57,8 +59,8 @@ func NewReads(self gallery.NodeID, log ReadLog, door ReadForwarder, now func() t
 	return &Reads{self: self, log: log, door: door, now: now, settled: last}
 }
 
-// Settle brings the state up to date. consistency is strong (or an error), default (at most half
-// a second, then stale) or stale (no wait). Where the answer may be stale it says how old it is.
+// Settle brings the state up to date. consistency is strong (or an error), default (a short
+// wait, then stale) or stale (no wait). Where the answer may be stale it says how old it is.
 func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error) {
 	switch consistency {
 	case "stale":
@@ -75,7 +77,7 @@ func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Durati
 		if _, known := r.log.Leader(); !known && r.timedOut.Load() {
 			return r.Age(), true, ctx.Err()
 		}
-		bounded, cancel := context.WithTimeout(ctx, patience)
+		bounded, cancel := context.WithTimeout(ctx, min(max(patience, 2*time.Duration(r.roundTrip.Load())), maxPatience))
 		defer cancel()
 		if r.settle(bounded) == nil {
 			return 0, false, nil
@@ -133,16 +135,8 @@ func (r *Reads) Age() time.Duration {
 // settle asks until a leader answers or ctx ends.
 func (r *Reads) settle(ctx context.Context) error {
 	for {
-		began := r.now()
 		err := r.once(ctx)
 		if err == nil {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.caught = true
-			r.timedOut.Store(false)
-			if began.After(r.settled) {
-				r.settled = began
-			}
 			return nil
 		}
 		select {
@@ -153,21 +147,38 @@ func (r *Reads) settle(ctx context.Context) error {
 	}
 }
 
+// once passes one read barrier. However long the entries take to arrive, the state is then as new as the request.
 func (r *Reads) once(ctx context.Context) error {
 	leader, err := r.log.WaitLeader(ctx)
 	if err != nil {
 		return err
 	}
-	var index uint64
-	if leader == r.self {
-		index, err = r.log.ReadIndex(ctx)
-	} else {
-		during, over := r.log.While(ctx, leader)
-		index, err = r.door.ReadIndex(during, leader)
-		over()
-	}
+	began := r.now()
+	index, err := r.readIndex(ctx, leader)
 	if err != nil {
 		return err
 	}
-	return r.log.WaitApplied(ctx, index)
+	r.roundTrip.Store(int64(r.now().Sub(began)))
+	if err := r.log.WaitApplied(ctx, index); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.caught = true
+	r.timedOut.Store(false)
+	if began.After(r.settled) {
+		r.settled = began
+	}
+	return nil
+}
+
+func (r *Reads) readIndex(ctx context.Context, leader gallery.NodeID) (uint64, error) {
+	ctx, cancel := context.WithTimeout(ctx, strict)
+	defer cancel()
+	if leader == r.self {
+		return r.log.ReadIndex(ctx)
+	}
+	during, over := r.log.While(ctx, leader)
+	defer over()
+	return r.door.ReadIndex(during, leader)
 }

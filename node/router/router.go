@@ -65,6 +65,9 @@ type Options struct {
 	// CaughtUp says whether the state is good enough to answer from: right after a start it lacks
 	// what the log has not told it yet.
 	CaughtUp func() bool
+	// Position identifies the node's state. Confirm reports whether that could be brought up to date.
+	Position func() v1.Position
+	Confirm  func(context.Context) bool
 	Status   status.Service
 	Uploads  data.Uploads
 	Ingest   manage.FileIngester
@@ -112,7 +115,7 @@ func New(o Options) *Front {
 	}.Table()
 	inner = routes.NewMux(table, routes.Options{Guard: authz.New(o.Access, o.Names, refuse), Reads: o.Services.Reads,
 		ToLeader: forward, ToRegion: f.regional(refuse), Refuse: refuse})
-	guarded := authn.Require(o.Access, f.caller(inner), refuse)
+	guarded := authn.Require(o.Access, f.monotonic(refuse, f.caller(inner)), refuse)
 	outer := http.NewServeMux()
 	for _, route := range table {
 		switch route.Auth {
@@ -140,7 +143,8 @@ func (f *Front) dispatch(next http.Handler) http.Handler {
 	asARM := refusal(func(w http.ResponseWriter, r *http.Request, err error) { azure.Refuse(f.o.Log, w, r, err) })
 	identity := f.current(asToken)(sts.Handler(sts.Options{Service: f.o.Tokens, Writer: f.forward(asToken), Base: f.Base, Own: f.o.Own, Now: time.Now, Log: f.o.Log}))
 	o := f.o.Azure
-	o.Writer, o.Caller, o.Base, o.Log = f.forward(asARM), f.caller, f.Base, f.o.Log
+	o.Writer, o.Base, o.Log = f.forward(asARM), f.Base, f.o.Log
+	o.Caller = func(next http.Handler) http.Handler { return f.monotonic(asARM, f.caller(next)) }
 	o.Challenge = func(base string) string { return base + "/adfs" }
 	arm := f.current(asARM)(azure.Handler(o))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -150,6 +154,8 @@ func (f *Front) dispatch(next http.Handler) http.Handler {
 		case azure.Owns(r.URL.EscapedPath()):
 			arm.ServeHTTP(w, r)
 		default:
+			// Events, progress and disks are streamed, and a buffering nginx would hold them back.
+			w.Header().Set("X-Accel-Buffering", "no")
 			next.ServeHTTP(w, r)
 		}
 	})
@@ -283,6 +289,7 @@ func (f *Front) relay(w http.ResponseWriter, r *http.Request, resp *http.Respons
 		defer cancel()
 		if err := f.o.Leader.WaitApplied(ctx, i); err != nil {
 			f.o.Log.Warn("this node has not yet applied a write that it forwarded", "index", i, "error", err)
+			f.reportUnapplied(w, r, i)
 		}
 	}
 	for name, v := range resp.Header {

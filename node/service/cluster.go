@@ -23,6 +23,8 @@ type Consensus interface {
 	TransferLeadership(ctx context.Context) error
 	// Alive says what gossip has heard of a node: alive, dead or unknown.
 	Alive(gallery.NodeID) string
+	// UnconfirmedRegions returns the regions that do not confirm in time that they have this node's state.
+	UnconfirmedRegions(ctx context.Context) []gallery.RegionName
 	// JoinToken writes a join token's text: it carries the hash of the cluster's CA.
 	JoinToken(id gallery.TokenID, secret [32]byte) (string, error)
 }

@@ -19,6 +19,9 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 	}
 	out, err := s.Version(ctx, ref)
 	out.LostAliases = lost
+	if err == nil && s.o.Cluster != nil {
+		out.UnconfirmedRegions = s.o.Cluster.UnconfirmedRegions(ctx)
+	}
 	return out, err
 }
 

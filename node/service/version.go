@@ -104,6 +104,7 @@ func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersi
 	return func(row *gallery.ImageVersion) resource.Version {
 		out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref),
 			Revocation: v.Revocation(row.Ref), Aliases: aliases(row), Downloads: v.Downloads(row.Ref)}
+		out.RevocationUndone = v.RevocationUndone(row.Ref)
 		for _, d := range row.Disks {
 			out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
 		}

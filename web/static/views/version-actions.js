@@ -7,7 +7,7 @@ import { imageAction, versionAction } from '../lib/permissions.js';
 import { versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
-import { button, copyable, detail, time, warnings } from '../lib/widgets.js';
+import { button, copyable, detail, notice, time, warnings } from '../lib/widgets.js';
 import { changedEndOfLife, endOfLifeField, endOfLifeFlag } from './image-actions.js';
 
 /** @param {Version} version @param {Replica[]} replicas @param {Can} can */
@@ -88,7 +88,12 @@ async function revoke(version) {
     danger: true,
     fields: [lost, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
     command: ({ reason }) => cli('version', 'revoke', versionName(version), `--reason=${reason || 'TEXT'}`),
-    run: (body) => v1(`${versionPath(version)}/revocation`, { method: 'PUT', body }),
+    run: async (body) => {
+      /** @type {{unconfirmedRegions?: string[]}} */
+      const { unconfirmedRegions } = await v1(`${versionPath(version)}/revocation`, { method: 'PUT', body });
+      return unconfirmedRegions && notice('warn', `Revoked, but ${unconfirmedRegions.join(', ')} did not confirm`,
+        'A region may still serve the version until it reconnects, or until the staleness limit of the gallery has passed.');
+    },
   });
 }
 

@@ -1,0 +1,54 @@
+package router
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"loggia/api/respond"
+	"loggia/api/v1"
+)
+
+func TestOlderStateIsNotServed(t *testing.T) {
+	for _, tc := range []struct {
+		name, seen string
+		leader     bool
+		status     int
+		position   string
+	}{
+		{"an earlier client", "", false, 200, ""},
+		{"a first request", "none", false, 200, "c:1:11"},
+		{"the same state", "c:1:10", false, 200, "c:1:11"},
+		{"a newer state", "c:1:11", false, 503, ""},
+		{"a state after a recovery", "c:5000:5001", false, 503, ""},
+		{"another cluster", "d:1:3", false, 503, ""},
+		{"another cluster, and this one has a leader", "d:1:900", true, 200, "c:1:11"},
+		{"nonsense", "c:1", true, 400, ""},
+	} {
+		index := uint64(10)
+		f := &Front{o: Options{Confirm: func(context.Context) bool { return tc.leader },
+			Position: func() v1.Position { return v1.Position{Cluster: "c", Generation: 1, Index: index} }}}
+		refuse := func(w http.ResponseWriter, r *http.Request, err error) {
+			respond.Error(slog.New(slog.DiscardHandler), w, r, err)
+		}
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/galleries", nil)
+		r.Header.Set(v1.MinPositionHeader, tc.seen)
+		f.monotonic(refuse, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			index++ // the handler may have seen this entry
+			_, _ = w.Write([]byte("{}"))
+		})).ServeHTTP(w, r)
+		if got := w.Result().Header.Get(v1.PositionHeader); w.Code != tc.status || got != tc.position {
+			t.Errorf("%s: status %d at %q, want %d at %q", tc.name, w.Code, got, tc.status, tc.position)
+		}
+	}
+}
+
+func TestProxiesAreToldNotToBuffer(t *testing.T) {
+	for _, pattern := range []string{"GET /v1/events", "POST /v1/regions/west/verify", "POST /v1/backup"} {
+		if got := ask(newFront(&door{}), "", pattern).Header().Get("X-Accel-Buffering"); got != "no" {
+			t.Errorf("%s: X-Accel-Buffering is %q", pattern, got)
+		}
+	}
+}
