@@ -40,6 +40,7 @@ require (
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/hashicorp/vault/api v1.23.0
 	github.com/klauspost/cpuid/v2 v2.4.0
+	github.com/pires/go-proxyproto v0.15.0
 	golang.org/x/oauth2 v0.37.0
 )
 

@@ -29,6 +29,7 @@ import (
 	"loggia/internal/feature"
 	"loggia/internal/logbridge"
 	"loggia/internal/steady"
+	"loggia/internal/trustedproxy"
 	"loggia/node/activity"
 	"loggia/node/config"
 	"loggia/node/controller/deployer"
@@ -53,6 +54,7 @@ type Node struct {
 	halt  halted
 
 	reloaded     reloadable
+	proxies      atomic.Pointer[trustedproxy.List]
 	reloadStores func([]config.Store) error
 
 	cred *member.Credentials
@@ -121,6 +123,9 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 
 func (n *Node) start(ctx context.Context) error {
 	n.reloaded.options.Store(&n.opts)
+	if err := n.setTrustedProxies(n.opts.TrustedProxies); err != nil {
+		return err
+	}
 	if err := n.loadAPICertificate(n.opts.TLS); err != nil {
 		return err
 	}
@@ -218,7 +223,8 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		return err
 	}
 	n.port, err = port.Listen(ctx, n.opts.Listen, port.Options{Credentials: n.cred.Current, CertificateFor: n.certificateFor,
-		Expelled: n.expelled, NodeHello: n.notePeer, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
+		TrustedProxy: n.trustsProxy,
+		Expelled:     n.expelled, NodeHello: n.notePeer, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
 	if err != nil {
 		return err
 	}
@@ -388,7 +394,7 @@ func (n *Node) serve(peers http.Handler) {
 		w.Header().Set("Date", n.world.Now().UTC().Format(http.TimeFormat)) // a new leader compares its clock with this
 		peers.ServeHTTP(w, r)
 	}))
-	run("client server", n.port.Clients(), n.front.Clients())
+	run("client server", n.port.Clients(), n.behindProxies(n.front.Clients()))
 }
 
 // peerOf tells which node sent a request over the peer port.

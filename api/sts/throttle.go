@@ -1,12 +1,15 @@
 package sts
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"net"
 	"net/http"
 	"net/netip"
 	"sync"
 	"time"
+
+	"loggia/api/audit"
 )
 
 // The bounds of failed logins. A client at an address has few, an address has more: one who tries many clients. No
@@ -40,8 +43,9 @@ func newThrottle(now func() time.Time) *throttle {
 func address(r *http.Request) string {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
-		return r.RemoteAddr
+		host = r.RemoteAddr
 	}
+	host = cmp.Or(audit.OriginOf(r.Context()).Address, host) // the peer of a forwarded request is a node
 	a, err := netip.ParseAddr(host)
 	if err != nil {
 		return host

@@ -49,6 +49,8 @@ type Options struct {
 	CertificateFor func(*tls.ClientHelloInfo) *tls.Certificate
 	// NodeHello, if set, is called when a client asks for a node protocol, before it has proven who it is.
 	NodeHello func(from net.Addr)
+	// TrustedProxy, if set, enables the PROXY protocol. It reports whether a peer's header counts or is ignored.
+	TrustedProxy func(peer net.Addr) bool
 }
 
 // Network makes streams. The zero value is the machine's.
@@ -147,7 +149,7 @@ func (p *Port) accept(ctx context.Context) {
 func (p *Port) welcome(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
-	t := tls.Server(c, p.serverConfig())
+	t := tls.Server(p.withProxyHeader(c), p.serverConfig())
 	if err := t.HandshakeContext(ctx); err != nil {
 		p.o.Log.Debug("handshake failed", "from", c.RemoteAddr().String(), "error", err)
 		c.Close()

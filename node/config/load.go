@@ -79,6 +79,10 @@ func Settings() []Setting {
 			return err
 		}},
 		{"api-url", "public URL of the cluster", text(func(o *Options) *string { return &o.API.URL })},
+		{"trusted-proxies", "IPs or networks of proxies that report the client's address, comma separated", func(o *Options, v string) error {
+			o.TrustedProxies = textinput.List(v)
+			return nil
+		}},
 		{"collection-period", "interval between garbage collection runs", func(o *Options, v string) (err error) {
 			o.Collection.Period, err = textinput.ParseDuration(v)
 			return err

@@ -16,6 +16,7 @@ import (
 	"loggia/internal/deltapolicy"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
+	"loggia/internal/trustedproxy"
 	"loggia/node/debug"
 )
 
@@ -44,6 +45,8 @@ type Options struct {
 	Activity   Activity   `yaml:"activity"`
 	Backups    Backups    `yaml:"backups"` // scheduled backups of the cluster state
 	Deltas     Deltas     `yaml:"deltas"`  // delta compression on the wire
+
+	TrustedProxies []string `yaml:"trusted_proxies"` // IPs and networks (CIDR) whose X-Forwarded-For, X-Forwarded-Host and PROXY protocol headers count
 }
 
 // Debug says where profiles of the node can be had. By default nowhere.
@@ -299,6 +302,9 @@ func (o *Options) Validate() error {
 	}
 	if u, err := url.Parse(o.API.URL); o.API.URL != "" && (err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil) {
 		bad("api.url", "%q: must be an origin such as https://gallery.example.org", o.API.URL)
+	}
+	if _, err := trustedproxy.Parse(o.TrustedProxies); err != nil {
+		bad("trusted_proxies", "%v", err)
 	}
 	if o.Debug.Listen != "" {
 		if err := debug.Check(o.Debug.Listen); err != nil {
