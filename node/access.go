@@ -22,7 +22,7 @@ func (n *Node) access(current *raftclient.Reads) (*access.Access, access.Rights,
 	proxy, _ := outgoing.ParseProxy(n.opts.Issuers.Proxy, n.opts.Issuers.NoProxy)    // checked by config.Options.Validate
 	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log,
 		Proxy: proxy})
-	a := access.New(access.Options{State: rows, Tokens: issuing, Now: time.Now, Log: log})
+	a := access.New(access.Options{State: rows, Tokens: issuing, Settle: settle, Now: time.Now, Log: log})
 	return a, access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
 }
 

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -36,8 +37,10 @@ type Options struct {
 	Tokens interface {
 		Verify(v tokens.View, token string) (tokens.Bearer, error)
 	}
-	Now func() time.Time
-	Log *slog.Logger
+	// Settle brings the state up to date, if a leader responds in time. Optional.
+	Settle func(context.Context)
+	Now    func() time.Time
+	Log    *slog.Logger
 }
 
 // Access is safe for use by many goroutines.
@@ -58,7 +61,16 @@ func expired(why string) error {
 
 // Verify implements authn.Verifier: an access token of the cluster, or one of our JWTs. The principal's row is looked at
 // every time, so that disabling somebody works as fast as the log travels.
-func (a *Access) Verify(_ context.Context, token string) (authn.Principal, error) {
+func (a *Access) Verify(ctx context.Context, token string) (authn.Principal, error) {
+	p, err := a.verify(token)
+	if a.o.Settle != nil && (errors.Is(err, errUnknownToken) || errors.Is(err, errGone)) {
+		a.o.Settle(ctx) // it may have been created through another node a moment ago
+		return a.verify(token)
+	}
+	return p, err
+}
+
+func (a *Access) verify(token string) (authn.Principal, error) {
 	v := a.o.State()
 	switch {
 	case token == "":
@@ -101,7 +113,7 @@ func (a *Access) static(v View, token string) (authn.Principal, error) {
 	row := v.AccessTokenByHash(hash)
 	switch {
 	case row == nil || string(row.ID) != id:
-		return authn.Principal{}, refused("the access token is unknown or revoked")
+		return authn.Principal{}, errUnknownToken
 	case row.Expired(a.o.Now()):
 		return authn.Principal{}, expired("the access token expired at " + row.Expires.Format(time.RFC3339))
 	case row.Owner == "":
@@ -114,6 +126,8 @@ func (a *Access) static(v View, token string) (authn.Principal, error) {
 	p.Token, p.Until = row.ID, row.Expires
 	return p, nil
 }
+
+var errUnknownToken = refused("the access token is unknown or revoked")
 
 // errGone says the same of a principal that was deleted, disabled or moved.
 var errGone = refused("the principal of the access token does not exist or is disabled")
