@@ -216,7 +216,32 @@ func (c *Client) Shares(ctx context.Context, node gallery.NodeID, own Shares) (S
 
 // Forward passes a person's request on to the leader and returns its answer.
 func (c *Client) Forward(r *http.Request, leader gallery.NodeID, body []byte) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(r.Context(), r.Method, "http://"+string(leader)+"/forward"+r.URL.EscapedPath(), bytes.NewReader(body))
+	req, err := forwardRequest(r, leader, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "forward to the leader", Resource: string(leader), Err: err}
+	}
+	return resp, nil
+}
+
+// ForwardStream sends a client's request to a node while its body arrives. body may be read after the call returns.
+func (c *Client) ForwardStream(r *http.Request, node gallery.NodeID, body io.Reader) (*http.Response, error) {
+	if r.ContentLength == 0 {
+		body = nil
+	}
+	req, err := forwardRequest(r, node, body)
+	if err != nil {
+		return nil, err
+	}
+	req.ContentLength = r.ContentLength
+	return c.http.Do(req)
+}
+
+func forwardRequest(r *http.Request, node gallery.NodeID, body io.Reader) (*http.Request, error) {
+	req, err := http.NewRequestWithContext(r.Context(), r.Method, "http://"+string(node)+"/forward"+r.URL.EscapedPath(), body)
 	if err != nil {
 		return nil, err
 	}
@@ -226,9 +251,5 @@ func (c *Client) Forward(r *http.Request, leader gallery.NodeID, body []byte) (*
 			req.Header[name] = v
 		}
 	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "forward to the leader", Resource: string(leader), Err: err}
-	}
-	return resp, nil
+	return req, nil
 }

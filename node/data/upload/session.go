@@ -27,6 +27,7 @@ import (
 // Take makes this node hold the upload: the session that is here goes on, else one is opened that adopts what
 // earlier ones left on the store.
 func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
+	u.Confirm(ctx, r.ID)
 	id := gallery.UploadID(r.ID)
 	row := u.o.State().Upload(id)
 	if row == nil {
@@ -160,6 +161,9 @@ func (u *Uploads) grant(ctx context.Context, row *gallery.Upload) (command.Uploa
 
 // use calls fn with the open session of an upload.
 func (u *Uploads) use(id string, fn func(*session) error) error {
+	if _, other := u.Holder(id); other {
+		return elsewhere(id)
+	}
 	s := u.enter(gallery.UploadID(id))
 	if s == nil {
 		return elsewhere(id)

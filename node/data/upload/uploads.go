@@ -59,6 +59,8 @@ type Options struct {
 	StoreFaults func() map[string]string
 	// Allowed checks an action of the caller at a scope.
 	Allowed func(ctx context.Context, action, scope, named string) error
+	// Settle brings the state up to date, if a leader responds in time. Optional.
+	Settle func(ctx context.Context)
 }
 
 // The times of an upload. The claim is renewed with the node's other claims.
@@ -87,6 +89,8 @@ type Uploads struct {
 	renewing map[gallery.UploadID]bool  // claims that are being replaced
 	closed   bool
 	closing  sync.WaitGroup // sessions that ended aside
+
+	requested map[gallery.UploadID]time.Time // the last request for an upload; see Confirm
 }
 
 type grant struct {
@@ -116,7 +120,7 @@ type session struct {
 // New returns no uploads; Run tends them.
 func New(o Options) *Uploads {
 	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{}, renewing: map[gallery.UploadID]bool{},
-		slots: admission.New(sessionLimits)}
+		requested: map[gallery.UploadID]time.Time{}, slots: admission.New(sessionLimits)}
 }
 
 // Run closes sessions that nobody uses, until ctx ends; then it closes them all.
@@ -126,6 +130,7 @@ func (u *Uploads) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-t.C:
+			u.closeSuperseded()
 			u.sweep(idle)
 			u.renew(ctx)
 			u.prolong(ctx)
@@ -244,6 +249,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if kind == "" {
 		kind = gallery.ContentDisk
 	}
+	u.settle(ctx) // the target and the bases may have been written through another node
 	v := u.o.State()
 	target := r.Target
 	row := v.Upload(gallery.UploadID(r.ID))

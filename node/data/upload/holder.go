@@ -1,0 +1,69 @@
+package upload
+
+import (
+	"context"
+	"time"
+
+	"loggia/gallery"
+)
+
+// confirmAfter is the pause in an upload's requests after which this node checks with the leader who holds the upload.
+// A client waits longer than this before it resumes, which is the only way for it to move an upload. So a node never
+// adds that client's data to a superseded session, and a steady stream of batches needs no read barrier.
+const confirmAfter = 400 * time.Millisecond
+
+// settle brings the state up to date if a load balancer may have sent the client's last request to another node.
+func (u *Uploads) settle(ctx context.Context) {
+	if u.o.Settle != nil && len(u.o.State().Nodes(u.o.Region)) > 1 {
+		u.o.Settle(ctx)
+	}
+}
+
+// Confirm brings the state up to date if another node of the region may have created or taken over the upload
+// without this node's knowledge. Without a leader it returns after a short wait.
+func (u *Uploads) Confirm(ctx context.Context, id string) {
+	key := gallery.UploadID(id)
+	u.mu.Lock()
+	last := u.requested[key]
+	u.mu.Unlock()
+	if u.o.Now().Sub(last) > confirmAfter {
+		u.settle(ctx)
+	}
+	if u.o.State().Upload(key) != nil {
+		u.mu.Lock()
+		u.requested[key] = u.o.Now()
+		u.mu.Unlock()
+	}
+}
+
+// Holder returns the other node of this region that holds an open upload, if there is one.
+func (u *Uploads) Holder(id string) (gallery.NodeID, bool) {
+	row := u.o.State().Upload(gallery.UploadID(id))
+	if row == nil || row.State != gallery.UploadOpen || row.Region != u.o.Region || row.Claim.Node == u.o.Self {
+		return "", false
+	}
+	return row.Claim.Node, true
+}
+
+// closeSuperseded frees the slots and buffers of uploads that were taken over or ended through another node.
+func (u *Uploads) closeSuperseded() {
+	var superseded []*session
+	u.mu.Lock()
+	view := u.o.State()
+	for id, s := range u.sessions {
+		row := view.Upload(id)
+		if s.users == 0 && row != nil && (row.State != gallery.UploadOpen || row.Claim.Node != u.o.Self) {
+			superseded = append(superseded, s)
+			u.removeLocked(id)
+		}
+	}
+	for id, last := range u.requested {
+		if u.o.Now().Sub(last) > confirmAfter {
+			delete(u.requested, id)
+		}
+	}
+	u.mu.Unlock()
+	for _, s := range superseded {
+		u.closing.Go(func() { u.shut(s) })
+	}
+}
