@@ -30,6 +30,13 @@ func (n *Node) openActivity() {
 		Now: n.clock.Now, Logger: logger}
 	n.recorder = activity.NewRecorder(n.reports.Report, n.clock.Now, logger)
 	n.downloads = activity.NewDownloadCounter(n.m.View, n.reports.Report, n.clock.Now, logger)
+	n.recorder.Open(n.opts.Data)
+	n.downloads.Open(n.opts.Data)
+	n.life.after("activity", func(context.Context) error { // runs after the servers and loops have ended
+		n.recorder.Close()
+		n.downloads.Close()
+		return nil
+	})
 	n.reg.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "loggia_activity_queued_events",
 			Help: "Events that this node has not yet committed to the activity log."},
@@ -51,6 +58,7 @@ func (n *Node) recordActivity(e gallery.Event) {
 	}
 	if use, ok := audit.SourceUse(e); ok {
 		n.downloads.Add(use)
+		n.downloads.FlushSoon() // this node may be in a region that retention does not wait for
 	}
 }
 

@@ -3,6 +3,7 @@ package activity
 import (
 	"context"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -33,28 +34,80 @@ type Report func(context.Context, command.Command) (command.Result, error)
 
 // Recorder batches and rate-limits the events of requests that propose no command. The first of identical requests is
 // queued at once; its repeats within a window become one event with a count. Downloads are never dropped: beyond the
-// limits they are merged by caller and resource.
+// limits they are merged by caller and resource. An event with a count has the time of its last request.
 type Recorder struct {
 	report Report
 	now    func() time.Time
 	log    *slog.Logger
 
 	flushing chan struct{} // held during a flush; not a mutex, so that waiting for it can be canceled
+	backlog  backlogFile   // guarded by flushing
+	saved    uint64        // the value of changes that the file has; guarded by flushing
 
 	mu         sync.Mutex
 	queue      []gallery.Event
-	repeats    map[gallery.Event]int
-	merged     map[gallery.Event]int // downloads that wait for room in the queue
+	repeats    map[gallery.Event]tally
+	merged     map[gallery.Event]tally // downloads that wait for room in the queue
 	failuresBy map[string]int
 	failures   int
 	dropped    int // not yet reported in a summary event
 	allDropped int
+	changes    uint64 // counts the changes of queue and merged
+}
+
+// tally sums up identical requests.
+type tally struct {
+	count int
+	last  time.Time
+}
+
+func (t tally) plus(other tally) tally {
+	if t.count += other.count; other.last.After(t.last) {
+		t.last = other.last
+	}
+	return t
 }
 
 // NewRecorder returns an empty recorder.
 func NewRecorder(report Report, now func() time.Time, log *slog.Logger) *Recorder {
 	return &Recorder{report: report, now: now, log: log, flushing: make(chan struct{}, 1),
-		repeats: map[gallery.Event]int{}, merged: map[gallery.Event]int{}, failuresBy: map[string]int{}}
+		repeats: map[gallery.Event]tally{}, merged: map[gallery.Event]tally{}, failuresBy: map[string]int{}}
+}
+
+// Open keeps the events that cannot be reported in a data directory, and queues those of the previous run.
+// Call it before any other method.
+func (r *Recorder) Open(dataDir string) {
+	r.backlog = backlogFile{path: filepath.Join(dataDir, "unreported-events"), log: r.log}
+	for _, e := range loadBacklog[gallery.Event](&r.backlog) {
+		r.enqueue(e, tally{e.Count, e.Time})
+	}
+}
+
+// Close saves everything that is not reported, including pending repeats. Run must have returned.
+func (r *Recorder) Close() {
+	r.flushing <- struct{}{}
+	defer func() { <-r.flushing }()
+	r.endWindow()
+	r.save()
+}
+
+// save writes the waiting events to the backlog file, if they have changed. The caller holds r.flushing.
+func (r *Recorder) save() {
+	r.mu.Lock()
+	changes := r.changes
+	if changes == r.saved {
+		r.mu.Unlock()
+		return
+	}
+	events := slices.Clone(r.queue)
+	for e, t := range r.merged {
+		e.Time, e.Count = t.last, t.count
+		events = append(events, e)
+	}
+	r.mu.Unlock()
+	if saveBacklog(&r.backlog, events) {
+		r.saved = changes
+	}
 }
 
 // Record queues an event. It never waits for I/O.
@@ -64,13 +117,14 @@ func (r *Recorder) Record(e gallery.Event) {
 	key.CorrelationID, key.Method = "", ""
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, seen := r.repeats[key]; seen {
-		r.repeats[key]++
+	request := tally{1, r.now()}
+	if repeats, seen := r.repeats[key]; seen {
+		r.repeats[key] = repeats.plus(request)
 	} else if r.admit(&e) {
-		r.repeats[key] = 0
-		r.enqueue(e, 1)
+		r.repeats[key] = tally{}
+		r.enqueue(e, request)
 	} else {
-		r.overflow(e, 1)
+		r.overflow(e, request)
 	}
 }
 
@@ -87,25 +141,27 @@ func (r *Recorder) admit(e *gallery.Event) bool {
 }
 
 // overflow takes an event that exceeds a limit.
-func (r *Recorder) overflow(e gallery.Event, count int) {
+func (r *Recorder) overflow(e gallery.Event, t tally) {
 	if e.Category == gallery.CategoryDataAccess && e.Status == gallery.EventSucceeded {
 		e.Time, e.Count, e.Address, e.Method, e.CorrelationID = time.Time{}, 0, "", "", ""
-		if r.merged[e] == 0 && len(r.merged) >= maxMerged {
+		if r.merged[e].count == 0 && len(r.merged) >= maxMerged {
 			e.Caller, e.CallerName = "", "" // leaves one event per resource, which bounds the memory
 		}
-		r.merged[e] += count
+		r.merged[e] = r.merged[e].plus(t)
+		r.changes++
 		return
 	}
-	r.dropped += count
-	r.allDropped += count
+	r.dropped += t.count
+	r.allDropped += t.count
 }
 
-func (r *Recorder) enqueue(e gallery.Event, count int) {
+func (r *Recorder) enqueue(e gallery.Event, t tally) {
 	if len(r.queue) >= maxQueued {
-		r.overflow(e, count)
+		r.overflow(e, t)
 		return
 	}
-	e.Time, e.Count = r.now(), count
+	e.Time, e.Count = t.last, t.count
+	r.changes++
 	r.queue = append(r.queue, e)
 }
 
@@ -113,12 +169,12 @@ func (r *Recorder) enqueue(e gallery.Event, count int) {
 func (r *Recorder) queueMerged() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for e, count := range r.merged {
+	for e, t := range r.merged {
 		if len(r.queue) >= maxQueued {
 			return
 		}
 		delete(r.merged, e)
-		r.enqueue(e, count)
+		r.enqueue(e, t)
 	}
 }
 
@@ -126,17 +182,18 @@ func (r *Recorder) queueMerged() {
 func (r *Recorder) endWindow() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for e, count := range r.repeats {
-		if count > 0 {
-			r.enqueue(e, count)
+	for e, t := range r.repeats {
+		if t.count > 0 {
+			r.enqueue(e, t)
 		}
 	}
 	if r.dropped > 0 && len(r.queue) < maxQueued {
 		r.enqueue(gallery.Event{Category: gallery.CategorySecurity, Operation: "Loggia.Cluster/activity/drop/action",
-			Resource: "/providers/Loggia.Cluster/activity", Status: gallery.EventFailed, Code: "TooManyRequests"}, r.dropped)
+			Resource: "/providers/Loggia.Cluster/activity", Status: gallery.EventFailed, Code: "TooManyRequests"},
+			tally{r.dropped, r.now()})
 		r.dropped = 0
 	}
-	r.repeats, r.failuresBy, r.failures = map[gallery.Event]int{}, map[string]int{}, 0
+	r.repeats, r.failuresBy, r.failures = map[gallery.Event]tally{}, map[string]int{}, 0
 }
 
 // Stats returns how many events are queued, and how many requests were dropped since the start.
@@ -181,12 +238,17 @@ func (r *Recorder) flush(ctx context.Context) {
 		batch := r.nextBatch()
 		if _, err := r.report(ctx, &command.ActivityReport{Events: batch}); err != nil {
 			r.log.Debug("cannot report activity events; will retry", "error", err)
+			r.save()
 			return
 		}
 		left -= len(batch)
 		r.mu.Lock()
 		r.queue = r.queue[len(batch):]
+		r.changes++
 		r.mu.Unlock()
+	}
+	if r.backlog.exists {
+		r.save()
 	}
 }
 
