@@ -15,9 +15,12 @@ import (
 
 // Writer takes lines such as "2026/01/02 03:04:05 [WARN] memberlist: text" and logs them. What a library calls
 // info is debug here: its news is not an operator's.
-func Writer(l *slog.Logger) io.Writer { return lines{l} }
+func Writer(l *slog.Logger) io.Writer { return lines{l, newRepeats()} }
 
-type lines struct{ l *slog.Logger }
+type lines struct {
+	l       *slog.Logger
+	repeats *repeats
+}
 
 var marks = []struct {
 	mark  string
@@ -32,7 +35,7 @@ func (w lines) Write(b []byte) (int, error) {
 	for line := range bytes.Lines(b) {
 		text, level := split(strings.TrimSpace(string(line)))
 		if text != "" {
-			w.l.Log(context.Background(), severity(level, text), text)
+			w.repeats.log(w.l, severity(level, text), text)
 		}
 	}
 	return len(b), nil
@@ -51,12 +54,13 @@ func split(line string) (text string, level slog.Level) {
 }
 
 // HC returns an hclog.Logger that logs to l, one level down for info and below.
-func HC(l *slog.Logger) hclog.Logger { return &hc{l: l} }
+func HC(l *slog.Logger) hclog.Logger { return &hc{l: l, repeats: newRepeats()} }
 
 type hc struct {
-	l    *slog.Logger
-	name string
-	with []any
+	l       *slog.Logger
+	name    string
+	with    []any
+	repeats *repeats
 }
 
 var levels = map[hclog.Level]slog.Level{
@@ -70,7 +74,7 @@ func (h *hc) Log(level hclog.Level, msg string, args ...any) {
 	if !ok || !h.l.Enabled(context.Background(), to) {
 		return
 	}
-	h.l.Log(context.Background(), severity(to, fmt.Sprint(msg, args)), msg, clean(args)...)
+	h.repeats.log(h.l, severity(to, fmt.Sprint(msg, args)), msg, clean(args)...)
 }
 
 // clean makes slog attributes of hclog's pairs.
@@ -105,7 +109,7 @@ func (h *hc) IsError() bool              { return h.enabled(hclog.Error) }
 
 func (h *hc) ImpliedArgs() []any { return h.with }
 func (h *hc) With(args ...any) hclog.Logger {
-	return &hc{l: h.l.With(clean(args)...), name: h.name, with: append(append([]any(nil), h.with...), args...)}
+	return &hc{l: h.l.With(clean(args)...), repeats: h.repeats, name: h.name, with: append(append([]any(nil), h.with...), args...)}
 }
 func (h *hc) Name() string { return h.name }
 func (h *hc) Named(name string) hclog.Logger {
@@ -114,8 +118,10 @@ func (h *hc) Named(name string) hclog.Logger {
 	}
 	return h.ResetNamed(name)
 }
-func (h *hc) ResetNamed(name string) hclog.Logger { return &hc{l: h.l, name: name, with: h.with} }
-func (h *hc) SetLevel(hclog.Level)                {}
+func (h *hc) ResetNamed(name string) hclog.Logger {
+	return &hc{l: h.l, repeats: h.repeats, name: name, with: h.with}
+}
+func (h *hc) SetLevel(hclog.Level) {}
 func (h *hc) GetLevel() hclog.Level {
 	for _, l := range []hclog.Level{hclog.Trace, hclog.Debug, hclog.Info, hclog.Warn} {
 		if h.enabled(l) {
@@ -128,4 +134,4 @@ func (h *hc) GetLevel() hclog.Level {
 func (h *hc) StandardLogger(*hclog.StandardLoggerOptions) *log.Logger {
 	return log.New(h.StandardWriter(nil), "", 0)
 }
-func (h *hc) StandardWriter(*hclog.StandardLoggerOptions) io.Writer { return lines{h.l} }
+func (h *hc) StandardWriter(*hclog.StandardLoggerOptions) io.Writer { return lines{h.l, h.repeats} }

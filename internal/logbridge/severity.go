@@ -13,6 +13,7 @@ var peerFailures = []string{
 	"failed to install snapshot", "failed to decode incoming command", "failed to flush response",
 	"peer has newer term", "memberlist: Push/Pull with", "memberlist: Failed fallback TCP ping",
 	"memberlist: failed to receive", "memberlist: Failed to push local state", "memberlist: Failed to read remote state",
+	"memberlist: Failed to send",
 }
 
 // severity lowers errors that are part of normal operation. A connection that this process closed itself is
