@@ -13,12 +13,18 @@ import (
 // so that listing n waiting replicas does not scan the region n times.
 type queues struct {
 	mu     sync.Mutex
-	sorted map[queueKey][]queued
+	sorted map[queueKey]*queue
 }
 
 type queueKey struct {
 	state  state.Meta
 	region gallery.RegionName
+}
+
+// queue has the pending replicas of a region in the order in which they start.
+type queue struct {
+	entries []queued
+	ranks   map[gallery.ReplicaKey]int
 }
 
 // maxQueues bounds the cache, unless the cluster has too many regions for that.
@@ -38,31 +44,33 @@ func compareQueued(a, b queued) int {
 
 // ahead counts the replicas of a region that come before a waiting one.
 func (q *queues) ahead(v *state.View, waiting gallery.Replica) int {
-	position, _ := slices.BinarySearchFunc(q.of(v, waiting.Key.Region), queued{waiting.Priority.Rank(), waiting.Wanted}, compareQueued)
+	sorted := q.of(v, waiting.Key.Region)
+	position, _ := slices.BinarySearchFunc(sorted.entries, queued{sorted.ranks[waiting.Key], waiting.Wanted}, compareQueued)
 	return position
 }
 
-func (q *queues) of(v *state.View, region gallery.RegionName) []queued {
+func (q *queues) of(v *state.View, region gallery.RegionName) *queue {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	key := queueKey{*v.Meta(), region}
-	queue, ok := q.sorted[key]
-	if ok {
-		return queue
+	if sorted, ok := q.sorted[key]; ok {
+		return sorted
 	}
+	sorted, backlog := &queue{ranks: map[gallery.ReplicaKey]int{}}, NewBacklog(v, region)
 	for _, r := range v.ReplicasOfRegion(region) {
 		switch {
 		case r.Whole() || r.Paused != nil:
-		case r.Claim != nil:
-			queue = append(queue, queued{r.Priority.Rank(), time.Time{}.Add(-1)})
+		case r.Claim != nil: // only a higher priority preempts it
+			sorted.entries = append(sorted.entries, queued{rank(r.Priority, true), time.Time{}.Add(-1)})
 		default:
-			queue = append(queue, queued{r.Priority.Rank(), r.Wanted})
+			sorted.ranks[r.Key] = backlog.Rank(r)
+			sorted.entries = append(sorted.entries, queued{sorted.ranks[r.Key], r.Wanted})
 		}
 	}
-	slices.SortFunc(queue, compareQueued)
+	slices.SortFunc(sorted.entries, compareQueued)
 	if q.sorted == nil || len(q.sorted) >= max(maxQueues, 2*len(v.Regions())) {
-		q.sorted = map[queueKey][]queued{}
+		q.sorted = map[queueKey]*queue{}
 	}
-	q.sorted[key] = queue
-	return queue
+	q.sorted[key] = sorted
+	return sorted
 }

@@ -11,6 +11,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/status"
 	"loggia/transfer/pace"
 )
 
@@ -25,12 +26,13 @@ var (
 // deference is how long a node leaves a replica to another one of its region that has less to do.
 const deference = 3 * time.Second
 
-// due returns the replicas that this node could make now, the most urgent first, and of these the one that is wanted longest. Each node has an order of
+// due returns the replicas that this node could make now, ordered by status.Backlog.Rank and then by age. Each node has an order of
 // its own among equals, so that they do not all reach for the same. next is brought forward to when another one will be due.
 func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 	now, rows := l.o.Now(), v.ReplicasOfRegion(l.o.Region)
 	l.abandon(rows)
 	var out []*gallery.Replica
+	backlog, ranks := status.NewBacklog(v, l.o.Region), map[*gallery.Replica]int{}
 	for _, row := range rows {
 		l.heed(v, row)
 		if row.Whole() || row.Paused != nil || !l.o.Depot.Has(row.Store) || row.Claim != nil && row.Claim.Node != l.o.Self {
@@ -44,14 +46,14 @@ func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 			earliest(next, again)
 			continue
 		}
-		if l.behind(v, row) {
+		if l.behind(v, row) || backlog.Superseded(row) {
 			continue
 		}
-		out = append(out, row)
+		out, ranks[row] = append(out, row), backlog.Rank(row)
 	}
 	out = firstReplicas(v, out)
 	slices.SortStableFunc(out, func(a, b *gallery.Replica) int {
-		return cmp.Or(cmp.Compare(b.Priority.Rank(), a.Priority.Rank()), a.Wanted.Compare(b.Wanted), cmp.Compare(l.lot(a), l.lot(b)))
+		return cmp.Or(cmp.Compare(ranks[b], ranks[a]), a.Wanted.Compare(b.Wanted), cmp.Compare(l.lot(a), l.lot(b)))
 	})
 	return out
 }

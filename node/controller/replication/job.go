@@ -99,6 +99,12 @@ func (j *job) run(ctx context.Context) {
 	j.mu.Lock()
 	j.claim, j.relies = granted.Replica.Claim.Epoch, granted.RepositoryEpoch
 	j.mu.Unlock()
+	// A returning node may have chosen this replica from an old state. The claim has brought the state up to date.
+	if status.NewBacklog(j.l.o.State(), j.l.o.Region).Superseded(&granted.Replica) {
+		peeked(0)
+		j.release()
+		return
+	}
 	started := j.l.o.Now()
 	err = j.copy(ctx, disk, granted, sources, peeked(peekGrace))
 	switch {

@@ -54,7 +54,7 @@ func newRigOf(t *testing.T, nodes int, version uint32) *rig {
 
 func (r *rig) version(n int, p gallery.Priority) gallery.ImageVersion {
 	v := controllertest.Version(n, "a", "b")
-	v.Publishing.Priority = p
+	v.Publishing.Priority, v.Publishing.ExcludeFromLatest = p, true // so that no version supersedes another
 	return v
 }
 
