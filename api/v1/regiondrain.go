@@ -26,4 +26,16 @@ type RegionDrain struct {
 	Pending   int                `json:"pending"` // resources that the next request moves on
 	Waiting   int                `json:"waiting"`
 	Resources []AffectedResource `json:"resources,omitempty"` // the first 100 that are waiting
+	// Aliases lists the versions that this request added to the destination and that concern latest or a channel there.
+	Aliases []DrainedAlias `json:"aliases,omitempty"`
+}
+
+// DrainedAlias says that a drained version is newer than the one that an alias names in the destination.
+type DrainedAlias struct {
+	Version string `json:"version"` // GALLERY/IMAGE/VERSION
+	ID      string `json:"id"`
+	Alias   string `json:"alias"`   // latest, or a channel
+	Current string `json:"current"` // the version number that the alias names in the destination
+	// Kept is true if the version was excluded from latest. Otherwise the alias moves to it when it arrives.
+	Kept bool `json:"kept"`
 }

@@ -19,13 +19,21 @@ func (c clusterCommands) regionDrain() *cobra.Command {
 leaves the region once another of its regions has it. A version that has no other region is first replicated to
 the one named by --to. Snapshots, managed disks and managed images move there.
 
+The latest version of the --to region stays as it is: a higher version that arrives is excluded from latest.
+The command names each such version, and each channel that will move.
+
 Run the same command again to continue an interrupted drain.`,
 		Example: "  loggia region drain south --to west"}
 	to := cmd.Flags().String("to", "", "region for the data that has no other")
 	_ = cmd.MarkFlagRequired("to")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		var aliases []v1.DrainedAlias
 		for shown := ""; ; {
 			d, err := cl.DrainRegion(cmd.Context(), args[0], *to)
+			for _, a := range d.Aliases {
+				fmt.Fprintln(c.err, describeDrainedAlias(a, *to))
+			}
+			aliases = append(aliases, d.Aliases...)
 			switch {
 			case err != nil:
 				return err
@@ -33,6 +41,7 @@ Run the same command again to continue an interrupted drain.`,
 				continue
 			case d.Waiting == 0:
 				fmt.Fprintf(c.err, "region %s is drained\n", args[0])
+				d.Aliases = aliases
 				return c.print(d, table{})
 			}
 			first := d.Resources[0]
@@ -50,4 +59,12 @@ Run the same command again to continue an interrupted drain.`,
 		}
 	})
 	return cmd
+}
+
+func describeDrainedAlias(a v1.DrainedAlias, region string) string {
+	if a.Kept {
+		return fmt.Sprintf("%s is excluded from latest, so that latest in %s stays %s; its owner can undo that with "+
+			"version update --exclude-from-latest=false", a.Version, region, a.Current)
+	}
+	return fmt.Sprintf("warning: %s in %s moves from %s to %s when that arrives", a.Alias, region, a.Current, a.Version)
 }

@@ -6,6 +6,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // regionDrain is cluster administration, so locks, quotas and region restrictions do not stop it.
@@ -34,6 +35,9 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 				return named(err, old.Ref.String())
 			}
 			note = "added to region " + string(c.To)
+			if e.knows(feature.DrainKeepsLatest) && e.keepLatest(&row, c.To) {
+				note += " and excluded from latest"
+			}
 		default:
 			return nil
 		}
@@ -43,7 +47,11 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		out.Changed++
 		return nil
 	}
-	for _, old := range e.VersionsOfRegion(c.Region) {
+	rows := e.VersionsOfRegion(c.Region)
+	if e.knows(feature.DrainKeepsLatest) { // highest first, so that keepLatest never defers to a version of an earlier step
+		slices.SortStableFunc(rows, func(a, b *gallery.ImageVersion) int { return b.Ref.Version.Compare(a.Ref.Version) })
+	}
+	for _, old := range rows {
 		if err := drain(old, e.putVersion); err != nil {
 			return nil, err
 		}
@@ -105,6 +113,23 @@ func (e *entry) addTarget(row, old *gallery.ImageVersion, from, to gallery.Regio
 		}
 	}
 	return e.applyEncryption(row, old)
+}
+
+// keepLatest excludes a version from latest in the region that addTarget has added, if it would replace the latest there.
+// It sets the version's own flag, which its owner sees and can clear, and exempts the drained region from it.
+func (e *entry) keepLatest(row *gallery.ImageVersion, region gallery.RegionName) (excluded bool) {
+	latest := e.Latest(region, row.Ref.ImageRef)
+	if latest == nil || row.Ref.Version.Compare(latest.Ref.Version) < 0 || row.Publishing.ExcludedFromLatest(region) {
+		return false
+	}
+	row.Publishing.ExcludeFromLatest = true
+	for i := range row.Publishing.TargetRegions { // addTarget has cloned them
+		t := &row.Publishing.TargetRegions[i]
+		if t.ExcludeFromLatest = nil; t.Region != region {
+			t.ExcludeFromLatest = new(false)
+		}
+	}
+	return true
 }
 
 // dropTarget removes a region from a version. The encryption sets of its location stay, since they select the data keys.

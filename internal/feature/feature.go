@@ -53,5 +53,7 @@ const (
 
 // Cluster version 12.
 const (
-	RecordedUndo = 12 // the undo of a revocation records its index
+	DrainKeepsLatest          = 12 // a drain excludes from latest what would replace the destination's latest
+	RetentionProtectsReleases = 12 // retention counts excluded versions separately and spares the fallback of latest
+	RecordedUndo              = 12 // the undo of a revocation records its index
 )

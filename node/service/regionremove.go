@@ -62,7 +62,40 @@ func (s *Cluster) DrainRegion(ctx context.Context, name string, in v1.RegionDrai
 	if _, err := s.propose(ctx, c); err != nil {
 		return v1.RegionDrain{}, err
 	}
-	return drainStatus(s.o.State(), region), nil
+	after := s.o.State()
+	out = drainStatus(after, region)
+	out.Aliases = drainedAliases(v, after, region, c.To)
+	return out, nil
+}
+
+// drainedAliases compares the versions that a step of a drain has added to a region with that region's aliases.
+func drainedAliases(before, after *state.View, from, to gallery.RegionName) (out []v1.DrainedAlias) {
+	for _, old := range before.VersionsOfRegion(from) {
+		row := after.Version(old.Ref)
+		if row == nil || before.NextDrainStep(old, from) != state.DrainAddTarget || after.NextDrainStep(row, from) == state.DrainAddTarget {
+			continue
+		}
+		add := func(alias string, current *gallery.ImageVersion, kept bool) {
+			out = append(out, v1.DrainedAlias{Version: row.Ref.String(), ID: row.Scope(), Alias: alias,
+				Current: current.Ref.Version.String(), Kept: kept})
+		}
+		image, number, revoked := row.Ref.ImageRef, row.Ref.Version, after.Revocation(row.Ref) != nil
+		if latest := before.Latest(to, image); latest != nil && number.Compare(latest.Ref.Version) > 0 && !old.Publishing.ExcludedFromLatest(from) {
+			if kept := row.Publishing.ExcludedFromLatest(to); kept || !revoked {
+				add("latest", latest, kept)
+			}
+		}
+		for _, channel := range before.Channels(image) {
+			position := func(n gallery.Version) int {
+				return slices.IndexFunc(channel.Stack(to), func(e gallery.ChannelEntry) bool { return e.Version == n })
+			}
+			current := before.ChannelPosition(channel, to, state.Owner).Current
+			if i := position(number); current != nil && !revoked && i >= 0 && i < position(current.Ref.Version) {
+				add(string(channel.Name), current, false)
+			}
+		}
+	}
+	return out
 }
 
 // drainStatus counts what still needs a region, and lists the first resources that a drain has to wait for.
