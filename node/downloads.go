@@ -2,37 +2,41 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"net/http"
+	"slices"
+	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"loggia/gallery"
 )
 
 const flushDownloadsTimeout = 5 * time.Second
 
-// flushAllDownloads has every node commit its download counts. The error names one that has not.
-func (n *Node) flushAllDownloads(ctx context.Context) error {
+// flushAllDownloads implements service.Options.FlushDownloads.
+func (n *Node) flushAllDownloads(ctx context.Context, skip []gallery.RegionName) (failed []gallery.RegionName) {
 	ctx, cancel := context.WithTimeout(ctx, flushDownloadsTimeout)
 	defer cancel()
-	var g errgroup.Group
-	for _, row := range n.m.View().Nodes("") {
-		g.Go(func() (err error) {
-			if row.ID == n.id.Node {
-				err = n.downloads.Flush(ctx)
-			} else {
-				err = n.peers.FlushDownloads(ctx, row.ID)
-			}
-			if err != nil {
-				n.log.Debug("cannot collect download counts", "node", row.ID, "error", err)
-				return fmt.Errorf("a node in %s has not reported its downloads", row.Region)
-			}
-			return nil
-		})
+	nodes := n.m.View().Nodes("")
+	errs := make([]error, len(nodes))
+	var requests sync.WaitGroup
+	for i, row := range nodes {
+		switch {
+		case slices.Contains(skip, row.Region):
+		case row.ID == n.id.Node:
+			requests.Go(func() { errs[i] = n.downloads.Flush(ctx) })
+		default:
+			requests.Go(func() { errs[i] = n.peers.FlushDownloads(ctx, row.ID) })
+		}
 	}
-	return g.Wait()
+	requests.Wait()
+	for i, row := range nodes {
+		if errs[i] != nil {
+			n.log.Debug("cannot collect download counts", "node", row.ID, "error", errs[i])
+			failed = append(failed, row.Region)
+		}
+	}
+	slices.Sort(failed)
+	return slices.Compact(failed)
 }
 
 func (n *Node) flushDownloadsForPeer(r *http.Request) error {

@@ -23,4 +23,6 @@ type RetentionDecision struct {
 	Published time.Time `json:"published"`
 	Action    string    `json:"action"` // keep, shrink or delete
 	Reason    string    `json:"reason"`
+	// Blocked is the action, shrink or delete, that has to wait for the cause in Reason to end.
+	Blocked string `json:"blocked,omitempty"`
 }

@@ -40,7 +40,9 @@ func (c versionCommands) retentionSet() *cobra.Command {
 	cmd := &cobra.Command{Use: "set GALLERY/IMAGE", Short: "Change or preview the policy of a definition", Args: cobra.ExactArgs(1),
 		Long: `Change the given rules of a definition's retention policy; 0 turns a rule off. The policy takes effect
 within a minute, so preview it with --dry-run. It never touches a region's latest version, a locked one,
-or one that is protected until its end of life. Name an application as GALLERY/@APP.`,
+or one that is protected until its end of life. Except with --max-versions 1, it also spares the version that
+a revocation of latest would fall back to. Versions that are excluded from latest are counted separately.
+Name an application as GALLERY/@APP.`,
 		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run"}
 	f := cmd.Flags()
 	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
@@ -97,16 +99,20 @@ func (c versionCommands) confirmRetention(cmd *cobra.Command, cl *client.Client,
 	}
 	preview, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], policy)
 	var deleted []string
+	begin := "Within a minute"
 	for _, d := range preview.Versions {
-		if d.Action == string(gallery.RetentionDelete) {
-			deleted = append(deleted, d.Version)
+		if d.Blocked == string(gallery.RetentionDelete) {
+			begin = "Once it is no longer blocked"
+		} else if d.Action != string(gallery.RetentionDelete) {
+			continue
 		}
+		deleted = append(deleted, d.Version)
 	}
 	if err != nil || len(deleted) == 0 {
 		return err
 	}
-	return c.confirm(cmd, fmt.Sprintf("Within a minute, this policy deletes %d of the versions of %s/%s (%s). Store it?",
-		len(deleted), n[0], n[1], abbreviate(deleted)))
+	return c.confirm(cmd, fmt.Sprintf("%s, this policy deletes %d of the versions of %s/%s (%s). Store it?",
+		begin, len(deleted), n[0], n[1], abbreviate(deleted)))
 }
 
 func (c versionCommands) printRetention(r v1.Retention, err error) error {
@@ -124,6 +130,9 @@ func (c versionCommands) printRetention(r v1.Retention, err error) error {
 		fmt.Fprintln(c.err)
 		if p == (v1.RetentionPolicy{KeepUsedSeconds: p.KeepUsedSeconds}) {
 			fmt.Fprintln(c.err, "warning: --keep-used only spares versions; it has no effect without --keep, --max-versions or --max-age")
+		}
+		if p.MaxVersions == 1 {
+			fmt.Fprintln(c.err, "warning: --max-versions 1 leaves no version to fall back to if latest is revoked")
 		}
 	}
 	t := table{head: []string{"VERSION", "PUBLISHED", "ACTION", "REASON"}}

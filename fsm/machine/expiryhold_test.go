@@ -20,7 +20,7 @@ func TestHoldStopsEveryExpiry(t *testing.T) {
 	r.changeGallery(func(g *gallery.Gallery) { g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true} })
 	r.do(&command.VersionDelete{Ref: deleted.Ref})
 	definition := *r.m.View().Image(deleted.Ref.ImageRef)
-	definition.Retention = gallery.RetentionPolicy{MaxAge: time.Hour}
+	definition.Retention = gallery.RetentionPolicy{MaxAge: time.Hour, MaxVersions: 1}
 	r.do(&command.ImagePut{Image: definition})
 	retention := &command.RetentionApply{Ref: versionRef(2), Do: gallery.RetentionDelete}
 	expiries := []command.Command{&command.ExpireDeletedVersions{}, &command.ExpireUploads{}, &command.ExpireActivity{}}

@@ -1,11 +1,14 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/internal/printable"
 )
 
 // Retention evaluates a policy for the versions of one definition. The preview and apply both use it.
@@ -13,96 +16,205 @@ type Retention struct {
 	view   *View
 	policy gallery.RetentionPolicy
 	now    time.Time
-	// newest are the highest versions that are readable in all their regions, in descending order. Only these count
-	// towards the policy's numbers, so failed builds and damaged or revoked versions cannot push out the good ones.
-	newest   []gallery.Version
-	latest   map[gallery.RegionName]*gallery.ImageVersion
-	channels map[gallery.Version]string // see channelExemptions
+	// protectsReleases turns on the separate count of excluded versions and the fallback of latest.
+	protectsReleases   bool
+	releases, excluded ranking
+	latest             map[gallery.RegionName]regionLatest
+	channels           map[gallery.Version]string // see channelExemptions
+}
+
+// ranking has the highest versions of one class that are neither revoked nor being imported, in descending order.
+type ranking struct {
+	// healthy are readable in all their regions. Only these count towards the policy's numbers, so failed builds and
+	// damaged versions cannot push out the good ones.
+	healthy []*gallery.ImageVersion
+	all     []*gallery.ImageVersion // those that would count if every region had its replicas
+}
+
+// regionLatest is a region's latest, and what it would be after a revocation. Each may be nil.
+type regionLatest struct{ current, fallback *gallery.ImageVersion }
+
+// RetentionDecision is what a policy does with one version.
+type RetentionDecision struct {
+	Action gallery.RetentionAction
+	Reason string
+	// Blocked is what the policy would do if the regions in WaitsFor had their replicas. It is empty if it waits for none.
+	Blocked  gallery.RetentionAction
+	WaitsFor []gallery.RegionName
+	Since    time.Time // the earliest write among the versions that those regions lack
 }
 
 // Retention prepares the evaluation of a policy.
 func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, now time.Time) *Retention {
-	r := &Retention{view: v, policy: policy, now: now, latest: map[gallery.RegionName]*gallery.ImageVersion{}}
+	r := &Retention{view: v, policy: policy, now: now, latest: map[gallery.RegionName]regionLatest{}}
+	r.protectsReleases = v.Cluster() != nil && v.Cluster().Version >= feature.RetentionProtectsReleases
 	r.channels = v.channelExemptions(ref)
-	absent := func(s gallery.RegionStatus) bool { return !s.Present }
+	limit := max(policy.Keep, policy.MaxVersions)
 	for next := range v.iterate(versions.name, "id", imageKey(ref), true) {
-		if len(r.newest) >= max(policy.Keep, policy.MaxVersions) {
+		if len(r.releases.healthy) >= limit && (!r.protectsReleases || len(r.excluded.healthy) >= limit) {
 			break
 		}
 		row := next.(*gallery.ImageVersion)
-		if v.Revocation(row.Ref) != nil {
+		class := r.classOf(row)
+		if len(class.healthy) >= limit || len(row.Imports) > 0 || len(row.Publishing.TargetRegions) == 0 || v.Revocation(row.Ref) != nil {
 			continue
 		}
-		if status := v.ObservedStatus(row); len(row.Imports) == 0 && len(status) > 0 && !slices.ContainsFunc(status, absent) {
-			r.newest = append(r.newest, row.Ref.Version)
+		if len(class.all) < limit {
+			class.all = append(class.all, row)
+		}
+		if len(r.lacking(row)) == 0 {
+			class.healthy = append(class.healthy, row)
 		}
 	}
 	return r
 }
 
-// Decide returns what happens to a version, and why.
-func (r *Retention) Decide(row *gallery.ImageVersion) (action gallery.RetentionAction, reason string) {
-	p := r.policy
-	beyond := func(n int) bool { return n > 0 && len(r.newest) >= n && row.Ref.Version.Compare(r.newest[n-1]) < 0 }
-	switch {
-	case p.Keep > 0 && !beyond(p.Keep):
-		return gallery.RetentionKeep, fmt.Sprintf("among the newest %d", p.Keep)
-	case beyond(p.MaxVersions):
-		action, reason = gallery.RetentionDelete, fmt.Sprintf("beyond the maximum of %d versions", p.MaxVersions)
-	case p.MaxAge > 0 && r.now.Sub(row.Created) > p.MaxAge:
-		action, reason = gallery.RetentionDelete, "older than the maximum age"
-	case p.Keep > 0 && len(row.Publishing.TargetRegions) > 1:
-		action, reason = gallery.RetentionShrink, fmt.Sprintf("not among the newest %d", p.Keep)
-	default:
-		return gallery.RetentionKeep, "within the policy"
+// classOf returns the versions that row is counted with.
+func (r *Retention) classOf(row *gallery.ImageVersion) *ranking {
+	included := func(t gallery.TargetRegion) bool { return !row.Publishing.ExcludedFromLatest(t.Region) }
+	if !r.protectsReleases || slices.ContainsFunc(row.Publishing.TargetRegions, included) {
+		return &r.releases
 	}
-	if exemption := r.exemption(row); exemption != "" {
-		return gallery.RetentionKeep, exemption
-	}
-	if action == gallery.RetentionShrink && !r.healthyAtHome(row) {
-		return gallery.RetentionKeep, "no healthy replica in its home region"
-	}
-	return action, reason
+	return &r.excluded
 }
 
-// exemption says why a version must not be touched, or returns "".
-func (r *Retention) exemption(row *gallery.ImageVersion) string {
+// lacking returns the target regions in which a version is not readable.
+func (r *Retention) lacking(row *gallery.ImageVersion) (regions []gallery.RegionName) {
+	for _, s := range r.view.ObservedStatus(row) {
+		if !s.Present {
+			regions = append(regions, s.Region)
+		}
+	}
+	return regions
+}
+
+// Decide returns what happens to a version, and why.
+func (r *Retention) Decide(row *gallery.ImageVersion) (action gallery.RetentionAction, reason string) {
+	d := r.Evaluate(row)
+	return d.Action, d.Reason
+}
+
+// Evaluate is Decide, and also says what the policy waits for.
+func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
+	keep := func(reason string) RetentionDecision {
+		return RetentionDecision{Action: gallery.RetentionKeep, Reason: reason}
+	}
+	class := r.classOf(row)
+	action, reason := r.rule(row, class.healthy)
+	wanted, wantedReason := action, reason
+	if action == gallery.RetentionKeep {
+		wanted, wantedReason = r.rule(row, class.all)
+	}
+	if wanted == gallery.RetentionKeep {
+		return keep(reason)
+	}
+	exemption, arrivesIn := r.exemption(row)
+	switch {
+	case exemption != "":
+		return keep(exemption)
+	case action == gallery.RetentionKeep:
+		d := r.waitingFor(wanted, class.all, row)
+		d.Reason = fmt.Sprintf("blocked: %s, but newer versions are incomplete in %s", wantedReason, printable.List(d.WaitsFor))
+		return d
+	case arrivesIn != "":
+		d := keep("blocked: may become latest in " + string(arrivesIn))
+		d.Blocked, d.WaitsFor, d.Since = action, []gallery.RegionName{arrivesIn}, row.Updated
+		return d
+	case action == gallery.RetentionShrink && !r.healthyAtHome(row):
+		return keep("no healthy replica in its home region")
+	}
+	return RetentionDecision{Action: action, Reason: reason}
+}
+
+// rule applies the policy's numbers and age to a version, given the highest versions that count.
+func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersion) (gallery.RetentionAction, string) {
+	p, among := r.policy, ""
+	if r.classOf(row) == &r.excluded {
+		among = " excluded from latest"
+	}
+	beyond := func(n int) bool {
+		return n > 0 && len(newest) >= n && row.Ref.Version.Compare(newest[n-1].Ref.Version) < 0
+	}
+	switch {
+	case p.Keep > 0 && !beyond(p.Keep):
+		return gallery.RetentionKeep, fmt.Sprintf("among the newest %d%s", p.Keep, among)
+	case beyond(p.MaxVersions):
+		return gallery.RetentionDelete, fmt.Sprintf("beyond the maximum of %d versions%s", p.MaxVersions, among)
+	case p.MaxAge > 0 && r.now.Sub(row.Created) > p.MaxAge:
+		return gallery.RetentionDelete, "older than the maximum age"
+	case p.Keep > 0 && len(row.Publishing.TargetRegions) > 1:
+		return gallery.RetentionShrink, fmt.Sprintf("not among the newest %d%s", p.Keep, among)
+	}
+	return gallery.RetentionKeep, "within the policy"
+}
+
+// waitingFor returns a decision to keep row until the versions above it in newest are complete.
+func (r *Retention) waitingFor(blocked gallery.RetentionAction, newest []*gallery.ImageVersion, row *gallery.ImageVersion) RetentionDecision {
+	d := RetentionDecision{Action: gallery.RetentionKeep, Blocked: blocked}
+	for _, newer := range newest {
+		if newer.Ref.Version.Compare(row.Ref.Version) <= 0 {
+			break
+		}
+		regions := r.lacking(newer)
+		if d.WaitsFor = append(d.WaitsFor, regions...); len(regions) > 0 && (d.Since.IsZero() || newer.Updated.Before(d.Since)) {
+			d.Since = newer.Updated
+		}
+	}
+	slices.Sort(d.WaitsFor)
+	d.WaitsFor = slices.Compact(d.WaitsFor)
+	return d
+}
+
+// exemption says why a version must not be touched. If the only reason is that it will be latest in a region once it
+// arrives there, it returns that region instead.
+func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrivesIn gallery.RegionName) {
 	end := row.Publishing.EndOfLife
 	switch {
 	case len(r.view.BlockingLocks(row.Scope(), true)) > 0:
-		return "locked"
+		return "locked", ""
 	case row.Safety.BlockDeletionBeforeEndOfLife && (end.IsZero() || r.now.Before(end)):
-		return "protected until its end of life"
+		return "protected until its end of life", ""
 	case r.channels[row.Ref.Version] != "":
-		return r.channels[row.Ref.Version]
+		return r.channels[row.Ref.Version], ""
 	case r.policy.KeepUsed > 0 && r.now.Sub(r.view.Downloads(row.Ref).Last) <= r.policy.KeepUsed:
-		return "downloaded on " + r.view.Downloads(row.Ref).Last.UTC().Format(time.DateOnly)
+		return "downloaded on " + r.view.Downloads(row.Ref).Last.UTC().Format(time.DateOnly), ""
 	case row.Importing():
-		return "being imported"
+		return "being imported", ""
 	case row.ImportFailed():
-		return ""
+		return "", ""
 	}
 	for _, t := range row.Publishing.TargetRegions {
-		latest, known := r.latest[t.Region]
-		if !known {
-			latest = r.view.Latest(t.Region, row.Ref.ImageRef)
-			r.latest[t.Region] = latest
-		}
-		switch {
+		latest, fallback := r.latestIn(row.Ref.ImageRef, t.Region)
+		switch higher := latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0; {
 		case row.Publishing.ExcludedFromLatest(t.Region):
-		case r.view.Revocation(row.Ref) != nil && (latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0):
-			return "revoked, and not yet replaced in " + string(t.Region)
-		case latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0:
-			return "may become latest in " + string(t.Region)
-		case row.Ref.Version.Compare(latest.Ref.Version) == 0:
-			return "latest in " + string(t.Region)
+		case higher && r.view.Revocation(row.Ref) != nil:
+			return "revoked, and not yet replaced in " + string(t.Region), ""
+		case higher:
+			arrivesIn = cmp.Or(arrivesIn, t.Region)
+		case isVersion(latest, row.Ref.Version):
+			return "latest in " + string(t.Region), ""
 		case r.view.Quarantine(latest.Ref) != nil && !r.newerOffered(row, t.Region):
-			return "latest for other tenants in " + string(t.Region)
+			return "latest for other tenants in " + string(t.Region), ""
 		case !r.readableIn(latest, t.Region) && r.newestReadable(row, t.Region):
-			return "newest healthy version in " + string(t.Region)
+			return "newest healthy version in " + string(t.Region), ""
+		case isVersion(fallback, row.Ref.Version):
+			reason = cmp.Or(reason, "fallback if latest is revoked in "+string(t.Region))
 		}
 	}
-	return ""
+	return reason, arrivesIn
+}
+
+// latestIn returns a region's latest, and the version that a revocation of it would fall back to. A policy of a single
+// version explicitly asks for no fallback.
+func (r *Retention) latestIn(image gallery.ImageRef, region gallery.RegionName) (current, fallback *gallery.ImageVersion) {
+	l, known := r.latest[region]
+	if !known {
+		if l.current = r.view.Latest(region, image); l.current != nil && r.protectsReleases && r.policy.MaxVersions != 1 {
+			l.fallback = r.view.latest(image, region, Owner, l.current)
+		}
+		r.latest[region] = l
+	}
+	return l.current, l.fallback
 }
 
 // newerOffered reports whether the consumers of a shared gallery get a newer version than row as latest.

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"loggia/api/audit"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // versionTypeOf returns the ARM type of a definition's versions.
@@ -34,30 +35,45 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 	}
 	out := v1.Retention{Versions: []v1.RetentionDecision{}, Policy: v1.RetentionPolicy{Keep: policy.Keep, MaxVersions: policy.MaxVersions,
 		MaxAgeSeconds: int64(policy.MaxAge / time.Second), KeepUsedSeconds: int64(policy.KeepUsed / time.Second)}}
-	for _, d := range slices.Backward(s.decideRetention(ref, policy, s.downloadCollector(ctx))) {
+	held := s.o.State().ExpiryHold() != nil
+	for _, d := range slices.Backward(s.decideRetention(ctx, ref, policy, &downloadCollector{s: s})) {
+		if held && d.changes() {
+			d.Blocked, d.Reason = d.Action, "blocked: "+d.Reason+", but expiry is held"
+		}
 		out.Versions = append(out.Versions, v1.RetentionDecision{Version: d.version.Ref.Version.String(),
-			Published: d.version.Created, Action: string(d.action), Reason: d.reason})
+			Published: d.version.Created, Action: string(d.Action), Reason: d.Reason, Blocked: string(d.Blocked)})
 	}
 	return out, nil
 }
 
 type retentionDecision struct {
 	version *gallery.ImageVersion
-	action  gallery.RetentionAction
-	reason  string
+	state.RetentionDecision
 }
 
-func (d retentionDecision) changes() bool { return d.action != gallery.RetentionKeep }
+func (d retentionDecision) changes() bool { return d.Action != gallery.RetentionKeep }
 
-// decideRetention evaluates a policy for each version, oldest first. A version counts as unused only after
-// collectDownloads has succeeded, because a node can serve downloads that it has not reported, also while partitioned.
-func (s *Galleries) decideRetention(ref gallery.ImageRef, policy gallery.RetentionPolicy, collectDownloads func() error) []retentionDecision {
+func (d *retentionDecision) block(cause string) {
+	d.Blocked, d.Action, d.Reason = d.Action, gallery.RetentionKeep, "blocked: may be in use: "+cause
+}
+
+// decideRetention evaluates a policy for each version, oldest first. A version counts as unused only after every node
+// that may have served it has reported its downloads, because a node also serves while it is partitioned.
+func (s *Galleries) decideRetention(ctx context.Context, ref gallery.ImageRef, policy gallery.RetentionPolicy,
+	downloads *downloadCollector) []retentionDecision {
 	decide := func() (all []retentionDecision) {
 		v := s.o.State()
-		retention := v.Retention(ref, policy, s.o.Now())
+		retention, servedIn := v.Retention(ref, policy, s.o.Now()), v.ServedIn(downloads.unreported)
 		for _, row := range v.Versions(ref) {
-			action, reason := retention.Decide(row)
-			all = append(all, retentionDecision{row, action, reason})
+			d := retentionDecision{row, retention.Evaluate(row)}
+			if policy.KeepUsed > 0 && d.changes() {
+				if downloads.err != nil {
+					d.block("this node cannot reach the leader")
+				} else if regions := servedIn(row); len(regions) > 0 {
+					d.block("a node in " + printable.List(regions) + " has not reported its downloads")
+				}
+			}
+			all = append(all, d)
 		}
 		return all
 	}
@@ -65,30 +81,29 @@ func (s *Galleries) decideRetention(ref gallery.ImageRef, policy gallery.Retenti
 	if policy.KeepUsed == 0 || !slices.ContainsFunc(all, retentionDecision.changes) {
 		return all
 	}
-	err := collectDownloads()
-	if err == nil {
-		return decide()
-	}
-	for i, d := range all {
-		if d.changes() {
-			all[i].action, all[i].reason = gallery.RetentionKeep, "may be in use: "+err.Error()
-		}
-	}
-	return all
+	downloads.collect(ctx)
+	return decide()
 }
 
-// downloadCollector returns a function that, on its first call, brings the downloads of all nodes into the local state.
-func (s *Galleries) downloadCollector(ctx context.Context) func() error {
-	return sync.OnceValue(func() error {
-		if s.o.FlushDownloads == nil {
-			return nil
+// downloadCollector brings the downloads of the nodes into the local state. It waits for an unreachable region only once.
+type downloadCollector struct {
+	s          *Galleries
+	unreported []gallery.RegionName
+	err        error // the local state may lack reports
+}
+
+func (c *downloadCollector) collect(ctx context.Context) {
+	if c.s.o.FlushDownloads == nil {
+		return
+	}
+	for { // after a timeout, the reports of the other regions are seconds old
+		failed := c.s.o.FlushDownloads(ctx, c.unreported)
+		if len(failed) == 0 {
+			break
 		}
-		if err := s.o.FlushDownloads(ctx); err != nil {
-			return err
-		}
-		_, _, err := s.o.Settle(ctx, "strong")
-		return err
-	})
+		c.unreported = append(c.unreported, failed...)
+	}
+	_, _, c.err = c.s.o.Settle(ctx, "strong")
 }
 
 // PutRetention replaces a definition's policy; the zero policy removes it. The caller must be allowed to do by hand
@@ -115,19 +130,19 @@ func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, poli
 // EnforceRetention applies all policies once. It runs on the leader.
 func (s *Galleries) EnforceRetention(ctx context.Context) error {
 	ctx = resource.WithCaller(ctx, resource.Caller{Principal: "retention"})
-	v, collectDownloads := s.o.State(), s.downloadCollector(ctx)
+	v, downloads := s.o.State(), &downloadCollector{s: s}
 	var failure error
 	for _, g := range v.Galleries("") {
 		for _, image := range v.Artifacts(g.Ref) {
 			if image.Retention == (gallery.RetentionPolicy{}) {
 				continue
 			}
-			for _, d := range s.decideRetention(image.Ref, image.Retention, collectDownloads) {
+			for _, d := range s.decideRetention(ctx, image.Ref, image.Retention, downloads) {
 				if !d.changes() {
 					continue
 				}
-				_, err := s.propose(audit.WithNote(ctx, "retention policy: "+d.reason),
-					&command.RetentionApply{Ref: d.version.Ref, Do: d.action})
+				_, err := s.propose(audit.WithNote(ctx, "retention policy: "+d.Reason),
+					&command.RetentionApply{Ref: d.version.Ref, Do: d.Action})
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}

@@ -10,6 +10,7 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
@@ -45,7 +46,7 @@ func finishInSouth(c *memservice.Cluster) {
 
 func TestRetentionPolicy(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := memservice.New(t)
+		c := memservice.NewAt(t, feature.RetentionProtectsReleases-1) // retentionrules_test.go has the later rules
 		image := c.AddImage()
 		var versions []resource.Version
 		for major := range uint32(5) {
@@ -118,7 +119,7 @@ func TestRetentionKeepsHealthyVersionBehindDamagedOnes(t *testing.T) {
 	v := c.Machine.View()
 	for policy, want := range map[gallery.RetentionPolicy]string{
 		{MaxVersions: 2}:    "[delete keep keep keep keep]",
-		{MaxAge: time.Hour}: "[delete delete keep delete keep]",
+		{MaxAge: time.Hour}: "[delete delete keep keep keep]",
 	} {
 		var got []gallery.RetentionAction
 		for _, row := range v.Versions(image.Ref) {

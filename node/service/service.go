@@ -45,8 +45,9 @@ type Options struct {
 	Disk func(ctx context.Context, id gallery.DiskID) error
 	Now  func() time.Time
 
-	// FlushDownloads has all nodes commit their download counts, and fails if one has not. It may be nil.
-	FlushDownloads func(context.Context) error
+	// FlushDownloads has all nodes outside the skipped regions commit their download counts. It returns the regions
+	// in which a node has not. It may be nil.
+	FlushDownloads func(ctx context.Context, skip []gallery.RegionName) []gallery.RegionName
 
 	Activity ActivityLog
 	// Reach returns the scopes of a tenant at which the caller may perform an action.

@@ -16,7 +16,7 @@ import (
 func init() { register(operation{"apply a retention policy", 1, with((*sim).retain)}) }
 
 // retain keeps a policy of one version in effect for a pass of the leader. It must spare locked versions, the
-// newest, and those that a channel needs.
+// newest, and those that a channel needs. A policy of one version keeps no fallback for latest.
 func (s *sim) retain(g galleryState) {
 	s.awaitCalm()
 	if !s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1}) {
