@@ -34,6 +34,7 @@ type call struct {
 	header       map[string]string // further headers
 	out          any               // JSON answer, or nil
 	pin          bool              // only the node in use, no other
+	content      bool              // reads a disk's manifest or frames
 	arm          *ARMResponse      // set for an ARM call, and filled from its response
 }
 
@@ -152,7 +153,11 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 	for h, v := range k.header {
 		req.Header.Set(h, v)
 	}
-	resp, err = c.http.Do(req)
+	required := c.seen.required(k)
+	req.Header.Set(v1.MinPositionHeader, required.String())
+	if resp, err = c.http.Do(req); err == nil {
+		c.seen.note(k, required, resp)
+	}
 	return resp, wrote.Load(), err
 }
 

@@ -45,6 +45,7 @@ type Client struct {
 	agent   string
 	http    *http.Client
 	current atomic.Int64 // index in bases of the node that answered last
+	seen    positions
 
 	subscription, resourceGroup string
 	zone                        string

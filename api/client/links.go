@@ -36,7 +36,7 @@ func (d *Direct) links(ctx context.Context, want []pull.Want, trial bool) (v1.Li
 	if trial {
 		header[v1.TrialHeader] = "1"
 	}
-	resp, err := d.disk.c.open(ctx, call{method: http.MethodPost, path: d.disk.path + "/links", body: body, header: header, pin: true})
+	resp, err := d.disk.c.open(ctx, call{method: http.MethodPost, path: d.disk.path + "/links", body: body, header: header, pin: true, content: true})
 	if err != nil {
 		return v1.Links{}, err
 	}

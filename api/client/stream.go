@@ -22,6 +22,7 @@ type moving struct {
 
 // stream opens an answer of one node, which must move.
 func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser, error) {
+	k.content = true
 	ctx, cancel := context.WithCancel(ctx)
 	t := time.AfterFunc(still, cancel)
 	resp, _, err := c.try(ctx, c.base(node), k)

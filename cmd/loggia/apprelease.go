@@ -19,7 +19,7 @@ import (
 // resolveRelease looks up an application version for installation on this machine.
 func (c appCommands) resolveRelease(ctx context.Context, cl *client.Client, n []string,
 	verify *verifyFlags) (*appinstall.Release, appinstall.Download, error) {
-	v, err := cl.Version(ctx, n[0], n[1], n[2], "")
+	v, err := resolveForHost(ctx, cl, n, "")
 	if err != nil {
 		return nil, nil, err
 	}

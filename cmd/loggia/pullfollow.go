@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,18 +15,23 @@ import (
 	"loggia/api/v1"
 	"loggia/internal/cli/follow"
 	"loggia/internal/cli/signing"
+	"loggia/internal/cli/userdir"
 )
 
 type followFlags struct {
 	enabled  bool
 	hook     string
 	interval time.Duration
+
+	hookTimeout time.Duration
 }
 
 func (o *followFlags) add(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&o.enabled, "follow", false, "keep running, and replace the file whenever latest or the channel moves")
 	f.StringVar(&o.hook, "exec", "", "with --follow: shell command to run after each update, with LOGGIA_FILE and LOGGIA_VERSION set")
+	f.DurationVar(&o.hookTimeout, "exec-timeout", 0,
+		"kill the --exec command after this long, and retry (default: after 1h, and only once the version has changed)")
 	f.DurationVar(&o.interval, "interval", 30*time.Second, "with --follow: time between checks, at least 1s")
 }
 
@@ -33,6 +39,10 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 	switch {
 	case !o.enabled && (cmd.Flags().Changed("exec") || cmd.Flags().Changed("interval")):
 		return usageError{errors.New("--exec and --interval need --follow")}
+	case cmd.Flags().Changed("exec-timeout") && o.hook == "":
+		return usageError{errors.New("--exec-timeout needs --follow and --exec")}
+	case cmd.Flags().Changed("exec-timeout") && o.hookTimeout < time.Second:
+		return usageError{fmt.Errorf("--exec-timeout %s: must be at least 1s", o.hookTimeout)}
 	case !o.enabled:
 	case !invalidVersion(number):
 		return usageError{fmt.Errorf("--follow: the version must be latest or a channel, not %q", number)}
@@ -51,48 +61,46 @@ func (c pullCommands) follow(ctx context.Context, cl *client.Client, n []string,
 	if target.verify.enabled() {
 		format += " signed" // a file from a run without keys is pulled again
 	}
-	return follow.Run(ctx, followedImage{c, cl, n, region, target}, follow.Options{
-		File: target.out, Format: format,
-		Hook: flags.hook, Interval: flags.interval, Stdout: c.out, Stderr: c.err,
+	o := follow.Options{
+		Client: cl, Name: follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: region},
+		File: target.out, Format: format, Interval: flags.interval, HookTimeout: flags.hookTimeout, Log: c.err,
+		Select: func(ctx context.Context, v v1.Version) (v1.Disk, error) {
+			if err := target.verify.verifyVersion(ctx, cl, n, v, io.Discard); err != nil {
+				return v1.Disk{}, err
+			}
+			return findDisk(v, target.disk)
+		},
+		Install: func(ctx context.Context, v v1.Version, first bool) error { return c.replace(ctx, cl, v, target, first) },
 		Fatal: func(err error) bool {
 			return exitCode(err) == exitUsage || exitCode(err) == exitDenied || errors.Is(err, signing.ErrUntrusted)
 		},
 		Warn: func(err error) {
 			fmt.Fprintf(c.err, "%swarning: %s; retrying in %s\n", journalPrefix(c.err, slog.LevelWarn), errorText(err), duration(flags.interval))
 		},
-	})
-}
-
-// followedImage implements follow.Source.
-type followedImage struct {
-	commands pullCommands
-	cluster  *client.Client
-	name     []string
-	region   string
-	target   pulling
-}
-
-func (f followedImage) Latest(ctx context.Context) (v1.Version, v1.Disk, error) {
-	v, err := f.target.verify.resolve(ctx, f.cluster, f.name, f.region, io.Discard)
-	if err != nil {
-		if ctx.Err() != nil {
-			f.cluster.Next()
-		}
-		return v, v1.Disk{}, err
 	}
-	d, err := findDisk(v, f.target.disk)
-	return v, d, err
+	if flags.hook != "" {
+		o.Hook = follow.ShellHook(flags.hook, target.out, c.out, c.err)
+	}
+	return follow.Run(ctx, o)
 }
 
-// Pull uses the current output as the seed if that is readable. --seed applies to the first pull only.
-func (f followedImage) Pull(ctx context.Context, v v1.Version, first bool) error {
-	q := f.target
+// replace uses the current output as the seed if that is readable. --seed applies to the first pull only.
+func (c pullCommands) replace(ctx context.Context, cl *client.Client, v v1.Version, q pulling, first bool) error {
 	if q.seed == "" || !first {
 		flags := imageFlags{asIs: true}
-		if current, err := f.commands.openImage(ctx, q.out, flags, q.disk); err == nil {
+		if current, err := c.openImage(ctx, q.out, flags, q.disk); err == nil {
 			current.Close()
 			q.seed, q.seedFlags = q.out, flags
 		}
 	}
-	return f.commands.pull(ctx, f.cluster, v, q)
+	return c.pull(ctx, cl, v, q)
+}
+
+// resolveForHost looks up a version that this machine will use. It refuses older state than an earlier command has seen.
+func resolveForHost(ctx context.Context, cl *client.Client, n []string, region string) (v1.Version, error) {
+	dir, err := userdir.State()
+	if err == nil {
+		dir = filepath.Join(dir, "seen")
+	}
+	return follow.Resolve(ctx, cl, follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: region}, dir)
 }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/internal/cli/signing"
+	"loggia/internal/printable"
 	"loggia/internal/signature"
 	"loggia/internal/textinput"
 )
@@ -66,15 +68,26 @@ func parseFile[T any](flag, path string, parse func([]byte) (T, error)) (value T
 
 // resolve looks up a version, and verifies its signature if keys were given.
 func (o *verifyFlags) resolve(ctx context.Context, cl *client.Client, n []string, region string, log io.Writer) (v1.Version, error) {
-	v, err := resolveVersion(ctx, cl, n, region, log)
-	if err != nil || !o.enabled() {
-		return v, err
-	}
-	actions, err := signing.Actions(ctx, cl, v)
+	v, err := resolveForHost(ctx, cl, n, region)
 	if err != nil {
 		return v, err
 	}
-	return v, o.verify(ctx, cl, n, v, actions, log)
+	if invalidVersion(n[2]) {
+		fmt.Fprintln(log, printable.Line(strings.Join(n, "/")+" is version "+v.Name))
+	}
+	return v, o.verifyVersion(ctx, cl, n, v, log)
+}
+
+// verifyVersion is verify for a version whose custom actions have not been read.
+func (o *verifyFlags) verifyVersion(ctx context.Context, cl *client.Client, n []string, v v1.Version, log io.Writer) error {
+	if !o.enabled() {
+		return nil
+	}
+	actions, err := signing.Actions(ctx, cl, v)
+	if err != nil {
+		return err
+	}
+	return o.verify(ctx, cl, n, v, actions, log)
 }
 
 func (o *verifyFlags) verify(ctx context.Context, cl *client.Client, n []string, v v1.Version,
