@@ -171,8 +171,10 @@ func TestRevocationMovesAliasesBack(t *testing.T) {
 	r.do(&command.VersionRevoke{Ref: versionRef(2), Undo: true})
 	r.wantResolved("stable", "1 1")
 	r.wantResolved("latest", "2 2")
-	if rows := r.m.View().Moderations(); len(rows) > 0 {
-		t.Errorf("undo left %+v", rows[0])
+	for _, row := range r.m.View().Moderations() {
+		if row.Revocation != nil {
+			t.Errorf("undo left %+v", row)
+		}
 	}
 }
 

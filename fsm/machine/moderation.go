@@ -13,13 +13,14 @@ func (e *entry) moderationOf(ref gallery.VersionRef, publicID string) *gallery.M
 	row := &gallery.Moderation{Version: ref, PublicID: publicID}
 	if old := e.Moderation(ref); old != nil {
 		row.Reports, row.Quarantine, row.Revocation = slices.Clone(old.Reports), old.Quarantine, old.Revocation
+		row.RevocationUndone = old.RevocationUndone
 	}
 	return row
 }
 
 // putModeration stores a row, or deletes it if it has become empty.
 func (e *entry) putModeration(row *gallery.Moderation) {
-	if row.Reported() || row.Revocation != nil {
+	if row.Reported() || row.Revocation != nil || row.RevocationUndone != 0 {
 		state.Put(e.Tx, row)
 	} else {
 		state.Delete(e.Tx, row)
@@ -54,7 +55,8 @@ func reportFile(e *entry, c *command.ReportFile) (*none, error) {
 
 func reportDecide(e *entry, c *command.ReportDecide) (*none, error) {
 	if c.Quarantine == nil {
-		e.putModeration(&gallery.Moderation{Version: c.Version, Revocation: e.Revocation(c.Version)})
+		e.putModeration(&gallery.Moderation{Version: c.Version, Revocation: e.Revocation(c.Version),
+			RevocationUndone: e.RevocationUndone(c.Version)})
 		return nil, nil
 	}
 	row, reason := e.moderationOf(c.Version, c.PublicID), *c.Quarantine

@@ -3,6 +3,7 @@ package machine
 import (
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
@@ -16,6 +17,14 @@ func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
 			e.setRevocation(version.Ref, nil)
 			e.recordOnChannels(version.Ref, gallery.ChannelActionUnrevoke)
 		}
+		if e.knows(feature.RecordedUndo) { // also without a revocation: a restore may have lost one that hosts remember
+			row := gallery.Moderation{Version: version.Ref}
+			if old := e.Moderation(version.Ref); old != nil {
+				row = *old
+			}
+			row.RevocationUndone = e.Index()
+			e.putModeration(&row)
+		}
 		return nil, nil
 	}
 	e.addNote("reason: " + c.Reason)
@@ -24,17 +33,17 @@ func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
 	return nil, nil
 }
 
-// setRevocation writes or, for nil, removes the revocation of a version.
+// setRevocation writes or, for nil, removes the revocation of a version. Either drops the record of an undo.
 func (e *entry) setRevocation(ref gallery.VersionRef, r *gallery.Revocation) {
 	old := e.Moderation(ref)
-	if r == nil && e.Revocation(ref) == nil {
+	if r == nil && e.Revocation(ref) == nil && e.RevocationUndone(ref) == 0 {
 		return
 	}
 	row := gallery.Moderation{Version: ref}
 	if old != nil {
 		row = *old
 	}
-	row.Revocation = r
+	row.Revocation, row.RevocationUndone = r, 0
 	e.putModeration(&row)
 }
 
