@@ -28,6 +28,7 @@ func (c feedCommands) feedCreate() *cobra.Command {
 	var request v1.FeedRequest
 	cmd := &cobra.Command{Use: "create NAME --gallery GALLERY", Short: "Create a feed", Args: cobra.ExactArgs(1),
 		Long: `Create a feed and print its addresses and its secret. You need the right to share the gallery.
+For a private feed you must also be able to read its images, because its secret reads them all, decrypted.
 
 NAME has lower-case letters and digits, joined by '-' or '_'. A version is listed once its digests are computed.`,
 		Example: `  loggia feed create golden --gallery golden
@@ -37,7 +38,7 @@ NAME has lower-case letters and digits, joined by '-' or '_'. A version is liste
 	f.StringVar(&request.Gallery, "gallery", "", "the gallery to serve (required)")
 	f.StringSliceVar(&request.Images, "image", nil, "serve only these images (default: all, including future ones)")
 	f.BoolVar(&request.Anonymous, "anonymous", false, "let anyone who can reach a node read it; omits encrypted versions")
-	f.BoolVar(&request.Gzip, "gzip", false, "compress downloads for clients that accept gzip but not zstd; costs CPU time")
+	f.BoolVar(&request.Gzip, "gzip", false, "compress downloads for clients that ask for gzip alone; costs CPU time")
 	_ = cmd.RegisterFlagCompletionFunc("gallery", c.completeWith(path(1))) // fails only for an unknown flag
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		switch request.Name = args[0]; {
@@ -68,7 +69,7 @@ func (c feedCommands) feedList() *cobra.Command {
 }
 
 func (c feedCommands) feedShow() *cobra.Command {
-	return &cobra.Command{Use: "show NAME", Short: "Show a feed's addresses, and its secret if you may share the gallery",
+	return &cobra.Command{Use: "show NAME", Short: "Show a feed's addresses, and its secret if you may share and read its images",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeWith(feedNames),
 		Example: "  loggia feed show golden -o json",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

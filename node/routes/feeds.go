@@ -16,7 +16,7 @@ func (h Handlers) feeds() []Route {
 		{Pattern: "POST /v1/feeds", ID: "createFeed", Summary: "Create a feed",
 			Mode: Write, Action: gallery.ShareAction, At: authz.ByHandler,
 			Params: "subscription", Handler: jsonInOut(h.Manage.CreateFeed)},
-		{Pattern: "GET " + feedPath, ID: "getFeed", Summary: "Get a feed, with its secret if the caller may share",
+		{Pattern: "GET " + feedPath, ID: "getFeed", Summary: "Get a feed, with its secret if the caller may share and read its images",
 			Mode: Read, Action: galleriesType + "/read", At: authz.ByHandler,
 			Params: "subscription", Handler: jsonOut(h.Manage.GetFeed)},
 		{Pattern: "POST " + feedPath + "/rotate", ID: "rotateFeed", Summary: "Replace a feed's secret",

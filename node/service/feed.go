@@ -1,7 +1,9 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,7 +16,10 @@ import (
 	"loggia/gallery"
 )
 
-const readGalleryAction = "Microsoft.Compute/galleries/read"
+const (
+	readGalleryAction = "Microsoft.Compute/galleries/read"
+	readFeedAction    = "Microsoft.Compute/galleries/images/versions/read"
+)
 
 // Feeds manages feeds. Names are resolved in the tenant of the request's subscription.
 type Feeds struct{ *core }
@@ -24,11 +29,23 @@ func (s *Feeds) CreateFeed(ctx context.Context, row gallery.Feed, anonymous bool
 	if !anonymous {
 		row.SecretID = gallery.AccessID(uuid.NewString())
 	}
-	if err := s.checkShare(ctx, s.o.State(), row.Gallery); err != nil {
+	v := s.o.State()
+	if err := s.checkShare(ctx, v, row.Gallery); err != nil {
 		return resource.Feed{}, err
 	}
 	if err := row.Validate(); err != nil {
 		return resource.Feed{}, err
+	}
+	if !anonymous {
+		for _, scope := range servedScopes(v, &row) {
+			if err := s.o.Allowed(ctx, readFeedAction, scope, row.Gallery.String()); errors.Is(err, gallery.ErrForbidden) {
+				return resource.Feed{}, errorf(gallery.ErrForbidden, "the secret of a private feed reads every version, "+
+					"including encrypted ones, so you also need %s on its images; ask for the role Reader on gallery %s",
+					readFeedAction, row.Gallery)
+			} else if err != nil {
+				return resource.Feed{}, err
+			}
+		}
 	}
 	return s.commitFeed(ctx, &command.FeedCreate{Feed: row})
 }
@@ -57,14 +74,14 @@ func (s *Feeds) Feeds(ctx context.Context) (out []resource.Feed, err error) {
 	return out, nil
 }
 
-// Feed returns a feed, with its secret if the caller may share the gallery.
+// Feed returns a feed, with its secret if the caller may have it.
 func (s *Feeds) Feed(ctx context.Context, name string) (resource.Feed, error) {
 	v := s.o.State()
 	row, err := s.find(ctx, v, name)
 	if err != nil {
 		return resource.Feed{}, err
 	}
-	return s.describe(v, row, s.may(ctx, v, row, gallery.ShareAction)), nil
+	return s.describe(v, row, s.mayHaveSecret(ctx, v, row)), nil
 }
 
 // RotateFeed replaces the secret of a feed.
@@ -85,15 +102,15 @@ func (s *Feeds) DeleteFeed(ctx context.Context, name string) error {
 	return err
 }
 
-// commitFeed returns the secret only if the caller may share the gallery of the result. After a repeated request id,
-// that can be another gallery than the command's.
+// commitFeed returns the secret only if the caller may have that of the result. After a repeated request id, that can
+// be another feed than the command's.
 func (s *Feeds) commitFeed(ctx context.Context, c command.Command) (resource.Feed, error) {
 	row, err := put[gallery.Feed](ctx, s.core, c)
 	if err != nil {
 		return resource.Feed{}, err
 	}
 	v := s.o.State()
-	return s.describe(v, &row, s.may(ctx, v, &row, gallery.ShareAction)), nil
+	return s.describe(v, &row, s.mayHaveSecret(ctx, v, &row)), nil
 }
 
 // find reports a feed that the caller may not see like one that does not exist.
@@ -121,13 +138,35 @@ func (s *Feeds) findForWrite(ctx context.Context, name string) (*gallery.Feed, e
 	return row, s.checkShare(ctx, v, row.Gallery)
 }
 
-// checkShare requires the right to share a gallery. The gallery need not exist, so a refusal does not reveal it.
+// checkShare requires the right to share a gallery.
 func (s *Feeds) checkShare(ctx context.Context, v *state.View, ref gallery.GalleryRef) error {
-	g := v.Gallery(ref)
-	if g == nil {
-		g = &gallery.Gallery{Ref: ref, ResourceGroup: gallery.DefaultGroup}
+	return s.o.Allowed(ctx, gallery.ShareAction, feedGalleryScope(v, ref), ref.String())
+}
+
+// feedGalleryScope also has a result for a gallery that does not exist, so that a refusal does not reveal it.
+func feedGalleryScope(v *state.View, ref gallery.GalleryRef) string {
+	return cmp.Or(v.Gallery(ref), &gallery.Gallery{Ref: ref, ResourceGroup: gallery.DefaultGroup}).Scope()
+}
+
+// servedScopes returns the scopes that cover every image that a feed serves, now or later.
+func servedScopes(v *state.View, row *gallery.Feed) (scopes []string) {
+	scope := feedGalleryScope(v, row.Gallery)
+	if len(row.Images) == 0 {
+		return []string{scope}
 	}
-	return s.o.Allowed(ctx, gallery.ShareAction, g.Scope(), ref.String())
+	for _, image := range row.Images {
+		scopes = append(scopes, scope+"/images/"+string(image))
+	}
+	return scopes
+}
+
+// mayHaveSecret requires the right to share, and the right to read all that the secret reads.
+func (s *Feeds) mayHaveSecret(ctx context.Context, v *state.View, row *gallery.Feed) bool {
+	if !s.may(ctx, v, row, gallery.ShareAction) {
+		return false
+	}
+	reach := s.o.Reach(ctx, v.Gallery(row.Gallery).Tenant, readFeedAction)
+	return !slices.ContainsFunc(servedScopes(v, row), func(scope string) bool { return !reach.Covers(scope) })
 }
 
 func (s *Feeds) sees(ctx context.Context, v *state.View, row *gallery.Feed) bool {
