@@ -12,8 +12,8 @@ import (
 func (r *regional) newFeeds(who *access.Access, disks *download.Files, server *files.Server) (*feeds.Catalog, *digests.Controller) {
 	n := r.n
 	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.m.View, Settle: r.settled.Settle, CaughtUp: r.settled.CaughtUp,
-		ClusterSecret: n.id.Secret, Access: who, Source: disks.QCOW2, Server: server})
-	controller := digests.New(digests.Options{Self: n.id.Node, Watched: n.m.Watched, Alive: r.alive, Source: disks.QCOW2,
+		ClusterSecret: n.id.Secret, Access: who, Disks: disks, Server: server})
+	controller := digests.New(digests.Options{Self: n.id.Node, Watched: n.m.Watched, Alive: r.alive, Disks: disks,
 		Report: n.reports.Report, Now: n.clock.Now, Log: r.log("feeds")})
 	return catalog, controller
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/data"
 	"loggia/api/files"
+	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
 )
@@ -34,8 +36,6 @@ type Catalog interface {
 
 // Feed is what one request can read of a feed.
 type Feed interface {
-	// Anonymous reports whether the feed needs no credentials.
-	Anonymous() bool
 	// Images returns the images that have a listed version, sorted by name.
 	Images() []Image
 	// Image returns an image by its Name or its name in the gallery, or ErrNotFound. It may have no listed version.
@@ -43,8 +43,9 @@ type Feed interface {
 	// Resolve returns the listed version that a number, "latest" or a channel selects. The error says why there is none.
 	// It is ErrNotFound, or ErrRevoked for a revoked version, or ErrUnavailable while digests are pending.
 	Resolve(image Image, selector string) (Version, error)
-	// Serve passes one disk of a version to send as a qcow2 file, through files.Server. send may replace the download's
-	// File by a view of it.
+	// Source returns one disk of a version as a file, for files.Server.Open.
+	Source(v Version, lun int, format diskformat.Output, hints data.Hints) (files.Source, error)
+	// Serve opens the qcow2 file of a disk and passes it to send.
 	Serve(w http.ResponseWriter, r *http.Request, v Version, lun int, send func(*files.Download) error) error
 }
 

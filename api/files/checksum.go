@@ -2,12 +2,14 @@ package files
 
 import (
 	"context"
-	"crypto/sha256"
+	"crypto"
+	_ "crypto/sha256" // for crypto.SHA256
+	_ "crypto/sha512" // for crypto.SHA512
 	"hash"
 	"io"
 
+	"loggia/gallery"
 	"loggia/internal/admission"
-	"loggia/internal/digest"
 )
 
 const (
@@ -16,36 +18,42 @@ const (
 	maxHashing     = 2    // blocks being read and hashed at once
 )
 
-// checksum is the SHA-256 of the start of a file. After a client's timeout, the next request continues from there.
+type checksumKey struct {
+	disk      gallery.DiskID
+	etag      string
+	algorithm crypto.Hash
+}
+
+// checksum is the hash of the start of a file. After a client's timeout, the next request continues from there.
 type checksum struct {
 	lock   chan struct{}
 	hash   hash.Hash
 	hashed int64
 }
 
-// SHA256 hashes the file as it is served. It never relies on a digest that the publisher supplied.
-func (d *Download) SHA256() (digest.Digest, error) {
+// Checksum hashes the file as it is served. It never relies on a digest that the publisher supplied.
+func (d *Download) Checksum(algorithm crypto.Hash) ([]byte, error) {
 	s, f, ctx := d.server, d.File, d.request.Context()
-	c := &checksum{lock: make(chan struct{}, 1), hash: sha256.New()}
-	if earlier, ok, _ := s.checksums.PeekOrAdd(string(f.Disk)+f.ETag, c); ok {
+	c := &checksum{lock: make(chan struct{}, 1), hash: algorithm.New()}
+	if earlier, ok, _ := s.checksums.PeekOrAdd(checksumKey{f.Disk, f.ETag, algorithm}, c); ok {
 		c = earlier
 	}
 	select {
 	case c.lock <- struct{}{}:
 		defer func() { <-c.lock }()
 	case <-ctx.Done():
-		return digest.Digest{}, ctx.Err()
+		return nil, ctx.Err()
 	}
 	buffer := make([]byte, min(s.bufferSize(), f.Size-c.hashed))
 	for c.hashed < f.Size {
 		if err := d.check(); err != nil {
-			return digest.Digest{}, err
+			return nil, err
 		}
 		if err := s.hashBlock(ctx, c, f, buffer[:min(int64(len(buffer)), f.Size-c.hashed)]); err != nil {
-			return digest.Digest{}, err
+			return nil, err
 		}
 	}
-	return digest.FromBytes(c.hash.Sum(nil))
+	return c.hash.Sum(nil), nil
 }
 
 func (s *Server) hashBlock(ctx context.Context, c *checksum, f io.ReaderAt, block []byte) error {

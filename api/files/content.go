@@ -2,6 +2,7 @@ package files
 
 import (
 	"cmp"
+	"crypto"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -46,15 +47,18 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 	}
 	exists := source.Check
 	source.Check = func() error { return cmp.Or(h.stillAllowed(ctx), exists()) }
-	return h.o.Server.Serve(w, r, source, func(d *Download) error {
-		if d.Name = name; !wantsChecksum {
-			return d.Send()
-		}
-		sum, err := d.SHA256()
-		if err == nil {
-			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-			fmt.Fprintf(w, "%s  %s\n", sum, name)
-		}
+	d, err := h.o.Server.Open(w, r, source)
+	if err != nil {
 		return err
-	})
+	}
+	defer d.Close()
+	if d.Name = name; !wantsChecksum {
+		return d.Send()
+	}
+	sum, err := d.Checksum(crypto.SHA256)
+	if err == nil {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		fmt.Fprintf(w, "%x  %s\n", sum, name)
+	}
+	return err
 }

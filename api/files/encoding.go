@@ -48,7 +48,7 @@ func (d *Download) encoding() string {
 	switch {
 	case slices.Contains(accepted, "zstd"):
 		return "zstd"
-	case d.gzip && slices.Contains(accepted, "gzip"):
+	case d.source.Gzip && slices.Contains(accepted, "gzip"):
 		return "gzip"
 	}
 	return ""

@@ -51,7 +51,7 @@ func TestContentEncoding(t *testing.T) {
 		r.Header.Set("Accept-Encoding", c.accept)
 		r.Header.Set("Range", c.ranges)
 		r.Header.Set("User-Agent", c.agent)
-		if err := newServer().Serve(w, r, compressible(content, c.gzip), (*Download).Send); err != nil {
+		if err := send(newServer(), w, r, compressible(content, c.gzip)); err != nil {
 			t.Fatal(err)
 		}
 		h, plain := w.Header(), c.want == ""
@@ -82,7 +82,7 @@ func TestCompressedResponseIsRevalidatedByItsWeakETag(t *testing.T) {
 	w, r := httptest.NewRecorder(), get()
 	r.Header.Set("Accept-Encoding", "zstd")
 	r.Header.Set("If-None-Match", `W/"tag"`)
-	if err := newServer().Serve(w, r, compressible([]byte("0123"), false), (*Download).Send); err != nil || w.Code != 304 {
+	if err := send(newServer(), w, r, compressible([]byte("0123"), false)); err != nil || w.Code != 304 {
 		t.Errorf("status %d, %v", w.Code, err)
 	}
 }
@@ -105,7 +105,7 @@ func TestCompressedDownloadIsAbortedWhenAccessEnds(t *testing.T) {
 					t.Errorf("%s: recovered %v", coding, got)
 				}
 			}()
-			_ = newServer().Serve(httptest.NewRecorder(), r, source, (*Download).Send)
+			_ = send(newServer(), httptest.NewRecorder(), r, source)
 		}()
 	}
 }

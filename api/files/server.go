@@ -15,7 +15,9 @@ import (
 
 	"loggia/api/audit"
 	"loggia/api/authn"
+	"loggia/api/data"
 	"loggia/api/respond"
+	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/transfer/codec"
@@ -35,12 +37,23 @@ const maxEncoders = 8
 var DownloadLimits = admission.Options{Capacity: 256, Headroom: true, MaxQueued: 1024, MaxWait: 30 * time.Second,
 	StallTimeout: admission.StallTimeout}
 
+// anonymousShare is the part of the download slots that requests without credentials can hold together, in percent.
+const anonymousShare = 75
+
+// Versions presents the disks of resolved versions as files.
+type Versions interface {
+	// Source checks no rights and leaves Source.Check to the caller.
+	Source(ctx context.Context, version *gallery.ImageVersion, lun int, format diskformat.Output, hints data.Hints) (Source, error)
+}
+
 // Source is a resolved disk that the caller may read. It holds no resources until it is opened.
 type Source struct {
-	Type, ID string           // of the ARM resource, for the activity log
-	Tenant   gallery.TenantID // charged if the caller is anonymous
-	Check    func() error     // fails once access has ended
-	Gzip     bool             // offers gzip to clients that do not accept zstd
+	Type, ID, Note string           // for the activity log: the ARM resource, and how it was reached
+	Caller         *authn.Principal // if the protocol has its own authentication
+	Tenant         gallery.TenantID // charged if the caller is no principal
+	Anonymous      bool             // the request needs no credentials at all
+	Gzip           bool             // offers gzip to clients that do not accept zstd
+	Check          func() error     // fails once access has ended
 	// Open returns a file that is usable until ctx ends.
 	Open func(ctx context.Context) (File, error)
 }
@@ -61,60 +74,89 @@ type File struct {
 
 // Server sends disks as files, for every protocol of a node.
 type Server struct {
-	log                *slog.Logger
-	downloads, hashing *admission.Limiter
-	checksums          *lru.Cache[string, *checksum] // by disk id and ETag
-	encoder            *codec.Encoder
+	log                           *slog.Logger
+	downloads, anonymous, hashing *admission.Limiter
+	checksums                     *lru.Cache[checksumKey, *checksum]
+	encoder                       *codec.Encoder
 }
 
 // NewServer returns a Server.
 func NewServer(log *slog.Logger) *Server {
-	checksums, _ := lru.New[string, *checksum](maxChecksums)                          // fails only for a size below 1
+	checksums, _ := lru.New[checksumKey, *checksum](maxChecksums)                     // fails only for a size below 1
 	encoder, _ := codec.NewEncoder(min(runtime.GOMAXPROCS(0), maxEncoders), maxFrame) // fails only for sizes out of range
+	anonymous := DownloadLimits
+	anonymous.Capacity = max(1, anonymous.Capacity*anonymousShare/100)
 	return &Server{log: log, checksums: checksums, encoder: encoder, downloads: admission.New(DownloadLimits),
-		hashing: admission.New(admission.Options{Capacity: maxHashing})}
+		anonymous: admission.New(anonymous), hashing: admission.New(admission.Options{Capacity: maxHashing})}
 }
 
-// Download is an admitted request for a file.
+// Download is an admitted request for a file. The handler may rename the File or replace it by a view of it.
 type Download struct {
 	File
 	Writer  http.ResponseWriter
 	request *http.Request
 	server  *Server
-	check   func() error
-	gzip    bool
+	source  Source
+	slots   []*admission.Slot
 }
 
-// Serve admits a request, checks the access again, opens the file, records the download and calls send.
-// The caller writes the error in the form of its protocol. Overload is a gallery.ErrLimit.
-func (s *Server) Serve(w http.ResponseWriter, r *http.Request, source Source, send func(*Download) error) error {
-	owner := respond.OwnerOf(r.Context())
-	if _, ok := authn.From(r.Context()); !ok {
+// Open admits a request, checks the access again, opens the file and records the download. The caller closes the
+// result, and writes an error in the form of its protocol. Overload is a gallery.ErrLimit.
+func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (_ *Download, err error) {
+	ctx := r.Context()
+	if source.Note != "" {
+		ctx = audit.WithNote(ctx, source.Note)
+	}
+	if source.Caller != nil {
+		ctx = authn.With(ctx, *source.Caller)
+	}
+	owner, limiters := respond.OwnerOf(ctx), []*admission.Limiter{s.downloads}
+	if source.Anonymous { // anyone can send these, so they must not use up the tenant's share of anything
+		owner = admission.Owner{Tenant: "anonymous " + string(source.Tenant), User: source.ID}
+		limiters = []*admission.Limiter{s.anonymous, s.downloads}
+	} else if _, ok := authn.From(ctx); !ok {
 		owner = admission.Owner{Tenant: string(source.Tenant), User: source.ID}
 	}
-	w, r = respond.Watch(w, r, owner)
-	ctx := r.Context()
-	slot, err := s.downloads.Acquire(ctx, admission.RequestFor(ctx, 1))
-	if errors.Is(err, admission.ErrBusy) {
-		w.Header().Set("Retry-After", "5")
-		return &gallery.Error{Kind: gallery.ErrLimit, Message: "the node is serving too many downloads; retry shortly"}
-	} else if err != nil {
-		return err
+	d := &Download{server: s, source: source}
+	d.Writer, d.request = respond.Watch(w, r.WithContext(ctx), owner)
+	ctx = d.request.Context()
+	opened := false
+	defer func() {
+		if !opened {
+			d.Close()
+		}
+	}()
+	for _, limiter := range limiters {
+		slot, err := limiter.Acquire(ctx, admission.RequestFor(ctx, 1))
+		if errors.Is(err, admission.ErrBusy) {
+			w.Header().Set("Retry-After", "5")
+			return nil, &gallery.Error{Kind: gallery.ErrLimit, Message: "the node is serving too many downloads; retry shortly"}
+		} else if err != nil {
+			return nil, err
+		}
+		d.slots = append(d.slots, slot)
 	}
-	defer slot.Release()
-	d := &Download{Writer: w, request: r, server: s, gzip: source.Gzip,
-		check: func() error { return cmp.Or(ctx.Err(), source.Check()) }}
 	if err := d.check(); err != nil {
-		return err
+		return nil, err
 	}
 	if d.File, err = source.Open(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	audit.Download(ctx, source.Type, source.ID)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "private, no-cache")
-	return send(d)
+	opened = true
+	return d, nil
 }
+
+// Close releases the download's slots.
+func (d *Download) Close() {
+	for _, slot := range d.slots {
+		slot.Release()
+	}
+}
+
+func (d *Download) check() error { return cmp.Or(d.request.Context().Err(), d.source.Check()) }
 
 // Send responds with the file or the requested range. If reading fails midway, it aborts the connection.
 func (d *Download) Send() error {

@@ -3,6 +3,7 @@ package files
 import (
 	"bytes"
 	"context"
+	"crypto"
 	"crypto/sha256"
 	"errors"
 	"io"
@@ -29,6 +30,15 @@ func newServer() *Server { return NewServer(slog.New(slog.DiscardHandler)) }
 
 func get() *http.Request { return httptest.NewRequest("GET", "/", nil) }
 
+func send(server *Server, w http.ResponseWriter, r *http.Request, source Source) error {
+	d, err := server.Open(w, r, source)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	return d.Send()
+}
+
 func TestRanges(t *testing.T) {
 	for _, c := range []struct {
 		ranges, ifRange, body string
@@ -37,7 +47,7 @@ func TestRanges(t *testing.T) {
 		w, r := httptest.NewRecorder(), get()
 		r.Header.Set("Range", c.ranges)
 		r.Header.Set("If-Range", c.ifRange)
-		err := newServer().Serve(w, r, sourceOf("a", []byte("0123")), (*Download).Send)
+		err := send(newServer(), w, r, sourceOf("a", []byte("0123")))
 		if err != nil || w.Code != c.status || w.Body.String() != c.body {
 			t.Errorf("%+v: %d %q, %v", c, w.Code, w.Body, err)
 		}
@@ -54,13 +64,14 @@ func TestSHA256ResumesAfterAFailure(t *testing.T) {
 		return nil
 	}
 	for _, want := range []error{gallery.ErrForbidden, nil} {
-		err := server.Serve(httptest.NewRecorder(), get(), source, func(d *Download) error {
-			sum, err := d.SHA256()
-			if err == nil && sum != sha256.Sum256(content) {
-				t.Errorf("wrong digest %s", sum)
-			}
-			return err
-		})
+		d, err := server.Open(httptest.NewRecorder(), get(), source)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sum, err := d.Checksum(crypto.SHA256)
+		if d.Close(); err == nil && [sha256.Size]byte(sum) != sha256.Sum256(content) {
+			t.Errorf("wrong digest %x", sum)
+		}
 		if !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
 		}
@@ -94,7 +105,7 @@ func TestStalledDownloadsKeepNobodyOut(t *testing.T) {
 		for range 228 { // all that one tenant gets
 			expired, expire := context.WithCancel(ctx)
 			stalled.Go(func() {
-				_ = server.Serve(stalledClient{httptest.NewRecorder(), expired, expire}, get(), sourceOf("a", []byte("x")), (*Download).Send)
+				_ = send(server, stalledClient{httptest.NewRecorder(), expired, expire}, get(), sourceOf("a", []byte("x")))
 			})
 		}
 		synctest.Wait()
@@ -103,7 +114,7 @@ func TestStalledDownloadsKeepNobodyOut(t *testing.T) {
 			wait   time.Duration
 		}{{"b", 0}, {"a", admission.StallTimeout}} {
 			began := time.Now()
-			err := server.Serve(httptest.NewRecorder(), get(), sourceOf(c.tenant, []byte("x")), (*Download).Send)
+			err := send(server, httptest.NewRecorder(), get(), sourceOf(c.tenant, []byte("x")))
 			if err != nil || time.Since(began) != c.wait {
 				t.Errorf("tenant %s: %v after %v", c.tenant, err, time.Since(began))
 			}
@@ -111,4 +122,31 @@ func TestStalledDownloadsKeepNobodyOut(t *testing.T) {
 		stop()
 		stalled.Wait()
 	})
+}
+
+func TestAnonymousReadersLeaveSlots(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		server := newServer()
+		fill := func(tenant gallery.TenantID, anonymous bool) (held int) {
+			source := sourceOf(tenant, nil)
+			for source.Anonymous = anonymous; ; held++ {
+				if _, err := server.Open(httptest.NewRecorder(), get(), source); err != nil {
+					return held
+				}
+			}
+		}
+		a, b := fill("a", true), fill("b", true)
+		all := a + b + fill("c", true) + fill("d", true) + fill("e", true)
+		if own := fill("a", false); a != 171 || b < 16 || all != 192 || own < 50 {
+			t.Errorf("anonymous readers hold %d slots, %d of tenant a and %d of b; a itself gets %d", all, a, b, own)
+		}
+	})
+}
+
+func TestFailedOpenReleasesItsSlots(t *testing.T) {
+	server, source := newServer(), sourceOf("a", nil)
+	source.Anonymous, source.Check = true, func() error { return gallery.ErrForbidden }
+	if _, err := server.Open(httptest.NewRecorder(), get(), source); err == nil || server.downloads.Held()+server.anonymous.Held() > 0 {
+		t.Errorf("%d slots are held after %v", server.downloads.Held(), err)
+	}
 }

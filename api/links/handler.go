@@ -37,7 +37,7 @@ func Handler(s *Signer, d Disks, server *files.Server, now func() time.Time, log
 			source, err = d.Resolve(r.Context(), ref, access, strings.EqualFold(r.URL.Query().Get("format"), "raw"))
 		}
 		if err == nil {
-			err = server.Serve(w, r, source, func(d *files.Download) error { return sendBlob(d, r) })
+			err = sendBlob(server, w, r, source)
 		}
 		switch {
 		case errors.Is(err, errLink), errors.Is(err, gallery.ErrNotFound):
@@ -52,7 +52,12 @@ func Handler(s *Signer, d Disks, server *files.Server, now func() time.Time, log
 	})
 }
 
-func sendBlob(d *files.Download, r *http.Request) error {
+func sendBlob(server *files.Server, w http.ResponseWriter, r *http.Request, source files.Source) error {
+	d, err := server.Open(w, r, source)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
 	describePageBlob(d.Writer, d.Size)
 	if r.URL.Query().Get("comp") == "pagelist" {
 		return writePageList(d.Writer, r, d.Size, d.Extents)

@@ -1,16 +1,47 @@
 package state
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 
 	"loggia/gallery"
 )
 
+func audienceOf(feed *gallery.Feed) Audience {
+	if feed.Anonymous() {
+		return anonymousFeed
+	}
+	return privateFeed
+}
+
+func (a Audience) isFeed() bool { return a == privateFeed || a == anonymousFeed }
+
 // InFeed reports whether a feed holds a version of its gallery. It is listed once it has digests, in the regions that
 // have it. A quarantine applies to private feeds too, since their secrets go to people outside the tenant.
 func (v *View) InFeed(feed *gallery.Feed, row *gallery.ImageVersion) bool {
-	return feed.Includes(row.Ref.Image) && feed.Offers(row) && v.Withheld(row.Ref, Consumer) == nil
+	return feed.Includes(row.Ref.Image) && feed.Offers(row) && v.Withheld(row.Ref, audienceOf(feed)) == nil
+}
+
+// ResolveInFeed is Resolve for the readers of a feed that includes the image. It returns only versions that the region
+// lists. The error is ErrRevoked, ErrUnavailable while digests are pending, or ErrNotFound. The last one has a single
+// message, so that hidden versions and their channels look like absent ones.
+func (v *View) ResolveInFeed(feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
+	region gallery.RegionName) (*gallery.ImageVersion, error) {
+	row, err := v.Resolve(image, s, region, audienceOf(feed))
+	switch {
+	case gallery.KindOf(err) == gallery.ErrRevoked:
+		return nil, err
+	case err != nil:
+		row, _ = v.Resolve(image, s, region, Owner) // an alias may be waiting for its first digests
+	case v.servable(row, region, audienceOf(feed)):
+		return row, nil
+	}
+	if row != nil && v.InFeed(feed, row) && v.servable(row, region, Owner) {
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf(
+			"the digests of version %s are not computed yet; try again shortly, or see loggia feed show", row.Ref.Version)}
+	}
+	return nil, errNotInRegion("%s is not available in %s; use a version number or channel that the feed lists", s, region)
 }
 
 // FeedVersions returns the versions that a feed holds.

@@ -15,6 +15,10 @@ type Audience int
 const (
 	Owner    Audience = iota // the gallery's own name
 	Consumer                 // a shared or community name; quarantined and encrypted versions are hidden
+
+	// The aliases of a feed skip versions that have no digests yet.
+	privateFeed   // quarantined versions are hidden
+	anonymousFeed // encrypted ones too
 )
 
 // Revocation returns why a version is revoked, or nil.
@@ -28,9 +32,14 @@ func (v *View) Revocation(ref gallery.VersionRef) *gallery.Revocation {
 // Withheld returns nil, or why an audience may not read a version: ErrRevoked with the owner's reason, or ErrNotFound
 // for a consumer of a quarantined version. The error names neither gallery nor image, so consumers may see it.
 func (v *View) Withheld(ref gallery.VersionRef, audience Audience) error {
+	if audience == anonymousFeed {
+		if row := v.Version(ref); row == nil || row.Encrypted() {
+			return errNoVersion()
+		}
+	}
 	switch m := v.Moderation(ref); {
 	case m == nil:
-	case m.Quarantine != nil && audience == Consumer:
+	case m.Quarantine != nil && audience != Owner:
 		return errNoVersion()
 	case m.Revocation != nil:
 		return &gallery.Error{Kind: gallery.ErrRevoked, Message: fmt.Sprintf("version %s was revoked: %s", ref.Version, m.Revocation.Reason)}
@@ -118,7 +127,7 @@ func (v *View) latest(image gallery.ImageRef, region gallery.RegionName, audienc
 
 // servable reports whether a region has every disk of a version, in a form that the audience can get.
 func (v *View) servable(row *gallery.ImageVersion, region gallery.RegionName, audience Audience) bool {
-	return (audience == Owner || !row.Encrypted()) &&
+	return (audience != Consumer || !row.Encrypted()) && (!audience.isFeed() || v.FeedDigests(row.Ref).Complete()) &&
 		slices.ContainsFunc(v.pullStatus(row), func(s gallery.RegionStatus) bool { return s.Region == region && s.Present })
 }
 

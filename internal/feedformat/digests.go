@@ -14,7 +14,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// blockSize is the size of the reads of Compute, which holds two blocks.
+// blockSize is the size of the reads of a Hasher, which holds two blocks.
 const blockSize = 4 << 20
 
 // Identity holds the immutable properties of an image version that its documents depend on.
@@ -61,39 +61,55 @@ type Digests struct {
 	Incus  digest.Digest     // of the Incus metadata followed by the qcow2 file
 }
 
-// Compute reads the qcow2 file of a version once, from start to end, and returns its digests.
-func Compute(ctx context.Context, id Identity, qcow2 io.ReaderAt, size int64) (Digests, error) {
-	if err := id.validate(); err != nil {
-		return Digests{}, err
-	}
-	file256, file512, layer, incus := sha256.New(), sha512.New(), sha256.New(), sha256.New()
-	layer.Write(layerPrefix(size))
-	incus.Write(IncusMetadata(id))
+// Hasher reads the qcow2 file of a version once, from start to end. It holds no buffers between calls of Advance, so
+// many can take turns.
+type Hasher struct {
+	qcow2                          io.ReaderAt
+	offset, size                   int64
+	file256, file512, layer, incus hash.Hash
+}
 
+// NewHasher returns a Hasher at the start of a file.
+func NewHasher(id Identity, qcow2 io.ReaderAt, size int64) (*Hasher, error) {
+	if err := id.validate(); err != nil {
+		return nil, err
+	}
+	h := &Hasher{qcow2: qcow2, size: size, file256: sha256.New(), file512: sha512.New(), layer: sha256.New(), incus: sha256.New()}
+	h.layer.Write(layerPrefix(size))
+	h.incus.Write(IncusMetadata(id))
+	return h, nil
+}
+
+// Advance hashes up to limit more bytes. It returns the digests at the end of the file, and nil before. Do not call it
+// again after it has returned digests or an error.
+func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 	// One block is hashed while the next is read.
 	var hashing sync.WaitGroup
 	defer hashing.Wait()
-	block, spare := make([]byte, min(blockSize, size)), make([]byte, min(blockSize, size))
-	for offset := int64(0); offset < size; offset += blockSize {
+	length := min(limit, h.size-h.offset)
+	block, spare := make([]byte, min(blockSize, length)), make([]byte, min(blockSize, length))
+	for end := h.offset + length; h.offset < end; block, spare = spare, block {
 		if err := ctx.Err(); err != nil {
-			return Digests{}, err
+			return nil, err
 		}
-		data := block[:min(blockSize, size-offset)]
-		if n, err := qcow2.ReadAt(data, offset); n < len(data) {
-			return Digests{}, fmt.Errorf("read the qcow2 file at offset %d: %w", offset, shortRead(err))
+		data := block[:min(blockSize, end-h.offset)]
+		if n, err := h.qcow2.ReadAt(data, h.offset); n < len(data) {
+			return nil, fmt.Errorf("read the qcow2 file at offset %d: %w", h.offset, shortRead(err))
 		}
+		h.offset += int64(len(data))
 		hashing.Wait()
 		hashing.Go(func() {
-			for _, h := range []hash.Hash{file256, file512, layer, incus} {
-				h.Write(data)
+			for _, sum := range []hash.Hash{h.file256, h.file512, h.layer, h.incus} {
+				sum.Write(data)
 			}
 		})
-		block, spare = spare, block
 	}
-	hashing.Wait()
-	layer.Write(tarSuffix(size))
-	return Digests{Size: size, SHA256: digest.Digest(file256.Sum(nil)), SHA512: [sha512.Size]byte(file512.Sum(nil)),
-		Layer: digest.Digest(layer.Sum(nil)), Incus: digest.Digest(incus.Sum(nil))}, nil
+	if hashing.Wait(); h.offset < h.size {
+		return nil, nil
+	}
+	h.layer.Write(tarSuffix(h.size))
+	return &Digests{Size: h.size, SHA256: digest.Digest(h.file256.Sum(nil)), SHA512: [sha512.Size]byte(h.file512.Sum(nil)),
+		Layer: digest.Digest(h.layer.Sum(nil)), Incus: digest.Digest(h.incus.Sum(nil))}, nil
 }
 
 // shortRead returns the error to report for a read that ended before the declared size.

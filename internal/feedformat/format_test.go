@@ -42,12 +42,12 @@ func TestDigestsMatchTheServedBytes(t *testing.T) {
 
 func TestComputeFails(t *testing.T) {
 	short := strings.NewReader("short")
-	if _, err := feedformat.Compute(t.Context(), identity, short, 6); !errors.Is(err, io.ErrUnexpectedEOF) {
+	if _, err := hashInTurns(t.Context(), identity, short, 6); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("a short file: %v", err)
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := feedformat.Compute(canceled, identity, short, 5); !errors.Is(err, context.Canceled) {
+	if _, err := hashInTurns(canceled, identity, short, 5); !errors.Is(err, context.Canceled) {
 		t.Errorf("a canceled context: %v", err)
 	}
 	for _, change := range []func(*feedformat.Identity){
@@ -58,7 +58,7 @@ func TestComputeFails(t *testing.T) {
 	} {
 		id := identity
 		change(&id)
-		if _, err := feedformat.Compute(t.Context(), id, short, 5); err == nil {
+		if _, err := hashInTurns(t.Context(), id, short, 5); err == nil {
 			t.Errorf("%+v was accepted", id)
 		}
 	}

@@ -1,6 +1,7 @@
 package feedformat_test
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -52,11 +53,20 @@ func (d patternDisk) qcow2(t *testing.T, size int64) *io.SectionReader {
 
 func compute(t *testing.T, id feedformat.Identity, file *io.SectionReader) feedformat.Digests {
 	t.Helper()
-	d, err := feedformat.Compute(t.Context(), id, file, file.Size())
+	d, err := hashInTurns(t.Context(), id, file, file.Size())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return d
+	return *d
+}
+
+// hashInTurns uses a limit that is no multiple of the block size.
+func hashInTurns(ctx context.Context, id feedformat.Identity, file io.ReaderAt, size int64) (d *feedformat.Digests, err error) {
+	h, err := feedformat.NewHasher(id, file, size)
+	for d == nil && err == nil {
+		d, err = h.Advance(ctx, 5<<20+1)
+	}
+	return d, err
 }
 
 func hashOf(t *testing.T, readers ...io.Reader) digest.Digest {

@@ -72,6 +72,22 @@ func (f feedReader) want(t *testing.T, version string, qcow2 digest.Digest, want
 	}
 }
 
+// wantHidden expects each protocol to answer for one image and selector as it does for another, which does not exist.
+func (f feedReader) wantHidden(t *testing.T, image, selector, absentImage, absentSelector string) {
+	t.Helper()
+	rename := strings.NewReplacer(image, absentImage, selector, absentSelector)
+	for _, url := range [][2]string{
+		{f.FilesURL, "/" + image + "/" + image + "-" + selector + ".qcow2"},
+		{strings.TrimSuffix(f.repository(), "/debian"), "/" + image + "/manifests/" + selector},
+		{f.SimplestreamsURL, "/images/" + image + "/" + selector + "/metadata.tar.xz"},
+	} {
+		status, body := f.get(t, url[0]+url[1])
+		if _, want := f.get(t, url[0]+rename.Replace(url[1])); status != http.StatusNotFound || rename.Replace(body) != want {
+			t.Errorf("GET %s: %d %s, want 404 %s", url[1], status, body, want)
+		}
+	}
+}
+
 // publishForFeed publishes a new disk as g/debian/VERSION, and returns the digest of the qcow2 file that a pull writes.
 func publishForFeed(t *testing.T, u user, version string, seed uint64, flags ...string) digest.Digest {
 	t.Helper()
@@ -117,6 +133,19 @@ func TestFeedsObeyTheRulesOfReads(t *testing.T) {
 		if public.index(t, "latest") != index || private.index(t, "latest") == index {
 			t.Error("latest must be the encrypted version in the private feed only")
 		}
+		s.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 2, 6), "g/vault/1.0.0", "--encryption-set", "prod")
+		s.ok(t, "channel", "set", "g/debian/inner", "2.0.0")
+		for _, revoked := range []bool{false, true} {
+			if revoked {
+				s.ok(t, "version", "revoke", "g/debian/2.0.0", "--reason", "internal matter")
+				s.wantDownload(t, private.FilesURL+"/"+private.Secret+"/debian/debian-inner.qcow2", 410, "internal matter")
+			}
+			public.wantHidden(t, "vault", "1.0.0", "absent", "1.0.0")
+			public.wantHidden(t, "debian", "2.0.0", "debian", "9.0.0")
+			public.wantHidden(t, "debian", "inner", "debian", "absent")
+		}
+		s.ok(t, "channel", "delete", "g/debian/inner")
+		s.ok(t, "version", "delete", "g/vault/1.0.0")
 		s.ok(t, "version", "delete", "g/debian/2.0.0") // so that the gallery can be shared
 		private.want(t, "2.0.0", encrypted, 404)
 	})

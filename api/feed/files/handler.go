@@ -1,21 +1,19 @@
-// Package files serves a feed as a tree of qcow2 files and checksum lists.
+// Package files serves a feed as a tree of disk files and checksum lists.
 //
-//	IMAGE/IMAGE-VERSION.qcow2         the OS disk; "latest" or a channel in place of VERSION redirects
+//	IMAGE/IMAGE-VERSION.qcow2         the OS disk, also as .raw or .iso; "latest" or a channel as VERSION redirects
 //	IMAGE/IMAGE.lunN-VERSION.qcow2    a data disk
 //	IMAGE/FILE.sha256, FILE.sha512    the checksum line of one file, also of an alias
-//	IMAGE/SHA256SUMS, SHA512SUMS      the checksum lines of all versions
+//	IMAGE/SHA256SUMS, SHA512SUMS      the checksum lines of all qcow2 files
+//	IMAGE/undated/FILE                the same file without Last-Modified
 package files
 
 import (
 	"bytes"
 	"encoding/hex"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -28,7 +26,7 @@ import (
 
 // Handler serves the paths below feed.FilesPath. For clients that cannot send a password, the feed's secret may follow
 // its address as a path segment.
-func Handler(catalog feed.Catalog, log *slog.Logger) http.Handler {
+func Handler(catalog feed.Catalog, server *files.Server, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
@@ -45,7 +43,7 @@ func Handler(catalog feed.Catalog, log *slog.Logger) http.Handler {
 		w.Header().Set("Cache-Control", "private, no-cache")
 		f, err := catalog.Open(r.Context(), address, password)
 		if err == nil {
-			err = serve(w, r, f, path)
+			err = serve(w, r, server, f, path)
 		}
 		if err == nil {
 			return
@@ -57,7 +55,7 @@ func Handler(catalog feed.Catalog, log *slog.Logger) http.Handler {
 	})
 }
 
-func serve(w http.ResponseWriter, r *http.Request, f feed.Feed, path string) error {
+func serve(w http.ResponseWriter, r *http.Request, server *files.Server, f feed.Feed, path string) error {
 	var lines []string
 	if path == "" {
 		for _, image := range f.Images() {
@@ -76,58 +74,16 @@ func serve(w http.ResponseWriter, r *http.Request, f feed.Feed, path string) err
 	case "SHA256SUMS", "SHA512SUMS":
 		for _, version := range image.Versions {
 			for _, disk := range version.Digests.Files {
-				lines = append(lines, checksumLine(disk, name == "SHA512SUMS", fileName(image, disk.LUN, version.Number())))
+				lines = append(lines, checksumLine(disk, name == "SHA512SUMS", qcow2Name(image, disk.LUN, version.Number())))
 			}
 		}
 		return sendLines(w, r, lines)
 	}
-	return serveFile(w, r, f, image, imageName, name)
-}
-
-// fileSuffix matches what follows the image's name in a file name.
-var fileSuffix = regexp.MustCompile(`^(?:\.lun(0|[1-9][0-9]?))?-([\w.-]+)\.qcow2(\.sha256|\.sha512)?$`)
-
-func serveFile(w http.ResponseWriter, r *http.Request, f feed.Feed, image feed.Image, imageName, name string) error {
-	var parts []string
-	if len(name) > len(imageName) && strings.EqualFold(name[:len(imageName)], imageName) {
-		parts = fileSuffix.FindStringSubmatch(name[len(imageName):])
-	}
-	if parts == nil {
-		return &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf(
-			"no file %.200q; use %s, SHA256SUMS or SHA512SUMS", name, fileName(image, gallery.LUNOS, "VERSION"))}
-	}
-	lun, selector, checksum := gallery.LUNOS, parts[2], parts[3]
-	if parts[1] != "" {
-		lun, _ = strconv.Atoi(parts[1]) // matched as digits
-	}
-	version, err := f.Resolve(image, selector)
+	file, err := parseFile(imageName, name)
 	if err != nil {
 		return err
 	}
-	at := slices.IndexFunc(version.Digests.Files, func(disk gallery.FileDigests) bool { return disk.LUN == lun })
-	switch {
-	case at < 0:
-		return &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf("version %s has no disk at LUN %d", version.Number(), lun)}
-	case checksum != "":
-		return sendLines(w, r, []string{checksumLine(version.Digests.Files[at], checksum == ".sha512", strings.TrimSuffix(name, checksum))})
-	case selector != version.Number():
-		// The location is relative, so that it keeps the host and a secret in the path.
-		w.Header().Set("Location", imageName+strings.TrimPrefix(fileName(image, lun, version.Number()), string(image.Definition.Ref.Image)))
-		w.WriteHeader(http.StatusFound)
-		return nil
-	}
-	return f.Serve(w, r, version, lun, func(d *files.Download) error {
-		d.Name = fileName(image, lun, version.Number())
-		return d.Send()
-	})
-}
-
-// fileName puts the LUN before the version, so that a pattern such as IMAGE-*.qcow2 matches only OS disks.
-func fileName(image feed.Image, lun int, selector string) string {
-	if lun == gallery.LUNOS {
-		return fmt.Sprintf("%s-%s.qcow2", image.Definition.Ref.Image, selector)
-	}
-	return fmt.Sprintf("%s.lun%d-%s.qcow2", image.Definition.Ref.Image, lun, selector)
+	return serveFile(w, r, server, f, image, file)
 }
 
 func checksumLine(disk gallery.FileDigests, sha512 bool, name string) string {
@@ -141,7 +97,7 @@ func directory(image feed.Image) []string {
 	names := []string{"SHA256SUMS", "SHA512SUMS"}
 	add := func(selector string, version feed.Version) {
 		for _, disk := range version.Digests.Files {
-			names = append(names, fileName(image, disk.LUN, selector))
+			names = append(names, qcow2Name(image, disk.LUN, selector))
 		}
 	}
 	for _, version := range image.Versions {

@@ -9,9 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
 	"loggia/api/respond"
+	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
 )
@@ -27,7 +29,7 @@ const (
 var filePattern = regexp.MustCompile(`^images/([^/]+)/(\d+\.\d+\.\d+)/(metadata\.tar\.xz|disk\.qcow2)$`)
 
 // Handler serves the paths below feed.SimplestreamsPath: ADDRESS/FILE, or ADDRESS/SECRET/FILE for a private feed.
-func Handler(catalog feed.Catalog, log *slog.Logger) http.Handler {
+func Handler(catalog feed.Catalog, server *files.Server, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "private, no-cache")
@@ -47,7 +49,7 @@ func Handler(catalog feed.Catalog, log *slog.Logger) http.Handler {
 
 		f, err := catalog.Open(r.Context(), address, password)
 		if err == nil {
-			err = serve(w, r, f, path)
+			err = serve(w, r, server, f, path)
 		}
 		if err != nil {
 			if gallery.KindOf(err) == gallery.ErrUnauthenticated {
@@ -58,7 +60,7 @@ func Handler(catalog feed.Catalog, log *slog.Logger) http.Handler {
 	})
 }
 
-func serve(w http.ResponseWriter, r *http.Request, f feed.Feed, path string) error {
+func serve(w http.ResponseWriter, r *http.Request, server *files.Server, f feed.Feed, path string) error {
 	switch path {
 	case indexPath:
 		respond.JSON(w, http.StatusOK, newIndex(f.Images()))
@@ -84,8 +86,15 @@ func serve(w http.ResponseWriter, r *http.Request, f feed.Feed, path string) err
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(feedformat.IncusMetadata(v.Identity())))
 		return nil
 	}
-	return f.Serve(w, r, v, gallery.LUNOS, func(d *files.Download) error {
-		d.Name = diskFile
-		return d.Send()
-	})
+	source, err := f.Source(v, gallery.LUNOS, diskformat.OutputQCOW2, data.HintsOf(r))
+	if err != nil {
+		return err
+	}
+	d, err := server.Open(w, r, source)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	d.Name = diskFile
+	return d.Send()
 }

@@ -28,7 +28,7 @@ func TestSecretIsNotLogged(t *testing.T) {
 	var log strings.Builder
 	catalog, w := &brokenCatalog{}, httptest.NewRecorder()
 	r := httptest.NewRequest("GET", feed.SimplestreamsPath+"golden/"+secret+"/"+indexPath, nil)
-	Handler(catalog, slog.New(slog.NewTextHandler(&log, nil))).ServeHTTP(w, r)
+	Handler(catalog, nil, slog.New(slog.NewTextHandler(&log, nil))).ServeHTTP(w, r)
 	if w.Code != http.StatusInternalServerError || catalog.password != secret {
 		t.Fatalf("status %d, password %q", w.Code, catalog.password)
 	}

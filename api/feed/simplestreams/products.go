@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"loggia/api/feed"
+	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/feedformat"
 )
@@ -37,11 +38,13 @@ type productList struct {
 
 // product describes one version. Aliases belong to products and select their newest entry, so with several versions in
 // one product a channel could not point to an older one.
+//
+// It has no "release". Incus reads that as the distribution's release, and gives rocky 1.0.0 the devices of Rocky 1.
 type product struct {
 	Aliases      string                    `json:"aliases"`
 	Architecture string                    `json:"arch"`
 	OS           string                    `json:"os"`
-	Release      string                    `json:"release"`
+	Version      string                    `json:"version"`
 	ReleaseTitle string                    `json:"release_title"`
 	EndOfLife    string                    `json:"support_eol,omitempty"`
 	Versions     map[string]productVersion `json:"versions"`
@@ -89,6 +92,18 @@ func newProductList(images []feed.Image) productList {
 	return list
 }
 
+// guestOS returns the "os" of an image. Incus treats a guest as Windows if and only if this contains "windows".
+func guestOS(image feed.Image) string {
+	switch isWindows := image.Definition.OSType == gallery.OSWindows; {
+	case isWindows == strings.Contains(image.Name, "windows"):
+		return image.Name
+	case isWindows:
+		return "windows " + image.Name
+	default:
+		return strings.ReplaceAll(image.Name, "windows", "win")
+	}
+}
+
 func newProduct(image feed.Image, v feed.Version, aliases []string) product {
 	directory := "images/" + image.Name + "/" + v.Number() + "/"
 	archive, disk := feedformat.IncusMetadata(v.Identity()), v.Digests.OS()
@@ -97,8 +112,8 @@ func newProduct(image feed.Image, v feed.Version, aliases []string) product {
 		items[fileType] = item{Type: fileType, Path: directory + metadataFile, Size: int64(len(archive)),
 			SHA256: digest.Of(archive), Fingerprint: v.Digests.Fingerprint}
 	}
-	p := product{Aliases: strings.Join(aliases, ","), Architecture: v.Identity().OCIArchitecture(), OS: image.Name,
-		Release: v.Number(), ReleaseTitle: v.Number(),
+	p := product{Aliases: strings.Join(aliases, ","), Architecture: v.Identity().OCIArchitecture(), OS: guestOS(image),
+		Version: v.Number(), ReleaseTitle: v.Number(),
 		// Clients skip an entry whose key does not start with a date.
 		Versions: map[string]productVersion{v.Created.UTC().Format("20060102_1504"): {Items: items}}}
 	if !v.EndOfLife.IsZero() {

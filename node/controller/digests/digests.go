@@ -1,26 +1,22 @@
 // Package digests computes the digests of the versions that feeds hold, and commits them.
 //
 // The cluster state and gossip decide which node reads a version, so there is no lease. If two nodes disagree, both do
-// the work and report equal digests. A node reads one version at a time.
+// the work and report equal digests. A node works on one version of each tenant, and the tenants take turns.
 package digests
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"hash/crc32"
 	"log/slog"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	"loggia/api/data"
 	"loggia/api/files"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/internal/feedformat"
 	"loggia/node/controller/schedule"
 )
 
@@ -29,6 +25,7 @@ const (
 	lastRetry    = 10 * time.Minute
 	pollInterval = 5 * time.Second // while work is pending, since gossip does not wake the loop
 	idleInterval = time.Minute
+	turnBytes    = 64 << 20 // hashed for one tenant before the next one's turn
 )
 
 // Options is what a Controller needs.
@@ -36,43 +33,71 @@ type Options struct {
 	Self    gallery.NodeID
 	Watched func() (*state.View, *state.Watch)
 	Alive   func(gallery.NodeID) bool
-	// Source returns a disk of a version as a qcow2 file.
-	Source func(ctx context.Context, ref gallery.VersionRef, lun int, hints data.Hints) (files.Source, error)
-	Report func(context.Context, command.Command) (command.Result, error)
-	Now    func() time.Time
-	Log    *slog.Logger
+	Disks   files.Versions
+	Report  func(context.Context, command.Command) (command.Result, error)
+	Now     func() time.Time
+	Log     *slog.Logger
 }
 
 // Controller runs on every node.
-type Controller struct{ o Options }
+type Controller struct {
+	o         Options
+	turnBytes int64
+	jobs      map[gallery.TenantID]*job
+}
 
 // New returns a Controller.
-func New(o Options) *Controller { return &Controller{o} }
+func New(o Options) *Controller {
+	return &Controller{o: o, turnBytes: turnBytes, jobs: map[gallery.TenantID]*job{}}
+}
 
 // Run works until ctx ends.
 func (c *Controller) Run(ctx context.Context) error {
 	return schedule.Reconciler{Watched: c.o.Watched, Step: c.step, Throttle: true}.Run(ctx)
 }
 
+// step gives each tenant that has work one turn.
 func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
-	row, wait := c.next(v)
-	if row == nil {
+	for tenant, j := range c.jobs {
+		if !j.needed(v) {
+			j.close()
+			delete(c.jobs, tenant)
+		}
+	}
+	due, wait := c.due(v)
+	for tenant, rows := range due {
+		if c.jobs[tenant] == nil {
+			c.jobs[tenant] = newJob(v, c.mostUrgent(v, rows))
+		}
+	}
+	if len(c.jobs) == 0 {
 		return wait
 	}
-	digests := c.compute(ctx, row, v.Image(row.Ref.ImageRef))
-	if err := c.report(ctx, digests); err != nil {
-		c.o.Log.Debug("the digests were rejected", "version", row.Ref, "error", err) // usually deleted or replaced
-		return firstRetry
+	wait = 0
+	for _, tenant := range slices.Sorted(maps.Keys(c.jobs)) {
+		j := c.jobs[tenant]
+		done, err := j.advance(ctx, c.o.Disks, c.turnBytes)
+		if err == nil && !done {
+			continue
+		}
+		j.close()
+		delete(c.jobs, tenant)
+		if err != nil && ctx.Err() == nil {
+			c.o.Log.Warn("failed to compute the digests of a version", "version", j.row.Ref, "lun", j.file().LUN, "error", err)
+		}
+		if err := c.report(ctx, j.result(err)); err != nil {
+			c.o.Log.Debug("the digests were rejected", "version", j.row.Ref, "error", err) // usually deleted or replaced
+			wait = firstRetry
+		}
 	}
-	return 0
+	return wait
 }
 
-// next returns the version that this node should read now, or else how long to wait. Versions that an alias names come
-// first, then the newest.
-func (c *Controller) next(v *state.View) (best *gallery.ImageVersion, wait time.Duration) {
-	wait = idleInterval
-	var due []*gallery.ImageVersion
+// due returns the versions that this node should read now, and how long to wait if there are none.
+func (c *Controller) due(v *state.View) (due map[gallery.TenantID][]*gallery.ImageVersion, wait time.Duration) {
+	due, wait = map[gallery.TenantID][]*gallery.ImageVersion{}, idleInterval
 	for _, feed := range v.Feeds() {
+		tenant := v.Gallery(feed.Gallery).Tenant
 		for row := range v.FeedVersions(feed) {
 			digests := v.FeedDigests(row.Ref)
 			if digests.Complete() {
@@ -85,19 +110,21 @@ func (c *Controller) next(v *state.View) (best *gallery.ImageVersion, wait time.
 			if left := c.retryIn(digests); left > 0 {
 				wait = min(wait, left)
 			} else {
-				due = append(due, row)
+				due[tenant] = append(due[tenant], row)
 			}
 		}
 	}
-	if len(due) == 0 {
-		return nil, wait
-	}
+	return due, wait
+}
+
+// mostUrgent prefers the versions that an alias names, and then the newest.
+func (c *Controller) mostUrgent(v *state.View, due []*gallery.ImageVersion) *gallery.ImageVersion {
 	slices.SortStableFunc(due, func(a, b *gallery.ImageVersion) int { return b.Created.Compare(a.Created) })
 	region := v.Node(c.o.Self).Region
 	aliased := slices.IndexFunc(due, func(row *gallery.ImageVersion) bool {
 		return v.ChannelHolding(row.Ref) != nil || v.Latest(region, row.Ref.ImageRef) == row
 	})
-	return due[max(aliased, 0)], 0
+	return due[max(aliased, 0)]
 }
 
 // owner picks one live node of the regions that have a version. It starts in the home region, which has the data first,
@@ -135,66 +162,6 @@ func (c *Controller) retryIn(failed *gallery.FeedDigests) time.Duration {
 		return left
 	}
 	return 0
-}
-
-// compute reads each disk of a version once. A failure is part of the result.
-func (c *Controller) compute(ctx context.Context, row *gallery.ImageVersion, image *gallery.Image) gallery.FeedDigests {
-	out := gallery.FeedDigests{Version: row.Ref, Architecture: cmp.Or(image.Architecture, gallery.ArchX64), Created: row.Created.Unix()}
-	for _, disk := range row.Disks {
-		out.Files = append(out.Files, gallery.FileDigests{LUN: disk.LUN, Disk: disk.Disk})
-	}
-	identity := feedformat.Identity{Image: string(row.Ref.Image), Version: row.Ref.Version.String(),
-		Architecture: out.Architecture, Created: out.Created}
-	complete := out
-	complete.Files = slices.Clone(out.Files)
-	for i := range complete.Files {
-		file := &complete.Files[i]
-		sums, err := c.hash(ctx, row.Ref, *file, identity)
-		if err != nil {
-			if ctx.Err() == nil {
-				c.o.Log.Warn("failed to compute the digests of a version", "version", row.Ref, "lun", file.LUN, "error", err)
-			}
-			text := err.Error()
-			out.Failure = strings.ToValidUTF8(text[:min(len(text), gallery.MaxDigestFailure)], "")
-			return out
-		}
-		if file.Size, file.SHA256, file.SHA512 = sums.Size, sums.SHA256, sums.SHA512; file.LUN == gallery.LUNOS {
-			complete.Layer, complete.Fingerprint = sums.Layer, sums.Incus
-		}
-	}
-	return complete
-}
-
-func (c *Controller) hash(ctx context.Context, ref gallery.VersionRef, want gallery.FileDigests,
-	identity feedformat.Identity) (feedformat.Digests, error) {
-	ctx, cancel := context.WithCancel(ctx) // closes the file
-	defer cancel()
-	source, err := c.o.Source(ctx, ref, want.LUN, data.Hints{})
-	if err != nil {
-		return feedformat.Digests{}, err
-	}
-	file, err := source.Open(ctx)
-	if err != nil {
-		return feedformat.Digests{}, err
-	}
-	if file.Disk != want.Disk {
-		return feedformat.Digests{}, errors.New("the version was replaced")
-	}
-	return feedformat.Compute(ctx, identity, checkedFile{file, source.Check}, file.Size)
-}
-
-// checkedFile stops reading once its version is deleted or revoked.
-type checkedFile struct {
-	file  files.File
-	check func() error
-}
-
-// ReadAt implements io.ReaderAt.
-func (f checkedFile) ReadAt(p []byte, offset int64) (int, error) {
-	if err := f.check(); err != nil {
-		return 0, err
-	}
-	return f.file.ReadAt(p, offset)
 }
 
 // report keeps the result until a leader has applied or rejected it, so that an election does not cost a second pass.

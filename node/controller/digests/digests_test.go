@@ -15,6 +15,8 @@ import (
 
 	"loggia/api/data"
 	"loggia/api/files"
+	"loggia/api/resource"
+	"loggia/diskformat"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/status"
@@ -39,25 +41,35 @@ func newRig(t *testing.T) *rig {
 	var running sync.WaitGroup
 	t.Cleanup(func() { cancel(); running.Wait() })
 	for _, node := range r.Machine.View().Nodes("") {
-		c := New(Options{Self: node.ID, Watched: r.Machine.Watched, Alive: func(gallery.NodeID) bool { return true },
-			Source: r.source(node.Region), Report: r.report, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+		c := r.controller(node)
 		running.Go(func() { _ = c.Run(ctx) })
 	}
 	return r
 }
 
-func (r *rig) source(region gallery.RegionName) func(context.Context, gallery.VersionRef, int, data.Hints) (files.Source, error) {
-	return func(_ context.Context, ref gallery.VersionRef, lun int, _ data.Hints) (files.Source, error) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if r.reads = append(r.reads, string(region)+" "+ref.Version.String()); r.unreadable {
-			return files.Source{}, errors.New(strings.Repeat("ü", 300) + " is unreadable")
-		}
-		disk := r.Machine.View().Version(ref).Disks[lun+1].Disk
-		return files.Source{Check: func() error { return nil }, Open: func(context.Context) (files.File, error) {
-			return files.File{ReaderAt: strings.NewReader(string(disk)), Size: int64(len(disk)), Disk: disk}, nil
-		}}, nil
+// disks is what the node of one region reads.
+type disks struct {
+	*rig
+	region gallery.RegionName
+}
+
+func (d disks) Source(_ context.Context, row *gallery.ImageVersion, lun int, _ diskformat.Output, _ data.Hints) (files.Source, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.reads = append(d.reads, string(d.region)+" "+row.Ref.Version.String()); d.unreadable {
+		return files.Source{}, errors.New(strings.Repeat("ü", 300) + " is unreadable")
 	}
+	disk := row.Disks[lun+1].Disk
+	return files.Source{Open: func(context.Context) (files.File, error) {
+		return files.File{ReaderAt: strings.NewReader(string(disk)), Size: int64(len(disk)), Disk: disk}, nil
+	}}, nil
+}
+
+func (r *rig) controller(node *gallery.Node) *Controller {
+	c := New(Options{Self: node.ID, Watched: r.Machine.Watched, Alive: func(gallery.NodeID) bool { return true },
+		Disks: disks{r, node.Region}, Report: r.report, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+	c.turnBytes = 12 // a disk takes 3 turns
+	return c
 }
 
 func (r *rig) report(ctx context.Context, c command.Command) (command.Result, error) {
@@ -89,8 +101,9 @@ func (r *rig) readsAfter(d time.Duration) (reads []string) {
 func (r *rig) publish(number gallery.Version, region gallery.RegionName, disks int) *gallery.ImageVersion {
 	row := gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: r.image.Ref, Version: number}, Location: region,
 		ResourceGroup: r.image.ResourceGroup}
+	tenant := r.Machine.View().Gallery(r.image.Ref.GalleryRef).Tenant
 	for i := range disks {
-		row.Disks = append(row.Disks, gallery.VersionDisk{LUN: i - 1, Disk: r.UploadDisk(region)})
+		row.Disks = append(row.Disks, gallery.VersionDisk{LUN: i - 1, Disk: r.UploadDiskOf(tenant, region)})
 	}
 	return r.Apply(&command.VersionPut{Version: row}).(*gallery.ImageVersion)
 }
@@ -176,5 +189,39 @@ func TestWorkPassesToAnotherNode(t *testing.T) {
 	dead = owner
 	if afterDeath := c.owner(v, row, nil); afterDeath == owner || afterFailure != afterDeath || v.Node(afterDeath).Region != "north" {
 		t.Errorf("owner %s, after a failure %s, after its death %s", owner, afterFailure, afterDeath)
+	}
+}
+
+func TestTenantsTakeTurns(t *testing.T) {
+	r := &rig{Cluster: memservice.New(t)}
+	r.image = r.AddImage()
+	c := r.controller(r.Machine.View().Nodes("north")[0])
+	steps := func(n int) {
+		for range n {
+			c.step(t.Context(), r.Machine.View())
+		}
+	}
+	complete := func(row *gallery.ImageVersion) bool { return r.Machine.View().FeedDigests(row.Ref).Complete() }
+	r.createFeed("a")
+	large := r.publish(gallery.Version{Major: 1}, "north", 4)
+	steps(1)
+
+	r.image.Ref.Subscription = r.AddTenant("acme")
+	r.Must(r.Galleries.UpdateGallery(r.Operator, r.image.Ref.GalleryRef, resource.Write{}, func(*gallery.Gallery) error { return nil }))
+	r.Apply(&command.ImagePut{Image: r.image})
+	r.createFeed("a")
+	small := r.publish(gallery.Version{Major: 2}, "north", 1)
+	if steps(3); !complete(small) || complete(large) {
+		t.Errorf("small is complete: %v, large: %v", complete(small), complete(large))
+	}
+	if steps(8); !complete(large) || len(r.reads) != 5 {
+		t.Errorf("large is complete: %v, after opening %v", complete(large), r.reads)
+	}
+
+	revoked := r.publish(gallery.Version{Major: 3}, "north", 1)
+	steps(1)
+	r.Apply(&command.VersionRevoke{Ref: revoked.Ref, Reason: "bad"})
+	if steps(1); len(c.jobs) > 0 {
+		t.Error("a revoked version is still being read")
 	}
 }

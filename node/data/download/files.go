@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -42,24 +43,21 @@ func (d unbuffered) ReadAt(p []byte, off int64) (int, error) {
 	return n, damaged(err)
 }
 
-// Resolve finds a disk of a version.
+// Resolve finds a disk of a version by the names of a /v1 request.
 func (fs *Files) Resolve(ctx context.Context, d data.Version, format string) (files.Source, error) {
 	local, err := fs.reader.open(ctx, d)
 	if err != nil {
 		return files.Source{}, err
 	}
-	version, output := local.version, diskformat.Output(format)
-	source := files.Source{Type: "Microsoft.Compute/galleries/images/versions", ID: version.Scope()}
-	if sub := fs.reader.o.State().Subscription(version.Ref.Subscription); sub != nil {
-		source.Tenant = sub.Tenant
+	if local.version.Ref.Kind == gallery.ArtifactApplication && diskformat.Output(format) != diskformat.OutputRaw {
+		return files.Source{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
 	}
-	if version.Ref.Kind == gallery.ArtifactApplication {
-		source.Type = "Microsoft.Compute/galleries/applications/versions"
-		if output != diskformat.OutputRaw {
-			return files.Source{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
-		}
+	number, modified := local.version.Ref.Version.String(), local.version.Created
+	if d.Number != number {
+		modified = time.Time{} // an alias can move back to an older version
 	}
-	d.Number = version.Ref.Version.String() // pins "latest"
+	source := fs.source(local, diskformat.Output(format), modified)
+	d.Number = number // pins "latest"
 	source.Check = func() error {
 		_, current, err := fs.reader.find(ctx, d, 0)
 		if err == nil && current.ID != local.disk.ID {
@@ -67,14 +65,46 @@ func (fs *Files) Resolve(ctx context.Context, d data.Version, format string) (fi
 		}
 		return err
 	}
+	return source, nil
+}
+
+// Source implements files.Versions.
+func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun int, format diskformat.Output,
+	hints data.Hints) (files.Source, error) {
+	var disk *gallery.Disk
+	if at := slices.IndexFunc(version.Disks, func(d gallery.VersionDisk) bool { return d.LUN == lun }); at >= 0 {
+		disk = fs.reader.o.State().Disk(version.Disks[at].Disk)
+	}
+	if disk == nil {
+		return files.Source{}, &gallery.Error{Kind: gallery.ErrNotFound,
+			Message: fmt.Sprintf("version %s has no disk at LUN %d", version.Ref.Version, lun)}
+	}
+	local, err := fs.reader.readable(ctx, disk, hints)
+	if err != nil {
+		return files.Source{}, err
+	}
+	local.version = version
+	return fs.source(local, format, version.Created), nil
+}
+
+func (fs *Files) source(local *replicaSet, format diskformat.Output, modified time.Time) files.Source {
+	version := local.version
+	source := files.Source{Type: "Microsoft.Compute/galleries/images/versions", ID: version.Scope()}
+	if version.Ref.Kind == gallery.ArtifactApplication {
+		source.Type = "Microsoft.Compute/galleries/applications/versions"
+	}
+	if sub := fs.reader.o.State().Subscription(version.Ref.Subscription); sub != nil {
+		source.Tenant = sub.Tenant
+	}
 	source.Open = func(ctx context.Context) (files.File, error) {
-		f, err := fs.open(ctx, local, output, version.Created)
-		if output == diskformat.OutputVHD {
+		f, err := fs.open(ctx, local, format, version.Created)
+		f.Modified = modified
+		if format == diskformat.OutputVHD {
 			f.ETag += fmt.Sprint(".", version.Created.Unix()) // the footer has this time
 		}
 		return f, err
 	}
-	return source, nil
+	return source
 }
 
 // open presents a disk as a file. created goes into the footer of a VHD.

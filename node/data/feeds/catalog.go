@@ -13,7 +13,7 @@ import (
 	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
-	"loggia/api/resource"
+	"loggia/diskformat"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -32,8 +32,7 @@ type Options struct {
 		authn.Verifier
 		authz.Access
 	}
-	// Source returns a disk of a version as a qcow2 file, without checking rights.
-	Source func(ctx context.Context, ref gallery.VersionRef, lun int, hints data.Hints) (files.Source, error)
+	Disks  files.Versions
 	Server *files.Server
 }
 
@@ -153,29 +152,26 @@ func (f *view) readable(image *gallery.Image) bool {
 	return f.row.Includes(image.Ref.Image) && f.checkRead(image.Scope()) == nil
 }
 
-// Anonymous implements feed.Feed.
-func (f *view) Anonymous() bool { return f.row.Anonymous() }
+// Source implements feed.Feed.
+func (f *view) Source(v feed.Version, lun int, format diskformat.Output, hints data.Hints) (files.Source, error) {
+	source, err := f.catalog.o.Disks.Source(f.ctx, f.state.Version(v.Ref), lun, format, hints)
+	source.Anonymous, source.Caller, source.Note, source.Gzip = f.row.Anonymous(), f.principal, "feed "+f.row.Name, f.row.Gzip
+	source.Check = func() error { return f.stillAllowed(v) }
+	return source, err
+}
 
 // Serve implements feed.Feed.
 func (f *view) Serve(w http.ResponseWriter, r *http.Request, v feed.Version, lun int, send func(*files.Download) error) error {
-	ctx := audit.WithNote(r.Context(), "feed "+f.row.Name)
-	if f.principal != nil {
-		ctx = resource.WithCaller(authn.With(ctx, *f.principal), resource.Caller{Principal: f.principal.Actor(),
-			Region: f.catalog.o.Region})
-	}
-	source, err := f.catalog.o.Source(ctx, v.Ref, lun, data.HintsOf(r))
+	source, err := f.Source(v, lun, diskformat.OutputQCOW2, data.HintsOf(r))
 	if err != nil {
 		return err
 	}
-	exists := source.Check
-	source.Gzip = f.row.Gzip
-	source.Check = func() error {
-		if err := f.stillAllowed(v); err != nil {
-			return err
-		}
-		return exists()
+	d, err := f.catalog.o.Server.Open(w, r, source)
+	if err != nil {
+		return err
 	}
-	return f.catalog.o.Server.Serve(w, r.WithContext(ctx), source, send)
+	defer d.Close()
+	return send(d)
 }
 
 // stillAllowed repeats the checks of a request against the current state.

@@ -1,14 +1,12 @@
 package feeds_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"loggia/api/data"
 	"loggia/api/files"
 	"loggia/api/resource"
 	"loggia/fsm/command"
@@ -37,7 +35,7 @@ func TestFilesAndChecksums(t *testing.T) {
 	r.want("open/Debian/Debian.lun3-latest.qcow2", "", 302, "Debian.lun3-2.0.0.qcow2")
 	r.want("open", "", 200, "Debian/\n")
 	r.want("open/Debian/", "", 200, "Debian-latest.qcow2\n")
-	for _, path := range []string{"other/SHA256SUMS", "@Debian/", "Debian/Debian-3.0.0.qcow2", "Debian/Debian-1.0.0.raw", "Debian/x",
+	for _, path := range []string{"other/SHA256SUMS", "@Debian/", "Debian/Debian-3.0.0.qcow2", "Debian/Debian-1.0.0.vhd", "Debian/x",
 		"Debian/Debian.lun3-1.0.0.qcow2", "Debian/Debian-stable.qcow2", "Debian/Debian-1.qcow2", "Debian/Debian-1.0.0.qcow2/x"} {
 		r.want("open/"+path, "", 404, "")
 	}
@@ -188,9 +186,7 @@ func TestLogsNameTheFeedButNotItsSecret(t *testing.T) {
 		r.events[1].Category != gallery.CategorySecurity {
 		t.Errorf("events: %+v", r.events)
 	}
-	r.options.Source = func(context.Context, gallery.VersionRef, int, data.Hints) (files.Source, error) {
-		return files.Source{}, errors.New("broken")
-	}
+	r.readErr = errors.New("broken")
 	r.want("f/"+secret+"/i/i-1.0.0.qcow2", "", 500, "")
 	if all := fmt.Sprint(r.log.String(), r.events); !strings.Contains(all, "broken") || strings.Contains(all, secret) {
 		t.Errorf("logs: %s", all)
@@ -222,7 +218,7 @@ func TestManagingFeedsNeedsTheShareRight(t *testing.T) {
 	r.publish(r.image, 1)
 	ref := r.image.Ref.GalleryRef
 	scope := r.Machine.View().Gallery(ref).Scope()
-	admin, reader := r.As("", "Compute Gallery Sharing Admin", scope), r.As("", "Reader", scope)
+	admin, reader := r.As("", "Owner", scope), r.As("", "Reader", scope)
 	if _, err := r.Feeds.CreateFeed(r.As("", "Contributor", scope), gallery.Feed{Name: "f", Gallery: ref}, true); !errors.Is(err, gallery.ErrForbidden) {
 		t.Errorf("create as Contributor: %v", err)
 	}

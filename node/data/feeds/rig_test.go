@@ -18,6 +18,7 @@ import (
 	"loggia/api/files"
 	"loggia/api/resource"
 	"loggia/cluster/pki"
+	"loggia/diskformat"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -31,7 +32,9 @@ type rig struct {
 	t       *testing.T
 	image   gallery.Image
 	options feeds.Options
+	server  *files.Server
 	age     time.Duration
+	readErr error
 	events  []gallery.Event
 	log     bytes.Buffer
 	// beforeRead runs before each read of a disk.
@@ -43,8 +46,8 @@ func newRig(t *testing.T) *rig {
 	r.image = r.AddImage()
 	r.options = feeds.Options{Region: "north", State: r.Machine.View, CaughtUp: func() bool { return true },
 		Settle:        func(context.Context, string) (time.Duration, bool, error) { return r.age, r.age > 0, nil },
-		ClusterSecret: make([]byte, pki.SecretSize), Access: r.Rights.Access, Source: r.source,
-		Server: files.NewServer(slog.New(slog.DiscardHandler))}
+		ClusterSecret: make([]byte, pki.SecretSize), Access: r.Rights.Access, Disks: r}
+	r.server = files.NewServer(slog.New(slog.DiscardHandler))
 	return r
 }
 
@@ -60,17 +63,23 @@ func (h hookedReader) ReadAt(p []byte, offset int64) (int, error) {
 	return h.bytes.ReadAt(p, offset)
 }
 
-// source returns a disk that starts with its version number.
-func (r *rig) source(_ context.Context, ref gallery.VersionRef, lun int, _ data.Hints) (files.Source, error) {
-	content := ref.Version.String()
+// Source returns a disk that starts with its version number. The one at LUN 9 is an ISO.
+func (r *rig) Source(_ context.Context, row *gallery.ImageVersion, lun int, format diskformat.Output, _ data.Hints) (files.Source, error) {
+	content := row.Ref.Version.String()
 	if lun != gallery.LUNOS {
 		content += " data"
 	}
+	if format == diskformat.OutputRaw {
+		content += " raw"
+	}
+	if lun == 9 {
+		content += strings.Repeat(" ", 32<<10-len(content)) + "\x01CD001"
+	}
 	content += strings.Repeat(" ", diskSize-len(content))
-	return files.Source{Type: "versions", ID: r.Machine.View().Version(ref).Scope(), Check: func() error { return nil },
-		Open: func(context.Context) (files.File, error) {
-			return files.File{ReaderAt: hookedReader{r, strings.NewReader(content)}, Size: diskSize}, nil
-		}}, nil
+	return files.Source{Type: "versions", ID: row.Scope(), Open: func(context.Context) (files.File, error) {
+		return files.File{ReaderAt: hookedReader{r, strings.NewReader(content)}, Size: diskSize, Disk: row.Disks[0].Disk,
+			ETag: strings.ReplaceAll(content[:16], " ", ""), Modified: row.Created}, nil
+	}}, r.readErr
 }
 
 func (r *rig) addImage(name gallery.ImageName) gallery.Image {
@@ -120,17 +129,22 @@ func (r *rig) token(tenant, role, scope string) string {
 	return text
 }
 
-func (r *rig) get(path, password string) (response *httptest.ResponseRecorder) {
-	request, response := httptest.NewRequest(http.MethodGet, feed.FilesPath+path, nil), httptest.NewRecorder()
+func (r *rig) get(path, password string) *httptest.ResponseRecorder {
+	request := httptest.NewRequest(http.MethodGet, feed.FilesPath+path, nil)
 	if password != "" {
 		request.SetBasicAuth("anyone", password)
 	}
+	return r.send(request)
+}
+
+func (r *rig) send(request *http.Request) (response *httptest.ResponseRecorder) {
+	response = httptest.NewRecorder()
 	defer func() {
 		if p := recover(); p != nil && p != http.ErrAbortHandler {
 			panic(p)
 		}
 	}()
-	handler := feedfiles.Handler(feeds.New(r.options), slog.New(slog.NewTextHandler(&r.log, nil)))
+	handler := feedfiles.Handler(feeds.New(r.options), r.server, slog.New(slog.NewTextHandler(&r.log, nil)))
 	record := func(e gallery.Event) { r.events = append(r.events, e) }
 	audit.Handler(handler, record, func(audit.Use) {}, func(*http.Request) bool { return false }).ServeHTTP(response, request)
 	return response

@@ -125,8 +125,14 @@ func (c *Cluster) Must(_ any, err error) {
 // UploadDisk records a disk of the default tenant with a completed replica in the region.
 func (c *Cluster) UploadDisk(region gallery.RegionName) gallery.DiskID {
 	c.t.Helper()
+	return c.UploadDiskOf(Tenant, region)
+}
+
+// UploadDiskOf is UploadDisk for any tenant.
+func (c *Cluster) UploadDiskOf(tenant gallery.TenantID, region gallery.RegionName) gallery.DiskID {
+	c.t.Helper()
 	upload, disk := newID[gallery.UploadID](), newID[gallery.DiskID]()
-	granted := c.Apply(&command.UploadOpen{ID: upload, Domain: gallery.DomainOf(Tenant), Region: region, Store: c.stores[region],
+	granted := c.Apply(&command.UploadOpen{ID: upload, Domain: gallery.DomainOf(tenant), Region: region, Store: c.stores[region],
 		Node: c.Machine.View().Nodes(region)[0].ID, Content: gallery.ContentDisk, Size: 1 << 20, Lease: time.Minute, Life: time.Hour,
 	}).(*command.UploadGranted)
 	epoch, root := granted.Upload.Claim.Epoch, digest.Of([]byte(disk))
