@@ -1,7 +1,7 @@
 // Commands that read a feed, as in docs/platforms. They are written for a POSIX shell.
 import { shellWord } from '../lib/format.js';
 
-/** @typedef {{feed: Feed, image: string, release: string}} Source */
+/** @typedef {{feed: Feed, image: string, listedName: string, release: string}} Source */
 
 /** Empty for an anonymous feed. @param {Feed} feed */
 const secretOf = (feed) => (feed.anonymous ? '' : feed.secret ?? 'SECRET');
@@ -11,17 +11,26 @@ export function fileURL({ feed, image, release }) {
   return [feed.filesUrl, secretOf(feed), image, `${image}-${release}.qcow2`].filter(Boolean).join('/');
 }
 
+/** The name of an image in OCI and simplestreams, as imageName in node/data/feeds derives it. @param {string} image */
+export async function listedNameOf(image) {
+  const lower = image.toLowerCase();
+  if (/^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*$/.test(lower)) return lower;
+  const sum = new DataView(await crypto.subtle.digest('SHA-256', new TextEncoder().encode(lower)));
+  return `${lower.replace(/[._-]{2,}/g, '-')}-${sum.getUint32(0).toString(16).padStart(8, '0')}`;
+}
+
 /** @param {Source} source */
-const reference = ({ feed, image, release }) => `${feed.registry}/${image.toLowerCase()}:${release}`;
+const reference = ({ feed, listedName, release }) => `${feed.registry}/${listedName}:${release}`;
 
 /** A Kubernetes name. @param {string} image */
 const objectName = (image) => image.toLowerCase().replace(/[^a-z0-9]+/g, '-');
 
-/** Sets URL to the version's own file, which never changes. @param {Source} source */
-const resolve = (source) => `URL=$(curl -fsS -o /dev/null -w '%{redirect_url}' ${shellWord(fileURL(source))})`;
+/** Sets URL to the version's own file, which never changes. The next line runs only on success. @param {Source} source */
+const resolve = (source) => `URL=$(curl -fsS -o /dev/null -w '%{redirect_url}' ${shellWord(fileURL(source))}) &&`;
 
-/** @param {string} algorithm */
-const checksum = (algorithm) => `$(curl -fsS "$URL.${algorithm}" | cut -d' ' -f1)`;
+/** Sets SUM to the checksum line of URL, likewise. @param {string} algorithm */
+const fetchChecksum = (algorithm) => `SUM=$(curl -fsS "$URL.${algorithm}") &&`;
+const CHECKSUM = '${SUM%% *}';
 
 /** @param {...(string | false)} parts */
 const lines = (...parts) => parts.filter(Boolean).join('\n');
@@ -31,16 +40,18 @@ export const PLATFORMS = [
   {
     name: 'curl',
     note: 'Downloads the disk and verifies it.',
-    snippet: (source) => lines(resolve(source), 'curl -f --compressed -O "$URL"', 'curl -fsS "$URL.sha256" | sha256sum -c'),
+    snippet: (source) => lines(resolve(source), 'curl -f --compressed -O "$URL" &&', 'curl -fsS "$URL.sha256" | sha256sum -c'),
   },
   {
     name: 'KubeVirt',
-    note: 'CDI checks every hour and imports each new version. The storage request must cover the size of the disk.',
+    note: 'CDI checks every hour and imports each new version. The storage request must cover the size of the disk. Replace cdi with the namespace that CDI runs in.',
     snippet: (source) => {
       const [name, secret] = [objectName(source.image), secretOf(source.feed)];
       const secretName = `loggia-${objectName(source.feed.name)}`;
-      return lines('kubectl create configmap loggia-ca --from-file=ca.crt="$LOGGIA_CACERT"',
-        secret && `kubectl create secret generic ${secretName} --from-literal=accessKeyId=feed --from-literal=secretKey=${secret}`,
+      /** The import runs in the current namespace, and the poller in CDI's. @param {string} command */
+      const inBothNamespaces = (command) => lines(command, `${command} --namespace cdi`);
+      return lines(inBothNamespaces('kubectl create configmap loggia-ca --from-file=ca.crt="$LOGGIA_CACERT"'),
+        secret && inBothNamespaces(`kubectl create secret generic ${secretName} --from-literal=accessKeyId=feed --from-literal=secretKey=${secret}`),
         'kubectl apply -f - <<YAML', 'apiVersion: cdi.kubevirt.io/v1beta1', 'kind: DataImportCron', `metadata: {name: "${name}"}`, 'spec:',
         '  schedule: "17 * * * *"', `  managedDataSource: "${name}"`, '  template:', '    spec:', '      source:', '        registry:',
         `          url: docker://${reference(source)}`, secret && `          secretRef: ${secretName}`, '          certConfigMap: loggia-ca',
@@ -50,15 +61,16 @@ export const PLATFORMS = [
   {
     name: 'Incus',
     note: 'For LXD, replace incus with lxc. Both try plain HTTP first, so the secret of a private feed crosses the network unencrypted.',
-    snippet: ({ feed, image, release }) => lines(
+    snippet: ({ feed, listedName, release }) => lines(
       `incus remote add ${feed.name} ${shellWord(feed.simplestreamsUrl ?? 'SIMPLESTREAMS_URL')} --protocol simplestreams`,
-      `incus launch ${feed.name}:${image}/${release} --vm`),
+      `incus init ${feed.name}:${listedName}/${release} vm1 --vm &&`, 'incus config device add vm1 cidata disk source=cloud-init:config &&',
+      'incus start vm1'),
   },
   {
     name: 'Proxmox',
     note: 'Run this on a Proxmox VE node whose storage “local” allows the content type import.',
-    snippet: (source) => lines(resolve(source), 'pvesh create "/nodes/$(hostname)/storage/local/download-url" --content import \\',
-      `  --url "$URL" --filename "\${URL##*/}" --checksum-algorithm sha256 --checksum "${checksum('sha256')}"`),
+    snippet: (source) => lines(resolve(source), fetchChecksum('sha256'), 'pvesh create "/nodes/$(hostname)/storage/local/download-url" --content import \\',
+      `  --url "$URL" --filename "\${URL##*/}" --checksum-algorithm sha256 --checksum "${CHECKSUM}"`),
   },
   {
     name: 'OpenStack',
@@ -69,15 +81,17 @@ export const PLATFORMS = [
   {
     name: 'Harvester',
     note: 'Harvester fetches the URL again to repair a volume, so keep the feed and its secret, and lock the version.',
-    snippet: (source) => lines(resolve(source), 'kubectl create -f - <<YAML', 'apiVersion: harvesterhci.io/v1beta1', 'kind: VirtualMachineImage',
+    snippet: (source) => lines(resolve(source), fetchChecksum('sha512'), 'kubectl create -f - <<YAML',
+      'apiVersion: harvesterhci.io/v1beta1', 'kind: VirtualMachineImage',
       `metadata: {generateName: ${objectName(source.image)}-, namespace: default}`, 'spec:', '  displayName: ${URL##*/}', '  sourceType: download',
-      '  url: $URL', `  checksum: ${checksum('sha512')}`, 'YAML'),
+      '  url: $URL', `  checksum: ${CHECKSUM}`, 'YAML'),
   },
   {
     name: 'Metal3',
     note: 'Replace node-0 with the name of your BareMetalHost.',
-    snippet: (source) => lines(resolve(source), 'kubectl patch baremetalhost node-0 --type merge --patch-file /dev/stdin <<YAML', 'spec:', '  image:',
-      '    url: $URL', `    checksum: ${checksum('sha256')}`, '    checksumType: sha256', '    format: qcow2', 'YAML'),
+    snippet: (source) => lines(resolve(source), fetchChecksum('sha256'),
+      'kubectl patch baremetalhost node-0 --type merge --patch-file /dev/stdin <<YAML', 'spec:', '  image:',
+      '    url: $URL', `    checksum: ${CHECKSUM}`, '    checksumType: sha256', '    format: qcow2', 'YAML'),
   },
   {
     name: 'Ironic',

@@ -6,7 +6,7 @@ import { filterMenu } from '../lib/forms.js';
 import { href, navigate, param, resourcePath, withParams } from '../lib/route.js';
 import { cli, session } from '../lib/session.js';
 import { button, card, copyable, detail, empty, facts, heading, link, notice, tabs, time } from '../lib/widgets.js';
-import { fileURL, PLATFORMS } from './feed-snippets.js';
+import { fileURL, listedNameOf, PLATFORMS } from './feed-snippets.js';
 import { accessBadge, imageNames, SHARE } from './feeds.js';
 import { loadGallery } from './gallery.js';
 
@@ -51,7 +51,7 @@ async function usageCard(feed, images) {
   const releases = names.includes('stable') ? [...new Set(['stable', 'latest', ...names])] : ['latest', ...names];
   const release = releases.includes(param('release')) ? param('release') : releases[0];
   const platform = PLATFORMS.find(({ name }) => name === param('platform')) ?? PLATFORMS[0];
-  const source = { feed, image, release };
+  const source = { feed, image, listedName: await listedNameOf(image), release };
   /** @type {Version | undefined} */
   const version = await v1(resourcePath(feed.gallery, image, release)).catch(() => undefined); // the region may have none
   const served = version && !(feed.anonymous && version.encrypted);
