@@ -161,7 +161,7 @@ func (c *feedClients) curl(t *testing.T, dir string, l feedLogin) string {
 	return file
 }
 
-func TestFeedClients(t *testing.T) {
+func newFeedClients(t *testing.T) *feedClients {
 	bin := os.Getenv("LOGGIA_FEED_CLIENTS")
 	if bin == "" {
 		t.Fatal("LOGGIA_FEED_CLIENTS is not set: use make test-feed-clients")
@@ -171,8 +171,13 @@ func TestFeedClients(t *testing.T) {
 		t.Errorf("a client tried to reach %s", r.Host)
 		w.WriteHeader(http.StatusForbidden)
 	}))
-	defer proxy.Close()
-	c := &feedClients{feedFixture: f, bin: bin, host: strings.TrimPrefix(f.address("a"), "https://"), proxy: proxy.URL}
+	t.Cleanup(proxy.Close)
+	return &feedClients{feedFixture: f, bin: bin, host: strings.TrimPrefix(f.address("a"), "https://"), proxy: proxy.URL}
+}
+
+func TestFeedClients(t *testing.T) {
+	c := newFeedClients(t)
+	f := c.feedFixture
 	logins := []feedLogin{
 		{"public", "", f.public.FilesURL, f.public.SimplestreamsURL},
 		{"private", f.private.Secret, f.private.FilesURL, f.private.SimplestreamsURL},
