@@ -12,11 +12,14 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/gallery/rbac"
 )
 
 // Access decides; its errors are of the kinds gallery.ErrForbidden and gallery.ErrUnauthenticated.
 type Access interface {
 	Check(ctx context.Context, action, scope string) error
+	// ReachBelow returns the scopes at or below scope at which the caller may do an action.
+	ReachBelow(ctx context.Context, action, scope string) rbac.Reach
 }
 
 // Guard authorizes requests.
@@ -44,7 +47,7 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 			r, err = markShared(rule, r)
 		}
 		if err == nil {
-			err = g.allowed(rule, names, r)
+			r, err = g.admit(rule, names, r)
 		}
 		if err == nil { // only after the permission check, since it reveals the gallery's group
 			err = names.CheckGroup(r.PathValue("g"))
@@ -82,16 +85,22 @@ func (g *Guard) scoped(rule *Rule, r *http.Request) (Names, *http.Request, error
 	return names, r.WithContext(resource.WithScope(r.Context(), scope)), err
 }
 
-func (g *Guard) allowed(rule *Rule, names Names, r *http.Request) error {
+// target returns the action that a request needs, and where.
+func (rule *Rule) target(names Names, r *http.Request) Target {
 	t := rule.At(names, r)
-	if t.Scope == "" {
-		return nil // ByHandler
-	}
 	if t.Action == "" {
 		t.Action = rule.Action
 	}
 	if strings.HasPrefix(r.PathValue("i"), "@") { // as gallery.ImageRef writes applications
 		t.Action = strings.Replace(t.Action, images, applications, 1)
+	}
+	return t
+}
+
+func (g *Guard) allowed(rule *Rule, names Names, r *http.Request) error {
+	t := rule.target(names, r)
+	if t.Scope == "" {
+		return nil // ByHandler
 	}
 	if resource.IsSharedRoute(r.Context()) {
 		// A consumer needs no role, but its credentials must stay valid during a long download.

@@ -13,7 +13,10 @@ import (
 )
 
 // switchable is access that may be taken away.
-type switchable struct{ no bool }
+type switchable struct {
+	Access
+	no bool
+}
 
 func (s *switchable) Check(context.Context, string, string) error {
 	if s.no {
@@ -59,12 +62,15 @@ func TestStill(t *testing.T) {
 	}
 }
 
-type refusing struct{ err error }
+type refusing struct {
+	Access
+	err error
+}
 
 func (r *refusing) Check(context.Context, string, string) error { return r.err }
 
 func TestSharedRouteNoticesRevokedToken(t *testing.T) {
-	access := &refusing{gallery.ErrForbidden}
+	access := &refusing{err: gallery.ErrForbidden}
 	g := New(access, nowhere{}, func(_ http.ResponseWriter, _ *http.Request, err error) {
 		t.Errorf("a consumer without a role was refused: %v", err)
 	})

@@ -19,6 +19,8 @@ type Rule struct {
 	Shared bool
 	// NoChange keeps a request out of the activity log's writes although its action is a write, as for a dry run.
 	NoChange bool
+	// Filtered also admits a caller who has the action only below the scope. The handler must pass its rows to Readable.
+	Filtered bool
 }
 
 // Scope finds where a route's action is needed.

@@ -154,6 +154,8 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", subPath, ""},
 	{"GET", subPath + "/locations", ""},
 	{"GET", "/tenants", ""},
+	{"GET", "/providers", ""},
+	{"GET", "/providers/{namespace}", ""},
 	{"GET", subPath + "/providers", ""},
 	{"GET", subPath + "/providers/{namespace}", ""},
 	{"POST", subPath + "/providers/{namespace}/register", "all providers are always registered"},

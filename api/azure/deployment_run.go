@@ -123,7 +123,7 @@ func (a deploymentARM) Get(ctx context.Context, id, apiVersion string) (schema.T
 }
 
 func (a deploymentARM) List(ctx context.Context, groupID string) (ids []string, err error) {
-	call := Call{Method: http.MethodGet, ID: groupID + "/resources", APIVersion: operationVersion, OnLeader: true}
+	call := Call{Method: http.MethodGet, ID: groupID + "/resources", APIVersion: operationVersion, OnLeader: true, WholeList: true}
 	for {
 		result, err := a.Do(ctx, call)
 		if err != nil {

@@ -96,6 +96,7 @@ func (h *handler) listEncryptionSets(r *request) (answer, error) {
 		}
 		sets = slices.DeleteFunc(sets, func(s resource.EncryptionSet) bool { return !strings.EqualFold(string(s.Ref.Group), group) })
 	}
+	sets = readable(r, sets, func(s resource.EncryptionSet) string { return s.Ref.Scope() })
 	return paged(r, sets, encryptionSetCursor, func(s resource.EncryptionSet) (any, error) {
 		return r.render(schema.DiskEncryptionSet, showEncryptionSet(s)), nil
 	})

@@ -130,7 +130,7 @@ func (h *handler) listGalleries(r *request) (answer, error) {
 	}
 	kept := all[:0:0]
 	for _, g := range all {
-		if !inGroup || strings.EqualFold(g.ResourceGroup, group) {
+		if (!inGroup || strings.EqualFold(g.ResourceGroup, group)) && r.reads(g.Scope()) {
 			kept = append(kept, g)
 		}
 	}

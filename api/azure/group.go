@@ -94,6 +94,7 @@ func (h *handler) listGroups(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	all = readable(r, all, func(g gallery.ResourceGroup) string { return g.Ref.Scope() })
 	kept := all[:0:0]
 	for _, g := range all {
 		if filter.matches(resourceFacts{name: string(g.Ref.Group), tags: g.Tags, location: string(g.Location)}) {

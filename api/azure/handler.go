@@ -160,7 +160,7 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 	}
 	ctx, sources := audit.WithSources(req.Context())
 	req.Request = req.WithContext(ctx)
-	a, err := route.do(req)
+	a, err := req.hideMissingParent(route.do(req))
 	if err == nil && !req.dryRun && h.o.Record != nil {
 		sources.Record(h.o.Record)
 	}
@@ -193,7 +193,8 @@ func (r *request) allowed(route *route) error {
 	if route.scope != nil {
 		scope = route.scope(r)
 	}
-	return r.allowPublisher(route, r.allowSharingAdmin(route, r.h.o.Access.Check(r.Context(), route.action, scope)))
+	refusal := r.allowPartialList(route, scope, r.h.o.Access.Check(r.Context(), route.action, scope))
+	return r.allowPublisher(route, r.allowSharingAdmin(route, refusal))
 }
 
 // operationName names the request in the activity log.

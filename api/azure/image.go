@@ -205,6 +205,7 @@ func (h *handler) listImages(a artifact) func(*request) (answer, error) {
 		if err != nil {
 			return answer{}, err
 		}
+		all = readable(r, all, func(i gallery.Image) string { return i.Scope() })
 		return paged(r, all, func(i gallery.Image) string { return string(i.Ref.Image.Fold()) },
 			func(i gallery.Image) (any, error) {
 				return r.render(a.definition, showImage(i)), nil

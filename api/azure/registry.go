@@ -59,6 +59,8 @@ type Call struct {
 	DryRun bool
 	// OnLeader skips the read barrier. The caller runs on the leader and has passed one.
 	OnLeader bool
+	// WholeList refuses a list of which the caller may read only a part.
+	WholeList bool
 }
 
 // Result is the outcome of a successful Call.
@@ -135,7 +137,7 @@ func (g *Registry) request(ctx context.Context, c Call) (*request, error) {
 		r.Header.Set(v1.RequestIDHeader, c.RequestID)
 	}
 	return &request{Request: r.WithContext(resource.WithCaller(ctx, caller)), w: noResponse{}, h: g.h,
-		dryRun: c.DryRun, onLeader: c.OnLeader}, nil
+		dryRun: c.DryRun, onLeader: c.OnLeader, wholeList: c.WholeList}, nil
 }
 
 // asFault converts an error to ARM's form. An internal error keeps its text, for the log.

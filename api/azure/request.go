@@ -12,6 +12,7 @@ import (
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
 	"loggia/gallery"
+	"loggia/gallery/rbac"
 )
 
 // request is a request whose route is known.
@@ -29,6 +30,9 @@ type request struct {
 
 	bodyLocation gallery.RegionName // of the resource in a PUT
 	writeRefusal error              // set if the caller may change only the sharing profile; see allowSharingAdmin
+
+	wholeList bool       // see Call.WholeList
+	reach     rbac.Reach // set if the caller may read only a part of a list; see allowPartialList
 }
 
 // resource is the canonical id at which rights are asked for: that of the path, of a list or an action that of its parent, of an

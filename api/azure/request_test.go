@@ -128,7 +128,7 @@ func TestRouter(t *testing.T) {
 			t.Errorf("%s %s: got %q, scope %q, methods %s", test.method, test.path, m.path, m.scope, m.methods())
 		}
 	}
-	for _, nowhere := range []string{"/subscriptions/s/nothing", "/subscriptions/s/resourceGroups/rg/providers/Microsoft.Storage/storageAccounts/x", "/providers"} {
+	for _, nowhere := range []string{"/subscriptions/s/nothing", "/subscriptions/s/resourceGroups/rg/providers/Microsoft.Storage/storageAccounts/x", "/providers/Microsoft.Compute/x"} {
 		if m := r.find(parsed(t, nowhere)); m.routes != nil {
 			t.Errorf("%s leads to %s", nowhere, m.path)
 		}
@@ -145,6 +145,7 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	}
 	slices.Sort(open)
 	want := []string{
+		"GET /providers", "GET /providers/{namespace}",
 		"GET /subscriptions", "GET /subscriptions/{sub}", "GET /subscriptions/{sub}/locations", "GET /subscriptions/{sub}/providers",
 		"GET /subscriptions/{sub}/providers/Microsoft.Compute/locations/{location}/capsOperations/{operation}",
 		"GET " + activityPath,

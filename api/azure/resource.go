@@ -33,7 +33,8 @@ type kind struct {
 	// update calls the service's Update method with a change built by translate.
 	update func(*request, resource.Write, edit) (shown, error)
 	remove func(*request, resource.Write) error
-	list   func(*request) (answer, error)
+	// list must leave out what request.reads rejects.
+	list func(*request) (answer, error)
 	// undeletes reports whether a body without properties.restore asks for a restore. Optional.
 	undeletes func(*request, schema.Tree) bool
 	// serveGet and serveDelete replace the standard handlers. Optional.
@@ -205,14 +206,15 @@ func (k kind) routes() []route {
 	}
 	collection := k.path[:strings.LastIndexByte(k.path, '/')]
 	routes := []route{
-		{method: http.MethodGet, path: collection, action: k.typ + "/read", do: k.list},
+		{method: http.MethodGet, path: collection, action: k.typ + "/read", filtered: true, do: k.list},
 		{method: http.MethodGet, path: k.path, action: k.typ + "/read", kind: &k, do: k.serveGet},
 		{method: http.MethodPut, path: k.path, action: k.typ + "/write", write: true, kind: &k, do: k.write},
 		{method: http.MethodPatch, path: k.path, action: k.typ + "/write", write: true, kind: &k, do: k.write},
 		{method: http.MethodDelete, path: k.path, action: k.typ + "/delete", write: true, kind: &k, do: k.serveDelete},
 	}
 	if provider := "/providers/" + k.typ; collection == groupPath+provider {
-		routes = append(routes, route{method: http.MethodGet, path: subPath + provider, action: k.typ + "/read", do: k.list})
+		routes = append(routes, route{method: http.MethodGet, path: subPath + provider, action: k.typ + "/read",
+			filtered: true, do: k.list})
 	}
 	return routes
 }

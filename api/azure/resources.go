@@ -153,7 +153,7 @@ func (h *handler) listResources(r *request) (answer, error) {
 		return answer{}, badSkipToken()
 	}
 	l := resourceLister{h: h, r: r, after: after, keep: func(g generic) bool {
-		return (!inGroup || strings.EqualFold(g.group, group)) &&
+		return (!inGroup || strings.EqualFold(g.group, group)) && r.reads(g.id) &&
 			f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags})
 	}}
 	if err := l.walk(); err != nil {

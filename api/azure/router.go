@@ -20,6 +20,8 @@ type route struct {
 	scope  func(*request) string // where the action is checked; nil: the path's own resource
 	do     func(*request) (answer, error)
 	kind   *kind // set on the routes of a tracked resource
+
+	filtered bool // a list that also serves callers who may read only a part of it; do must apply request.reads
 }
 
 // node is one step of the tree of paths. Fixed segments are found by their lower case, and win over a name.

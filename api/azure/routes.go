@@ -25,13 +25,15 @@ func (h *handler) routes() []route {
 	table := []route{
 		{method: get, path: "/subscriptions", open: true, do: h.listSubscriptions},
 		{method: get, path: "/tenants", open: true, do: h.listTenants},
+		{method: get, path: "/providers", open: true, do: h.listProviders},
+		{method: get, path: "/providers/{namespace}", open: true, do: h.getProvider},
 		{method: get, path: subPath, open: true, do: h.getSubscription},
 		{method: get, path: subPath + "/locations", open: true, do: h.listLocations},
 		{method: get, path: subPath + "/providers", open: true, do: h.listProviders},
 		{method: get, path: subPath + "/providers/{namespace}", open: true, do: h.getProvider},
 		{method: post, path: subPath + "/providers/{namespace}/register", open: true, do: h.getProvider},
-		{method: get, path: subPath + "/resources", action: groupAction + "/resources/read", do: h.listResources},
-		{method: get, path: groupPath + "/resources", action: groupAction + "/resources/read", do: h.listResources},
+		{method: get, path: subPath + "/resources", action: groupAction + "/resources/read", filtered: true, do: h.listResources},
+		{method: get, path: groupPath + "/resources", action: groupAction + "/resources/read", filtered: true, do: h.listResources},
 
 		{method: http.MethodHead, path: groupPath, action: groupAction + "/read", do: h.headGroup},
 

@@ -14,6 +14,8 @@ type Access interface {
 	// Check returns nil when the caller may do action at scope, a canonical id. Its error is a *gallery.Error of the kind
 	// gallery.ErrForbidden, which names client, object, action and scope.
 	Check(ctx context.Context, action, scope string) error
+	// ReachBelow returns the scopes at or below scope at which the caller may do an action.
+	ReachBelow(ctx context.Context, action, scope string) rbac.Reach
 	// Sees says whether the subscription exists and the caller belongs to its tenant or has a right anywhere in it.
 	Sees(ctx context.Context, sub gallery.SubscriptionID) bool
 	// Permissions are what the caller may do at a scope, one for each role that it has there.

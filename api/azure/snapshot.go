@@ -156,7 +156,7 @@ func (h *handler) listSnapshots(r *request, of gallery.SnapshotKind, render func
 	}
 	kept := func(yield func(resource.Snapshot) bool) {
 		for s := range h.o.Services.Snapshots.SnapshotsAfter(r.Context(), parseSnapshotCursor(r.sub(), of, token)) {
-			if (!inGroup || strings.EqualFold(string(s.Ref.Group), group)) && !yield(s) {
+			if (!inGroup || strings.EqualFold(string(s.Ref.Group), group)) && r.reads(s.Scope()) && !yield(s) {
 				return
 			}
 		}

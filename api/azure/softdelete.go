@@ -103,8 +103,8 @@ func (a deploymentARM) Purges(ctx context.Context, id string) ([]string, error) 
 func (h *handler) softDeletedRoute(a artifact) route {
 	segment := artifacts(a.kind)
 	return route{method: http.MethodGet, path: galleryPath + "/softDeletedArtifactTypes/" + segment + "/artifacts/{image}/versions",
-		action: computeNamespace + "/" + a.typ + "/versions/read",
-		scope:  func(r *request) string { return idOfImage(r.imageRef(a), r.vars["group"]) },
+		action: computeNamespace + "/" + a.typ + "/versions/read", filtered: true,
+		scope: func(r *request) string { return idOfImage(r.imageRef(a), r.vars["group"]) },
 		do: func(r *request) (answer, error) {
 			if err := h.inImage(a)(r); err != nil {
 				return answer{}, err
@@ -113,6 +113,7 @@ func (h *handler) softDeletedRoute(a artifact) route {
 			if err != nil {
 				return answer{}, err
 			}
+			all = readable(r, all, func(d gallery.DeletedVersion) string { return d.Version.Scope() })
 			cursor := func(d gallery.DeletedVersion) string { return versionCursor(&d.Version) }
 			return paged(r, all, cursor, func(d gallery.DeletedVersion) (any, error) {
 				name := d.Version.Ref.Version.String()

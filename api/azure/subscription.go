@@ -125,8 +125,12 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 		}
 		types = append(types, map[string]any{"resourceType": t, "locations": locations, "apiVersions": anys(versions), "defaultApiVersion": versions[0], "capabilities": "SupportsTags, SupportsLocation"})
 	}
-	return map[string]any{"id": "/subscriptions/" + string(r.sub()) + "/providers/" + p.namespace, "namespace": p.namespace,
-		"registrationState": "Registered", "registrationPolicy": "RegistrationFree", "resourceTypes": types}, nil
+	out := map[string]any{"namespace": p.namespace, "resourceTypes": types}
+	if r.sub() != "" { // at the tenant scope, a provider has no registration
+		out["id"] = r.sub().Scope() + "/providers/" + p.namespace
+		out["registrationState"], out["registrationPolicy"] = "Registered", "RegistrationFree"
+	}
+	return out, nil
 }
 
 func (h *handler) listProviders(r *request) (answer, error) {

@@ -364,7 +364,14 @@ func (h *handler) listVersions(a artifact) func(*request) (answer, error) {
 			return answer{}, err
 		}
 		rest, whole := h.o.Services.Galleries.VersionsAfter(r.Context(), r.imageRef(a), after)
-		return firstPage(r, rest, versionCursor, func(v *gallery.ImageVersion) (any, error) {
+		kept := func(yield func(*gallery.ImageVersion) bool) {
+			for v := range rest {
+				if r.reads(v.Scope()) && !yield(v) {
+					return
+				}
+			}
+		}
+		return firstPage(r, kept, versionCursor, func(v *gallery.ImageVersion) (any, error) {
 			return r.render(a.version, showVersion(whole(v))), nil
 		})
 	}

@@ -35,6 +35,7 @@ func (s *stranger) Sees(_ context.Context, sub gallery.SubscriptionID) bool {
 	return !s.foreign && sub != "secret"
 }
 func (*stranger) Permissions(context.Context, string) []rbac.Permission { return nil }
+func (*stranger) ReachBelow(context.Context, string, string) rbac.Reach { return nil }
 func (*stranger) Is(context.Context, string) bool                       { return false }
 
 // nothing is a service that must not be asked for more than what the caller may see: anything else panics.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/authz"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -28,6 +29,7 @@ func (h *Handler) ListGalleries(r *http.Request) (v1.List[v1.Gallery], error) {
 	all = slices.DeleteFunc(all, func(g gallery.Gallery) bool {
 		return scope.Group != "" && !strings.EqualFold(g.ResourceGroup, string(scope.Group))
 	})
+	all, err = authz.Readable(r.Context(), all, err, func(g gallery.Gallery) string { return g.Scope() })
 	return list(each(all, toGallery)), err
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"loggia/api/authz"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -39,10 +40,11 @@ func (h *Handler) listDefinitions(r *http.Request, kind gallery.ArtifactKind) (o
 	if err != nil {
 		return out, err
 	}
-	if _, err := h.s.Galleries.Gallery(r.Context(), ref); err != nil {
-		return out, err
+	var all []gallery.Image
+	if _, err = h.s.Galleries.Gallery(r.Context(), ref); err == nil {
+		all, err = h.s.Galleries.Images(r.Context(), ref, kind)
 	}
-	all, err := h.s.Galleries.Images(r.Context(), ref, kind)
+	all, err = authz.Readable(r.Context(), all, err, func(i gallery.Image) string { return i.Scope() })
 	return list(each(all, toImage)), err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"loggia/api/authz"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -22,6 +23,7 @@ func (h *Handler) ListDeletedVersions(r *http.Request) (out v1.List[v1.DeletedVe
 		return out, err
 	}
 	all, err := h.s.Galleries.DeletedVersions(r.Context(), ref)
+	all, err = authz.Readable(r.Context(), all, err, func(d gallery.DeletedVersion) string { return d.Version.Scope() })
 	return list(each(all, toDeletedVersion)), err
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	"loggia/api/authz"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -34,10 +35,11 @@ func (h *Handler) ListVersions(r *http.Request) (out v1.List[v1.Version], err er
 	if err != nil {
 		return out, err
 	}
-	if _, err := h.s.Galleries.Image(r.Context(), ref); err != nil {
-		return out, err
-	}
 	rows, withStatus, err := h.s.Galleries.Versions(r.Context(), ref)
+	if err == nil {
+		_, err = h.s.Galleries.Image(r.Context(), ref)
+	}
+	rows, err = authz.Readable(r.Context(), rows, err, (*gallery.ImageVersion).Scope)
 	return list(each(rows, func(row *gallery.ImageVersion) v1.Version { return toVersion(withStatus(row)) })), err
 }
 

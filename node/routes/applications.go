@@ -6,7 +6,7 @@ import "loggia/api/authz"
 func (h Handlers) applications() []Route {
 	return []Route{
 		{Pattern: "GET " + galleryPath + "/applications", ID: "listApplications", Summary: "List application definitions",
-			Mode: Read, Action: galleriesType + "/applications/read", At: authz.Gallery,
+			Mode: Read, Action: galleriesType + "/applications/read", At: authz.Gallery, Filtered: true,
 			Handler: jsonOut(h.Manage.ListApplications)},
 	}
 }

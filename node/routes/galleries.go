@@ -8,7 +8,7 @@ import (
 func (h Handlers) galleries() []Route {
 	return []Route{
 		{Pattern: "GET " + galleriesPath, ID: "listGalleries", Summary: "List galleries",
-			Mode: Read, Action: galleriesType + "/read", At: authz.GroupOrSubscription,
+			Mode: Read, Action: galleriesType + "/read", At: authz.GroupOrSubscription, Filtered: true,
 			Handler: jsonOut(h.Manage.ListGalleries)},
 		{Pattern: "GET " + galleryPath, ID: "getGallery", Summary: "Get a gallery",
 			Mode: Read, Action: galleriesType + "/read", At: authz.Gallery, Handler: jsonOut(h.Manage.GetGallery)},
@@ -27,7 +27,7 @@ func (h Handlers) galleries() []Route {
 func (h Handlers) images() []Route {
 	return []Route{
 		{Pattern: "GET " + galleryPath + "/images", ID: "listImages", Summary: "List image definitions",
-			Mode: Read, Action: imagesType + "/read", At: authz.Gallery, Shared: true,
+			Mode: Read, Action: imagesType + "/read", At: authz.Gallery, Shared: true, Filtered: true,
 			Handler: jsonOut(h.Manage.ListImages)},
 		{Pattern: "GET " + imagePath, ID: "getImage", Summary: "Get a definition",
 			Mode: Read, Action: imagesType + "/read", At: authz.Image, Shared: true,
@@ -59,7 +59,7 @@ func (h Handlers) images() []Route {
 func (h Handlers) versions() []Route {
 	return []Route{
 		{Pattern: "GET " + imagePath + "/versions", ID: "listVersions", Summary: "List versions",
-			Mode: Read, Action: versionsType + "/read", At: authz.Image, Shared: true,
+			Mode: Read, Action: versionsType + "/read", At: authz.Image, Shared: true, Filtered: true,
 			Handler: jsonOut(h.Manage.ListVersions)},
 		{Pattern: "GET " + versionPath, ID: "getVersion", Summary: "Get a version, or a region's latest",
 			Mode: Read, Action: versionsType + "/read", At: authz.Version, Shared: true,
@@ -97,7 +97,7 @@ func (h Handlers) versions() []Route {
 			Handler: jsonInOut(h.Manage.EstimateVersion)},
 		{Pattern: "GET " + imagePath + "/deleted-versions", ID: "listDeletedVersions",
 			Summary: "List soft-deleted versions",
-			Mode:    Read, Action: versionsType + "/read", At: authz.Image,
+			Mode:    Read, Action: versionsType + "/read", At: authz.Image, Filtered: true,
 			Handler: jsonOut(h.Manage.ListDeletedVersions)},
 		{Pattern: "POST " + imagePath + "/deleted-versions/{v}/restore", ID: "restoreVersion",
 			Summary: "Restore a soft-deleted version",

@@ -47,7 +47,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 			return h
 		}
 		return m.o.Guard.Protect(authz.Rule{Path: path, Action: route.Action, At: route.At, Shared: route.Shared,
-			NoChange: route.NoChange}, h)
+			NoChange: route.NoChange, Filtered: route.Filtered}, h)
 	}
 	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var err error

@@ -19,11 +19,12 @@ type Route struct {
 	Mode    Mode
 	Auth    Auth
 
-	// The caller needs Action at the scope At. See authz.Rule for these four.
+	// The caller needs Action at the scope At. See authz.Rule for these five.
 	Action   string
 	At       authz.Scope
 	Shared   bool
 	NoChange bool
+	Filtered bool
 
 	// Params lists keys of Parameters, separated by spaces. Path parameters, the scope of a gallery, and the parameter
 	// of Read and Write are implied.

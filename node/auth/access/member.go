@@ -17,3 +17,10 @@ func (a *Access) AllowedWithin(ctx context.Context, sub *gallery.Subscription, a
 		return rbac.Covers(scope, sub.ID.Scope()) || rbac.Covers(sub.ID.Scope(), scope) && strings.Count(scope, "/") == groupDepth
 	})
 }
+
+// ReachBelow returns the scopes at or below scope at which the caller may do an action.
+func (a *Access) ReachBelow(ctx context.Context, action, scope string) rbac.Reach {
+	return slices.DeleteFunc(a.Reach(ctx, tenantOf(a.o.State(), scope), action), func(granted string) bool {
+		return !rbac.Covers(scope, granted)
+	})
+}
