@@ -10,7 +10,10 @@ type List<T> = { value: T[]; nextLink?: string };
 interface View { title: string; content: Child; refreshSeconds?: number }
 
 interface Page<T> { rows: T[]; total: number; page: number; pages: number; scope: string }
-interface GalleryRow { name: string; images: number; group?: string; location?: string; description?: string; sharing?: string }
+interface GalleryRow {
+  name: string; images: number; group?: string; location?: string; description?: string; sharing?: string;
+  feeds?: number; anonymous?: boolean;
+}
 interface Summary {
   versions: number; aliases?: { name: string; version: string; regions: number }[]; withoutLatest?: string[];
   downloads: number; lastDownloaded?: string;
@@ -83,7 +86,7 @@ interface RetentionPolicy { keep: number; maxVersions: number; maxAgeSeconds: nu
 interface RetentionDecision { version: string; action: string; reason: string }
 
 interface Channel { gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string }
-interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean }
+interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean; revoked?: string }
 interface ChannelMove { action: string; version: string; regions?: string[]; time: string; by?: string }
 interface Feed {
   name: string; subscription: string; gallery: string; images?: string[]; anonymous: boolean; gzip: boolean;

@@ -98,6 +98,8 @@ type Gallery struct {
 	Location    string `json:"location,omitempty"`
 	Description string `json:"description,omitempty"`
 	Sharing     string `json:"sharing,omitempty"`
+	Feeds       int    `json:"feeds,omitempty"`
+	Anonymous   bool   `json:"anonymous,omitempty"` // one of the feeds needs no credentials
 }
 
 // Image is a row of a gallery.

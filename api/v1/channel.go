@@ -21,6 +21,8 @@ type ChannelRegion struct {
 	Previous string `json:"previous,omitempty"` // what the region would serve without Version
 	// NotTargeted means that Pending is not being replicated to the region.
 	NotTargeted bool `json:"notTargeted,omitempty"`
+	// Revoked is the version that was set last, if it is revoked. A rollback only takes it off the channel.
+	Revoked string `json:"revoked,omitempty"`
 }
 
 // ChannelRequest creates or moves a channel.

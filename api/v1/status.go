@@ -40,6 +40,11 @@ type VersionStatus struct {
 
 	StateAge float64 `json:"stateAge,omitempty"` // as that of Status; not in events
 
+	// State describes only replication. A version with a Revocation is refused to everyone, and one with a Quarantine
+	// to the consumers of its gallery.
+	Revocation *Revocation `json:"revocation,omitempty"`
+	Quarantine *Violation  `json:"quarantine,omitempty"`
+
 	// Why a disk import failed. Write the version again to retry.
 	Reason    string `json:"reason,omitempty"`
 	LastError string `json:"lastError,omitempty"`

@@ -146,6 +146,8 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 			if err != nil {
 				return err
 			}
+			found, err := cl.Principal(cmd.Context(), p.Name)
+			c.warnIfNameTaken("principal", p.Name, p.ID, found.ID, err)
 			if k != "ServicePrincipal" || !secret {
 				return c.print(p, principalTable(p))
 			}
@@ -220,6 +222,10 @@ func (c aclCommands) secretCommand() *cobra.Command {
 		s, err := cl.AddSecret(cmd.Context(), args[0], r)
 		if err != nil {
 			return err
+		}
+		if r.Name != "" {
+			found, err := lookup.Secret(cmd.Context(), cl, args[0], r.Name)
+			c.warnIfNameTaken("secret", r.Name, s.ID, found, err)
 		}
 		s.Secret = r.Secret
 		return c.print(s, table{rows: [][]string{{s.Secret}}})

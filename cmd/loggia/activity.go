@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,6 +43,7 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 	since := f.String("since", "", "earliest time: an age such as 7d, a date (UTC) or an RFC 3339 time")
 	until := f.String("until", "", "latest time, in the same forms as --since")
 	follow := f.BoolP("follow", "f", false, "keep printing new events; JSON output has one event per line")
+	wide := f.Bool("wide", false, "print each event on one line, with full operation names and ids")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		err := cmp.Or(parsePastTime("since", *since, &q.Since), parsePastTime("until", *until, &q.Until),
 			checkChoice("status", q.Status, gallery.EventSucceeded, gallery.EventFailed, gallery.EventAccepted),
@@ -64,13 +64,17 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 		if err != nil {
 			return err
 		}
+		layout := wideEventTable
+		if !*wide && c.printsTables() {
+			layout = newEventLayout(cmd.Context(), cl).table
+		}
 		if *follow {
-			return c.followActivity(cmd.Context(), cl, q, past)
+			return c.followActivity(cmd.Context(), cl, q, past, layout)
 		}
 		if past.Next != 0 && !f.Changed("limit") {
 			fmt.Fprintf(c.err, "showing the newest %d events; use --limit for more\n", q.Limit)
 		}
-		return c.print(past.Value, eventTable(past.Value))
+		return c.print(past.Value, layout(past.Value))
 	})
 	cmd.AddCommand(c.activityVerify(), c.activityExportCommand())
 	return cmd
@@ -105,10 +109,11 @@ func newestEvents(ctx context.Context, cl *client.Client, q v1.ActivityQuery) (v
 }
 
 // followActivity prints the page and then polls. The cursor is valid on every node, so an outage loses no event.
-func (c activityCommands) followActivity(ctx context.Context, cl *client.Client, q v1.ActivityQuery, page v1.ActivityPage) error {
+func (c activityCommands) followActivity(ctx context.Context, cl *client.Client, q v1.ActivityQuery, page v1.ActivityPage,
+	layout func([]gallery.Event) table) error {
 	q.OldestFirst, q.Cursor, q.Limit = true, page.Head, v1.MaxActivityLimit
 	for failing := false; ; {
-		err := c.streamEvents(page.Value)
+		err := c.streamEvents(page.Value, layout)
 		if err == nil && page.Next == 0 {
 			err = backoff.Sleep(ctx, activityPollInterval)
 		}
@@ -130,9 +135,9 @@ func (c activityCommands) followActivity(ctx context.Context, cl *client.Client,
 	}
 }
 
-func (c activityCommands) streamEvents(events []gallery.Event) error {
+func (c activityCommands) streamEvents(events []gallery.Event, layout func([]gallery.Event) table) error {
 	if c.format != "json" && len(events) > 0 {
-		return c.print(events, table{rows: eventTable(events).rows})
+		return c.print(events, table{rows: layout(events).rows})
 	}
 	for _, e := range events {
 		if err := c.printJSON(json.Marshal(e)); err != nil {
@@ -140,19 +145,6 @@ func (c activityCommands) streamEvents(events []gallery.Event) error {
 		}
 	}
 	return nil
-}
-
-func eventTable(events []gallery.Event) table {
-	t := table{head: []string{"TIME", "CALLER", "ADDRESS", "OPERATION", "RESOURCE", "STATUS", "NOTE"}}
-	for _, e := range events {
-		status := strings.TrimSuffix(e.Status+": "+e.Code, ": ")
-		if e.Count > 1 {
-			status += fmt.Sprintf(" (%d requests)", e.Count)
-		}
-		t.add(when(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), dash(e.Address), strings.TrimPrefix(e.Operation, e.Provider()+"/"),
-			shortResource(e.Resource), status, dash(e.Note))
-	}
-	return t
 }
 
 func (c activityCommands) activityVerify() *cobra.Command {

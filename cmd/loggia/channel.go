@@ -72,9 +72,13 @@ Without VERSION, only --require-key is changed.`,
 		} else if request.RequiredKey == nil || len(request.Regions) > 0 {
 			return usageError{fmt.Errorf("VERSION is required\nUsage: %s", cmd.UseLine())}
 		}
+		existing, listErr := channelNames(cmd.Context(), cl, n[0], n[1])
 		channel, err := cl.SetChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
 		if err != nil {
 			return err
+		}
+		if listErr == nil { // the caller may be allowed only to move channels
+			c.reportNewChannel(channel, existing)
 		}
 		return c.print(channel, channelTable(channel))
 	})
@@ -129,6 +133,9 @@ func channelTable(channels ...v1.Channel) table {
 	for _, channel := range channels {
 		for _, r := range channel.Regions {
 			var notes []string
+			if r.Revoked != "" {
+				notes = append(notes, "skips the revoked "+r.Revoked)
+			}
 			if r.NotTargeted {
 				notes = append(notes, r.Pending+" is not replicated to this region")
 			} else if r.Pending != "" {
@@ -169,15 +176,22 @@ func (c channelCommands) channelHistory() *cobra.Command {
 func (c channelCommands) channelRollback() *cobra.Command {
 	cmd := &cobra.Command{Use: "rollback GALLERY/IMAGE/CHANNEL", Short: "Move a channel back to its previous version",
 		Long: `Take the version that was set last off the channel, in every region that it has reached. With --regions, move each
-of those regions back by one version. Run the command again to go back further.`,
+of those regions back by one version. Run the command again to go back further.
+
+If that version is revoked, the channel has already fallen back. The rollback then only takes the revoked version
+off the channel, and warns that hosts keep their version.`,
 		Args: cobra.ExactArgs(1), Example: "  loggia channel rollback prod/debian/stable"}
 	var request v1.ChannelRollback
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions")
 	precondition := addChannelETagFlag(cmd)
 	cmd.RunE = c.onChannel(func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		before, _ := cl.Channel(cmd.Context(), n[0], n[1], n[2]) // only for the warnings; the rollback reports errors
 		channel, err := cl.RollbackChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
 		if err != nil {
 			return err
+		}
+		for _, warning := range rollbackWarnings(before, channel) {
+			c.warnf("%s", warning)
 		}
 		return c.print(channel, channelTable(channel))
 	})

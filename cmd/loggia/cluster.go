@@ -166,6 +166,8 @@ func (c clusterCommands) tokenCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		found, err := lookup.Token(cmd.Context(), cl, t.Name)
+		c.warnIfNameTaken("token", t.Name, t.ID, found, err)
 		return c.print(t, table{rows: [][]string{{t.Secret}}})
 	})}
 	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you)")

@@ -62,6 +62,9 @@ func (c *cli) applyContext() error {
 	if c.token == "" && c.tokenFile == "" && tokenVariable == "" {
 		c.token, c.tokenFile = saved.Token, saved.TokenFile
 	}
+	if variablesOfOtherCluster(c.address) {
+		c.dropScopeVariables()
+	}
 	if c.scope.subscription == "" && !given("subscription") {
 		c.scope.subscription = saved.Subscription
 		if !given("resource-group") {
@@ -72,6 +75,31 @@ func (c *cli) applyContext() error {
 	return nil
 }
 
+// variablesOfOtherCluster reports whether LOGGIA_ADDRESS is set and has none of the addresses. The other variables may then
+// describe another cluster.
+func variablesOfOtherCluster(addresses []string) bool {
+	theirs := nodeURLs(textinput.List(env("LOGGIA_ADDRESS", "")))
+	return len(theirs) > 0 && !slices.ContainsFunc(nodeURLs(addresses), func(a string) bool { return slices.Contains(theirs, a) })
+}
+
+// dropScopeVariables removes from the scope what came from variables, and returns their names.
+func (c *cli) dropScopeVariables() []string {
+	if c.scope.fromID {
+		return nil
+	}
+	return slices.Concat(c.dropVariable("subscription", &c.scope.subscription), c.dropVariable("resource-group", &c.scope.resourceGroup))
+}
+
+// dropVariable clears the value of a global flag if it came from the flag's variable, and returns that variable's name.
+func (c *cli) dropVariable(flag string, value *string) []string {
+	variable := "LOGGIA_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	if *value == "" || c.globalFlags.Changed(flag) || *value != env(variable, "") {
+		return nil
+	}
+	*value = ""
+	return []string{variable}
+}
+
 // contextCommands manages saved contexts.
 type contextCommands struct{ *cli }
 
@@ -80,7 +108,8 @@ func (c contextCommands) contextCommand() *cobra.Command {
 		Long: `A context saves a cluster's addresses, CA certificate and token under a name.
 
 Commands use the current context unless --address or LOGGIA_ADDRESS is set. --context selects one for a single
-command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN, LOGGIA_TOKEN_FILE and LOGGIA_CLIENT_ID.`}
+command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN, LOGGIA_TOKEN_FILE and LOGGIA_CLIENT_ID.
+If LOGGIA_ADDRESS names other nodes, it also overrides LOGGIA_SUBSCRIPTION and LOGGIA_RESOURCE_GROUP.`}
 	use := &cobra.Command{Use: "use NAME", Short: "Make a context the current one", Example: "  loggia context use prod",
 		Args: cobra.ExactArgs(1), ValidArgsFunction: completeContexts}
 	use.RunE = func(_ *cobra.Command, args []string) error {
@@ -100,7 +129,10 @@ command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN, LOGGIA_TOKEN
 func (c contextCommands) contextAddCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "add NAME", Short: "Save connection settings as a context", Args: cobra.ExactArgs(1),
 		Long: `Save --address, --cacert, --token or --token-file, --subscription and --resource-group, or their variables.
-Files are saved by path and read at each use. Omit the token to use "loggia login". The first context becomes current.`,
+Files are saved by path and read at each use. Omit the token to use "loggia login". The first context becomes current.
+
+If --address and LOGGIA_ADDRESS name different nodes, the variables may describe another cluster. The subscription and
+resource group are then taken only from flags, and so is the token unless the context uses LOGGIA_CACERT.`,
 		Example: "  loggia context add prod --address west1.example.org:7443 --cacert ca.crt --token-file admin.token"}
 	force := cmd.Flags().Bool("force", false, "replace a context of the same name")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
@@ -117,7 +149,29 @@ Files are saved by path and read at each use. Omit the token to use "loggia logi
 	return cmd
 }
 
+// ignoreOtherCluster keeps the variables of another cluster out of a new context, and says what it did.
+func (c contextCommands) ignoreOtherCluster() {
+	if !variablesOfOtherCluster(c.address) {
+		if !c.globalFlags.Changed("subscription") && c.scope.subscription != "" {
+			c.notef("note: the subscription %s comes from LOGGIA_SUBSCRIPTION", c.scope.subscription)
+		}
+		return
+	}
+	ignored := c.dropScopeVariables()
+	if c.cacert == "" || c.cacert != env("LOGGIA_CACERT", "") { // with the same CA, the token reaches only its nodes
+		ignored = append(ignored, c.dropVariable("token-file", &c.tokenFile)...)
+		if c.ignoreTokenVariable = true; c.token == "" && c.tokenFile == "" && env("LOGGIA_TOKEN", "") != "" {
+			ignored = append(ignored, "LOGGIA_TOKEN")
+		}
+	}
+	if len(ignored) > 0 {
+		c.notef("note: not saving %s, because LOGGIA_ADDRESS names other nodes; use flags to save these settings",
+			strings.Join(ignored, ", "))
+	}
+}
+
 func (c contextCommands) contextFromFlags() (saved contexts.Context, err error) {
+	c.ignoreOtherCluster()
 	saved = contexts.Context{Addresses: nodeURLs(c.address), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup}
 	if saved.CACert, err = setup.PermanentPath("--cacert", c.cacert); err != nil {
 		return saved, err
@@ -128,7 +182,9 @@ func (c contextCommands) contextFromFlags() (saved contexts.Context, err error) 
 	}
 	cl.Close()
 	if c.token != "" || c.tokenFile == "" {
-		saved.Token = cmp.Or(textinput.Trim(c.token), env("LOGGIA_TOKEN", ""))
+		if saved.Token = textinput.Trim(c.token); saved.Token == "" && !c.ignoreTokenVariable {
+			saved.Token = env("LOGGIA_TOKEN", "")
+		}
 	} else if saved.TokenFile, err = setup.PermanentPath("--token-file", c.tokenFile); err == nil {
 		_, err = c.currentToken()
 	}

@@ -79,3 +79,25 @@ func TestContexts(t *testing.T) {
 	t.Setenv("LOGGIA_CONTEXT", "a")
 	expectRun(t, "whoami", exitUsage, "both set")
 }
+
+func TestContextsIgnoreVariablesOfAnotherCluster(t *testing.T) {
+	isolateUser(t)
+	url, ca := serveTLS(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"name": "[%s %s]"}`, r.URL.Query().Get("subscription"), strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+	})
+	cluster := " --address " + url + " --cacert " + ca
+	t.Setenv("LOGGIA_SUBSCRIPTION", "theirs")
+	t.Setenv("LOGGIA_TOKEN", "variable")
+	t.Setenv("LOGGIA_ADDRESS", url)
+	expectRun(t, "context add same"+cluster, exitOK, "theirs")
+
+	t.Setenv("LOGGIA_ADDRESS", "127.0.0.1:1")
+	expectRun(t, "context add other"+cluster, exitOK, "")
+	expectRun(t, "context add flags --subscription own --token flag"+cluster, exitOK, "")
+	t.Setenv("LOGGIA_CACERT", ca)
+	expectRun(t, "context add sibling"+cluster, exitOK, "")
+	for name, want := range map[string]string{"same": "[theirs variable]", "other": "[ ]", "flags": "[own flag]", "sibling": "[ variable]"} {
+		expectRun(t, "gallery show g --context "+name, exitOK, want)
+	}
+}

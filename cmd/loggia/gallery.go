@@ -29,7 +29,7 @@ func (c galleryCommands) galleryCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.print(g, galleryDetails(g))
+			return c.showGallery(cmd.Context(), cl, g)
 		})},
 		c.galleryCreate(), c.galleryUpdate(), c.galleryDelete(),
 	)

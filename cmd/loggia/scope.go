@@ -18,6 +18,7 @@ import (
 type scope struct {
 	subscription  string // name or id; empty for the caller's own
 	resourceGroup string
+	fromID        bool // taken from an ARM id in the arguments
 }
 
 func (s *scope) addFlags(root *cobra.Command) {
@@ -60,7 +61,7 @@ func isResourceID(arg string) bool { return strings.HasPrefix(strings.ToLower(ar
 func parseResourceID(arg string) (string, scope, error) {
 	id, err := armid.ParseID(arg)
 	if err == nil && !id.Collection() && !id.Extension() && id.Group() != "" {
-		parts, of := slices.Clone(id.Names()), scope{string(id.Subscription()), id.Group()}
+		parts, of := slices.Clone(id.Names()), scope{subscription: string(id.Subscription()), resourceGroup: id.Group(), fromID: true}
 		switch strings.TrimPrefix(id.Type(), "Microsoft.Compute/") {
 		case "galleries", "galleries/images", "galleries/images/versions", "galleries/images/channels":
 			return strings.Join(parts, "/"), of, nil

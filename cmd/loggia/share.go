@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/cli/lookup"
 )
@@ -30,7 +31,7 @@ type sharingGroup struct {
 	IDs  []string `json:"ids"`
 }
 
-// sharingProfile is a gallery's ARM sharing profile, plus the id that consumers use.
+// sharingProfile is a gallery's ARM sharing profile, plus the id that consumers use and its feeds.
 type sharingProfile struct {
 	UniqueID    string              `json:"uniqueId,omitempty"`
 	Permissions gallery.SharingMode `json:"permissions"`
@@ -40,6 +41,7 @@ type sharingProfile struct {
 		Enabled     bool     `json:"communityGalleryEnabled"`
 		PublicNames []string `json:"publicNames"`
 	} `json:"communityGalleryInfo,omitzero"`
+	Feeds []v1.Feed `json:"feeds,omitempty"`
 }
 
 // shareCommands shares galleries and browses shared ones.
@@ -56,7 +58,7 @@ func (c shareCommands) shareCommand() *cobra.Command {
 		}
 		return c.showSharing(cmd.Context(), cl, g.ID)
 	})
-	reset := &cobra.Command{Use: "reset GALLERY", Short: "Stop sharing a gallery; role assignments are kept",
+	reset := &cobra.Command{Use: "reset GALLERY", Short: "Stop sharing a gallery; role assignments and feeds are kept",
 		Args: cobra.ExactArgs(1), Example: "  loggia share reset prod"}
 	reset.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return c.updateSharing(cmd.Context(), cl, args[0], sharingUpdate{Operation: gallery.ShareReset})
@@ -146,8 +148,17 @@ func (c shareCommands) updateSharing(ctx context.Context, cl *client.Client, nam
 		return err
 	}
 	request := client.ARMRequest{Method: http.MethodPost, Path: g.ID + "/share", APIVersion: sharingAPIVersion, Body: update}
-	if _, err := cl.ARM(ctx, request, nil); err != nil || !readable {
+	if _, err := cl.ARM(ctx, request, nil); err != nil {
 		return err
+	}
+	if update.Operation == gallery.ShareReset {
+		feeds, _ := galleryFeeds(ctx, cl, g.ID) // the reset has succeeded
+		for _, line := range feedLines(feeds) {
+			c.warnf("the gallery is still served by the feed %s; see loggia feed delete", line)
+		}
+	}
+	if !readable {
+		return nil
 	}
 	return c.showSharing(ctx, cl, g.ID)
 }
@@ -165,8 +176,13 @@ func (c shareCommands) showSharing(ctx context.Context, cl *client.Client, id st
 	}
 	p := g.Properties.SharingProfile
 	p.Permissions = cmp.Or(p.Permissions, gallery.SharingPrivate)
+	var err error
+	if p.Feeds, err = galleryFeeds(ctx, cl, id); err != nil {
+		return err
+	}
 	var t table
-	t.add("Permissions:", string(p.Permissions))
+	t.add("Permissions:", permissionsText(p.Permissions, p.Feeds))
+	t.detail("Feeds", feedLines(p.Feeds)...)
 	directory := c.labels(ctx, cl, lookup.Directory)
 	for _, group := range p.Groups {
 		p.UniqueID = "/SharedGalleries/" + g.Properties.Identifier.UniqueName
@@ -184,6 +200,10 @@ func (c shareCommands) showSharing(ctx context.Context, cl *client.Client, id st
 		t.add("Publisher:", p.Community.PublisherContact+", "+p.Community.PublisherURI)
 		t.add("Legal agreement:", p.Community.EULA)
 	}
-	t.add("Id for consumers:", cmp.Or(p.UniqueID, "none (not shared)"))
+	noID := "none (not shared)"
+	if len(p.Feeds) > 0 {
+		noID = "none (shared only through feeds)"
+	}
+	t.add("Id for consumers:", cmp.Or(p.UniqueID, noID))
 	return c.print(p, t)
 }

@@ -48,6 +48,7 @@ func (c statusCommands) statusCommand() *cobra.Command {
 			}
 			c.aged(s.StateAge)
 			if wide || c.format == "json" || c.format == "yaml" {
+				c.warnIfWithheld(s)
 				return c.print(s, replicaTable(s))
 			}
 			return c.printVersionStatus(s)
@@ -91,11 +92,9 @@ func (c statusCommands) follow(ctx context.Context, cl *client.Client, version s
 		case e.Version != nil && e.Version.Reason != "":
 			fmt.Fprintf(c.out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, stateText(*e.Version))
 		case e.Version != nil:
-			var lines []string
-			for _, b := range view.bars(e.Version.Regions) {
-				if lines = append(lines, b.text()); !slices.Contains(shown[e.Key], b.text()) {
-					fmt.Fprintf(c.out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, b.text())
-				}
+			lines := view.watchLines(*e.Version)
+			for _, line := range changedLines(shown[e.Key], lines) {
+				fmt.Fprintf(c.out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, line)
 			}
 			shown[e.Key] = lines
 		}
@@ -182,12 +181,16 @@ func leftText(p v1.Replica) string {
 	return size(p.Left)
 }
 
-// stateText is a version's state, and why a disk of it could not be imported.
+// stateText is a version's state, why it is withheld, and why a disk of it could not be imported.
 func stateText(v v1.VersionStatus) string {
-	if v.Reason == "" {
-		return v.State
+	text := v.State
+	if v.Reason != "" {
+		text += ", " + v.Reason + ": " + v.LastError
 	}
-	return printable.Line(v.State + ", " + v.Reason + ": " + v.LastError)
+	if withheld := withheldText(v); withheld != "" {
+		text = withheld + "; replication: " + text
+	}
+	return printable.Line(text)
 }
 
 // sourceText lists the sources in use, the one of the log's word where nobody tells of them.

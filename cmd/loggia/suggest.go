@@ -17,7 +17,7 @@ import (
 // suggestTimeout bounds the requests that only improve a message.
 const suggestTimeout = 2 * time.Second
 
-// withSuggestion adds a similar name to the error about a missing gallery, image or application in the arguments.
+// withSuggestion adds a similar name to the error about a missing gallery, definition or channel in the arguments.
 func withSuggestion(cmd *cobra.Command, cl *client.Client, args []string, err error) error {
 	if !errors.Is(err, gallery.ErrNotFound) {
 		return err
@@ -45,7 +45,7 @@ func didYouMean(ctx context.Context, cl *client.Client, name string) string {
 	image, version, _ := strings.Cut(rest, "/")
 	similar := lookup.Suggest(ctx, cl, g, image)
 	if similar == "" {
-		return ""
+		return didYouMeanChannel(ctx, cl, g, image, version)
 	}
 	kind := ""
 	if isApp := strings.Contains(similar, "/@"); isApp && !strings.HasPrefix(image, "@") {
@@ -54,4 +54,15 @@ func didYouMean(ctx context.Context, cl *client.Client, name string) string {
 		kind = "the image "
 	}
 	return fmt.Sprintf("; did you mean %s%s?", kind, strings.TrimSuffix(similar+"/"+version, "/"))
+}
+
+func didYouMeanChannel(ctx context.Context, cl *client.Client, galleryName, image, name string) string {
+	if _, err := gallery.ParseChannelName(name); err != nil {
+		return ""
+	}
+	existing, _ := channelNames(ctx, cl, galleryName, image) // no list, no suggestion
+	if similar := lookup.Nearest(name, append(existing, "latest")); similar != "" {
+		return fmt.Sprintf("; did you mean %s/%s/%s?", galleryName, image, similar)
+	}
+	return ""
 }

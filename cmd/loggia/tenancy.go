@@ -30,6 +30,8 @@ func (c aclCommands) tenantCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			found, err := lookup.Tenant(cmd.Context(), cl, x.Name)
+			c.warnIfNameTaken("tenant", x.Name, x.ID, found, err)
 			return c.print(x, table{head: heads, rows: [][]string{{x.ID, x.Name, mark(x.Default)}}})
 		})})
 	return cmd
@@ -44,6 +46,7 @@ func (c aclCommands) subscriptionCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		c.warnIfSubscriptionNameTaken(cmd.Context(), cl, x)
 		return c.print(x, c.subscriptionTable(cmd.Context(), cl, x))
 	})}
 	create.Flags().StringVar(&s.Tenant, "tenant", "", "its tenant, by name or id (default: the default one)")

@@ -110,6 +110,7 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 		if err != nil {
 			return err
 		}
+		c.warnIfWithheld(s)
 		if c.format == "json" || c.format == "yaml" {
 			return c.print(s, table{})
 		}

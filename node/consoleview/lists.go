@@ -42,6 +42,8 @@ func (s Views) Galleries(ctx context.Context, q console.Query) (console.GalleryP
 		if r.readsGallery(g) {
 			row.Group, row.Location, row.Description, tags = g.ResourceGroup, string(g.Location), g.Description, g.Tags
 			row.Sharing = string(cmp.Or(g.Sharing.Mode, gallery.SharingPrivate))
+			feeds := r.view.FeedsOfGallery(g.Ref)
+			row.Feeds, row.Anonymous = len(feeds), slices.ContainsFunc(feeds, (*gallery.Feed).Anonymous)
 		} else if row.Images == 0 {
 			continue
 		}

@@ -52,6 +52,10 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 			_, targeted := p.Target.Publishing.Target(region.Name)
 			r.Pending, r.NotTargeted = versionNumber(p.Target), !targeted
 		}
+		if stack := c.Stack(region.Name); len(stack) > 0 &&
+			v.Revocation(gallery.VersionRef{ImageRef: c.Image, Version: stack[0].Version}) != nil {
+			r.Revoked = stack[0].Version.String()
+		}
 		out.Regions = append(out.Regions, r)
 	}
 	return out

@@ -167,7 +167,10 @@ func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, ag
 func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[gallery.ReplicaKey]detail) v1.VersionStatus {
 	regions := v.ObservedStatus(row)
 	out := v1.VersionStatus{Gallery: string(row.Ref.Gallery), Image: string(row.Ref.Image), Name: row.Ref.Version.String(),
-		State: string(row.Aggregated(regions)), Regions: []v1.RegionStatus{}}
+		State: string(row.Aggregated(regions)), Regions: []v1.RegionStatus{}, Revocation: (*v1.Revocation)(v.Revocation(row.Ref))}
+	if q := v.Quarantine(row.Ref); q != nil {
+		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
+	}
 	if i := slices.IndexFunc(row.Imports, func(i gallery.DiskImport) bool { return i.Failed() }); i >= 0 {
 		out.Reason, out.LastError = string(row.Imports[i].Reason), row.Imports[i].Message
 	}

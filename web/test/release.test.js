@@ -106,6 +106,18 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await check('feeds');
   });
 
+  step('a gallery with an anonymous feed is not called private', async () => {
+    await cluster.sh('loggia feed create open --gallery prod --anonymous');
+    await open('/galleries');
+    await see('Anonymous feed', row('prod'));
+    await open('/galleries/prod/access');
+    await see('Anyone who can reach a node can read open.');
+    assert.equal(await page.getByText('This gallery is private').count(), 0);
+    await check('open-gallery');
+    await cluster.sh('loggia feed delete open');
+    await open('/galleries/prod/feeds');
+  });
+
   step('a refused or canceled upload explains itself and leaves no version', async () => {
     await cluster.sh('echo "<html>Not found</html>" >page.html');
     await open(IMAGE);
@@ -169,6 +181,25 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await see('Left the revoked 1.1.0');
     await check('history');
     await press('Close');
+    await see('Skips the revoked 1.1.0', stable());
+    await press('Roll back');
+    await see('The revoked 1.1.0 is removed, and hosts keep 1.0.0');
+    await press('Cancel');
+  });
+
+  step('a new channel and a rollback that changes nothing for hosts are pointed out', async () => {
+    await cluster.sh('loggia channel set prod/debian/beta 1.0.0; loggia publish disk.raw prod/debian/1.0.1; loggia channel set prod/debian/beta 1.0.1');
+    await cluster.sh('loggia version revoke prod/debian/1.0.1 --reason broken');
+    await open(IMAGE);
+    await press('Move', stable());
+    await fill({ Channel: 'stabel' });
+    await see('stabel is a new channel');
+    await press('Cancel');
+    await press('Roll back', row('beta', table('Channels')));
+    await send();
+    await see('still get 1.0.0');
+    await press('Close');
+    await cluster.sh('loggia channel delete prod/debian/beta; loggia version delete prod/debian/1.0.1');
   });
 
   step('a region without latest is announced before the change and listed after it', async () => {
@@ -284,6 +315,10 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await follow('Principals');
     await see('Service principal', row('pipeline'));
     await check('principals');
+    await press('New principal');
+    await fill({ Name: 'Pipeline' });
+    await see('A principal named Pipeline already exists');
+    await press('Cancel');
 
     await follow('Tokens');
     await press('New token');

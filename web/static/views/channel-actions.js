@@ -7,7 +7,7 @@ import { namePicker, pickedNames } from '../lib/pickers.js';
 import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { detail, notice, prose, table, time } from '../lib/widgets.js';
-import { regionsByVersion } from './channels.js';
+import { canRollBack, regionsByVersion } from './channels.js';
 
 /** @param {{gallery: string, image: string, name: string}} channel */
 const channelPath = ({ gallery, image, name }) => `${resourcePath(gallery, image)}/channels/${encodeURIComponent(name)}`;
@@ -39,7 +39,11 @@ export async function promote(gallery, image, version, name) {
     ],
     command: (values) => cli('channel', 'set', channelName({ gallery, image, name: values.name || 'CHANNEL' }), values.version || 'VERSION',
       regionsFlag(pickedNames(regions, values)), values.key && '--require-key=key.pub'),
-    preview: async (values) => movePreview(find(values.name), await v1(resourcePath(gallery, image, values.version)), pickedNames(regions, values)),
+    preview: async (values) => [
+      channels.length > 0 && !find(values.name) && notice('warn', `${values.name} is a new channel`,
+        `Hosts that use ${nameList(channels.map((channel) => channel.name))} keep their version.`),
+      movePreview(find(values.name), await v1(resourcePath(gallery, image, values.version)), pickedNames(regions, values)),
+    ],
     // The conditions keep a concurrent move or rollback from being overwritten.
     run: (values) => v1(channelPath({ gallery, image, name: values.name }), { method: 'PUT', etag: find(values.name)?.etag, onlyNew: !find(values.name),
       body: { version: values.version, regions: pickedNames(regions, values), requiredKey: values.key || undefined } }),
@@ -58,11 +62,26 @@ function movePreview(channel, version, picked) {
     lacking.length > 0 && h('div', {}, `${version.name} is not replicated to ${nameList(lacking)}, so the channel will not serve it there.`));
 }
 
+/** @param {ChannelRegion} region */
+function rollbackStep({ version, pending, previous, revoked }) {
+  if (revoked) return `The revoked ${revoked} is removed, and hosts keep ${version ?? 'nothing'}`;
+  return pending ? `The move to ${pending} is canceled, and hosts keep ${version ?? 'nothing'}` : `${version} → ${previous}`;
+}
+
+/** Names the regions in which a rollback did not change what hosts get. @param {Channel} before @param {Channel} after */
+function unchangedNotice(before, after) {
+  const kept = after.regions.filter((now) => before.regions.some((was) =>
+    was.name === now.name && was.version === now.version && (was.revoked !== now.revoked || was.pending !== now.pending)));
+  const lines = regionsByVersion(kept, 'version').map(({ version, names }) => h('div', {}, `Hosts in ${nameList(names)} still get ${version}.`));
+  return lines.length > 0 && notice('warn', 'The rollback removed a version that was not being served', lines,
+    kept.some(canRollBack) && h('div', {}, 'Roll back again to go further.'));
+}
+
 /** @param {Channel} channel */
 export function rollBack(channel) {
-  const candidates = channel.regions.filter((region) => region.previous || region.pending);
+  const candidates = channel.regions.filter(canRollBack);
   const regions = candidates.map(({ name }) => name);
-  const steps = candidates.map(({ version, pending, previous }) => (pending ? `${pending} → ${version ?? 'nothing'}` : `${version} → ${previous}`));
+  const steps = candidates.map(rollbackStep);
   confirmAction({
     title: `Roll back ${channelName(channel)}`,
     verb: 'Roll back',
@@ -74,7 +93,8 @@ export function rollBack(channel) {
         namePicker(regions, [])),
     ],
     command: (values) => cli('channel', 'rollback', channelName(channel), regionsFlag(pickedNames(regions, values))),
-    run: (values) => v1(`${channelPath(channel)}/rollback`, { method: 'POST', etag: channel.etag, body: { regions: pickedNames(regions, values) } }),
+    run: async (values) => unchangedNotice(channel,
+      await v1(`${channelPath(channel)}/rollback`, { method: 'POST', etag: channel.etag, body: { regions: pickedNames(regions, values) } })),
   });
 }
 

@@ -6,11 +6,14 @@ import { badge, button, card, detail, link, table, time } from '../lib/widgets.j
 
 const actions = () => import('./channel-actions.js');
 
-/** Groups a channel's regions by one of their versions. @param {ChannelRegion[]} regions @param {'version' | 'pending'} key */
+/** Groups a channel's regions by one of their versions. @param {ChannelRegion[]} regions @param {'version' | 'pending' | 'revoked'} key */
 export function regionsByVersion(regions, key) {
   const versions = [...new Set(regions.flatMap((region) => region[key] ?? []))].sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
   return versions.map((version) => ({ version, names: regions.filter((region) => region[key] === version).map(({ name }) => name) }));
 }
+
+/** @param {ChannelRegion} region */
+export const canRollBack = ({ version, previous, pending, revoked }) => Boolean(previous || pending || revoked && version);
 
 /** @param {Definition} image @param {Channel[]} channels @param {VersionPage} page @param {Can} can */
 export function channelsCard(image, channels, page, can) {
@@ -25,7 +28,7 @@ export function channelsCard(image, channels, page, can) {
       position(channel), time(channel.updated),
       h('div.actions', {},
         moves && button('Move', promote(channel.name, serving.length > 1 ? serving[0].version : newest)),
-        moves && channel.regions.some((region) => region.previous || region.pending) &&
+        moves && channel.regions.some(canRollBack) &&
           button('Roll back', async () => (await actions()).rollBack(channel)),
         button('History', async () => (await actions()).showHistory(channel)),
         can(imageAction(image.name, 'channels/delete')) && button('Remove', async () => (await actions()).deleteChannel(channel), 'danger')),
@@ -46,6 +49,7 @@ function position({ gallery, image, regions }) {
     serving.map(({ version, names }) => h('div.wrap', {}, versionLink(version),
       detail(`in ${names.length > 4 ? count(names.length, 'region') : nameList(names)}`))),
     !serving.length && badge('warn', 'no version'),
+    regionsByVersion(regions, 'revoked').map(({ version }) => detail(`Skips the revoked ${version}`)),
     waiting(false).map(({ version, names }) => detail(`Moves to ${version} when it is complete in ${nameList(names, 3)}`)),
     waiting(true).map(({ version, names }) => detail(`${version} is not replicated to ${nameList(names, 3)}`)),
   ];

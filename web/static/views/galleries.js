@@ -8,9 +8,8 @@ export default async function galleries() {
   /** @type {Page<GalleryRow> & {groups?: string[]}} */
   const page = await list('galleries');
   const { groups } = page;
-  const rows = page.rows.map(({ name, description, images, group, location, sharing }) => [
-    [link(href(resourcePath(name)), name), detail(description)], images, group, location,
-    sharing && badge(sharing === 'Private' ? 'plain' : 'info', sharing === 'Groups' ? 'Shared' : sharing),
+  const rows = page.rows.map((row) => [
+    [link(href(resourcePath(row.name)), row.name), detail(row.description)], row.images, row.group, row.location, sharingBadges(row),
   ]);
   const none = noMatches() || (groups
     ? empty('No galleries yet', 'Create a gallery, add an image to it, and upload its first version.')
@@ -25,4 +24,13 @@ export default async function galleries() {
         table('Galleries', ['Name', 'Images', 'Resource group', 'Home region', 'Sharing'], rows, none), pager(page)),
     ],
   };
+}
+
+/** A feed serves a gallery whatever its sharing mode is. @param {GalleryRow} row */
+function sharingBadges({ sharing, feeds, anonymous }) {
+  if (sharing === 'Private' && !feeds) return badge('plain', 'Private');
+  return [
+    sharing && sharing !== 'Private' && badge('info', sharing === 'Groups' ? 'Shared' : sharing),
+    anonymous ? badge('warn', 'Anonymous feed') : Boolean(feeds) && badge('info', 'Feed with a secret'),
+  ];
 }

@@ -2,6 +2,7 @@ import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { fieldRow, moreOptions, optionalField, selectField, textField } from '../lib/forms.js';
+import { duplicateNotice } from '../lib/names.js';
 import { listCard } from '../lib/paging.js';
 import { href, navigate } from '../lib/route.js';
 import { cli } from '../lib/session.js';
@@ -32,12 +33,13 @@ export default () => settingsView('Principals', `${PRINCIPALS}/read`, async (can
       h('div.prose.wrap', {}, link(principalAddress(id), name), disabled && badge('warn', 'disabled')), KINDS[kind].label,
       [prose(clientId ?? userName), issuer && detail(`through ${issuer}`)], time(created),
     ],
-    actions: can(`${PRINCIPALS}/write`) && button('New principal', create, 'primary'),
+    actions: can(`${PRINCIPALS}/write`) && button('New principal', () => create(principals), 'primary'),
     whenEmpty: empty('No principals', 'Create a service principal for a pipeline, or a user for a person.'),
   });
 });
 
-function create() {
+/** @param {Principal[]} principals of the caller's tenant */
+function create(principals) {
   confirmAction({
     title: 'New principal',
     text: 'It has no rights until you assign a role to it, or to one of its groups.',
@@ -51,6 +53,7 @@ function create() {
     command: ({ name, kind, userName, issuer, subject, tenant }) => cli('acl', 'principal', 'create', name || 'NAME', `--kind=${KINDS[kind].flag}`,
       kind === 'ServicePrincipal' && '--secret=false',
       ...Object.entries({ 'user-name': userName, issuer, subject, tenant }).map(([flag, text]) => text && `--${flag}=${text}`)),
+    preview: async ({ name, tenant }) => !tenant && duplicateNotice('principal', name, principals),
     run: async (body) => {
       /** @type {Principal} */
       const { id } = await v1('/acl/principals', { method: 'POST', body });

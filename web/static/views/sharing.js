@@ -1,8 +1,11 @@
-import { arm } from '../lib/api.js';
+import { arm, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
+import { h } from '../lib/dom.js';
+import { nameList } from '../lib/format.js';
 import { selectField, textField } from '../lib/forms.js';
+import { href, param, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { badge, button, card, empty, externalLink, facts, table } from '../lib/widgets.js';
+import { badge, button, card, empty, externalLink, facts, link, notice, table } from '../lib/widgets.js';
 
 /** @type {Record<string, {label: string, flag: string}>} */
 const RECIPIENTS = {
@@ -12,17 +15,18 @@ const RECIPIENTS = {
 
 /** @param {Gallery} gallery @param {Can} can */
 export async function sharingCard(gallery, can) {
-  /** @type {{properties: {sharingProfile: SharingProfile}}} */
-  const { properties } = await arm(gallery.id, { params: { $select: 'Permissions' } });
+  /** @type {[{properties: {sharingProfile: SharingProfile}}, Feed[]]} */
+  const [{ properties }, allFeeds] = await Promise.all([arm(gallery.id, { params: { $select: 'Permissions' } }), v1List('/feeds')]);
+  const feeds = allFeeds.filter((feed) => feed.gallery === gallery.name && feed.subscription === param('subscription'));
   const { permissions: mode, groups = [], communityGalleryInfo: community } = properties.sharingProfile;
   const allowed = can('Microsoft.Compute/galleries/share/action');
   const actions = allowed && [
     mode !== 'Community' && button('Share', () => addRecipient(gallery)),
     mode !== 'Groups' && !community?.communityGalleryEnabled && button('Make public', () => makePublic(gallery, community)),
-    mode !== 'Private' && button('Stop sharing', () => reset(gallery), 'danger'),
+    mode !== 'Private' && button('Stop sharing', () => reset(gallery, feeds), 'danger'),
   ];
   if (community) {
-    return card('Sharing', actions, facts({
+    return card('Sharing', actions, feedsNotice(gallery, feeds), facts({
       'Community gallery': community.communityGalleryEnabled ? badge('info', 'public') : badge('warn', 'not public yet'),
       'Public name': community.publicNames?.[0],
       'Publisher': externalLink(community.publisherUri),
@@ -32,8 +36,19 @@ export async function sharingCard(gallery, can) {
   }
   const rows = groups.flatMap(({ type, ids }) =>
     ids.map((id) => [id, RECIPIENTS[type].label, allowed && button('Remove', () => removeRecipient(gallery, type, id))]));
-  return card('Sharing', actions, table('Recipients', ['Shared with', 'Type', ''], rows,
-    empty('This gallery is private', 'An owner can share it with a subscription or a tenant, or make it public.')));
+  return card('Sharing', actions, feedsNotice(gallery, feeds), table('Recipients', ['Shared with', 'Type', ''], rows,
+    empty(feeds.length ? 'No other recipients' : 'This gallery is private',
+      'An owner can share it with a subscription or a tenant, or make it public.')));
+}
+
+/** Feeds serve a gallery whatever its sharing mode is. @param {Gallery} gallery @param {Feed[]} feeds */
+function feedsNotice(gallery, feeds) {
+  const anonymous = feeds.filter((feed) => feed.anonymous).map(({ name }) => name);
+  const withSecret = feeds.filter((feed) => !feed.anonymous).map(({ name }) => name);
+  return feeds.length > 0 && notice(anonymous.length ? 'warn' : 'info', anonymous.length ? 'Open to anyone through a feed' : 'Served by feeds',
+    anonymous.length > 0 && h('div', {}, `Anyone who can reach a node can read ${nameList(anonymous)}.`),
+    withSecret.length > 0 && h('div', {}, `Whoever has the secret can read ${nameList(withSecret)}.`),
+    link(href(`${resourcePath(gallery.name)}/feeds`), 'Manage feeds'));
 }
 
 /** @param {Gallery} gallery @param {string} operationType */
@@ -83,11 +98,12 @@ function makePublic(gallery, stored) {
   });
 }
 
-/** @param {Gallery} gallery */
-function reset(gallery) {
+/** @param {Gallery} gallery @param {Feed[]} feeds */
+function reset(gallery, feeds) {
   confirmAction({
     title: `Stop sharing ${gallery.name}`,
     text: 'All recipients lose access, and a public name is lost for good. Role assignments are kept.',
+    fields: feeds.length > 0 && notice('warn', 'Feeds keep serving the gallery', `Delete ${nameList(feeds.map(({ name }) => name))} to end that access.`),
     verb: 'Stop sharing',
     danger: true,
     command: () => cli('share', 'reset', gallery.name),

@@ -2,6 +2,7 @@ import { v1, v1List } from '../lib/api.js';
 import { confirmAction, shownOnce } from '../lib/dialog.js';
 import { isPast, parsePeriod } from '../lib/format.js';
 import { periodField, selectField, textField } from '../lib/forms.js';
+import { duplicateNotice } from '../lib/names.js';
 import { listCard } from '../lib/paging.js';
 import { cli, session } from '../lib/session.js';
 import { badge, button, detail, empty, prose, time } from '../lib/widgets.js';
@@ -24,13 +25,13 @@ export default () => settingsView('Tokens', `${TYPE}/read`, async (can) => {
       token.expires ? [time(token.expires), ' ', isPast(token.expires) && badge('warn', 'expired')] : 'Never',
       can(`${TYPE}/delete`) && button('Revoke', () => revoke(token), 'danger'),
     ],
-    actions: can(`${TYPE}/write`) && button('New token', () => create(principals), 'primary'),
+    actions: can(`${TYPE}/write`) && button('New token', () => create(principals, tokens), 'primary'),
     whenEmpty: empty('No tokens', 'A token lets a script or a person act as a principal.'),
   });
 });
 
-/** @param {Principal[]} principals */
-function create(principals) {
+/** @param {Principal[]} principals @param {Token[]} tokens */
+function create(principals, tokens) {
   /** @type {[string, string][]} */
   const others = principals.filter(({ kind, disabled }) => kind !== 'Group' && !disabled).map(({ id, name }) => [id, name]);
   confirmAction({
@@ -43,6 +44,7 @@ function create(principals) {
       periodField('Lifetime (empty: does not expire)', 'ttl', { value: '30d' }),
     ],
     command: ({ name, principal, ttl }) => cli('token', 'create', name || 'NAME', principal && `--principal=${principal}`, ttl && `--ttl=${ttl}`),
+    preview: async ({ name }) => duplicateNotice('token', name, tokens),
     run: async ({ name, principal, ttl }) => {
       /** @type {Token} */
       const { secret } = await v1('/tokens', { method: 'POST', body: { name, principal, ttl: ttl && `${parsePeriod(ttl)}s` } });
