@@ -44,7 +44,8 @@ type trail struct {
 	attempt   gallery.Event // its category is empty for a request that is logged only if it is denied
 	denied    gallery.Event
 	committed bool
-	content   bool // see Content
+	content   bool   // see Content
+	selected  string // see Selected
 }
 
 func updateTrail(ctx context.Context, change func(*trail)) {

@@ -30,12 +30,18 @@ const sourceNote = "used as a source"
 // Content marks the response of a Download as disk data, unlike a checksum or a listing.
 func Content(ctx context.Context) { updateTrail(ctx, func(t *trail) { t.content = true }) }
 
+// Selected marks a response that begins a pull of a resource without holding its data. The resource is in use from then
+// on, although the client may get the data from its cache or from another node. No download is counted or logged.
+func Selected(ctx context.Context, id string) { updateTrail(ctx, func(t *trail) { t.selected = id }) }
+
 // useOf returns the use that a response makes, if any. The event is its outcome.
 func (t *trail) useOf(event gallery.Event, status int, header http.Header) (Use, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	use := Use{Resource: event.Resource, Client: event.Caller + " " + event.Address}
 	switch {
+	case t.selected != "":
+		return Use{Resource: t.selected, Part: Continuation}, status < http.StatusBadRequest
 	case status == http.StatusOK && event.Method == http.MethodGet:
 		use.Part = Start
 	case status == http.StatusPartialContent && strings.HasPrefix(header.Get("Content-Range"), "bytes 0-"):

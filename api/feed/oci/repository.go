@@ -30,6 +30,7 @@ type repository struct {
 	name  string
 	feed  feed.Feed
 	image feed.Image
+	pulls pulls
 }
 
 // parseDigest returns the zero digest, which matches nothing, for a valid SHA-512 digest.
@@ -63,15 +64,19 @@ func (repo *repository) manifest(w http.ResponseWriter, r *http.Request, referen
 	for _, v := range slices.Backward(repo.image.Versions) {
 		o := documents(v)
 		for _, d := range []feedformat.Document{o.Index, o.ContainerDisk, o.Artifact} {
-			if d.Digest == wanted {
-				return sendDocument(w, r, d)
+			if d.Digest != wanted {
+				continue
 			}
+			if d.Digest != o.Index.Digest && r.Method == http.MethodGet {
+				repo.beginPull(r, v)
+			}
+			return sendDocument(w, r, d)
 		}
 	}
 	return newError(http.StatusNotFound, "MANIFEST_UNKNOWN", "no listed version of %s has the manifest %s", repo.name, reference)
 }
 
-// blob serves a disk or a config. Versions with the same disk share its blobs, and the highest one is logged as read.
+// blob serves a disk or a config.
 func (repo *repository) blob(w http.ResponseWriter, r *http.Request, reference string) error {
 	wanted, err := parseDigest(reference)
 	if err != nil {
@@ -79,7 +84,7 @@ func (repo *repository) blob(w http.ResponseWriter, r *http.Request, reference s
 	}
 	for _, v := range slices.Backward(repo.image.Versions) {
 		if wanted == v.Digests.Layer || wanted == v.Digests.OS().SHA256 {
-			return repo.sendDisk(w, r, v, wanted)
+			return repo.sendDisk(w, r, repo.pulledVersion(r, v), wanted)
 		}
 		o := documents(v)
 		for _, d := range []feedformat.Document{o.Config, o.EmptyConfig} {
