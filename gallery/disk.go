@@ -31,6 +31,8 @@ type Disk struct {
 	Created    time.Time     `cbor:"11,keyasint,omitzero"`
 
 	Deduplicated int64 `cbor:"50,keyasint,omitempty" since:"10"` // the part of Stored that the upload did not have to write
+	// Revocation is that of the version with this disk that was deleted last, if it had one.
+	Revocation *Revocation `cbor:"51,keyasint,omitempty" since:"12"`
 }
 
 // Claim is a node's fenced right, granted through the log, to write one replica or upload.

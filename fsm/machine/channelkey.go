@@ -16,9 +16,10 @@ func (e *entry) signedForChannel(c *gallery.Channel, number gallery.Version) boo
 		return true
 	}
 	keys, _ := signature.ParsePublicKeys([]byte(c.RequiredKey)) // checked by ChannelSet
-	for _, s := range e.Signatures(gallery.VersionRef{ImageRef: c.Image, Version: number}) {
-		b, err := signature.ParseBundle(s.Bundle) // its digest is that of the statement; see SignatureAdd
-		if err == nil && s.SignedAs == "" &&
+	ref := gallery.VersionRef{ImageRef: c.Image, Version: number}
+	for _, s := range e.Signatures(ref) {
+		b, err := signature.ParseBundle(s.Bundle) // its digest was that of the statement when it was added
+		if err == nil && s.SignedAs == "" && e.coversStatement(ref, b.Digest) &&
 			slices.ContainsFunc(keys, func(k signature.PublicKey) bool { return k.Signed(b.Digest, b.Value) }) {
 			return true
 		}
@@ -59,7 +60,7 @@ func (e *entry) dropUnsigned(c *gallery.Channel) (dropped bool, err error) {
 	return dropped, nil
 }
 
-// dropUnsignedFromChannels runs after a signature was deleted.
+// dropUnsignedFromChannels runs after a signature was deleted or invalidated.
 func (e *entry) dropUnsignedFromChannels(image gallery.ImageRef) error {
 	for _, old := range e.Channels(image) {
 		row := *old

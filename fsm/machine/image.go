@@ -45,6 +45,11 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 	row.EndOfLife = row.EndOfLife.UTC()
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, &row)
+	if old != nil {
+		if err := e.recheckSignatures(row.Ref, old.Wire, row.Wire); err != nil {
+			return nil, err
+		}
+	}
 	return &row, nil
 }
 

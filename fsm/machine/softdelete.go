@@ -45,6 +45,9 @@ func (e *entry) purgeVersion(d *gallery.DeletedVersion) {
 	e.dropDownloads(d.Version.Ref)
 	e.dropFeedDigests(d.Version.Ref)
 	e.dropSignatures(d.Version.Ref)
+	if e.Revocation(d.Version.Ref) != nil { // it may have been soft-deleted under an older cluster version
+		e.passRevocationToDisks(&d.Version)
+	}
 	e.setRevocation(d.Version.Ref, nil)
 	for _, disk := range d.Version.Disks {
 		e.release(disk.Disk)

@@ -70,6 +70,9 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	e.putVersion(&row)
 	if old != nil {
+		if err := e.recheckSignatures(row.Ref.ImageRef, old.Wire, row.Wire); err != nil {
+			return nil, err
+		}
 		for _, d := range row.Disks {
 			e.retry(d.Disk)
 		}
@@ -325,6 +328,7 @@ func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 	e.dropSignatures(row.Ref)
 	e.trackMirror(row.Ref, nil)
 	e.dropFromChannels(row.Ref)
+	e.passRevocationToDisks(row)
 	if e.DeletedVersion(row.Ref) == nil { // a soft-deleted version stays revoked
 		e.setRevocation(row.Ref, nil)
 	}

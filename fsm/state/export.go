@@ -9,17 +9,33 @@ import (
 
 // ExportWithheld returns ErrRevoked for a managed disk that is an unchanged export of a revoked version. Azure's clients
 // download a version by creating such a disk and reading its SAS URL. The disk or snapshot that a version was built
-// from is not an export, and neither is the copy that another tenant stores.
+// from is not an export, and neither is the copy that another tenant stores. Deleting the version changes nothing.
 func (v *View) ExportWithheld(s *gallery.Snapshot) (revoked error) {
 	for _, row := range v.VersionsOfDisk(s.Disk) {
 		if revoked = v.Withheld(row.Ref, Owner); revoked == nil {
 			return nil // the same bytes are still on offer
 		}
 	}
+	if revoked == nil {
+		revoked = v.revokedAndDeleted(s.Disk)
+	}
 	if revoked == nil || !createdFromGallery(s) {
 		return nil
 	}
 	return revoked
+}
+
+// revokedAndDeleted returns ErrRevoked if the disk belonged to a revoked version that was deleted or soft-deleted.
+func (v *View) revokedAndDeleted(id gallery.DiskID) error {
+	for _, d := range list(v, deletedVersions, "disk", key(id)) {
+		if err := v.Withheld(d.Version.Ref, Owner); err != nil {
+			return err
+		}
+	}
+	if disk := v.Disk(id); disk != nil && disk.Revocation != nil {
+		return &gallery.Error{Kind: gallery.ErrRevoked, Message: "the disk's version was revoked and deleted: " + disk.Revocation.Reason}
+	}
+	return nil
 }
 
 func createdFromGallery(s *gallery.Snapshot) bool {

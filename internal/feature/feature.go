@@ -53,6 +53,9 @@ const (
 
 // Cluster version 12.
 const (
+	CurrentSignatures         = 12 // a channel's key needs a signature of an application's current custom actions
+	DownloadHold              = 12 // a recovery can hold downloads
+	RevokedDisks              = 12 // a disk remembers that its deleted version was revoked
 	DrainKeepsLatest          = 12 // a drain excludes from latest what would replace the destination's latest
 	RetentionProtectsReleases = 12 // retention counts excluded versions separately and spares the fallback of latest
 	RecordedUndo              = 12 // the undo of a revocation records its index

@@ -40,8 +40,9 @@ type Action struct {
 
 // Parameter is an input of an Action.
 type Parameter struct {
-	Name, Default string
-	Required      bool
+	Name     string
+	Default  string `json:"defaultValue"` // as in ARM
+	Required bool
 }
 
 // Bytes returns the text that is signed. The format is frozen: any change invalidates existing signatures.

@@ -52,7 +52,10 @@ func (s *Sources) checkDiskNotRevoked(ctx context.Context, id gallery.DiskID) (r
 		}
 	}
 	for _, row := range v.SnapshotsOfDisk(id) {
-		if revoked != nil && v.ExportWithheld(row) == nil && s.o.Allowed(ctx, row.Ref.Kind.Type()+"/read", row.Scope(), "") == nil {
+		if s.o.Allowed(ctx, row.Ref.Kind.Type()+"/read", row.Scope(), "") != nil {
+			continue
+		}
+		if revoked = v.ExportWithheld(row); revoked == nil {
 			return nil
 		}
 	}

@@ -183,7 +183,7 @@ func TestChannelsAndRevocation(t *testing.T) {
 		for _, url := range urls {
 			c.wantDownload(t, url, 410, reason)
 		}
-		for _, args := range [][]string{{"pull", name, "-o", out, "--seed", out}, nbd(t, name), {"url", name},
+		for _, args := range [][]string{{"pull", name, "-o", out, "--seed", out}, nbd(t, name), {"url", name}, {"publish", three, name},
 			{"version", "copy", name, "copy/i/3.0.0"}, {"channel", "set", "bad/i/stable", "3.0.0"}} {
 			c.fails(t, 5, []string{reason}, args...)
 		}
@@ -221,6 +221,14 @@ func TestChannelsAndRevocation(t *testing.T) {
 			}
 		}
 		c.ok(t, "verify", three, "bad/i/latest")
+
+		c.ok(t, "version", "revoke", name, "--reason", reason)
+		c.ok(t, "version", "delete", name)
+		c.wantDownload(t, urls[2], 410, reason)
+		if status, text := c.raw(t, c.user, "PUT", "/v1/galleries/bad/images/i/versions/4.0.0",
+			`{"disks":[{"lun":-1,"disk":"`+v.Disks[0].Disk+`"}]}`); status != 410 {
+			t.Errorf("a version from the export of a deleted version: %d %.200s", status, text)
+		}
 	})
 
 	t.Run("a revoked version is no base for deltas", func(t *testing.T) {
