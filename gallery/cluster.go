@@ -26,6 +26,8 @@ type Cluster struct {
 	Recovered time.Time `cbor:"12,keyasint,omitzero" since:"9"`
 	// ExpiryHold is nil unless expiry is held. Read it through state.View.ExpiryHold.
 	ExpiryHold *ExpiryHold `cbor:"13,keyasint,omitempty" since:"11"`
+	// DownloadsHeld means that no client gets a version until an operator has repeated the revocations that a recovery lost.
+	DownloadsHeld bool `cbor:"14,keyasint,omitempty" since:"12"`
 	// Keys is nil until the first key rotation; see CurrentKeys. CACert and CAKey always hold the active CA.
 	Keys *ClusterKeys `cbor:"20,keyasint,omitempty" since:"10"`
 }

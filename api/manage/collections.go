@@ -15,6 +15,7 @@ type Collecting interface {
 	SwitchCollection(ctx context.Context, off bool) error
 	HoldExpiry(ctx context.Context, in v1.HoldExpiryRequest) error
 	ResumeExpiry(ctx context.Context, in v1.ResumeExpiryRequest) error
+	ResumeDownloads(ctx context.Context) error
 }
 
 // GetGC serves GET /v1/collections.

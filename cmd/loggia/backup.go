@@ -52,7 +52,7 @@ directory must be empty and the region must exist in the backup. Then start the 
 
 Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
 "loggia operator recover".`}
-	options := serverOptions(cmd)
+	options, hold := serverOptions(cmd), addHoldDownloadsFlag(cmd)
 	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
 		o, err := options()
 		if err != nil {
@@ -63,7 +63,11 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 			return err
 		}
 		defer func() { err = errors.Join(err, f.Close()) }()
-		r, err := node.Restore(o, version, f, slog.New(slog.DiscardHandler))
+		restore := node.Restore
+		if *hold {
+			restore = node.RestoreHeld
+		}
+		r, err := restore(o, version, f, slog.New(slog.DiscardHandler))
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", args[0], err)
 		}
@@ -72,7 +76,7 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 		if err := c.print(r, t); err != nil {
 			return err
 		}
-		fmt.Fprintf(c.err, afterRecovery, r.TokenFile)
+		c.printNextSteps(r.TokenFile, *hold)
 		return nil
 	}
 	return cmd

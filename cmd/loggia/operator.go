@@ -31,7 +31,7 @@ func (c operatorCommands) operatorCommand() *cobra.Command {
 			return cl.Promote(cmd.Context(), args[0])
 		})},
 	)
-	cmd.AddCommand(c.caCommand(), c.gossipKeyCommand(), c.expiryCommand())
+	cmd.AddCommand(c.caCommand(), c.gossipKeyCommand(), c.expiryCommand(), c.downloadsCommand())
 	cmd.AddCommand(raft, c.collectCommand(), c.recoverCommand(), c.backupCommand(), c.restoreCommand())
 	return cmd
 }

@@ -27,6 +27,7 @@ Writes that reached only the lost nodes are lost.`}
 	f.StringVar(&data, "data", env("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
 	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
+	hold := addHoldDownloadsFlag(cmd)
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
 			return usageError{errors.New("--data is required: the node's data directory")}
@@ -37,6 +38,9 @@ Writes that reached only the lost nodes are lost.`}
 		}
 		defer func() { err = errors.Join(err, s.Close()) }()
 		p, err := s.Plan(lost)
+		if err == nil && *hold {
+			err = s.HoldDownloads(&p)
+		}
 		if err != nil {
 			return err
 		}
@@ -64,7 +68,7 @@ func (c operatorCommands) recovered(p recovery.Plan, done bool, dir member.Dir) 
 		fmt.Fprintln(c.err, "nothing was changed; add --yes to apply this plan")
 		return nil
 	}
-	fmt.Fprintf(c.err, afterRecovery, dir.TokenFile())
+	c.printNextSteps(dir.TokenFile(), p.HoldDownloads)
 	return nil
 }
 

@@ -23,7 +23,7 @@ type Def struct {
 var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(), usageDefs(),
 	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), upkeepDefs(), downloadURLDefs(), encryptionSetDefs(),
 	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
-	expiryHoldDefs(), channelDefs(), downloadDefs(),
+	expiryHoldDefs(), downloadHoldDefs(), channelDefs(), downloadDefs(),
 	feedDefs(),
 	mirrorDefs(), signatureDefs(), federationDefs(),
 	protectionDefs(), activityDefs(),

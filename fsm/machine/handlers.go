@@ -28,6 +28,7 @@ var handlers = map[command.Kind]handler{
 	command.KindClusterSetCollection:  of(clusterSetCollection),
 	command.KindClusterSetKeys:        of(clusterSetKeys),
 	command.KindClusterSetGeneration:  of(clusterSetGeneration),
+	command.KindDownloadHold:          of(downloadHold),
 	command.KindExpiryHold:            of(expiryHold),
 	command.KindExpiryResume:          of(expiryResume),
 	command.KindRepositoryDoubt:       of(repositoryDoubt),

@@ -18,6 +18,8 @@ type Plan struct {
 	Written    time.Time `json:"written"`    // when the last command was
 	Generation uint64    `json:"generation"` // of the cluster, once it is done
 	Members    []Member  `json:"members"`
+
+	HoldDownloads bool `json:"holdDownloads,omitempty"`
 }
 
 // Member is a node, and what becomes of it.

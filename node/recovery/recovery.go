@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/internal/hostfs"
 	"loggia/node/activity"
 	"loggia/node/member"
@@ -67,6 +68,18 @@ func (s *Survivor) Plan(lost []string) (Plan, error) {
 	return p, err
 }
 
+// HoldDownloads adds a hold on downloads to a plan. It returns gallery.ErrNotAllowed if the cluster version has none,
+// since the other survivors may not understand it.
+func (s *Survivor) HoldDownloads(p *Plan) error {
+	if version := s.m.View().Cluster().Version; version < feature.DownloadHold {
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
+			"holding downloads needs cluster version %d, and this cluster has %d; keep hosts out with a firewall instead",
+			feature.DownloadHold, version)}
+	}
+	p.HoldDownloads = true
+	return nil
+}
+
 // generation is that of the cluster from now on: stores remember it, and must not meet it again where the same state is recovered twice.
 func (s *Survivor) generation() uint64 { return s.log.Next().Index }
 
@@ -74,6 +87,9 @@ func (s *Survivor) generation() uint64 { return s.log.Next().Index }
 func (s *Survivor) Recover(p Plan) error {
 	self := *s.m.View().Node(s.id.Node)
 	steps := s.renewed(slices.ContainsFunc(p.Members, func(m Member) bool { return m.Fate == Follows }))
+	if p.HoldDownloads {
+		steps = append(steps, &command.DownloadHold{Held: true})
+	}
 	if self.Seat == gallery.SeatStandby {
 		self.Seat = gallery.SeatVoter
 		steps = append(steps, &command.NodeUpdate{Node: self})

@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/activity"
 	"loggia/node/member"
 )
@@ -31,7 +32,12 @@ type Restored struct {
 
 // Restore makes a new node, the only one of a cluster that goes on from a backup, in a folder that is empty or not there. Errors: those of backup.Read; gallery.ErrConflict where the
 // folder holds something, gallery.ErrInvalid where the cluster has no such region.
-func Restore(l member.Local, from io.Reader) (out Restored, err error) {
+func Restore(l member.Local, from io.Reader) (Restored, error) { return restore(l, from, false) }
+
+// RestoreHeld is Restore with a hold on downloads. It raises an older cluster version to the first that has one.
+func RestoreHeld(l member.Local, from io.Reader) (Restored, error) { return restore(l, from, true) }
+
+func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, err error) {
 	if err := empty(string(l.Dir)); err != nil {
 		return out, err
 	}
@@ -63,7 +69,11 @@ func Restore(l member.Local, from io.Reader) (out Restored, err error) {
 		return out, err
 	}
 	token := newAdminToken()
-	if out.Generation, err = refound(l, id, m, out.Removed, token.put); err != nil {
+	last := []command.Command{token.put}
+	if holdDownloads {
+		last = append(last, &command.ClusterSetVersion{Version: max(c.Version, feature.DownloadHold)}, &command.DownloadHold{Held: true})
+	}
+	if out.Generation, err = refound(l, id, m, out.Removed, last); err != nil {
 		return out, err
 	}
 	if out.TokenFile, err = l.Dir.TokenFile(), token.save(l.Dir); err != nil {
@@ -120,7 +130,7 @@ func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 }
 
 // refound writes the new node's log, in which it takes the place of all others, and returns the cluster's generation.
-func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, token command.Command) (uint64, error) {
+func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, last []command.Command) (uint64, error) {
 	log, err := consensus.Refound(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
 	if err != nil {
 		return 0, err
@@ -132,6 +142,6 @@ func refound(l member.Local, id member.Identity, m *machine.Machine, others []ga
 	}
 	self := l.Node
 	self.ID, self.Seat = id.Node, gallery.SeatVoter
-	steps = append(steps, &command.NodeJoin{Node: self}, token) // the first one needs no join token
-	return generation, errors.Join(s.goOn(steps, l.Node.Address), s.Close())
+	steps = append(steps, &command.NodeJoin{Node: self}) // the first one needs no join token
+	return generation, errors.Join(s.goOn(append(steps, last...), l.Node.Address), s.Close())
 }

@@ -83,6 +83,9 @@ func (h Handlers) stores() []Route {
 		{Pattern: "POST /v1/expiry/resume", ID: "resumeExpiry", Summary: "Resume expiry and set cluster time",
 			Mode: Write, Action: "Loggia.Cluster/expiry/resume/action", At: authz.Root,
 			Handler: jsonIn(h.Manage.ResumeExpiry)},
+		{Pattern: "POST /v1/downloads/resume", ID: "resumeDownloads", Summary: "Resume downloads after a recovery",
+			Mode: Write, Action: "Loggia.Cluster/downloads/resume/action", At: authz.Root,
+			Handler: noBody(h.Manage.ResumeDownloads)},
 	}
 }
 

@@ -94,6 +94,9 @@ func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.
 	if err != nil {
 		return nil, notShared(ref)
 	}
+	if err := v.CheckDownloads(); err != nil {
+		return nil, err
+	}
 	row, err := v.Resolve(image.Ref, selector, q.Region, state.Consumer)
 	switch {
 	case err != nil && (selector.Number == nil || errors.Is(err, gallery.ErrRevoked)):

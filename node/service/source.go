@@ -74,6 +74,9 @@ func readableVersionID(v *state.View, id armid.ID, region gallery.RegionName) (a
 	if err != nil {
 		return id, sourceNotFound(id)
 	}
+	if err := v.CheckDownloads(); err != nil {
+		return id, err
+	}
 	var row *gallery.ImageVersion
 	ref, _ := gallery.ParseImageRef(id.Subscription(), strings.Join(id.Parent().Names(), "/")) // a bad name finds nothing
 	if image := v.Image(ref); image != nil && strings.EqualFold(image.ResourceGroup, id.Group()) {

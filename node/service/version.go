@@ -57,6 +57,9 @@ func (s *Galleries) find(ctx context.Context, v *state.View, g, i, number string
 
 // resolve is state.View.Resolve for the owner, whose errors may name the image.
 func resolve(v *state.View, image gallery.ImageRef, s gallery.Selector, region gallery.RegionName) (*gallery.ImageVersion, error) {
+	if err := v.CheckDownloads(); err != nil {
+		return nil, err
+	}
 	row, err := v.Resolve(image, s, region, state.Owner)
 	switch {
 	case err == nil:

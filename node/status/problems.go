@@ -11,6 +11,7 @@ import (
 
 // problemChecks find the problems that "loggia status", "loggia doctor" and the console show.
 var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
+	downloadHoldProblems,
 	expiryProblems,
 	gcProblems,
 	keyProblems,

@@ -123,6 +123,7 @@ func TestRestore(t *testing.T) {
 	one := image(t, filepath.Join(dir, "one"), 8, n)
 	two := changed(t, one, filepath.Join(dir, "two"), n+1)
 	s.ok(t, "publish", one, "g/i/1.0.0")
+	s.ok(t, "feed", "create", "f", "--gallery", "g", "--anonymous")
 	file := filepath.Join(dir, "backup")
 	s.ok(t, "operator", "backup", file)
 	if st, err := os.Stat(file); err != nil || st.Mode().Perm() != 0o600 {
@@ -157,9 +158,22 @@ func TestRestore(t *testing.T) {
 		}
 		s.fails(t, 2, []string{"region", `"z"`}, append(restore(file, s.conf["a"]), "--region", "z")...)
 	})
-	s.ok(t, restore(file, s.conf["a"])...)
+	s.ok(t, append(restore(file, s.conf["a"]), "--hold-downloads")...)
 	s.begin("a")
 	s.ready(t, "a")
+	t.Run("downloads are held", func(t *testing.T) {
+		const version = "/v1/galleries/g/images/i/versions/"
+		for _, path := range []string{version + "latest", version + "1.0.0/disks/os/tree", version + "1.0.0/disks/os/content/i.raw",
+			"/feeds/files/f/i/i-1.0.0.qcow2", "/v2/f/i/manifests/latest"} {
+			if status, text := s.raw(t, s.user, "GET", path, ""); status != 503 || !strings.Contains(text, "downloads are held") {
+				t.Errorf("%s: %d %.200s", path, status, text)
+			}
+		}
+		s.ok(t, "version", "revoke", "g/i/1.0.0", "--reason", "again")
+		s.ok(t, "version", "revoke", "g/i/1.0.0", "--undo")
+		s.awaitText(t, "operator downloads resume", "status")
+	})
+	s.ok(t, "operator", "downloads", "resume")
 	if now, err := os.ReadFile(s.vars["LOGGIA_CACERT"]); err != nil || string(now) != ca {
 		t.Errorf("clients know another CA: %v", err)
 	}

@@ -106,6 +106,9 @@ func (l Links) Resolve(ctx context.Context, ref gallery.SnapshotRef, access gall
 	if err := l.Authorize(ctx, s); err != nil {
 		return files.Source{}, err
 	}
+	if err := v.CheckDownloads(); err != nil {
+		return files.Source{}, err
+	}
 	if err := v.ExportWithheld(s); err != nil {
 		return files.Source{}, err
 	}
