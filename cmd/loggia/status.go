@@ -12,7 +12,6 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/gallery"
 	"loggia/internal/printable"
 )
 
@@ -79,7 +78,7 @@ func (c *cli) aged(age float64) {
 // follow prints every change: one JSON object a line for programs, a line per changed region for people.
 func (c statusCommands) follow(ctx context.Context, cl *client.Client, version string, view statusView) error {
 	shown := map[string][]string{} // the latest lines of each version
-	err := c.stream(ctx, cl, version, func(e v1.Event) error {
+	err := cl.Watch(ctx, version, func(e v1.Event) error {
 		if c.format == "json" {
 			return c.line(e)
 		}
@@ -104,35 +103,6 @@ func (c statusCommands) follow(ctx context.Context, cl *client.Client, version s
 		return interruption("stopped watching")
 	}
 	return err
-}
-
-// stream follows events and connects again, to another node too, when the stream breaks.
-func (c *cli) stream(ctx context.Context, cl *client.Client, version string, fn func(v1.Event) error) error {
-	broken := 0
-	for {
-		stop := errors.New("")
-		err := cl.Events(ctx, version, func(e v1.Event) error {
-			broken = 0
-			if err := fn(e); err != nil {
-				stop = err
-				return err
-			}
-			return nil
-		})
-		if ctx.Err() != nil || errors.Is(err, stop) || errors.Is(err, gallery.ErrUnauthenticated) ||
-			errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrInvalid) {
-			return err
-		}
-		if broken++; broken > 60 {
-			return err
-		}
-		cl.Next()
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
 }
 
 // regions shows the progress of a version, from a state of that age.

@@ -133,7 +133,7 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 	var last v1.VersionStatus
 	var age float64
 	name := v.Gallery + "/" + v.Image + "/" + v.Name
-	err := c.stream(ctx, cl, name, func(e v1.Event) error {
+	err := cl.Watch(ctx, name, func(e v1.Event) error {
 		if e.Type == "deleted" {
 			return fmt.Errorf("%s was deleted during the wait: %w", e.Key, errSomeFailed)
 		}
