@@ -19,7 +19,7 @@ interface Summary {
   downloads: number; lastDownloaded?: string;
 }
 interface ImageRow extends Summary { name: string; osType: string; newest?: VersionRow }
-interface VersionPage extends Page<VersionRow>, Summary { retention: RetentionPolicy; encrypted: number; signed: number }
+interface VersionPage extends Page<VersionRow>, Summary { retention: RetentionPolicy; retentionBlocked?: string; encrypted: number; signed: number }
 interface VersionRow {
   subscription: string; gallery: string; image: string; name: string; size: number; published: string; error?: string;
   excluded?: boolean; importing?: boolean; revoked?: boolean; encrypted?: boolean; signed?: boolean; endOfLife?: string;
@@ -83,7 +83,7 @@ interface RegionEstimate { region: string; replicasBefore: number; replicas: num
 interface Warning { alias: string; regions: string[] }
 interface Estimate { regions: RegionEstimate[]; warnings?: Warning[] }
 interface RetentionPolicy { keep: number; maxVersions: number; maxAgeSeconds: number; keepUsedSeconds?: number }
-interface RetentionDecision { version: string; action: string; reason: string }
+interface RetentionDecision { version: string; action: string; reason: string; blocked?: string }
 
 interface Channel { gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string }
 interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean; revoked?: string }

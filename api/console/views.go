@@ -64,6 +64,8 @@ type VersionPage struct {
 	Retention v1.RetentionPolicy `json:"retention"`
 	Encrypted int                `json:"encrypted"` // versions
 	Signed    int                `json:"signed"`    // versions
+
+	RetentionBlocked string `json:"retentionBlocked,omitempty"` // why the image keeps more than its policy allows
 }
 
 // Summary describes the versions of one image that the caller may read.

@@ -72,7 +72,11 @@ func (c retentionCheck) blocked(image *gallery.Image, held bool) string {
 	if len(causes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("retention is blocked for %d of its versions: %s", waiting+due, strings.Join(causes, "; "))
+	versions := fmt.Sprint(waiting+due, " versions")
+	if waiting+due == 1 {
+		versions = "1 version"
+	}
+	return fmt.Sprintf("retention is blocked for %s: %s", versions, strings.Join(causes, "; "))
 }
 
 func listRegions(regions []gallery.RegionName) string {
@@ -95,7 +99,7 @@ func retentionProblems(v *state.View, now time.Time, members []v1.Member) (out [
 					command += " --subscription " + string(image.Ref.Subscription)
 				}
 				out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "retention", Subject: image.Ref.String(),
-					Detail: detail, Advice: advice + " To list them, run: " + command})
+					Detail: detail, Advice: advice + " To list the versions, run: " + command})
 			}
 		}
 	}

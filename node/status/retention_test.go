@@ -33,9 +33,9 @@ func TestBlockedRetentionIsAProblem(t *testing.T) {
 	image.Retention = gallery.RetentionPolicy{MaxVersions: 1, KeepUsed: time.Hour}
 	c.Do(&command.ImagePut{Image: image})
 	want("b", 0, "")
-	want("a", 0, "1 of its versions: a node in a has not reported its downloads")
+	want("a", 0, "1 version: a node in a has not reported its downloads")
 	publish(3, "a", "b")
 	want("c", 0, "")
-	want("c", 2*retentionGrace, "1 of its versions: versions are incomplete in b")
+	want("c", 2*retentionGrace, "1 version: versions are incomplete in b")
 	want("b", 0, "versions are incomplete in b")
 }

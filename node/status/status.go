@@ -118,6 +118,7 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 	if out.Members, err = b.o.Metadata.Members(ctx); err != nil {
 		return out, err
 	}
+	out.Problems = append(out.Problems, retentionProblems(v, b.o.Now(), out.Members)...) // warnings, which come last
 	limits, err := b.o.Metadata.Limits(ctx)
 	for _, l := range limits {
 		out.Limits = append(out.Limits, manage.ShowLimit(l))

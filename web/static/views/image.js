@@ -10,7 +10,7 @@ import { breadcrumbs, button, card, detail, facts, heading, link, notice, table,
 import { channelsCard } from './channels.js';
 import { versionsCard } from './image-versions.js';
 import { loadLocks } from './locks.js';
-import { retentionText } from './retention.js';
+import { retentionNotice, retentionText } from './retention.js';
 
 const MAX_DELETED_ROWS = 25;
 const actions = () => import('./image-actions.js');
@@ -48,6 +48,7 @@ export default async function imageView(gallery, name) {
       imageHeader(image, can, 'Versions'),
       page.withoutLatest && notice('warn', `No latest version in ${nameList(page.withoutLatest)}`,
         'Every version there is excluded or revoked, so pulls of latest fail. Include a version, or publish a new one.'),
+      retentionNotice(page.retentionBlocked),
       isPast(image.endOfLifeDate) && notice('warn', 'This image is past its end of life'),
       imageFacts(image, page, locks),
       channelsCard(image, channels, page, can), versionsCard(image, page, locks ?? [], can), deleted,

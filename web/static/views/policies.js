@@ -7,17 +7,17 @@ import { button, card, facts } from '../lib/widgets.js';
 import { editDefaults } from './image-actions.js';
 import { imageHeader } from './image.js';
 import { loadLocks, locksCard } from './locks.js';
-import { retentionCard } from './retention.js';
+import { retentionCard, retentionNotice } from './retention.js';
 
 /** @param {string} gallery @param {string} name @returns {Promise<View>} */
 export default async function policies(gallery, name) {
   /** @type {[VersionPage, Definition]} */
-  const [{ retention }, image] = await Promise.all([list('versions', { gallery, image: name }), v1(resourcePath(gallery, name))]);
+  const [{ retention, retentionBlocked }, image] = await Promise.all([list('versions', { gallery, image: name }), v1(resourcePath(gallery, name))]);
   const can = await permissions(image.id);
   return {
     title: `Policies of ${gallery}/${name}`,
     content: [
-      imageHeader(image, can, 'Policies'),
+      imageHeader(image, can, 'Policies'), retentionNotice(retentionBlocked),
       !name.startsWith('@') && card('Defaults for new versions', can(imageAction(name, 'write')) && button('Edit defaults', () => editDefaults(image)),
         facts({
           'Regions': image.defaultRegions ? nameList(image.defaultRegions.map(targetText), 20) : 'The publisher’s region',

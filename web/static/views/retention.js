@@ -18,6 +18,9 @@ export function retentionText({ keep, maxVersions, maxAgeSeconds }) {
     .filter(Boolean).join(', ') || 'None';
 }
 
+/** @param {string} [why] */
+export const retentionNotice = (why) => why && notice('warn', 'This image keeps more than its policy allows', `Its ${why}.`);
+
 /** @param {Definition} image @param {RetentionPolicy} policy @param {Can} can */
 export function retentionCard(image, policy, can) {
   const { keep, maxVersions, maxAgeSeconds, keepUsedSeconds } = policy;
@@ -64,9 +67,11 @@ function edit(image, { keep, maxVersions, maxAgeSeconds, keepUsedSeconds }) {
 function preview({ versions }) {
   const all = versions ?? [];
   const [kept, shrunk, deleted] = Object.keys(TONES).map((action) => all.filter((decision) => decision.action === action).length);
-  const shown = all.length > PREVIEW_ROWS ? all.filter(({ action }) => action !== 'keep') : all;
+  const waiting = all.filter((decision) => decision.blocked).length;
+  const shown = all.length > PREVIEW_ROWS ? all.filter(({ action, blocked }) => action !== 'keep' || blocked) : all;
   return h('div.stack', {},
     notice(deleted ? 'warn' : 'info', `Keeps ${kept}, shrinks ${shrunk} and deletes ${count(deleted, 'version')}`),
+    waiting > 0 && notice('warn', `Blocked for ${count(waiting, 'version')}`, 'The policy shrinks or deletes them once the reason below ends.'),
     shown.length > 0 && h('div.picker', {}, table('Preview', ['Version', 'Action', 'Reason'], shown.slice(0, PREVIEW_ROWS)
       .map(({ version, action, reason }) => [version, badge(TONES[action], action), prose(reason)]))),
     all.length > PREVIEW_ROWS && detail(`The list has only the newest ${PREVIEW_ROWS} versions that change.`));
