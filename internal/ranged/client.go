@@ -83,11 +83,20 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 func transport(conf *tls.Config, stall, connect time.Duration) *http.Transport {
 	d := &net.Dialer{Timeout: connect, KeepAlive: 15 * time.Second, Control: allowed}
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		// On Windows, the dialer replaces 0.0.0.0 with a loopback address before it calls Control.
+		if _, err := netip.ParseAddrPort(address); err == nil {
+			if err := allowed(network, address, nil); err != nil {
+				return nil, err
+			}
+		}
+		return d.DialContext(ctx, network, address)
+	}
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
-		DialContext:            d.DialContext,
+		DialContext:            dial,
 		DialTLSContext:         bulk.TLS(d.DialContext, conf, connect),
 		Protocols:              protocols,
 		TLSClientConfig:        conf, // behind a proxy
