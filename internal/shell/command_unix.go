@@ -9,7 +9,7 @@ import (
 )
 
 // Command runs script with bash, or with sh where there is none. When ctx ends, its process group is killed.
-func Command(ctx context.Context, script string) *exec.Cmd {
+func Command(ctx context.Context, script string) *Cmd {
 	program, err := exec.LookPath("bash")
 	if err != nil {
 		program = "/bin/sh"
@@ -17,5 +17,5 @@ func Command(ctx context.Context, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, "-c", script)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without a terminal, a prompt fails instead of hanging
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	return cmd
+	return &Cmd{Cmd: cmd}
 }

@@ -1,2 +1,0 @@
-// Package shell runs command lines with the operating system's shell.
-package shell
