@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"loggia/internal/printable"
+	"loggia/internal/terminal"
 )
 
 // bar is one line of progress.
@@ -45,7 +46,7 @@ const (
 
 func newBoard(out io.Writer) *board {
 	b := &board{out: out, width: 100, stop: make(chan struct{}), ended: make(chan struct{})}
-	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) && terminal.EnableEscapes(f) {
 		b.tty = true
 		if w, h, err := term.GetSize(int(f.Fd())); err == nil && w > 40 {
 			b.width, b.height = w, h

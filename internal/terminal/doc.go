@@ -1,0 +1,2 @@
+// Package terminal prepares a terminal for escape sequences.
+package terminal
