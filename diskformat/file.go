@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"syscall"
+
+	"loggia/internal/hostfs"
 )
 
 // file is an open image file as a Source. It is never written and its offset is never relied on.
@@ -51,7 +53,7 @@ func newFile(f *os.File) (*file, error) {
 	if err := checkKind(fi); err != nil {
 		return nil, err
 	}
-	size, err := f.Seek(0, io.SeekEnd) // a block device's Stat gives no length
+	size, err := hostfs.Size(f)
 	if err != nil {
 		return nil, fmt.Errorf("get file size: %w", err)
 	}

@@ -2,22 +2,9 @@ package diskformat
 
 import (
 	"errors"
-	"os"
-	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
-
-// stampOf takes what the kernel said of a file.
-func stampOf(fi os.FileInfo) Stamp {
-	s := Stamp{Size: fi.Size(), Modified: fi.ModTime().UTC()}
-	if st, ok := fi.Sys().(*syscall.Stat_t); ok {
-		s.Device, s.Inode = uint64(st.Dev), st.Ino
-		s.Changed = time.Unix(st.Ctim.Unix()).UTC()
-	}
-	return s
-}
 
 // nextData asks the file system for the first run of data at or after off. The file's offset,
 // which SEEK_DATA moves, is used by nobody.

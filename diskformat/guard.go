@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"loggia/internal/hostfs"
 )
 
 // Guard says whether a file is still as it was when Watch looked at it. Begin to watch before the
@@ -23,7 +25,7 @@ type Stamp struct {
 	Inode    uint64
 	Size     int64     // in bytes; 0 for a block device
 	Modified time.Time // of the bytes, in UTC
-	Changed  time.Time // of the bytes or of what else Stat returns, in UTC
+	Changed  time.Time // of the bytes or of what else Stat returns, in UTC; zero if the file system does not record it
 }
 
 // Watch takes the stamp of the image at path; what Open would not take for its kind is
@@ -63,7 +65,11 @@ func stampAt(path string) (Stamp, error) {
 	if err := checkKind(fi); err != nil {
 		return Stamp{}, err
 	}
-	return stampOf(fi), nil
+	id, err := hostfs.Identify(path, fi)
+	if err != nil {
+		return Stamp{}, err
+	}
+	return Stamp{Device: id.Device, Inode: id.Inode, Size: fi.Size(), Modified: fi.ModTime().UTC(), Changed: id.Changed}, nil
 }
 
 // compare names the first field in which now differs.

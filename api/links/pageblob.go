@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/hostfs"
 )
 
 const (
@@ -118,14 +118,11 @@ func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *admi
 		return err
 	}
 	defer slot.Release()
-	spool, err := os.CreateTemp(b.TempDir, "pages-")
+	spool, err := hostfs.CreateUnlinked(b.TempDir, "pages-")
 	if err != nil {
 		return err
 	}
 	defer spool.Close()
-	if err := os.Remove(spool.Name()); err != nil {
-		return err
-	}
 	if _, err := io.Copy(spool, respond.Body(w, r, maxPageWrite)); errors.Is(err, io.ErrUnexpectedEOF) {
 		return blobErrorf(http.StatusBadRequest, "InvalidInput", "the request body is incomplete")
 	} else if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -98,12 +99,14 @@ func (c bundleCommands) extract(ctx context.Context, file string, o extractOptio
 		return usageError{fmt.Errorf("--format %s: the bundle holds an application, whose files are not disks", o.as.format)}
 	}
 	var seed transfer.Source
+	var closeSeed func()
 	if o.seed != "" {
 		older, err := c.openSeed(ctx, b, d, o)
 		if err != nil {
 			return fmt.Errorf("--seed: %w", err)
 		}
-		defer older.Close()
+		closeSeed = sync.OnceFunc(func() { older.Close() })
+		defer closeSeed()
 		if seed = older; d.Base == nil {
 			c.warn("the bundle holds the whole disk, so --seed is not used")
 		}
@@ -114,6 +117,7 @@ func (c bundleCommands) extract(ctx context.Context, file string, o extractOptio
 		opts := pull.Options{Root: d.Root, Out: o.out, TempDir: tempDir, NoSync: o.noSync, Progress: func(p pull.Progress) {
 			progress.set(bar{name: "extract", done: p.Done(), total: p.Total})
 		}}
+		opts.SeedDone = closeSeed
 		o.as.apply(&opts, v1.Version{Published: b.Published}, d.Root)
 		p, err := run(ctx, disk, opts)
 		if progress.close(); err == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -176,6 +177,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 		return fmt.Errorf("root of the disk: %w", err)
 	}
 	var older *localimage.Disk
+	var closeSeed func()
 	if q.seed != "" {
 		if isDevice(q.seed) { // it may hold anything, such as a stale partition table
 			q.seedFlags.asIs = true
@@ -184,7 +186,8 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 		if err != nil {
 			return fmt.Errorf("--seed: %w", err)
 		}
-		defer s.Close()
+		closeSeed = sync.OnceFunc(func() { s.Close() })
+		defer closeSeed()
 		if err := q.as.checkOverwrite(q.out, q.seed, s); err != nil {
 			return err
 		}
@@ -200,7 +203,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 		b.set(shown)
 	}}
 	if older != nil {
-		opts.Seed, opts.Known = older, localimage.KnownChunks(older.CacheKey())
+		opts.Seed, opts.SeedDone, opts.Known = older, closeSeed, localimage.KnownChunks(older.CacheKey())
 	}
 	q.as.apply(&opts, v, root)
 	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/term"
 
+	"loggia/internal/hostfs"
 	"loggia/transfer/pull"
 )
 
@@ -22,7 +23,12 @@ func (c pullCommands) pullToStdout(ctx context.Context, src pull.Source, o pull.
 	if o.Seed == nil && o.Layout == nil && o.Repack == nil {
 		return pull.Stream(ctx, src, c.out, o)
 	}
-	f, p, err := pullUnlinked(ctx, src, o)
+	dir, err := os.MkdirTemp("", "loggia-pull-")
+	if err != nil {
+		return pull.Progress{}, err
+	}
+	defer os.RemoveAll(dir)
+	f, p, err := pullUnlinked(ctx, src, o, dir)
 	if err != nil {
 		return p, err
 	}
@@ -36,18 +42,14 @@ func (c pullCommands) pullToStdout(ctx context.Context, src pull.Source, o pull.
 	return p, errors.Join(err, ctx.Err())
 }
 
-// pullUnlinked returns a file without a name, so that a broken pipe leaves nothing behind.
-func pullUnlinked(ctx context.Context, src pull.Source, o pull.Options) (*os.File, pull.Progress, error) {
-	dir, err := os.MkdirTemp("", "loggia-pull-")
-	if err != nil {
-		return nil, pull.Progress{}, err
-	}
-	defer os.RemoveAll(dir)
+// pullUnlinked pulls into dir and returns a file without a name, so that a broken pipe leaves nothing behind.
+func pullUnlinked(ctx context.Context, src pull.Source, o pull.Options, dir string) (*os.File, pull.Progress, error) {
 	o.Out, o.NoSync = filepath.Join(dir, "disk"), true
 	p, err := pull.Run(ctx, src, o)
 	if err != nil {
 		return nil, p, err
 	}
-	f, err := os.Open(o.Out)
+	f, err := hostfs.OpenFile(o.Out, os.O_RDONLY, 0)
+	_ = os.RemoveAll(dir) // Windows may keep the directory until f is closed
 	return f, p, err
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+
+	"loggia/internal/hostfs"
 )
 
 // Write replaces the file at path by data with the given mode (whatever the umask says). When it
@@ -47,7 +49,7 @@ func replace(path string, mode fs.FileMode, write func(io.Writer) error, end fun
 	}
 	err = errors.Join(fill(f, mode, write), end(f))
 	if err == nil {
-		err = os.Rename(f.Name(), path)
+		err = hostfs.Rename(f.Name(), path)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, errors.Join(err, ignoreAbsent(os.Remove(f.Name()))))

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"testing"
 )
@@ -21,7 +22,7 @@ func TestWriteReplacesWithMode(t *testing.T) {
 			t.Fatalf("got %q, %v; want %q", got, err, want)
 		}
 		st, err := os.Stat(path)
-		if err != nil || st.Mode().Perm() != 0o600 {
+		if err != nil || st.Mode().Perm() != 0o600 && runtime.GOOS != "windows" {
 			t.Fatalf("mode %v, %v; want 0600", st.Mode(), err)
 		}
 	}

@@ -1,4 +1,4 @@
-// Package hostfs has the file operations that differ between Unix and Windows.
+// Package hostfs has the file operations that differ between Linux, macOS and Windows.
 package hostfs
 
 import (
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"time"
 )
 
 // Space describes a file system.
@@ -15,7 +16,14 @@ type Space struct {
 	OutOfInodes bool
 }
 
-// CreateUnlinked creates a file that disappears when it is closed. An empty dir means the temporary directory.
+// Identity tells a file from another one with the same name, size and modification time.
+type Identity struct {
+	Device, Inode uint64
+	Changed       time.Time // of the content or the attributes, in UTC; zero if the file system does not record it
+}
+
+// CreateUnlinked creates a temporary file that disappears when it is closed or the process ends. An empty dir means
+// the temporary directory. Use it instead of os.CreateTemp and os.Remove, which fails for an open file on Windows.
 func CreateUnlinked(dir, prefix string) (*os.File, error) {
 	path := filepath.Join(cmp.Or(dir, os.TempDir()), prefix+rand.Text())
 	f, err := OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)

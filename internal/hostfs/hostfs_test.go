@@ -31,3 +31,18 @@ func TestMissingDirectory(t *testing.T) {
 		t.Errorf("SpaceOf: %v; CreateUnlinked: %v", err, createErr)
 	}
 }
+
+func TestSizeOfASparseFile(t *testing.T) {
+	f, err := CreateUnlinked(t.TempDir(), "spool-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	MakeSparse(f)
+	if err := errors.Join(f.Truncate(1<<20), Sync(f)); err != nil {
+		t.Fatal(err)
+	}
+	if size, err := Size(f); err != nil || size != 1<<20 {
+		t.Errorf("got %d, %v", size, err)
+	}
+}

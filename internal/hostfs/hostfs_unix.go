@@ -3,12 +3,16 @@
 package hostfs
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
+
+// TempDirVariable is the environment variable that sets the temporary directory.
+const TempDirVariable = "TMPDIR"
 
 // SpaceOf describes the file system that holds dir.
 func SpaceOf(dir string) (Space, error) {
@@ -39,3 +43,18 @@ func Owner(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) 
 
 // Exposed reports whether a file's mode gives other users access.
 func Exposed(info fs.FileInfo) bool { return info.Mode().Perm()&0o077 != 0 }
+
+// Rename is os.Rename.
+func Rename(from, to string) error { return os.Rename(from, to) }
+
+// MakeSparse does nothing: every file can have holes.
+func MakeSparse(*os.File) {}
+
+// IsFull reports whether err means that a file system or a quota is full.
+func IsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
+
+// Identify returns the identity of the file at path, given the result of os.Stat.
+func Identify(_ string, info fs.FileInfo) (Identity, error) {
+	st := info.Sys().(*syscall.Stat_t)
+	return Identity{Device: uint64(st.Dev), Inode: st.Ino, Changed: changeTime(st).UTC()}, nil
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
+	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
 	"loggia/transfer/idset"
@@ -46,11 +47,10 @@ func NewScratch(dir string) (_ *Scratch, err error) {
 	if s.decoder, err = codec.NewDecoder(concurrency); err != nil {
 		return nil, err
 	}
-	if s.file, err = os.CreateTemp(dir, ".bundle-*"); err != nil {
+	if s.file, err = hostfs.CreateUnlinked(dir, ".bundle-"); err != nil {
 		s.decoder.Close()
 		return nil, err
 	}
-	_ = os.Remove(s.file.Name()) // Windows allows this only after Close
 	s.ids = idset.New(dir, 0)
 	return s, nil
 }
@@ -58,9 +58,7 @@ func NewScratch(dir string) (_ *Scratch, err error) {
 // Close frees the storage. Nothing that uses it may be running.
 func (s *Scratch) Close() error {
 	s.decoder.Close()
-	err := errors.Join(s.ids.Close(), s.file.Close())
-	_ = os.Remove(s.file.Name())
-	return err
+	return errors.Join(s.ids.Close(), s.file.Close())
 }
 
 // append stores b in the file and returns its offset.

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"loggia/internal/digest"
+	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 	"loggia/transfer/idmap"
 )
@@ -71,12 +72,8 @@ type runWriter struct {
 }
 
 func newRunWriter(dir string) (*runWriter, error) {
-	f, err := os.CreateTemp(dir, ".idset-*")
+	f, err := hostfs.CreateUnlinked(dir, ".idset-")
 	if err != nil {
-		return nil, fmt.Errorf("spill id set: %w", err)
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		f.Close()
 		return nil, fmt.Errorf("spill id set: %w", err)
 	}
 	return &runWriter{run: &run{f: f}, w: bufio.NewWriterSize(f, 256<<10)}, nil

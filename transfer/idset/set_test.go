@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"os"
+	"runtime"
 	"sync"
 	"testing"
 
@@ -96,6 +97,9 @@ func TestLeavesNoFiles(t *testing.T) {
 		if err := s.Add(idOf(n), n); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if runtime.GOOS == "windows" { // a deleted file may stay listed while it is open
+		s.Close()
 	}
 	names, err := os.ReadDir(dir)
 	if err != nil || len(names) != 0 {

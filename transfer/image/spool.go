@@ -2,12 +2,10 @@ package image
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
-	"syscall"
 
 	"loggia/diskformat"
 	"loggia/internal/hostfs"
@@ -73,6 +71,7 @@ func (l *loader) spool(r io.Reader) (*scratch, error) {
 		return nil, fmt.Errorf("create scratch file: %w", err)
 	}
 	l.image.files = append(l.image.files, f)
+	hostfs.MakeSparse(f)
 	s, buf := &scratch{file: f}, make([]byte, batch)
 	for {
 		n, readErr := fill(r, buf)
@@ -89,7 +88,7 @@ func (l *loader) spool(r io.Reader) (*scratch, error) {
 }
 
 func scratchError(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if hostfs.IsFull(err) {
 		return fmt.Errorf("%w: %w", ErrNoRoom, err)
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"slices"
 
 	"loggia/internal/digest"
+	"loggia/internal/hostfs"
 	"loggia/transfer/pack"
 )
 
@@ -238,12 +238,9 @@ func (s *spool) write(b []byte) error {
 }
 
 func (s *spool) open() error {
-	f, err := os.CreateTemp(s.dir, ".spool-*")
+	f, err := hostfs.CreateUnlinked(s.dir, ".spool-")
 	if err != nil {
 		return err
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		return errors.Join(err, f.Close())
 	}
 	s.f, s.w = f, bufio.NewWriterSize(f, 64<<10)
 	return nil

@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -38,7 +40,7 @@ type output struct {
 
 // openOutput opens what to write. The unfinished file's name is made of the root, so that an earlier
 // pull of the same content is found again.
-func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout) (*output, error) {
+func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout, sparse bool) (*output, error) {
 	o := &output{name: name, layout: layout}
 	st, err := os.Stat(name)
 	switch {
@@ -70,7 +72,17 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 		prefix += "." + layout.Name()
 	}
 	o.partial = prefix + ".partial"
-	return o, o.openPartial(size)
+	return o, o.openPartial(size, sparse)
+}
+
+// minSparseSaving is the least number of bytes that the sparse attribute must save.
+const minSparseSaving = 64 << 20
+
+// wantSparse reports whether an output with that many bytes of holes gets the sparse attribute on Windows. Hyper-V and
+// Mount-DiskImage refuse files that have it, so it is only for raw disks.
+func wantSparse(name string, layout diskformat.Layout, holes int64) bool {
+	mountable := slices.Contains([]string{".iso", ".vhd", ".vhdx"}, strings.ToLower(filepath.Ext(name)))
+	return layout == nil && !mountable && holes >= minSparseSaving
 }
 
 // pointed follows links to a file that is still to be made.
@@ -110,7 +122,7 @@ func usualMode(dir string) (fs.FileMode, error) {
 const ownMode = 0o600
 
 // openPartial opens the unfinished file, which one pull at a time may write: until it has its name it is locked.
-func (o *output) openPartial(size int64) error {
+func (o *output) openPartial(size int64, sparse bool) error {
 	if st, err := os.Lstat(o.partial); err == nil && !st.Mode().IsRegular() {
 		return fmt.Errorf("unfinished output %s is not a regular file", o.partial)
 	}
@@ -125,6 +137,9 @@ func (o *output) openPartial(size int64) error {
 	if err == nil {
 		o.file, o.used = f, st.Size() > 0
 		err = f.Chmod(ownMode)
+	}
+	if err == nil && sparse {
+		hostfs.MakeSparse(f)
 	}
 	if err == nil && o.layout == nil { // with a layout the length is known at the end
 		err = f.Truncate(size)
@@ -145,7 +160,9 @@ func openOwn(name string) (*os.File, error) {
 		return nil, err
 	}
 	if _, err = locked(f, name); err == nil || errors.Is(err, errNoLocks) {
-		err = f.Chmod(ownMode)
+		if err = f.Chmod(ownMode); err != nil && runtime.GOOS == "windows" { // it needs a handle with write access
+			err = os.Chmod(name, ownMode)
+		}
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, err
@@ -182,7 +199,7 @@ func openDevice(name string, size int64) (*output, error) {
 	if err != nil {
 		return nil, fmt.Errorf("output: %w", err)
 	}
-	end, err := f.Seek(0, io.SeekEnd)
+	end, err := hostfs.Size(f)
 	if err == nil && end < size {
 		err = fmt.Errorf("%w: a device of %d bytes is smaller than the disk of %d", ErrOutput, end, size)
 	}
@@ -393,9 +410,9 @@ func (o *output) tidy() {
 // take gives the file that was written its name.
 func (o *output) take() error {
 	if o.packed == "" {
-		return os.Rename(o.partial, o.name)
+		return hostfs.Rename(o.partial, o.name)
 	}
-	if err := os.Rename(o.packed, o.name); err != nil {
+	if err := hostfs.Rename(o.packed, o.name); err != nil {
 		return err
 	}
 	return os.Remove(o.partial)

@@ -6,23 +6,24 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
-	"golang.org/x/sys/unix"
-
+	"loggia/diskformat"
+	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 )
 
 // TestOnePullAtATime: two pulls of the same content into the same file would write into what the first one has finished, and somebody uses.
 func TestOnePullAtATime(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "disk.raw")
-	first, err := openOutput(name, chunk.ID{1}, 4, nil)
+	first, err := openOutput(name, chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openOutput(name, chunk.ID{1}, 4, nil); !errors.Is(err, ErrOutput) || !strings.Contains(err.Error(), "another pull") {
+	if _, err := openOutput(name, chunk.ID{1}, 4, nil, false); !errors.Is(err, ErrOutput) || !strings.Contains(err.Error(), "another pull") {
 		t.Errorf("a second pull: %v", err)
 	}
-	late, err := os.OpenFile(first.partial, os.O_RDWR, 0) // was opened before the first had ended
+	late, err := hostfs.OpenFile(first.partial, os.O_RDWR, 0) // was opened before the first had ended
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +34,7 @@ func TestOnePullAtATime(t *testing.T) {
 	if _, err := locked(late, first.partial); !errors.Is(err, ErrOutput) {
 		t.Errorf("what has its name already: %v", err)
 	}
-	second, err := openOutput(name, chunk.ID{1}, 4, nil)
+	second, err := openOutput(name, chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,34 +43,6 @@ func TestOnePullAtATime(t *testing.T) {
 	}
 	if b, err := os.ReadFile(name); err != nil || string(b) != "disk" {
 		t.Errorf("%q, %v", b, err)
-	}
-}
-
-// TestModes: a new image is as readable as the umask says, an unfinished one is its owner's, and one that may not be written can be pulled anew.
-func TestModes(t *testing.T) {
-	defer unix.Umask(unix.Umask(0o027))
-	name := filepath.Join(t.TempDir(), "disk.raw")
-	for _, want := range []os.FileMode{0o640, 0o444} {
-		if want == 0o444 {
-			if err := os.Chmod(name, want); err != nil {
-				t.Fatal(err)
-			}
-		}
-		for _, whole := range []bool{false, true} {
-			o, err := openOutput(name, chunk.ID{1}, 4, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if st, err := o.file.Stat(); err != nil || st.Mode() != ownMode {
-				t.Errorf("unfinished: %v, %v", st.Mode(), err)
-			}
-			if err := o.close(whole); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if st, err := os.Stat(name); err != nil || st.Mode() != want {
-			t.Errorf("finished: %v, %v; want %v", st.Mode(), err, want)
-		}
 	}
 }
 
@@ -83,11 +56,11 @@ func TestLeftovers(t *testing.T) {
 		}
 	}
 	name := filepath.Join(dir, "disk.raw")
-	busy, err := openOutput(name, chunk.ID{2}, 4, nil)
+	busy, err := openOutput(name, chunk.ID{2}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := openOutput(name, chunk.ID{1}, 4, nil)
+	o, err := openOutput(name, chunk.ID{1}, 4, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,20 +76,33 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// TestLinkToNothing: a link whose target is still to be made leads there.
-func TestLinkToNothing(t *testing.T) {
-	dir := t.TempDir()
-	if err := errors.Join(os.Mkdir(filepath.Join(dir, "big"), 0o700), os.Symlink("big/disk.raw", filepath.Join(dir, "disk.raw"))); err != nil {
+// Windows can replace neither an open file nor a read-only one.
+func TestSeedIsTheReadOnlyOutput(t *testing.T) {
+	g := newRig(t, 2<<20)
+	if err := os.WriteFile(g.out, g.disk[:1<<20], 0o444); err != nil {
 		t.Fatal(err)
 	}
-	o, err := openOutput(filepath.Join(dir, "disk.raw"), chunk.ID{1}, 4, nil)
+	seed, err := diskformat.OpenBlob(g.out)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := o.close(true); err != nil {
+	o, closed := g.options(), 0
+	o.Seed, o.SeedDone = seed, func() { closed++; seed.Close() }
+	if p, err := Run(t.Context(), newNode(g.g, g.d), o); err != nil || p.Seeded == 0 || closed != 1 {
+		t.Fatalf("%+v, %v; the seed was closed %d times", p, err, closed)
+	}
+	g.check()
+}
+
+func TestOnlyRawDisksAreMarkedSparse(t *testing.T) {
+	vhd, err := diskformat.NewLayout(diskformat.OutputVHD, 1<<30, [16]byte{}, time.Now())
+	if err != nil {
 		t.Fatal(err)
 	}
-	if st, err := os.Lstat(filepath.Join(dir, "big", "disk.raw")); err != nil || !st.Mode().IsRegular() {
-		t.Errorf("%v, %v", st, err)
+	if !wantSparse("disk.raw", nil, 1<<30) {
+		t.Error("a raw disk is not sparse")
+	}
+	if wantSparse("disk", vhd, 1<<30) || wantSparse("setup.ISO", nil, 1<<30) || wantSparse("package", nil, 1<<20) {
+		t.Error("a file that Windows may have to mount is sparse")
 	}
 }

@@ -64,6 +64,9 @@ type Options struct {
 	Root chunk.ID // identity of the content
 	Out  string   // file, replaced as a whole when all is there; or a block device, written in place
 	Seed SeedSource
+	// SeedDone, if set, is called after the last read of Seed and of the Source, and before Out is replaced. If either
+	// reads Out, close it here: Windows cannot replace an open file. A pull that fails may not call it.
+	SeedDone func()
 	// Known, where it is set, says what Seed holds, so that it need not be read and cut to find that out. What is taken by it
 	// is hashed all the same; of a Known that fails nothing is taken, and Seed is cut.
 	Known KnownChunks
@@ -167,7 +170,8 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if p.out, err = openOutput(p.o.Out, p.o.Root, p.root.Length, layout); err != nil {
+	sparse := wantSparse(p.o.Out, layout, p.root.Length-p.root.Data)
+	if p.out, err = openOutput(p.o.Out, p.o.Root, p.root.Length, layout, sparse); err != nil {
 		return err
 	}
 	p.out.settler.off = p.o.NoSync && p.out.name != ""
@@ -175,8 +179,14 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if p.o.Repack != nil && p.out.name == "" {
 		return fmt.Errorf("output %s: %w", p.o.Out, errInPlace)
 	}
-	if err := p.fill(ctx, cancel, stream); err != nil || p.o.Repack == nil {
+	if err := p.fill(ctx, cancel, stream); err != nil {
 		return err
+	}
+	if p.o.SeedDone != nil {
+		p.o.SeedDone()
+	}
+	if p.o.Repack == nil {
+		return nil
 	}
 	return p.out.repack(whole, p.o.Repack)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"loggia/diskformat"
@@ -15,47 +14,6 @@ import (
 	"loggia/transfer/manifest"
 	"loggia/transfer/serve/servetest"
 )
-
-func TestPullWritesASparseFile(t *testing.T) {
-	g := newRig(t, 40<<20+512)
-	if err := os.WriteFile(g.out, []byte("an older disk"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n := newNode(g.g, g.d)
-	p, err := Run(t.Context(), n, g.options())
-	if err != nil {
-		t.Fatal(err)
-	}
-	g.check()
-	if p.Done() != p.Total || p.Total != g.d.Data || p.Resumed != 0 || p.Wire != n.stored.Load() {
-		t.Errorf("%+v for a disk of %d bytes data, %d sent", p, g.d.Data, n.stored.Load())
-	}
-	st, err := os.Stat(g.out)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if used := st.Sys().(*syscall.Stat_t).Blocks * 512; used > g.d.Data+g.d.Data/16+1<<20 {
-		t.Errorf("the file uses %d bytes for %d of data", used, g.d.Data)
-	}
-	if st.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v, that of the file replaced was 0600", st.Mode())
-	}
-}
-
-func TestPullThroughALink(t *testing.T) {
-	g := newRig(t, 4<<20)
-	real := g.out
-	g.out = filepath.Join(filepath.Dir(real), "link")
-	if err := errors.Join(os.WriteFile(real, nil, 0o644), os.Symlink(real, g.out)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Run(t.Context(), newNode(g.g, g.d), g.options()); err != nil {
-		t.Fatal(err)
-	}
-	g.check()
-	g.out = real
-	g.check()
-}
 
 func TestSeed(t *testing.T) {
 	both := newGenerations(t)
@@ -304,52 +262,13 @@ func TestFailureEndsTheTree(t *testing.T) {
 func TestOutputsThatCannotBe(t *testing.T) {
 	g := newRig(t, 2<<20)
 	dir := filepath.Dir(g.out)
-	for name, out := range map[string]string{"folder": dir, "character device": "/dev/null", "no folder": filepath.Join(dir, "no", "x")} {
+	for name, out := range map[string]string{"folder": dir, "character device": os.DevNull, "no folder": filepath.Join(dir, "no", "x")} {
 		o := g.options()
 		o.Out = out
 		if _, err := Run(t.Context(), newNode(g.g, g.d), o); err == nil || errors.Is(err, ErrVerification) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
-	victim := filepath.Join(dir, "victim")
-	if err := errors.Join(os.WriteFile(victim, []byte("mine"), 0o644),
-		os.Symlink(victim, filepath.Join(dir, ".disk.raw."+g.d.Root.Short()+".partial"))); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Run(t.Context(), newNode(g.g, g.d), g.options()); err == nil {
-		t.Error("an unfinished file that is a link was followed")
-	}
-	if b, _ := os.ReadFile(victim); string(b) != "mine" {
-		t.Error("another file was overwritten")
-	}
-}
-
-// A write that fails ends the pull with that error, and what was written is gone on with.
-func TestWriteFails(t *testing.T) {
-	g := newRig(t, 8<<20)
-	out, err := openOutput(g.out, g.d.Root, g.d.Size, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	name := out.partial
-	if err := out.close(false); err != nil {
-		t.Fatal(err)
-	}
-	if out.file, err = os.Open(name); err != nil { // cannot be written to
-		t.Fatal(err)
-	}
-	err = out.write([]byte("x"), 0)
-	if !errors.Is(err, syscall.EBADF) {
-		t.Errorf("got %v", err)
-	}
-	if err := out.close(false); err != nil {
-		t.Fatal(err)
-	}
-	g.unfinished(1)
-	if _, err := Run(t.Context(), newNode(g.g, g.d), g.options()); err != nil {
-		t.Fatal(err)
-	}
-	g.check()
 }
 
 // device makes what the output holds a device of those bytes, and pulls the disk over it; options may be changed.

@@ -3,6 +3,8 @@ package pull
 import (
 	"os"
 	"sync"
+
+	"loggia/internal/hostfs"
 )
 
 // settleSize is how many bytes are written before the disk is made to keep them. Left to itself the kernel holds them back until the
@@ -36,7 +38,7 @@ func (s *settler) wrote(f *os.File, n int) {
 }
 
 func (s *settler) settle(f *os.File) {
-	err := f.Sync()
+	err := hostfs.Sync(f)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err == nil {
@@ -51,7 +53,7 @@ func (s *settler) end(f *os.File) error {
 		return nil
 	}
 	s.work.Wait()
-	err := f.Sync()
+	err := hostfs.Sync(f)
 	if s.err != nil {
 		return s.err
 	}

@@ -19,12 +19,15 @@ import (
 // newFile is a puller with an empty output of that many bytes.
 func newFile(t *testing.T, size int64) *puller {
 	t.Helper()
-	out, err := openOutput(filepath.Join(t.TempDir(), "disk.raw"), chunk.ID{1}, size, nil)
+	out, err := openOutput(filepath.Join(t.TempDir(), "disk.raw"), chunk.ID{1}, size, nil, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := &puller{out: out, done: idset.New(t.TempDir(), idsInMemory)}
-	t.Cleanup(func() { p.done.Close() })
+	t.Cleanup(func() {
+		p.done.Close()
+		out.file.Close()
+	})
 	return p
 }
 

@@ -4,11 +4,11 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 )
@@ -24,12 +24,9 @@ type spool struct {
 }
 
 func newSpool(dir string, stream streamed) (*spool, error) {
-	f, err := os.CreateTemp(dir, ".manifest-*")
+	f, err := hostfs.CreateUnlinked(dir, ".manifest-")
 	if err != nil {
 		return nil, fmt.Errorf("cache manifest: %w", err)
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(err, f.Close())
 	}
 	return &spool{file: f, w: bufio.NewWriterSize(f, 64<<10), stream: stream}, nil
 }

@@ -3,7 +3,6 @@ package replicate
 import (
 	"bufio"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"loggia/internal/digest"
+	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 )
@@ -65,12 +65,9 @@ type plan struct {
 const planMemory = 4 << 20
 
 func newPlan(dir string) (*plan, error) {
-	f, err := os.CreateTemp(dir, "plan-*")
+	f, err := hostfs.CreateUnlinked(dir, "plan-")
 	if err != nil {
 		return nil, fmt.Errorf("plan replication: %w", err)
-	}
-	if err := os.Remove(f.Name()); err != nil {
-		return nil, errors.Join(err, f.Close())
 	}
 	return &plan{file: f}, nil
 }

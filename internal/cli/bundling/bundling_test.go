@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -162,7 +163,7 @@ func TestWriteFileKeepsTheOldFileUntilItSucceeds(t *testing.T) {
 			return c.err
 		})
 		got, files, mode := must(os.ReadFile(path)), must(os.ReadDir(dir)), must(os.Stat(path)).Mode()
-		if !errors.Is(err, c.err) || string(got) != "complete" || len(files) != 1 || mode != 0o600 {
+		if !errors.Is(err, c.err) || string(got) != "complete" || len(files) != 1 || mode != 0o600 && runtime.GOOS != "windows" {
 			t.Errorf("%s: %v left %q with mode %v among %v", c.text, err, got, mode, files)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"loggia/internal/atomicfile"
 	"loggia/internal/cli/clierr"
+	"loggia/internal/hostfs"
 )
 
 // WriteFile creates or replaces a file, which appears only once it is complete. A named pipe or a tape is written in
@@ -45,7 +46,7 @@ func WriteFile(path string, private bool, write func(io.Writer) error) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(temporary, path)
+		err = hostfs.Rename(temporary, path)
 	}
 	if err != nil {
 		return errors.Join(err, os.Remove(temporary))

@@ -3,6 +3,7 @@ package contexts
 import (
 	"errors"
 	"os"
+	"runtime"
 	"testing"
 
 	"loggia/gallery"
@@ -11,6 +12,7 @@ import (
 
 func TestLifecycle(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
+	t.Setenv("APPDATA", t.TempDir())
 	t.Setenv("XDG_CONFIG_HOME", "")
 	expect := func(got, want error, current string) {
 		t.Helper()
@@ -29,7 +31,7 @@ func TestLifecycle(t *testing.T) {
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Read(); err == nil {
-		t.Error("a file that other users can read was accepted")
+	if _, err := Read(); (err == nil) != (runtime.GOOS == "windows") { // Windows has ACLs instead of modes
+		t.Errorf("a file that other users can read: %v", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 
 	"loggia/diskformat"
+	"loggia/internal/hostfs"
 	"loggia/transfer/codec"
 	"loggia/transfer/image"
 )
@@ -86,7 +87,7 @@ func Open(ctx context.Context, path string, o image.Options) ([]Disk, error) {
 	o.Zstd = dec
 	img, err := loadImage(ctx, path, o)
 	if errors.Is(err, image.ErrNoRoom) {
-		err = fmt.Errorf("%w; set TMPDIR to a directory with more space", err)
+		err = fmt.Errorf("%w; set %s to a directory with more space", err, hostfs.TempDirVariable)
 	}
 	if err != nil {
 		return nil, err

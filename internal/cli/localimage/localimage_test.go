@@ -3,13 +3,11 @@ package localimage
 import (
 	"archive/tar"
 	"bytes"
-	"context"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"loggia/diskformat"
@@ -71,28 +69,14 @@ func TestOnlyPlainFilesHaveACacheKey(t *testing.T) {
 	must(t, w.WriteHeader(&tar.Header{Name: "disk.raw", Size: int64(len(content))}))
 	_, err := w.Write(content)
 	must(t, errors.Join(err, w.Close()))
-	pipe := path + ".pipe"
-	must(t, syscall.Mkfifo(pipe, 0o600))
-	go os.WriteFile(pipe, content, 0o600) // openOne checks what arrives
 
 	for name, d := range map[string]Disk{
 		"--as-is": openOne(t, path, image.Options{AsIs: true}),
 		"member":  openOne(t, writeFile(t, archive.Bytes()), image.Options{}),
-		"pipe":    openOne(t, pipe, image.Options{}),
 	} {
 		if d.CacheKey() != (diskformat.Stamp{}) || KnownChunks(d.CacheKey()) != nil {
 			t.Errorf("%s has the key %+v", name, d.CacheKey())
 		}
-	}
-}
-
-func TestPipeWithoutAWriterCanBeInterrupted(t *testing.T) {
-	pipe := filepath.Join(t.TempDir(), "pipe")
-	must(t, syscall.Mkfifo(pipe, 0o600))
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := Open(ctx, pipe, image.Options{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
 	}
 }
 

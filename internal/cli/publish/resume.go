@@ -19,7 +19,7 @@ import (
 // went on would mix what it held then with what it holds now.
 func uploadFile(s Source, target string) (string, error) {
 	stamp := s.Disk.Stamp()
-	if stamp.Size == 0 {
+	if stamp.Size == 0 || stamp.Changed.IsZero() { // without a change time, another file can have the same stamp
 		return "", nil
 	}
 	dir, err := userdir.State()

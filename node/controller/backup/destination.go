@@ -9,6 +9,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/s3"
 	"loggia/internal/atomicfile"
+	"loggia/internal/hostfs"
 	"loggia/node/config"
 )
 
@@ -67,11 +68,10 @@ func (b bucket) list(ctx context.Context) (names []string, err error) {
 
 // write spools the backup to a file, since S3 needs its size in advance.
 func (b bucket) write(ctx context.Context, name string, fill func(io.Writer) error) error {
-	spool, err := os.CreateTemp(b.tempDir, "backup-")
+	spool, err := hostfs.CreateUnlinked(b.tempDir, "backup-")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(spool.Name())
 	defer spool.Close()
 	if err := fill(spool); err != nil {
 		return err

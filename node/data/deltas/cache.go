@@ -4,11 +4,11 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
-	"errors"
 	"os"
 	"sync"
 
 	"loggia/internal/digest"
+	"loggia/internal/hostfs"
 )
 
 // minEntrySpace is the least space that an entry takes in the file. It bounds the number of entries, and so the memory
@@ -48,11 +48,8 @@ func newCache(dir string, size int64) (*cache, error) {
 	if c.aead, err = cipher.NewGCMWithRandomNonce(block); err != nil {
 		return nil, err
 	}
-	if c.file, err = os.CreateTemp(dir, "deltas-*"); err != nil {
+	if c.file, err = hostfs.CreateUnlinked(dir, "deltas-"); err != nil {
 		return nil, err
-	}
-	if err := os.Remove(c.file.Name()); err != nil {
-		return nil, errors.Join(err, c.file.Close())
 	}
 	return c, nil
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"sync"
 	"syscall"
 )
@@ -67,6 +68,9 @@ func probe(address string) error {
 		return err
 	}
 	defer tcp.Close()
+	if runtime.GOOS == "windows" { // no node gossips there, and Go cannot open UDP sockets under Wine 10
+		return nil
+	}
 	udp, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return err
