@@ -270,6 +270,9 @@ func (c aclCommands) keyCommand() *cobra.Command {
 
 // readSmall reads a text file of at most limit bytes.
 func readSmall(path string, limit int64) ([]byte, error) {
+	if textinput.LooksLikeSecret(path) {
+		return nil, textinput.ErrSecretAsPath
+	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err

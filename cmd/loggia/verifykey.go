@@ -57,6 +57,9 @@ func checkSignedAs(name string) error {
 // parseFile reads the text file that a flag names. Every failure is a usage error.
 func parseFile[T any](flag, path string, parse func([]byte) (T, error)) (value T, err error) {
 	text, err := textinput.ReadFile(path)
+	if errors.Is(err, textinput.ErrSecretAsPath) {
+		return value, usageError{fmt.Errorf("%s: %w", flag, err)}
+	}
 	if err == nil {
 		value, err = parse(text)
 	}
