@@ -98,6 +98,9 @@ func (c *Catalog) Open(ctx context.Context, address, password string) (feed.Feed
 	if err != nil {
 		return nil, err
 	}
+	if err := v.CheckDownloads(); err != nil {
+		return nil, err
+	}
 	f := &view{catalog: c, ctx: ctx, state: v, row: v.Feed(address)}
 	if f.row == nil || !f.row.Anonymous() {
 		if f.credentials, err = c.verify(ctx, v, password); err != nil {
