@@ -24,6 +24,7 @@ import (
 	"loggia/api/status"
 	"loggia/api/sts"
 	"loggia/gallery"
+	"loggia/gallery/rbac"
 	"loggia/node/routes"
 	"loggia/node/service"
 )
@@ -48,6 +49,8 @@ func (d *door) Check(ctx context.Context, action, scope string) error {
 	}
 	return &gallery.Error{Kind: gallery.ErrForbidden, Message: "secret-group"}
 }
+
+func (*door) ReachBelow(context.Context, string, string) (none rbac.Reach) { return none }
 
 type names struct{}
 
@@ -87,7 +90,10 @@ func (leads) Settle(context.Context) error { return nil }
 func (leads) Applied() uint64              { return 1 }
 
 type board struct{ status.Service }
-type uploads struct{ data.Uploads }
+type uploads struct {
+	data.Uploads
+	holder gallery.NodeID // of every upload; empty is this node
+}
 type disks struct{ data.Disks }
 
 func (board) Ready() error { return nil }

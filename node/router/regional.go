@@ -22,8 +22,7 @@ func (f *Front) regional(refuse refusal) func(next http.Handler) http.Handler {
 				refuse(w, r, unread(err))
 				return
 			}
-			r.Header.Set(regionHeader, string(f.o.Region))
-			r.Header.Set(baseHeader, f.Base(r))
+			f.describeEntry(r)
 			if err := f.passTo(w, r, region, body); err != nil {
 				refuse(w, r, err)
 			}

@@ -69,7 +69,7 @@ type Options struct {
 	Position func() v1.Position
 	Confirm  func(context.Context) bool
 	Status   status.Service
-	Uploads  data.Uploads
+	Uploads  Uploads
 	Ingest   manage.FileIngester
 	Disks    data.Disks
 	Files    files.Options
@@ -114,7 +114,7 @@ func New(o Options) *Front {
 		Join:    func(w http.ResponseWriter, r *http.Request) { o.Join.ServeHTTP(w, r) },
 	}.Table()
 	inner = routes.NewMux(table, routes.Options{Guard: authz.New(o.Access, o.Names, refuse), Reads: o.Services.Reads,
-		ToLeader: forward, ToRegion: f.regional(refuse), Refuse: refuse})
+		ToLeader: forward, ToRegion: f.regional(refuse), FindHolder: f.confirmUpload, ToHolder: f.toHolder(refuse), Refuse: refuse})
 	guarded := authn.Require(o.Access, f.monotonic(refuse, f.caller(inner)), refuse)
 	outer := http.NewServeMux()
 	for _, route := range table {
@@ -200,6 +200,12 @@ func (f *Front) whenCurrent(refuse refusal, next http.Handler) http.Handler {
 // regionHeader tells the leader where a forwarded request came in.
 const regionHeader = "Loggia-Region"
 
+// describeEntry tells the node that a request is forwarded to where it came in.
+func (f *Front) describeEntry(r *http.Request) {
+	r.Header.Set(regionHeader, string(f.o.Region))
+	r.Header.Set(baseHeader, f.Base(r))
+}
+
 type forwardedKey struct{}
 
 // Forwarded serves requests that another node passed on: with that person's credentials, never
@@ -265,8 +271,7 @@ func (f *Front) forwardTo(refuse refusal, next http.Handler) http.Handler {
 		if r.Header.Get(v1.RequestIDHeader) == "" {
 			r.Header.Set(v1.RequestIDHeader, uuid.NewString())
 		}
-		r.Header.Set(regionHeader, string(f.o.Region))
-		r.Header.Set(baseHeader, f.Base(r))
+		f.describeEntry(r)
 		if err := f.pass(w, r, body, next); err != nil {
 			refuse(w, r, err)
 		}

@@ -18,6 +18,8 @@ type Options struct {
 	Reads resource.Reads
 	// ToLeader and ToRegion run a handler if this is the right node, and otherwise forward the request.
 	ToLeader, ToRegion func(http.Handler) http.Handler
+	// FindHolder brings the row of the upload in the path up to date. ToHolder is like ToLeader for that upload's node.
+	FindHolder, ToHolder func(http.Handler) http.Handler
 	// Refuse responds with an error.
 	Refuse func(http.ResponseWriter, *http.Request, error)
 }
@@ -71,6 +73,8 @@ func (m *Mux) Handler(route Route) http.Handler {
 		return m.o.ToLeader(guard(serve))
 	case Regional:
 		return guard(m.o.ToRegion(serve))
+	case Holder:
+		return m.o.FindHolder(guard(m.o.ToHolder(serve)))
 	}
 	panic(fmt.Sprintf("route %s has no mode", route.Pattern))
 }

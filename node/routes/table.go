@@ -43,6 +43,7 @@ const (
 	Write                    // the leader; takes an idempotency key
 	Leader                   // the leader, for what is not one Raft command
 	Regional                 // a node of the region in the path
+	Holder                   // the node that holds the upload in the path
 )
 
 // Auth says how a route authenticates its caller.
