@@ -41,7 +41,7 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-feed-clients lint-web test-browser bench-console bench-feeds
+.PHONY: test-feed-clients test-proxies lint-web test-browser bench-console bench-feeds
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -119,6 +119,10 @@ test-clients-current: ## the current Azure CLI, the Python and Java SDKs and Ans
 test-feed-clients: ## skopeo, oras, crane, containerd, Incus, curl, the OCI conformance suite and cosign (root)
 	@scripts/setup.sh test
 	@clients=$$(scripts/feed-clients.sh) && LOGGIA_FEED_CLIENTS=$$clients $(GO) test -tags full,clients -count=1 -v -timeout 10m -run '^(TestFeedClients|TestCosign)' ./testing/e2e
+
+test-proxies: ## publish, pull, feeds, login and the console through nginx and HAProxy
+	@scripts/setup.sh test
+	$(GO) test -tags full -count=1 -v -timeout 15m -run '^TestProxies' ./testing/e2e
 
 test-terraform: build ## the Terraform and Packer examples, with tools from conda-forge (slow; not in CI)
 	python3 testing/clients/terraform.py $(LOGGIA_BIN)

@@ -37,6 +37,7 @@ test sfdisk fdisk
 test mke2fs e2fsprogs
 test ip iproute2
 test nsenter util-linux
+test haproxy haproxy
 clients az azure-cli
 clients /usr/lib/python3/dist-packages/azure/mgmt/compute python3-azure
 clients node nodejs
@@ -82,12 +83,12 @@ root() {
 
 tasks=" ${*:-all} "
 
-# Installing Prometheus would enable and start its service, so its two programs are only unpacked.
+# Installing Prometheus or nginx would start a service that listens on a port, so their programs are only unpacked.
 # Debian 13 has promtool in a package of its own.
-unpack_prometheus() (
+unpack_servers() (
   tools=${LOGGIA_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/loggia/tools/bin}
   PATH=$PATH:$tools
-  for program in prometheus promtool; do
+  for program in prometheus promtool nginx; do
     present "$program" && continue
     if ! present apt-get; then
       echo "setup.sh: no apt-get here; put $program on the PATH" >&2
@@ -97,11 +98,11 @@ unpack_prometheus() (
     work=$(mktemp -d)
     (cd "$work" && { apt-get -qq download "$program" 2>/dev/null || { root apt-get -qq update && apt-get -qq download "$program"; }; })
     dpkg-deb -x "$work"/*.deb "$work/files"
-    install -D -t "$tools" "$work"/files/usr/bin/prom*
+    find "$work"/files/usr/*bin \( -name 'prom*' -o -name nginx \) -exec install -D -t "$tools" {} +
     rm -rf "$work"
   done
 )
-if [[ $tasks == *" all "* || $tasks == *" test "* ]]; then unpack_prometheus; fi
+if [[ $tasks == *" all "* || $tasks == *" test "* ]]; then unpack_servers; fi
 
 missing=()
 while read -r task shows package; do

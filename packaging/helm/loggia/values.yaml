@@ -22,7 +22,7 @@ bootstrap: ""
 # A Secret with one join token for each new pod, under the pod's name. Default: RELEASE-join.
 joinSecret: ""
 
-# More keys of loggia.yaml for every node, such as hosts, log, memory or imports. Helm refuses unknown keys.
+# More keys of loggia.yaml for every node, such as hosts, trusted_proxies or imports. Helm refuses unknown keys.
 config: {}
 
 persistence:
