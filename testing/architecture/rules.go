@@ -39,6 +39,7 @@ var owners = []owner{
 	{"github.com/go-jose/go-jose/v4", []string{"node/auth/tokens"}, "whoever can make it accept a forged token is the operator: one place holds its algorithms and keys"},
 	{"github.com/hashicorp/vault/api", []string{"node/data/keyring"}, "only the keyring talks to key providers"},
 	{"github.com/pires/go-proxyproto", []string{"cluster/port"}, "only the port sees a connection before TLS"},
+	{"github.com/ProtonMail/go-crypto", []string{"internal/pgp"}, "one place decides which signatures count"},
 	{"golang.org/x/oauth2", []string{"api/login"}, "a person logs in at one place of the client"},
 	{"github.com/spf13/cobra", []string{"cmd/loggia"}, "flags end at the command"},
 	{"golang.org/x/term", []string{"cmd/loggia"}, "only a command knows of terminals"},

@@ -1,0 +1,76 @@
+// Package pgptest signs files as a vendor does, for tests.
+package pgptest
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/ProtonMail/go-crypto/openpgp"
+	"github.com/ProtonMail/go-crypto/openpgp/armor"
+	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
+	"github.com/ProtonMail/go-crypto/openpgp/packet"
+)
+
+// Key is a vendor's key pair.
+type Key struct {
+	*openpgp.Entity
+	t testing.TB
+}
+
+// NewKey generates a key.
+func NewKey(t testing.TB) Key {
+	entity, err := openpgp.NewEntity("Vendor", "", "images@example.org", &packet.Config{Algorithm: packet.PubKeyAlgoEdDSA})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Key{entity, t}
+}
+
+func (k Key) text(write func(io.Writer) error) string {
+	var out strings.Builder
+	if err := write(&out); err != nil {
+		k.t.Fatal(err)
+	}
+	return out.String()
+}
+
+// Public returns the armored public key.
+func (k Key) Public() string {
+	return k.text(func(out io.Writer) error {
+		w, err := armor.Encode(out, openpgp.PublicKeyType, nil)
+		if err != nil {
+			return err
+		}
+		if err := k.Serialize(w); err != nil {
+			return err
+		}
+		return w.Close()
+	}) + "\n"
+}
+
+// Sign returns a binary detached signature.
+func (k Key) Sign(content string) string {
+	return k.text(func(w io.Writer) error { return openpgp.DetachSign(w, k.Entity, strings.NewReader(content), nil) })
+}
+
+// SignArmored returns an armored detached signature.
+func (k Key) SignArmored(content string) string {
+	return k.text(func(w io.Writer) error {
+		return openpgp.ArmoredDetachSign(w, k.Entity, strings.NewReader(content), nil)
+	})
+}
+
+// Clearsign returns a cleartext message.
+func (k Key) Clearsign(content string) string {
+	return k.text(func(out io.Writer) error {
+		w, err := clearsign.Encode(out, k.PrivateKey, nil)
+		if err != nil {
+			return err
+		}
+		if _, err := io.WriteString(w, content); err != nil {
+			return err
+		}
+		return w.Close()
+	})
+}
