@@ -2,13 +2,12 @@ package outgoing
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
-	"syscall"
+	"net/url"
 	"time"
 )
 
@@ -28,7 +27,7 @@ type Options struct {
 	CA       *x509.CertPool // nil: the system's
 	Resolver *net.Resolver  // nil: the system's
 	Proxy    Proxy          // nil: none, whatever the environment says
-	// Dial replaces the machine's network, for simulations. It resolves no names.
+	// Dial replaces the machine's network, for simulations. Names are resolved only if Resolver is set.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
@@ -46,39 +45,34 @@ func New(o Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{rules: r}
-	dialer := &net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver, ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error {
-		return r.dials(address) // the address that is really dialled, whatever the name said before
-	}}
-	direct := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
-		TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: headerTimeout, MaxResponseHeaderBytes: maxHeader, IdleConnTimeout: time.Minute,
-		MaxIdleConnsPerHost: 4, DisableCompression: true}
-	if o.Dial != nil {
-		direct.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-			if err := r.dials(address); err != nil {
-				return nil, err
-			}
-			return o.Dial(ctx, address)
-		}
-	}
-	c.http = &http.Client{Transport: direct, CheckRedirect: c.redirect}
-	if o.Proxy != nil {
-		c.http.Transport = newProxyTransport(direct, r, o)
-	}
+	c.http = &http.Client{CheckRedirect: c.redirect,
+		Transport: byOrigin{rules: r, listed: newTransport(r, o), unlisted: newTransport(&rules{publicOnly: true}, o)}}
 	return c, nil
 }
 
 // Close ends idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Check says whether a URL may be fetched, as far as its text tells.
-func (c *Client) Check(text string) error { return c.check(text, maxURL) }
+// Check says whether URLs may be fetched, as far as their text tells. Its error names every setting that is missing.
+func (c *Client) Check(texts ...string) error {
+	var urls []*url.URL
+	for _, text := range texts {
+		u, err := parse(text, maxURL)
+		if err != nil {
+			return err
+		}
+		urls = append(urls, u)
+	}
+	return c.rules.allows(urls...)
+}
 
-func (c *Client) check(text string, limit int) error {
-	u, err := parse(text, limit)
+// checkTarget is Check for a URL that a redirect may have led to.
+func (c *Client) checkTarget(text string) error {
+	u, err := parse(text, maxRedirectURL)
 	if err != nil {
 		return err
 	}
-	return c.rules.allows(u)
+	return c.rules.allowsRedirect(u)
 }
 
 func (c *Client) redirect(req *http.Request, via []*http.Request) error {
@@ -89,15 +83,20 @@ func (c *Client) redirect(req *http.Request, via []*http.Request) error {
 		return fmt.Errorf("%w: a redirect from https to %s", ErrForbidden, req.URL.Scheme)
 	}
 	req.Header.Del("Referer")
-	return c.check(req.URL.String(), maxRedirectURL)
+	return c.checkTarget(req.URL.String())
 }
 
 // get asks for a range, or for everything where from is negative.
 func (c *Client) get(ctx context.Context, text string, from, to int64, match string) (*http.Response, error) {
-	if err := c.check(text, maxRedirectURL); err != nil {
+	return c.request(ctx, http.MethodGet, text, from, to, match)
+}
+
+// request expects that the URL which the user gave has passed Check.
+func (c *Client) request(ctx context.Context, method, text string, from, to int64, match string) (*http.Response, error) {
+	if err := c.checkTarget(text); err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, text, nil)
+	req, err := http.NewRequestWithContext(ctx, method, text, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%w: cannot build a request", ErrInvalid)
 	}
@@ -110,6 +109,9 @@ func (c *Client) get(ctx context.Context, text string, from, to int64, match str
 	req.Header.Set("User-Agent", "loggia-import")
 	req.Header.Set("Accept-Encoding", "identity")
 	resp, err := c.http.Do(req)
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		err = fmt.Errorf("%w; add its CA to imports.ca_file", refusal(err))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("fetch from %s: %w", req.URL.Host, refusal(err))
 	}

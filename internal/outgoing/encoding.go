@@ -1,12 +1,15 @@
 package outgoing
 
 import (
+	"bufio"
+	"bytes"
 	"compress/flate"
 	"compress/gzip"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -24,6 +27,28 @@ func contentCoding(resp *http.Response) string {
 		}
 	}
 	return strings.Join(codings, ", ")
+}
+
+// peekSize is enough of a gzip stream for its header and first bytes.
+const peekSize = 64 << 10
+
+// isMislabeledGzip reports whether a body with Content-Encoding gzip is the stored .gz file itself, as Apache and object
+// stores often send it. The vendor's checksum then covers the compressed bytes. urls are the file's URLs.
+func isMislabeledGzip(body *bufio.Reader, urls ...string) bool {
+	if !slices.ContainsFunc(urls, func(url string) bool {
+		name, _, _ := strings.Cut(strings.ToLower(url), "?")
+		return strings.HasSuffix(name, ".gz") || strings.HasSuffix(name, ".tgz")
+	}) {
+		return false
+	}
+	head, _ := body.Peek(peekSize) // a read error comes again when the body is copied
+	decoded, err := gzip.NewReader(bytes.NewReader(head))
+	if err != nil {
+		return false
+	}
+	var magic [3]byte
+	_, _ = io.ReadFull(decoded, magic[:])
+	return magic != [3]byte{0x1f, 0x8b, 8} // otherwise the server compressed the file once more
 }
 
 // copyDecoded writes at most limit decoded bytes of body to w.

@@ -1,6 +1,7 @@
 package outgoing
 
 import (
+	"bufio"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -28,6 +29,8 @@ type File struct {
 	size int64
 	sum  string // of the copy
 
+	validators []string
+
 	spool  *os.File // the copy; nil: by ranges
 	blocks *Blocks
 }
@@ -47,7 +50,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, to
 		f.etag = etag
 	}
 	if total, ok := total(resp); ok && f.etag != "" && contentCoding(resp) == "" && !c.unstable.contains(url) {
-		f.size = total
+		f.size, f.validators = total, validators(resp)
 		f.follow(resp)
 		f.blocks = NewBlocks(ctx, total, dir, told, func(b []byte, from int64) error {
 			err := f.fetch(b, from)
@@ -118,12 +121,18 @@ func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)
 		}
 	}()
 	sum := sha256.New()
-	f.size, err = copyDecoded(io.MultiWriter(f.spool, sum), &alive{r: resp.Body, told: told}, contentCoding(resp), min(max, room)+1)
+	f.validators = validators(resp)
+	body := bufio.NewReaderSize(&alive{r: resp.Body, told: told}, peekSize)
+	coding := contentCoding(resp)
+	if coding == "gzip" && isMislabeledGzip(body, f.url, resp.Request.URL.String()) {
+		coding = ""
+	}
+	f.size, err = copyDecoded(io.MultiWriter(f.spool, sum), body, coding, min(max, room)+1)
 	if err != nil {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, err)
 	}
 	f.sum = hex.EncodeToString(sum.Sum(nil))
-	if contentCoding(resp) == "" && f.size < resp.ContentLength && f.size <= max {
+	if coding == "" && f.size < resp.ContentLength && f.size <= max {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, io.ErrUnexpectedEOF)
 	}
 	if f.size > room {

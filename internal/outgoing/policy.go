@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -38,6 +40,8 @@ type Policy struct {
 	Allow []string
 	// Networks are private or otherwise special addresses that may be dialled all the same.
 	Networks []string
+	// PublicRedirects lets an allowed origin redirect to any HTTPS host with a public address. Networks does not apply there.
+	PublicRedirects bool
 }
 
 // Validate says what of the policy cannot be read.
@@ -50,6 +54,9 @@ func (p Policy) Validate() error {
 type rules struct {
 	origins  []origin
 	networks []netip.Prefix
+
+	publicRedirects bool
+	publicOnly      bool // these rules are for the hosts that only a redirect names
 }
 
 type origin struct {
@@ -64,7 +71,7 @@ const (
 )
 
 func (p Policy) rules() (*rules, error) {
-	out := &rules{}
+	out := &rules{publicRedirects: p.PublicRedirects}
 	for i, text := range p.Allow {
 		u, err := url.Parse(text)
 		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
@@ -117,18 +124,59 @@ func parse(text string, limit int) (*url.URL, error) {
 	return u, nil
 }
 
-// allows says whether the operator allows the origin of u.
-func (r *rules) allows(u *url.URL) error {
+// lists says whether the operator allows the origin of u.
+func (r *rules) lists(u *url.URL) bool {
 	host, port := strings.ToLower(strings.TrimSuffix(u.Hostname(), ".")), portOf(u)
 	for _, o := range r.origins {
 		if o.scheme != u.Scheme || o.port != port {
 			continue
 		}
 		if host == o.host && !o.below || o.below && strings.HasSuffix(host, "."+o.host) {
-			return nil
+			return true
 		}
 	}
-	return fmt.Errorf("%w: %s://%s is not listed in imports.allow", ErrForbidden, u.Scheme, u.Host)
+	return false
+}
+
+// allows names all that the policy lacks for the URLs. It resolves no names, since that would let any user probe the
+// operator's DNS.
+func (r *rules) allows(urls ...*url.URL) error {
+	var origins, networks, missing []string
+	unresolved := false
+	for _, u := range urls {
+		ip, literal := literalAddress(u.Hostname())
+		listed := r.lists(u)
+		if !listed {
+			origins, unresolved = append(origins, u.Scheme+"://"+u.Host), unresolved || !literal
+		}
+		if literal && (!listed || u.Hostname() != "localhost") && r.dials(netip.AddrPortFrom(ip, 0).String()) != nil {
+			networks = append(networks, netip.PrefixFrom(ip, ip.BitLen()).String())
+		}
+	}
+	if len(origins) > 0 {
+		missing = append(missing, strings.Join(slices.Compact(origins), " and ")+" to imports.allow")
+	}
+	if len(networks) > 0 {
+		missing = append(missing, strings.Join(slices.Compact(networks), " and ")+" to imports.networks")
+	}
+	if unresolved {
+		missing = append(missing, "the server's address to imports.networks if it is private")
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: an operator must add %s, and reload the nodes", ErrForbidden, strings.Join(missing, ", and "))
+}
+
+// allowsRedirect says whether a redirect from an allowed origin may lead to u.
+func (r *rules) allowsRedirect(u *url.URL) error {
+	switch {
+	case r.lists(u) || r.publicRedirects && u.Scheme == "https":
+		return nil
+	case u.Scheme == "https":
+		return fmt.Errorf("redirected to %s: %w; for a public mirror network, set imports.public_redirects instead", u.Host, r.allows(u))
+	}
+	return fmt.Errorf("redirected to %s: %w", u.Host, r.allows(u))
 }
 
 // special are networks that are not the open internet, beside those that netip knows of.
@@ -157,6 +205,10 @@ func (r *rules) dials(address string) error {
 	for _, n := range special {
 		open = open && !n.Contains(ip)
 	}
+	if !open && r.publicOnly {
+		return fmt.Errorf("%w: a redirect leads to %s, which is not a public address; such a server must be in "+
+			"both imports.allow and imports.networks", ErrForbidden, ip)
+	}
 	if !open {
 		return fmt.Errorf("%w: %s is not a public address and is not listed in imports.networks", ErrForbidden, ip)
 	}
@@ -169,5 +221,18 @@ func refusal(err error) error {
 	for errors.As(err, &u) {
 		err = u.Err
 	}
+	if err != nil && urlSecret.MatchString(err.Error()) {
+		return redactedError{err}
+	}
 	return err
 }
+
+// urlSecret matches a query or credentials. net/http quotes them from a malformed Location header or status line.
+var urlSecret = regexp.MustCompile(`\?[^"]+|//[^/\s"]*@`)
+
+type redactedError struct{ error }
+
+func (e redactedError) Error() string {
+	return urlSecret.ReplaceAllString(e.error.Error(), "[REDACTED]")
+}
+func (e redactedError) Unwrap() error { return e.error }

@@ -89,9 +89,16 @@ func (t proxyTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	// The proxy dials, so the address can only be checked in advance. Nodes behind a proxy often cannot resolve
 	// external names; those are left to the list of origins and to the proxy.
-	ctx, cancel := context.WithTimeout(req.Context(), lookupTimeout)
+	timeout := lookupTimeout
+	if t.rules.publicOnly { // no list of origins covers this host, so the lookup must succeed
+		timeout = dialTimeout
+	}
+	ctx, cancel := context.WithTimeout(req.Context(), timeout)
 	defer cancel()
-	addresses, _ := t.resolver.LookupNetIP(ctx, "ip", req.URL.Hostname())
+	addresses, err := t.resolver.LookupNetIP(ctx, "ip", req.URL.Hostname())
+	if err != nil && t.rules.publicOnly {
+		return nil, fmt.Errorf("cannot check that a redirect leads to a public address: %w", err)
+	}
 	for _, ip := range addresses {
 		if err := t.rules.dials(netip.AddrPortFrom(ip, 0).String()); err != nil {
 			return nil, err

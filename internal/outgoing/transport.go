@@ -1,0 +1,75 @@
+package outgoing
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"net/http"
+	"net/netip"
+	"syscall"
+	"time"
+)
+
+type transport interface {
+	http.RoundTripper
+	CloseIdleConnections()
+}
+
+// newTransport returns a transport that connects only to the addresses that r permits.
+func newTransport(r *rules, o Options) transport {
+	// The check is on the address that is dialed, whatever the name resolved to before.
+	dialer := &net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver,
+		ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error { return r.dials(address) }}
+	direct := &http.Transport{DialContext: dialer.DialContext,
+		TLSClientConfig:     &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
+		TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: headerTimeout, MaxResponseHeaderBytes: maxHeader,
+		IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: 4, DisableCompression: true}
+	if o.Dial != nil {
+		direct.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+			if host, port, err := net.SplitHostPort(address); err == nil && o.Resolver != nil {
+				ips, err := o.Resolver.LookupNetIP(ctx, "ip", host)
+				if err != nil {
+					return nil, err
+				}
+				address = net.JoinHostPort(ips[0].Unmap().String(), port)
+			}
+			if err := r.dials(address); err != nil {
+				return nil, err
+			}
+			return o.Dial(ctx, address)
+		}
+	}
+	if o.Proxy != nil {
+		return newProxyTransport(direct, r, o)
+	}
+	return direct
+}
+
+// byOrigin gives the origins that only a redirect names a transport of their own, to which Policy.Networks does not apply.
+type byOrigin struct {
+	rules            *rules
+	listed, unlisted transport
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t byOrigin) RoundTrip(req *http.Request) (*http.Response, error) {
+	if t.rules.lists(req.URL) {
+		return t.listed.RoundTrip(req)
+	}
+	return t.unlisted.RoundTrip(req)
+}
+
+// CloseIdleConnections is called by http.Client.
+func (t byOrigin) CloseIdleConnections() {
+	t.listed.CloseIdleConnections()
+	t.unlisted.CloseIdleConnections()
+}
+
+// literalAddress returns the address of a host that needs no lookup.
+func literalAddress(host string) (netip.Addr, bool) {
+	if host == "localhost" {
+		host = "127.0.0.1"
+	}
+	ip, err := netip.ParseAddr(host)
+	return ip.Unmap().WithZone(""), err == nil
+}
