@@ -1,6 +1,11 @@
 package gallery
 
-import "time"
+import (
+	"fmt"
+	"time"
+
+	"loggia/internal/digest"
+)
 
 // Limits of mirrors.
 const (
@@ -8,16 +13,20 @@ const (
 	MinMirrorInterval     = time.Minute
 	MaxMirrorInterval     = 90 * 24 * time.Hour
 	DefaultMirrorInterval = 6 * time.Hour
+	MaxMirrorKeyring      = 16 << 10 // bytes, armored
 )
 
-// Mirror imports a file as a new version of an image whenever the file's checksum in a list changes.
+// Mirror imports a file as a new version of an image whenever it has content that the image has not had.
+// From cluster version 12, the path segments of both URLs may contain the wildcard *.
 type Mirror struct {
 	Image     ImageRef      `cbor:"1,keyasint"`
 	URL       string        `cbor:"2,keyasint"`
-	Checksums string        `cbor:"3,keyasint"` // URL of the list
+	Checksums string        `cbor:"3,keyasint"` // URL of the list; optional from cluster version 12
 	Member    string        `cbor:"4,keyasint,omitempty"`
 	Interval  time.Duration `cbor:"5,keyasint"`
 	Location  RegionName    `cbor:"6,keyasint"` // its nodes read the list and the file
+	// Keyring has armored PGP public keys. If it is set, one of them must have signed the list or the file.
+	Keyring string `cbor:"13,keyasint,omitempty" since:"12"`
 
 	// Versions are added with the current rights of this principal, the groups that its login vouched for, and its token.
 	Principal PrincipalID   `cbor:"7,keyasint,omitempty"`
@@ -40,6 +49,26 @@ type MirrorStatus struct {
 	Error    string        `cbor:"6,keyasint,omitempty"` // of the last failure
 	// Requested is set by a change or a sync, until the list has been read.
 	Requested bool `cbor:"7,keyasint,omitempty"`
+	// Offered is the version whose content the source had at the last successful check.
+	Offered  *Version         `cbor:"8,keyasint,omitempty" since:"12"`
+	Rejected *MirrorRejection `cbor:"9,keyasint,omitempty" since:"12"`
+}
+
+// MirrorRejection is a file that was downloaded and could not be used. While the source offers the same file, checks
+// repeat the error instead of the download.
+type MirrorRejection struct {
+	Checksum string     `cbor:"1,keyasint,omitempty"`
+	File     MirrorFile `cbor:"2,keyasint"`
+	Error    string     `cbor:"3,keyasint"`
+	Until    time.Time  `cbor:"4,keyasint,omitzero"` // then it is downloaded again
+}
+
+// MirrorFile is what a check learned about a file without downloading it.
+type MirrorFile struct {
+	URL       string `cbor:"1,keyasint"` // without wildcards
+	Size      int64  `cbor:"2,keyasint,omitempty"`
+	Validator string `cbor:"3,keyasint,omitempty"` // changes with the file; empty if the server offers none
+	Signature string `cbor:"4,keyasint,omitempty"` // in base64, if the file is signed and not the list
 }
 
 // MirrorImport is one version that a mirror imports.
@@ -48,6 +77,9 @@ type MirrorImport struct {
 	Version  Version  `cbor:"2,keyasint"`
 	Checksum string   `cbor:"3,keyasint"`           // ALGORITHM:HEX
 	Started  bool     `cbor:"4,keyasint,omitempty"` // the version was created
+
+	File   MirrorFile    `cbor:"5,keyasint,omitzero" since:"12"`
+	Source digest.Digest `cbor:"6,keyasint,omitzero" since:"12"` // see Mirror.SourceKey
 }
 
 // Validate checks what needs no other row, except the form of the URLs, since URL parsing can differ between releases.
@@ -56,11 +88,24 @@ func (m *Mirror) Validate() error {
 	f.unless(m.Image.Kind == ArtifactImage, "image", "only images can be mirrored, not applications")
 	f.text("url", m.URL, MaxText)
 	f.text("checksums", m.Checksums, MaxText)
+	f.text("keyring", m.Keyring, MaxMirrorKeyring)
 	f.text("member", m.Member, MaxText)
 	f.unless(m.Interval >= MinMirrorInterval && m.Interval <= MaxMirrorInterval,
 		"interval", "%v must be between 1 minute and 90 days", m.Interval)
 	f.region("location", m.Location)
 	return f.err()
+}
+
+// SourceKey identifies a file before it is downloaded: by its checksum, or else by its URL and validator. It is zero
+// if neither is known.
+func (m *Mirror) SourceKey(checksum string, f MirrorFile) digest.Digest {
+	switch {
+	case checksum != "":
+		return digest.Of(fmt.Appendf(nil, "%s\x00%s", checksum, m.Member))
+	case f.Validator != "":
+		return digest.Of(fmt.Appendf(nil, "%s\x00%d\x00%s\x00%s", f.Validator, f.Size, f.URL, m.Member))
+	}
+	return digest.Digest{}
 }
 
 // Problem says why the mirror does not keep its image current, or returns "".

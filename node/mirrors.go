@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"loggia/api/authn"
+	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/node/auth/access"
 	"loggia/node/controller/mirror"
@@ -22,9 +23,12 @@ func (n *Node) newMirrors(r *regional, mirrors *service.Mirrors, who *access.Acc
 		}
 	}
 	checker := mirror.Checker{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, Reports: n.reports, Now: n.clock.Now,
-		Fetch: func(ctx context.Context, url string, limit int64) ([]byte, error) {
-			return r.web.ReadAll(ctx, url, limit, n.dir.Temp())
-		},
+		State: n.m.View, Web: func() mirror.Web { return r.web.Client() },
 		Authorize: asCreator(func(ctx context.Context, m *gallery.Mirror) error { return mirrors.MayImport(ctx, m.Image) })}
+	mirrors.SetFinder(func(ctx context.Context, m *gallery.Mirror) (resource.MirrorPreview, error) {
+		offer, err := checker.Find(ctx, m)
+		return resource.MirrorPreview{CheckedIn: n.id.Region, File: offer.File, List: offer.List,
+			Checksum: offer.Checksum, Signer: offer.Signer}, err
+	})
 	return checker, mirror.Publisher{Watched: n.m.Watched, Reports: n.reports, Import: asCreator(mirrors.Import)}
 }

@@ -53,9 +53,10 @@ type Node struct {
 	fatal chan error
 	halt  halted
 
-	reloaded     reloadable
-	proxies      atomic.Pointer[trustedproxy.List]
-	reloadStores func([]config.Store) error
+	reloaded      reloadable
+	proxies       atomic.Pointer[trustedproxy.List]
+	reloadImports func(config.Imports) error
+	reloadStores  func([]config.Store) error
 
 	cred *member.Credentials
 	port *port.Port

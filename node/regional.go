@@ -178,12 +178,12 @@ func (r *regional) imports() (*importer.Loop, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.web = web
+	r.web, n.reloadImports = web, web.Reload
 	n.life.after("imports", func(context.Context) error { return web.Close() })
 	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: web,
 		Staged: r.pages.Open,
 		Disk:   func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
-		Pool:   buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: int64(n.opts.Imports.MaxSize), Now: time.Now, Log: r.log("imports")}), nil
+		Pool:   buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: web.MaxSize, Now: time.Now, Log: r.log("imports")}), nil
 }
 
 // loops are what runs in a member of a cluster.

@@ -20,11 +20,11 @@ import (
 )
 
 // noRestartNeeded matches the keys that a reload applies, and those that matter only before the first start.
-var noRestartNeeded = regexp.MustCompile(`^(log\.level|hosts.*|trusted_proxies.*|tls\..*|cluster\.(bootstrap|token|token_file)|` +
+var noRestartNeeded = regexp.MustCompile(`^(log\.level|hosts.*|imports\..*|trusted_proxies.*|tls\..*|cluster\.(bootstrap|token|token_file)|` +
 	`stores\[\d+]\.s3\.((access|secret)_key(_env)?|session_token_env|credentials_file|profile|` +
 	`web_identity_token_file|role_arn|sts_endpoint|instance_role_endpoint))$`)
 
-// Reload applies new host names, trusted proxies, certificate files and store credentials, and returns the
+// Reload applies new host names, trusted proxies, certificate files, store credentials and import rules. It returns the
 // changed keys that need a restart. It changes nothing if a file is unusable. The log level is left to the
 // caller, who owns the logger.
 func (n *Node) Reload(o config.Options) (needRestart []string, err error) {
@@ -37,7 +37,7 @@ func (n *Node) Reload(o config.Options) (needRestart []string, err error) {
 	applied.Hosts, applied.TLS = o.Hosts, o.TLS
 	n.reloaded.options.Store(&applied)
 	err = errors.Join(n.installKeys(n.m.View().Cluster(), hosts(applied)), n.loadAPICertificate(o.TLS),
-		n.setTrustedProxies(o.TrustedProxies), n.reloadStores(o.Stores))
+		n.setTrustedProxies(o.TrustedProxies), n.reloadStores(o.Stores), n.reloadImports(o.Imports))
 	return slices.DeleteFunc(config.ChangedKeys(n.opts, o), noRestartNeeded.MatchString), err
 }
 

@@ -23,6 +23,13 @@ func (c *Client) PutMirror(ctx context.Context, g, i string, s v1.MirrorSettings
 	return store[v1.Mirror](ctx, c, mirrorPath(g, i), s, Precondition{})
 }
 
+// PreviewMirror returns the file that a mirror with these settings would import. It changes nothing, and the image need
+// not exist.
+func (c *Client) PreviewMirror(ctx context.Context, g, i string, s v1.MirrorSettings) (out v1.MirrorPreview, err error) {
+	err = c.do(ctx, call{method: post, path: mirrorPath(g, i) + "/preview", in: s, out: &out})
+	return out, err
+}
+
 // SyncMirror requests a check of the checksum list, without waiting for it.
 func (c *Client) SyncMirror(ctx context.Context, g, i string) (out v1.Mirror, err error) {
 	err = c.do(ctx, call{method: post, path: mirrorPath(g, i) + "/sync", out: &out})

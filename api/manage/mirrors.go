@@ -17,6 +17,7 @@ type MirrorService interface {
 	Mirrors(context.Context) ([]resource.Mirror, error)
 	Mirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
 	PutMirror(context.Context, gallery.Mirror) (resource.Mirror, error)
+	PreviewMirror(context.Context, gallery.Mirror) (resource.MirrorPreview, error)
 	SyncMirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
 	DeleteMirror(context.Context, gallery.ImageRef) error
 }
@@ -34,11 +35,31 @@ func (h *Handler) GetMirror(r *http.Request) (v1.Mirror, error) {
 
 // PutMirror serves PUT .../{i}/mirror.
 func (h *Handler) PutMirror(r *http.Request, in v1.MirrorSettings) (v1.Mirror, error) {
-	interval := time.Duration(max(-1, min(in.IntervalSeconds, math.MaxInt32))) * time.Second // clamped against overflow
 	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
-		return h.s.Mirrors.PutMirror(ctx, gallery.Mirror{Image: ref, URL: in.URL, Checksums: in.Checksums, Member: in.Member,
-			Interval: cmp.Or(interval, gallery.DefaultMirrorInterval), Location: gallery.NormalizeRegion(in.Location)})
+		return h.s.Mirrors.PutMirror(ctx, fromMirrorSettings(ref, in))
 	}, toMirror)
+}
+
+// PreviewMirror serves POST .../{i}/mirror/preview.
+func (h *Handler) PreviewMirror(r *http.Request, in v1.MirrorSettings) (v1.MirrorPreview, error) {
+	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.MirrorPreview, error) {
+		return h.s.Mirrors.PreviewMirror(ctx, fromMirrorSettings(ref, in))
+	}, toMirrorPreview)
+}
+
+func fromMirrorSettings(ref gallery.ImageRef, in v1.MirrorSettings) gallery.Mirror {
+	interval := time.Duration(max(-1, min(in.IntervalSeconds, math.MaxInt32))) * time.Second // clamped against overflow
+	return gallery.Mirror{Image: ref, URL: in.URL, Checksums: in.Checksums, Member: in.Member, Keyring: in.Keyring,
+		Interval: cmp.Or(interval, gallery.DefaultMirrorInterval), Location: gallery.NormalizeRegion(in.Location)}
+}
+
+func toMirrorPreview(p resource.MirrorPreview) v1.MirrorPreview {
+	out := v1.MirrorPreview{URL: p.File.URL, Checksums: p.List, Checksum: p.Checksum, Size: p.File.Size, SignedBy: p.Signer,
+		FileSigned: p.File.Signature != "", Location: string(p.Location), CheckedIn: string(p.CheckedIn)}
+	if p.Known != nil {
+		out.Version = p.Known.String()
+	}
+	return out
 }
 
 // SyncMirror serves POST .../{i}/mirror/sync.
@@ -58,13 +79,19 @@ func (h *Handler) DeleteMirror(r *http.Request) error {
 func toMirror(m resource.Mirror) v1.Mirror {
 	s := m.Status
 	out := v1.Mirror{Gallery: string(m.Image.Gallery), Image: string(m.Image.Image), CreatedBy: m.CreatedBy,
-		MirrorSettings: v1.MirrorSettings{URL: m.URL, Checksums: m.Checksums, Member: m.Member,
+		MirrorSettings: v1.MirrorSettings{URL: m.URL, Checksums: m.Checksums, Member: m.Member, Keyring: m.Keyring,
 			IntervalSeconds: int64(m.Interval / time.Second), Location: string(m.Location)},
-		State: v1.MirrorCurrent, Error: m.Problem, Failures: s.Failures, Checked: s.Checked, NextCheck: s.Due}
+		State: v1.MirrorCurrent, Error: m.Problem, Failures: s.Failures, Checked: s.Checked, NextCheck: s.Due,
+		File: m.File, Waiting: m.Waiting, OfferedRevoked: m.OffersRevoked}
+	if s.Offered != nil {
+		out.Offered = s.Offered.String()
+	}
 	if s.Last != nil {
 		out.Version, out.Checksum = s.Last.Version.String(), s.Last.Checksum
 	}
 	switch {
+	case m.Waiting != "":
+		out.State = v1.MirrorWaiting
 	case s.Pending != nil:
 		out.State, out.Importing = v1.MirrorImporting, s.Pending.Version.String()
 	case s.Requested:

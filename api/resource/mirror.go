@@ -8,23 +8,47 @@ import (
 	"loggia/gallery"
 )
 
-// Mirror is a mirror with the reason why it is failing, if it is.
+// Mirror is a mirror as one caller may see it.
 type Mirror struct {
 	gallery.Mirror
-	Problem string
+	File    string // URL of the file that was imported last, if URL has wildcards
+	Problem string // why it is failing
+	Waiting string // why it does not run
+	// OffersRevoked says that Status.Offered is revoked, or was when it was deleted.
+	OffersRevoked bool
+}
+
+// MirrorPreview is what a mirror would import.
+type MirrorPreview struct {
+	Location, CheckedIn gallery.RegionName
+	File                gallery.MirrorFile
+	List, Checksum      string
+	Signer              string           // fingerprint of the key that signed the list
+	Known               *gallery.Version // the version that was made from the file
 }
 
 // CheckMirror validates a mirror, including the form of its URLs.
 func CheckMirror(m gallery.Mirror) error {
-	return cmp.Or(checkFileURL("url", m.URL), checkFileURL("checksums", m.Checksums), m.Validate())
+	return cmp.Or(checkFileURL("url", m.URL), checkFileURL("checksums", cmp.Or(m.Checksums, m.URL)), m.Validate())
 }
 
 func checkFileURL(field, text string) error {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
-		u.Path == "" || strings.HasSuffix(u.Path, "/") {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Field: field,
-			Message: "must be the http or https URL of a file, without credentials"}
+	message := ""
+	switch {
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
+		u.Path == "" || strings.HasSuffix(u.Path, "/") || strings.Contains(text, "#"):
+		message = "must be the http or https URL of a file, without credentials or a fragment"
+	case strings.Contains(u.Host, "*"):
+		message = "* is allowed only in the path, not in the host"
+	default:
+		return nil
 	}
-	return nil
+	return &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: message}
+}
+
+// HasWildcard reports whether the path of a mirror's URL is a pattern.
+func HasWildcard(url string) bool {
+	path, _, _ := strings.Cut(url, "?")
+	return strings.Contains(path, "*")
 }

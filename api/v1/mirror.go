@@ -8,18 +8,22 @@ const (
 	MirrorImporting = "importing"
 	MirrorCurrent   = "current"
 	MirrorFailing   = "failing"
+	MirrorWaiting   = "waiting" // expiry is held, as after a restore
 )
 
-// MirrorSettings say what a mirror follows.
+// MirrorSettings say what a mirror follows. In the paths of both URLs, * matches any part of a segment, and the highest
+// match in natural order is used. Only callers who may change the mirror see the URLs' queries.
 type MirrorSettings struct {
 	URL             string `json:"url"`
-	Checksums       string `json:"checksums"`                 // URL of a list with the file's SHA-256 or SHA-512
+	Checksums       string `json:"checksums"`                 // URL of a list with the file's SHA-256 or SHA-512; optional
 	Member          string `json:"member,omitempty"`          // the disk's name, if the file is an archive
 	IntervalSeconds int64  `json:"intervalSeconds,omitempty"` // default 6 hours
 	Location        string `json:"location,omitempty"`        // the region that downloads
+	// Keyring has armored PGP public keys. If it is set, one of them must have signed the list or the file.
+	Keyring string `json:"keyring,omitempty"`
 }
 
-// Mirror imports a file as a new version of an image whenever its checksum changes.
+// Mirror imports a file as a new version of an image whenever it has content that the image has not had.
 type Mirror struct {
 	Gallery string `json:"gallery"`
 	Image   string `json:"image"`
@@ -33,4 +37,23 @@ type Mirror struct {
 	Importing string    `json:"importing,omitempty"` // the version that is being imported
 	Checked   time.Time `json:"checked,omitzero"`
 	NextCheck time.Time `json:"nextCheck"`
+
+	File    string `json:"file,omitempty"`    // URL of Version's file, if URL has wildcards
+	Waiting string `json:"waiting,omitempty"` // the reason for the state waiting
+	Offered string `json:"offered,omitempty"` // the version whose content the source had at the last successful check
+	// OfferedRevoked says that this version is revoked, or was when it was deleted.
+	OfferedRevoked bool `json:"offeredRevoked,omitempty"`
+}
+
+// MirrorPreview is the file that a mirror would import.
+type MirrorPreview struct {
+	URL        string `json:"url"`
+	Checksums  string `json:"checksums,omitempty"`
+	Checksum   string `json:"checksum,omitempty"`
+	Size       int64  `json:"size,omitempty"`       // in bytes, if known
+	SignedBy   string `json:"signedBy,omitempty"`   // fingerprint of the key that signed the list
+	FileSigned bool   `json:"fileSigned,omitempty"` // the file has a signature, which the import verifies
+	Version    string `json:"version,omitempty"`    // set if the file was imported before
+	Location   string `json:"location"`             // the region that would download
+	CheckedIn  string `json:"checkedIn"`            // the region whose imports configuration the preview used
 }

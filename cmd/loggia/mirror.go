@@ -1,9 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +18,8 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/pgp"
+	"loggia/internal/printable"
 )
 
 // mirrorCommands keep images in step with files on other servers.
@@ -52,40 +59,109 @@ func (c mirrorCommands) onImage(verb, short string, run func(ctx context.Context
 func (c mirrorCommands) create() *cobra.Command {
 	var s v1.MirrorSettings
 	var interval time.Duration
-	var noWait bool
+	var noWait, dryRun bool
+	var keyring string
 	cmd := c.onImage("create", "Create or replace the mirror of an image", func(ctx context.Context, cl *client.Client, g, i string) error {
-		if s.URL == "" || s.Checksums == "" {
-			return usageError{errors.New("give both --url and --checksums")}
+		if s.URL == "" {
+			return usageError{errors.New("give --url, and --checksums if the vendor has a checksum list")}
 		}
 		check := gallery.Mirror{URL: s.URL, Checksums: s.Checksums, Member: s.Member, Interval: interval, Location: "any"}
-		if err := resource.CheckMirror(check); err != nil { // before an image is created for it
+		err := resource.CheckMirror(check) // before an image is created for it
+		if err != nil {
 			return err
+		}
+		if s.Keyring, err = readKeyring(keyring); err != nil {
+			return usageError{fmt.Errorf("--keyring: %w", err)}
+		}
+		if s.Checksums == "" && s.Keyring == "" {
+			fmt.Fprintln(c.err, "warning: without --checksums or --keyring, downloads are not verified")
+		}
+		s.IntervalSeconds = int64(interval / time.Second)
+		if dryRun {
+			return c.preview(ctx, cl, g, i, s)
 		}
 		if err := publishCommands(c).publisher(cl).EnsureImage(ctx, g, i, s.Location); err != nil {
 			return err
 		}
-		s.IntervalSeconds = int64(interval / time.Second)
 		m, err := cl.PutMirror(ctx, g, i, s)
 		if err != nil {
 			return err
 		}
 		return c.await(ctx, cl, m, noWait)
 	})
-	cmd.Long = `Read a checksum list at an interval. When the file's checksum changes, import and verify the file as version
-YYYYMMDD.0.N, with the image's defaults and your current rights. The nodes' imports configuration must allow both URLs.
-The signature of a PGP-signed list is not checked. A missing image is created for Linux on x64.
+	cmd.Long = `Check a vendor's file at an interval, and import each new build as version YYYYMMDD.0.N, with the image's defaults
+and your current rights. Content that the image has or had, such as a revoked version, is not added again. The nodes'
+imports configuration must allow both URLs. A missing image is created for Linux on x64.
+
+In the paths of both URLs, * matches any part of a segment. It is matched against the checksum list or the server's
+directory index, and the highest match in natural order wins. Try a pattern with --dry-run.
+
+With --keyring, the list or the file must have a PGP signature by one of its keys.
 
 The command waits for the first import. If that fails, the mirror stays and retries.`
 	cmd.Example = `  loggia mirror create golden/debian --url https://images.example.org/debian-12.qcow2 \
-    --checksums https://images.example.org/SHA512SUMS --interval 6h`
+    --checksums https://images.example.org/SHA512SUMS --interval 6h
+  loggia mirror create golden/fedora --url 'https://images.example.org/releases/*/Cloud-*.qcow2' \
+    --checksums 'https://images.example.org/releases/*/Cloud-*-CHECKSUM' --keyring fedora.gpg --dry-run`
 	f := cmd.Flags()
-	f.StringVar(&s.URL, "url", "", "URL of the disk image (required)")
-	f.StringVar(&s.Checksums, "checksums", "", "URL of a list with the image's SHA-256 or SHA-512 (required)")
+	f.StringVar(&s.URL, "url", "", "URL of the disk image; may contain * (required)")
+	f.StringVar(&s.Checksums, "checksums", "", "URL of a list with the image's SHA-256 or SHA-512; may contain *")
+	f.StringVar(&keyring, "keyring", "", "file with the vendor's PGP public keys, armored or binary")
+	f.BoolVar(&dryRun, "dry-run", false, "show the file that would be imported, and change nothing")
 	f.DurationVar(&interval, "interval", gallery.DefaultMirrorInterval, "time between checks, 1m to 90d")
 	f.StringVar(&s.Member, "member", "", "the disk's name, if the file is an archive")
 	f.StringVar(&s.Location, "location", "", "region that downloads (default: as for import)")
 	f.BoolVar(&noWait, "no-wait", false, "do not wait for the check and the import")
 	return cmd
+}
+
+// readKeyring returns the armored keys of a file, or "" for no path. Errors omit the path, which may be a pasted key.
+func readKeyring(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	f, err := os.Open(path)
+	var data []byte
+	if err == nil {
+		defer f.Close()
+		data, err = io.ReadAll(io.LimitReader(f, pgp.MaxKeyringFile+1))
+	}
+	if pathErr := (*fs.PathError)(nil); errors.As(err, &pathErr) {
+		err = pathErr.Err
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot read the file: %w", err)
+	}
+	keys, err := pgp.ParseKeyring(data)
+	if err != nil {
+		return "", err
+	}
+	return keys.Armor()
+}
+
+func (c mirrorCommands) preview(ctx context.Context, cl *client.Client, g, i string, s v1.MirrorSettings) error {
+	p, err := cl.PreviewMirror(ctx, g, i, s)
+	if err != nil {
+		return err
+	}
+	if p.CheckedIn != p.Location {
+		fmt.Fprintf(c.err, "checked in %s; the mirror would run in %s, whose imports configuration may differ\n", p.CheckedIn, p.Location)
+	}
+	var bytes, signature string
+	if p.Size > 0 {
+		bytes = size(p.Size)
+	}
+	if p.SignedBy != "" {
+		signature = "the list is signed by " + p.SignedBy
+	} else if p.FileSigned {
+		signature = "the file has one, which the import verifies"
+	}
+	result := "would be imported, unless the image has or had its content"
+	if p.Version != "" {
+		result = "would be skipped: it has the content of version " + p.Version
+	}
+	return c.print(p, mirrorTable([][2]string{{"File", printable.URL(p.URL)}, {"Size", bytes}, {"Checksum", p.Checksum},
+		{"Checksums", printable.URL(p.Checksums)}, {"Signature", signature}, {"Region", p.Location}, {"Result", result}}))
 }
 
 func (c mirrorCommands) sync() *cobra.Command {
@@ -118,10 +194,15 @@ func (c mirrorCommands) await(ctx context.Context, cl *client.Client, m v1.Mirro
 			return err
 		}
 	}
-	if err := c.show(m); err != nil || m.State != v1.MirrorFailing {
+	switch err := c.show(m); {
+	case err != nil:
 		return err
+	case m.State == v1.MirrorFailing:
+		return fmt.Errorf("the mirror of %s failed and will retry: %s", name, m.Error)
+	case m.State == v1.MirrorWaiting && !noWait:
+		return fmt.Errorf("the mirror of %s is waiting: %s", name, m.Waiting)
 	}
-	return fmt.Errorf("the mirror of %s failed and will retry: %s", name, m.Error)
+	return nil
 }
 
 func (c mirrorCommands) list(cmd *cobra.Command, cl *client.Client, _ []string) error {
@@ -131,22 +212,47 @@ func (c mirrorCommands) list(cmd *cobra.Command, cl *client.Client, _ []string) 
 	}
 	t := table{head: []string{"IMAGE", "STATE", "VERSION", "CHECKED", "URL"}}
 	for _, m := range all.Value {
-		t.add(m.Gallery+"/"+m.Image, m.State, m.Version, when(m.Checked), m.URL)
+		t.add(m.Gallery+"/"+m.Image, m.State, m.Version, when(m.Checked), printable.URL(m.URL))
 	}
 	return c.print(all, t)
 }
 
 func (c mirrorCommands) show(m v1.Mirror) error {
-	var t table
-	for _, row := range [][2]string{
-		{"Image", m.Gallery + "/" + m.Image}, {"State", m.State}, {"Error", m.Error}, {"Importing", m.Importing},
-		{"Version", m.Version}, {"Checksum", m.Checksum}, {"URL", m.URL}, {"Checksums", m.Checksums}, {"Member", m.Member},
+	var source, keys string
+	if m.OfferedRevoked {
+		source = "has the content of revoked version " + m.Offered + ", which is not imported again"
+	} else if m.Offered != "" && m.Offered != m.Version {
+		source = "has the content of version " + m.Offered + ", which is not imported again"
+	}
+	if keyring, err := pgp.ParseKeyring([]byte(m.Keyring)); err == nil {
+		keys = strings.Join(keyring.Fingerprints(), ", ")
+	}
+	return c.print(m, mirrorTable([][2]string{
+		{"Image", m.Gallery + "/" + m.Image}, {"State", m.State}, {"Waiting", m.Waiting}, {"Error", m.Error},
+		{"Source", source}, {"Importing", m.Importing}, {"Version", m.Version}, {"File", m.File}, {"Checksum", m.Checksum},
+		{"URL", printable.URL(m.URL)}, {"Checksums", printable.URL(m.Checksums)}, {"PGP keys", keys}, {"Member", m.Member},
 		{"Region", m.Location}, {"Interval", duration(time.Duration(m.IntervalSeconds) * time.Second)},
 		{"Checked", when(m.Checked)}, {"Next check", when(m.NextCheck)}, {"Runs as", m.CreatedBy},
-	} {
-		if row[1] != "" {
-			t.add(row[0]+":", row[1])
+	}))
+}
+
+// mirrorTable omits the fields without a value.
+func mirrorTable(fields [][2]string) (t table) {
+	for _, field := range fields {
+		if field[1] != "" {
+			t.add(field[0]+":", field[1])
 		}
 	}
-	return c.print(m, t)
+	return t
+}
+
+// reportMirrors names the caller's mirrors that do not keep their image current, for users who may not read the
+// cluster's status. It is silent if it cannot list them.
+func (c *cli) reportMirrors(ctx context.Context, cl *client.Client) {
+	all, _ := cl.Mirrors(ctx)
+	for _, m := range all.Value {
+		if reason := cmp.Or(m.Waiting, m.Error); reason != "" {
+			fmt.Fprintf(c.err, "warning: the mirror of %s/%s is not current: %s\n", m.Gallery, m.Image, printable.Line(reason))
+		}
+	}
 }

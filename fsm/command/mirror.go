@@ -47,6 +47,8 @@ type MirrorReport struct {
 	Checksum string           `cbor:"3,keyasint,omitempty"`
 	Import   gallery.ImportID `cbor:"4,keyasint,omitempty"` // used if Checksum is new
 	Error    string           `cbor:"5,keyasint,omitempty"`
+	// File is the file to import. With it, Checksum may be empty.
+	File gallery.MirrorFile `cbor:"6,keyasint,omitzero" since:"12"`
 }
 
 func (*MirrorPut) Kind() Kind    { return KindMirrorPut }
@@ -71,7 +73,7 @@ func (c *MirrorReport) Check() error {
 	if c.Error != "" {
 		return nil
 	}
-	if _, err := checksum.Parse(c.Checksum); err != nil {
+	if _, err := checksum.Parse(c.Checksum); err != nil && (c.Checksum != "" || c.File.URL == "") {
 		return invalid("checksum", "%v", err)
 	}
 	return checkID("import", c.Import)

@@ -6,10 +6,19 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
-// firstMirrorRetry doubles with each failure, up to the mirror's interval.
-const firstMirrorRetry = 30 * time.Second
+const (
+	// firstMirrorRetry doubles with each failure, up to the mirror's interval.
+	firstMirrorRetry = 30 * time.Second
+	// A rejected file that seems unchanged is downloaded again after this time and this many intervals, since the fault
+	// may have been in the transfer or in one server of several.
+	rejectionTime      = 24 * time.Hour
+	rejectionIntervals = 4
+	// maxDailyBuilds is above what a mirror can count to in a day. Higher numbers come from users.
+	maxDailyBuilds = 1_000_000
+)
 
 func mirrorPut(e *entry, c *command.MirrorPut) (*gallery.Mirror, error) {
 	row, name := c.Mirror, c.Mirror.Image.String()
@@ -25,6 +34,8 @@ func mirrorPut(e *entry, c *command.MirrorPut) (*gallery.Mirror, error) {
 		row.Status = old.Status
 	} else if len(e.Mirrors(row.Image.Subscription)) >= gallery.MaxMirrors {
 		return nil, fail(gallery.ErrQuota, name, "a subscription can have at most %d mirrors; delete one first", gallery.MaxMirrors)
+	} else if len(e.Versions(row.Image)) == 0 {
+		e.forgetUnrevokedBuilds(row.Image) // otherwise the image would stay empty
 	}
 	return e.requestMirrorCheck(row), nil
 }
@@ -33,6 +44,10 @@ func mirrorSync(e *entry, c *command.MirrorSync) (*gallery.Mirror, error) {
 	row := e.Mirror(c.Image)
 	if row == nil {
 		return nil, notFound("mirror", c.Image)
+	}
+	if e.knows(feature.MirrorRegions) && e.Region(row.Location) == nil { // removed below that cluster version
+		e.moveMirror(row, "")
+		row = e.Mirror(c.Image)
 	}
 	return e.requestMirrorCheck(*row), nil
 }
@@ -49,14 +64,19 @@ func (e *entry) putMirror(row gallery.Mirror) *gallery.Mirror {
 }
 
 func mirrorDelete(e *entry, c *command.MirrorDelete) (*none, error) {
-	if e.Mirror(c.Image) == nil {
+	row := e.Mirror(c.Image)
+	if row == nil {
 		return nil, notFound("mirror", c.Image)
 	}
-	e.dropMirror(c.Image)
+	state.Delete(e.Tx, row)
 	return nil, nil
 }
 
+// dropMirror removes the mirror and the build history of an image that is being deleted.
 func (e *entry) dropMirror(ref gallery.ImageRef) {
+	if history := e.BuildHistory(ref); history != nil {
+		state.Delete(e.Tx, history)
+	}
 	if row := e.Mirror(ref); row != nil {
 		state.Delete(e.Tx, row)
 	}
@@ -71,21 +91,59 @@ func mirrorReport(e *entry, c *command.MirrorReport) (*none, error) {
 	if s.Pending == nil {
 		row.Status.Checked, row.Status.Due, row.Status.Requested = e.Now(), e.Now().Add(row.Interval), false
 	}
-	switch {
+	version, known := e.MirroredVersion(old, c.Checksum, c.File)
+	switch rejected := s.Rejected; {
 	case c.Error != "":
-		e.failMirror(row, c.Error)
-		if s.Pending != nil && s.Pending.Started {
-			// The version has no disks and nobody asked for it, so locks and soft delete do not apply.
-			e.removeVersion(e.Version(gallery.VersionRef{ImageRef: row.Image, Version: s.Pending.Version}), false)
-		}
+		e.failMirrorImport(row, c.Error)
 		return nil, nil
-	case s.Last != nil && s.Last.Checksum == c.Checksum:
-		row.Status.Failures, row.Status.Error = 0, ""
+	case known:
+		e.markCurrent(&row.Status, version)
+	case rejected != nil && rejected.Checksum == c.Checksum && rejected.File == c.File &&
+		!s.Requested && e.Now().Before(rejected.Until):
+		e.failMirror(row, rejected.Error)
+		return nil, nil
 	default:
-		row.Status.Pending = &gallery.MirrorImport{ID: c.Import, Version: e.datedVersion(old), Checksum: c.Checksum}
+		pending := &gallery.MirrorImport{ID: c.Import, Version: e.datedVersion(old), Checksum: c.Checksum, File: c.File}
+		if e.knows(feature.MirrorBuilds) {
+			pending.Source = old.SourceKey(c.Checksum, c.File)
+		}
+		row.Status.Pending = pending
 	}
 	e.putMirror(row)
 	return nil, nil
+}
+
+// markCurrent records that the source has the content of a version.
+func (e *entry) markCurrent(s *gallery.MirrorStatus, version gallery.Version) {
+	s.Pending, s.Failures, s.Error, s.Rejected = nil, 0, "", nil
+	if e.knows(feature.MirrorBuilds) {
+		s.Offered = &version
+	}
+}
+
+// unfinishedVersion returns the version that a mirror is importing, or nil.
+func (e *entry) unfinishedVersion(m *gallery.Mirror) *gallery.ImageVersion {
+	if pending := m.Status.Pending; pending != nil && pending.Started {
+		return e.Version(gallery.VersionRef{ImageRef: m.Image, Version: pending.Version})
+	}
+	return nil
+}
+
+// failMirrorImport records a failure and removes the version of an unfinished import.
+func (e *entry) failMirrorImport(row gallery.Mirror, reason string) {
+	version := e.unfinishedVersion(&row)
+	if version == nil {
+		e.failMirror(row, reason)
+		return
+	}
+	if pending := row.Status.Pending; e.knows(feature.MirrorBuilds) && version.Imports[0].Reason == gallery.ReasonSourceInvalid {
+		row.Status.Rejected = &gallery.MirrorRejection{Checksum: pending.Checksum, File: pending.File, Error: reason,
+			Until: e.Now().Add(max(rejectionTime, rejectionIntervals*row.Interval))}
+	}
+	e.rememberRemoved(version) // while the mirror still names its file
+	e.failMirror(row, reason)
+	// The version has no disks and nobody asked for it, so locks and soft delete do not apply.
+	e.removeVersion(version, false)
 }
 
 func (e *entry) failMirror(row gallery.Mirror, reason string) {
@@ -104,6 +162,14 @@ func (e *entry) datedVersion(m *gallery.Mirror) gallery.Version {
 	if last := m.Status.Last; last != nil && last.Version.Compare(ref.Version) >= 0 {
 		ref.Version = last.Version
 		ref.Version.Patch++
+	}
+	if e.knows(feature.MirrorBuilds) { // an earlier mirror of the image may have counted further
+		for _, used := range e.usedVersions(m.Image) {
+			if used.Major == ref.Version.Major && used.Minor == ref.Version.Minor && used.Patch >= ref.Version.Patch &&
+				used.Patch < maxDailyBuilds {
+				ref.Version.Patch = used.Patch + 1
+			}
+		}
 	}
 	for e.VersionByNumber(ref) != nil || e.DeletedVersion(ref) != nil {
 		ref.Version.Patch++
@@ -128,7 +194,10 @@ func (e *entry) trackMirror(ref gallery.VersionRef, row *gallery.ImageVersion) {
 	case row == nil:
 		e.failMirror(mirror, "version "+ref.Version.String()+" was deleted during its import")
 	case len(row.Imports) == 0:
-		s.Last, s.Pending, s.Failures, s.Error = &pending, nil, 0, ""
+		pending.File = gallery.MirrorFile{URL: pending.File.URL}
+		s.Last = &pending
+		e.markCurrent(s, pending.Version)
+		e.rememberBuild(ref.ImageRef, gallery.Build{Version: ref.Version, Content: e.contentOf(row)}, pending.Source)
 		e.putMirror(mirror)
 	}
 }

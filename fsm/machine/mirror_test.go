@@ -1,6 +1,7 @@
 package machine_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ type mirrorRig struct {
 
 func newMirrorRig(t *testing.T) *mirrorRig {
 	r := &mirrorRig{rig: newRig(t), image: version(1, "", "a", "a").Ref.ImageRef}
-	r.found("a")
+	r.found("a", "b", "c")
 	r.do(&command.MirrorPut{Mirror: gallery.Mirror{Image: r.image, URL: "https://images.example/d.img",
 		Checksums: "https://images.example/SHA256SUMS", Interval: time.Hour, Location: "a"}})
 	return r
@@ -35,7 +36,8 @@ func (r *mirrorRig) report(digit, failure string) *command.MirrorReport {
 func (r *mirrorRig) start() gallery.VersionRef {
 	pending, v := r.status().Pending, version(1, "", "a", "a")
 	v.Ref.Version, v.Disks = pending.Version, nil
-	v.Imports = []gallery.DiskImport{{LUN: gallery.LUNOS, Import: gallery.Import{ID: pending.ID, URI: "https://images.example/d.img"}}}
+	v.Imports = []gallery.DiskImport{{LUN: gallery.LUNOS, Import: gallery.Import{ID: pending.ID, URI: "https://images.example/d.img",
+		Options: gallery.ImportOptions{Mirrored: true}}}}
 	r.do(&command.VersionPut{Version: v})
 	return v.Ref
 }
@@ -103,5 +105,185 @@ func TestMirrorLeavesOthersVersionsAlone(t *testing.T) {
 	r.do(&command.VersionDelete{Ref: v.Ref})
 	if r.do(&command.ImageDelete{Ref: r.image}); r.m.View().Mirror(r.image) != nil {
 		t.Error("the mirror outlives its image")
+	}
+}
+
+// offer reports a checksum and, if the mirror asks for the file, imports it with the given content. It reports whether
+// the file was downloaded.
+func (r *mirrorRig) offer(checksum, content int) bool {
+	r.t.Helper()
+	report := r.report("0", "")
+	report.Checksum = fmt.Sprintf("sha256:%064x", checksum)
+	if r.do(report); r.status().Pending == nil {
+		return false
+	}
+	r.finishWith(r.start(), r.status().Pending.ID, content)
+	return true
+}
+
+func (r *mirrorRig) finishWith(ref gallery.VersionRef, id gallery.ImportID, content int) {
+	r.t.Helper()
+	n := r.imports
+	g := r.do(&command.UploadOpen{ID: upload(n), Domain: gallery.DomainOf(tenant), Region: "a", Store: store(1), Node: node(1),
+		Content: gallery.ContentDisk, Size: 1 << 20, Lease: lease, Life: life}).Value.(*command.UploadGranted)
+	r.do(&command.UploadComplete{ID: upload(n), Epoch: g.Upload.Claim.Epoch, RepositoryEpoch: g.RepositoryEpoch, Disk: disk(n),
+		Root: root(content), Table: root(n), Data: 4096, Stored: 1000, Add: []gallery.Segment{segment(g.Upload.Claim.Epoch, n)}})
+	r.do(&command.VersionImported{Ref: ref, Import: id, Upload: upload(n)})
+}
+
+func (r *mirrorRig) last() gallery.VersionRef {
+	return gallery.VersionRef{ImageRef: r.image, Version: r.status().Last.Version}
+}
+
+func (r *mirrorRig) recreate() {
+	row := *r.m.View().Mirror(r.image)
+	r.do(&command.MirrorDelete{Image: r.image})
+	r.do(&command.MirrorPut{Mirror: row})
+}
+
+func (r *mirrorRig) wantVersions(want int) {
+	r.t.Helper()
+	if got := len(r.m.View().Versions(r.image)); got != want || r.status().Pending != nil || r.status().Error != "" {
+		r.t.Fatalf("%d versions, want %d: %+v", got, want, r.status())
+	}
+}
+
+func TestMirrorOfFlappingServerMakesTwoVersions(t *testing.T) {
+	r := newMirrorRig(t)
+	for i, build := range []int{1, 2, 1, 2, 1} {
+		if downloaded := r.offer(build, build); downloaded != (i < 2) {
+			t.Errorf("check %d: downloaded is %v", i, downloaded)
+		}
+	}
+	if !r.offer(3, 1) || r.offer(3, 1) {
+		t.Error("a recompressed file must be downloaded exactly once")
+	}
+	r.wantVersions(2)
+}
+
+func TestMirrorKeepsRevokedContentOut(t *testing.T) {
+	remove := func(r *mirrorRig, ref gallery.VersionRef) { r.do(&command.VersionDelete{Ref: ref}) }
+	softDelete := func(r *mirrorRig, ref gallery.VersionRef) {
+		g := *r.m.View().Gallery(ref.GalleryRef)
+		g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
+		r.do(&command.GalleryPut{Gallery: g})
+		if remove(r, ref); r.m.View().DeletedVersion(ref) == nil {
+			r.t.Fatal("the version is not soft-deleted")
+		}
+	}
+	for name, then := range map[string]func(*mirrorRig, gallery.VersionRef){
+		"kept": func(*mirrorRig, gallery.VersionRef) {}, "deleted": remove, "soft-deleted": softDelete,
+		"purged": func(r *mirrorRig, ref gallery.VersionRef) {
+			softDelete(r, ref)
+			r.do(&command.VersionPurge{Ref: ref})
+		},
+		"pushed out by other builds": func(r *mirrorRig, ref gallery.VersionRef) {
+			remove(r, ref)
+			for n := range gallery.MaxKnownBuilds + 5 {
+				r.offer(100+n, 100+n)
+				remove(r, r.last())
+			}
+			if n := len(r.m.View().BuildHistory(r.image).Builds); n != gallery.MaxKnownBuilds+1 {
+				r.t.Errorf("the history has %d builds", n)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newMirrorRig(t)
+			r.offer(1, 1)
+			revoked := r.last()
+			r.do(&command.VersionRevoke{Ref: revoked, Reason: "broken"})
+			then(r, revoked)
+			before := len(r.m.View().Versions(r.image))
+			for checksum := 1; checksum <= 2*gallery.MaxBuildSources; checksum++ {
+				r.offer(checksum, 1)
+				r.wantVersions(before)
+				if offered := *r.status().Offered; offered != revoked.Version || !r.m.View().BuildRevoked(revoked) {
+					t.Fatalf("the source is taken for %s", offered)
+				}
+				r.recreate()
+			}
+			r.offer(50, 2)
+			if r.wantVersions(before + 1); r.last().Version.Compare(revoked.Version) <= 0 {
+				t.Errorf("version %s follows %s", r.last(), revoked)
+			}
+		})
+	}
+}
+
+func TestImportOfDeletedMirrorSkipsRevokedContent(t *testing.T) {
+	r := newMirrorRig(t)
+	r.offer(1, 1)
+	r.do(&command.VersionRevoke{Ref: r.last(), Reason: "broken"})
+	r.do(r.report("2", ""))
+	ref, id := r.start(), r.status().Pending.ID
+	r.do(&command.MirrorDelete{Image: r.image})
+	if r.finishWith(ref, id, 1); r.m.View().Version(ref) != nil {
+		t.Error("the revoked content is back")
+	}
+}
+
+func TestMirrorSkipsBuildRevokedDuringItsImport(t *testing.T) {
+	r := newMirrorRig(t)
+	r.do(r.report("1", ""))
+	ref := r.start()
+	r.do(&command.VersionRevoke{Ref: ref, Reason: "broken"})
+	r.do(&command.VersionDelete{Ref: ref})
+	r.do(r.report("1", ""))
+	r.wantVersions(0)
+}
+
+func TestNewMirrorFillsEmptyImage(t *testing.T) {
+	r := newMirrorRig(t)
+	r.offer(1, 1)
+	r.do(&command.VersionDelete{Ref: r.last()})
+	r.recreate()
+	r.offer(1, 1)
+	r.wantVersions(1)
+	r.do(&command.VersionDelete{Ref: r.last()})
+	if r.do(&command.ImageDelete{Ref: r.image}); r.m.View().BuildHistory(r.image) != nil {
+		t.Error("the history outlives its image")
+	}
+}
+
+func TestMirrorDoesNotDownloadRejectedFileAgain(t *testing.T) {
+	r := newMirrorRig(t)
+	downloads := func(validator string) bool {
+		report := r.report("1", "")
+		report.File = gallery.MirrorFile{URL: "https://images.example/d.img", Validator: validator}
+		if r.do(report); r.status().Pending == nil {
+			return false
+		}
+		r.do(&command.VersionImportFailed{Ref: r.start(), Import: report.Import, Reason: gallery.ReasonSourceInvalid, Message: "mismatch"})
+		r.do(r.report("1", "mismatch"))
+		return true
+	}
+	if !downloads("a") || downloads("a") || downloads("a") || r.status().Error != "mismatch" || r.status().Failures != 3 {
+		t.Errorf("an unchanged file: %+v", r.status())
+	}
+	if !downloads("b") || downloads("b") {
+		t.Error("a replaced file must be downloaded once")
+	}
+	if r.do(&command.MirrorSync{Image: r.image}); !downloads("b") {
+		t.Error("a sync must download the file")
+	}
+	if r.now = r.now.Add(25 * time.Hour); !downloads("b") {
+		t.Error("the file must be downloaded again after a day")
+	}
+}
+
+func TestMirrorLeavesRegion(t *testing.T) {
+	for want, leave := range map[gallery.RegionName]command.Command{
+		"c": &command.RegionDrain{Region: "a", To: "c"},
+		"b": &command.RegionRemove{Region: "a", Lost: true},
+	} {
+		r := newMirrorRig(t)
+		r.do(r.report("1", ""))
+		r.start()
+		r.do(leave)
+		r.wantVersions(0)
+		if m := r.m.View().Mirror(r.image); m.Location != want || !m.Status.Requested {
+			t.Errorf("after %s: %+v", leave.Kind(), m)
+		}
 	}
 }

@@ -49,6 +49,7 @@ func regionRemove(e *entry, c *command.RegionRemove) (*command.RegionRemoved, er
 	e.dropLimits(func(k gallery.LimitKey) bool { return k.From == c.Region || k.To == c.Region })
 	e.dropDistances(c.Region)
 	e.replaceDefaultRegion(c.Region, "")
+	e.moveMirrors(c.Region, "")
 	e.dropRegionKeys(c.Region)
 	e.dropChannelRegion(c.Region)
 	state.Delete(e.Tx, row)

@@ -21,6 +21,7 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		return nil, invalid(string(c.Region), "to", "region %q has no standard store; name another region", c.To)
 	}
 	e.replaceDefaultRegion(c.Region, c.To)
+	e.moveMirrors(c.Region, c.To)
 	out := &command.RegionDrained{}
 	drain := func(old *gallery.ImageVersion, put func(*gallery.ImageVersion)) error {
 		if out.Changed == command.MaxListed {

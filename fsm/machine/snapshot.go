@@ -371,6 +371,9 @@ func versionImportedDisks(e *entry, c *command.VersionImportedDisks) (*gallery.I
 	}
 	row.Imports = slices.Delete(slices.Clone(v.Imports), i, i+1)
 	slices.SortFunc(row.Disks, func(a, b gallery.VersionDisk) int { return a.LUN - b.LUN })
+	if e.discardKnownBuild(v, &row) {
+		return v, nil
+	}
 	e.putVersion(&row)
 	return &row, nil
 }

@@ -41,6 +41,7 @@ func (e *entry) resolveDeleted(c *command.VersionPut) error {
 
 func (e *entry) purgeVersion(d *gallery.DeletedVersion) {
 	e.recordUsage(&d.Version, nil)
+	e.rememberRemoved(&d.Version)
 	state.Delete(e.Tx, d)
 	e.dropDownloads(d.Version.Ref)
 	e.dropFeedDigests(d.Version.Ref)

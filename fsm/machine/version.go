@@ -312,6 +312,7 @@ func (e *entry) mayDelete(row *gallery.ImageVersion) error {
 // removeVersion takes a version away and what only it needed. purge bypasses soft delete.
 func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
 	e.recordUsage(row, nil)
+	e.rememberRemoved(row)
 	if !purge {
 		e.retainDeleted(row)
 	} else if e.softDeletePolicy(row.Ref.GalleryRef).Enabled {

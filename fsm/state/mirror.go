@@ -1,6 +1,11 @@
 package state
 
-import "loggia/gallery"
+import (
+	"slices"
+	"time"
+
+	"loggia/gallery"
+)
 
 var mirrors = &table[gallery.Mirror]{name: "mirror", key: func(m *gallery.Mirror) []byte { return imageKey(m.Image) }}
 
@@ -13,4 +18,70 @@ func (v *View) Mirrors(sub gallery.SubscriptionID) []*gallery.Mirror {
 		return list(v, mirrors, "id", nil)
 	}
 	return list(v, mirrors, "id", key(sub))
+}
+
+var buildHistories = &table[gallery.BuildHistory]{name: "build history",
+	key: func(h *gallery.BuildHistory) []byte { return imageKey(h.Image) }}
+
+// BuildHistory returns the history of an image, or nil.
+func (v *View) BuildHistory(ref gallery.ImageRef) *gallery.BuildHistory {
+	return find(v, buildHistories, imageKey(ref))
+}
+
+// ImportedByMirror reports whether a mirror started the import that a version waits for.
+func (v *View) ImportedByMirror(row *gallery.ImageVersion) bool {
+	if len(row.Imports) == 0 {
+		return false
+	}
+	m := v.Mirror(row.Ref.ImageRef) // older cluster versions do not mark the import
+	return row.Imports[0].Options.Mirrored || m != nil && m.Status.Pending != nil && m.Status.Pending.ID == row.Imports[0].ID
+}
+
+// MirroredVersion returns the version that was made from a file, and whether there is one. It may have been deleted.
+func (v *View) MirroredVersion(m *gallery.Mirror, checksum string, f gallery.MirrorFile) (gallery.Version, bool) {
+	source := m.SourceKey(checksum, f)
+	if h := v.BuildHistory(m.Image); h != nil {
+		for _, b := range h.Builds {
+			if slices.Contains(b.Sources, source) {
+				return b.Version, true
+			}
+		}
+	}
+	if last := m.Status.Last; last != nil && last.Source.IsZero() && checksum != "" && last.Checksum == checksum {
+		return last.Version, true // imported below cluster version 12
+	}
+	return gallery.Version{}, false
+}
+
+// BuildRevoked reports whether a version is revoked, or was when it was deleted.
+func (v *View) BuildRevoked(ref gallery.VersionRef) bool {
+	if v.Version(ref) != nil || v.DeletedVersion(ref) != nil {
+		return v.Revocation(ref) != nil
+	}
+	h := v.BuildHistory(ref.ImageRef)
+	return h != nil && slices.ContainsFunc(h.Builds, func(b gallery.Build) bool { return b.Version == ref.Version && b.Revoked })
+}
+
+// MirrorProblem says why a mirror does not keep its image current, or returns "". A hold on expiry is not its fault.
+func (v *View) MirrorProblem(m *gallery.Mirror, now time.Time) string {
+	switch {
+	case v.Region(m.Location) == nil:
+		return "its region " + string(m.Location) + " was removed"
+	case v.ExpiryHold() != nil:
+		return m.Status.Error
+	}
+	return m.Problem(now)
+}
+
+// MirrorWait says why all mirrors wait, or returns "".
+func (v *View) MirrorWait() string {
+	hold := v.ExpiryHold()
+	if hold == nil {
+		return ""
+	}
+	cause := "expiry is held"
+	if hold.Reason == gallery.HoldRecovery {
+		cause = "the cluster was restored and may have lost revocations"
+	}
+	return cause + "; mirrors continue when an operator runs loggia operator expiry resume"
 }

@@ -217,7 +217,8 @@ func inOrder() []anyTable {
 		locks, deletedVersions, activityHeads, recentEvents, activitySegments, diagnosticSettings, quotas, prices, usageRecords,
 		signatures, federatedCredentials,
 		feeds, feedDigests,
-		downloads, channels, mirrors}
+		downloads, channels, mirrors,
+		buildHistories}
 }
 
 // tableOf returns the table of a row type.

@@ -55,6 +55,9 @@ const (
 const (
 	CurrentSignatures         = 12 // a channel's key needs a signature of an application's current custom actions
 	DownloadHold              = 12 // a recovery can hold downloads
+	MirrorBuilds              = 12 // an image remembers its content, and a mirror does not add it again
+	MirrorRegions             = 12 // mirrors leave a region that is drained or removed
+	MirrorSources             = 12 // wildcards, keyrings and mirrors without a checksum list
 	RevokedDisks              = 12 // a disk remembers that its deleted version was revoked
 	DrainKeepsLatest          = 12 // a drain excludes from latest what would replace the destination's latest
 	RetentionProtectsReleases = 12 // retention counts excluded versions separately and spares the fallback of latest

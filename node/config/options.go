@@ -81,6 +81,8 @@ type Imports struct {
 	Accounts map[string]Account `yaml:"accounts"` // storage accounts, by the name that clients use
 	Proxy    string             `yaml:"proxy"`    // http://[user:password@]host:port; default none
 	NoProxy  []string           `yaml:"no_proxy"` // domains, addresses and networks that are reached directly
+
+	PublicRedirects bool `yaml:"public_redirects"` // let allowed origins redirect to any public HTTPS host; default false
 }
 
 // Issuers configures how the node reaches external OIDC providers.
@@ -351,7 +353,7 @@ func (i *Imports) validate(bad func(string, string, ...any)) {
 		field := "imports.accounts." + name
 		u, err := url.Parse(a.URL)
 		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" {
-			bad(field+".url", "%q: must be a prefix of URLs such as https://images.example.org/golden/", a.URL)
+			bad(field+".url", "must be a prefix of URLs such as https://images.example.org/golden/, without credentials or a query")
 		}
 		if a.S3 != nil && (a.S3.Endpoint == "" || a.S3.Bucket == "") {
 			bad(field+".s3", "endpoint and bucket are required")

@@ -3,19 +3,34 @@ package service
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"time"
 
 	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/admission"
+	"loggia/internal/feature"
+	"loggia/internal/pgp"
+	"loggia/internal/printable"
 )
 
 // Mirrors manages mirrors and adds their versions.
 type Mirrors struct {
 	*core
 	galleries *Galleries
+
+	find     func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)
+	previews *admission.Limiter
+}
+
+// SetFinder gives PreviewMirror its way to the sources. It must be called before requests are served.
+func (s *Mirrors) SetFinder(find func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)) {
+	s.find, s.previews = find, admission.New(admission.Options{Capacity: 4, Headroom: true, MaxWait: 20 * time.Second})
 }
 
 // Mirrors lists the mirrors of the request's subscription whose images the caller may read.
@@ -36,45 +51,107 @@ func (s *Mirrors) Mirrors(ctx context.Context) (out []resource.Mirror, _ error) 
 	}
 	for _, m := range v.Mirrors(sub) {
 		if reach.Covers(v.Image(m.Image).Scope()) {
-			out = append(out, s.withProblem(*m))
+			out = append(out, s.describe(ctx, *m))
 		}
 	}
 	return out, nil
 }
 
 // Mirror returns the mirror of an image.
-func (s *Mirrors) Mirror(_ context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
+func (s *Mirrors) Mirror(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
 	row, err := found(s.o.State().Mirror(ref), "get mirror", ref.String())
-	return s.withProblem(row), err
+	if err != nil {
+		return resource.Mirror{}, err
+	}
+	return s.describe(ctx, row), nil
 }
 
 // PutMirror creates or replaces a mirror, which then uses the caller's rights.
 func (s *Mirrors) PutMirror(ctx context.Context, m gallery.Mirror) (resource.Mirror, error) {
 	v := s.o.State()
-	image, err := found(v.Image(m.Image), "create mirror", m.Image.String())
+	_, err := found(v.Image(m.Image), "create mirror", m.Image.String())
 	if err == nil {
 		err = s.MayImport(ctx, m.Image)
 	}
-	if err != nil {
-		return resource.Mirror{}, err
+	if err == nil {
+		err = prepareMirror(ctx, v, &m)
 	}
-	region := resource.CallerOf(ctx).Region
-	version := gallery.ImageVersion{Location: m.Location}
-	image.Defaults.Fill(&version, region)
-	m.Location = cmp.Or(version.Location, region)
-	if err := resource.CheckMirror(m); err != nil {
+	if err != nil {
 		return resource.Mirror{}, err
 	}
 	caller, _ := authn.From(ctx)
 	m.Principal, m.Groups, m.Token = caller.ID, vouchedGroups(v, caller), caller.Token
 	row, err := put[gallery.Mirror](ctx, s.core, &command.MirrorPut{Mirror: m})
-	return s.withProblem(row), err
+	return s.describe(ctx, row), err
+}
+
+// prepareMirror validates a mirror, chooses its region and compacts its keyring.
+func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror) error {
+	region := resource.CallerOf(ctx).Region
+	version := gallery.ImageVersion{Location: m.Location}
+	if image := v.Image(m.Image); image != nil {
+		image.Defaults.Fill(&version, region)
+	}
+	m.Location = cmp.Or(version.Location, region)
+	if m.Keyring != "" {
+		keyring, err := pgp.ParseKeyring([]byte(m.Keyring))
+		if err == nil {
+			m.Keyring, err = keyring.Armor()
+		}
+		if err == nil && len(m.Keyring) > gallery.MaxMirrorKeyring {
+			err = fmt.Errorf("its keys take %d bytes, at most %d; export only those that sign this image",
+				len(m.Keyring), gallery.MaxMirrorKeyring)
+		}
+		if err != nil {
+			return &gallery.Error{Kind: gallery.ErrInvalid, Field: "keyring", Message: err.Error()}
+		}
+	}
+	if err := resource.CheckMirror(*m); err != nil {
+		return err
+	}
+	if c := v.Cluster(); c != nil && c.Version < feature.MirrorSources &&
+		(m.Keyring != "" || m.Checksums == "" || resource.HasWildcard(m.URL) || resource.HasWildcard(m.Checksums)) {
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("wildcards, keyrings and mirrors without "+
+			"a checksum list need cluster version %d, and this cluster has %d; upgrade all nodes", feature.MirrorSources, c.Version)}
+	}
+	return nil
+}
+
+// PreviewMirror finds the file that a mirror would import, with this node's imports configuration.
+func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror) (resource.MirrorPreview, error) {
+	v := s.o.State()
+	if err := prepareMirror(ctx, v, &m); err != nil {
+		return resource.MirrorPreview{}, err
+	}
+	if err := checkRegionExists(v, m.Location); err != nil {
+		return resource.MirrorPreview{}, err
+	}
+	if old := v.Mirror(m.Image); old != nil {
+		m.Status = old.Status
+	}
+	slot, err := s.previews.Acquire(ctx, admission.RequestFor(ctx, 1))
+	if err != nil {
+		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrLimit, Op: "preview mirror",
+			Message: "this node is running too many previews; try again later"}
+	}
+	defer slot.Release()
+	out, err := s.find(ctx, &m)
+	if err != nil {
+		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrConflict, Op: "preview mirror", Message: err.Error()}
+	}
+	out.Location = m.Location
+	startsAfresh := v.Mirror(m.Image) == nil && len(v.Versions(m.Image)) == 0
+	if version, known := v.MirroredVersion(&m, out.Checksum, out.File); known &&
+		(!startsAfresh || v.BuildRevoked(gallery.VersionRef{ImageRef: m.Image, Version: version})) {
+		out.Known = &version
+	}
+	return out, nil
 }
 
 // SyncMirror makes a mirror's next check due now.
 func (s *Mirrors) SyncMirror(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
 	row, err := put[gallery.Mirror](ctx, s.core, &command.MirrorSync{Image: ref})
-	return s.withProblem(row), err
+	return s.describe(ctx, row), err
 }
 
 // DeleteMirror removes a mirror and keeps its versions.
@@ -101,14 +178,44 @@ func (s *Mirrors) Import(ctx context.Context, m *gallery.Mirror) error {
 	ctx = resource.WithCaller(audit.WithNote(ctx, "mirror"), resource.Caller{Principal: m.CreatedBy, Region: m.Location})
 	_, err := s.galleries.UpdateVersion(ctx, gallery.VersionRef{ImageRef: m.Image, Version: pending.Version},
 		resource.Write{If: resource.Condition{Absent: true}, UseDefaults: true}, func(row *gallery.ImageVersion) error {
-			row.Location, row.Tags = m.Location, map[string]string{"mirror-checksum": pending.Checksum}
-			row.Imports = []gallery.DiskImport{{LUN: gallery.LUNOS, Import: gallery.Import{ID: pending.ID, URI: m.URL,
-				Options: gallery.ImportOptions{Checksum: pending.Checksum, Member: m.Member}}}}
+			row.Location = m.Location
+			if pending.Checksum != "" {
+				row.Tags = map[string]string{"mirror-checksum": pending.Checksum}
+			}
+			row.Imports = []gallery.DiskImport{{LUN: gallery.LUNOS, Import: gallery.Import{ID: pending.ID,
+				URI: cmp.Or(pending.File.URL, m.URL), Options: s.importOptions(m)}}}
 			return nil
 		})
 	return err
 }
 
-func (s *Mirrors) withProblem(m gallery.Mirror) resource.Mirror {
-	return resource.Mirror{Mirror: m, Problem: m.Problem(s.o.Now())}
+func (s *Mirrors) importOptions(m *gallery.Mirror) gallery.ImportOptions {
+	pending := m.Status.Pending
+	o := gallery.ImportOptions{Checksum: pending.Checksum, Member: m.Member,
+		Mirrored: s.o.State().Cluster().Version >= feature.MirrorBuilds}
+	if pending.Checksum == "" {
+		o.Validator = pending.File.Validator
+	}
+	if pending.File.Signature != "" && m.Keyring != "" {
+		o.Signature, o.Keyring = pending.File.Signature, m.Keyring
+	}
+	return o
+}
+
+// describe adds a mirror's condition. It hides the queries of its URLs from callers who may not change it.
+func (s *Mirrors) describe(ctx context.Context, m gallery.Mirror) resource.Mirror {
+	v := s.o.State()
+	out := resource.Mirror{Mirror: m, Problem: v.MirrorProblem(&m, s.o.Now()), Waiting: v.MirrorWait()}
+	if last := m.Status.Last; last != nil && resource.HasWildcard(m.URL) {
+		out.File = printable.URL(last.File.URL)
+	}
+	if offered := m.Status.Offered; offered != nil {
+		out.OffersRevoked = v.BuildRevoked(gallery.VersionRef{ImageRef: m.Image, Version: *offered})
+	}
+	image, sub := v.Image(m.Image), v.Subscription(m.Image.Subscription)
+	if image == nil || sub == nil ||
+		!s.o.Reach(ctx, sub.Tenant, "Microsoft.Compute/galleries/images/mirrors/write").Covers(image.Scope()) {
+		out.URL, out.Checksums = printable.URL(m.URL), printable.URL(m.Checksums)
+	}
+	return out
 }

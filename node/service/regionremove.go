@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // RemoveRegion removes a region. With lost, it lists the resources that can no longer be read.
@@ -133,6 +134,11 @@ func drainStatus(v *state.View, region gallery.RegionName) (out v1.RegionDrain) 
 			out.Pending++
 		case slices.ContainsFunc(row.Disks(), stillHere):
 			wait(affectedSnapshot(row, ""), v1.AffectedReplicating)
+		}
+	}
+	for _, m := range v.Mirrors("") {
+		if m.Location == region && v.Cluster().Version >= feature.MirrorRegions {
+			out.Pending++
 		}
 	}
 	return out

@@ -5,11 +5,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"loggia/api/azure/armid"
@@ -21,8 +21,14 @@ import (
 	"loggia/node/config"
 )
 
-// Web fetches from the origins and buckets that the configuration allows.
+// Web fetches from the origins and buckets that the configuration allows. It is safe for concurrent use.
 type Web struct {
+	current atomic.Pointer[sources]
+	dial    func(context.Context, string) (net.Conn, error)
+}
+
+// sources are the clients for one state of the configuration.
+type sources struct {
 	client   *outgoing.Client
 	accounts map[string]account
 	max      int64
@@ -41,12 +47,45 @@ var _ Fetcher = (*Web)(nil)
 
 // NewWeb reads the configuration of imports. A nil dial uses the machine's network.
 func NewWeb(c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error)) (*Web, error) {
+	s, err := newSources(c, home, dial)
+	if err != nil {
+		return nil, err
+	}
+	w := &Web{dial: dial}
+	w.current.Store(s)
+	return w, nil
+}
+
+// Reload applies a new configuration to all later downloads. Running ones continue under the old one.
+func (w *Web) Reload(c config.Imports) error {
+	s, err := newSources(c, w.current.Load().home, w.dial)
+	if err != nil {
+		return err
+	}
+	return w.current.Swap(s).Close()
+}
+
+// Close ends idle connections.
+func (w *Web) Close() error { return w.current.Load().Close() }
+
+// Open implements Fetcher.
+func (w *Web) Open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error) {
+	return w.current.Load().open(ctx, i, dir, told)
+}
+
+// Client returns the client for the origins that are allowed at present.
+func (w *Web) Client() *outgoing.Client { return w.current.Load().client }
+
+// MaxSize is the present limit of a file, in bytes.
+func (w *Web) MaxSize() int64 { return w.current.Load().max }
+
+func newSources(c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error)) (*sources, error) {
 	proxy, err := outgoing.ParseProxy(c.Proxy, c.NoProxy)
 	if err != nil {
 		return nil, fmt.Errorf("imports.%w", err)
 	}
 	o := outgoing.Options{Proxy: proxy, Dial: dial, Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
-	w := &Web{accounts: map[string]account{}, max: int64(c.MaxSize), home: home}
+	w := &sources{accounts: map[string]account{}, max: int64(c.MaxSize), home: home}
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)
 		if err != nil {
@@ -66,6 +105,7 @@ func NewWeb(c config.Imports, home func() gallery.SubscriptionID, dial func(cont
 		}
 		w.accounts[strings.ToLower(name)] = made
 	}
+	o.Policy.PublicRedirects = c.PublicRedirects // not for accounts, which stay on their origin
 	w.client, err = outgoing.New(o)
 	return w, err
 }
@@ -88,8 +128,8 @@ func newAccount(a config.Account, o outgoing.Options) (account, error) {
 	return out, err
 }
 
-// Close ends connections.
-func (w *Web) Close() error {
+// Close ends idle connections.
+func (w *sources) Close() error {
 	var err error
 	for _, a := range w.accounts {
 		if a.bucket != nil {
@@ -104,11 +144,17 @@ func (w *Web) Close() error {
 	return err
 }
 
-// Open implements Fetcher. A URL that belongs to an account is fetched as the account says; an account that is named and unknown is refused, and so
+// open opens a source. A URL that belongs to an account is fetched as the account says; an account that is named and unknown is refused, and so
 // is a URL outside of its prefix.
-func (w *Web) Open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error) {
+func (w *sources) open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error) {
 	if i.Account == "" {
-		return fetched(w.client.Open(ctx, i.URI, w.max, dir, told))
+		f, err := w.client.Open(ctx, i.URI, w.max, dir, told)
+		if err == nil {
+			if err = checkValidator(f, i.Options); err != nil {
+				err = errors.Join(err, f.Close())
+			}
+		}
+		return fetched(f, err)
 	}
 	name := strings.ToLower(i.Account[strings.LastIndexByte(i.Account, '/')+1:])
 	a, ok := w.accounts[name]
@@ -129,18 +175,8 @@ func (w *Web) Open(ctx context.Context, i *gallery.Import, dir string, told func
 	return w.object(ctx, a, key, dir, told)
 }
 
-// ReadAll downloads a file of at most limit bytes from an allowed origin. dir is for a temporary copy.
-func (w *Web) ReadAll(ctx context.Context, url string, limit int64, dir string) ([]byte, error) {
-	f, err := w.client.Open(ctx, url, limit, dir, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.NewSectionReader(f, 0, f.Size()))
-}
-
 // owns says whether an id names the account of the subscription that it belongs to. A bare name is one of the default subscription.
-func (w *Web) owns(id string, a account) bool {
+func (w *sources) owns(id string, a account) bool {
 	of := a.subscription
 	if of == "" {
 		of = w.home()
@@ -186,7 +222,7 @@ type object struct {
 // Identity implements Fetched.
 func (o object) Identity() string { return o.identity }
 
-func (w *Web) object(ctx context.Context, a account, key, dir string, told func(done int64)) (Fetched, error) {
+func (w *sources) object(ctx context.Context, a account, key, dir string, told func(done int64)) (Fetched, error) {
 	o, err := a.bucket.OpenObject(ctx, key)
 	if err != nil {
 		return nil, err

@@ -31,6 +31,9 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		blob, err := diskformat.Blob(content)
 		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
 	}
+	if err := verifySignature(f, o, func(done int64) { j.moved(&j.verified, done) }); err != nil {
+		return nil, err
+	}
 	room, err := outgoing.Room(l.o.TempDir)
 	if err != nil {
 		return nil, err
@@ -41,7 +44,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	}
 	img, err := image.LoadSource(ctx, f, image.Options{
 		Name: name, Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs,
-		MaxFile: l.o.MaxSize, Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
+		MaxFile: l.maxSize(), Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
 		Progress: func(done, _ int64) { j.moved(&j.unpacked, done) },
 	})
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/outgoing"
+	"loggia/internal/pgp"
 	"loggia/transfer/chunk"
 	"loggia/transfer/image"
 	"loggia/transfer/manifest"
@@ -202,6 +203,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		{diskformat.ErrInconsistent, gallery.ReasonSourceInvalid, true}, {diskformat.ErrExternal, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrEncrypted, gallery.ReasonSourceInvalid, true}, {diskformat.ErrUnsupported, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrTooLarge, gallery.ReasonSourceInvalid, true}, {image.ErrChecksum, gallery.ReasonSourceInvalid, true},
+		{pgp.ErrSignature, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrKeyUnavailable, gallery.ReasonKeyUnavailable, true},
 		{gallery.ErrLimit, gallery.ReasonSourceInvalid, true}, {gallery.ErrQuota, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrVerification, gallery.ReasonVerification, false}, {outgoing.ErrNoRoom, gallery.ReasonStoreFull, false}, {image.ErrNoRoom, gallery.ReasonStoreFull, false},

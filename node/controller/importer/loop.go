@@ -60,7 +60,7 @@ type Options struct {
 	Pool    *buffer.Pool // for publishing
 	Zstd    diskformat.Decompressor
 	TempDir string
-	MaxSize int64 // of what a compressed file unpacks to, in bytes; 0: what the largest disk may take
+	MaxSize func() int64 // of what a compressed file unpacks to, in bytes; nil: what the largest disk may take
 	Now     func() time.Time
 	Log     *slog.Logger
 }
@@ -86,6 +86,13 @@ func New(o Options) *Loop {
 	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, atOnce)}
 }
 
+func (l *Loop) maxSize() int64 {
+	if l.o.MaxSize == nil {
+		return 0
+	}
+	return l.o.MaxSize()
+}
+
 // job is one disk to make.
 type job struct {
 	imp      gallery.Import
@@ -104,8 +111,8 @@ type job struct {
 	completeDisks func([]gallery.UploadID) command.Command
 
 	// Of the tries so far.
-	uploads          []gallery.UploadID // of the last one
-	copied, unpacked int64              // bytes, of the one that came furthest
+	uploads                    []gallery.UploadID // of the last one
+	copied, verified, unpacked int64              // bytes, of the one that came furthest
 }
 
 // moved notes how far a try came with what is to be done before anything is published. What always fails at the same place does not get on.
@@ -218,7 +225,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 		target := "/subscriptions/" + string(row.Ref.Subscription) + "/resourceGroups/" + string(row.ResourceGroup) + "/providers/Microsoft.Compute/galleries/" +
 			string(row.Ref.Gallery) + segment + string(row.Ref.Image) + "/versions/" + row.Ref.Version.String()
 		for _, i := range row.Imports {
-			if i.Failed() {
+			if i.Failed() || v.ExpiryHold() != nil && v.ImportedByMirror(row) {
 				continue
 			}
 			var completeDisks func([]gallery.UploadID) command.Command

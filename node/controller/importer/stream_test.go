@@ -29,7 +29,7 @@ func (a abandoning) Abandon(ctx context.Context, id string) error {
 
 func (r *rig) streams() *Streams {
 	return NewStreams(New(Options{Self: self, Region: here, State: r.View, Uploads: abandoning{r}, Pool: buffer.New(64 << 20),
-		MaxSize: 1 << 20, TempDir: r.T.TempDir(), Now: time.Now, Log: slog.New(slog.DiscardHandler)}))
+		MaxSize: func() int64 { return 1 << 20 }, TempDir: r.T.TempDir(), Now: time.Now, Log: slog.New(slog.DiscardHandler)}))
 }
 
 func bootSector(size int) []byte {

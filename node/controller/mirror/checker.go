@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"time"
 
@@ -15,27 +14,26 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/backoff"
-	"loggia/internal/checksum"
+	"loggia/internal/feature"
 	"loggia/internal/outgoing"
-	"loggia/internal/textinput"
 	"loggia/node/controller/schedule"
 )
 
 const (
-	listTimeout = time.Minute
-	maxChecks   = 8 // at once on a node
+	checkTimeout = 2 * time.Minute
+	maxChecks    = 8 // at once on a node
 	// takeOver is how long each further node of the region waits for the one before it.
 	takeOver = 10 * time.Second
 )
 
-// Checker reads the checksum lists of one region's mirrors.
+// Checker checks the sources of one region's mirrors.
 type Checker struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
 	Watched func() (*state.View, *state.Watch)
 	Reports Reporter
-	// Fetch downloads at most limit bytes, if the node's imports configuration allows the URL.
-	Fetch func(ctx context.Context, url string, limit int64) ([]byte, error)
+	State   func() *state.View
+	Web     func() Web // for the present configuration
 	// Authorize fails if the mirror's creator may no longer add versions.
 	Authorize func(context.Context, *gallery.Mirror) error
 	Now       func() time.Time
@@ -46,6 +44,9 @@ func (c Checker) Run(ctx context.Context) error {
 	slots := admission.New(admission.Options{Capacity: maxChecks, Headroom: true})
 	return schedule.Workers[revision, *gallery.Mirror]{Watched: c.Watched, Key: revisionOf,
 		List: func(v *state.View) []*gallery.Mirror {
+			if v.ExpiryHold() != nil {
+				return nil
+			}
 			return slices.DeleteFunc(v.Mirrors(""), func(m *gallery.Mirror) bool {
 				return m.Location != c.Region || m.Status.Pending != nil
 			})
@@ -66,8 +67,7 @@ func (c Checker) Run(ctx context.Context) error {
 
 // waitUntilDue staggers the region's nodes. The first report ends the others' wait, and a second one is refused.
 func (c Checker) waitUntilDue(ctx context.Context, m *gallery.Mirror) error {
-	v, _ := c.Watched()
-	rank := slices.IndexFunc(v.Nodes(c.Region), func(n *gallery.Node) bool { return n.ID == c.Self })
+	rank := slices.IndexFunc(c.State().Nodes(c.Region), func(n *gallery.Node) bool { return n.ID == c.Self })
 	wait := min(max(m.Status.Due.Sub(c.Now()), 0), m.Interval)
 	if m.Status.Requested {
 		wait = 0 // whatever this node's clock says
@@ -79,27 +79,31 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 	if err := c.Authorize(ctx, m); err != nil {
 		return failure(m, err.Error())
 	}
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
+	offer, err := c.Find(ctx, m)
+	if err != nil {
+		return failure(m, err.Error())
+	}
+	report := &command.MirrorReport{Image: m.Image, ETag: m.ETag, Checksum: offer.Checksum, Import: gallery.ImportID(uuid.NewString())}
+	if c.State().Cluster().Version >= feature.MirrorSources {
+		report.File = offer.File
+	}
+	return report
+}
+
+// Find returns the file that a mirror would import. It downloads no image and changes nothing.
+func (c Checker) Find(ctx context.Context, m *gallery.Mirror) (Offer, error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	list, err := c.Fetch(ctx, m.Checksums, checksum.MaxList)
+	imported := func(checksum string, file gallery.MirrorFile) bool {
+		_, known := c.State().MirroredVersion(m, checksum, file)
+		return known
+	}
+	offer, err := findOffer(ctx, c.Web(), m, func(checksum string) bool { return imported(checksum, gallery.MirrorFile{}) })
+	if err == nil && !imported(offer.Checksum, offer.File) {
+		err = checkNotOlder(m, offer.File.URL)
+	}
 	if errors.Is(err, outgoing.ErrForbidden) {
-		err = fmt.Errorf("%w; see imports.allow on the nodes of region %s", err, c.Region)
+		err = fmt.Errorf("in region %s: %w", c.Region, err)
 	}
-	if err != nil {
-		return failure(m, "cannot read the checksum list: "+err.Error())
-	}
-	file, err := url.Parse(m.URL)
-	if err != nil {
-		return failure(m, err.Error())
-	}
-	entries, err := checksum.ParseList(textinput.Normalize(list))
-	if err != nil {
-		return failure(m, err.Error())
-	}
-	sum, err := entries.Find(file.Path)
-	if err != nil {
-		return failure(m, err.Error())
-	}
-	return &command.MirrorReport{Image: m.Image, ETag: m.ETag, Checksum: sum.Algorithm + ":" + sum.Hex,
-		Import: gallery.ImportID(uuid.NewString())}
+	return offer, err
 }

@@ -30,6 +30,9 @@ func (p Publisher) Run(ctx context.Context) error {
 }
 
 func tasks(v *state.View) (out []task) {
+	if v.ExpiryHold() != nil {
+		return nil
+	}
 	for _, m := range v.Mirrors("") {
 		pending := m.Status.Pending
 		if pending == nil {

@@ -1,0 +1,25 @@
+package gallery
+
+import "loggia/internal/digest"
+
+// Limits of a BuildHistory. Beyond them, the oldest entries are forgotten.
+const (
+	MaxKnownBuilds   = 100 // that were not revoked
+	MaxRevokedBuilds = 500
+	MaxBuildSources  = 4
+)
+
+// BuildHistory is the content that an image has had, so that a mirror does not add it again. It lasts as long as the
+// image. Versions that still exist are recognized without it.
+type BuildHistory struct {
+	Image  ImageRef `cbor:"1,keyasint"`
+	Builds []Build  `cbor:"2,keyasint"` // oldest first
+}
+
+// Build is the content of a version.
+type Build struct {
+	Version Version         `cbor:"1,keyasint"`
+	Content digest.Digest   `cbor:"2,keyasint,omitzero"`  // of its disks' roots; zero if its import did not finish
+	Sources []digest.Digest `cbor:"3,keyasint,omitempty"` // the files known to have this content; see Mirror.SourceKey
+	Revoked bool            `cbor:"4,keyasint,omitempty"` // when it was deleted
+}

@@ -1,0 +1,206 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"loggia/gallery"
+	"loggia/internal/checksum"
+	"loggia/internal/outgoing"
+	"loggia/internal/pgp"
+	"loggia/internal/textinput"
+)
+
+// Limits of one check.
+const (
+	maxIndex    = 4 << 20 // bytes of a directory index
+	maxName     = 255     // bytes of a name that a wildcard matches
+	maxRequests = 64
+)
+
+var errNoMatch = errors.New("nothing matches")
+
+// Web reads from the origins that the node's imports configuration allows. See outgoing.Client.
+type Web interface {
+	Check(urls ...string) error
+	ReadAll(ctx context.Context, url string, limit int64) ([]byte, error)
+	Stat(ctx context.Context, url string) (outgoing.Info, error)
+}
+
+// Offer is the file that a mirror's source has.
+type Offer struct {
+	File     gallery.MirrorFile
+	List     string // URL of the checksum list, without wildcards
+	Checksum string // ALGORITHM:HEX
+	Signer   string // fingerprint of the key that signed the list
+}
+
+// search is one check of a mirror's source.
+type search struct {
+	web      Web
+	keyring  *pgp.Keyring
+	requests int
+}
+
+// findOffer resolves a mirror's URLs and verifies the list's signature. It asks for the file's size and validator unless
+// imported says that its checksum is known. Errors contain no query of a URL.
+func findOffer(ctx context.Context, web Web, m *gallery.Mirror, imported func(checksum string) bool) (out Offer, _ error) {
+	if err := web.Check(m.URL, cmp.Or(m.Checksums, m.URL)); err != nil {
+		return out, err
+	}
+	s := &search{web: web}
+	if m.Keyring != "" {
+		keyring, err := pgp.ParseKeyring([]byte(m.Keyring))
+		if err != nil {
+			return out, fmt.Errorf("the keyring: %w", err)
+		}
+		s.keyring = &keyring
+	}
+	var err error
+	if file := parsePattern(m.URL); m.Checksums == "" {
+		err = s.walk(ctx, file, func(file pattern) error { return s.describe(ctx, file, &out) })
+	} else {
+		out, err = s.findListed(ctx, file, parsePattern(m.Checksums))
+		if err == nil && !imported(out.Checksum) {
+			err = s.describe(ctx, parsePattern(out.File.URL), &out)
+		}
+	}
+	if err == nil && s.keyring != nil && out.Signer == "" {
+		out.File.Signature, err = s.fileSignature(ctx, parsePattern(out.File.URL))
+	}
+	if err == nil {
+		err = web.Check(out.File.URL) // names from the server may have made it too long
+	}
+	return out, err
+}
+
+func (s *search) findListed(ctx context.Context, file, lists pattern) (out Offer, _ error) {
+	err := s.walk(ctx, lists, func(at pattern) error {
+		text, err := s.read(ctx, at.url(""), checksum.MaxList)
+		if err != nil {
+			return fmt.Errorf("cannot read the checksum list %s: %w", at, err)
+		}
+		text, signer, err := s.verifyList(ctx, at, text)
+		if err != nil {
+			return fmt.Errorf("the checksum list %s: %w", at, err)
+		}
+		list, err := checksum.ParseList(textinput.Normalize(text))
+		if err != nil {
+			return err
+		}
+		return s.walkList(ctx, file.follow(lists, at), list, func(file pattern, name string) error {
+			sum, err := list.Find(name)
+			if errors.Is(err, checksum.ErrNotListed) {
+				return fmt.Errorf("%w; check both URLs, and use * where the name changes with each build", err)
+			}
+			out = Offer{File: gallery.MirrorFile{URL: file.url("")}, List: at.url(""),
+				Checksum: sum.Algorithm + ":" + sum.Hex, Signer: signer}
+			return err
+		})
+	})
+	return out, err
+}
+
+// walkList visits the highest match of file in the list, with its name there. If the list has none, it walks the
+// server's indexes.
+func (s *search) walkList(ctx context.Context, file pattern, list checksum.List, visit func(pattern, string) error) error {
+	names := list.Names()
+	if from := file.firstWildcard(); from >= 0 {
+		depth := len(file.segments) - from
+		var best []string
+		var bestName string
+		for _, name := range names {
+			parts := strings.Split(name, "/")
+			tail := parts[max(0, len(parts)-depth):]
+			if len(tail) == depth && file.matches(from, tail...) && slices.CompareFunc(tail, best, compareNatural) > 0 {
+				best, bestName = tail, name
+			}
+		}
+		if best != nil {
+			return visit(file.with(from, best...), bestName)
+		}
+		if depth == 1 && len(names) > 1 {
+			return fmt.Errorf("%w %q in the checksum list", errNoMatch, file.segments[from])
+		}
+	}
+	return s.walk(ctx, file, func(file pattern) error { return visit(file, file.path()) })
+}
+
+// walk visits the URLs that match p according to the server's directory indexes, the highest first. It goes on to the
+// next one only if visit finds something absent, as in the directory of a release that is being prepared.
+func (s *search) walk(ctx context.Context, p pattern, visit func(pattern) error) error {
+	i := p.firstWildcard()
+	if i < 0 {
+		return visit(p)
+	}
+	dir := p.directory(i)
+	page, err := s.read(ctx, dir.url(""), maxIndex)
+	if err != nil {
+		return fmt.Errorf("cannot read the directory index %s: %w", dir, err)
+	}
+	var first error
+	for _, name := range indexNames(page, dir.path()) {
+		if !p.matches(i, name) {
+			continue
+		}
+		err := s.walk(ctx, p.with(i, name), visit)
+		if !isAbsent(err) {
+			return err
+		}
+		first = cmp.Or(first, err)
+	}
+	return cmp.Or(first, fmt.Errorf("%w %q in the directory index %s", errNoMatch, p.segments[i], dir))
+}
+
+// isAbsent counts a refusal too, which is what object stores answer for a missing file.
+func isAbsent(err error) bool {
+	return errors.Is(err, errNoMatch) || errors.Is(err, checksum.ErrNotListed) ||
+		errors.Is(err, outgoing.ErrMissing) || errors.Is(err, outgoing.ErrRefused)
+}
+
+func (s *search) count() error {
+	if s.requests++; s.requests > maxRequests {
+		return fmt.Errorf("a check may send at most %d requests; make the pattern more specific", maxRequests)
+	}
+	return nil
+}
+
+func (s *search) read(ctx context.Context, url string, limit int64) ([]byte, error) {
+	if err := s.count(); err != nil {
+		return nil, err
+	}
+	return s.web.ReadAll(ctx, url, limit)
+}
+
+// describe fills in the file of an offer.
+func (s *search) describe(ctx context.Context, file pattern, out *Offer) error {
+	if err := s.count(); err != nil {
+		return err
+	}
+	info, err := s.web.Stat(ctx, file.url(""))
+	if err != nil {
+		return fmt.Errorf("cannot read %s: %w", file, err)
+	}
+	out.File = gallery.MirrorFile{URL: file.url(""), Size: max(info.Size, 0), Validator: info.Validator}
+	return nil
+}
+
+// checkNotOlder fails if a pattern's match is lower than the one that was imported last. A server that lags behind
+// would otherwise make an old build the latest version.
+func checkNotOlder(m *gallery.Mirror, found string) error {
+	if m.Status.Last == nil {
+		return nil
+	}
+	names := func(p pattern) []string { return strings.Split(p.path()[1:], "/") }
+	p, last, next := parsePattern(m.URL), parsePattern(m.Status.Last.File.URL), parsePattern(found)
+	if p.origin != last.origin || len(p.segments) != len(last.segments) || !p.matches(0, names(last)...) ||
+		slices.CompareFunc(names(next), names(last), compareNatural) >= 0 {
+		return nil
+	}
+	return fmt.Errorf("the highest match, %s, is older than the last import, %s; if the vendor has withdrawn that, "+
+		"delete the mirror and create it again", next, last)
+}
