@@ -71,7 +71,7 @@ func (l eventLayout) table(events []gallery.Event) table {
 		} else if e.Note != "" {
 			notes = append(notes, l.withNames(e.Note))
 		}
-		t.add(when(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), dash(e.Address), shortOperation(e),
+		t.add(when(e.Time), l.withNames(cmp.Or(e.CallerName, e.Caller, "-")), dash(e.Address), shortOperation(e),
 			l.withNames(eventResource(e.Resource)), e.Status, dash(strings.Join(notes, "; ")))
 	}
 	return t.wrapped(activityWidth)

@@ -10,7 +10,7 @@ import (
 
 const (
 	columnGap     = 2
-	minLastColumn = 24
+	minLastColumn = 20
 	minColumn     = 8
 )
 
