@@ -28,7 +28,7 @@ func applyManaged(s *gallery.Snapshot, tree schema.Tree) error {
 	if _, err := gallery.ParseSnapshotName(string(s.Ref.Name)); err != nil {
 		return invalidName(err)
 	}
-	s.Location, s.Tags, s.Wire = locationOf(tree), tags(tree), keep(tree)
+	s.Location, s.Tags, s.Wire = locationOf(tree), tags(tree), keepStated(s, tree)
 	s.HyperVGeneration = text(tree, "properties.hyperVGeneration")
 	return refuseDiskProtection(tree)
 }
@@ -132,6 +132,7 @@ func (h *handler) copyDisk(r *request, s *gallery.Snapshot, id string, lun int, 
 	}
 	if lun == gallery.LUNOS {
 		s.OSType, s.HyperVGeneration = cmp.Or(s.OSType, src.OSType), cmp.Or(s.HyperVGeneration, src.Generation)
+		s.Architecture = src.Known.Architecture
 	}
 	return nil
 }

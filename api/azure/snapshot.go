@@ -71,7 +71,7 @@ func (h *handler) applySnapshot(r *request, s *gallery.Snapshot, tree schema.Tre
 		return unsupported("sku.name", "a snapshot has one replica, and only image versions can be zone-redundant")
 	}
 	p := members(tree, "properties")
-	s.Location, s.Tags, s.Wire, s.SKU = locationOf(tree), tags(tree), keep(tree), text(tree, "sku.name")
+	s.Location, s.Tags, s.Wire, s.SKU = locationOf(tree), tags(tree), keepStated(s, tree), text(tree, "sku.name")
 	s.OSType, s.HyperVGeneration, s.Incremental = text(p, "osType"), text(p, "hyperVGeneration"), flag(p, "incremental")
 	if s.ETag == 0 {
 		if err := h.snapshotSource(r, p, s); err != nil {

@@ -73,6 +73,9 @@ func checkDistinctSources(storage schema.Tree) error {
 func (h *handler) wholeSource(r *request, tree schema.Tree, v *gallery.ImageVersion, at string) error {
 	id := text(tree, at)
 	src, err := h.findSource(r, id, at)
+	if err == nil {
+		err = h.checkTraits(r, v, src, id, at)
+	}
 	if err != nil {
 		return err
 	}
@@ -127,6 +130,9 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 		return nil
 	case id != "":
 		src, err := h.findSource(r, id, at+".id")
+		if err == nil && lun == gallery.LUNOS {
+			err = h.checkTraits(r, v, src, id, at+".id")
+		}
 		if err != nil {
 			return err
 		}

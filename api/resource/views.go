@@ -38,6 +38,8 @@ type Source struct {
 	Foreign    bool // it belongs to another tenant, so the bytes must be copied
 	OSType     string
 	Generation string
+	// Known has the traits that are facts. OSType and Generation may be mere defaults.
+	Known Traits
 	// Encrypted disks can only be the source of another encrypted version.
 	Encrypted bool
 

@@ -111,7 +111,8 @@ func versionSource(v *state.View, id armid.ID) *resource.Source {
 		return nil
 	}
 	image := v.Image(ref.ImageRef)
-	return &resource.Source{Disks: slices.Clone(row.Disks), OSType: image.OSType, Generation: image.HyperVGeneration}
+	return &resource.Source{Disks: slices.Clone(row.Disks), OSType: image.OSType, Generation: image.HyperVGeneration,
+		Known: resource.TraitsOf(image)}
 }
 
 func snapshotSource(kind gallery.SnapshotKind) func(*state.View, armid.ID) *resource.Source {
@@ -121,7 +122,7 @@ func snapshotSource(kind gallery.SnapshotKind) func(*state.View, armid.ID) *reso
 		if row == nil {
 			return nil
 		}
-		source := &resource.Source{OSType: row.OSType, Generation: row.HyperVGeneration}
+		source := &resource.Source{OSType: row.OSType, Generation: row.HyperVGeneration, Known: knownTraits(row)}
 		source.ExportDisabled = gallery.ExportPolicyOf(row.Wire).Check() != nil
 		if row.Disk != "" && len(row.Pending) == 0 {
 			source.Disks = row.Disks()
