@@ -180,13 +180,13 @@ func (h *Handler) UnassignRole(r *http.Request) error {
 
 // ListPrincipals serves GET /v1/acl/principals.
 func (h *Handler) ListPrincipals(r *http.Request) (v1.List[v1.Principal], error) {
-	all, err := h.s.Identity.Principals(r.Context(), gallery.PrincipalKind(r.URL.Query().Get("kind")))
+	all, err := h.s.Identity.Principals(r.Context(), principalKind(r.URL.Query().Get("kind")))
 	return list(each(all, showPrincipal)), err
 }
 
 // CreatePrincipal serves POST /v1/acl/principals.
 func (h *Handler) CreatePrincipal(r *http.Request, in v1.PrincipalRequest) (v1.Principal, error) {
-	p := gallery.Principal{Tenant: gallery.TenantID(in.Tenant), Kind: gallery.PrincipalKind(in.Kind), Name: in.Name, UserName: in.UserName}
+	p := gallery.Principal{Tenant: gallery.TenantID(in.Tenant), Kind: principalKind(in.Kind), Name: in.Name, UserName: in.UserName}
 	if in.Issuer != "" || in.Subject != "" {
 		p.External = &gallery.ExternalIdentity{Issuer: gallery.IssuerID(in.Issuer), Subject: in.Subject}
 	}

@@ -45,7 +45,7 @@ func (h *Handler) RemoveMember(r *http.Request) error {
 // CreateJoinToken serves POST /v1/join-tokens.
 func (h *Handler) CreateJoinToken(r *http.Request, in v1.JoinTokenRequest) (v1.JoinToken, error) {
 	row, text, err := h.s.Cluster.CreateJoinToken(r.Context(),
-		gallery.JoinToken{Region: gallery.RegionName(in.Region), Zone: in.Zone, Seat: gallery.Seat(in.Seat)}, in.TTL)
+		gallery.JoinToken{Region: gallery.RegionName(in.Region), Zone: in.Zone, Seat: seat(in.Seat)}, in.TTL)
 	return v1.JoinToken{Token: text, Expires: row.Expires}, err
 }
 

@@ -30,7 +30,7 @@ func patchDefaults(i *gallery.Image, p v1.ImagePatch) error {
 					Message: "can have only a name, a replica count and a storage class"}
 			}
 			i.Defaults.Regions = append(i.Defaults.Regions, gallery.DefaultRegion{Region: gallery.NormalizeRegion(t.Name),
-				ReplicaCount: t.ReplicaCount, StorageClass: gallery.StorageClass(t.StorageClass)})
+				ReplicaCount: t.ReplicaCount, StorageClass: storageClass(t.StorageClass)})
 		}
 	}
 	switch id := p.DefaultEncryptionSet; {

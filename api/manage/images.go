@@ -91,11 +91,11 @@ func toImage(i gallery.Image) v1.Image {
 // replaceImage resets omitted mutable fields and keeps omitted immutable ones and defaults.
 func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.Location = cmp.Or(gallery.RegionName(in.Location), i.Location)
-	i.OSType = cmp.Or(in.OSType, i.OSType)
-	i.OSState = cmp.Or(in.OSState, i.OSState)
+	i.OSType = cmp.Or(osType(in.OSType), i.OSType)
+	i.OSState = cmp.Or(osState(in.OSState), i.OSState)
 	i.Identifier = cmp.Or(gallery.Identifier{Publisher: in.Publisher, Offer: in.Offer, SKU: in.SKU}, i.Identifier)
-	i.HyperVGeneration = cmp.Or(in.HyperVGeneration, i.HyperVGeneration)
-	i.Architecture = cmp.Or(in.Architecture, i.Architecture)
+	i.HyperVGeneration = cmp.Or(generation(in.HyperVGeneration), i.HyperVGeneration)
+	i.Architecture = cmp.Or(architecture(in.Architecture), i.Architecture)
 	i.EndOfLife = time.Time{}
 	patch := v1.ImagePatch{Description: &in.Description, EndOfLife: in.EndOfLife, Tags: &in.Tags,
 		DefaultEncryptionSet: in.DefaultEncryptionSet, RequireEncryption: in.RequireEncryption}
@@ -110,12 +110,12 @@ func patchImage(i *gallery.Image, p v1.ImagePatch) error {
 	assign(&i.EndOfLife, p.EndOfLife)
 	assign(&i.Tags, p.Tags)
 	assign(&i.Location, (*gallery.RegionName)(p.Location))
-	assign(&i.OSType, p.OSType)
-	assign(&i.OSState, p.OSState)
+	assignChoice(&i.OSType, p.OSType, osType)
+	assignChoice(&i.OSState, p.OSState, osState)
 	assign(&i.Identifier.Publisher, p.Publisher)
 	assign(&i.Identifier.Offer, p.Offer)
 	assign(&i.Identifier.SKU, p.SKU)
-	assign(&i.HyperVGeneration, p.HyperVGeneration)
-	assign(&i.Architecture, p.Architecture)
+	assignChoice(&i.HyperVGeneration, p.HyperVGeneration, generation)
+	assignChoice(&i.Architecture, p.Architecture, architecture)
 	return patchDefaults(i, p)
 }

@@ -30,7 +30,7 @@ func parsePrices(in v1.Prices) (t gallery.PriceTable, err error) {
 	t.Currency = in.Currency
 	for _, p := range in.Storage {
 		t.Storage = append(t.Storage,
-			gallery.StoragePrice{Class: gallery.StorageClass(p.Class), Region: gallery.RegionName(p.Region), Price: amount(p.Price)})
+			gallery.StoragePrice{Class: storageClass(p.Class), Region: gallery.RegionName(p.Region), Price: amount(p.Price)})
 	}
 	for _, p := range in.Egress {
 		t.Egress = append(t.Egress,

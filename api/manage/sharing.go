@@ -29,6 +29,7 @@ type RegionAccessService interface {
 // ReportVersion serves POST .../{v}/report.
 func (h *Handler) ReportVersion(r *http.Request, in v1.Violation) error {
 	ref, _, _ := sharedRequest(r)
+	in.Category = violationCategory(in.Category)
 	return h.s.Sharing.ReportVersion(r.Context(), ref, gallery.Violation(in))
 }
 
@@ -40,6 +41,7 @@ func (h *Handler) ListReports(r *http.Request) (v1.List[v1.ReportedVersion], err
 
 // QuarantineVersion serves POST /v1/reports/quarantine.
 func (h *Handler) QuarantineVersion(r *http.Request, in v1.Violation) error {
+	in.Category = violationCategory(in.Category)
 	return h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), (*gallery.Violation)(&in))
 }
 
@@ -79,7 +81,7 @@ func (h *Handler) ListRegionRequests(r *http.Request) (v1.List[v1.RegionAccess],
 // DecideRegionRequest serves PUT /v1/region-requests.
 func (h *Handler) DecideRegionRequest(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
 	row, err := h.s.Cluster.PutRegionAccess(r.Context(), gallery.RegionAccess{Region: gallery.RegionName(in.Region),
-		Subscription: gallery.SubscriptionID(in.Subscription), State: gallery.RegionAccessState(in.State), Reason: in.Reason})
+		Subscription: gallery.SubscriptionID(in.Subscription), State: regionAccessState(in.State), Reason: in.Reason})
 	return showRegionAccess(row), err
 }
 

@@ -45,8 +45,8 @@ func toSnapshot(s resource.Snapshot) v1.Snapshot {
 
 func replaceSnapshot(s *gallery.Snapshot, in v1.Snapshot) error {
 	s.Location = cmp.Or(gallery.RegionName(in.Location), s.Location)
-	s.HyperVGeneration = cmp.Or(in.Generation, s.HyperVGeneration)
+	s.HyperVGeneration = cmp.Or(generation(in.Generation), s.HyperVGeneration)
 	s.Disk = cmp.Or(gallery.DiskID(in.Disk), s.Disk)
-	s.OSType, s.Tags = in.OSType, in.Tags
+	s.OSType, s.Tags = osType(in.OSType), in.Tags
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"loggia/api/resource"
@@ -66,7 +67,7 @@ func (h *Handler) PutPrices(r *http.Request, in v1.Prices) (v1.Prices, error) {
 
 // GetCost serves GET /v1/cost.
 func (h *Handler) GetCost(r *http.Request) (out v1.Cost, err error) {
-	q := v1.CostQuery{By: r.URL.Query().Get("by"), All: r.URL.Query().Get("all") == "true"}
+	q := v1.CostQuery{By: strings.ToLower(r.URL.Query().Get("by")), All: r.URL.Query().Get("all") == "true"}
 	if err := cmp.Or(readTimeParam(r, "from", &q.From), readTimeParam(r, "to", &q.To)); err != nil {
 		return out, err
 	}

@@ -9,6 +9,7 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/checksum"
 )
 
 // replaceVersion applies a PUT. It resets omitted mutable fields, except the target regions and priorities.
@@ -21,8 +22,8 @@ func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
 	p := &v.Publishing
 	p.ReplicaCount, p.ExcludeFromLatest, p.EndOfLife = in.ReplicaCount, in.ExcludeFromLatest, time.Time{}
 	assign(&p.EndOfLife, in.EndOfLife)
-	p.StorageClass = cmp.Or(gallery.StorageClass(in.StorageClass), p.StorageClass)
-	p.Priority = cmp.Or(gallery.Priority(in.Priority), p.Priority)
+	p.StorageClass = cmp.Or(storageClass(in.StorageClass), p.StorageClass)
+	p.Priority = cmp.Or(priority(in.Priority), p.Priority)
 	mergeTargets(p, in.TargetRegions)
 	for i, t := range in.TargetRegions {
 		p.TargetRegions[i].ReplicaCount, p.TargetRegions[i].ExcludeFromLatest = t.ReplicaCount, t.ExcludeFromLatest
@@ -56,7 +57,7 @@ func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
 		}
 		if i.URI != "" { // responses omit the URI, so an entry without one is an echo
 			source := gallery.Import{URI: i.URI, Account: i.Account,
-				Options: gallery.ImportOptions{Checksum: i.Checksum, Member: i.Member, AsIs: i.AsIs}}
+				Options: gallery.ImportOptions{Checksum: checksum.WithAlgorithm(i.Checksum), Member: i.Member, AsIs: i.AsIs}}
 			imports = append(imports, gallery.DiskImport{LUN: i.LUN, Import: source})
 		}
 	}
@@ -71,7 +72,7 @@ func patchVersion(v *gallery.ImageVersion, p v1.VersionPatch) error {
 		mergeTargets(&v.Publishing, *p.TargetRegions)
 	}
 	assign(&v.Publishing.ReplicaCount, p.ReplicaCount)
-	assign(&v.Publishing.Priority, (*gallery.Priority)(p.Priority))
+	assignChoice(&v.Publishing.Priority, p.Priority, priority)
 	assign(&v.Publishing.ExcludeFromLatest, p.ExcludeFromLatest)
 	assign(&v.Publishing.EndOfLife, p.EndOfLife)
 	assign(&v.Safety.AllowDeletionOfReplicatedLocations, p.AllowDeletionOfReplicas)
@@ -89,9 +90,9 @@ func mergeTargets(p *gallery.PublishingProfile, targets []v1.TargetRegion) {
 	p.TargetRegions = each(targets, func(in v1.TargetRegion) gallery.TargetRegion {
 		t := resource.StoredTarget(p, gallery.RegionName(in.Name))
 		t.ReplicaCount = cmp.Or(in.ReplicaCount, t.ReplicaCount)
-		t.StorageClass = cmp.Or(gallery.StorageClass(in.StorageClass), t.StorageClass)
+		t.StorageClass = cmp.Or(storageClass(in.StorageClass), t.StorageClass)
 		t.ExcludeFromLatest = cmp.Or(in.ExcludeFromLatest, t.ExcludeFromLatest)
-		t.Priority = cmp.Or(gallery.Priority(in.Priority), t.Priority)
+		t.Priority = cmp.Or(priority(in.Priority), t.Priority)
 		return t
 	})
 }

@@ -145,8 +145,8 @@ func parseFileQuery(query url.Values) (v v1.Version, o gallery.ImportOptions, er
 		case "tag":
 			v.Tags, err = parseTags(values)
 		case "checksum":
-			o.Checksum = value
-			_, err = checksum.Parse(value)
+			o.Checksum = checksum.WithAlgorithm(value)
+			_, err = checksum.Parse(o.Checksum)
 		case "member":
 			o.Member = value
 		case "asIs":

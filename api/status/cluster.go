@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"loggia/api/respond"
 	"loggia/api/v1"
@@ -31,7 +32,7 @@ func (h *Handler) GetStatus(w http.ResponseWriter, r *http.Request) {
 }
 
 func parseQuery(values url.Values) (v1.StatusQuery, error) {
-	q := v1.StatusQuery{Versions: values.Get("versions"), Gallery: values.Get("gallery"), Image: values.Get("image"),
+	q := v1.StatusQuery{Versions: strings.ToLower(values.Get("versions")), Gallery: values.Get("gallery"), Image: values.Get("image"),
 		Region: values.Get("region"), State: values.Get("state"), After: values.Get("after")}
 	if text := values.Get("limit"); text != "" {
 		var err error

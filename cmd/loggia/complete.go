@@ -106,13 +106,7 @@ func pathFormOf(cmd *cobra.Command, form string) pathForm {
 // flagCompletion returns nil for a flag that the shell completes as a file.
 func (c completer) flagCompletion(cmd *cobra.Command, flag string) cobra.CompletionFunc {
 	top, _, _ := strings.Cut(subcommandPath(cmd), " ")
-	fixed := map[string][]string{
-		"format": {"raw", "qcow2", "vhd", "vhdx", "vmdk", "vdi"}, "wait": {"all", "local", "none"}, "for": {"all", "local"}, "seat": {"voter", "standby"},
-		"os-type": {"Linux", "Windows"}, "os-state": {"Generalized", "Specialized"}, "generation": {"V1", "V2"}, "architecture": {"x64", "Arm64"},
-		"links": {linksAuto, linksAlways, linksNever}, "deltas": {"auto", "always", "never"}, "priority": {"high", "normal", "low"},
-		"kind": {"service", "user", "group"}, "level": {string(gallery.LockCanNotDelete), string(gallery.LockReadOnly)},
-		"category": gallery.EventCategories(),
-	}
+	fixed := flagChoices(cmd, flag)
 	asked := map[string]words{
 		"regions": listOf(knownRegions), "default-regions": listOf(knownRegions), "region": knownRegions, "location": knownRegions,
 		"base": path(3), "gallery": path(1), "scope": pathForm{min: 1, max: 3, images: true, apps: true}.words,
@@ -122,18 +116,16 @@ func (c completer) flagCompletion(cmd *cobra.Command, flag string) cobra.Complet
 	}
 	switch top {
 	case cmd.Root().Name():
-		fixed["output"] = formats[:3]
-	case "pull", "bundle": // what is written, not what is read
-		fixed["format"] = outputFormats
-	case "url":
-		fixed["format"] = []string{"raw", "qcow2", "vhd"}
+		if flag == "output" {
+			fixed = formats[:3]
+		}
 	case "limit", "region":
 		maps.Copy(asked, map[string]words{"from": knownRegions, "to": knownRegions, "from-node": nodeIDs, "to-node": nodeIDs})
 	case "server", "dev", "init", "config": // their regions are new names
 		asked = nil
 	}
-	if list := fixed[flag]; list != nil {
-		return cobra.FixedCompletions(list, cobra.ShellCompDirectiveNoFileComp)
+	if fixed != nil {
+		return cobra.FixedCompletions(fixed, cobra.ShellCompDirectiveNoFileComp)
 	}
 	if ask := asked[flag]; ask != nil {
 		return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {

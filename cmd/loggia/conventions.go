@@ -25,6 +25,7 @@ func (c *cli) applyConventions(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		addSynonyms(sub)
 		sub.Flags().VisitAll(markRequired)
+		acceptAnyCase(sub)
 		c.addConfirmation(sub)
 		c.applyConventions(sub)
 	}

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"loggia/diskformat"
-	"loggia/internal/checksum"
 	"loggia/internal/cli/localimage"
 	"loggia/transfer/image"
 )
@@ -24,8 +24,9 @@ compressed with xz, gzip, zstd, bzip2 or lz4.`
 
 // imageFlags say how an image is read.
 type imageFlags struct {
-	format, member, checksum string
-	asIs                     bool
+	format, member string
+	checksum       checksumValue
+	asIs           bool
 }
 
 func (i *imageFlags) add(cmd *cobra.Command) {
@@ -37,19 +38,7 @@ func (i *imageFlags) addForImport(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&i.asIs, "as-is", false, "do not unpack the file, and accept it even if it does not look like a complete disk")
 	f.StringVar(&i.member, "member", "", "name of the disk in an archive that holds several")
-	f.Var((*checksumValue)(&i.checksum), "checksum", "verify the file as downloaded: sha256:HEX or sha512:HEX")
-}
-
-// checksumValue also rejects an empty value, so that an unset shell variable cannot turn the check off.
-type checksumValue string
-
-func (v *checksumValue) String() string { return string(*v) }
-func (v *checksumValue) Type() string   { return "string" }
-
-func (v *checksumValue) Set(s string) error {
-	*v = checksumValue(s)
-	_, err := checksum.Parse(s)
-	return err
+	f.Var(&i.checksum, "checksum", "verify the file as downloaded: its SHA-256 or SHA-512, or a file that lists it, such as SHA256SUMS")
 }
 
 // openImage opens one disk of a local image. See localimage.Select for which.
@@ -74,10 +63,14 @@ func (c *cli) openDisks(ctx context.Context, path string, flags imageFlags) ([]l
 	if path == stdio && term.IsTerminal(int(os.Stdin.Fd())) {
 		return nil, usageError{errors.New("standard input is a terminal; pipe an image into it or name a file")}
 	}
+	sum, err := flags.checksum.of(filepath.ToSlash(path))
+	if err != nil {
+		return nil, err
+	}
 	var b *board // only if there is something to show
 	started := time.Now()
 	disks, err := localimage.Open(ctx, path, image.Options{
-		Format: format, AsIs: flags.asIs, Member: flags.member, Checksum: flags.checksum,
+		Format: format, AsIs: flags.asIs, Member: flags.member, Checksum: sum,
 		Progress: func(done, total int64) {
 			if b == nil {
 				b = newBoard(c.err)

@@ -37,15 +37,20 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		if err != nil {
 			return err
 		}
-		if u, err := url.Parse(args[0]); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
+		u, err := url.Parse(args[0])
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
 			return usageError{errors.New("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")}
+		}
+		sum, err := o.image.checksum.of(u.Path)
+		if err != nil {
+			return err
 		}
 		request, goal, err := c.request(cmd, cl, n, o)
 		if err != nil {
 			return err
 		}
 		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
-			Checksum: o.image.checksum, Member: o.image.member, AsIs: o.image.asIs}
+			Checksum: sum, Member: o.image.member, AsIs: o.image.asIs}
 		v, err := c.publisher(cl).Import(cmd.Context(), request, from)
 		if err != nil {
 			return err

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/textinput"
 )
 
 // names splits gallery/image/version into exactly n parts.
@@ -40,7 +42,7 @@ func targets(list []string) ([]v1.TargetRegion, error) {
 			t.ReplicaCount = n
 		}
 		if len(p) > 2 {
-			t.StorageClass = p[2]
+			t.StorageClass = string(textinput.Choice(p[2], gallery.StandardLRS, gallery.StandardZRS, gallery.PremiumLRS))
 		}
 		out = append(out, t)
 	}

@@ -54,6 +54,7 @@ func (c *cli) checkFormat(cmd *cobra.Command) error {
 	if f := cmd.LocalNonPersistentFlags().Lookup("output"); f != nil {
 		c.format = env("LOGGIA_OUTPUT", "table")
 	}
+	c.format = strings.ToLower(c.format)
 	if c.format == "csv" && cmd.Annotations[csvAnnotation] != "" {
 		return nil
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -56,7 +57,7 @@ func vouchedGroups(v *state.View, caller authn.Principal) []gallery.PrincipalID 
 
 // downloadFile returns the requested disk and the path of its file below the version.
 func downloadFile(row *gallery.ImageVersion, r v1.DownloadURLRequest) (gallery.DiskID, string, error) {
-	format, disk := cmp.Or(r.Format, "raw"), cmp.Or(r.Disk, "os")
+	format, disk := cmp.Or(strings.ToLower(r.Format), "raw"), cmp.Or(r.Disk, "os")
 	if row.App != nil {
 		disk = cmp.Or(r.Disk, fmt.Sprint(gallery.LUNPackage))
 	}

@@ -77,6 +77,7 @@ func TestContainers(t *testing.T) {
 		"tar in zip":       {input: zipOf(zip.Deflate, "README", "text", "d.tar", tarOf(gnu, "d.raw", disk))},
 		"chosen member":    {input: two, member: "b.raw"},
 		"OVA":              {input: tarOf(gnu, "m.ovf", ovf, "m.mf", manifest, "os.raw", disk)},
+		"OVA lists itself": {input: tarOf(gnu, "m.ovf", ovf, "m.mf", manifest+strings.Replace(manifest, "os.raw", "m.mf", 1), "os.raw", disk)},
 		"flat VMDK":        {input: tarOf(gnu, "d.vmdk", descriptor, "d-flat.vmdk", disk)},
 		"missing extent":   {input: tarOf(gnu, "d.vmdk", descriptor), want: diskformat.ErrExternal},
 		"changed OVA":      {input: tarOf(gnu, "m.ovf", ovf, "m.mf", manifest, "os.raw", other), want: image.ErrChecksum},

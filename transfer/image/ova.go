@@ -92,6 +92,9 @@ func (l *loader) verifyManifest(ctx context.Context, a *archive, manifest *membe
 		if err != nil {
 			return err
 		}
+		if m == manifest { // a file cannot contain its own checksum, but some exporters list one
+			continue
+		}
 		want := checksum.Sum{Algorithm: "sha" + match[1], Hex: strings.ToLower(match[3])}
 		if slices.Contains(m.verified, want) {
 			continue

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"loggia/gallery"
+	"loggia/internal/textinput"
+)
+
+// commonChoices has the values of enumerated flags, by flag name.
+var commonChoices = map[string][]string{
+	"architecture":       {gallery.ArchX64, gallery.ArchArm64},
+	"by":                 {"subscription", "gallery", "version", "region"},
+	"category":           gallery.EventCategories(),
+	"deltas":             {"auto", "always", "never"},
+	"for":                {"all", "local"},
+	"format":             {"raw", "qcow2", "vhd", "vhdx", "vmdk", "vdi"},
+	"generation":         {gallery.GenerationV1, gallery.GenerationV2},
+	"hyper-v-generation": {gallery.GenerationV1, gallery.GenerationV2},
+	"kind":               {"service", "user", "group"},
+	"level":              {string(gallery.LockCanNotDelete), string(gallery.LockReadOnly)},
+	"links":              {linksAuto, linksAlways, linksNever},
+	"log-level":          {"debug", "info", "warn", "error"},
+	"mode":               {"Incremental", "Complete"},
+	"os-state":           {gallery.StateGeneralized, gallery.StateSpecialized},
+	"os-type":            {gallery.OSLinux, gallery.OSWindows},
+	"priority":           {"high", "normal", "low"},
+	"seat":               {"voter", "standby"},
+	"state":              {"Unknown", "InProgress", "Completed", "Failed"},
+	"status":             {gallery.EventSucceeded, gallery.EventFailed, gallery.EventAccepted},
+	"versions":           {"all", "unhealthy", "none"},
+	"wait":               {"all", "local", "none"},
+}
+
+// flagChoices returns the values of an enumerated flag, or nil.
+func flagChoices(cmd *cobra.Command, flag string) []string {
+	if flag != "format" && flag != "category" {
+		return commonChoices[flag]
+	}
+	switch top, _, _ := strings.Cut(subcommandPath(cmd), " "); top + " --" + flag {
+	case "pull --format", "bundle --format": // what is written, not what is read
+		return outputFormats
+	case "url --format":
+		return []string{"raw", "qcow2", "vhd"}
+	case "community --category":
+		return []string{"ImageFlaggedUnsafe", "CopyrightValidation", "IpTheft", "Other"}
+	}
+	return commonChoices[flag]
+}
+
+// acceptAnyCase makes the enumerated flags of a command accept their values in any case.
+func acceptAnyCase(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if choices := flagChoices(cmd, flag.Name); choices != nil && flag.Value.Type() == "string" {
+			flag.Value = &choiceFlag{flag.Value, choices}
+		}
+	})
+}
+
+type choiceFlag struct {
+	pflag.Value
+	choices []string
+}
+
+// Set implements pflag.Value.
+func (f *choiceFlag) Set(text string) error { return f.Value.Set(textinput.Choice(text, f.choices...)) }
