@@ -81,6 +81,7 @@ func resolveMetadata(v *state.View, image gallery.ImageRef, s gallery.Selector, 
 		if row := v.Version(gallery.VersionRef{ImageRef: image, Version: *s.Number}); row != nil {
 			return row, nil
 		}
+		return nil, notFound("get version", image.String()+"/"+s.String())
 	}
 	return resolve(v, image, s, region)
 }

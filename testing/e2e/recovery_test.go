@@ -171,6 +171,7 @@ func TestRestore(t *testing.T) {
 		}
 		s.ok(t, "version", "revoke", "g/i/1.0.0", "--reason", "again")
 		s.ok(t, "version", "revoke", "g/i/1.0.0", "--undo")
+		s.ok(t, "publish", two, "g/i/0.1.0")
 		s.awaitText(t, "operator downloads resume", "status")
 	})
 	s.ok(t, "operator", "downloads", "resume")
