@@ -45,8 +45,6 @@ type Feed interface {
 	Resolve(image Image, selector string) (Version, error)
 	// Source returns one disk of a version as a file, for files.Server.Open.
 	Source(v Version, lun int, format diskformat.Output, hints data.Hints) (files.Source, error)
-	// Serve opens the qcow2 file of a disk and passes it to send.
-	Serve(w http.ResponseWriter, r *http.Request, v Version, lun int, send func(*files.Download) error) error
 }
 
 // Image is an image definition in a feed.

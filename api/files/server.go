@@ -102,7 +102,7 @@ type Download struct {
 
 // Open admits a request, checks the access again, opens the file and records the download. The caller closes the
 // result, and writes an error in the form of its protocol. Overload is a gallery.ErrLimit.
-func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (_ *Download, err error) {
+func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*Download, error) {
 	ctx := r.Context()
 	if source.Note != "" {
 		ctx = audit.WithNote(ctx, source.Note)
@@ -139,13 +139,14 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (_ 
 	if err := d.check(); err != nil {
 		return nil, err
 	}
-	if d.File, err = source.Open(ctx); err != nil {
+	file, err := source.Open(ctx)
+	if err != nil {
 		return nil, err
 	}
 	audit.Download(ctx, source.Type, source.ID)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "private, no-cache")
-	opened = true
+	d.File, opened = file, true
 	return d, nil
 }
 

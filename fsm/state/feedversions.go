@@ -41,7 +41,8 @@ func (v *View) ResolveInFeed(feed *gallery.Feed, image gallery.ImageRef, s galle
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf(
 			"the digests of version %s are not computed yet; try again shortly, or see loggia feed show", row.Ref.Version)}
 	}
-	return nil, errNotInRegion("%s is not available in %s; use a version number or channel that the feed lists", s, region)
+	return nil, &gallery.Error{Kind: gallery.ErrNotFound,
+		Message: fmt.Sprintf("%s is not available in %s; use a version number or channel that the feed lists", s, region)}
 }
 
 // FeedVersions returns the versions that a feed holds.

@@ -87,6 +87,27 @@ func TestFeedFilesWithCurlAndWget(t *testing.T) {
 			sameGuest(t, filepath.Join(got, "debian-stable.qcow2"), step[1])
 		}
 	})
+	t.Run("dates and a rollback", func(t *testing.T) {
+		got := s.runRecipe(t, f, `
+			URL=$FILES/$SECRET/debian/debian-stable.raw
+			update() {
+				curl -fsSLR -z curl.raw -o curl.raw "$URL"
+				curl -fsSL --etag-compare tag --etag-save tag -o etag.raw -w '%{http_code}\n' "$URL" >>statuses
+				wget -N --ca-certificate "$LOGGIA_CACERT" "$URL"
+				for file in curl.raw etag.raw debian-stable.raw; do cmp $file "$1"; done
+			}
+			update `+two+`
+			update `+two+`
+			`+loggia+` channel rollback g/debian/stable
+			update `+one+`
+			for version in 1.0.0 latest; do
+				curl -fsSI -H "Authorization: Bearer $LOGGIA_TOKEN" -o /dev/null -w '%header{last-modified}\n' \
+					"$LOGGIA_ADDRESS/v1/galleries/g/images/debian/versions/$version/disks/os/content/disk.raw" | tail -c 4 >>statuses
+			done`)
+		if statuses := loadText(t, filepath.Join(got, "statuses")); statuses != "200\n304\n200\nGMT\n\n" {
+			t.Errorf("statuses and ends of dates: %q", statuses)
+		}
+	})
 	t.Run("rotation", func(t *testing.T) {
 		old := f
 		f = read[v1.Feed](t, s.at("b"), "feed", "rotate", "golden")

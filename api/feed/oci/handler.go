@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"loggia/api/feed"
+	"loggia/api/files"
 	"loggia/gallery"
 )
 
@@ -20,14 +21,15 @@ var (
 
 type handler struct {
 	catalog feed.Catalog
+	server  *files.Server
 	base    func(*http.Request) string
 	log     *slog.Logger
 	pulls   pulls
 }
 
 // Handler serves the paths below feed.RegistryPath. base returns the origin that the client used.
-func Handler(catalog feed.Catalog, base func(*http.Request) string, log *slog.Logger) http.Handler {
-	return &handler{catalog: catalog, base: base, log: log, pulls: newPulls()}
+func Handler(catalog feed.Catalog, server *files.Server, base func(*http.Request) string, log *slog.Logger) http.Handler {
+	return &handler{catalog: catalog, server: server, base: base, log: log, pulls: newPulls()}
 }
 
 // ServeHTTP implements http.Handler.
@@ -80,7 +82,7 @@ func (h *handler) open(r *http.Request, name string) (*repository, error) {
 	if image == "" || strings.Contains(image, "/") {
 		return nil, unknown
 	}
-	repo := &repository{name: name, pulls: h.pulls}
+	repo := &repository{name: name, server: h.server, pulls: h.pulls}
 	var err error
 	if repo.feed, err = h.catalog.Open(r.Context(), address, password(r)); err == nil {
 		repo.image, err = repo.feed.Image(image)

@@ -29,7 +29,7 @@ func refusal(t *testing.T, kind gallery.Kind, path string) (*httptest.ResponseRe
 	t.Helper()
 	w := httptest.NewRecorder()
 	base := func(*http.Request) string { return "https://node" }
-	Handler(failingCatalog{kind}, base, slog.New(slog.DiscardHandler)).ServeHTTP(w, &http.Request{Method: "GET", URL: &url.URL{Path: path}})
+	Handler(failingCatalog{kind}, nil, base, slog.New(slog.DiscardHandler)).ServeHTTP(w, &http.Request{Method: "GET", URL: &url.URL{Path: path}})
 	var body struct{ Errors []registryError }
 	if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil || len(body.Errors) != 1 {
 		t.Fatalf("GET %q: %d %s", path, w.Code, w.Body)

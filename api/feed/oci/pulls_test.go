@@ -10,8 +10,10 @@ import (
 	"testing"
 
 	"loggia/api/audit"
+	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
+	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/digest"
 )
@@ -27,9 +29,9 @@ type sameDiskFeed struct {
 func (f *sameDiskFeed) Open(context.Context, string, string) (feed.Feed, error) { return f, nil }
 func (f *sameDiskFeed) Image(string) (feed.Image, error)                        { return f.image, nil }
 
-func (f *sameDiskFeed) Serve(_ http.ResponseWriter, _ *http.Request, v feed.Version, _ int, _ func(*files.Download) error) error {
+func (f *sameDiskFeed) Source(v feed.Version, _ int, _ diskformat.Output, _ data.Hints) (files.Source, error) {
 	f.served = append(f.served, v.Number())
-	return nil
+	return files.Source{}, gallery.ErrUnavailable
 }
 
 func TestAPullCountsForTheVersionOfItsManifest(t *testing.T) {
@@ -40,7 +42,7 @@ func TestAPullCountsForTheVersionOfItsManifest(t *testing.T) {
 			Digests: &gallery.FeedDigests{Layer: disk, Files: []gallery.FileDigests{{LUN: gallery.LUNOS, SHA256: disk}}}})
 	}
 	var used []string
-	h := audit.Handler(Handler(f, nil, slog.New(slog.DiscardHandler)), nil,
+	h := audit.Handler(Handler(f, nil, nil, slog.New(slog.DiscardHandler)), nil,
 		func(u audit.Use) { used = append(used, path.Base(u.Resource)) }, func(*http.Request) bool { return false })
 	request := func(client, method, kind string, d digest.Digest) {
 		r := httptest.NewRequest(method, "/v2/f/os/"+kind+"/sha256:"+d.String(), nil)

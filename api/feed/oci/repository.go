@@ -13,9 +13,11 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
 	"loggia/api/respond"
+	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/feedformat"
@@ -27,10 +29,11 @@ var digestPattern = regexp.MustCompile(`^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{12
 
 // repository is one image of a feed.
 type repository struct {
-	name  string
-	feed  feed.Feed
-	image feed.Image
-	pulls pulls
+	name   string
+	feed   feed.Feed
+	image  feed.Image
+	pulls  pulls
+	server *files.Server
 }
 
 // parseDigest returns the zero digest, which matches nothing, for a valid SHA-512 digest.
@@ -98,14 +101,21 @@ func (repo *repository) blob(w http.ResponseWriter, r *http.Request, reference s
 }
 
 func (repo *repository) sendDisk(w http.ResponseWriter, r *http.Request, v feed.Version, blob digest.Digest) error {
-	return repo.feed.Serve(w, r, v, gallery.LUNOS, func(d *files.Download) error {
-		d.Name, d.ETag = repo.image.Name+"-"+v.Number()+".qcow2", "sha256:"+blob.String()
-		if blob == v.Digests.Layer {
-			d.File = layerAround(d.File)
-		}
-		d.Writer.Header().Set(digestHeader, d.ETag)
-		return d.Send()
-	})
+	source, err := repo.feed.Source(v, gallery.LUNOS, diskformat.OutputQCOW2, data.HintsOf(r))
+	if err != nil {
+		return err
+	}
+	d, err := repo.server.Open(w, r, source)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	d.Name, d.ETag = repo.image.Name+"-"+v.Number()+".qcow2", "sha256:"+blob.String()
+	if blob == v.Digests.Layer {
+		d.File = layerAround(d.File)
+	}
+	w.Header().Set(digestHeader, d.ETag)
+	return d.Send()
 }
 
 func sendDocument(w http.ResponseWriter, r *http.Request, d feedformat.Document) error {

@@ -3,7 +3,6 @@ package feeds
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -32,8 +31,7 @@ type Options struct {
 		authn.Verifier
 		authz.Access
 	}
-	Disks  files.Versions
-	Server *files.Server
+	Disks files.Versions
 }
 
 // Catalog implements feed.Catalog.
@@ -161,20 +159,6 @@ func (f *view) Source(v feed.Version, lun int, format diskformat.Output, hints d
 	source.Anonymous, source.Caller, source.Note, source.Gzip = f.row.Anonymous(), f.principal, "feed "+f.row.Name, f.row.Gzip
 	source.Check = func() error { return f.stillAllowed(v) }
 	return source, err
-}
-
-// Serve implements feed.Feed.
-func (f *view) Serve(w http.ResponseWriter, r *http.Request, v feed.Version, lun int, send func(*files.Download) error) error {
-	source, err := f.Source(v, lun, diskformat.OutputQCOW2, data.HintsOf(r))
-	if err != nil {
-		return err
-	}
-	d, err := f.catalog.o.Server.Open(w, r, source)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return send(d)
 }
 
 // stillAllowed repeats the checks of a request against the current state.
