@@ -93,12 +93,13 @@ func TestFeedFilesWithCurlAndWget(t *testing.T) {
 			update() {
 				curl -fsSLR -z curl.raw -o curl.raw "$URL"
 				curl -fsSL --etag-compare tag --etag-save tag -o etag.raw -w '%{http_code}\n' "$URL" >>statuses
-				wget -N --ca-certificate "$LOGGIA_CACERT" "$URL"
+				wget -nv -N --ca-certificate "$LOGGIA_CACERT" "$URL"
 				for file in curl.raw etag.raw debian-stable.raw; do cmp $file "$1"; done
 			}
 			update `+two+`
 			update `+two+`
 			`+loggia+` channel rollback g/debian/stable
+			until curl -fsS -w '%{redirect_url}' "$URL" | grep 1.0.0; do sleep 0.1; done # region b may lag
 			update `+one+`
 			for version in 1.0.0 latest; do
 				curl -fsSI -H "Authorization: Bearer $LOGGIA_TOKEN" -o /dev/null -w '%header{last-modified}\n' \
