@@ -116,7 +116,7 @@ test-clients-current: ## the current Azure CLI, the Python and Java SDKs and Ans
 	@scripts/clients-current.sh $(CACHE)/clients-current
 	@LOGGIA_CURRENT_CLIENTS=$(CACHE)/clients-current $(GO) test -tags full,clients -count=1 -v -timeout 30m -run '^TestCurrentClients$$' ./testing/e2e
 
-test-feed-clients: ## skopeo, oras, crane, containerd, Incus, curl, the OCI conformance suite and cosign (root)
+test-feed-clients: ## skopeo, oras, crane, containerd, Incus, curl, urllib3, httpx, the OCI conformance suite and cosign (root)
 	@scripts/setup.sh test
 	@clients=$$(scripts/feed-clients.sh) && LOGGIA_FEED_CLIENTS=$$clients $(GO) test -tags full,clients -count=1 -v -timeout 10m -run '^(TestFeedClients|TestCosign)' ./testing/e2e
 

@@ -88,7 +88,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			return 0
 		}}
 	disks, fileServer := download.NewFiles(r.reader), files.NewServer(r.log("files"))
-	feeds, feedDigests := r.newFeeds(who, disks, fileServer)
+	feeds, feedDigests := r.newFeeds(who, disks)
 	shown := links.Handler(signer, download.Links{Files: disks, Allowed: rights.Allowed, Now: n.clock.Now}, fileServer, n.clock.Now, n.log.With("component", "links"))
 	shown = links.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
 		Now: n.clock.Now, Log: r.log("links")}.Handler(shown)

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"loggia/api/files"
 	"loggia/node/auth/access"
 	"loggia/node/controller/digests"
 	"loggia/node/data/download"
@@ -9,7 +8,7 @@ import (
 )
 
 // newFeeds returns the catalog that feeds are served from, and the controller that computes their digests.
-func (r *regional) newFeeds(who *access.Access, disks *download.Files, _ *files.Server) (*feeds.Catalog, *digests.Controller) {
+func (r *regional) newFeeds(who *access.Access, disks *download.Files) (*feeds.Catalog, *digests.Controller) {
 	n := r.n
 	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.m.View, Settle: r.settled.Settle, CaughtUp: r.settled.CaughtUp,
 		ClusterSecret: n.id.Secret, Access: who, Disks: disks})
