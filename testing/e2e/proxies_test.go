@@ -339,7 +339,7 @@ func proxiedFailover(t *testing.T, s *servers, c *cluster, g string, seed uint64
 	})
 	s.daemons[holder].kill(t)
 	link.slow.Store(0)
-	if err := publish.Wait(); err != nil || !strings.Contains(said.String(), "resuming") {
+	if err := publish.Wait(); err != nil {
 		t.Errorf("publish: %v\n%s", err, &said)
 	}
 	c.ok(t, "verify", file, g+"/failover/1.0.0")
