@@ -72,6 +72,7 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 		prefix += "." + layout.Name()
 	}
 	o.partial = prefix + ".partial"
+	o.tidy() // earlier pulls may hold the space that this one needs
 	return o, o.openPartial(size, sparse)
 }
 
@@ -391,7 +392,7 @@ func (o *output) tidy() {
 	}
 	for _, e := range entries {
 		rest, ok := strings.CutPrefix(e.Name(), "."+base)
-		if !ok || !e.Type().IsRegular() || !leftover.MatchString(rest) {
+		if !ok || !e.Type().IsRegular() || !leftover.MatchString(rest) || e.Name() == filepath.Base(o.partial) {
 			continue
 		}
 		name := filepath.Join(dir, e.Name())
