@@ -1,0 +1,31 @@
+package consoleview
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/api/console"
+	"loggia/api/peer"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/node/status"
+	"loggia/testing/harness/memservice"
+)
+
+type southOffline struct{ status.Metadata }
+
+func (southOffline) Members(context.Context) ([]v1.Member, error) {
+	return []v1.Member{{Region: "south", Alive: "dead"}}, nil
+}
+
+func TestVersionsSayWhyRetentionIsBlocked(t *testing.T) {
+	c, views, image := newViews(t)
+	views.Board = status.New(status.Options{Own: func() []peer.Live { return nil }, Now: time.Now, Metadata: southOffline{}})
+	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, gallery.RetentionPolicy{MaxVersions: 5}))
+	page, err := views.Versions(c.Operator, console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i"})
+	if err != nil || !strings.HasSuffix(page.RetentionBlocked, "1 version: versions are incomplete in south") {
+		t.Errorf("got %q, %v", page.RetentionBlocked, err)
+	}
+}
