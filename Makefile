@@ -41,7 +41,7 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-feed-clients test-proxies lint-web test-browser bench-console bench-feeds
+.PHONY: test-feed-clients test-proxies test-windows lint-web test-browser bench-console bench-feeds
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -135,6 +135,10 @@ test-dist: ## build and check this platform's packages and the Helm chart
 	@scripts/setup.sh test-dist
 	@$(MAKE) --no-print-directory dist TARGETS=linux/$$($(GO) env GOHOSTARCH)
 	@packaging/check.sh
+
+test-windows: build ## the client's tests and a release's life cycle with loggia.exe, under Wine 10 (root)
+	@scripts/setup.sh windows
+	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) scripts/test-windows.sh
 
 test-devices: ## pull to a real block device (root)
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull

@@ -4,7 +4,7 @@
 #
 # Peers to be measured beside are no part of all.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|demo|peers|boot|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -45,6 +45,8 @@ clients npm npm
 browser chromium chromium
 browser node nodejs
 browser npm npm
+windows mmdebstrap mmdebstrap
+windows mount mount
 demo mmdebstrap mmdebstrap
 demo sfdisk fdisk
 demo mke2fs e2fsprogs
