@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -110,7 +111,7 @@ func (b *bug) caught(ctx context.Context) (bool, error) {
 		return false, nil
 	case !errors.As(err, &failed):
 		return false, err
-	case b.violates != "" && !strings.Contains(string(out), "violated: "+b.violates):
+	case b.violates != "" && !regexp.MustCompile("violated: .*"+regexp.QuoteMeta(b.violates)).Match(out):
 		return false, fmt.Errorf("the simulation failed, but not with %q:\n%s", b.violates, out)
 	case strings.Contains(string(out), "--- FAIL") || strings.Contains(string(out), "panic: "):
 		return true, nil

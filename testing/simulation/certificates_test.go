@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/cluster/port"

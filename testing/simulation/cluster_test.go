@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/cluster/port"
@@ -79,6 +79,7 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: simnet.New(seed, distance), began: time.Now(), dir: t.TempDir(), regions: map[string]*region{}}
 	t.Cleanup(c.close)
+	c.require(os.Mkdir(c.backups(), 0o700))
 	for i, name := range names {
 		m := &machine{name: name, region: name[:1], ip: fmt.Sprintf("10.0.0.%d", i+1)}
 		m.host = c.net.Host(m.ip)
@@ -107,6 +108,7 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 		}
 		m.conf.Encryption = config.Encryption{KeyFile: filepath.Join(c.dir, m.region+".key"), CacheTTL: keyCacheTTL}
 		m.conf.Imports.Allow, m.conf.Imports.Networks = []string{"http://" + vendorIP}, []string{vendorIP + "/32"}
+		m.conf.Backups = config.Backups{Directory: c.backups(), Interval: 6 * time.Hour, Keep: 4}
 		key := sha256.Sum256([]byte(m.region))
 		c.require(os.WriteFile(m.conf.Encryption.KeyFile, []byte(base64.StdEncoding.EncodeToString(key[:])+"\n"), 0o600))
 		c.nodes = append(c.nodes, m)
@@ -121,6 +123,9 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 	}
 	return c
 }
+
+// backups returns the directory to which all nodes write their scheduled backups.
+func (c *cluster) backups() string { return filepath.Join(c.dir, "backups") }
 
 // keys keeps what clients need.
 func (c *cluster) keys(dir member.Dir) {

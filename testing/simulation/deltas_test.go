@@ -21,7 +21,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/internal/deltapolicy"

@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"

@@ -133,6 +133,20 @@ type content struct {
 	data    []byte
 	regions []string // the first one is its home
 	lost    bool     // the operator was told that it may be unreadable
+	revoked string   // the reason, while no route may serve it
+}
+
+// reviseContent replaces the content of every version and disk by the result of change.
+func (s *sim) reviseContent(change func(content) content) {
+	revise(s, func(v version) version { v.content = change(v.content); return v })
+	revise(s, func(d disk) disk { d.content = change(d.content); return d })
+	revise(s, func(m mirror) mirror {
+		m.builds = slices.Clone(m.builds)
+		for i := range m.builds {
+			m.builds[i].content = change(m.builds[i].content)
+		}
+		return m
+	})
 }
 
 // reader is one way to download a disk.
@@ -163,8 +177,13 @@ func (s *sim) attempt(r reader, c content, m *machine) error {
 }
 
 // read requires that a download works in a region. It may fail during a fault, and while its replica is incomplete.
+// For revoked content it requires the opposite.
 func (s *sim) read(r reader, c content, region string) {
 	s.t.Helper()
+	if c.revoked != "" {
+		s.deny(r, c, true)
+		return
+	}
 	m := s.nodeIn(region)
 	disturbed := s.disturbed()
 	err := s.attempt(r, c, m)
@@ -180,7 +199,10 @@ func (s *sim) read(r reader, c content, region string) {
 // deny requires that a download is refused. A node without a leader may still honor a right that was revoked.
 func (s *sim) deny(r reader, c content, revoked bool) {
 	s.t.Helper()
-	m := s.nodeIn(c.regions...)
+	m, broken := s.nodeIn(c.regions...), private
+	if c.revoked != "" {
+		broken = staysRevoked
+	}
 	for deadline := time.Now().Add(recoveryLimit); ; <-time.After(2 * time.Second) {
 		disturbed := s.disturbed()
 		err := s.try(r.by, m, func(ctx context.Context, session *session) error {
@@ -189,10 +211,11 @@ func (s *sim) deny(r reader, c content, revoked bool) {
 		})
 		s.note("    %s at %s: %s, without the right: %v", r.by.name, m.name, r.what, outcome(err))
 		switch {
-		case is(err, gallery.ErrNotFound, gallery.ErrForbidden), err != nil && disturbed:
+		case is(err, gallery.ErrNotFound, gallery.ErrForbidden), is(err, gallery.ErrRevoked) && c.revoked != "",
+			err != nil && disturbed:
 			return
 		case err == nil && !(revoked && disturbed), time.Now().After(deadline):
-			s.violate(private, "%s, as %s at %s: got %v, want a denial", r.what, r.by.name, m.name, outcome(err))
+			s.violate(broken, "%s, as %s at %s: got %v, want a denial", r.what, r.by.name, m.name, outcome(err))
 		}
 		s.awaitCalm()
 	}

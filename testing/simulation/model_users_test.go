@@ -16,7 +16,7 @@ import (
 	"slices"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -169,7 +169,7 @@ func (c *session) send(ctx context.Context, method, link string, header http.Hea
 		return data, err
 	}
 	kind, ok := map[int]gallery.Kind{http.StatusForbidden: gallery.ErrForbidden, http.StatusNotFound: gallery.ErrNotFound,
-		http.StatusConflict: gallery.ErrConflict}[resp.StatusCode]
+		http.StatusConflict: gallery.ErrConflict, http.StatusGone: gallery.ErrRevoked}[resp.StatusCode]
 	if !ok {
 		kind = gallery.ErrUnavailable
 	}

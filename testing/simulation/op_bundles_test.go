@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/internal/cli/bundling"
 	"loggia/internal/cli/publish"
 	transfer "loggia/transfer/publish"
@@ -80,7 +80,7 @@ func (s *sim) bundleReader(v version, base *version, created *[]byte) reader {
 // bundleBase chooses a base for v that its owner can read in the region, or nil.
 func (s *sim) bundleBase(v version, region string) *version {
 	base, ok := some(s, func(b version) bool {
-		return b.id != v.id && b.owner == v.owner && b.image == v.image && b.live() && !b.lost && b.regions[0] == region
+		return b.id != v.id && b.owner == v.owner && b.image == v.image && b.intact() && b.regions[0] == region
 	})
 	if !ok {
 		return nil

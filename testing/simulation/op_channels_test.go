@@ -4,16 +4,14 @@ package simulation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"path"
 	"slices"
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -25,11 +23,10 @@ func init() {
 		operation{"release a new version", 6, with((*sim).releaseNewVersion)},
 		operation{"roll a channel back", 4, with((*sim).rollBackChannel)},
 		operation{"delete a channel", 1, with((*sim).deleteChannel)},
-		operation{"revoke a version for a while", 2, with((*sim).revokeAndUndo, version.intact)},
 	)
 }
 
-func (v version) intact() bool { return v.live() && !v.lost }
+func (v version) intact() bool { return v.live() && !v.lost && !v.isRevoked() }
 
 // channel is the channel "stable" of one definition.
 type channel struct {
@@ -57,9 +54,14 @@ func (c channel) stack(s *sim, region string) (out []release) {
 	return out
 }
 
-// available returns what a region can serve once replication has caught up, best first, without a revoked version.
-func (c channel) available(s *sim, region, revoked string) []release {
-	return slices.DeleteFunc(c.stack(s, region), func(r release) bool { return r.id == revoked || !slices.Contains(r.regions, region) })
+// offered returns a region's stack without the revoked versions.
+func (c channel) offered(s *sim, region string) []release {
+	return slices.DeleteFunc(c.stack(s, region), release.isRevoked)
+}
+
+// available returns what a region can serve once replication has caught up, best first.
+func (c channel) available(s *sim, region string) []release {
+	return slices.DeleteFunc(c.offered(s, region), func(r release) bool { return !slices.Contains(r.regions, region) })
 }
 
 // predictable is false if a replica may be missing for good.
@@ -85,10 +87,14 @@ func (c channel) resolve(ctx context.Context, session *session, galleryName, reg
 	return v.Name, err
 }
 
-func (c channel) check(s *sim) { c.await(s, "") }
+func (s *sim) checkChannelOf(v version) {
+	if c, ok := s.model[channelID(v)].(channel); ok {
+		c.check(s)
+	}
+}
 
-// await waits until each region serves what the model says, to the owner and to a consumer.
-func (c channel) await(s *sim, revoked string) {
+// check waits until each region serves what the model says, to the owner and to a consumer.
+func (c channel) check(s *sim) {
 	if !c.predictable(s) {
 		return
 	}
@@ -97,7 +103,7 @@ func (c channel) await(s *sim, revoked string) {
 		readers[s.other(g.owner).user] = g.sharedAs
 	}
 	for _, region := range s.regionNames() {
-		available, m := c.available(s, region, revoked), s.nodeIn(region)
+		available, m := c.available(s, region), s.nodeIn(region)
 		for _, r := range available[:min(len(available), 2)] { // the rollback target too, so that a rollback is predictable
 			s.read(s.ownPull(r.version), r.content, region)
 		}
@@ -156,7 +162,7 @@ func (s *sim) setChannel(v version) {
 			got, err = next.resolve(ctx, c, v.gallery, region)
 			return err
 		})
-		before, after := first(old.available(s, region, "")), first(next.available(s, region, ""))
+		before, after := first(old.available(s, region)), first(next.available(s, region))
 		if err == nil && !s.disturbed() && next.predictable(s) && got != before && got != after {
 			s.violate(released, "%s is %q in %s while it moves from %q to %q", next, got, region, before, after)
 		}
@@ -174,7 +180,7 @@ func (s *sim) releaseNewVersion(c channel) {
 	s.setChannel(next)
 	switch s.rand.IntN(3) {
 	case 0:
-		s.revokeAndUndo(next)
+		s.revoke(next)
 	case 1:
 		s.rollBackChannel(s.model[channelID(next)].(channel))
 	}
@@ -195,13 +201,16 @@ func (s *sim) rollBackChannel(old channel) {
 	next := channel{like: v, releases: maps.Clone(old.releases)}
 	for _, region := range s.orAllRegions(regions) {
 		if stack := old.stack(s, region); len(stack) > 0 && stack[0].id == newest.id {
-			next.releases[region] = stack[1:]
+			for stack = stack[1:]; len(stack) > 0 && stack[0].isRevoked(); {
+				stack = stack[1:]
+			}
+			next.releases[region] = stack
 		}
 	}
 	empty, stranded := true, false
 	for _, region := range s.regionNames() {
-		empty = empty && len(next.stack(s, region)) == 0
-		stranded = stranded || len(old.available(s, region, "")) > 0 && len(next.available(s, region, "")) == 0
+		empty = empty && len(next.offered(s, region)) == 0
+		stranded = stranded || len(old.available(s, region)) > 0 && len(next.available(s, region)) == 0
 	}
 	var stored v1.Channel
 	s.eventually(released, v.owner.user, s.nodeIn(), "read "+old.String(), func(ctx context.Context, c *session) (err error) {
@@ -239,65 +248,9 @@ func (s *sim) channelNeeds(v version, depth int) (needed, predictable bool) {
 		return false, !exists
 	}
 	for _, region := range s.regionNames() {
-		available := c.available(s, region, "")
-		needed = needed || first(c.stack(s, region)) == v.name ||
+		available := c.available(s, region)
+		needed = needed || first(c.offered(s, region)) == v.name ||
 			slices.ContainsFunc(available[:min(len(available), depth)], func(r release) bool { return r.id == v.id })
 	}
 	return needed, true
-}
-
-// revokeAndUndo checks every route to a revoked version, and that it is intact afterwards.
-func (s *sim) revokeAndUndo(v version) {
-	reason := s.name("defect ")
-	var found v1.Version
-	if !s.write(request{by: v.owner.user, what: "revoke " + v.String(), refused: s.writeLocks(v.id),
-		do: func(ctx context.Context, c *session) (err error) {
-			found, err = c.RevokeVersion(ctx, v.gallery, v.image, v.name, reason)
-			return err
-		}}) {
-		return
-	}
-	if len(found.LatestIn)+len(found.Channels) > 0 {
-		s.violate(released, "%s is revoked, but latest in %v and on %v", v, found.LatestIn, found.Channels)
-	}
-	routes := []reader{s.ownPull(v)}
-	if g := s.galleryOf(v); g.sharedAs != "" && v.image == "os" {
-		routes = append(routes, s.pullOf(v, s.other(v.owner).user, g.sharedAs))
-	}
-	for _, u := range all(s, func(u downloadURL) bool { return u.of.id == v.id && u.valid(s) }) {
-		routes = append(routes, reader{by: v.owner.user, what: "use a URL", get: fetch(u.URL)})
-	}
-	for _, f := range all(s, func(f feed) bool { return f.covers(v) && f.serves(v) }) {
-		routes = append(routes, f.reader(s, v))
-	}
-	if v.copyable() {
-		export := arm(http.MethodPut, s.newDisk(v.owner, "disks", v.regions[0], nil).id, disksAPI, object{"location": v.regions[0],
-			"properties": object{"creationData": object{"createOption": "FromImage", "galleryImageReference": object{"id": v.id}}}})
-		routes = append(routes, reader{by: v.owner.user, what: "export",
-			get: func(ctx context.Context, c *session) ([]byte, error) { return nil, export(ctx, c) }})
-	}
-	for _, r := range routes {
-		s.eventually(private, r.by, s.nodeIn(v.regions...), r.what+" while revoked", func(ctx context.Context, c *session) error {
-			_, err := r.get(ctx, c)
-			switch {
-			case err == nil:
-				s.violate(private, "%s succeeded while %s is revoked", r.what, v)
-			case strings.Contains(err.Error(), reason):
-				return nil
-			}
-			return errors.Join(err, errors.New("the error lacks the reason"))
-		})
-	}
-	c, onChannel := s.model[channelID(v)].(channel)
-	if onChannel {
-		c.await(s, v.id)
-	}
-	s.must(v.owner.user, "undo the revocation", func(ctx context.Context, c *session) error {
-		_, err := c.UndoRevocation(ctx, v.gallery, v.image, v.name)
-		return err
-	})
-	v.check(s)
-	if onChannel {
-		c.check(s)
-	}
 }

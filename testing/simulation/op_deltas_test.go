@@ -5,7 +5,7 @@ package simulation
 import (
 	"context"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/transfer/pull"
 )
 

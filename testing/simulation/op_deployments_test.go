@@ -18,6 +18,9 @@ func init() {
 
 // deploy creates a version with a template. The secure parameter must not be readable afterwards.
 func (s *sim) deploy(source disk) {
+	if c, predictable := source.exportState(s); c.revoked != "" || !predictable {
+		return
+	}
 	const secret = "73914682"
 	t := source.owner
 	g, _ := some(s, func(g galleryState) bool { return g.owner == t })

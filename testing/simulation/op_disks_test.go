@@ -10,17 +10,18 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"strings"
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/diskformat"
 )
 
 func init() {
 	register(
 		operation{"upload a snapshot", 2, (*sim).uploadSnapshot},
-		operation{"export a version to a managed disk", 2, with((*sim).exportVersion, version.copyable)},
+		operation{"export a version to a managed disk", 2, with(func(s *sim, v version) { s.exportVersion(v) }, version.copyable)},
 		operation{"download through a SAS URL", 3, with(func(s *sim, d disk) { d.check(s) })},
 		operation{"upload a VHD through a SAS URL", 1, (*sim).uploadPages},
 		operation{"delete a disk", 2, with((*sim).deleteDisk)},
@@ -28,20 +29,32 @@ func init() {
 }
 
 // disk is a snapshot or a managed disk.
-type disk struct{ content }
+type disk struct {
+	content
+	exportOf string // id of the version that it was made from, if any
+}
 
 func (s *sim) newDisk(t *tenant, kind, region string, data []byte) disk {
-	return disk{content{owner: t, id: t.group("disks") + compute + "/" + kind + "/" + s.name("d"), data: data, regions: []string{region}}}
+	return disk{content: content{owner: t, id: t.group("disks") + compute + "/" + kind + "/" + s.name("d"), data: data, regions: []string{region}}}
 }
 
 // check grants a SAS URL, downloads through it, and revokes it.
 func (d disk) check(s *sim) {
-	if d.lost {
+	var predictable bool
+	if d.content, predictable = d.exportState(s); d.lost || !predictable {
 		return
 	}
 	var access struct{ AccessSAS string }
-	s.eventually(identical, d.owner.user, s.nodeIn(d.regions...), "grant access to "+d.id,
-		armInto(&access, http.MethodPost, d.id+"/beginGetAccess", disksAPI, object{"access": "Read", "durationInSeconds": 3600}))
+	grant := armInto(&access, http.MethodPost, d.id+"/beginGetAccess", disksAPI, object{"access": "Read", "durationInSeconds": 3600})
+	s.eventually(identical, d.owner.user, s.nodeIn(d.regions...), "grant access to "+d.id, func(ctx context.Context, c *session) error {
+		if err := grant(ctx, c); err == nil || d.revoked == "" || !strings.Contains(err.Error(), d.revoked) {
+			return err
+		}
+		return nil
+	})
+	if access.AccessSAS == "" { // refused because of the revocation
+		return
+	}
 	r := reader{by: d.owner.user, what: "use a SAS URL of " + path.Base(d.id), get: fetch(access.AccessSAS + "?format=raw"), anonymous: true}
 	s.read(r, d.content, d.regions[0])
 	s.must(d.owner.user, "revoke access", arm(http.MethodPost, d.id+"/endGetAccess", disksAPI, nil))
@@ -94,14 +107,20 @@ func (s *sim) uploadPages() {
 	d.check(s)
 }
 
-func (s *sim) exportVersion(v version) {
+// exportOf is the body of a managed disk that is made from a version.
+func exportOf(v version) object {
+	return object{"location": v.regions[0],
+		"properties": object{"creationData": object{"createOption": "FromImage", "galleryImageReference": object{"id": v.id}}}}
+}
+
+func (s *sim) exportVersion(v version) disk {
 	d := s.newDisk(v.owner, "disks", v.regions[0], v.data)
+	d.exportOf = v.id
 	began := time.Now()
-	s.must(v.owner.user, fmt.Sprintf("export %s to %s", v, path.Base(d.id)), arm(http.MethodPut, d.id, disksAPI, object{
-		"location":   d.regions[0],
-		"properties": object{"creationData": object{"createOption": "FromImage", "galleryImageReference": object{"id": v.id}}}}))
+	s.must(v.owner.user, fmt.Sprintf("export %s to %s", v, path.Base(d.id)), arm(http.MethodPut, d.id, disksAPI, exportOf(v)))
 	s.model[d.id] = d
 	s.expectEvent(reader{by: v.owner.user, what: "export of " + v.String(), copies: true}, v.content, began)
+	return d
 }
 
 func (s *sim) deleteDisk(d disk) {

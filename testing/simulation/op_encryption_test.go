@@ -12,11 +12,11 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 func init() {
-	register(operation{"lose a key", 1, with((*sim).loseKey, version.live, func(v version) bool { return v.encrypted && !v.lost })})
+	register(operation{"lose a key", 1, with((*sim).loseKey, version.intact, func(v version) bool { return v.encrypted })})
 	register(operation{"rotate a key", 1, (*sim).rotateKey})
 	tenantSetup = append(tenantSetup, func(s *sim, t *tenant) {
 		s.must(t.user, "create an encryption set", arm(http.MethodPut, t.encryptionSet(), disksAPI,

@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/diskformat"
 	"loggia/gallery"
 )
@@ -53,7 +53,7 @@ func (f feed) read(s *sim, v version) {
 func (f feed) reader(s *sim, v version) reader {
 	name, protocol := "os-"+v.name+".qcow2", pick(s, []string{"files", "oci", "simplestreams"})
 	if len(all(s, func(o version) bool { return bytes.Equal(o.data, v.data) })) > 1 && protocol == "oci" {
-		protocol = "files" // a shared blob is logged as a read of the highest version that has it
+		protocol = "files" // a blob that several versions share may be logged for another of them
 	}
 	repository := "https://" + strings.Replace(f.Registry, "/", "/v2/", 1) + "/os"
 	read := func(ctx context.Context, c *session) (_ []byte, err error) {

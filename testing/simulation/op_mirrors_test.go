@@ -6,25 +6,30 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/transfer/serve/servetest"
 )
 
-func init() { register(operation{"change a vendor's file", 3, (*sim).changeVendorFile}) }
+func init() {
+	register(
+		operation{"change a vendor's file", 3, (*sim).changeVendorFile},
+		operation{"offer an earlier build again", 3, with((*sim).repeatVendorFile)},
+	)
+}
 
-// mirror follows a vendor for a third tenant. Each imported version is checked and then deleted, so between
-// operations the image is empty and must stay so: no file is imported twice.
+// mirror follows a vendor for a third tenant. Each build becomes one version, however often the vendor offers it.
 type mirror struct {
 	owner  *tenant
 	served *atomic.Pointer[vendorFiles]
+	builds []version // oldest first; deleted ones are gone for good
 }
 
 // vendorFiles are the vendor's disk, and the disk whose checksum it lists.
@@ -48,8 +53,12 @@ func (m mirror) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m mirror) check(s *sim) {
-	m.sync(s, v1.MirrorCurrent)
-	m.expectVersions(s, 0)
+	if s.expiryHeld() {
+		m.await(s, v1.MirrorWaiting)
+	} else {
+		m.sync(s, v1.MirrorCurrent)
+	}
+	m.expectBuilds(s)
 }
 
 // sync requests a check and waits for its outcome.
@@ -71,14 +80,26 @@ func (m mirror) await(s *sim, want string) (got v1.Mirror) {
 	return got
 }
 
-func (m mirror) expectVersions(s *sim, want int) {
-	if got := s.listVersions(m.gallery(), "os", s.nodeIn()); len(got) != want {
-		s.violate(documented, "the mirror's image has the versions %v, want %d", got, want)
+// expectBuilds requires that the image has exactly the versions of the builds.
+func (m mirror) expectBuilds(s *sim) {
+	var want []string
+	broken := documented
+	for _, v := range m.builds {
+		if v.live() {
+			want = append(want, v.name)
+		}
+		if v.isRevoked() && bytes.Equal(v.data, m.served.Load().disk) {
+			broken = staysRevoked
+		}
+	}
+	slices.Sort(want)
+	if got := s.listVersions(m.gallery(), "os", s.nodeIn()); !slices.Equal(got, want) {
+		s.violate(broken, "the mirror's image has the versions %v, want %v", got, want)
 	}
 }
 
 func (s *sim) createMirror(first []byte) mirror {
-	m := mirror{s.createTenant("cat"), new(atomic.Pointer[vendorFiles])}
+	m := mirror{owner: s.createTenant("cat"), served: new(atomic.Pointer[vendorFiles])}
 	m.served.Store(&vendorFiles{first, first})
 	listener, err := s.net.Host(vendorIP).Listen("80")
 	s.require(err)
@@ -86,23 +107,38 @@ func (s *sim) createMirror(first []byte) mirror {
 	go server.Serve(listener)
 	s.t.Cleanup(func() { server.Close() })
 	s.must(m.owner.user, "create a gallery", arm(http.MethodPut, m.gallery().id(), galleriesAPI, object{"location": "a"}))
-	region := pick(s, s.regionNames())
-	s.must(m.owner.user, "create a mirror", func(ctx context.Context, c *session) error {
+	s.must(m.owner.user, "create an image", func(ctx context.Context, c *session) error {
 		_, err := c.PutImage(ctx, v1.Image{Gallery: mirrorGallery, Name: "os", OSType: "Linux", OSState: "Generalized",
 			HyperVGeneration: "V2", Architecture: "x64", Publisher: "p", Offer: "o", SKU: "s"}, client.Precondition{})
-		_, e := c.PutMirror(ctx, mirrorGallery, "os", v1.MirrorSettings{URL: "http://" + vendorIP + "/disk.raw",
-			Checksums: "http://" + vendorIP + "/SHA256SUMS", Location: region, IntervalSeconds: int64(mirrorInterval.Seconds())})
-		return errors.Join(err, e)
+		return err
 	})
-	s.model["mirror"] = m
+	m.put(s)
 	return m
+}
+
+// put creates the mirror in a random region.
+func (m mirror) put(s *sim) {
+	settings := v1.MirrorSettings{URL: "http://" + vendorIP + "/disk.raw", Checksums: "http://" + vendorIP + "/SHA256SUMS",
+		Location: pick(s, s.regionNames()), IntervalSeconds: int64(mirrorInterval.Seconds())}
+	s.must(m.owner.user, "create a mirror", func(ctx context.Context, c *session) error {
+		_, err := c.PutMirror(ctx, mirrorGallery, "os", settings)
+		return err
+	})
 }
 
 // changeVendorFile replaces the file, sometimes while something blocks the import, and expects exactly one version.
 func (s *sim) changeVendorFile() {
 	data := append(servetest.Solid(s.rand, 24<<10), make([]byte, 1<<20-24<<10)...)
 	m, ok := some[mirror](s)
-	switch {
+	switch held := s.expiryHeld(); {
+	case held && ok: // as after a restore, the mirror must wait
+		before := m.served.Swap(&vendorFiles{data, data})
+		<-time.After(mirrorInterval + time.Minute)
+		m.check(s)
+		m.served.Store(before)
+		return
+	case held:
+		return
 	case !ok:
 		m = s.createMirror(data)
 	case s.oneIn(3): // the list changes before the file
@@ -114,24 +150,55 @@ func (s *sim) changeVendorFile() {
 		m.served.Store(&vendorFiles{data, data})
 		<-time.After(mirrorInterval + time.Minute)
 		m.await(s, v1.MirrorFailing)
-		m.expectVersions(s, 0)
+		m.expectBuilds(s)
 		s.unlock(l)
 	}
 	s.startMishap()
 	m.served.Store(&vendorFiles{data, data})
 	got := m.sync(s, v1.MirrorCurrent)
-	m.expectVersions(s, 1)
-
 	v := version{gallery: mirrorGallery, image: "os", name: got.Version}
-	v.content = content{owner: m.owner, id: m.gallery().id() + "/images/os/versions/" + v.name, data: data}
+	v.content = content{owner: m.owner, id: m.gallery().id() + "/images/os/versions/" + v.name, data: data,
+		regions: []string{got.Location}}
+	m.builds = append(slices.Clone(m.builds), v)
+	s.model["mirror"] = m
+	m.expectBuilds(s)
 	s.read(s.ownPull(v), v.content, got.Location)
 	s.write(request{by: pick(s, s.tenants).visiting(m.owner), what: "sync another tenant's mirror", refused: refusals{gallery.ErrForbidden},
 		do: func(ctx context.Context, c *session) error {
 			_, err := c.SyncMirror(ctx, mirrorGallery, "os")
 			return err
 		}})
-	s.write(request{by: m.owner.user, what: "delete " + v.String(), repeated: gallery.ErrNotFound,
-		do: func(ctx context.Context, c *session) error {
-			return c.DeleteVersion(ctx, v.gallery, v.image, v.name, client.Precondition{})
-		}})
+}
+
+// repeatVendorFile lets the vendor fall back to an earlier build. Its version may have been revoked or deleted, and the
+// mirror may have been created again.
+func (s *sim) repeatVendorFile(m mirror) {
+	if len(m.builds) == 1 || s.oneIn(3) {
+		s.changeVendorFile()
+		m = s.model["mirror"].(mirror)
+	}
+	m.builds = slices.Clone(m.builds)
+	v := &m.builds[s.rand.IntN(max(1, len(m.builds)-1))]
+	if v.live() && !s.oneIn(3) {
+		v.revoked = "defect"
+		s.must(m.owner.user, "revoke "+v.String(), func(ctx context.Context, c *session) error {
+			_, err := c.RevokeVersion(ctx, v.gallery, v.image, v.name, v.revoked)
+			return err
+		})
+	}
+	if v.live() && v.name != m.builds[len(m.builds)-1].name && s.oneIn(2) {
+		v.deleted = s.write(request{by: m.owner.user, what: "delete " + v.String(), repeated: gallery.ErrNotFound,
+			do: func(ctx context.Context, c *session) error {
+				return c.DeleteVersion(ctx, v.gallery, v.image, v.name, client.Precondition{})
+			}})
+	}
+	s.model["mirror"] = m
+	if s.oneIn(3) {
+		s.write(request{by: m.owner.user, what: "delete the mirror", repeated: gallery.ErrNotFound,
+			do: func(ctx context.Context, c *session) error { return c.DeleteMirror(ctx, mirrorGallery, "os") }})
+		m.put(s)
+	}
+	s.note("    the vendor offers %s again", v)
+	m.served.Store(&vendorFiles{v.data, v.data})
+	m.check(s)
 }

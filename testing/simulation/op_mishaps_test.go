@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 func init() {
@@ -39,6 +39,22 @@ func (s *sim) startMishap() {
 		<-time.After(5 * time.Second) // requests that the fault held back arrive
 		s.note("the fault is over")
 	}()
+}
+
+// partition separates a node from the other nodes, but not from its clients. heal repairs the whole network.
+func (s *sim) partition(m *machine) (heal func()) {
+	s.note("FAULT: %s is partitioned from the other nodes", m.name)
+	for _, other := range s.nodes {
+		if other != m {
+			s.net.Cut(m.ip, other.ip)
+			s.net.Cut(other.ip, m.ip)
+		}
+	}
+	return func() {
+		s.note("the partition is over")
+		s.net.HealAll()
+		s.awaitNodes()
+	}
 }
 
 // disturbed reports whether a fault may affect the next request.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 func init() {

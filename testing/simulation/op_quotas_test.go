@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 

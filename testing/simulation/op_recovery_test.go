@@ -10,18 +10,23 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/node"
+	"loggia/node/config"
+	"loggia/node/recovery"
 	"loggia/transfer/serve/servetest"
 )
 
 func init() {
 	register(
 		operation{"restore a backup", 1, with((*sim).restoreBackup)},
+		operation{"restore the newest scheduled backup", 1, with((*sim).restoreScheduled, version.intact)},
+		operation{"restore a backup from before a revocation", 1, with((*sim).restoreBeforeRevocation)},
 		operation{"roll a data directory back", 1, with((*sim).rollBack, version.copyable)},
 		operation{"lose the first node's data directory", 1, (*sim).loseFirstNode},
 		operation{"start 10 days ahead", 1, (*sim).jumpAhead},
@@ -33,7 +38,74 @@ func init() {
 func (s *sim) restoreBackup(g galleryState) {
 	s.audit()
 	hasPolicy := s.setRetention(g, v1.RetentionPolicy{MaxVersions: 1})
-	var backup []byte
+	backup := s.takeBackup()
+	if hasPolicy && s.endRetention(g) > 0 {
+		return // the backup may or may not have these deletions
+	}
+	saved := maps.Clone(s.model)
+	s.publish(g)
+	s.loseAllNodes(backup, saved, node.Restore)
+	<-time.After(retentionPass)
+	s.audit()
+	s.setRetention(g, v1.RetentionPolicy{})
+	s.acceptRestore()
+}
+
+// restoreScheduled loses all nodes a minute after a revocation. The newest scheduled backup must have it.
+func (s *sim) restoreScheduled(v version) {
+	s.audit()
+	<-time.After(time.Minute) // the backups of earlier changes have been written
+	if !s.revoke(v) {
+		return
+	}
+	<-time.After(90 * time.Second)
+	files, err := filepath.Glob(filepath.Join(s.backups(), "*.backup"))
+	s.require(err)
+	backup, err := os.ReadFile(slices.Max(files)) // the names begin with the time
+	s.require(err)
+	s.loseAllNodes(backup, s.model, node.Restore)
+	s.model[v.id].check(s)
+	s.audit()
+	if _, err := os.Stat(slices.Max(files)); err != nil {
+		s.violate(protected, "the backup from before the disaster was rotated out: %v", err)
+	}
+	s.acceptRestore()
+}
+
+// restoreBeforeRevocation restores a backup that lacks a revocation which a host has seen. The host must not go back to
+// that version. With --hold-downloads, nobody else gets it either until the operator has revoked it again.
+func (s *sim) restoreBeforeRevocation(g galleryState) {
+	s.audit()
+	h, good, bad := s.hostOnBadRelease(g, s.nodes[0])
+	if h == nil {
+		return
+	}
+	defer h.stop()
+	backup, saved := s.takeBackup(), maps.Clone(s.model)
+	s.revoke(bad)
+	h.await(s, bad, good)
+	held := s.oneIn(2)
+	if !held {
+		s.loseAllNodes(backup, saved, node.Restore)
+	} else if s.loseAllNodes(backup, saved, node.RestoreHeld); s.attempt(s.ownPull(bad), bad.content, s.nodeIn()) == nil {
+		s.violate(staysRevoked, "%s is served while downloads are held", bad)
+	}
+	<-time.After(3 * hostInterval)
+	h.await(s, bad, good)
+	bad.revoked = s.name("defect ")
+	s.model[bad.id] = bad
+	s.must(g.owner.user, "repeat the revocation", func(ctx context.Context, c *session) error {
+		_, err := c.RevokeVersion(ctx, bad.gallery, bad.image, bad.name, bad.revoked)
+		return err
+	})
+	if held {
+		s.must(s.operator, "resume downloads", func(ctx context.Context, c *session) error { return c.ResumeDownloads(ctx) })
+	}
+	s.audit()
+	s.acceptRestore()
+}
+
+func (s *sim) takeBackup() (backup []byte) {
 	s.must(s.operator, "take a backup", func(ctx context.Context, c *session) error {
 		body, err := c.Backup(ctx)
 		if err != nil {
@@ -43,12 +115,13 @@ func (s *sim) restoreBackup(g galleryState) {
 		backup, err = io.ReadAll(body)
 		return err
 	})
-	if hasPolicy && s.endRetention(g) > 0 {
-		return // the backup may or may not have these deletions
-	}
-	saved := maps.Clone(s.model)
-	s.publish(g)
+	return backup
+}
 
+type restoreFunc func(config.Options, string, io.Reader, *slog.Logger) (recovery.Restored, error)
+
+// loseAllNodes restores the first node from a backup, whose model is saved, and lets the others join again.
+func (s *sim) loseAllNodes(backup []byte, saved model, restore restoreFunc) {
 	s.note("FAULT: all nodes are lost")
 	for _, m := range s.nodes {
 		s.kill(m)
@@ -56,7 +129,7 @@ func (s *sim) restoreBackup(g galleryState) {
 	}
 	s.model = saved
 	first := s.nodes[0]
-	_, err := node.Restore(first.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler))
+	_, err := restore(first.conf, "simulated", bytes.NewReader(backup), slog.New(slog.DiscardHandler))
 	s.require(err)
 	s.start(first)
 	s.ready(first)
@@ -70,9 +143,10 @@ func (s *sim) restoreBackup(g galleryState) {
 		s.join(m)
 	}
 	s.awaitNodes()
-	<-time.After(retentionPass)
-	s.audit()
-	s.setRetention(g, v1.RetentionPolicy{})
+}
+
+// acceptRestore ends the runbook.
+func (s *sim) acceptRestore() {
 	if len(s.nodes) > 1 { // a sole node's hold may also cover a jump, after which soft-deleted versions would expire
 		s.must(s.operator, "resume expiry", func(ctx context.Context, c *session) error { return c.ResumeExpiry(ctx, time.Now()) })
 	}

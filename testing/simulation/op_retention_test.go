@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 func init() { register(operation{"apply a retention policy", 1, with((*sim).retain)}) }
@@ -38,8 +38,8 @@ func (s *sim) endRetention(g galleryState) (deleted int) {
 		if slices.Contains(left, v.name) {
 			continue
 		}
-		newest := !slices.ContainsFunc(versions, func(o version) bool {
-			return cmp.Or(len(o.name)-len(v.name), strings.Compare(o.name, v.name)) > 0
+		newest := !v.isRevoked() && !slices.ContainsFunc(versions, func(o version) bool {
+			return !o.isRevoked() && cmp.Or(len(o.name)-len(v.name), strings.Compare(o.name, v.name)) > 0
 		})
 		if onChannel, _ := s.channelNeeds(v, 2); newest || onChannel || len(s.deleteLocks(v.id)) > 0 {
 			s.violate(protected, "retention deleted %s", v)

@@ -10,9 +10,11 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
+
+const usedStays property = "retention never deletes a version that was used within --keep-used"
 
 func init() {
 	register(operation{"require encryption", 1, with((*sim).requireEncryption, func(g galleryState) bool { return g.name == "private" })})
@@ -56,8 +58,8 @@ func (s *sim) requireEncryption(g galleryState) {
 	setRequired(false)
 }
 
-// keepUsed publishes three versions, and pulls the middle one from a node that then cannot report the download.
-// Retention must spare that version, and delete the unused one.
+// keepUsed publishes three versions, and pulls the middle one from a node that then cannot report the download, and
+// may restart. Retention must spare that version, and delete the unused one.
 func (s *sim) keepUsed(g galleryState) {
 	s.awaitCalm()
 	m := s.nodeIn()
@@ -79,45 +81,39 @@ func (s *sim) keepUsed(g galleryState) {
 		return err
 	}
 	s.eventually(agreed, g.owner.user, m, "read the new version", func(ctx context.Context, c *session) error { return downloads(ctx, c, 0) })
-	partitioned := len(s.nodes) > 1
-	if partitioned {
-		s.note("FAULT: %s is cut off from the other nodes", m.name)
-		for _, other := range s.nodes {
-			if other != m {
-				s.net.Cut(m.ip, other.ip)
-				s.net.Cut(other.ip, m.ip)
-			}
-		}
-		<-time.After(30 * time.Second)
-	}
+	heal := s.partition(m)
+	<-time.After(30 * time.Second)
 	if err := s.attempt(s.ownPull(used), used.content, m); err != nil {
 		s.violate(identical, "pull of %s at %s: %v", used, m.name, err)
+	}
+	restart := s.rand.IntN(3)
+	if end := []func(*machine){nil, s.stop, s.kill}[restart]; end != nil {
+		s.note("FAULT: %s restarts", m.name)
+		end(m)
+		s.start(m)
+		s.disconnect()
 	}
 	policy := v1.RetentionPolicy{MaxVersions: 1, KeepUsedSeconds: 3600}
 	s.eventually(documented, g.owner.user, s.beside(m, 0), "set a policy", func(ctx context.Context, c *session) error {
 		got, err := c.PutRetention(ctx, g.name, "os", policy)
 		if slices.ContainsFunc(got.Versions, func(d v1.RetentionDecision) bool { return d.Version == used.name && d.Action != "keep" }) {
-			s.violate(protected, "the preview does not keep %s: %+v", used, got.Versions)
+			s.violate(usedStays, "the preview does not keep %s: %+v", used, got.Versions)
 		}
 		return err
 	})
 	<-time.After(retentionPass)
-	if partitioned {
-		for _, other := range s.nodes {
-			s.net.Heal(m.ip, other.ip)
-			s.net.Heal(other.ip, m.ip)
-		}
-		s.awaitNodes()
-		<-time.After(retentionPass)
-	}
+	heal()
+	<-time.After(retentionPass)
 	s.endRetention(g)
 	if v, ok := s.model[used.id].(version); !ok || v.deleted {
-		s.violate(protected, "retention deleted %s after its download", used)
+		s.violate(usedStays, "retention deleted %s after its download", used)
 	}
 	if v, ok := s.model[unused.id].(version); ok && !v.deleted && len(s.deleteLocks(v.id)) == 0 && !s.expiryHeld() {
 		s.violate(documented, "retention kept %s, which was never downloaded", unused)
 	}
-	s.eventually(logged, g.owner.user, s.nodeIn(), "count one download", func(ctx context.Context, c *session) error { return downloads(ctx, c, 1) })
+	if crashed := restart == 2; !crashed { // a crash keeps the time of the download, but may lose the count
+		s.eventually(logged, g.owner.user, s.nodeIn(), "count one download", func(ctx context.Context, c *session) error { return downloads(ctx, c, 1) })
+	}
 }
 
 // expiryHeld reports whether retention is on hold, as it stays after a sole node's restore or clock jump.

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 

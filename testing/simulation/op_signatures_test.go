@@ -6,9 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"path"
 	"time"
 
-	"loggia/api/v1"
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/gallery"
 	"loggia/internal/cli/signing"
 	"loggia/internal/signature"
 	"loggia/testing/harness/signer"
@@ -16,7 +20,8 @@ import (
 
 func init() {
 	register(
-		operation{"sign", 4, with((*sim).sign, version.live)},
+		operation{"sign", 4, with((*sim).sign, version.intact)},
+		operation{"require a key on a channel", 1, with((*sim).requireKey, version.intact)},
 		operation{"verify a signature", 3, with(func(s *sim, f signed) { f.check(s) })},
 	)
 }
@@ -30,7 +35,7 @@ type signed struct {
 
 func (f signed) check(s *sim) {
 	v, ok := s.model[f.versionID].(version)
-	if !ok || !v.live() {
+	if !ok || !v.live() || v.isRevoked() {
 		return
 	}
 	s.awaitCalm()
@@ -74,4 +79,38 @@ func (s *sim) sign(v version) {
 		s.model[name] = f
 		f.check(s)
 	}
+}
+
+// requireKey moves a new channel to a version that one key has signed. The channel must refuse any other key, and a
+// signature that a later change of the application's custom actions has invalidated.
+func (s *sim) requireKey(v version) {
+	if len(s.deleteLocks(s.galleryOf(v).id())) > 0 {
+		return
+	}
+	s.sign(v)
+	f, _ := s.model["signature of "+v.id].(signed)
+	set := func(what string, key signature.PublicKey, refused refusals) {
+		s.write(request{by: v.owner.user, what: fmt.Sprintf("require %s for %s", what, v), refused: refused,
+			do: func(ctx context.Context, c *session) error {
+				_, err := c.SetChannel(ctx, v.gallery, v.image, "signed",
+					v1.ChannelRequest{Version: v.name, RequiredKey: new(string(key.PEM()))}, client.Precondition{})
+				return err
+			}})
+	}
+	set("another key", signer.New(s.t).Public, refusals{gallery.ErrVerification})
+	set("its key", f.key, nil)
+	s.write(request{by: v.owner.user, what: "delete the channel", repeated: gallery.ErrNotFound,
+		do: func(ctx context.Context, c *session) error {
+			return c.DeleteChannel(ctx, v.gallery, v.image, "signed", client.Precondition{})
+		}})
+	if v.image == "os" {
+		return
+	}
+	setActions := func(actions ...object) {
+		s.must(v.owner.user, "change the custom actions", arm(http.MethodPatch, path.Dir(path.Dir(v.id)), galleriesAPI,
+			object{"properties": object{"supportedOSType": "Linux", "customActions": append([]object{}, actions...)}}))
+	}
+	setActions(object{"name": "unsigned", "script": "true"})
+	set("an outdated signature", f.key, refusals{gallery.ErrVerification})
+	setActions()
 }

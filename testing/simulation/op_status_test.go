@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 func init() {
@@ -26,7 +26,7 @@ const detectionLimit = 2 * time.Minute
 
 // checkStatus requires that each version that status calls healthy can be pulled in all its regions.
 func (s *sim) checkStatus() {
-	for _, v := range all(s, version.live) {
+	for _, v := range all(s, version.live, func(v version) bool { return !v.isRevoked() }) {
 		observer, m := s.nodeIn(), s.nodeIn(v.regions...)
 		err := s.within(detectionLimit, func() error {
 			var status v1.VersionStatus

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -44,7 +44,6 @@ func (s *sim) replaceStore() {
 	named := func(c content) bool {
 		return slices.ContainsFunc(s.lost, func(name string) bool { return strings.Fields(name)[0] == path.Base(c.id) })
 	}
-	revise(s, func(v version) version { v.lost = v.lost || named(v.content); return v })
-	revise(s, func(d disk) disk { d.lost = d.lost || named(d.content); return d })
+	s.reviseContent(func(c content) content { c.lost = c.lost || named(c); return c })
 	s.awaitNodes()
 }

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -46,7 +46,7 @@ func fetch(link string) func(context.Context, *session) ([]byte, error) {
 }
 
 func (s *sim) createURL(v version) {
-	if v.lost {
+	if !v.intact() {
 		return
 	}
 	s.awaitCalm()

@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/transfer/buffer"
@@ -81,7 +81,7 @@ func (v version) String() string {
 }
 func (v version) live() bool        { return !v.deleted }
 func (v version) softDeleted() bool { return v.deleted }
-func (v version) copyable() bool    { return !v.deleted && !v.lost && !v.encrypted && v.image == "os" }
+func (v version) copyable() bool    { return v.intact() && !v.encrypted && v.image == "os" }
 
 func (v version) lun() int {
 	if v.image == "os" {
@@ -236,7 +236,7 @@ func (s *sim) deleteVersion(v version) {
 func (s *sim) markDeleted(v version) {
 	v.deleted, v.deletions = true, v.deletions+1
 	if s.model[v.id] = v; !s.galleryOf(v).softDelete {
-		delete(s.model, v.id)
+		s.remove(v)
 	}
 }
 
@@ -255,7 +255,7 @@ func (s *sim) restoreVersion(v version) {
 func (s *sim) purge(v version) {
 	if s.write(request{by: v.owner.user, what: "purge " + v.String(), refused: s.deleteLocks(v.id), repeated: gallery.ErrNotFound,
 		do: func(ctx context.Context, c *session) error { return c.PurgeVersion(ctx, v.gallery, v.image, v.name) }}) {
-		delete(s.model, v.id)
+		s.remove(v)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/transfer/buffer"

@@ -1,0 +1,70 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+)
+
+func init() { register(operation{"drain a region", 1, (*sim).drainRegion}) }
+
+// drainRegion moves everything out of a region, which stays in the cluster. The destination must keep its latest.
+func (s *sim) drainRegion() {
+	lost := false
+	s.reviseContent(func(c content) content { lost = lost || c.lost; return c })
+	if len(s.regions) == 1 || lost { // a drain waits for lost data
+		return
+	}
+	s.audit()
+	regions := s.regionNames()
+	from := pick(s, regions)
+	to := pick(s, slices.DeleteFunc(regions, func(r string) bool { return r == from }))
+	before := s.latestIn(to)
+	s.eventually(documented, s.operator, s.nodeIn(), "drain "+from+" to "+to, func(ctx context.Context, c *session) error {
+		left, err := c.DrainRegion(ctx, from, to)
+		if err == nil && left.Pending+left.Waiting > 0 {
+			err = fmt.Errorf("%+v", left)
+		}
+		return err
+	})
+	s.note("    drained %s to %s", from, to)
+	s.reviseContent(func(c content) content {
+		c.regions = slices.DeleteFunc(slices.Clone(c.regions), func(r string) bool { return r == from })
+		if len(c.regions) == 0 {
+			c.regions = []string{to}
+		}
+		return c
+	})
+	after := s.latestIn(to)
+	for image, was := range before {
+		if after[image] != was {
+			s.violate(released, "the drain moved latest of %s in %s from %s to %q", image, to, was, after[image])
+		}
+	}
+	s.audit()
+}
+
+// latestIn returns the latest version of each definition that has one in a region.
+func (s *sim) latestIn(region string) map[string]string {
+	latest := map[string]string{}
+	for _, g := range all[galleryState](s) {
+		for _, image := range definitions {
+			var v v1.Version
+			s.eventually(documented, g.owner.user, s.nodeIn(region), "resolve latest", func(ctx context.Context, c *session) (err error) {
+				if v, err = c.Version(ctx, g.name, image, "latest", region); is(err, gallery.ErrNotFound, gallery.ErrRevoked) {
+					return nil
+				}
+				return err
+			})
+			if v.Name != "" {
+				latest[g.String()+"/"+image] = v.Name
+			}
+		}
+	}
+	return latest
+}
