@@ -9,7 +9,6 @@ import (
 
 	"loggia/api/data"
 	"loggia/api/files"
-	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
 )
@@ -43,8 +42,18 @@ type Feed interface {
 	// Resolve returns the listed version that a number, "latest" or a channel selects. The error says why there is none.
 	// It is ErrNotFound, or ErrRevoked for a revoked version, or ErrUnavailable while digests are pending.
 	Resolve(image Image, selector string) (Version, error)
-	// Source returns one disk of a version as a file, for files.Server.Open.
-	Source(v Version, lun int, format diskformat.Output, hints data.Hints) (files.Source, error)
+	// Source returns one disk of a version as a file.
+	Source(v Version, lun int, format files.Format, hints data.Hints) (files.Source, error)
+}
+
+// OpenDisk admits a request for one disk of a version. The caller closes the result.
+func OpenDisk(w http.ResponseWriter, r *http.Request, server *files.Server, f Feed, v Version, lun int,
+	format files.Format) (*files.Download, error) {
+	source, err := f.Source(v, lun, format, data.HintsOf(r))
+	if err != nil {
+		return nil, err
+	}
+	return server.Open(w, r, source)
 }
 
 // Image is an image definition in a feed.

@@ -17,7 +17,6 @@ import (
 	"loggia/api/authn"
 	"loggia/api/data"
 	"loggia/api/respond"
-	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/transfer/codec"
@@ -40,10 +39,19 @@ var DownloadLimits = admission.Options{Capacity: 256, Headroom: true, MaxQueued:
 // anonymousShare is the part of the download slots that requests without credentials can hold together, in percent.
 const anonymousShare = 75
 
+// Format is the format in which a disk is served.
+type Format string
+
+// The formats of feeds.
+const (
+	Raw   Format = "raw"
+	QCOW2 Format = "qcow2"
+)
+
 // Versions presents the disks of resolved versions as files.
 type Versions interface {
 	// Source checks no rights and leaves Source.Check to the caller.
-	Source(ctx context.Context, version *gallery.ImageVersion, lun int, format diskformat.Output, hints data.Hints) (Source, error)
+	Source(ctx context.Context, version *gallery.ImageVersion, lun int, format Format, hints data.Hints) (Source, error)
 }
 
 // Source is a resolved disk that the caller may read. It holds no resources until it is opened.

@@ -11,10 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
-	"loggia/diskformat"
 	"loggia/gallery"
 )
 
@@ -75,25 +73,21 @@ func serveFile(w http.ResponseWriter, r *http.Request, server *files.Server, f f
 		return err
 	}
 	at := slices.IndexFunc(version.Digests.Files, func(disk gallery.FileDigests) bool { return disk.LUN == file.lun })
-	format := diskformat.OutputRaw
+	format := files.Raw
 	if file.extension == "qcow2" {
-		format = diskformat.OutputQCOW2
+		format = files.QCOW2
 	}
 	switch {
 	case at < 0:
 		return notFound("version %s has no disk at LUN %d", version.Number(), file.lun)
-	case file.checksum != "" && format == diskformat.OutputQCOW2:
+	case file.checksum != "" && format == files.QCOW2:
 		return sendLines(w, r, []string{checksumLine(version.Digests.Files[at], file.checksum == ".sha512", file.diskName())})
 	case file.checksum == "" && file.selector != version.Number():
 		redirect(w, r, file, version)
 		return nil
 	}
 
-	source, err := f.Source(version, file.lun, format, data.HintsOf(r))
-	if err != nil {
-		return err
-	}
-	d, err := server.Open(w, r, source)
+	d, err := feed.OpenDisk(w, r, server, f, version, file.lun, format)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,6 @@ import (
 	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
-	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/digest"
 )
@@ -29,7 +28,7 @@ type sameDiskFeed struct {
 func (f *sameDiskFeed) Open(context.Context, string, string) (feed.Feed, error) { return f, nil }
 func (f *sameDiskFeed) Image(string) (feed.Image, error)                        { return f.image, nil }
 
-func (f *sameDiskFeed) Source(v feed.Version, _ int, _ diskformat.Output, _ data.Hints) (files.Source, error) {
+func (f *sameDiskFeed) Source(v feed.Version, _ int, _ files.Format, _ data.Hints) (files.Source, error) {
 	f.served = append(f.served, v.Number())
 	return files.Source{}, gallery.ErrUnavailable
 }

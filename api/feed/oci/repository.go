@@ -13,11 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
 	"loggia/api/respond"
-	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/feedformat"
@@ -101,11 +99,7 @@ func (repo *repository) blob(w http.ResponseWriter, r *http.Request, reference s
 }
 
 func (repo *repository) sendDisk(w http.ResponseWriter, r *http.Request, v feed.Version, blob digest.Digest) error {
-	source, err := repo.feed.Source(v, gallery.LUNOS, diskformat.OutputQCOW2, data.HintsOf(r))
-	if err != nil {
-		return err
-	}
-	d, err := repo.server.Open(w, r, source)
+	d, err := feed.OpenDisk(w, r, repo.server, repo.feed, v, gallery.LUNOS, files.QCOW2)
 	if err != nil {
 		return err
 	}

@@ -9,11 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
 	"loggia/api/respond"
-	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
 )
@@ -86,11 +84,7 @@ func serve(w http.ResponseWriter, r *http.Request, server *files.Server, f feed.
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(feedformat.IncusMetadata(v.Identity())))
 		return nil
 	}
-	source, err := f.Source(v, gallery.LUNOS, diskformat.OutputQCOW2, data.HintsOf(r))
-	if err != nil {
-		return err
-	}
-	d, err := server.Open(w, r, source)
+	d, err := feed.OpenDisk(w, r, server, f, v, gallery.LUNOS, files.QCOW2)
 	if err != nil {
 		return err
 	}

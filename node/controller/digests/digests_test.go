@@ -16,7 +16,6 @@ import (
 	"loggia/api/data"
 	"loggia/api/files"
 	"loggia/api/resource"
-	"loggia/diskformat"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/status"
@@ -53,7 +52,7 @@ type disks struct {
 	region gallery.RegionName
 }
 
-func (d disks) Source(_ context.Context, row *gallery.ImageVersion, lun int, _ diskformat.Output, _ data.Hints) (files.Source, error) {
+func (d disks) Source(_ context.Context, row *gallery.ImageVersion, lun int, _ files.Format, _ data.Hints) (files.Source, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.reads = append(d.reads, string(d.region)+" "+row.Ref.Version.String()); d.unreadable {

@@ -8,7 +8,6 @@ import (
 
 	"loggia/api/data"
 	"loggia/api/files"
-	"loggia/diskformat"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
@@ -63,7 +62,7 @@ func (j *job) advance(ctx context.Context, disks files.Versions, limit int64) (d
 
 func (j *job) open(ctx context.Context, disks files.Versions) error {
 	ctx, j.close = context.WithCancel(ctx)
-	source, err := disks.Source(ctx, j.row, j.file().LUN, diskformat.OutputQCOW2, data.Hints{})
+	source, err := disks.Source(ctx, j.row, j.file().LUN, files.QCOW2, data.Hints{})
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (fs *Files) Resolve(ctx context.Context, d data.Version, format string) (fi
 }
 
 // Source implements files.Versions.
-func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun int, format diskformat.Output,
+func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun int, format files.Format,
 	hints data.Hints) (files.Source, error) {
 	var disk *gallery.Disk
 	if at := slices.IndexFunc(version.Disks, func(d gallery.VersionDisk) bool { return d.LUN == lun }); at >= 0 {
@@ -84,7 +84,7 @@ func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun 
 		return files.Source{}, err
 	}
 	local.version = version
-	return fs.source(local, format, version.Created), nil
+	return fs.source(local, diskformat.Output(format), version.Created), nil
 }
 
 func (fs *Files) source(local *replicaSet, format diskformat.Output, modified time.Time) files.Source {

@@ -12,7 +12,6 @@ import (
 	"loggia/api/data"
 	"loggia/api/feed"
 	"loggia/api/files"
-	"loggia/diskformat"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -154,7 +153,7 @@ func (f *view) readable(image *gallery.Image) bool {
 }
 
 // Source implements feed.Feed.
-func (f *view) Source(v feed.Version, lun int, format diskformat.Output, hints data.Hints) (files.Source, error) {
+func (f *view) Source(v feed.Version, lun int, format files.Format, hints data.Hints) (files.Source, error) {
 	source, err := f.catalog.o.Disks.Source(f.ctx, f.state.Version(v.Ref), lun, format, hints)
 	source.Anonymous, source.Caller, source.Note, source.Gzip = f.row.Anonymous(), f.principal, "feed "+f.row.Name, f.row.Gzip
 	source.Check = func() error { return f.stillAllowed(v) }

@@ -18,7 +18,6 @@ import (
 	"loggia/api/files"
 	"loggia/api/resource"
 	"loggia/cluster/pki"
-	"loggia/diskformat"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -64,12 +63,12 @@ func (h hookedReader) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 // Source returns a disk that starts with its version number. The one at LUN 9 is an ISO.
-func (r *rig) Source(_ context.Context, row *gallery.ImageVersion, lun int, format diskformat.Output, _ data.Hints) (files.Source, error) {
+func (r *rig) Source(_ context.Context, row *gallery.ImageVersion, lun int, format files.Format, _ data.Hints) (files.Source, error) {
 	content := row.Ref.Version.String()
 	if lun != gallery.LUNOS {
 		content += " data"
 	}
-	if format == diskformat.OutputRaw {
+	if format == files.Raw {
 		content += " raw"
 	}
 	if lun == 9 {
