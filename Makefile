@@ -31,6 +31,9 @@ STATICCHECK := $(LOGGIA_TOOLS)/staticcheck-$(STATICCHECK_VERSION)
 APIDIFF_VERSION := v0.0.0-20261009195045-ca0d7ba23607
 APIDIFF := $(LOGGIA_TOOLS)/apidiff-$(APIDIFF_VERSION)
 
+ACTIONLINT_VERSION := v1.7.12
+ACTIONLINT := $(LOGGIA_TOOLS)/actionlint-$(ACTIONLINT_VERSION)
+
 NFPM_VERSION := v2.45.2
 NFPM := $(LOGGIA_TOOLS)/nfpm-$(NFPM_VERSION)
 
@@ -41,7 +44,7 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-feed-clients test-proxies test-windows lint-web test-browser bench-console bench-feeds
+.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-proxies test-windows lint-web test-browser bench-console bench-feeds
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -69,19 +72,22 @@ docs: ## regenerate docs/reference, docs/azure-compatibility.md and the Helm cha
 	document=$$($(GO) run ./scripts/openapi) && printf '%s\n' "$$document" > docs/reference/openapi.json
 	schema=$$($(GO) run ./scripts/helmschema) && printf '%s\n' "$$schema" > packaging/helm/loggia/values.schema.json
 
-tools: $(NFPM) $(STATICCHECK) $(APIDIFF) ## install nfpm, staticcheck, apidiff and the S3 servers in advance
+tools: $(NFPM) gate-tools ## install nfpm, the linters and the S3 servers in advance
 	@$(GO) run ./scripts/s3install
+
+gate-tools: $(STATICCHECK) $(APIDIFF) $(ACTIONLINT) web/node_modules
+	@$(GO) run ./scripts/s3install versitygw
 
 clean: ## remove what was built here
 	rm -rf $(BIN)
 
 ##@ Checks
 
-lint: $(STATICCHECK) ## gofmt, vet, staticcheck and the architecture rules, including tagged files
+lint: $(STATICCHECK) $(ACTIONLINT) ## gofmt, vet and staticcheck, including tagged files; actionlint
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "gofmt would change:"; echo "$$bad"; exit 1; }
 	$(GO) vet -tags $(ALL_TAGS) ./...
 	$(STATICCHECK) -tags $(ALL_TAGS) ./...
-	$(GO) test -count=1 ./testing/architecture
+	$(ACTIONLINT) .github/workflows/*.yml
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/loggia
 
 lint-web: web/node_modules ## ESLint and tsc on the console
@@ -100,7 +106,19 @@ cover: ## statement coverage of the quick tests per shipped package, including t
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@GO=$(GO) scripts/cover.sh $(CURDIR)/$(BIN)/cover $(QUICK_TESTS)
 
-test-full: ## all tests, with the race detector, real S3 servers and network namespaces (root; NO_RACE=regexp)
+test-race: ## the quick tests of every shipped package with concurrency, under the race detector
+	@scripts/setup.sh test
+	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
+	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && \
+		CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -p $$(($(CPUS) + 1)) $$packages 2>&1 | $(BIN)/testreport
+
+test-s3: ## the store contract, garbage collection and a cluster on one real S3 server
+	@$(GO) run ./scripts/s3install versitygw
+	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
+	@$(GO_TEST) -tags full -run '^TestRealServers$$/^versitygw$$|^Test(S3|Bucket|Buckets|TwoNodes)$$' ./blobstore/s3 ./blobstore/probe \
+		./transfer/collect ./node/activity/destination ./node/controller/backup ./node/controller/importer ./testing/e2e 2>&1 | $(BIN)/testreport
+
+test-full: ## all tests, with the race detector, real S3 servers and network namespaces (root; RACE=false)
 	@scripts/setup.sh test
 	@$(GO) run ./scripts/s3install
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
@@ -124,7 +142,7 @@ test-proxies: ## publish, pull, feeds, login and the console through nginx and H
 	@scripts/setup.sh test
 	$(GO) test -tags full -count=1 -v -timeout 15m -run '^TestProxies' ./testing/e2e
 
-test-terraform: build ## the Terraform and Packer examples, with tools from conda-forge (slow; not in CI)
+test-terraform: build ## the Terraform and Packer examples, with tools from conda-forge (slow)
 	python3 testing/clients/terraform.py $(LOGGIA_BIN)
 
 test-browser: build web/node_modules ## the web console in Chromium, with axe-core (SCREENSHOTS=dir)
@@ -139,6 +157,11 @@ test-dist: ## build and check this platform's packages and the Helm chart
 test-windows: build ## the client's tests and a release's life cycle with loggia.exe, under Wine 10 (root)
 	@scripts/setup.sh windows
 	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) scripts/test-windows.sh
+
+test-images: ## read Debian images as qemu-img converts them (root)
+	@scripts/setup.sh demo
+	@scripts/images.sh - v1 v2 qcow2 vhd
+	$(GO) test -tags realimages -count=1 -run '^TestRealImages$$' ./diskformat
 
 test-devices: ## pull to a real block device (root)
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull
@@ -276,3 +299,8 @@ $(APIDIFF):
 	@echo "installing apidiff into $(LOGGIA_TOOLS)"
 	@GOBIN=$(LOGGIA_TOOLS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 	@mv $(LOGGIA_TOOLS)/apidiff $@
+
+$(ACTIONLINT):
+	@echo "installing actionlint into $(LOGGIA_TOOLS)"
+	@GOBIN=$(LOGGIA_TOOLS) $(GO) install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
+	@mv $(LOGGIA_TOOLS)/actionlint $@

@@ -1,0 +1,37 @@
+# Sourced by .ci/run and .ci/nightly: runs named sections with a timeout each, and prints a summary.
+set -uo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
+
+# The Makefile's settings, so that all sections share the build cache.
+export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:+$GOFLAGS }-trimpath -buildvcs=false"
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/loggia
+
+logs=$(mktemp -d)
+trap 'rm -rf "$logs"' EXIT
+summary=() status=0
+
+# section NAME MINUTES COMMAND...
+section() {
+  local name=$1 limit=$(($2 * 60)) start=$SECONDS result=ok code
+  shift 2
+  printf '\n=== %s: %s\n' "$name" "$*"
+  timeout --kill-after=30s "$limit" "$@" 2>&1 | tee "$logs/$name"
+  code=${PIPESTATUS[0]}
+  case $code in
+    0) ;;
+    124 | 137) result="FAILED (timeout after $limit s)" status=1 ;;
+    *) result="FAILED ($code)" status=1 ;;
+  esac
+  summary+=("$(printf '%-16s %5d s  %s' "$name" $((SECONDS - start)) "$result")")
+  printf '=== %s: %s, %d s\n' "$name" "$result" $((SECONDS - start))
+}
+
+# finish prints the summary and the failed tests, and exits. Its last line adds up the counts of scripts/testreport.
+finish() {
+  printf '\n=== summary\n'
+  printf '%s\n' "${summary[@]}"
+  grep -hE '^(fail|skip) ' "$logs"/* | tail -n 20
+  grep -hxE '[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped' "$logs"/* |
+    awk '{ p += $1; f += $3; s += $5 } END { if (NR) printf "%d passed, %d failed, %d skipped\n", p, f, s }'
+  exit "$status"
+}
