@@ -30,6 +30,7 @@ interface Cell extends Progress { region: string; replicas: number; latest?: boo
 interface Match { subscription: string; names: string[]; description?: string; tags?: Record<string, string> }
 interface Attention {
   healthy: number; problems: Page<VersionRow>; transfers: Page<VersionRow>; withoutLatest: Page<Match & { regions: string[] }>;
+  failingMirrors: Page<Match & { error: string }>; mirrorsWaiting?: string;
 }
 
 interface Identity { name: string; kind: string; region: string; subscription?: string }
@@ -96,6 +97,7 @@ interface Feed {
 interface Mirror {
   gallery: string; image: string; url: string; checksums: string; member?: string; intervalSeconds: number; location?: string;
   state: string; error?: string; version?: string; importing?: string; checked?: string;
+  keyring?: string; waiting?: string; offered?: string; offeredRevoked?: boolean;
 }
 
 interface Token { id: string; name: string; principal?: string; secret?: string; created: string; expires?: string }

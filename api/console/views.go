@@ -159,6 +159,15 @@ type Attention struct {
 	Transfers Page[Version] `json:"transfers"` // running ones first
 
 	WithoutLatest Page[MissingLatest] `json:"withoutLatest"` // always the first page
+
+	FailingMirrors Page[FailingMirror] `json:"failingMirrors"`           // always the first page
+	MirrorsWaiting string              `json:"mirrorsWaiting,omitempty"` // why, if the caller can read a mirror
+}
+
+// FailingMirror is an image that its mirror does not keep current.
+type FailingMirror struct {
+	Match
+	Error string `json:"error"`
 }
 
 // MissingLatest is an image whose versions are all excluded or revoked in some regions.

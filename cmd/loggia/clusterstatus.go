@@ -42,6 +42,9 @@ func (c statusCommands) clusterStatus(ctx context.Context, cl *client.Client, fl
 	if errors.Is(err, gallery.ErrInvalid) { // the message starts with the parameter, which has the flag's name
 		return fmt.Errorf("--%w", err)
 	}
+	if errors.Is(err, gallery.ErrForbidden) {
+		c.reportMirrors(ctx, cl)
+	}
 	if err != nil {
 		return err
 	}

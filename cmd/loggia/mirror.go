@@ -141,6 +141,9 @@ func readKeyring(path string) (string, error) {
 
 func (c mirrorCommands) preview(ctx context.Context, cl *client.Client, g, i string, s v1.MirrorSettings) error {
 	p, err := cl.PreviewMirror(ctx, g, i, s)
+	if errors.Is(err, gallery.ErrConflict) { // a failed check has the same exit code as without --dry-run
+		return errors.New(err.Error())
+	}
 	if err != nil {
 		return err
 	}
@@ -193,6 +196,9 @@ func (c mirrorCommands) await(ctx context.Context, cl *client.Client, m v1.Mirro
 		if m, err = cl.Mirror(ctx, m.Gallery, m.Image); err != nil {
 			return err
 		}
+	}
+	if m.State == v1.MirrorCurrent && announced != "" && announced != m.Version && m.Offered != "" {
+		fmt.Fprintf(c.err, "the file has the content of version %s, so no version was added\n", m.Offered)
 	}
 	switch err := c.show(m); {
 	case err != nil:

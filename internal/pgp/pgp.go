@@ -123,9 +123,7 @@ func ParseSignature(data []byte) ([]byte, bool) {
 	if err != nil || len(packets) > MaxSignature {
 		return nil, false
 	}
-	first, err := packet.Read(bytes.NewReader(packets))
-	_, ok := first.(*packet.Signature)
-	return packets, ok && err == nil
+	return packets, firstSignature(packets) != nil
 }
 
 // Verify checks a binary detached signature, and returns the fingerprint of the signer's primary key. It refuses
@@ -133,21 +131,31 @@ func ParseSignature(data []byte) ([]byte, bool) {
 func (k Keyring) Verify(signed io.Reader, signature []byte) (string, error) {
 	source := &errorRecorder{Reader: signed}
 	_, signer, err := openpgp.VerifyDetachedSignatureAndHash(k.keys, source, bytes.NewReader(signature), strongHashes, nil)
-	switch {
+	switch first := firstSignature(signature); {
 	case source.err != nil:
 		return "", source.err
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
 		return "", fmt.Errorf("%w: %s is not in the keyring; if the vendor has a new key, check it and add it",
-			ErrSignature, issuer(signature))
+			ErrSignature, issuer(first))
+	case err != nil && first != nil && !slices.Contains(strongHashes, first.Hash):
+		return "", fmt.Errorf("%w: it uses %v, which is too weak", ErrSignature, first.Hash)
 	case err != nil:
 		return "", fmt.Errorf("%w: %s", ErrSignature, strings.TrimPrefix(err.Error(), "openpgp: "))
 	}
 	return fmt.Sprintf("%X", signer.PrimaryKey.Fingerprint), nil
 }
 
-func issuer(signature []byte) string {
-	first, _ := packet.Read(bytes.NewReader(signature))
-	if s, ok := first.(*packet.Signature); ok && s.IssuerKeyId != nil {
+// firstSignature returns the first packet if it is a signature, or nil.
+func firstSignature(packets []byte) *packet.Signature {
+	first, err := packet.Read(bytes.NewReader(packets))
+	if s, ok := first.(*packet.Signature); ok && err == nil {
+		return s
+	}
+	return nil
+}
+
+func issuer(s *packet.Signature) string {
+	if s != nil && s.IssuerKeyId != nil {
 		return fmt.Sprintf("key %016X", *s.IssuerKeyId)
 	}
 	return "its key"

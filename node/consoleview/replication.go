@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"loggia/api/console"
 	"loggia/api/v1"
@@ -43,6 +44,8 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 	}
 	out.Problems, out.Transfers = paged(problems, 1, same), paged(append(running, waiting...), q.Page, same)
 	out.WithoutLatest = paged(r.imagesWithoutLatest(), 1, same)
+	failing, wait := r.mirrorProblems(time.Now())
+	out.FailingMirrors, out.MirrorsWaiting = paged(failing, 1, same), wait
 	return out, nil
 }
 

@@ -39,7 +39,7 @@ func (v *vendor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%x  disk.raw\n", sha512.Sum512(content))
 		return
 	}
-	if gate != nil {
+	if gate != nil && r.Method == http.MethodGet {
 		select {
 		case <-gate:
 		case <-r.Context().Done():

@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -33,7 +34,9 @@ import (
 // TestOpenAPI requires a successful, conforming response from every operation of the document.
 func TestOpenAPI(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "a,b,c", "--zones", "2")
+	vendor := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(vendor.Close)
+	c := develop(t, "a,b,c", "--zones", "2", "--imports-allow", vendor.URL)
 	proxy := newSpecProxy(t, c)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw})
 	cli := c.with("LOGGIA_ADDRESS="+proxy.URL, "LOGGIA_SUBSCRIPTION=",
@@ -53,6 +56,7 @@ func TestOpenAPI(t *testing.T) {
 		"PROXY": proxy.URL, "NO_CHUNKS": noChunks.String(), "NOW": time.Now().UTC().Format(time.RFC3339),
 		"PUBLIC_KEY": base64.RawURLEncoding.EncodeToString(key)}}
 	script.variables["BUNDLE"] = string(signer.New(t).Sign([]byte(c.run(t, "sign", "g/i/1.0.0", "--print-statement").out)))
+	script.variables["VENDOR"] = vendor.URL
 	script.checkEvents()
 	for line := range strings.Lines(repositoryFile(t, "testing/e2e/testdata/openapi.txt")) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {

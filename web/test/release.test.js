@@ -294,6 +294,9 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await submit({ 'checksum list': vendorURL('/missing') });
     await see('failing', row('upstream'));
     await check('mirrors');
+    await open('/');
+    await see('The mirror of prod/upstream is failing');
+    await open('/galleries/prod/mirrors');
     await press('Check now');
     await submit();
   });

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"loggia/gallery"
 	"loggia/internal/checksum"
@@ -20,6 +21,7 @@ const (
 	maxIndex    = 4 << 20 // bytes of a directory index
 	maxName     = 255     // bytes of a name that a wildcard matches
 	maxRequests = 64
+	statTimeout = 10 * time.Second
 )
 
 var errNoMatch = errors.New("nothing matches")
@@ -66,7 +68,12 @@ func findOffer(ctx context.Context, web Web, m *gallery.Mirror, imported func(ch
 	} else {
 		out, err = s.findListed(ctx, file, parsePattern(m.Checksums))
 		if err == nil && !imported(out.Checksum) {
-			err = s.describe(ctx, parsePattern(out.File.URL), &out)
+			// The checksum identifies the file, so a server that is slow or fails on HEAD is left to the import.
+			brief, cancel := context.WithTimeout(ctx, statTimeout)
+			if failure := s.describe(brief, parsePattern(out.File.URL), &out); outgoing.Permanent(failure) {
+				err = failure
+			}
+			cancel()
 		}
 	}
 	if err == nil && s.keyring != nil && out.Signer == "" {

@@ -2,7 +2,7 @@ import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { ago, parsePeriod, period } from '../lib/format.js';
-import { fieldRow, optionalField, periodField, selectField, textField } from '../lib/forms.js';
+import { fieldRow, optionalField, periodField, selectField, textArea, textField } from '../lib/forms.js';
 import { listCard } from '../lib/paging.js';
 import { imageAction } from '../lib/permissions.js';
 import { href, resourcePath } from '../lib/route.js';
@@ -12,10 +12,17 @@ import { imageNames } from './feeds.js';
 import { galleryHeader, loadGallery } from './gallery.js';
 
 /** @type {Record<string, Tone>} */
-const TONES = { checking: 'info', importing: 'info', current: 'ok', failing: 'bad' };
+const TONES = { checking: 'info', importing: 'info', current: 'ok', failing: 'bad', waiting: 'warn' };
 
 /** @param {string} gallery @param {string} image */
 const mirrorPath = (gallery, image) => `${resourcePath(gallery, image)}/mirror`;
+
+/** A query often holds a signature or a token. @param {string} url */
+const withoutQuery = (url) => url.replace(/\?.*/, '?REDACTED');
+
+/** @param {Mirror} mirror */
+const skipped = ({ offered, offeredRevoked, version }) => offered && (offeredRevoked || offered !== version) &&
+  `The source has the content of ${offeredRevoked ? 'revoked ' : ''}version ${offered}, which is not imported again.`;
 
 /** @param {string} name @returns {Promise<View>} */
 export default async function mirrorsView(name) {
@@ -33,14 +40,14 @@ export default async function mirrorsView(name) {
       texts: ({ image, url, state }) => [image, url, state],
       row: (mirror) => [
         link(href(resourcePath(name, mirror.image)), mirror.image),
-        [prose(mirror.url), detail(`Every ${period(mirror.intervalSeconds)}`, mirror.checked && `, last checked ${ago(mirror.checked)}`)],
-        [badge(TONES[mirror.state] ?? 'plain', mirror.state), mirror.importing, detail(mirror.error)],
+        [prose(withoutQuery(mirror.url)), detail(`Every ${period(mirror.intervalSeconds)}`, mirror.checked && `, last checked ${ago(mirror.checked)}`)],
+        [badge(TONES[mirror.state] ?? 'plain', mirror.state), mirror.importing, detail(mirror.waiting ?? mirror.error ?? skipped(mirror))],
         mirror.version && link(href(resourcePath(name, mirror.image, mirror.version)), mirror.version),
         h('div.actions', {}, may('sync/action') && button('Check now', () => sync(mirror)),
           may('write') && button('Edit', () => edit(name, [], mirror)), may('delete') && button('Remove', () => remove(mirror), 'danger')),
       ],
       actions: may('write') && button('New mirror', () => create(name, mirrors), 'primary'),
-      whenEmpty: empty('No mirrors', 'A mirror imports a vendor’s image as a new version whenever its checksum changes.'),
+      whenEmpty: empty('No mirrors', 'A mirror imports each new build of a vendor’s image as a version.'),
     })],
   };
 }
@@ -57,17 +64,19 @@ function edit(gallery, images, mirror) {
   confirmAction({
     title: mirror ? `Edit the mirror of ${gallery}/${mirror.image}` : `New mirror in ${gallery}`,
     text: 'Versions are added with your rights and the image’s defaults. Both origins must be in the nodes’ imports.allow. ' +
-      'A PGP signature on the list is not checked.',
+      'In their paths, * matches any part of a name, and the highest match wins.',
     verb: 'Save',
     fields: [
       !mirror && selectField('Image', 'image', images),
       textField('URL of the disk image', 'url', { type: 'url', value: mirror?.url }),
-      textField('URL of its checksum list', 'checksums', { type: 'url', value: mirror?.checksums, placeholder: 'https://…/SHA512SUMS' }),
+      optionalField('URL of its checksum list', 'checksums', { type: 'url', value: mirror?.checksums, placeholder: 'https://…/SHA512SUMS' }),
       fieldRow(periodField('Check every', 'interval', { required: true, value: period(mirror?.intervalSeconds ?? 6 * 3600) }),
         optionalField('Name of the disk, in an archive', 'member', { value: mirror?.member })),
+      textArea('The vendor’s PGP public keys, to require a signature', 'keyring', mirror?.keyring),
     ],
-    command: ({ image = mirror?.image, url, checksums, interval, member }) => cli('mirror', 'create', `${gallery}/${image}`, `--url=${url || 'URL'}`,
-      `--checksums=${checksums || 'URL'}`, `--interval=${interval}`, member && `--member=${member}`, Boolean(mirror?.location) && `--location=${mirror?.location}`),
+    command: ({ image = mirror?.image, url, checksums, interval, member, keyring }) => cli('mirror', 'create', `${gallery}/${image}`, `--url=${url || 'URL'}`,
+      checksums && `--checksums=${checksums}`, `--interval=${interval}`, member && `--member=${member}`, keyring && '--keyring=vendor.asc',
+      Boolean(mirror?.location) && `--location=${mirror?.location}`),
     run: ({ image, interval, ...settings }) => v1(mirrorPath(gallery, mirror?.image ?? image),
       { method: 'PUT', body: { ...settings, intervalSeconds: parsePeriod(interval), location: mirror?.location } }),
   });
@@ -77,7 +86,7 @@ function edit(gallery, images, mirror) {
 function sync({ gallery, image }) {
   confirmAction({
     title: `Check the source of ${gallery}/${image}`,
-    text: 'If the checksum has changed, the file is imported as a new version.',
+    text: 'If it has a new build, that is imported as a version.',
     verb: 'Check now',
     command: () => cli('mirror', 'sync', `${gallery}/${image}`),
     run: () => v1(`${mirrorPath(gallery, image)}/sync`, { method: 'POST' }),

@@ -22,8 +22,8 @@ export default async function overview() {
     history.replaceState(null, '', href('/catalog', { kind: 'shared' }));
     return (await import('./catalog.js')).default();
   }
-  const problems = [cluster ? clusterProblems(cluster) : [], missingLatest(attention.withoutLatest), versionProblems(attention.problems)]
-    .flat().filter(Boolean);
+  const problems = [cluster ? clusterProblems(cluster, attention) : [], missingLatest(attention.withoutLatest), mirrorProblems(attention),
+    versionProblems(attention.problems)].flat().filter(Boolean);
   const folded = problems.splice(MAX_PROBLEMS);
   return {
     title: 'Overview',
@@ -41,8 +41,8 @@ export default async function overview() {
 }
 
 /** A consumer can read no version of their own, but images are shared with them. @param {Attention} attention */
-async function isConsumer({ healthy, problems, transfers: running }) {
-  return healthy + problems.total + running.total === 0 && (await v1List('/catalog/shared')).length > 0;
+async function isConsumer({ healthy, problems, transfers: running, failingMirrors }) {
+  return healthy + problems.total + running.total + failingMirrors.total === 0 && (await v1List('/catalog/shared')).length > 0;
 }
 
 async function loadCluster() {
@@ -65,8 +65,9 @@ const run = (command) => [' Run ', h('code', {}, command), '.'];
 /** @param {Store} store */
 const freeFraction = ({ totalBytes, freeBytes = 0 }) => (totalBytes ? freeBytes / totalBytes : 1);
 
-/** @param {Cluster} cluster */
-function clusterProblems({ leader, members, regions, voters, quorum, problems = [] }) {
+/** @param {Cluster} cluster @param {Attention} attention */
+function clusterProblems({ leader, members, regions, voters, quorum, problems = [] }, { failingMirrors }) {
+  const linkedMirrors = failingMirrors.rows.map(({ names }) => names.join('/'));
   return [
     !leader && notice('bad', 'No leader',
       `Changes need ${quorum} of ${count(voters.length, 'voter')}. Start the stopped nodes or repair the network.`),
@@ -74,6 +75,7 @@ function clusterProblems({ leader, members, regions, voters, quorum, problems = 
       notice('bad', `Node ${member.address} in ${member.region} is unreachable`, 'Check its process and its network.')),
     ...regions.flatMap((region) => [...region.stores.map((store) => storeProblem(region, store)), scrubProblem(region)]),
     ...problems.map((problem) => problem.check !== 'latest' && // missingLatest has these, with links
+      !(problem.check === 'mirror' && linkedMirrors.includes(problem.subject)) &&
       notice(problem.severity === 'failed' ? 'bad' : 'warn', `${problem.subject}: ${problem.detail}`, problem.advice)),
   ];
 }
@@ -102,6 +104,14 @@ function missingLatest({ rows, total }) {
     notice('warn', [link(href(resourcePath(...names), { subscription }), names.join('/')), ` has no latest version in ${nameList(regions)}`],
       'Every version there is excluded or revoked. Include a version, or publish a new one.'));
   return [...shown, total > rows.length && notice('warn', `${count(total - rows.length, 'more image')} without latest`, run('loggia status'))];
+}
+
+/** @param {Attention} attention */
+function mirrorProblems({ failingMirrors: { rows, total }, mirrorsWaiting }) {
+  const shown = rows.map(({ subscription, names, error }) =>
+    notice('warn', ['The mirror of ', link(href(`${resourcePath(names[0])}/mirrors`, { subscription }), names.join('/')), ' is failing'], error));
+  return [mirrorsWaiting && notice('warn', 'Mirrors are waiting', mirrorsWaiting), ...shown,
+    total > rows.length && notice('warn', count(total - rows.length, 'more failing mirror'), run('loggia mirror list'))];
 }
 
 /** @param {Page<VersionRow>} problems */
