@@ -11,8 +11,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/doctor"
-	"loggia/internal/cli/lookup"
+	"loggia/cmd/loggia/workflow/doctor"
+	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/internal/clientsecret"
 	"loggia/internal/textinput"
 )

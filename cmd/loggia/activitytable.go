@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
-	"loggia/internal/cli/lookup"
 )
 
 const (

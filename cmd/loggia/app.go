@@ -8,10 +8,10 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/diskformat"
 	"loggia/gallery"
-	"loggia/internal/cli/localimage"
-	"loggia/internal/cli/publish"
 )
 
 // appName turns GALLERY/APP[/VERSION] into what the API calls it: applications are written with @ before the name.

@@ -9,7 +9,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/lookup"
+	"loggia/cmd/loggia/workflow/lookup"
 )
 
 const assignmentScopeHelp = "GALLERY[/IMAGE[/VERSION]], an ARM id, or / for everything (default: the selected subscription or resource group)"

@@ -18,8 +18,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/bundling"
-	"loggia/internal/cli/signing"
+	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/signing"
 	"loggia/internal/printable"
 )
 

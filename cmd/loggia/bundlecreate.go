@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/internal/cli/bundling"
+	"loggia/cmd/loggia/workflow/bundling"
 	"loggia/transfer/bundle"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
-	"loggia/internal/cli/bundling"
-	"loggia/internal/cli/localimage"
 	transfer "loggia/transfer/publish"
 	"loggia/transfer/pull"
 )

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/internal/cli/bundling"
-	"loggia/internal/cli/signing"
+	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/signing"
 )
 
 func (c bundleCommands) importCommand() *cobra.Command {

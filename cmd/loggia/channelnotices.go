@@ -7,7 +7,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/lookup"
+	"loggia/cmd/loggia/workflow/lookup"
 )
 
 func channelNames(ctx context.Context, cl *client.Client, galleryName, image string) (names []string, _ error) {

@@ -8,7 +8,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/lookup"
+	"loggia/cmd/loggia/workflow/lookup"
 )
 
 // clusterCommands manages regions and members.

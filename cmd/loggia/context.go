@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/internal/cli/contexts"
-	"loggia/internal/cli/setup"
+	"loggia/cmd/loggia/workflow/contexts"
+	"loggia/cmd/loggia/workflow/setup"
 	"loggia/internal/textinput"
 )
 

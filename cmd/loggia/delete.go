@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
-	"loggia/internal/cli/removal"
 )
 
 // deleteOptions are the flags of the commands that delete a gallery or a definition.

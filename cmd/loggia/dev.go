@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/dev"
 	"loggia/internal/atomicfile"
-	"loggia/internal/cli/dev"
 	"loggia/node/config"
 )
 

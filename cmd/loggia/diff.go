@@ -7,7 +7,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/diff"
+	"loggia/cmd/loggia/workflow/diff"
 )
 
 func (c versionCommands) diffCommand() *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/internal/cli/doctor"
+	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/internal/printable"
 )
 

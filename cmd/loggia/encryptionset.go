@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/internal/cli/publish"
 )
 
 const (

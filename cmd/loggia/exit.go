@@ -6,10 +6,10 @@ import (
 	"io/fs"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
-	"loggia/internal/cli/clierr"
 	"loggia/transfer/image"
 	"loggia/transfer/pull"
 )

@@ -8,8 +8,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
-	"loggia/internal/cli/publish"
 )
 
 func (c galleryCommands) imageCommand() *cobra.Command {

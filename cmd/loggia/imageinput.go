@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
-	"loggia/internal/cli/localimage"
 	"loggia/transfer/image"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/internal/cli/setup"
+	"loggia/cmd/loggia/workflow/setup"
 	"loggia/node/member"
 )
 

@@ -16,9 +16,9 @@ import (
 	"loggia/api/client"
 	"loggia/api/login"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
-	"loggia/internal/cli/userdir"
 	"loggia/internal/hostfs"
 )
 

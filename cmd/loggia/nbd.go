@@ -18,9 +18,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/internal/backoff"
 	"loggia/internal/chunkcache"
-	"loggia/internal/cli/userdir"
 	"loggia/internal/digest"
 	"loggia/internal/nbd"
 	"loggia/node/config"

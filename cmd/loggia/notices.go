@@ -9,8 +9,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
-	"loggia/internal/cli/lookup"
 	"loggia/internal/printable"
 )
 

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
-	"loggia/internal/cli/lookup"
 )
 
 // runAgainst runs a command against a server with a fixed response for each "METHOD path", and returns all output.

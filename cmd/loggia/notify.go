@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"loggia/internal/cli/dev"
+	"loggia/cmd/loggia/workflow/dev"
 	"loggia/node"
 )
 

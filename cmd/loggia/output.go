@@ -13,8 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"loggia/api/client"
-	"loggia/internal/cli/display"
-	"loggia/internal/cli/lookup"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )

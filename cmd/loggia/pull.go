@@ -13,9 +13,9 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
-	"loggia/internal/cli/localimage"
-	"loggia/internal/cli/publish"
 	"loggia/internal/deltapolicy"
 	"loggia/internal/digest"
 	"loggia/transfer/buffer"

@@ -13,9 +13,9 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/follow"
-	"loggia/internal/cli/signing"
-	"loggia/internal/cli/userdir"
+	"loggia/cmd/loggia/workflow/follow"
+	"loggia/cmd/loggia/workflow/signing"
+	"loggia/cmd/loggia/workflow/userdir"
 )
 
 type followFlags struct {

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
-	"loggia/internal/cli/localimage"
 	"loggia/internal/digest"
 	"loggia/transfer/codec"
 	"loggia/transfer/pull"

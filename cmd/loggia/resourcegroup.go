@@ -12,8 +12,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/tagedit"
 	"loggia/gallery"
-	"loggia/internal/cli/tagedit"
 )
 
 const resourcesAPIVersion = "2021-04-01"

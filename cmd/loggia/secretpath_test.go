@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/internal/cli/setup"
+	"loggia/cmd/loggia/workflow/setup"
 )
 
 func TestSecretInPlaceOfItsPathIsNotPrinted(t *testing.T) {

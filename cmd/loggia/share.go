@@ -13,8 +13,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
-	"loggia/internal/cli/lookup"
 )
 
 const sharingAPIVersion = "2024-03-03"

@@ -10,8 +10,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/signing"
 	"loggia/gallery"
-	"loggia/internal/cli/signing"
 	"loggia/internal/signature"
 )
 

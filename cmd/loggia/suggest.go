@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
-	"loggia/internal/cli/lookup"
 )
 
 // suggestTimeout bounds the requests that only improve a message.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/internal/cli/tagedit"
+	"loggia/cmd/loggia/workflow/tagedit"
 )
 
 // addTagFlags is for commands that can change an existing resource. Those that only create take just --tag.

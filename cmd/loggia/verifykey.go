@@ -11,7 +11,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
-	"loggia/internal/cli/signing"
+	"loggia/cmd/loggia/workflow/signing"
 	"loggia/internal/printable"
 	"loggia/internal/signature"
 	"loggia/internal/textinput"

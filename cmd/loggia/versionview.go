@@ -12,8 +12,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
-	"loggia/internal/cli/display"
 	"loggia/internal/printable"
 )
 

@@ -5,18 +5,17 @@ import "strings"
 // layers are the top-level rooms from the outside in. A room imports only rooms that stand below
 // it; rooms of one line do not know each other.
 var layers = [][]string{
-	{"cmd"},          // flags, signals, exit codes
-	{"internal/cli"}, // the workflows of commands; it comes before "internal", which would match too
-	{"node"},         // assembly: the only place that knows all the parts
-	{"api"},          // surfaces: they ask for what they need through interfaces
-	{"web"},          // the embedded page
-	{"cluster"},      // carries commands; what they mean is below
-	{"fsm"},          // what the log means
-	{"transfer"},     // large content between two stores
-	{"blobstore"},    // objects of one store
-	{"gallery"},      // words and rules of the domain
-	{"diskformat"},   // guest bytes of disk files
-	{"internal"},     // leaves that know nothing of Loggia
+	{"cmd"},        // commands and their workflows
+	{"node"},       // assembly: the only place that knows all the parts
+	{"api"},        // surfaces: they ask for what they need through interfaces
+	{"web"},        // the embedded page
+	{"cluster"},    // carries commands; what they mean is below
+	{"fsm"},        // what the log means
+	{"transfer"},   // large content between two stores
+	{"blobstore"},  // objects of one store
+	{"gallery"},    // words and rules of the domain
+	{"diskformat"}, // guest bytes of disk files
+	{"internal"},   // leaves that know nothing of Loggia
 }
 
 // owner is a library that few rooms may import.
@@ -58,6 +57,7 @@ type ban struct {
 var world = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "crypto/rand", "github.com/google/uuid", "log"}
 
 var bans = []ban{
+	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal", "github.com/spf13", "golang.org/x/term"}, false, "workflows run without flags or a terminal, so that tests and other programs can call them"},
 	{[]string{"fsm"}, world, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},
 	{[]string{"gallery"}, world, true, "rules are pure: they run in apply"},
 	{[]string{"fsm"}, []string{"loggia/transfer", "loggia/blobstore", "loggia/diskformat"}, true, "the machine knows names and digests of content, not content"},

@@ -11,10 +11,10 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/cmd/loggia/workflow/signing"
 	"loggia/gallery"
-	"loggia/internal/cli/bundling"
-	"loggia/internal/cli/localimage"
-	"loggia/internal/cli/signing"
 	"loggia/internal/signature"
 	"loggia/transfer/publish"
 	"loggia/transfer/pull"

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	"loggia/internal/cli/diff"
+	"loggia/cmd/loggia/workflow/diff"
 )
 
 func TestSafePublishing(t *testing.T) {

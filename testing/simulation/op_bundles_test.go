@@ -9,8 +9,8 @@ import (
 	"io"
 
 	v1 "loggia/api/v1"
-	"loggia/internal/cli/bundling"
-	"loggia/internal/cli/publish"
+	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/publish"
 	transfer "loggia/transfer/publish"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"

@@ -14,7 +14,7 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/internal/cli/follow"
+	"loggia/cmd/loggia/workflow/follow"
 	"loggia/internal/digest"
 	"loggia/transfer/pull"
 )

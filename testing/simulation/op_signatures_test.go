@@ -12,8 +12,8 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/signing"
 	"loggia/gallery"
-	"loggia/internal/cli/signing"
 	"loggia/internal/signature"
 	"loggia/testing/harness/signer"
 )

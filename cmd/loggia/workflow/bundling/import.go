@@ -1,0 +1,216 @@
+package bundling
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/cmd/loggia/workflow/publish"
+	"loggia/cmd/loggia/workflow/signing"
+	"loggia/diskformat"
+	"loggia/gallery"
+	"loggia/internal/signature"
+	transfer "loggia/transfer/publish"
+)
+
+// ImportOptions say how a bundle becomes a version.
+type ImportOptions struct {
+	// Request has the new version's name and the user's settings, which override the bundle's.
+	Request publish.Request
+	// Base is the version that holds the bundle's base. If it is nil, Import looks for one.
+	Base           *v1.Version
+	DropSignatures bool
+}
+
+// Import verifies the whole bundle, and then publishes it and attaches its signatures. p.Warn must be set.
+// If the version exists with the same content, Import only adds missing signatures, and existed is true.
+func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOptions) (v v1.Version, existed bool, err error) {
+	cl, r := p.Client, o.Request
+	target := signing.Name{Gallery: r.Version.Gallery, Image: r.Version.Image, Version: r.Version.Name}
+	if err := b.checkTarget(target, o.DropSignatures); err != nil {
+		return v, false, err
+	}
+	r.Version.App = b.version(target).App
+	if r.Definition, err = b.definitionFor(ctx, cl, target); err != nil {
+		return v, false, err
+	}
+	_, err = cl.Version(ctx, target.Gallery, target.Image, target.Version, "")
+	if existed = err == nil; existed {
+		err = b.addUnreadSources(ctx, &r)
+	} else if errors.Is(err, gallery.ErrNotFound) {
+		b.addSettings(&r, p.Warn)
+		err = b.addSources(ctx, cl, &r, o.Base)
+	}
+	if err == nil {
+		v, err = p.Publish(ctx, r)
+	}
+	if err != nil || o.DropSignatures {
+		return v, existed, classify(b.path, err)
+	}
+	if err := b.attachSignatures(ctx, cl, target); err != nil {
+		return v, existed, fmt.Errorf("%s/%s/%s is imported, but lacks signatures; import it again to add them: %w",
+			target.Gallery, target.Image, target.Version, err)
+	}
+	return v, existed, nil
+}
+
+func (b *Bundle) checkTarget(target signing.Name, dropSignatures bool) error {
+	source := b.Source()
+	if _, shared := gallery.ParseSharedName(target.Gallery); shared {
+		return clierr.Usagef("cannot import into the shared gallery %q; name a GALLERY/IMAGE/VERSION of your own", target.Gallery)
+	}
+	switch isApp := strings.HasPrefix(target.Image, "@"); {
+	case b.App != nil && !isApp:
+		return clierr.Usagef("%s holds an application; name it GALLERY/@APP/VERSION", b.path)
+	case b.App == nil && isApp:
+		return clierr.Usagef("%s holds an image, but %q names an application", b.path, target.Image)
+	case len(b.Signatures) > 0 && target.Version != source.Version && !dropSignatures:
+		return clierr.Usagef("the signatures in %s cover the version number %s, and would not verify as %s; "+
+			"keep the number, or add --drop-signatures", b.path, source.Version, target.Version)
+	}
+	return nil
+}
+
+// definitionFor returns the definition to create if the target's is missing. It refuses an existing one that would
+// describe the disks wrongly.
+func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target signing.Name) (v1.Image, error) {
+	d := b.Definition
+	have, err := cl.Image(ctx, target.Gallery, target.Image)
+	switch {
+	case err == nil:
+		for _, field := range [][3]string{{"OS type", have.OSType, d.OSType}, {"OS state", have.OSState, d.OSState},
+			{"generation", have.HyperVGeneration, d.Generation}, {"architecture", have.Architecture, d.Architecture}} {
+			if field[1] != "" && field[2] != "" && !strings.EqualFold(field[1], field[2]) {
+				return have, &gallery.Error{Kind: gallery.ErrConflict, Resource: target.Gallery + "/" + target.Image,
+					Message: fmt.Sprintf("has the %s %s, but the bundle has %.40q; import it into another image", field[0], field[1], field[2])}
+			}
+		}
+	case errors.Is(err, gallery.ErrForbidden): // the publish decides
+	case !errors.Is(err, gallery.ErrNotFound):
+		return have, err
+	case d.OSType == "":
+		return have, &gallery.Error{Kind: gallery.ErrNotFound, Resource: target.Gallery + "/" + target.Image,
+			Message: "does not exist, and the bundle lacks its settings; create it first"}
+	}
+	image := v1.Image{OSType: d.OSType, OSState: d.OSState, HyperVGeneration: d.Generation, Architecture: d.Architecture,
+		Description: d.Description, Tags: d.Tags}
+	if b.App != nil && image.OSType == "" {
+		image.OSType = "Linux" // only to pass validation: the application exists
+	}
+	if err == nil || b.App != nil {
+		return image, nil
+	}
+	siblings, _ := cl.Images(ctx, target.Gallery) // the gallery may be missing too
+	if !slices.ContainsFunc(siblings.Value, func(i v1.Image) bool {
+		return strings.EqualFold(i.Publisher, d.Publisher) && strings.EqualFold(i.Offer, d.Offer) && strings.EqualFold(i.SKU, d.SKU)
+	}) { // an identifier is unique in its gallery
+		image.Publisher, image.Offer, image.SKU = d.Publisher, d.Offer, d.SKU
+	}
+	return image, nil
+}
+
+// addSettings applies the bundle's settings to a new version.
+func (b *Bundle) addSettings(r *publish.Request, warn func(string)) {
+	tags := map[string]string{}
+	for key, value := range b.Settings.Tags {
+		overridden := func(k string) bool { return strings.EqualFold(k, key) }
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(r.Version.Tags)), overridden) {
+			tags[key] = value
+		}
+	}
+	maps.Copy(tags, r.Version.Tags)
+	r.Version.Tags, r.Version.EndOfLife, r.SHA256 = tags, b.Settings.EndOfLife, b.Settings.SHA256
+	r.Version.ExcludeFromLatest = r.Version.ExcludeFromLatest || b.Settings.ExcludeFromLatest
+	validate := r.Validate
+	r.Validate = func(v v1.Version) error {
+		if b.Encrypted && v.EncryptionSet == "" {
+			warn(b.Name + " is encrypted in its own cluster, but not here; use --encryption-set to encrypt it")
+		}
+		if validate == nil {
+			return nil
+		}
+		return validate(v)
+	}
+}
+
+// addSources finds the bases, verifies the bundle and adds its disks to the request.
+func (b *Bundle) addSources(ctx context.Context, cl *client.Client, r *publish.Request, named *v1.Version) error {
+	if err := b.openScratch(); err != nil {
+		return err
+	}
+	bases, err := b.remoteBases(ctx, cl, r, named)
+	if err != nil {
+		return err
+	}
+	if err := b.reader.Load(ctx, b.scratch, b.file); err != nil {
+		return err
+	}
+	for i, d := range b.Disks {
+		disk, err := b.openDisk(ctx, i, bases[i])
+		if err != nil {
+			return err
+		}
+		r.Sources = append(r.Sources, b.source(d, rawDisk{disk}))
+	}
+	return nil
+}
+
+// addUnreadSources is addSources for a version that exists. Publish compares only the roots, so no base is needed.
+func (b *Bundle) addUnreadSources(ctx context.Context, r *publish.Request) error {
+	for _, d := range b.Disks {
+		r.Sources = append(r.Sources, b.source(d, rawDisk{unreadDisk(d.Size)}))
+	}
+	return b.reader.Check(ctx)
+}
+
+func (b *Bundle) source(d Disk, disk diskformat.Disk) publish.Source {
+	return publish.Source{LUN: d.LUN, Path: b.path, Root: d.Root.String(), Disk: localimage.Disk{Disk: disk}}
+}
+
+// attachSignatures writes nothing for signatures that the version has, so that a repeat also works under a lock.
+func (b *Bundle) attachSignatures(ctx context.Context, cl *client.Client, target signing.Name) error {
+	if len(b.Signatures) == 0 {
+		return nil
+	}
+	have, err := cl.Signatures(ctx, target.Gallery, target.Image, target.Version)
+	if err != nil {
+		return err
+	}
+	value := func(s v1.Signature) []byte {
+		parsed, _ := signature.ParseBundle(s.Bundle) // checked by the cluster or by parseDescription
+		return parsed.Value
+	}
+	for _, s := range b.signaturesAs(target) {
+		if slices.ContainsFunc(have.Value, func(h v1.Signature) bool { return bytes.Equal(value(h), value(s)) }) {
+			continue
+		}
+		request := v1.Signature{SignedAs: s.SignedAs, Bundle: s.Bundle}
+		if _, err := cl.AddSignature(ctx, target.Gallery, target.Image, target.Version, request); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rawDisk presents a disk of a bundle as a local image.
+type rawDisk struct{ transfer.Source }
+
+func (rawDisk) Format() diskformat.Format { return diskformat.Raw }
+func (rawDisk) Close() error              { return nil }
+
+// unreadDisk is a disk of that size whose version exists. It is read only if the version is deleted during the import.
+type unreadDisk int64
+
+var errDeleted = errors.New("the version was deleted during the import; import it again")
+
+func (d unreadDisk) Size() int64                        { return int64(d) }
+func (unreadDisk) ReadAt([]byte, int64) (int, error)    { return 0, errDeleted }
+func (unreadDisk) NextData(int64) (int64, int64, error) { return 0, 0, errDeleted }

@@ -1,0 +1,168 @@
+// Package contexts stores named connection settings in the user's configuration directory.
+package contexts
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/userdir"
+	"loggia/gallery"
+	"loggia/internal/atomicfile"
+	"loggia/internal/filelock"
+	"loggia/internal/hostfs"
+	"loggia/internal/textinput"
+)
+
+// Context says how to reach one cluster.
+type Context struct {
+	Addresses     []string `json:"addresses"`
+	CACert        string   `json:"cacert,omitempty"`
+	Token         string   `json:"token,omitempty"`
+	TokenFile     string   `json:"tokenFile,omitempty"`
+	Subscription  string   `json:"subscription,omitempty"`
+	ResourceGroup string   `json:"resourceGroup,omitempty"`
+}
+
+// File holds all contexts of a user.
+type File struct {
+	Current  string             `json:"current,omitempty"`
+	Contexts map[string]Context `json:"contexts"`
+}
+
+// Find returns a context, or gallery.ErrNotFound.
+func (f *File) Find(name string) (Context, error) {
+	saved, ok := f.Contexts[name]
+	if !ok {
+		return saved, &gallery.Error{Kind: gallery.ErrNotFound,
+			Message: fmt.Sprintf("no context is named %.80q; see loggia context list", name)}
+	}
+	return saved, nil
+}
+
+func filePath() (string, error) {
+	dir, err := userdir.Config()
+	return filepath.Join(dir, "contexts.json"), err
+}
+
+// Read returns the saved contexts. A missing file has none.
+func Read() (file File, err error) {
+	path, err := filePath()
+	if err != nil {
+		return file, nil // a user without a home directory has no contexts
+	}
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return file, nil
+	case err != nil:
+		return file, err
+	case hostfs.Exposed(info):
+		return file, fmt.Errorf("%s: accessible to other users (mode %v); set mode 0600", path, info.Mode().Perm())
+	}
+	content, err := textinput.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(content, &file)
+	}
+	if err != nil {
+		return file, fmt.Errorf("%s: %w; repair or delete the file", path, err)
+	}
+	return file, nil
+}
+
+// update changes the file under a lock, so that concurrent commands lose nothing.
+func update(change func(*File) error) error {
+	path, err := filePath()
+	if err != nil {
+		return fmt.Errorf("locate saved contexts: %w", err)
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	lock, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		locked, err := filelock.TryLock(lock)
+		if locked {
+			break
+		}
+		if err != nil || time.Now().After(deadline) {
+			return fmt.Errorf("lock %s: %w", path, cmp.Or(err, errors.New("another command is changing it")))
+		}
+	}
+	file, err := Read()
+	if err != nil {
+		return err
+	}
+	if file.Contexts == nil {
+		file.Contexts = map[string]Context{}
+	}
+	if err := change(&file); err != nil {
+		return err
+	}
+	content, err := json.MarshalIndent(file, "", "  ")
+	if err != nil {
+		return err
+	}
+	if len(content) >= textinput.MaxFileSize {
+		return fmt.Errorf("%s would exceed %s; remove unused contexts", path, display.Size(textinput.MaxFileSize))
+	}
+	return atomicfile.Write(path, append(content, '\n'), 0o600)
+}
+
+var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`)
+
+// CheckName rejects a name that a new context cannot have.
+func CheckName(name string) error {
+	if !validName.MatchString(name) {
+		return clierr.Usagef("context name %.80q: must be 1 to 64 letters, digits, '.', '_' or '-', "+
+			"beginning with a letter or digit", name)
+	}
+	return nil
+}
+
+// Add saves a context. The first one becomes current.
+func Add(name string, saved Context, replace bool) error {
+	return update(func(file *File) error {
+		if _, exists := file.Contexts[name]; exists && !replace {
+			return &gallery.Error{Kind: gallery.ErrConflict, Message: "context " + name + " exists; --force replaces it"}
+		}
+		if len(file.Contexts) == 0 {
+			file.Current = name
+		}
+		file.Contexts[name] = saved
+		return nil
+	})
+}
+
+// Use makes a context the current one.
+func Use(name string) error {
+	return update(func(file *File) error {
+		_, err := file.Find(name)
+		file.Current = name
+		return err
+	})
+}
+
+// Remove deletes a context. If it was the current one, none is current afterwards.
+func Remove(name string) error {
+	return update(func(file *File) error {
+		_, err := file.Find(name)
+		delete(file.Contexts, name)
+		if file.Current == name {
+			file.Current = ""
+		}
+		return err
+	})
+}

@@ -1,0 +1,143 @@
+package doctor
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/textinput"
+	"loggia/node/auth/tokens"
+)
+
+const (
+	certificateWarningDays = 14
+	caWarningDays          = 90
+	clockWarning           = 5 * time.Second
+)
+
+// newProbeClient returns a client for /readyz. It sends no token.
+func newProbeClient(caFile string, timeout time.Duration) (*http.Client, error) {
+	conf := &tls.Config{MinVersion: tls.VersionTLS12}
+	if caFile != "" {
+		pem, err := textinput.ReadFile(caFile)
+		if err != nil {
+			return nil, err
+		}
+		conf.RootCAs = x509.NewCertPool()
+		if !conf.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, clierr.Usagef("--cacert %q: must be a regular file with a certificate", caFile)
+		}
+	}
+	return &http.Client{
+		Timeout:       timeout,
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}, nil
+}
+
+// checkNodes probes nodes in parallel and returns those that responded. The others get the status ifUnreachable.
+func (d *doctor) checkNodes(ctx context.Context, prober *http.Client, urls []string, ifUnreachable string) (reachable []string) {
+	results, responded := make([]doctor, len(urls)), make([]bool, len(urls))
+	var group errgroup.Group
+	group.SetLimit(32)
+	for i, url := range urls {
+		group.Go(func() error {
+			address := strings.TrimSuffix(strings.TrimPrefix(url, "https://"), "/")
+			err := results[i].checkNode(ctx, prober, address)
+			if responded[i] = err == nil; err != nil {
+				check, advice := connectionAdvice(err)
+				results[i].add(ifUnreachable, check, address, err.Error(), advice)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // failures are findings
+	for i, url := range urls {
+		d.findings = append(d.findings, results[i].findings...)
+		if responded[i] {
+			reachable = append(reachable, url)
+		}
+	}
+	return reachable
+}
+
+func (d *doctor) checkNode(ctx context.Context, prober *http.Client, address string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+address+"/readyz", nil)
+	if err != nil {
+		return err
+	}
+	sent := time.Now()
+	resp, err := prober.Do(req)
+	if err != nil {
+		return errors.Unwrap(err) // a *url.Error, which repeats the address
+	}
+	defer resp.Body.Close()
+	received := time.Now()
+	switch resp.StatusCode {
+	case http.StatusOK:
+		d.add(OK, "connection", address, fmt.Sprintf("ready, responded in %d ms", received.Sub(sent).Milliseconds()), "")
+	case http.StatusServiceUnavailable:
+		reason, _ := io.ReadAll(io.LimitReader(resp.Body, 500)) // part of it is still useful
+		d.add(Failed, "connection", address, "not ready: "+strings.TrimSpace(string(reason)),
+			"Fix quorum and store problems first, then read the node's log: journalctl -u loggia")
+	default:
+		return fmt.Errorf("/readyz returned %s: this may not be a Loggia node", resp.Status)
+	}
+	d.checkExpiry(address, resp.TLS.PeerCertificates[0].NotAfter, certificateWarningDays, renewAdvice)
+	d.checkClock(address, resp.Header.Get("Date"), sent, received)
+	return nil
+}
+
+const renewAdvice = "If the node has tls.cert_file, renew that file and reload. Otherwise restart the node."
+
+func connectionAdvice(err error) (check, advice string) {
+	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		return "certificate", "Use a name in the certificate, or add this one to hosts in the node's configuration and reload."
+	case errors.As(err, new(x509.CertificateInvalidError)):
+		return "certificate", "Check the clocks of both machines. " + renewAdvice
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return "certificate", "Pass the cluster's current CA with --cacert: it is ca.crt in any node's data directory."
+	}
+	return "connection", "Check the address, that the node runs (systemctl status loggia), and firewalls and proxies on the way."
+}
+
+func (d *doctor) checkExpiry(subject string, expires time.Time, warningDays int, advice string) {
+	status := OK
+	if now := time.Now(); expires.Before(now) {
+		status = Failed
+	} else if expires.Before(now.AddDate(0, 0, warningDays)) {
+		status = Warning
+	}
+	d.add(status, "certificate", subject, "valid until "+display.Time(expires), advice)
+}
+
+// checkClock reports the part of a clock's offset that neither latency nor the header's 1 s resolution explains.
+func (d *doctor) checkClock(address, dateHeader string, sent, received time.Time) {
+	date, err := http.ParseTime(dateHeader)
+	if err != nil {
+		d.add(Skipped, "clock", address, "the response has no Date header", "")
+		return
+	}
+	offset, direction := date.Sub(received), "ahead of"
+	if offset < 0 {
+		offset, direction = sent.Sub(date.Add(time.Second)), "behind"
+	}
+	status, detail := Warning, fmt.Sprintf("%v %s this machine", offset.Round(time.Second), direction)
+	if offset < clockWarning {
+		status, detail = OK, "agrees with this machine"
+	} else if offset >= tokens.Skew {
+		status = Failed
+	}
+	d.add(status, "clock", address, detail, "Enable NTP on the node, or on this machine if all nodes differ alike.")
+}

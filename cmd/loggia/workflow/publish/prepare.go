@@ -1,0 +1,155 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/lookup"
+	"loggia/gallery"
+)
+
+// prepare applies the defaults, checks the rules and creates a missing gallery and definition. It returns the version
+// and the request for its uploads. If the version exists, it returns them with errVersionExists.
+func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, request v1.UploadRequest, err error) {
+	v = r.Version
+	connected, regions, err := p.regions(ctx, "publish")
+	if err != nil {
+		return v, request, err
+	}
+	image, err := p.storedDefinition(ctx, v)
+	if err != nil {
+		return v, request, err
+	}
+	v = r.withDefaults(image, connected)
+	definition := r.definition()
+	if err := cmp.Or(checkTargets(v, regions), checkVersion(v, r.Sources), checkDefinition(definition)); err != nil {
+		return v, request, err
+	}
+	if r.Validate != nil {
+		if err := r.Validate(v); err != nil {
+			return v, request, err
+		}
+	}
+	definitionID, err := p.ensureDefinition(ctx, definition, v.Location)
+	if err != nil {
+		return v, request, err
+	}
+	request = v1.UploadRequest{Base: r.Bases, Target: definitionID + "/versions/" + v.Name, EncryptionSet: v.EncryptionSet,
+		Location: otherThan(connected, v.Location)}
+	switch _, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, ""); {
+	case err == nil:
+		return v, request, versionExists(v, "already exists")
+	case errors.Is(err, gallery.ErrNotFound):
+		return v, request, p.review(ctx, r, v, image)
+	default:
+		return v, request, err
+	}
+}
+
+// definition returns the definition to create if the version's is missing.
+func (r Request) definition() v1.Image {
+	d := r.Definition
+	d.Gallery, d.Name = r.Version.Gallery, r.Version.Image
+	if r.Version.App != nil {
+		return d
+	}
+	if d.OSType == "" {
+		d.OSType, d.OSState, d.HyperVGeneration, d.Architecture = "Linux", "Generalized", "V2", "x64"
+	}
+	Identify(&d)
+	return d
+}
+
+// regions returns the connected node's region and the cluster's regions. It fails if the cluster has no leader.
+// A caller who may not read the cluster's status gets no list, and learns of a missing leader from the write.
+func (p Publisher) regions(ctx context.Context, op string) (connected string, all []v1.Region, err error) {
+	s, err := p.Client.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
+	if errors.Is(err, gallery.ErrForbidden) {
+		me, err := p.Client.Me(ctx)
+		return me.Region, nil, err
+	}
+	if err == nil && s.Leader == "" {
+		err = &gallery.Error{Kind: gallery.ErrNoLeader, Op: op,
+			Message: "the cluster has no leader, so nothing was sent; check that a quorum of voters is running"}
+	}
+	return s.Region, s.Regions, err
+}
+
+// ensureDefinition creates a definition and its gallery if they are missing, and returns the definition's ARM id.
+func (p Publisher) ensureDefinition(ctx context.Context, d v1.Image, location string) (string, error) {
+	cl := p.Client
+	found, err := cl.Image(ctx, d.Gallery, d.Name)
+	if err != nil {
+		if err := p.createDefinition(ctx, d, location); err != nil {
+			return "", err
+		}
+		found, err = cl.Image(ctx, d.Gallery, d.Name)
+	}
+	// A publisher may have a role on the definition only. Older servers return an id for the gallery only.
+	if err == nil && found.ID != "" {
+		return found.ID, nil
+	}
+	g, err := cl.Gallery(ctx, d.Gallery)
+	if app, ok := strings.CutPrefix(d.Name, "@"); ok {
+		return g.ID + "/applications/" + app, err
+	}
+	return g.ID + "/images/" + d.Name, err
+}
+
+// createDefinition creates a definition and, if it is missing, its gallery. A typo would go unnoticed, so it reports both
+// and names a similar one that exists.
+func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location string) error {
+	cl, onlyNew := p.Client, client.Precondition{OnlyNew: true}
+	similar := lookup.Suggest(ctx, cl, d.Gallery, d.Name)
+	report := func(err error, message string) {
+		if err == nil && p.Created != nil {
+			p.Created(message)
+		}
+	}
+	g, err := cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)
+	report(err, "created gallery "+d.Gallery)
+	if err := IgnoreConflict(g, err); err != nil {
+		return err
+	}
+	made, err := cl.PutImage(ctx, d, onlyNew)
+	name := d.Gallery + "/" + d.Name
+	if strings.HasPrefix(d.Name, "@") {
+		report(err, fmt.Sprintf("created application %s (%s)", name, made.OSType))
+	} else {
+		report(err, fmt.Sprintf("created image %s (%s, %s, %s, %s)", name, made.OSType, made.OSState, made.HyperVGeneration, made.Architecture))
+	}
+	if err == nil && similar != "" && p.Warn != nil {
+		p.Warn(fmt.Sprintf("%s did not exist; did you mean %s?", name, similar))
+	}
+	return IgnoreConflict(made, err)
+}
+
+// IgnoreConflict drops the answer that a thing exists already, or is not the caller's to make: what comes next says
+// whether it is there.
+func IgnoreConflict[T any](_ T, err error) error {
+	if errors.Is(err, gallery.ErrPrecondition) || errors.Is(err, gallery.ErrConflict) || errors.Is(err, gallery.ErrForbidden) {
+		return nil
+	}
+	return err
+}
+
+// maxOffer is how long an offer may be, in bytes; an image's name may be longer.
+const maxOffer = 64
+
+// Identify gives an image what it lacks of publisher, offer and sku: together they say its gallery's name and its own.
+func Identify(i *v1.Image) {
+	i.Publisher = cmp.Or(i.Publisher, i.Gallery)
+	if i.Offer == "" {
+		i.Offer = i.Name
+		if len(i.Offer) > maxOffer {
+			i.Offer = strings.TrimRight(i.Offer[:maxOffer], ".")
+			i.SKU = cmp.Or(i.SKU, i.Name[len(i.Offer):])
+		}
+	}
+	i.SKU = cmp.Or(i.SKU, "default")
+}

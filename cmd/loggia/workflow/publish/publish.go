@@ -1,0 +1,119 @@
+// Package publish creates versions and snapshots from local disks, URLs and other versions.
+package publish
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/gallery"
+)
+
+// Publisher writes to one cluster.
+type Publisher struct {
+	Client *client.Client
+	// Track is called before each disk is uploaded. name is "upload", or "publish" and the disk's LUN.
+	Track func(name, path string) Tracker
+	// Warn, if set, is told before the upload what the new version lacks compared with the previous one.
+	Warn func(message string)
+	// Created, if set, is told of each gallery and definition that is created because it was missing.
+	Created func(message string)
+}
+
+// Request describes the version to create. No method changes it.
+type Request struct {
+	// Version has no disks. It is completed from the image's defaults, unless NoDefaults is set. Then its home region
+	// defaults to the connected node's, and its targets to the home region.
+	Version    v1.Version
+	NoDefaults bool
+	// Definition is created if it is missing. The zero value stands for a generalized Linux V2 x64 image.
+	Definition v1.Image
+	// Validate, if set, can refuse the version once its regions are known, before anything is created.
+	Validate func(v1.Version) error
+
+	Sources []Source // in LUN order
+	Bases   []string // GALLERY/IMAGE/VERSION to deduplicate against; nil lets the cluster choose
+	Fresh   bool     // do not resume an interrupted upload
+	SHA256  bool
+}
+
+// Source is one local disk of a version.
+type Source struct {
+	LUN  int
+	Path string
+	Disk localimage.Disk
+	Root string // if known, the manifest root that Disk must have
+}
+
+// Publish uploads the sources and creates the version. It does not wait for replication.
+// If the version exists with the same content and settings, Publish returns it, so that a command can be repeated.
+func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
+	v, request, err := p.prepare(ctx, r)
+	if err == nil {
+		v, err = p.create(ctx, v, request, r)
+	}
+	if errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition) {
+		v, err = alreadyPublished(ctx, p.Client, r.Version, r.Sources)
+	}
+	if err != nil {
+		return v, err
+	}
+	for _, s := range r.Sources {
+		if err := forgetUpload(s, request.Target+request.EncryptionSet); err != nil {
+			return v, err
+		}
+	}
+	return v, nil
+}
+
+// create uploads the sources for the prepared version v, and writes it.
+func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRequest, r Request) (_ v1.Version, err error) {
+	if err := p.checkPlacement(ctx, v, request); err != nil {
+		return v, err
+	}
+	var uploads []string
+	defer func() { p.discardIfRefused(ctx, err, uploads...) }()
+	if v.App != nil {
+		request.Kind = string(gallery.ContentBlob)
+	}
+	for _, s := range r.Sources {
+		name := "publish os"
+		if s.LUN >= 0 {
+			name = fmt.Sprint("publish ", s.LUN)
+		}
+		done, err := p.send(ctx, upload{name: name, source: s, request: request, fresh: r.Fresh, sha256: r.SHA256})
+		if uploads = append(uploads, done.ID); err != nil {
+			return v, err
+		}
+		if s.Root != "" && done.Root != s.Root {
+			return v, &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Resource: s.Path,
+				Message: fmt.Sprintf("its content has the digest %s instead of %s, so no version was created", done.Root, s.Root)}
+		}
+		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk})
+	}
+	return p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
+}
+
+// Snapshot uploads a disk and creates or replaces a snapshot of it in the resource group with the ARM id groupID.
+func (p Publisher) Snapshot(ctx context.Context, s v1.Snapshot, groupID string, from Source, fresh bool) (v1.Snapshot, error) {
+	connected, _, err := p.regions(ctx, "upload")
+	if err != nil {
+		return s, err
+	}
+	s.Location = cmp.Or(s.Location, connected)
+	id := groupID + "/providers/Microsoft.Compute/snapshots/" + s.Name
+	request := v1.UploadRequest{Target: id, Location: otherThan(connected, s.Location)}
+	done, err := p.send(ctx, upload{name: "upload", source: from, request: request, fresh: fresh})
+	if s.Disk = done.Disk; err == nil {
+		s, err = p.Client.PutSnapshot(ctx, s, client.Precondition{})
+	}
+	if err != nil {
+		p.discardIfRefused(ctx, err, done.ID)
+		return s, err
+	}
+	return s, forgetUpload(from, id)
+}

@@ -1,0 +1,105 @@
+package publish_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/dev"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/cmd/loggia/workflow/publish"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/transfer/image"
+	transfer "loggia/transfer/publish"
+)
+
+type sentBytes struct{ total *int64 }
+
+func (sentBytes) Progress(transfer.Progress)        {}
+func (sentBytes) Note(string)                       {}
+func (s sentBytes) Done(r transfer.Result, _ error) { *s.total += r.SentStored }
+
+func TestPublisher(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	files := t.TempDir()
+	web := httptest.NewServer(http.FileServer(http.Dir(files)))
+	defer web.Close()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	request := func(name, content string) publish.Request {
+		path := filepath.Join(files, name)
+		must(os.WriteFile(path, bytes.Repeat([]byte(content), 1<<20), 0o600))
+		disks, err := localimage.Open(ctx, path, image.Options{AsIs: true})
+		must(err)
+		t.Cleanup(func() { disks[0].Close() })
+		return publish.Request{Version: v1.Version{Gallery: "g", Image: "i", Name: name},
+			Sources: []publish.Source{{LUN: gallery.LUNOS, Path: path, Disk: disks[0]}}}
+	}
+	options := dev.Options{Regions: "west", Zones: 1, Log: io.Discard, LogLevel: "error", GCPeriod: time.Hour,
+		Accounts: []string{"golden=" + web.URL}, ImportNetworks: []string{"127.0.0.0/8"}}
+	must(dev.Run(ctx, options, func(cluster dev.Cluster) error {
+		defer stop()
+		cl, err := cluster.Client()
+		must(err)
+		defer cl.Close()
+		var sent int64
+		p := publish.Publisher{Client: cl, Track: func(_, _ string) publish.Tracker { return sentBytes{&sent} }}
+
+		first := request("1.0.0", "a")
+		invalid := first
+		invalid.Version.Priority = "urgent"
+		if _, err := p.Publish(ctx, invalid); !errors.Is(err, gallery.ErrInvalid) || sent != 0 {
+			t.Errorf("invalid priority: %v after %d bytes", err, sent)
+		}
+		estimate, err := p.Estimate(ctx, first)
+		must(err)
+		v, err := p.Publish(ctx, first)
+		must(err)
+		if v.Location != "west" || sent == 0 || estimate.Regions[0].Bytes != sent {
+			t.Errorf("published in %q, sent %d bytes, estimated %+v", v.Location, sent, estimate)
+		}
+		sent = 0
+		if again, err := p.Publish(ctx, first); err != nil || again.ID != v.ID || sent != 0 {
+			t.Errorf("repeated publish: %v after %d bytes", err, sent)
+		}
+		if estimate, err = p.Estimate(ctx, first); err != nil || estimate.Regions[0].Bytes != 0 {
+			t.Errorf("estimate of a repeated publish: %+v, %v", estimate, err)
+		}
+		other := request("1.0.1", "b")
+		other.Version.Name = "1.0.0"
+		if _, err := p.Publish(ctx, other); !errors.Is(err, gallery.ErrConflict) || sent != 0 {
+			t.Errorf("other content: %v after %d bytes", err, sent)
+		}
+
+		copied, err := p.Copy(ctx, publish.Request{Version: v1.Version{Gallery: "g", Image: "i", Name: "2.0.0"}}, v.ID, v1.Image{})
+		if err != nil || copied.Disks[0].Root != v.Disks[0].Root {
+			t.Errorf("copy: %+v, %v", copied, err)
+		}
+		imported, err := p.Import(ctx, publish.Request{Version: v1.Version{Gallery: "g", Image: "i", Name: "3.0.0"}},
+			v1.Import{LUN: gallery.LUNOS, URI: web.URL + "/1.0.0", Account: "golden", AsIs: true})
+		for must(err); len(imported.Disks) == 0 && imported.State != "Failed"; must(err) {
+			must(backoff.Sleep(ctx, 20*time.Millisecond))
+			imported, err = cl.Version(ctx, "g", "i", "3.0.0", "")
+		}
+		if len(imported.Disks) == 0 || imported.Disks[0].Root != v.Disks[0].Root {
+			t.Errorf("import through the account: %+v", imported)
+		}
+		return nil
+	}))
+}

@@ -1,0 +1,74 @@
+package publish
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/google/uuid"
+
+	"loggia/cmd/loggia/workflow/userdir"
+	"loggia/internal/atomicfile"
+)
+
+// uploadFile is where the id of an interrupted publish of this very file is kept; "" for a pipe or block device. Nothing tells of a write to one, and a publish that
+// went on would mix what it held then with what it holds now.
+func uploadFile(s Source, target string) (string, error) {
+	stamp := s.Disk.Stamp()
+	if stamp.Size == 0 || stamp.Changed.IsZero() { // without a change time, another file can have the same stamp
+		return "", nil
+	}
+	dir, err := userdir.State()
+	if err != nil {
+		return "", fmt.Errorf("directory for resume state: %w", err)
+	}
+	path, err := filepath.Abs(s.Path)
+	if err != nil {
+		return "", err
+	}
+	what := fmt.Sprintf("%s\n%d %d %d %d %d\n%s\n%d", path, stamp.Device, stamp.Inode, stamp.Size, stamp.Modified.UnixNano(), stamp.Changed.UnixNano(),
+		target, s.LUN)
+	sum := sha256.Sum256([]byte(what + s.Disk.Variant()))
+	return filepath.Join(dir, "uploads", hex.EncodeToString(sum[:16])), nil
+}
+
+// uploadID returns the id of this publish: the same one until it has ended.
+func uploadID(s Source, target string, fresh bool) (string, error) {
+	file, err := uploadFile(s, target)
+	if err != nil {
+		return "", err
+	}
+	if file == "" {
+		return uuid.NewString(), nil
+	}
+	if !fresh {
+		b, err := os.ReadFile(file)
+		if err == nil && uuid.Validate(string(b)) == nil {
+			return string(b), nil
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return "", err
+		}
+	}
+	id := uuid.NewString()
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return "", err
+	}
+	return id, atomicfile.Write(file, []byte(id), 0o600)
+}
+
+// forgetUpload drops the id once its publish has ended.
+func forgetUpload(s Source, target string) error {
+	file, err := uploadFile(s, target)
+	if err != nil {
+		return err
+	}
+	if err := os.Remove(file); file != "" && err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

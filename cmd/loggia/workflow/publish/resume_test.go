@@ -1,0 +1,50 @@
+package publish
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/gallery"
+)
+
+// TestAnInterruptedPublishIsOfTheseBytes: another file under the same name, with the same length and time, as builds that can be repeated make it, does not go
+// on with the upload of the former one.
+func TestAnInterruptedPublishIsOfTheseBytes(t *testing.T) {
+	t.Setenv("XDG_STATE_HOME", t.TempDir())
+	path := filepath.Join(t.TempDir(), "disk.raw")
+	id := func(text string) string {
+		t.Helper()
+		if text != "" {
+			if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			at := time.Unix(1, 0)
+			if err := os.Chtimes(path+".new", at, at); err != nil {
+				t.Fatal(err)
+			}
+			if err := os.Rename(path+".new", path); err != nil {
+				t.Fatal(err)
+			}
+		}
+		disk, err := localimage.OpenBlob(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer disk.Close()
+		got, err := uploadID(Source{LUN: gallery.LUNOS, Path: path, Disk: disk}, "g/i/1.0.0", false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return got
+	}
+	first := id("one")
+	if again := id(""); again != first {
+		t.Errorf("the same file has the ids %s and %s", first, again)
+	}
+	if second := id("two"); second == first {
+		t.Error("other bytes have the id of the former ones")
+	}
+}

@@ -1,0 +1,259 @@
+// Package setup writes the configuration of a new node.
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/gallery"
+	"loggia/internal/atomicfile"
+	"loggia/internal/textinput"
+	"loggia/node"
+	"loggia/node/config"
+	"loggia/node/member"
+)
+
+// The paths that the packaged systemd unit uses.
+const (
+	SystemConfig = "/etc/loggia/loggia.yaml"
+	SystemData   = "/var/lib/loggia"
+	SystemStore  = "/var/lib/loggia-store"
+)
+
+// Options are the flags of loggia init.
+type Options struct {
+	Region, Zone, Advertise    string
+	GossipPort                 uint16
+	Hosts, Join                []string
+	Token, TokenFile           string
+	Dir, File, Data, StorePath string
+	S3                         config.S3
+	Force                      bool
+}
+
+// Run validates the options and writes the configuration. It returns them with defaults, absolute paths and ports.
+func Run(ctx context.Context, o Options) (Options, error) {
+	o.Join = slices.Clone(o.Join)
+	if err := errors.Join(o.resolvePaths(), o.resolveToken(), o.resolveAddresses(ctx)); err != nil {
+		return o, clierr.Usagef("%w", err)
+	}
+	return o, o.write()
+}
+
+func (o *Options) usesS3() bool { return o.S3 != config.S3{} }
+
+func (o *Options) resolvePaths() (err error) {
+	if o.usesS3() && (o.StorePath != "" || o.S3.Endpoint == "" || o.S3.Bucket == "" || o.S3.CredentialsFile == "") {
+		return errors.New("an S3 store needs --s3-endpoint, --s3-bucket and --s3-credentials-file, and no --store-path")
+	}
+	for _, p := range []struct {
+		path            *string
+		fallback, inDir string
+	}{{&o.File, SystemConfig, "loggia.yaml"}, {&o.Data, SystemData, "data"}, {&o.StorePath, SystemStore, "store"}} {
+		if o.Dir != "" {
+			p.fallback = filepath.Join(o.Dir, p.inDir)
+		}
+		if *p.path, err = filepath.Abs(cmp.Or(*p.path, p.fallback)); err != nil {
+			return err
+		}
+	}
+	o.S3.CredentialsFile, err = PermanentPath("--s3-credentials-file", o.S3.CredentialsFile)
+	return err
+}
+
+func (o *Options) resolveToken() error {
+	switch hasToken := o.Token != "" || o.TokenFile != ""; {
+	case o.Token != "" && o.TokenFile != "":
+		return errors.New("--token and --token-file cannot be used together")
+	case hasToken && len(o.Join) == 0:
+		return errors.New("a join token needs --join with the address of a running node")
+	case !hasToken && len(o.Join) > 0:
+		return errors.New(`--join needs --token or --token-file; create a token with "loggia members join-token"`)
+	case o.TokenFile != "":
+		content, err := textinput.ReadFile(o.TokenFile)
+		if err != nil {
+			return fmt.Errorf("--token-file: %w", err)
+		}
+		o.Token = string(content)
+	}
+	o.Token = textinput.Trim(o.Token)
+	return nil
+}
+
+func (o *Options) resolveAddresses(ctx context.Context) (err error) {
+	if o.Advertise, err = nodeAddress("--advertise", o.Advertise); err != nil {
+		return err
+	}
+	host, port, _ := net.SplitHostPort(o.Advertise)
+	if o.GossipPort == 0 || port == fmt.Sprint(o.GossipPort) {
+		return fmt.Errorf("--gossip-port %d: must be from 1 to 65535 and differ from the port of --advertise", o.GossipPort)
+	}
+	if !IsLoopback(o.Advertise) {
+		// Gossip advertises what the name resolves to here, and Debian maps a machine's own name to 127.0.1.1.
+		if ips, err := net.DefaultResolver.LookupIP(ctx, "ip", host); err != nil || slices.ContainsFunc(ips, net.IP.IsLoopback) {
+			return fmt.Errorf("--advertise %q: does not resolve to an address that other machines can reach; "+
+				"give the IP address, and the name with --host", host)
+		}
+	}
+	for i := range o.Join {
+		if o.Join[i], err = nodeAddress("--join", o.Join[i]); err != nil {
+			return err
+		}
+		if o.Join[i] == o.Advertise || IsLoopback(o.Advertise) && !IsLoopback(o.Join[i]) {
+			return fmt.Errorf("--advertise %q: must be an address at which %s can reach this node", o.Advertise, o.Join[i])
+		}
+	}
+	return nil
+}
+
+// nodeAddress turns a host, host:port or https URL into host:port.
+func nodeAddress(flag, value string) (string, error) {
+	address := strings.TrimSuffix(strings.TrimPrefix(textinput.Trim(value), "https://"), "/")
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		host, port = strings.Trim(address, "[]"), "7443"
+	}
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || number == 0 || host == "" || net.ParseIP(host) == nil && strings.ContainsAny(host, ":/@ ") {
+		return "", fmt.Errorf("%s %.100q: must be HOST or HOST:PORT, with a port from 1 to 65535", flag, value)
+	}
+	return net.JoinHostPort(host, fmt.Sprint(number)), nil
+}
+
+// IsLoopback reports whether only this machine can reach a host:port.
+func IsLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+// render returns the configuration. Go's quoted strings are valid YAML.
+func (o *Options) render() string {
+	var b strings.Builder
+	set := func(key, value string) {
+		if value != "" {
+			fmt.Fprintf(&b, "%s: %q\n", key, value)
+		}
+	}
+	setList := func(key string, values []string) {
+		if len(values) > 0 {
+			fmt.Fprintf(&b, "%s:\n", key)
+		}
+		for _, value := range values {
+			fmt.Fprintf(&b, "  - %q\n", textinput.Trim(value))
+		}
+	}
+	host, port, _ := net.SplitHostPort(o.Advertise)
+	listen, gossipPort := "0.0.0.0", fmt.Sprint(o.GossipPort)
+	if IsLoopback(o.Advertise) {
+		listen = host
+	} else if strings.Contains(host, ":") {
+		listen = "::"
+	}
+	b.WriteString("# Written by loggia init. Check your changes with: loggia config validate FILE\n")
+	set("data", o.Data)
+	set("region", o.Region)
+	set("zone", o.Zone)
+	set("listen", net.JoinHostPort(listen, port))
+	set("advertise", o.Advertise)
+	setList("hosts", o.Hosts)
+	b.WriteString("gossip: # TCP and UDP\n")
+	set("  listen", net.JoinHostPort(listen, gossipPort))
+	set("  advertise", net.JoinHostPort(host, gossipPort))
+	if len(o.Join) > 0 {
+		b.WriteString("cluster:\n")
+	}
+	setList("  join", o.Join)
+	set("  token", o.Token)
+	b.WriteString("stores:\n  - name: main\n")
+	set("    zone", o.Zone)
+	if !o.usesS3() {
+		b.WriteString("    kind: filesystem\n")
+		set("    path", o.StorePath)
+		return b.String()
+	}
+	b.WriteString("    kind: s3\n    s3:\n")
+	set("      endpoint", o.S3.Endpoint)
+	set("      bucket", o.S3.Bucket)
+	set("      region", o.S3.Region)
+	set("      credentials_file", o.S3.CredentialsFile)
+	return b.String()
+}
+
+func (o *Options) write() error {
+	if _, err := os.Lstat(o.File); err == nil && !o.Force {
+		return &gallery.Error{Kind: gallery.ErrConflict, Message: o.File + " exists; --force replaces it"}
+	}
+	if _, err := member.Dir(o.Data).Load(); err == nil && len(o.Join) > 0 {
+		return &gallery.Error{Kind: gallery.ErrConflict,
+			Message: o.Data + " already belongs to a cluster; to join, give an empty directory with --data"}
+	}
+	text := o.render()
+	err := validateConfig(text, len(o.Join) == 0)
+	if err != nil && !errors.Is(err, os.ErrPermission) {
+		flags := strings.NewReplacer("\nregion:", "\n--region:", "\nadvertise:", "\n--advertise:", "\nhosts", "\n--host")
+		return clierr.Usagef("%s", flags.Replace("\n" + err.Error())[1:])
+	}
+	if err == nil {
+		err = os.MkdirAll(filepath.Dir(o.File), 0o750)
+	}
+	if err == nil {
+		err = o.makeDirectories()
+	}
+	if err == nil {
+		mode := os.FileMode(0o600)
+		if filepath.Dir(o.File) == filepath.Dir(SystemConfig) {
+			mode = 0o640 // the packages make this directory setgid, so the service's group can read the file
+		}
+		err = atomicfile.Write(o.File, []byte(text), mode)
+	}
+	if denied, ok := errors.AsType[*os.PathError](err); ok && errors.Is(denied, os.ErrPermission) {
+		return fmt.Errorf("%w; run as root, or choose a directory with --dir", denied)
+	}
+	return err
+}
+
+// validateConfig loads text as the server would.
+func validateConfig(text string, first bool) error {
+	f, err := os.CreateTemp("", "loggia-init-*.yaml")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	_, err = f.WriteString(text)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	loaded, err := config.Load(f.Name(), func(string) (string, bool) { return "", false },
+		map[string]string{"bootstrap": strconv.FormatBool(first)})
+	if err != nil {
+		return err
+	}
+	return node.CheckConfig(loaded)
+}
+
+// PermanentPath returns a path that works from any directory and more than once.
+func PermanentPath(flag, path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	info, err := os.Stat(path)
+	if textinput.LooksLikeSecret(path) {
+		err = textinput.ErrSecretAsPath
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+	if !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s %q: must be a regular file, because it is read again later", flag, path)
+	}
+	return filepath.Abs(path)
+}
