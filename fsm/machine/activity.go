@@ -96,55 +96,54 @@ func (e *entry) recordEvent(failure *gallery.Error) {
 		e.event.Status = gallery.EventAccepted
 		row := *operation
 		row.Event = e.event
-		e.putOperation(&row)
+		putOperation(e.Tx, &row)
 		if !row.Open() {
 			return
 		}
 	}
-	e.appendEvent(*e.event)
+	appendEvent(e.Tx, *e.event)
 }
 
 // putOperation writes an operation, and logs its outcome if it has just ended.
-func (e *entry) putOperation(row *gallery.Operation) {
+func putOperation(tx *state.Tx, row *gallery.Operation) {
 	if row.Event != nil && !row.Open() {
 		event := *row.Event
-		event.Time, event.Status, event.Code = e.Now(), string(row.Status), row.Code
-		e.appendEvent(event)
+		event.Time, event.Status, event.Code = tx.Now(), string(row.Status), row.Code
+		appendEvent(tx, event)
 		row.Event = nil
 	}
-	state.Put(e.Tx, row)
+	state.Put(tx, row)
 }
 
 // appendEvent links an event to the hash chain.
-func (e *entry) appendEvent(event gallery.Event) {
-	head := e.ActivityHead()
+func appendEvent(tx *state.Tx, event gallery.Event) {
+	head := tx.ActivityHead()
 	event.Truncate()
 	event.Sequence, event.Previous, event.Count = head.Sequence+1, head.Hash, max(event.Count, 1)
 	event.Hash = event.ComputeHash()
-	state.Put(e.Tx, &event)
-	state.Put(e.Tx, &gallery.ActivityHead{Sequence: event.Sequence, Hash: event.Hash})
-	e.segmentFull = e.segmentFull || event.Sequence%gallery.EventsPerSegment == 0
+	state.Put(tx, &event)
+	state.Put(tx, &gallery.ActivityHead{Sequence: event.Sequence, Hash: event.Hash})
 }
 
-// sealSegments moves full segments out of the state. Each is durable before the entry commits, so no snapshot can
-// refer to a segment that this node has applied but not stored.
-func (e *entry) sealSegments() error {
-	if !e.segmentFull {
+// sealSegments moves full segments out of the state. lastEvent is the newest sequence number before this entry. Each
+// segment is durable before the entry commits, so no snapshot can refer to one that this node has not stored.
+func sealSegments(tx *state.Tx, archive Archive, lastEvent uint64) error {
+	if tx.ActivityHead().Sequence/gallery.EventsPerSegment == lastEvent/gallery.EventsPerSegment {
 		return nil
 	}
 	var run []*gallery.Event
-	for _, event := range e.RecentEvents() {
+	for _, event := range tx.RecentEvents() {
 		if run = append(run, event); event.Sequence%gallery.EventsPerSegment != 0 {
 			continue
 		}
-		if e.archive != nil {
-			if err := e.archive.Store(run); err != nil {
+		if archive != nil {
+			if err := archive.Store(run); err != nil {
 				return fmt.Errorf("write the activity log: %w", err)
 			}
 		}
-		state.Put(e.Tx, gallery.SegmentOf(run))
+		state.Put(tx, gallery.SegmentOf(run))
 		for _, sealed := range run {
-			state.Delete(e.Tx, sealed)
+			state.Delete(tx, sealed)
 		}
 		run = nil
 	}
@@ -156,13 +155,13 @@ func activityReport(e *entry, c *command.ActivityReport) (*none, error) {
 		if event.Time = event.Time.UTC(); event.Time.After(e.Now()) { // a fast clock must not extend retention
 			event.Time = e.Now()
 		}
-		e.appendEvent(event)
+		appendEvent(e.Tx, event)
 	}
 	return nil, nil
 }
 
 func expireActivity(e *entry, _ *command.ExpireActivity) (*command.Expired, error) {
-	if e.expiryHeld() {
+	if expiryHeld(e.View) {
 		return &command.Expired{}, nil
 	}
 	segments, events := e.ExpiredActivity(e.Now())

@@ -2,12 +2,12 @@ package machine
 
 import (
 	"loggia/fsm/command"
-	"loggia/internal/feature"
+	"loggia/fsm/state"
 )
 
-// admissionRules decide, in order, whether a user command may run. A rule reads e.action and the state before the change,
-// and writes nothing. Node reports bypass the rules, so replication and repair always continue.
-var admissionRules = []func(*entry, command.Command) error{
+// admissionRules decide, in order, whether a user command may run. Each rule reads the state before the change. Node
+// reports bypass the rules, so replication and repair always continue.
+var admissionRules = []func(*state.View, command.UserCommand) error{
 	refuseWriteToDeletingGroup,
 	refuseLocked,
 	checkQuota,
@@ -16,28 +16,20 @@ var admissionRules = []func(*entry, command.Command) error{
 	checkSharingRules,
 }
 
-// admit is the admission step of apply.
-func (e *entry) admit(c command.Command) error {
-	if e.action == nil {
-		return nil
-	}
-	if !e.knows(feature.Admission) {
-		// Older releases had only quotas, and reported them after most of the handler's checks. The kind of a remembered
-		// error is part of the state hash, so their entries must keep that order.
-		e.lateRefusal = checkQuota(e, c)
-		return nil
-	}
+// admit returns the error of the first admission rule that rejects the command.
+func admit(view *state.View, c command.UserCommand) error {
 	for _, rule := range admissionRules {
-		if err := rule(e, c); err != nil {
+		if err := rule(view, c); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func refuseWriteToDeletingGroup(e *entry, _ command.Command) error {
-	if group, ok := e.action.Group(); ok && e.action.Verb == command.VerbWrite {
-		return e.checkGroup(group)
+func refuseWriteToDeletingGroup(view *state.View, c command.UserCommand) error {
+	action := c.Action(view)
+	if group, ok := action.Group(); ok && action.Verb == command.VerbWrite {
+		return checkGroupNotDeleting(view, group)
 	}
 	return nil
 }

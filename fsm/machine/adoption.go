@@ -6,19 +6,19 @@ import (
 	"loggia/gallery"
 )
 
-// doubtUnknownRepositories has stores reindexed wherever they could hold one of their region's replicas. A recovered
+// reindexUnknownRepositories has stores reindexed wherever they could hold one of their region's replicas. A recovered
 // state does not know of the moves that came after it.
-func (e *entry) doubtUnknownRepositories(stores ...*gallery.Store) {
+func reindexUnknownRepositories(tx *state.Tx, stores ...*gallery.Store) {
 	seen := map[gallery.RepositoryKey]bool{}
 	for _, s := range stores {
-		for _, r := range e.RepositoriesOfStore(s.ID) {
+		for _, r := range tx.RepositoriesOfStore(s.ID) {
 			seen[r.Key] = true
 		}
-		for _, r := range e.ReplicasOfRegion(s.Region) {
+		for _, r := range tx.ReplicasOfRegion(s.Region) {
 			key := r.Repository()
 			if key.Store = s.ID; !seen[key] {
 				seen[key] = true
-				state.Put(e.Tx, &gallery.Repository{Key: key, Epoch: e.Index(), Unsure: true})
+				state.Put(tx, &gallery.Repository{Key: key, Epoch: tx.Index(), Unsure: true})
 			}
 		}
 	}
@@ -32,7 +32,7 @@ func replicaAdopt(e *entry, c *command.ReplicaAdopt) (*none, error) {
 	if !e.Stranded(old) {
 		return nil, fail(gallery.ErrConflict, name, "it is readable or being replicated")
 	}
-	if e.bestStore(old.Key, func(s *gallery.Store) bool { return s.ID == c.Store && s.Readable() }) == nil {
+	if bestStore(e.View, old.Key, func(s *gallery.Store) bool { return s.ID == c.Store && s.Readable() }) == nil {
 		return nil, fail(gallery.ErrConflict, name, "store %s is not in service, or has the wrong class or zone", c.Store)
 	}
 	disk := e.Disk(old.Key.Disk)
@@ -45,13 +45,13 @@ func replicaAdopt(e *entry, c *command.ReplicaAdopt) (*none, error) {
 		return nil, fail(gallery.ErrStaleRepository, name, "the store has not been reindexed yet")
 	}
 	// This also makes a garbage collection that is marking look again.
-	if err := e.changeSegments(row.Repository(), c.RepositoryEpoch, nil, nil); err != nil {
-		return nil, named(err, name)
+	if err := changeSegments(e.Tx, row.Repository(), c.RepositoryEpoch, nil, nil); err != nil {
+		return nil, withResource(err, name)
 	}
 	if old.Store != row.Store {
-		e.remove(old)
+		removeReplica(e.Tx, old)
 	}
 	state.Put(e.Tx, &row)
-	e.settle(row.Key.Disk)
+	settleDisk(e.Tx, row.Key.Disk)
 	return nil, nil
 }

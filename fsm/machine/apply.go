@@ -15,23 +15,29 @@ import (
 // the memory of requests.
 func apply(st *state.State, archive Archive, index, term uint64, e command.Envelope) (command.Result, error) {
 	tx := st.Begin(index, term, e.Time)
-	if r, seen, err := repeated(tx, e); seen || err != nil {
+	if r, seen, err := previousResult(tx, e); seen || err != nil {
 		return r, commit(tx, err)
 	}
 	r := command.Result{Kind: e.Kind, Index: index}
-	at := &entry{Tx: tx, Header: e.Header, archive: archive}
+	at := &entry{Tx: tx, Header: e.Header}
+	lastEvent := tx.ActivityHead().Sequence
 	if c, ok := e.Body.(command.UserCommand); ok {
-		action := c.Action(tx) // resolved first, since the change may delete the target
-		at.action, at.event = &action, at.newEvent(c)
+		at.event = at.newEvent(c) // created first, since the command may delete its target
 	}
 	if value, err := run(at, e); err != nil {
 		at.Abort()
 		at.Tx = st.Begin(index, term, e.Time)
-		r.Err = failure(e.Kind, err)
+		r.Err = resultError(e.Kind, err)
 	} else {
 		r.Value = value
+		at.recordOperation()
 	}
-	return r, commit(at.Tx, at.record(r))
+	at.recordEvent(r.Err)
+	err := sealSegments(at.Tx, archive, lastEvent)
+	if err == nil {
+		err = storeResult(at.Tx, e.RequestID, r)
+	}
+	return r, commit(at.Tx, err)
 }
 
 func commit(tx *state.Tx, err error) error {
@@ -54,13 +60,19 @@ func run(at *entry, e command.Envelope) (any, error) {
 	if err := e.Body.Check(); err != nil {
 		return nil, err
 	}
-	if err := at.admit(e.Body); err != nil {
+	if c, ok := e.Body.(command.UserCommand); ok {
+		if !at.knows(feature.Admission) {
+			// Older releases had only quotas, and reported them after most of the handler's checks. The kind of a
+			// stored error is part of the state hash, so their entries must keep that order.
+			at.lateRefusal = checkQuota(at.View, c)
+		} else if err := admit(at.View, c); err != nil {
+			return nil, err
+		}
+	}
+	if err := at.beginOperation(); err != nil {
 		return nil, err
 	}
-	if err := at.begin(); err != nil {
-		return nil, err
-	}
-	checkStoredBytes := at.guardStoredBytes(e.Body)
+	checkStoredBytes := guardStoredBytes(at.View, e.Body)
 	value, err := h(at, e.Body)
 	if err != nil {
 		return nil, err
@@ -68,8 +80,8 @@ func run(at *entry, e command.Envelope) (any, error) {
 	return value, cmp.Or(at.lateRefusal, checkStoredBytes())
 }
 
-// failure turns a handler's error into one that survives the log.
-func failure(kind command.Kind, err error) *gallery.Error {
+// resultError turns a handler's error into one that survives the log.
+func resultError(kind command.Kind, err error) *gallery.Error {
 	var e *gallery.Error
 	if !errors.As(err, &e) {
 		return &gallery.Error{Kind: gallery.ErrInternal, Op: kind.String(), Message: err.Error()}
@@ -82,8 +94,8 @@ func failure(kind command.Kind, err error) *gallery.Error {
 	return &out
 }
 
-// repeated returns the first result of a request id that is remembered.
-func repeated(tx *state.Tx, e command.Envelope) (command.Result, bool, error) {
+// previousResult returns the first result of a request id that is remembered.
+func previousResult(tx *state.Tx, e command.Envelope) (command.Result, bool, error) {
 	if e.RequestID == "" {
 		return command.Result{}, false, nil
 	}
@@ -109,8 +121,8 @@ func repeated(tx *state.Tx, e command.Envelope) (command.Result, bool, error) {
 	return r, true, nil
 }
 
-// remember keeps the result under the request id.
-func remember(tx *state.Tx, requestID string, r command.Result) error {
+// storeResult keeps the result under the request id.
+func storeResult(tx *state.Tx, requestID string, r command.Result) error {
 	if requestID == "" {
 		return nil
 	}

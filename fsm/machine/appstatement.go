@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"reflect"
 
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 	"loggia/internal/signature"
@@ -13,17 +14,17 @@ import (
 // The statement of an image version never changes. That of an application version includes custom actions, which can.
 
 // coversStatement reports whether a signature's digest is still that of the version's statement under its own name.
-func (e *entry) coversStatement(ref gallery.VersionRef, digest [sha256.Size]byte) bool {
-	version := e.Version(ref)
-	if !e.knows(feature.CurrentSignatures) || version == nil || version.App == nil {
+func coversStatement(view *state.View, ref gallery.VersionRef, digest [sha256.Size]byte) bool {
+	version := view.Version(ref)
+	if !knows(view, feature.CurrentSignatures) || version == nil || version.App == nil {
 		return true
 	}
 	a := version.App
 	s := signature.Statement{Name: version.Ref.String(), App: &signature.App{Install: a.Install, Update: a.Update,
 		Remove: a.Remove, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile, Rerun: a.AfterReboot == gallery.AfterRebootRerun,
-		Actions: append(customActions(e.Image(ref.ImageRef).Wire), customActions(version.Wire)...)}}
+		Actions: append(customActions(view.Image(ref.ImageRef).Wire), customActions(version.Wire)...)}}
 	for _, d := range version.Disks {
-		if disk := e.Disk(d.Disk); disk != nil {
+		if disk := view.Disk(d.Disk); disk != nil {
 			s.Disks = append(s.Disks, signature.Disk{LUN: d.LUN, Size: d.SizeBytes, Root: disk.Root.String()})
 		}
 	}
@@ -45,12 +46,12 @@ func customActions(wire []byte) []signature.Action {
 
 // recheckSignatures runs after the ARM body of a definition or version was replaced. It refuses a change of custom
 // actions that invalidates the signature of a version on a channel that requires one.
-func (e *entry) recheckSignatures(image gallery.ImageRef, before, after []byte) error {
+func recheckSignatures(e *entry, image gallery.ImageRef, before, after []byte) error {
 	if !e.knows(feature.CurrentSignatures) || image.Kind == gallery.ArtifactImage ||
 		reflect.DeepEqual(customActions(before), customActions(after)) {
 		return nil
 	}
-	if err := e.dropUnsignedFromChannels(image); err != nil {
+	if err := dropUnsignedFromChannels(e, image); err != nil {
 		return fail(gallery.ErrConflict, image.String(), "signatures cover custom actions, and a channel requires a signature of "+
 			"a version that this change affects; set the actions on a new version, or remove the channel's key with "+
 			"--require-key none, change them and sign again")

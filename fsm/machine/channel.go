@@ -18,7 +18,7 @@ func channelSet(e *entry, c *command.ChannelSet) (*none, error) {
 	if c.Version != nil {
 		e.addNote("set to " + c.Version.String() + inRegions(regions))
 	}
-	old, err := e.channelToSet(c)
+	old, err := channelToSet(e.Tx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -28,63 +28,63 @@ func channelSet(e *entry, c *command.ChannelSet) (*none, error) {
 		e.addNote("required key changed")
 	}
 	if c.Version != nil {
-		if err := e.checkChannelVersion(&row, *c.Version, regions); err != nil {
-			return nil, named(err, row.String())
+		if err := checkChannelVersion(e.View, &row, *c.Version, regions); err != nil {
+			return nil, withResource(err, row.String())
 		}
 		moved := changeStacks(&row, regions, func(stack channelStack) channelStack {
 			return append(channelStack{{Version: *c.Version, Index: e.Index()}}, withoutVersion(stack, *c.Version)...)
 		})
 		if moved {
-			e.trimStacks(&row)
-			e.recordMove(&row, gallery.ChannelActionSet, *c.Version, regions)
+			trimStacks(e.View, &row)
+			recordChannelMove(e, &row, gallery.ChannelActionSet, *c.Version, regions)
 		} else { // a repeated request must not change which version was set last
 			row.Default, row.Regional = old.Default, old.Regional
 		}
 	}
 	if row.RequiredKey != old.RequiredKey {
-		if _, err := e.dropUnsigned(&row); err != nil {
+		if _, err := dropUnsigned(e, &row); err != nil {
 			return nil, err
 		}
 	}
-	e.putChannel(&row)
+	putChannel(e, &row)
 	return nil, nil
 }
 
 // channelToSet returns the stored channel, or a new one.
-func (e *entry) channelToSet(c *command.ChannelSet) (*gallery.Channel, error) {
-	image := e.Image(c.Image)
+func channelToSet(tx *state.Tx, c *command.ChannelSet) (*gallery.Channel, error) {
+	image := tx.Image(c.Image)
 	if image == nil {
-		return nil, notFound(definition(c.Image), c.Image)
+		return nil, notFound(definitionNoun(c.Image), c.Image)
 	}
-	if c.Version == nil || e.Channel(c.Image, c.Name) != nil {
-		return e.existingChannel(c.Image, c.Name, c.If)
+	if c.Version == nil || tx.Channel(c.Image, c.Name) != nil {
+		return existingChannel(tx.View, c.Image, c.Name, c.If)
 	}
-	row := &gallery.Channel{Image: image.Ref, Name: c.Name, Created: e.Now()}
-	if len(e.Channels(c.Image)) >= gallery.MaxChannels {
+	row := &gallery.Channel{Image: image.Ref, Name: c.Name, Created: tx.Now()}
+	if len(tx.Channels(c.Image)) >= gallery.MaxChannels {
 		return nil, fail(gallery.ErrQuota, row.String(), "a definition has at most %d channels; delete one first", gallery.MaxChannels)
 	}
-	return row, check(c.If, row.String(), 0)
+	return row, checkPrecondition(c.If, row.String(), 0)
 }
 
-func (e *entry) existingChannel(image gallery.ImageRef, name gallery.ChannelName, p command.Precondition) (*gallery.Channel, error) {
-	row := e.Channel(image, name)
+func existingChannel(view *state.View, image gallery.ImageRef, name gallery.ChannelName, p command.Precondition) (*gallery.Channel, error) {
+	row := view.Channel(image, name)
 	if row == nil {
 		return nil, notFound("channel", &gallery.Channel{Image: image, Name: name})
 	}
-	return row, check(p, row.String(), row.ETag)
+	return row, checkPrecondition(p, row.String(), row.ETag)
 }
 
 // checkChannelVersion decides whether a channel may move to a version.
-func (e *entry) checkChannelVersion(c *gallery.Channel, number gallery.Version, regions []gallery.RegionName) error {
+func checkChannelVersion(view *state.View, c *gallery.Channel, number gallery.Version, regions []gallery.RegionName) error {
 	ref := gallery.VersionRef{ImageRef: c.Image, Version: number}
-	version := e.Version(ref)
+	version := view.Version(ref)
 	switch {
 	case version == nil:
 		return notFound("version", ref)
 	case version.ImportFailed():
 		return fail(gallery.ErrConflict, "", "the import of version %s failed; import it again first", number)
 	}
-	if err := e.checkChannelRegions(regions); err != nil {
+	if err := checkChannelRegions(view, regions); err != nil {
 		return err
 	}
 	for _, region := range regions {
@@ -92,15 +92,15 @@ func (e *entry) checkChannelVersion(c *gallery.Channel, number gallery.Version, 
 			return invalid("", "regions", "version %s is not replicated to %s; add the region with loggia version update", number, region)
 		}
 	}
-	if err := e.Withheld(ref, state.Owner); err != nil {
+	if err := view.Withheld(ref, state.Owner); err != nil {
 		return err
 	}
-	return e.checkSignedForChannel(c, number)
+	return checkSignedForChannel(view, c, number)
 }
 
-func (e *entry) checkChannelRegions(regions []gallery.RegionName) error {
+func checkChannelRegions(view *state.View, regions []gallery.RegionName) error {
 	for _, region := range regions {
-		if e.Region(region) == nil {
+		if view.Region(region) == nil {
 			return invalid("", "regions", "no region %q in this cluster", region)
 		}
 	}
@@ -109,15 +109,15 @@ func (e *entry) checkChannelRegions(regions []gallery.RegionName) error {
 
 func channelRollback(e *entry, c *command.ChannelRollback) (*none, error) {
 	regions := slices.Compact(slices.Sorted(slices.Values(c.Regions)))
-	old, err := e.existingChannel(c.Image, c.Name, c.If)
+	old, err := existingChannel(e.View, c.Image, c.Name, c.If)
 	if err != nil {
 		return nil, err
 	}
-	if err := e.checkChannelRegions(regions); err != nil {
-		return nil, named(err, old.String())
+	if err := checkChannelRegions(e.View, regions); err != nil {
+		return nil, withResource(err, old.String())
 	}
 	row := *old
-	withdrawn := e.versionsToWithdraw(old, regions)
+	withdrawn := versionsToWithdraw(e.View, old, regions)
 	if len(withdrawn) == 0 {
 		return nil, fail(gallery.ErrConflict, old.String(), "it has no version%s; use loggia channel set", inRegions(regions))
 	}
@@ -132,21 +132,21 @@ func channelRollback(e *entry, c *command.ChannelRollback) (*none, error) {
 			}
 			return stack
 		})
-		e.recordMove(&row, gallery.ChannelActionRollback, w.Version, w.Regions)
+		recordChannelMove(e, &row, gallery.ChannelActionRollback, w.Version, w.Regions)
 		e.addNote("rolled back from " + w.Version.String() + inRegions(w.Regions))
 	}
-	if err := e.checkRolledBack(&row, old); err != nil {
+	if err := checkRolledBack(e.View, &row, old); err != nil {
 		return nil, err
 	}
-	e.putChannel(&row)
+	putChannel(e, &row)
 	return nil, nil
 }
 
 // versionsToWithdraw returns the top version of each named region. Without regions it returns the one that was set last.
-func (e *entry) versionsToWithdraw(c *gallery.Channel, regions []gallery.RegionName) (moves []gallery.ChannelMove) {
+func versionsToWithdraw(view *state.View, c *gallery.Channel, regions []gallery.RegionName) (moves []gallery.ChannelMove) {
 	if len(regions) == 0 {
 		var newest uint64
-		for _, region := range e.Regions() {
+		for _, region := range view.Regions() {
 			if stack := c.Stack(region.Name); len(stack) > 0 && stack[0].Index > newest {
 				newest, moves = stack[0].Index, []gallery.ChannelMove{{Version: stack[0].Version}}
 			}
@@ -168,13 +168,13 @@ func (e *entry) versionsToWithdraw(c *gallery.Channel, regions []gallery.RegionN
 }
 
 // checkRolledBack refuses a rollback that empties the channel, or takes away the only version of a region.
-func (e *entry) checkRolledBack(row, old *gallery.Channel) error {
+func checkRolledBack(view *state.View, row, old *gallery.Channel) error {
 	var lost []gallery.RegionName
 	empty := true
-	for _, region := range e.Regions() {
-		after := e.ChannelPosition(row, region.Name, state.Owner)
+	for _, region := range view.Regions() {
+		after := view.ChannelPosition(row, region.Name, state.Owner)
 		empty = empty && after.Target == nil
-		if after.Current == nil && e.ChannelPosition(old, region.Name, state.Owner).Current != nil {
+		if after.Current == nil && view.ChannelPosition(old, region.Name, state.Owner).Current != nil {
 			lost = append(lost, region.Name)
 		}
 	}
@@ -189,7 +189,7 @@ func (e *entry) checkRolledBack(row, old *gallery.Channel) error {
 }
 
 func channelDelete(e *entry, c *command.ChannelDelete) (*none, error) {
-	row, err := e.existingChannel(c.Image, c.Name, c.If)
+	row, err := existingChannel(e.View, c.Image, c.Name, c.If)
 	if err == nil {
 		state.Delete(e.Tx, row)
 	}
@@ -234,10 +234,10 @@ func withoutVersion(stack channelStack, version gallery.Version) channelStack {
 
 // trimStacks drops the entries below gallery.MaxChannelDepth, except those that a lagging region still serves or would
 // roll back to.
-func (e *entry) trimStacks(c *gallery.Channel) {
+func trimStacks(view *state.View, c *gallery.Channel) {
 	needed := map[gallery.Version]bool{}
-	for _, region := range e.Regions() {
-		p := e.ChannelPosition(c, region.Name, state.Owner)
+	for _, region := range view.Regions() {
+		p := view.ChannelPosition(c, region.Name, state.Owner)
 		for _, row := range []*gallery.ImageVersion{p.Current, p.Previous} {
 			if row != nil {
 				needed[row.Ref.Version] = true
@@ -254,12 +254,12 @@ func (e *entry) trimStacks(c *gallery.Channel) {
 	})
 }
 
-func (e *entry) recordMove(c *gallery.Channel, action gallery.ChannelAction, version gallery.Version, regions []gallery.RegionName) {
+func recordChannelMove(e *entry, c *gallery.Channel, action gallery.ChannelAction, version gallery.Version, regions []gallery.RegionName) {
 	move := gallery.ChannelMove{Action: action, Version: version, Regions: regions, Time: e.Now(), By: e.Principal}
 	c.History = append([]gallery.ChannelMove{move}, c.History[:min(len(c.History), gallery.MaxChannelHistory-1)]...)
 }
 
-func (e *entry) putChannel(c *gallery.Channel) {
+func putChannel(e *entry, c *gallery.Channel) {
 	c.ETag, c.Updated, c.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, c)
 }
@@ -281,30 +281,30 @@ func inRegions(regions []gallery.RegionName) (text string) {
 }
 
 // checkNotOnChannel refuses to delete a version that a channel serves or is moving to.
-func (e *entry) checkNotOnChannel(ref gallery.VersionRef) error {
-	if c := e.ChannelHolding(ref); c != nil {
+func checkNotOnChannel(view *state.View, ref gallery.VersionRef) error {
+	if c := view.ChannelHolding(ref); c != nil {
 		return fail(gallery.ErrInUse, ref.String(), "it is on channel %s%s; move or delete the channel first",
-			c.Name, inRegions(e.ChannelRegions(c, ref.Version)))
+			c.Name, inRegions(view.ChannelRegions(c, ref.Version)))
 	}
 	return nil
 }
 
 // dropFromChannels removes a deleted version from all stacks. Otherwise a new version with its number would be on the
 // channels without anyone having moved them.
-func (e *entry) dropFromChannels(ref gallery.VersionRef) {
-	rewrite(e.Tx, e.Channels(ref.ImageRef), func(c *gallery.Channel) bool {
+func dropFromChannels(tx *state.Tx, ref gallery.VersionRef) {
+	rewrite(tx, tx.Channels(ref.ImageRef), func(c *gallery.Channel) bool {
 		return changeStacks(c, nil, func(stack channelStack) channelStack { return withoutVersion(stack, ref.Version) })
 	})
 }
 
-func (e *entry) dropChannels(image gallery.ImageRef) {
-	for _, c := range e.Channels(image) {
-		state.Delete(e.Tx, c)
+func dropChannels(tx *state.Tx, image gallery.ImageRef) {
+	for _, c := range tx.Channels(image) {
+		state.Delete(tx, c)
 	}
 }
 
-func (e *entry) dropChannelRegion(region gallery.RegionName) {
-	rewrite(e.Tx, e.AllChannels(), func(c *gallery.Channel) bool {
+func dropChannelRegion(tx *state.Tx, region gallery.RegionName) {
+	rewrite(tx, tx.AllChannels(), func(c *gallery.Channel) bool {
 		before := len(c.Regional)
 		c.Regional = slices.DeleteFunc(slices.Clone(c.Regional), func(s gallery.ChannelStack) bool { return s.Region == region })
 		return len(c.Regional) < before

@@ -3,6 +3,7 @@ package machine
 import (
 	"slices"
 
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/signature"
 )
@@ -11,15 +12,15 @@ import (
 // this rule restore it, so a rollback or revocation never reaches an unsigned version, and reads verify nothing.
 
 // signedForChannel reports whether a version satisfies the channel's key. Signatures under another name do not count.
-func (e *entry) signedForChannel(c *gallery.Channel, number gallery.Version) bool {
+func signedForChannel(view *state.View, c *gallery.Channel, number gallery.Version) bool {
 	if c.RequiredKey == "" {
 		return true
 	}
 	keys, _ := signature.ParsePublicKeys([]byte(c.RequiredKey)) // checked by ChannelSet
 	ref := gallery.VersionRef{ImageRef: c.Image, Version: number}
-	for _, s := range e.Signatures(ref) {
+	for _, s := range view.Signatures(ref) {
 		b, err := signature.ParseBundle(s.Bundle) // its digest was that of the statement when it was added
-		if err == nil && s.SignedAs == "" && e.coversStatement(ref, b.Digest) &&
+		if err == nil && s.SignedAs == "" && coversStatement(view, ref, b.Digest) &&
 			slices.ContainsFunc(keys, func(k signature.PublicKey) bool { return k.Signed(b.Digest, b.Value) }) {
 			return true
 		}
@@ -27,8 +28,8 @@ func (e *entry) signedForChannel(c *gallery.Channel, number gallery.Version) boo
 	return false
 }
 
-func (e *entry) checkSignedForChannel(c *gallery.Channel, number gallery.Version) error {
-	if e.signedForChannel(c, number) {
+func checkSignedForChannel(view *state.View, c *gallery.Channel, number gallery.Version) error {
+	if signedForChannel(view, c, number) {
 		return nil
 	}
 	return fail(gallery.ErrVerification, "", "version %s is not signed by the key that the channel requires; run loggia sign", number)
@@ -36,7 +37,7 @@ func (e *entry) checkSignedForChannel(c *gallery.Channel, number gallery.Version
 
 // dropUnsigned removes the versions that do not satisfy the channel's key from its stacks, and reports whether there
 // were any. It fails if a region serves one of them or is moving to it.
-func (e *entry) dropUnsigned(c *gallery.Channel) (dropped bool, err error) {
+func dropUnsigned(e *entry, c *gallery.Channel) (dropped bool, err error) {
 	var versions []gallery.Version
 	for _, stack := range append([]gallery.ChannelStack{{Entries: c.Default}}, c.Regional...) {
 		for _, x := range stack.Entries {
@@ -46,7 +47,7 @@ func (e *entry) dropUnsigned(c *gallery.Channel) (dropped bool, err error) {
 		}
 	}
 	for _, number := range versions {
-		if e.signedForChannel(c, number) {
+		if signedForChannel(e.View, c, number) {
 			continue
 		}
 		if regions := e.ChannelRegions(c, number); len(regions) > 0 {
@@ -61,15 +62,15 @@ func (e *entry) dropUnsigned(c *gallery.Channel) (dropped bool, err error) {
 }
 
 // dropUnsignedFromChannels runs after a signature was deleted or invalidated.
-func (e *entry) dropUnsignedFromChannels(image gallery.ImageRef) error {
+func dropUnsignedFromChannels(e *entry, image gallery.ImageRef) error {
 	for _, old := range e.Channels(image) {
 		row := *old
-		dropped, err := e.dropUnsigned(&row)
+		dropped, err := dropUnsigned(e, &row)
 		if err != nil {
 			return err
 		}
 		if dropped {
-			e.putChannel(&row)
+			putChannel(e, &row)
 		}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 // repositoryChecked keeps the report of a turn, and what is remembered beyond it: rounds, repairs, and when something was bad last.
 func repositoryChecked(e *entry, c *command.RepositoryChecked) (*none, error) {
-	old, err := e.collecting(c.Repository, c.Claim)
+	old, err := claimedRepository(e.View, c.Repository, c.Claim)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func repositoryChecked(e *entry, c *command.RepositoryChecked) (*none, error) {
 	if e.knows(feature.RecheckOnDamage) && slices.ContainsFunc(now.Damaged, func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }) {
 		row.Epoch = e.Index() // copies and uploads that rely on it look again (D5)
 	}
-	e.concludeRepair(&row)
+	concludeRepair(e.Tx, &row)
 	state.Put(e.Tx, &row)
 	return nil, nil
 }

@@ -17,27 +17,27 @@ func clusterInit(e *entry, c *command.ClusterInit) (*gallery.Cluster, error) {
 	row.Bootstrapped, row.CollectionOff, row.Recovered, row.ExpiryHold = zeroTime, false, zeroTime, nil
 	state.Put(e.Tx, &row)
 	if row.Version >= feature.Tenancy {
-		e.introduce(&row)
+		createTenancyRows(e, &row)
 	}
 	return &row, nil
 }
 
 func clusterSetVersion(e *entry, c *command.ClusterSetVersion) (*none, error) {
-	return nil, e.changeCluster(func(row *gallery.Cluster) error {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
 		if c.Version < row.Version {
 			return invalid("", "version", "it is %d and cannot be lowered", row.Version)
 		}
 		if row.Version < feature.Tenancy && c.Version >= feature.Tenancy {
-			e.introduce(row)
+			createTenancyRows(e, row)
 		}
 		if row.Version < feature.ReindexOnRecovery && c.Version >= feature.ReindexOnRecovery && row.Generation > 1 { // it was recovered by nodes that knew nothing of doubts
-			e.doubt(row)
+			reindexAfterRecovery(e.Tx, row)
 		}
 		if c.Version >= feature.ExpiryHold {
 			row.ExpiryHold = e.ExpiryHold() // older versions only imply it
 		}
 		if row.Version < feature.Adoption && c.Version >= feature.Adoption && !row.Recovered.IsZero() {
-			e.doubtUnknownRepositories(e.Stores("")...)
+			reindexUnknownRepositories(e.Tx, e.Stores("")...)
 		}
 		row.Version = c.Version
 		return nil
@@ -45,17 +45,17 @@ func clusterSetVersion(e *entry, c *command.ClusterSetVersion) (*none, error) {
 }
 
 func clusterSetGeneration(e *entry, c *command.ClusterSetGeneration) (*none, error) {
-	return nil, e.changeCluster(func(row *gallery.Cluster) error {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
 		if c.Generation <= row.Generation {
 			return invalid("", "generation", "it is %d and only grows", row.Generation)
 		}
 		row.Generation = c.Generation
 		row.CollectionOff = row.CollectionOff || e.knows(feature.GarbageCollection)
 		if e.knows(feature.ReindexOnRecovery) {
-			e.doubt(row)
+			reindexAfterRecovery(e.Tx, row)
 		}
 		if e.knows(feature.Adoption) {
-			e.doubtUnknownRepositories(e.Stores("")...)
+			reindexUnknownRepositories(e.Tx, e.Stores("")...)
 		}
 		if e.knows(feature.ExpiryHold) {
 			row.ExpiryHold = &gallery.ExpiryHold{Reason: gallery.HoldRecovery, Since: e.Now()}
@@ -64,27 +64,27 @@ func clusterSetGeneration(e *entry, c *command.ClusterSetGeneration) (*none, err
 	})
 }
 
-// doubt has nobody rely on what the log says of stores until somebody has looked: it went on from an earlier state.
-func (e *entry) doubt(c *gallery.Cluster) {
-	c.Recovered = e.Now()
-	for _, s := range e.Stores("") {
-		for _, r := range e.RepositoriesOfStore(s.ID) {
+// reindexAfterRecovery has nobody rely on what the log says of stores until somebody has looked: it went on from an earlier state.
+func reindexAfterRecovery(tx *state.Tx, c *gallery.Cluster) {
+	c.Recovered = tx.Now()
+	for _, s := range tx.Stores("") {
+		for _, r := range tx.RepositoriesOfStore(s.ID) {
 			row := *r
-			row.Unsure, row.Epoch = true, e.Index() // who has begun to rely on it looks again (D5)
-			state.Put(e.Tx, &row)
+			row.Unsure, row.Epoch = true, tx.Index() // who has begun to rely on it looks again (D5)
+			state.Put(tx, &row)
 		}
 	}
 }
 
 func clusterSetCollection(e *entry, c *command.ClusterSetCollection) (*none, error) {
-	return nil, e.changeCluster(func(row *gallery.Cluster) error {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
 		row.CollectionOff = c.Off
 		return nil
 	})
 }
 
-func (e *entry) changeCluster(change func(*gallery.Cluster) error) error {
-	old := e.Cluster()
+func changeCluster(tx *state.Tx, change func(*gallery.Cluster) error) error {
+	old := tx.Cluster()
 	if old == nil {
 		return notFound("cluster", "")
 	}
@@ -92,6 +92,6 @@ func (e *entry) changeCluster(change func(*gallery.Cluster) error) error {
 	if err := change(&row); err != nil {
 		return err
 	}
-	state.Put(e.Tx, &row)
+	state.Put(tx, &row)
 	return nil
 }

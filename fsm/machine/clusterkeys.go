@@ -6,7 +6,7 @@ import (
 )
 
 func clusterSetKeys(e *entry, c *command.ClusterSetKeys) (*none, error) {
-	return nil, e.changeCluster(func(row *gallery.Cluster) error {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
 		keys := c.Keys
 		if keys.Serial != row.CurrentKeys().Serial+1 {
 			return fail(gallery.ErrConflict, "", "another rotation step ran at the same time; check the status and retry")

@@ -13,7 +13,7 @@ func repositoryClaim(e *entry, c *command.RepositoryClaim) (*gallery.Repository,
 	if s == nil {
 		return nil, notFound("store", c.Repository.Store)
 	}
-	if err := e.nodeIn(c.Node, s.Region); err != nil {
+	if err := checkNodeInRegion(e.View, c.Node, s.Region); err != nil {
 		return nil, err
 	}
 	row := *e.Repository(c.Repository)
@@ -24,19 +24,19 @@ func repositoryClaim(e *entry, c *command.RepositoryClaim) (*gallery.Repository,
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}
 	row.Checking = c.Checking
 	state.Put(e.Tx, &row)
-	return brief(&row), nil
+	return withoutSegments(&row), nil
 }
 
-// stopCollecting ends a collector's claim without a word from it: whoever comes next goes on from what is committed.
-func (e *entry) stopCollecting(r *gallery.Repository) {
+// endRepositoryClaim ends a collector's claim without a word from it: whoever comes next goes on from what is committed.
+func endRepositoryClaim(tx *state.Tx, r *gallery.Repository) {
 	row := *r
 	row.Claim, row.Checking = nil, false
-	state.Put(e.Tx, &row)
+	state.Put(tx, &row)
 }
 
-// collecting returns the repository whose live collector's claim has an epoch (D5).
-func (e *entry) collecting(k gallery.RepositoryKey, epoch uint64) (*gallery.Repository, error) {
-	r := e.Repository(k)
+// claimedRepository returns the repository whose live collector's claim has an epoch (D5).
+func claimedRepository(view *state.View, k gallery.RepositoryKey, epoch uint64) (*gallery.Repository, error) {
+	r := view.Repository(k)
 	if r.Claim == nil || r.Claim.Epoch != epoch {
 		return nil, fail(gallery.ErrStaleClaim, repositoryName(k), "garbage collection claim %d is stale", epoch)
 	}
@@ -44,28 +44,28 @@ func (e *entry) collecting(k gallery.RepositoryKey, epoch uint64) (*gallery.Repo
 }
 
 func repositoryRelease(e *entry, c *command.RepositoryRelease) (*none, error) {
-	old, err := e.collecting(c.Repository, c.Claim)
+	old, err := claimedRepository(e.View, c.Repository, c.Claim)
 	if err != nil {
 		return nil, err
 	}
 	row := *old
 	row.Claim, row.Checking = nil, false
 	if c.Report != nil {
-		row.Last = reported(c.Report, c.Claim)
+		row.Last = gcReport(c.Report, c.Claim)
 		row.Last.Ended = e.Now()
 	}
 	state.Put(e.Tx, &row)
 	return nil, nil
 }
 
-func reported(r *gallery.Collection, claim uint64) *gallery.Collection {
+func gcReport(r *gallery.Collection, claim uint64) *gallery.Collection {
 	out := *r
 	out.Claim, out.Began, out.Ended = claim, out.Began.UTC(), zeroTime
 	return &out
 }
 
-// swept is a run's report once everything that it condemned is deleted.
-func swept(last *gallery.Collection, now time.Time) *gallery.Collection {
+// finishedGCReport is a run's report once everything that it condemned is deleted.
+func finishedGCReport(last *gallery.Collection, now time.Time) *gallery.Collection {
 	out := gallery.Collection{}
 	if last != nil {
 		out = *last
@@ -74,14 +74,14 @@ func swept(last *gallery.Collection, now time.Time) *gallery.Collection {
 	return &out
 }
 
-// mayCondemn holds a collector to what makes a list safe: the claim is its own, collection is on, and whatever was completed in the
+// checkCondemn holds a collector to what makes a list safe: the claim is its own, collection is on, and whatever was completed in the
 // repository is in the state that it marked. So nobody's completed copy needs a condemned key.
-func (e *entry) mayCondemn(c *command.RepositoryCondemn, old *gallery.Repository) error {
+func checkCondemn(tx *state.Tx, c *command.RepositoryCondemn, old *gallery.Repository) error {
 	name := repositoryName(c.Repository)
-	if _, err := e.collecting(c.Repository, c.Claim); err != nil {
+	if _, err := claimedRepository(tx.View, c.Repository, c.Claim); err != nil {
 		return err
 	}
-	if e.Cluster().CollectionOff {
+	if tx.Cluster().CollectionOff {
 		return fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator gc on)")
 	}
 	if old.Unsure && len(c.Keys) == 0 { // an inline list has only packs without a live chunk
@@ -90,7 +90,7 @@ func (e *entry) mayCondemn(c *command.RepositoryCondemn, old *gallery.Repository
 	if old.Changed > c.Marked {
 		return fail(gallery.ErrStaleRepository, name, "it changed at %d, after the state %d that was marked", old.Changed, c.Marked)
 	}
-	if c.Marked >= e.Index() || c.Began > c.Marked {
+	if c.Marked >= tx.Index() || c.Began > c.Marked {
 		return invalid(name, "marked", "indexes of states before this entry, in order")
 	}
 	return nil
@@ -99,7 +99,7 @@ func (e *entry) mayCondemn(c *command.RepositoryCondemn, old *gallery.Repository
 // repositorySweep gives leave to delete: state time has passed the grace time, and every claim from before the Condemn, whose holder
 // might still look at the old keys, has ended. A node that has let its lease run out holds none any more.
 func repositorySweep(e *entry, c *command.RepositorySweep) (*none, error) {
-	old, err := e.collecting(c.Repository, c.Claim)
+	old, err := claimedRepository(e.View, c.Repository, c.Claim)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func repositorySweep(e *entry, c *command.RepositorySweep) (*none, error) {
 	if over := old.Condemned.Time.Add(c.Grace); e.Now().Before(over) {
 		return nil, fail(gallery.ErrUnavailable, name, "the grace period ends at %s", over.Format(time.RFC3339))
 	}
-	if epoch := e.olderClaim(c.Repository, c.Epoch); epoch != 0 {
+	if epoch := olderClaim(e.Tx, c.Repository, c.Epoch); epoch != 0 {
 		return nil, fail(gallery.ErrUnavailable, name, "claim %d predates the mark phase and is still open", epoch)
 	}
 	row, condemned := *old, *old.Condemned
@@ -124,16 +124,16 @@ func repositorySweep(e *entry, c *command.RepositorySweep) (*none, error) {
 }
 
 // olderClaim returns an epoch below a bound whose claim on something in the repository is held; 0: none.
-func (e *entry) olderClaim(k gallery.RepositoryKey, below uint64) uint64 {
+func olderClaim(tx *state.Tx, k gallery.RepositoryKey, below uint64) uint64 {
 	held := func(c *gallery.Claim) bool {
-		return c != nil && c.Epoch < below && !e.Now().After(c.Deadline)
+		return c != nil && c.Epoch < below && !tx.Now().After(c.Deadline)
 	}
-	for _, r := range e.ReplicasOfStore(k.Store) {
+	for _, r := range tx.ReplicasOfStore(k.Store) {
 		if r.Repository() == k && held(r.Claim) {
 			return r.Claim.Epoch
 		}
 	}
-	for _, u := range e.Uploads() {
+	for _, u := range tx.Uploads() {
 		if u.State == gallery.UploadOpen && u.Repository() == k && held(&u.Claim) {
 			return u.Claim.Epoch
 		}

@@ -16,35 +16,35 @@ const (
 )
 
 func deploymentStage(e *entry, c *command.DeploymentStage) (*none, error) {
-	data, err := e.takeDocument(c.Document)
+	data, err := takeDocument(e.Tx, c.Document)
 	if err != nil {
 		return nil, err
 	}
-	e.pruneStagedDocuments()
+	pruneStagedDocuments(e.Tx)
 	state.Put(e.Tx, &gallery.StagedDocument{ID: c.Document.ID, Data: data, Updated: e.Now()})
 	return nil, nil
 }
 
-func (e *entry) pruneStagedDocuments() {
-	staged := e.StagedDocuments()
+func pruneStagedDocuments(tx *state.Tx) {
+	staged := tx.StagedDocuments()
 	slices.SortStableFunc(staged, func(a, b *gallery.StagedDocument) int { return b.Updated.Compare(a.Updated) })
 	for i, d := range staged {
-		if i >= maxStagedDocuments || e.Now().Sub(d.Updated) > stagedDocumentLife {
-			state.Delete(e.Tx, d)
+		if i >= maxStagedDocuments || tx.Now().Sub(d.Updated) > stagedDocumentLife {
+			state.Delete(tx, d)
 		}
 	}
 }
 
 // takeDocument assembles a document and removes its staged part.
-func (e *entry) takeDocument(d command.Document) ([]byte, error) {
+func takeDocument(tx *state.Tx, d command.Document) ([]byte, error) {
 	if d.Offset == 0 {
 		return d.Data, nil
 	}
-	staged := e.StagedDocument(d.ID)
+	staged := tx.StagedDocument(d.ID)
 	if staged == nil || len(staged.Data) < d.Offset {
 		return nil, fail(gallery.ErrUnavailable, "", "the deployment was not stored completely; try again")
 	}
-	state.Delete(e.Tx, staged)
+	state.Delete(tx, staged)
 	return slices.Concat(staged.Data[:d.Offset], d.Data), nil
 }
 
@@ -69,13 +69,13 @@ func deploymentStart(e *entry, c *command.DeploymentStart) (_ *none, err error) 
 	}
 	row := &gallery.Deployment{Ref: ref, Run: c.Run,
 		State: gallery.DeploymentRunning, Started: e.Now(), Updated: e.Now()}
-	if row.Template, err = e.takeDocument(c.Template); err != nil {
+	if row.Template, err = takeDocument(e.Tx, c.Template); err != nil {
 		return nil, err
 	}
-	if row.Input, err = e.takeDocument(c.Input); err != nil {
+	if row.Input, err = takeDocument(e.Tx, c.Input); err != nil {
 		return nil, err
 	}
-	if row.Report, err = e.takeDocument(c.Report); err != nil {
+	if row.Report, err = takeDocument(e.Tx, c.Report); err != nil {
 		return nil, err
 	}
 	if e.event != nil {
@@ -83,8 +83,8 @@ func deploymentStart(e *entry, c *command.DeploymentStart) (_ *none, err error) 
 		row.Event = new(*e.event)
 	}
 	state.Put(e.Tx, row)
-	e.pruneStagedDocuments()
-	e.pruneDeployments(ref.Group.Subscription)
+	pruneStagedDocuments(e.Tx)
+	pruneDeployments(e.Tx, ref.Group.Subscription)
 	return nil, nil
 }
 
@@ -93,9 +93,9 @@ func stillRunning(d *gallery.Deployment) error {
 }
 
 // pruneDeployments removes the oldest finished deployments beyond the limits of the history.
-func (e *entry) pruneDeployments(sub gallery.SubscriptionID) {
+func pruneDeployments(tx *state.Tx, sub gallery.SubscriptionID) {
 	const rowOverhead = 2 << 10
-	all := e.Deployments(sub)
+	all := tx.Deployments(sub)
 	slices.SortStableFunc(all, func(a, b *gallery.Deployment) int { return b.Updated.Compare(a.Updated) })
 	size, counts := 0, map[gallery.GroupRef]int{}
 	for _, d := range all {
@@ -103,7 +103,7 @@ func (e *entry) pruneDeployments(sub gallery.SubscriptionID) {
 		counts[d.Ref.Group]++
 		excess := size > gallery.MaxDeploymentHistory || counts[d.Ref.Group] > gallery.MaxGroupDeployments
 		if excess && d.State != gallery.DeploymentRunning {
-			state.Delete(e.Tx, d)
+			state.Delete(tx, d)
 		}
 	}
 }
@@ -114,33 +114,33 @@ func deploymentReport(e *entry, c *command.DeploymentReport) (_ *none, err error
 		return nil, fail(gallery.ErrConflict, c.Ref.Name, "this run of the deployment has ended")
 	}
 	row := *old
-	if row.Report, err = e.takeDocument(c.Report); err != nil {
+	if row.Report, err = takeDocument(e.Tx, c.Report); err != nil {
 		return nil, err
 	}
-	e.setDeploymentState(row, c.State)
+	setDeploymentState(e.Tx, row, c.State)
 	return nil, nil
 }
 
-func (e *entry) setDeploymentState(row gallery.Deployment, to gallery.DeploymentState) {
-	row.State, row.Updated = to, e.Now()
+func setDeploymentState(tx *state.Tx, row gallery.Deployment, to gallery.DeploymentState) {
+	row.State, row.Updated = to, tx.Now()
 	if to != gallery.DeploymentRunning {
-		e.logDeploymentEnd(&row, to)
+		logDeploymentEnd(tx, &row, to)
 		row.Input, row.Event = nil, nil
 	}
-	state.Put(e.Tx, &row)
+	state.Put(tx, &row)
 }
 
 // logDeploymentEnd logs the outcome of a run, unless it has ended before.
-func (e *entry) logDeploymentEnd(row *gallery.Deployment, outcome gallery.DeploymentState) {
+func logDeploymentEnd(tx *state.Tx, row *gallery.Deployment, outcome gallery.DeploymentState) {
 	if row.Event == nil {
 		return
 	}
 	event := *row.Event
-	event.Time, event.Status = e.Now(), gallery.EventSucceeded
+	event.Time, event.Status = tx.Now(), gallery.EventSucceeded
 	if outcome != gallery.DeploymentSucceeded {
 		event.Status, event.Code = gallery.EventFailed, "Deployment"+string(outcome)
 	}
-	e.appendEvent(event)
+	appendEvent(tx, event)
 }
 
 func deploymentCancel(e *entry, c *command.DeploymentCancel) (*none, error) {
@@ -151,7 +151,7 @@ func deploymentCancel(e *entry, c *command.DeploymentCancel) (*none, error) {
 	if row.State != gallery.DeploymentRunning {
 		return nil, fail(gallery.ErrConflict, c.Ref.Name, "only a running deployment can be canceled; its state is %s", row.State)
 	}
-	e.setDeploymentState(*row, gallery.DeploymentCanceled)
+	setDeploymentState(e.Tx, *row, gallery.DeploymentCanceled)
 	return nil, nil
 }
 
@@ -167,18 +167,18 @@ func deploymentDelete(e *entry, c *command.DeploymentDelete) (*none, error) {
 	return nil, nil
 }
 
-func (e *entry) sweepDeployments(ref gallery.GroupRef, out *command.GroupDeleted) bool {
-	for _, d := range e.DeploymentsOfGroup(ref) {
-		if !spent(out) {
+func sweepDeployments(tx *state.Tx, ref gallery.GroupRef, out *command.GroupDeleted) bool {
+	for _, d := range tx.DeploymentsOfGroup(ref) {
+		if !countDeletion(out) {
 			return false
 		}
-		e.dropDeployment(d)
+		dropDeployment(tx, d)
 	}
 	return true
 }
 
 // dropDeployment removes a deployment whose scope is deleted. That cancels its run.
-func (e *entry) dropDeployment(d *gallery.Deployment) {
-	e.logDeploymentEnd(d, gallery.DeploymentCanceled)
-	state.Delete(e.Tx, d)
+func dropDeployment(tx *state.Tx, d *gallery.Deployment) {
+	logDeploymentEnd(tx, d, gallery.DeploymentCanceled)
+	state.Delete(tx, d)
 }

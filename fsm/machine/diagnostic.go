@@ -17,7 +17,7 @@ func diagnosticPut(e *entry, c *command.DiagnosticPut) (*gallery.DiagnosticSetti
 	} else if len(e.DiagnosticSettings(row.Scope)) >= gallery.MaxDiagnosticSettings {
 		return nil, fail(gallery.ErrQuota, row.Scope, "a scope has at most %d diagnostic settings", gallery.MaxDiagnosticSettings)
 	}
-	if err := check(c.If, row.Name, row.ETag); err != nil {
+	if err := checkPrecondition(c.If, row.Name, row.ETag); err != nil {
 		return nil, err
 	}
 	row.ETag = e.Index()
@@ -30,7 +30,7 @@ func diagnosticDelete(e *entry, c *command.DiagnosticDelete) (*none, error) {
 	if row == nil {
 		return nil, notFound("diagnostic setting", c.Name)
 	}
-	if err := check(c.If, c.Name, row.ETag); err != nil {
+	if err := checkPrecondition(c.If, c.Name, row.ETag); err != nil {
 		return nil, err
 	}
 	state.Delete(e.Tx, row)

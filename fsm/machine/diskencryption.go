@@ -10,7 +10,7 @@ import (
 const encryptionField = targetsField + ".encryption"
 
 // applyEncryption checks the encryption of a version and gives each of its regions a copy of the data keys.
-func (e *entry) applyEncryption(row, old *gallery.ImageVersion) error {
+func applyEncryption(tx *state.Tx, row, old *gallery.ImageVersion) error {
 	if !row.Encrypted() && (old == nil || !old.Encrypted()) {
 		return nil
 	}
@@ -21,7 +21,7 @@ func (e *entry) applyEncryption(row, old *gallery.ImageVersion) error {
 	for _, i := range row.Imports {
 		luns = append(luns, i.LUN)
 	}
-	if err := e.checkEncryption(row, luns); err != nil {
+	if err := checkEncryption(tx.View, row, luns); err != nil {
 		return err
 	}
 	type regionOfDomain struct {
@@ -43,18 +43,18 @@ func (e *entry) applyEncryption(row, old *gallery.ImageVersion) error {
 			if !encrypted {
 				continue
 			}
-			owner := e.EncryptionSet(home)
-			if err := e.checkDataKeyExists(owner); err != nil && old == nil {
+			owner := tx.EncryptionSet(home)
+			if err := checkDataKeyExists(tx.View, owner); err != nil && old == nil {
 				return err
 			}
 			at := regionOfDomain{owner.Domain, t.Region}
 			if k := owner.KeyIn(t.Region); k == nil || !k.Set.Equal(set) {
 				// With two wrapping keys for one data key, revoking either would protect nothing.
-				if k != nil && (assigned[at] || e.regionKeyInUse(owner, t.Region)) {
+				if k != nil && (assigned[at] || regionKeyInUse(tx.View, owner, t.Region)) {
 					return invalid("", encryptionField, "disks of encryption set %s already use %s in region %s; "+
 						"name that set there, or another set in %s", home, k.Set, t.Region, row.Location)
 				}
-				e.assignRegionKey(owner, t.Region, set)
+				assignRegionKey(tx, owner, t.Region, set)
 			}
 			assigned[at] = true
 		}
@@ -62,16 +62,16 @@ func (e *entry) applyEncryption(row, old *gallery.ImageVersion) error {
 	return nil
 }
 
-func (e *entry) checkEncryption(row *gallery.ImageVersion, luns []int) error {
+func checkEncryption(view *state.View, row *gallery.ImageVersion, luns []int) error {
 	if row.Ref.Kind == gallery.ArtifactApplication || row.Publishing.ReplicationMode == gallery.ReplicationShallow {
 		return invalid("", encryptionField, "application versions and versions with Shallow replication cannot be encrypted")
 	}
 	seen := map[gallery.DiskEncryption]bool{}
 	for _, d := range row.Encryption {
-		if d.Set.Subscription != row.Ref.Subscription || e.EncryptionSet(d.Set) == nil {
+		if d.Set.Subscription != row.Ref.Subscription || view.EncryptionSet(d.Set) == nil {
 			return invalid("", encryptionField, "no encryption set %s in the version's subscription", d.Set)
 		}
-		if err := e.checkGroup(d.Set.GroupRef); err != nil {
+		if err := checkGroupNotDeleting(view, d.Set.GroupRef); err != nil {
 			return err
 		}
 		disk := gallery.DiskEncryption{Region: d.Region, LUN: d.LUN}
@@ -97,18 +97,18 @@ func encryptionChanged(row, old *gallery.ImageVersion, region gallery.RegionName
 }
 
 // regionKeyInUse reports whether a region holds, or is about to receive, a disk in the domain of owner.
-func (e *entry) regionKeyInUse(owner *gallery.EncryptionSet, region gallery.RegionName) bool {
-	for _, v := range e.EncryptedVersions(owner.Ref.Subscription) {
+func regionKeyInUse(view *state.View, owner *gallery.EncryptionSet, region gallery.RegionName) bool {
+	for _, v := range view.EncryptedVersions(owner.Ref.Subscription) {
 		inDomain := func(d gallery.DiskEncryption) bool { return d.Region == v.Location && d.Set.Equal(owner.Ref) }
 		if _, ok := v.Publishing.Target(region); ok && slices.ContainsFunc(v.Encryption, inDomain) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(e.ReplicasOfRegion(region), func(r *gallery.Replica) bool { return r.Domain == owner.Domain })
+	return slices.ContainsFunc(view.ReplicasOfRegion(region), func(r *gallery.Replica) bool { return r.Domain == owner.Domain })
 }
 
 // assignRegionKey asks a region to wrap the data key of owner with the key of set.
-func (e *entry) assignRegionKey(owner *gallery.EncryptionSet, region gallery.RegionName, set gallery.EncryptionSetRef) {
+func assignRegionKey(tx *state.Tx, owner *gallery.EncryptionSet, region gallery.RegionName, set gallery.EncryptionSetRef) {
 	row := *owner
 	row.Keys = slices.Clone(row.Keys)
 	if row.KeyIn(region) == nil {
@@ -116,31 +116,31 @@ func (e *entry) assignRegionKey(owner *gallery.EncryptionSet, region gallery.Reg
 	}
 	k := row.KeyIn(region)
 	k.Set, k.Error, k.ErrorNode = set, "", ""
-	state.Put(e.Tx, &row)
+	state.Put(tx, &row)
 }
 
 // assignUploadKey gives the region that receives an encrypted upload a copy of the data key.
-func (e *entry) assignUploadKey(domain gallery.Domain, region gallery.RegionName) error {
+func assignUploadKey(tx *state.Tx, domain gallery.Domain, region gallery.RegionName) error {
 	if !domain.Encrypted() {
 		return nil
 	}
-	owner := e.EncryptionSetOfDomain(domain)
+	owner := tx.EncryptionSetOfDomain(domain)
 	if owner == nil {
 		return notFound("encryption set", domain)
 	}
-	if err := e.checkDataKeyExists(owner); err != nil {
+	if err := checkDataKeyExists(tx.View, owner); err != nil {
 		return err
 	}
 	if owner.KeyIn(region) == nil {
-		e.assignRegionKey(owner, region, owner.Ref)
+		assignRegionKey(tx, owner, region, owner.Ref)
 	}
 	return nil
 }
 
 // dataKeyRegions returns the regions of the cluster that hold the data key of a set.
-func (e *entry) dataKeyRegions(set *gallery.EncryptionSet) (regions []gallery.RegionName) {
+func dataKeyRegions(view *state.View, set *gallery.EncryptionSet) (regions []gallery.RegionName) {
 	for _, k := range set.Keys {
-		if k.Wrapped.Ciphertext != "" && e.Region(k.Region) != nil {
+		if k.Wrapped.Ciphertext != "" && view.Region(k.Region) != nil {
 			regions = append(regions, k.Region)
 		}
 	}
@@ -148,8 +148,8 @@ func (e *entry) dataKeyRegions(set *gallery.EncryptionSet) (regions []gallery.Re
 }
 
 // checkDataKeyExists fails if the data key of a set was lost with a region.
-func (e *entry) checkDataKeyExists(set *gallery.EncryptionSet) error {
-	if !set.Fingerprint.IsZero() && len(e.dataKeyRegions(set)) == 0 {
+func checkDataKeyExists(view *state.View, set *gallery.EncryptionSet) error {
+	if !set.Fingerprint.IsZero() && len(dataKeyRegions(view, set)) == 0 {
 		return fail(gallery.ErrNotAllowed, set.Ref.String(),
 			"every region that held the data key of this encryption set was removed; create a new set")
 	}

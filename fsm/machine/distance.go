@@ -28,10 +28,10 @@ func distanceRemove(e *entry, c *command.DistanceRemove) (*none, error) {
 }
 
 // dropDistances takes away what was said of a region that is no more.
-func (e *entry) dropDistances(r gallery.RegionName) {
-	for _, d := range e.Distances() {
+func dropDistances(tx *state.Tx, r gallery.RegionName) {
+	for _, d := range tx.Distances() {
 		if d.Pair.A == r || d.Pair.B == r {
-			state.Delete(e.Tx, d)
+			state.Delete(tx, d)
 		}
 	}
 }

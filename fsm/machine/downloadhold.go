@@ -6,7 +6,7 @@ import (
 )
 
 func downloadHold(e *entry, c *command.DownloadHold) (*none, error) {
-	return nil, e.changeCluster(func(row *gallery.Cluster) error {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
 		row.DownloadsHeld = c.Held
 		return nil
 	})

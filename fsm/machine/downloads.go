@@ -28,8 +28,8 @@ func downloadReport(e *entry, c *command.DownloadReport) (*none, error) {
 }
 
 // dropDownloads forgets the use of a version that is gone, unless it can still be restored.
-func (e *entry) dropDownloads(ref gallery.VersionRef) {
-	if row := e.Downloads(ref); !row.Last.IsZero() && e.DeletedVersion(ref) == nil {
-		state.Delete(e.Tx, &row)
+func dropDownloads(tx *state.Tx, ref gallery.VersionRef) {
+	if row := tx.Downloads(ref); !row.Last.IsZero() && tx.DeletedVersion(ref) == nil {
+		state.Delete(tx, &row)
 	}
 }

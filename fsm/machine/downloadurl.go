@@ -57,20 +57,20 @@ func downloadURLRevoke(e *entry, c *command.DownloadURLRevoke) (*none, error) {
 
 // revokeConsumerURLs deletes the URLs of removed recipients, so that sharing again does not revive them.
 // A URL does not record which recipient gave its creator access, so the creator's tenant decides.
-func (e *entry) revokeConsumerURLs(old *gallery.Gallery, sharing gallery.Sharing) {
+func revokeConsumerURLs(tx *state.Tx, old *gallery.Gallery, sharing gallery.Sharing) {
 	affected := slices.Clone(old.Sharing.Tenants)
 	for _, id := range old.Sharing.Subscriptions {
-		if sub := e.Subscription(id); sub != nil && !slices.Contains(sharing.Subscriptions, id) {
+		if sub := tx.Subscription(id); sub != nil && !slices.Contains(sharing.Subscriptions, id) {
 			affected = append(affected, sub.Tenant)
 		}
 	}
 	affected = slices.DeleteFunc(affected, func(id gallery.TenantID) bool { return slices.Contains(sharing.Tenants, id) })
 	unshared := !sharing.Public && len(sharing.Subscriptions)+len(sharing.Tenants) == 0
-	for _, u := range e.DownloadURLsOfGallery(old.Ref) {
+	for _, u := range tx.DownloadURLsOfGallery(old.Ref) {
 		_, consumer := gallery.ParseSharedName(strings.TrimPrefix(u.Path, "/v1/galleries/"))
-		creator := e.View.Principal(u.Principal)
+		creator := tx.Principal(u.Principal)
 		if consumer && (unshared || creator != nil && slices.Contains(affected, creator.Tenant)) {
-			state.Delete(e.Tx, u)
+			state.Delete(tx, u)
 		}
 	}
 }

@@ -16,10 +16,10 @@ func encryptionSetPut(e *entry, c *command.EncryptionSetPut) (*gallery.Encryptio
 	row := gallery.EncryptionSet{Ref: in.Ref, Domain: in.Domain, Location: in.Location}
 	if old := e.EncryptionSet(in.Ref); old != nil {
 		row = *old
-	} else if err := e.newEncryptionSet(&row); err != nil {
-		return nil, named(err, name)
+	} else if err := prepareNewEncryptionSet(e, &row); err != nil {
+		return nil, withResource(err, name)
 	}
-	if err := check(c.If, name, row.ETag); err != nil {
+	if err := checkPrecondition(c.If, name, row.ETag); err != nil {
 		return nil, err
 	}
 	if in.Location != row.Location {
@@ -32,15 +32,15 @@ func encryptionSetPut(e *entry, c *command.EncryptionSetPut) (*gallery.Encryptio
 	}
 	state.Put(e.Tx, &row)
 	if rotated {
-		e.editKeysWrappedBy(row.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
+		editKeysWrappedBy(e.Tx, row.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
 			k.Error, k.ErrorNode, k.Unreadable = "", "", false
-			return k.Wrapped.Ciphertext != "" || k.Region == owner.Location || e.regionKeyInUse(owner, k.Region)
+			return k.Wrapped.Ciphertext != "" || k.Region == owner.Location || regionKeyInUse(e.View, owner, k.Region)
 		})
 	}
 	return e.EncryptionSet(row.Ref), nil
 }
 
-func (e *entry) newEncryptionSet(row *gallery.EncryptionSet) error {
+func prepareNewEncryptionSet(e *entry, row *gallery.EncryptionSet) error {
 	switch sub := e.Subscription(row.Ref.Subscription); {
 	case sub == nil:
 		return notFound("subscription", row.Ref.Subscription)
@@ -51,7 +51,7 @@ func (e *entry) newEncryptionSet(row *gallery.EncryptionSet) error {
 	case len(e.EncryptionSets(sub.ID)) >= gallery.MaxEncryptionSets:
 		return fail(gallery.ErrQuota, "", "a subscription can have at most %d encryption sets", gallery.MaxEncryptionSets)
 	}
-	group, err := e.needGroup(row.Ref.GroupRef, row.Location, row.Ref.String())
+	group, err := ensureGroup(e, row.Ref.GroupRef, row.Location, row.Ref.String())
 	if err != nil {
 		return err
 	}
@@ -61,8 +61,8 @@ func (e *entry) newEncryptionSet(row *gallery.EncryptionSet) error {
 }
 
 // editKeysWrappedBy calls edit for every copy of a data key that a set wraps, and drops those for which it returns false.
-func (e *entry) editKeysWrappedBy(ref gallery.EncryptionSetRef, edit func(*gallery.EncryptionSet, *gallery.RegionKey) bool) {
-	for _, owner := range e.EncryptionSets(ref.Subscription) {
+func editKeysWrappedBy(tx *state.Tx, ref gallery.EncryptionSetRef, edit func(*gallery.EncryptionSet, *gallery.RegionKey) bool) {
+	for _, owner := range tx.EncryptionSets(ref.Subscription) {
 		row := *owner
 		row.Keys = nil
 		for _, k := range owner.Keys {
@@ -71,7 +71,7 @@ func (e *entry) editKeysWrappedBy(ref gallery.EncryptionSetRef, edit func(*galle
 			}
 		}
 		if !slices.Equal(row.Keys, owner.Keys) {
-			state.Put(e.Tx, &row)
+			state.Put(tx, &row)
 		}
 	}
 }
@@ -81,95 +81,95 @@ func encryptionSetDelete(e *entry, c *command.EncryptionSetDelete) (*none, error
 	if row == nil {
 		return nil, notFound("encryption set", c.Ref)
 	}
-	if err := check(c.If, c.Ref.String(), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, c.Ref.String(), row.ETag); err != nil {
 		return nil, err
 	}
-	if err := e.encryptionSetUnused(row, ""); err != nil {
+	if err := checkEncryptionSetUnused(e.View, row, ""); err != nil {
 		return nil, err
 	}
-	e.removeEncryptionSet(row)
+	removeEncryptionSet(e.Tx, row)
 	return nil, nil
 }
 
-// encryptionSetUnused fails if a version or image outside the given resource group uses the set.
-func (e *entry) encryptionSetUnused(set *gallery.EncryptionSet, except gallery.GroupName) error {
+// checkEncryptionSetUnused fails if a version or image outside the given resource group uses the set.
+func checkEncryptionSetUnused(view *state.View, set *gallery.EncryptionSet, except gallery.GroupName) error {
 	names := func(d gallery.DiskEncryption) bool { return d.Set.Equal(set.Ref) }
-	for _, v := range e.EncryptedVersions(set.Ref.Subscription) {
+	for _, v := range view.EncryptedVersions(set.Ref.Subscription) {
 		if !strings.EqualFold(v.ResourceGroup, string(except)) && slices.ContainsFunc(v.Encryption, names) {
 			return fail(gallery.ErrInUse, set.Ref.String(), "version %s uses the encryption set; delete it first, and purge it if it is soft-deleted", v.Ref)
 		}
 	}
-	return e.notDefaultSet(set.Ref, except)
+	return checkNotDefaultSet(view, set.Ref, except)
 }
 
-// groupEncryptionSetsUnused fails if deleting a resource group would destroy the key of a version in another one.
-func (e *entry) groupEncryptionSetsUnused(group gallery.GroupRef) error {
-	for _, set := range e.EncryptionSetsOfGroup(group) {
-		if err := e.encryptionSetUnused(set, group.Group); err != nil {
+// checkGroupEncryptionSetsUnused fails if deleting a resource group would destroy the key of a version in another one.
+func checkGroupEncryptionSetsUnused(view *state.View, group gallery.GroupRef) error {
+	for _, set := range view.EncryptionSetsOfGroup(group) {
+		if err := checkEncryptionSetUnused(view, set, group.Group); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (e *entry) sweepEncryptionSets(group gallery.GroupRef, out *command.GroupDeleted) bool {
-	for _, set := range e.EncryptionSetsOfGroup(group) {
-		if !spent(out) {
+func sweepEncryptionSets(tx *state.Tx, group gallery.GroupRef, out *command.GroupDeleted) bool {
+	for _, set := range tx.EncryptionSetsOfGroup(group) {
+		if !countDeletion(out) {
 			return false
 		}
-		e.removeEncryptionSet(e.EncryptionSet(set.Ref)) // removing one set can change the next
+		removeEncryptionSet(tx, tx.EncryptionSet(set.Ref)) // removing one set can change the next
 	}
 	return true
 }
 
-func (e *entry) removeEncryptionSet(set *gallery.EncryptionSet) {
-	for _, u := range e.Uploads() {
+func removeEncryptionSet(tx *state.Tx, set *gallery.EncryptionSet) {
+	for _, u := range tx.Uploads() {
 		if u.Domain == set.Domain && u.State == gallery.UploadOpen {
-			e.abandon(u)
+			abandonUpload(tx, u)
 		} else if u.Domain == set.Domain && u.Disk != "" {
-			e.release(u.Disk)
+			releaseDisk(tx, u.Disk)
 		}
 	}
-	state.Delete(e.Tx, set)
-	e.dropGrants(set.Ref.Scope())
+	state.Delete(tx, set)
+	dropAssignments(tx, set.Ref.Scope())
 	// A copy of another set's data key that is still needed goes back to that set's own key.
-	e.editKeysWrappedBy(set.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
+	editKeysWrappedBy(tx, set.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
 		k.Set = owner.Ref
-		return k.Region == owner.Location || e.Region(owner.Location) == nil ||
-			owner.KeyIn(owner.Location).Wrapped.Ciphertext == "" || e.regionKeyInUse(owner, k.Region)
+		return k.Region == owner.Location || tx.Region(owner.Location) == nil ||
+			owner.KeyIn(owner.Location).Wrapped.Ciphertext == "" || regionKeyInUse(tx.View, owner, k.Region)
 	})
 }
 
 // onlyDataKeyIn reports whether removing a region would leave no usable copy of a set's data key.
-func (e *entry) onlyDataKeyIn(set *gallery.EncryptionSet, region gallery.RegionName) bool {
-	regions := e.dataKeyRegions(set)
+func onlyDataKeyIn(view *state.View, set *gallery.EncryptionSet, region gallery.RegionName) bool {
+	regions := dataKeyRegions(view, set)
 	usableElsewhere := func(other gallery.RegionName) bool {
-		return other != region && (!e.knows(feature.KeyHealth) || !set.KeyIn(other).Unreadable && len(e.Nodes(other)) > 0)
+		return other != region && (!knows(view, feature.KeyHealth) || !set.KeyIn(other).Unreadable && len(view.Nodes(other)) > 0)
 	}
 	return slices.Contains(regions, region) && !slices.ContainsFunc(regions, usableElsewhere)
 }
 
 // dropRegionKeys forgets a removed region's copies of the data keys, so that a new region with its name does not need
 // its key. The last working copy stays.
-func (e *entry) dropRegionKeys(region gallery.RegionName) {
+func dropRegionKeys(tx *state.Tx, region gallery.RegionName) {
 	worksElsewhere := func(k gallery.RegionKey) bool {
-		return k.Region != region && k.Wrapped.Ciphertext != "" && k.Error == "" && e.Region(k.Region) != nil
+		return k.Region != region && k.Wrapped.Ciphertext != "" && k.Error == "" && tx.Region(k.Region) != nil
 	}
-	for _, owner := range e.EncryptionSets("") {
+	for _, owner := range tx.EncryptionSets("") {
 		if owner.KeyIn(region) == nil || !slices.ContainsFunc(owner.Keys, worksElsewhere) {
 			continue
 		}
 		row := *owner
 		row.Keys = slices.DeleteFunc(slices.Clone(owner.Keys), func(k gallery.RegionKey) bool { return k.Region == region })
-		if region == owner.Location || e.regionKeyInUse(owner, region) { // soft-deleted versions keep their targets
+		if region == owner.Location || regionKeyInUse(tx.View, owner, region) { // soft-deleted versions keep their targets
 			row.Keys = append(row.Keys, gallery.RegionKey{Region: region, Set: owner.KeyIn(region).Set})
 		}
-		state.Put(e.Tx, &row)
+		state.Put(tx, &row)
 	}
 }
 
 func dataKeyReport(e *entry, c *command.DataKeyReport) (*none, error) {
-	if err := e.nodeIn(c.Node, c.Region); err != nil {
+	if err := checkNodeInRegion(e.View, c.Node, c.Region); err != nil {
 		return nil, err
 	}
 	owner := e.EncryptionSetOfDomain(c.Domain)

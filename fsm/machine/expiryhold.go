@@ -13,10 +13,12 @@ import (
 const clockTolerance = 30 * time.Second
 
 // expiryHeld reports whether apply must not delete anything by age or policy.
-func (e *entry) expiryHeld() bool { return e.knows(feature.ExpiryHold) && e.ExpiryHold() != nil }
+func expiryHeld(view *state.View) bool {
+	return knows(view, feature.ExpiryHold) && view.ExpiryHold() != nil
+}
 
 func expiryHold(e *entry, c *command.ExpiryHold) (*none, error) {
-	return nil, e.changeCluster(func(row *gallery.Cluster) error {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
 		if row.ExpiryHold == nil {
 			row.ExpiryHold = &gallery.ExpiryHold{Reason: c.Reason, Detail: c.Detail, Since: e.Now()}
 		}
@@ -25,14 +27,14 @@ func expiryHold(e *entry, c *command.ExpiryHold) (*none, error) {
 }
 
 func expiryResume(e *entry, c *command.ExpiryResume) (*none, error) {
-	return nil, e.changeCluster(func(row *gallery.Cluster) error {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
 		row.ExpiryHold = nil
 		switch ahead := e.Now().Sub(c.Time); {
 		case ahead < 0:
 			e.SetTime(c.Time)
 		case ahead > clockTolerance:
 			e.SetTime(c.Time)
-			rewind{entry: e, by: ahead}.all()
+			rewind{Tx: e.Tx, by: ahead}.all()
 			if row.Recovered.After(e.Now()) {
 				row.Recovered = e.Now()
 			}

@@ -19,8 +19,8 @@ func notFound(what string, id any) error {
 	return fail(gallery.ErrNotFound, fmt.Sprint(id), "no such %s", what)
 }
 
-// check compares a precondition with a resource: its etag, 0 where it does not exist.
-func check(p command.Precondition, resource string, etag uint64) error {
+// checkPrecondition compares a precondition with a resource: its etag, 0 where it does not exist.
+func checkPrecondition(p command.Precondition, resource string, etag uint64) error {
 	switch {
 	case p.Absent && etag != 0:
 		return fail(gallery.ErrPrecondition, resource, "it exists already")
@@ -33,8 +33,8 @@ func check(p command.Precondition, resource string, etag uint64) error {
 	return nil
 }
 
-// named returns an error about a resource that came without one.
-func named(err error, resource string) error {
+// withResource returns an error about a resource that came without one.
+func withResource(err error, resource string) error {
 	if e, ok := err.(*gallery.Error); ok && e.Resource == "" {
 		c := *e
 		c.Resource = resource

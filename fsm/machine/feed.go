@@ -39,8 +39,8 @@ func feedCreate(e *entry, c *command.FeedCreate) (*gallery.Feed, error) {
 }
 
 // feedOf also compares the gallery, because that is what the command was authorized and admitted for.
-func (e *entry) feedOf(ref gallery.GalleryRef, name string) (*gallery.Feed, error) {
-	row := e.Feed(e.FeedAddress(ref.Subscription, name))
+func feedOf(view *state.View, ref gallery.GalleryRef, name string) (*gallery.Feed, error) {
+	row := view.Feed(view.FeedAddress(ref.Subscription, name))
 	if row == nil || row.Gallery.Fold() != ref.Fold() {
 		return nil, notFound("feed", name)
 	}
@@ -48,7 +48,7 @@ func (e *entry) feedOf(ref gallery.GalleryRef, name string) (*gallery.Feed, erro
 }
 
 func feedRotate(e *entry, c *command.FeedRotate) (*gallery.Feed, error) {
-	old, err := e.feedOf(c.Gallery, c.Name)
+	old, err := feedOf(e.View, c.Gallery, c.Name)
 	switch {
 	case err != nil:
 		return nil, err
@@ -64,7 +64,7 @@ func feedRotate(e *entry, c *command.FeedRotate) (*gallery.Feed, error) {
 }
 
 func feedDelete(e *entry, c *command.FeedDelete) (*none, error) {
-	row, err := e.feedOf(c.Gallery, c.Name)
+	row, err := feedOf(e.View, c.Gallery, c.Name)
 	if err == nil {
 		state.Delete(e.Tx, row)
 	}
@@ -92,32 +92,32 @@ func feedDigestsReport(e *entry, c *command.FeedDigests) (*none, error) {
 }
 
 // dropFeeds deletes the feeds of a gallery that is deleted.
-func (e *entry) dropFeeds(ref gallery.GalleryRef) {
-	for _, feed := range e.FeedsOfGallery(ref) {
-		state.Delete(e.Tx, feed)
+func dropFeeds(tx *state.Tx, ref gallery.GalleryRef) {
+	for _, feed := range tx.FeedsOfGallery(ref) {
+		state.Delete(tx, feed)
 	}
 }
 
 // dropFromFeeds removes a deleted image from the filters that name it, so that a new image of that name is not published.
 // A feed that loses its last image is deleted, because an empty filter would admit all.
-func (e *entry) dropFromFeeds(ref gallery.ImageRef) {
-	for _, old := range e.FeedsOfGallery(ref.GalleryRef) {
+func dropFromFeeds(tx *state.Tx, ref gallery.ImageRef) {
+	for _, old := range tx.FeedsOfGallery(ref.GalleryRef) {
 		at := slices.Index(old.Images, ref.Image)
 		switch {
 		case at < 0 || ref.Kind != gallery.ArtifactImage:
 		case len(old.Images) == 1:
-			state.Delete(e.Tx, old)
+			state.Delete(tx, old)
 		default:
 			row := *old
 			row.Images = slices.Delete(slices.Clone(old.Images), at, at+1)
-			state.Put(e.Tx, &row)
+			state.Put(tx, &row)
 		}
 	}
 }
 
 // dropFeedDigests deletes the digests of a version, unless it can still be restored.
-func (e *entry) dropFeedDigests(ref gallery.VersionRef) {
-	if row := e.FeedDigests(ref); row != nil && e.DeletedVersion(ref) == nil {
-		state.Delete(e.Tx, row)
+func dropFeedDigests(tx *state.Tx, ref gallery.VersionRef) {
+	if row := tx.FeedDigests(ref); row != nil && tx.DeletedVersion(ref) == nil {
+		state.Delete(tx, row)
 	}
 }

@@ -14,23 +14,23 @@ func galleryPut(e *entry, c *command.GalleryPut) (*gallery.Gallery, error) {
 	row := c.Gallery
 	name := row.Ref.String()
 	old := e.Gallery(row.Ref)
-	if err := check(c.If, name, etagOf(old)); err != nil {
+	if err := checkPrecondition(c.If, name, etagOf(old)); err != nil {
 		return nil, err
 	}
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
-			return nil, named(err, name)
+			return nil, withResource(err, name)
 		}
-		if err := e.checkGroup(old.Group()); err != nil {
+		if err := checkGroupNotDeleting(e.View, old.Group()); err != nil {
 			return nil, err
 		}
 		row.Ref, row.ResourceGroup, row.Created, row.CreatedBy = old.Ref, old.ResourceGroup, old.Created, old.CreatedBy
-		e.noteSoftDeleteOff(&row, old)
+		noteSoftDeleteOff(e, &row, old)
 	} else {
 		if e.Region(row.Location) == nil {
 			return nil, invalid(name, "location", "no region %q in this cluster", row.Location)
 		}
-		if err := e.newGallery(&row); err != nil {
+		if err := prepareNewGallery(e, &row); err != nil {
 			return nil, err
 		}
 		row.Created, row.CreatedBy = e.Now(), e.Principal
@@ -40,8 +40,8 @@ func galleryPut(e *entry, c *command.GalleryPut) (*gallery.Gallery, error) {
 	return &row, nil
 }
 
-// newGallery checks a gallery that is created against its subscription and its resource group.
-func (e *entry) newGallery(row *gallery.Gallery) error {
+// prepareNewGallery checks a gallery that is created against its subscription and its resource group.
+func prepareNewGallery(e *entry, row *gallery.Gallery) error {
 	if !e.knows(feature.Tenancy) {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (e *entry) newGallery(row *gallery.Gallery) error {
 	if s.Tenant != row.Tenant {
 		return invalid(name, "tenant", "must match the subscription's, %s", s.Tenant)
 	}
-	g, err := e.needGroup(row.Group(), row.Location, name)
+	g, err := ensureGroup(e, row.Group(), row.Location, name)
 	if err != nil {
 		return err
 	}
@@ -74,29 +74,29 @@ func galleryDelete(e *entry, c *command.GalleryDelete) (*none, error) {
 	if row == nil {
 		return nil, notFound("gallery", c.Ref)
 	}
-	if err := check(c.If, c.Ref.String(), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, c.Ref.String(), row.ETag); err != nil {
 		return nil, err
 	}
 	if children := e.Images(c.Ref); len(children) > 0 {
-		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", some(children, "image definition", imageName))
+		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", describeList(children, "image definition", imageName))
 	}
 	if children := e.Applications(c.Ref); len(children) > 0 {
-		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", some(children, "application definition", imageName))
+		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", describeList(children, "application definition", imageName))
 	}
-	e.dropFeeds(row.Ref)
-	e.dropGrants(row.Scope())
+	dropFeeds(e.Tx, row.Ref)
+	dropAssignments(e.Tx, row.Scope())
 	state.Delete(e.Tx, row)
 	return nil, nil
 }
 
-// someNamed is how many of many things a message names.
-const someNamed = 5
+// maxNamesInMessage is how many of many things a message names.
+const maxNamesInMessage = 5
 
-// some names the first few of many things: "7 versions: a, b, c, d, e, ...".
-func some[T any](all []T, noun string, name func(T) string) string {
-	names := make([]string, 0, someNamed+1)
+// describeList names the first few of many things: "7 versions: a, b, c, d, e, ...".
+func describeList[T any](all []T, noun string, name func(T) string) string {
+	names := make([]string, 0, maxNamesInMessage+1)
 	for i, x := range all {
-		if i == someNamed {
+		if i == maxNamesInMessage {
 			names = append(names, "...")
 			break
 		}

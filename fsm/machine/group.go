@@ -15,7 +15,7 @@ func groupPut(e *entry, c *command.GroupPut) (*gallery.ResourceGroup, error) {
 	if old != nil {
 		etag = old.ETag
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
 	if e.Subscription(row.Ref.Subscription) == nil {
@@ -24,14 +24,14 @@ func groupPut(e *entry, c *command.GroupPut) (*gallery.ResourceGroup, error) {
 	row.Deleting, row.Operation = false, ""
 	if old != nil {
 		if old.Deleting {
-			return nil, deleting(old)
+			return nil, groupDeleting(old)
 		}
 		if err := row.CheckUpdate(old); err != nil {
-			return nil, named(err, name)
+			return nil, withResource(err, name)
 		}
 		row.Ref, row.Created, row.CreatedBy = old.Ref, old.Created, old.CreatedBy
 	} else {
-		if err := e.newGroup(&row); err != nil {
+		if err := checkNewGroup(e.View, &row); err != nil {
 			return nil, err
 		}
 		row.Created, row.CreatedBy = e.Now(), e.Principal
@@ -41,29 +41,29 @@ func groupPut(e *entry, c *command.GroupPut) (*gallery.ResourceGroup, error) {
 	return &row, nil
 }
 
-func (e *entry) newGroup(row *gallery.ResourceGroup) error {
+func checkNewGroup(view *state.View, row *gallery.ResourceGroup) error {
 	name := row.Ref.String()
-	if e.Region(row.Location) == nil {
+	if view.Region(row.Location) == nil {
 		return invalid(name, "location", "no region %q in this cluster", row.Location)
 	}
 	return nil
 }
 
-func deleting(g *gallery.ResourceGroup) error {
+func groupDeleting(g *gallery.ResourceGroup) error {
 	return fail(gallery.ErrDeleting, g.Ref.String(), "the resource group is being deleted")
 }
 
-// needGroup checks that something may be put into a resource group. The default one is made on first need.
-func (e *entry) needGroup(ref gallery.GroupRef, at gallery.RegionName, resource string) (*gallery.ResourceGroup, error) {
+// ensureGroup checks that something may be put into a resource group. The default one is made on first need.
+func ensureGroup(e *entry, ref gallery.GroupRef, at gallery.RegionName, resource string) (*gallery.ResourceGroup, error) {
 	if g := e.Group(ref); g != nil && g.Deleting {
-		return nil, deleting(g)
+		return nil, groupDeleting(g)
 	} else if g != nil {
 		return g, nil
 	}
 	if !ref.IsDefault() {
 		return nil, noGroup(ref, resource)
 	}
-	e.makeGroup(ref, at)
+	createGroup(e, ref, at)
 	return e.Group(ref), nil
 }
 
@@ -71,17 +71,17 @@ func noGroup(ref gallery.GroupRef, resource string) error {
 	return &gallery.Error{Kind: gallery.ErrNoGroup, Resource: resource, Field: "resourceGroup", Message: "no resource group " + ref.String()}
 }
 
-// checkGroup refuses to write what lies in a resource group that is being deleted.
-func (e *entry) checkGroup(ref gallery.GroupRef) error {
-	if g := e.Group(ref); g != nil && g.Deleting {
-		return deleting(g)
+// checkGroupNotDeleting refuses to write what lies in a resource group that is being deleted.
+func checkGroupNotDeleting(view *state.View, ref gallery.GroupRef) error {
+	if g := view.Group(ref); g != nil && g.Deleting {
+		return groupDeleting(g)
 	}
 	return nil
 }
 
-func (e *entry) groupEmpty(ref gallery.GroupRef) bool {
-	return len(e.DeploymentsOfGroup(ref)) == 0 &&
-		len(e.GalleriesOfGroup(ref)) == 0 && len(e.Snapshots(ref)) == 0 && len(e.EncryptionSetsOfGroup(ref)) == 0
+func groupEmpty(view *state.View, ref gallery.GroupRef) bool {
+	return len(view.DeploymentsOfGroup(ref)) == 0 &&
+		len(view.GalleriesOfGroup(ref)) == 0 && len(view.Snapshots(ref)) == 0 && len(view.EncryptionSetsOfGroup(ref)) == 0
 }
 
 func groupDelete(e *entry, c *command.GroupDelete) (*command.GroupDeleted, error) {
@@ -89,13 +89,13 @@ func groupDelete(e *entry, c *command.GroupDelete) (*command.GroupDeleted, error
 	if old == nil {
 		return nil, fail(gallery.ErrNoGroup, c.Ref.String(), "no such resource group")
 	}
-	if err := check(c.If, c.Ref.String(), old.ETag); err != nil {
+	if err := checkPrecondition(c.If, c.Ref.String(), old.ETag); err != nil {
 		return nil, err
 	}
-	if err := e.guarded(c.Ref); err != nil {
+	if err := checkGroupDeletable(e.Tx, c.Ref); err != nil {
 		return nil, err
 	}
-	if err := e.groupEncryptionSetsUnused(c.Ref); err != nil {
+	if err := checkGroupEncryptionSetsUnused(e.View, c.Ref); err != nil {
 		return nil, err
 	}
 	row := *old
@@ -107,7 +107,7 @@ func groupDelete(e *entry, c *command.GroupDelete) (*command.GroupDeleted, error
 		row.Operation = id
 	}
 	state.Put(e.Tx, &row)
-	return e.sweep(&row), nil
+	return sweepGroup(e, &row), nil
 }
 
 func groupSweep(e *entry, c *command.GroupSweep) (*command.GroupDeleted, error) {
@@ -118,18 +118,18 @@ func groupSweep(e *entry, c *command.GroupSweep) (*command.GroupDeleted, error) 
 	if !row.Deleting {
 		return nil, fail(gallery.ErrConflict, c.Ref.String(), "the resource group is not being deleted")
 	}
-	return e.sweep(row), nil
+	return sweepGroup(e, row), nil
 }
 
-// guarded refuses a deletion that would take a version which is guarded until its end of life.
-func (e *entry) guarded(ref gallery.GroupRef) error {
-	for _, g := range e.GalleriesOfGroup(ref) {
-		for _, i := range e.Artifacts(g.Ref) {
-			if err := e.checkNothingToRetain(i.Ref); err != nil {
+// checkGroupDeletable refuses a deletion that would take a version which is guarded until its end of life.
+func checkGroupDeletable(tx *state.Tx, ref gallery.GroupRef) error {
+	for _, g := range tx.GalleriesOfGroup(ref) {
+		for _, i := range tx.Artifacts(g.Ref) {
+			if err := checkNothingToRetain(tx.View, i.Ref); err != nil {
 				return err
 			}
-			for _, v := range e.Versions(i.Ref) {
-				if err := e.mayDelete(v); err != nil {
+			for _, v := range tx.Versions(i.Ref) {
+				if err := checkVersionDeletable(tx, v); err != nil {
 					return err
 				}
 			}
@@ -138,22 +138,22 @@ func (e *entry) guarded(ref gallery.GroupRef) error {
 	return nil
 }
 
-// sweep takes what one command may out of a resource group and, once it is empty, the group itself.
-func (e *entry) sweep(g *gallery.ResourceGroup) *command.GroupDeleted {
+// sweepGroup takes what one command may out of a resource group and, once it is empty, the group itself.
+func sweepGroup(e *entry, g *gallery.ResourceGroup) *command.GroupDeleted {
 	out := &command.GroupDeleted{}
-	if !e.sweepDeployments(g.Ref, out) ||
-		!e.sweepGalleries(g.Ref, out) || !e.sweepSnapshots(g.Ref, out) || !e.sweepEncryptionSets(g.Ref, out) {
+	if !sweepDeployments(e.Tx, g.Ref, out) ||
+		!sweepGalleries(e, g.Ref, out) || !sweepSnapshots(e.Tx, g.Ref, out) || !sweepEncryptionSets(e.Tx, g.Ref, out) {
 		out.More = true
 		return out
 	}
-	e.dropGrants(g.Ref.Scope())
+	dropAssignments(e.Tx, g.Ref.Scope())
 	state.Delete(e.Tx, g)
-	e.endGroup(g.Ref)
+	succeedGroupOperations(e.Tx, g.Ref)
 	return out
 }
 
-// spent counts one row that goes; false says that the command has no room for it.
-func spent(out *command.GroupDeleted) bool {
+// countDeletion counts one row that goes; false says that the command has no room for it.
+func countDeletion(out *command.GroupDeleted) bool {
 	if out.Count == command.MaxGroupSweep {
 		return false
 	}
@@ -161,46 +161,46 @@ func spent(out *command.GroupDeleted) bool {
 	return true
 }
 
-func (e *entry) sweepGalleries(ref gallery.GroupRef, out *command.GroupDeleted) bool {
+func sweepGalleries(e *entry, ref gallery.GroupRef, out *command.GroupDeleted) bool {
 	for _, g := range e.GalleriesOfGroup(ref) {
 		for _, i := range e.Artifacts(g.Ref) {
 			for _, v := range e.Versions(i.Ref) {
-				if !spent(out) {
+				if !countDeletion(out) {
 					return false
 				}
-				e.removeVersion(v, false)
+				removeVersion(e, v, false)
 			}
 			for _, d := range e.DeletedVersionsOfImage(i.Ref) {
-				if !spent(out) {
+				if !countDeletion(out) {
 					return false
 				}
-				e.purgeWithParent(d, e.Group(ref).UpdatedBy, "its resource group was deleted")
+				purgeWithParent(e, d, e.Group(ref).UpdatedBy, "its resource group was deleted")
 			}
-			if !spent(out) {
+			if !countDeletion(out) {
 				return false
 			}
-			e.dropFromFeeds(i.Ref)
-			e.dropChannels(i.Ref)
-			e.dropMirror(i.Ref)
-			e.dropGrants(i.Scope())
+			dropFromFeeds(e.Tx, i.Ref)
+			dropChannels(e.Tx, i.Ref)
+			dropMirror(e.Tx, i.Ref)
+			dropAssignments(e.Tx, i.Scope())
 			state.Delete(e.Tx, i)
 		}
-		if !spent(out) {
+		if !countDeletion(out) {
 			return false
 		}
-		e.dropFeeds(g.Ref)
-		e.dropGrants(g.Scope())
+		dropFeeds(e.Tx, g.Ref)
+		dropAssignments(e.Tx, g.Scope())
 		state.Delete(e.Tx, g)
 	}
 	return true
 }
 
-func (e *entry) sweepSnapshots(ref gallery.GroupRef, out *command.GroupDeleted) bool {
-	for _, s := range e.Snapshots(ref) {
-		if !spent(out) {
+func sweepSnapshots(tx *state.Tx, ref gallery.GroupRef, out *command.GroupDeleted) bool {
+	for _, s := range tx.Snapshots(ref) {
+		if !countDeletion(out) {
 			return false
 		}
-		e.removeSnapshot(s)
+		removeSnapshot(tx, s)
 	}
 	return true
 }

@@ -1,23 +1,6 @@
 package machine
 
-import (
-	"loggia/fsm/command"
-	"loggia/fsm/state"
-	"loggia/gallery"
-)
-
-// entry is one entry being applied: the writing of its rows and its header.
-type entry struct {
-	*state.Tx
-	command.Header
-	started     *gallery.Operation // that the header asks for; handlers may let it wait
-	action      *command.Action    // target and verb of a user command; nil for other kinds
-	lateRefusal error              // an exceeded quota under cluster versions before 10; see admit
-
-	event       *gallery.Event // of a user command, for the activity log
-	segmentFull bool
-	archive     Archive
-}
+import "loggia/fsm/command"
 
 type handler func(*entry, command.Command) (any, error)
 

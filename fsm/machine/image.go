@@ -13,7 +13,7 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 	if g == nil {
 		return nil, notFound("gallery", row.Ref.GalleryRef)
 	}
-	if err := e.checkGroup(g.Group()); err != nil {
+	if err := checkGroupNotDeleting(e.View, g.Group()); err != nil {
 		return nil, err
 	}
 	old := e.Image(row.Ref)
@@ -21,17 +21,17 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 	if old != nil {
 		etag = old.ETag
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
 	row.Ref.GalleryRef, row.ResourceGroup = g.Ref, g.ResourceGroup
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
-			return nil, named(err, name)
+			return nil, withResource(err, name)
 		}
 		row.Ref, row.Created, row.CreatedBy = old.Ref, old.Created, old.CreatedBy
 	} else {
-		if err := e.newImage(&row); err != nil {
+		if err := checkNewImage(e, &row); err != nil {
 			return nil, err
 		}
 		row.Created, row.CreatedBy = e.Now(), e.Principal
@@ -39,37 +39,37 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 	if !row.EndOfLife.IsZero() && !row.EndOfLife.After(e.Now()) && (old == nil || !row.EndOfLife.Equal(old.EndOfLife)) {
 		return nil, invalid(name, "properties.endOfLifeDate", "must be in the future")
 	}
-	if err := e.checkDefaults(&row, old); err != nil {
+	if err := checkDefaults(e.View, &row, old); err != nil {
 		return nil, err
 	}
 	row.EndOfLife = row.EndOfLife.UTC()
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, &row)
 	if old != nil {
-		if err := e.recheckSignatures(row.Ref, old.Wire, row.Wire); err != nil {
+		if err := recheckSignatures(e, row.Ref, old.Wire, row.Wire); err != nil {
 			return nil, err
 		}
 	}
 	return &row, nil
 }
 
-// newImage checks what only counts when an image definition is created.
-func (e *entry) newImage(row *gallery.Image) error {
+// checkNewImage checks what only counts when an image definition is created.
+func checkNewImage(e *entry, row *gallery.Image) error {
 	name := row.Ref.String()
 	if e.Region(row.Location) == nil {
 		return invalid(name, "location", "no region %q in this cluster", row.Location)
 	}
 	if row.Ref.Kind == gallery.ArtifactImage {
-		if err := e.freeIdentifier(row); err != nil {
+		if err := checkIdentifierUnused(e.View, row); err != nil {
 			return err
 		}
 	}
 	return e.lateRefusal
 }
 
-// freeIdentifier checks that no other image definition of the gallery has the identifier.
-func (e *entry) freeIdentifier(row *gallery.Image) error {
-	if twin := e.ImageByIdentifier(row.Ref.GalleryRef, row.Identifier); twin != nil {
+// checkIdentifierUnused checks that no other image definition of the gallery has the identifier.
+func checkIdentifierUnused(view *state.View, row *gallery.Image) error {
+	if twin := view.ImageByIdentifier(row.Ref.GalleryRef, row.Identifier); twin != nil {
 		return &gallery.Error{Kind: gallery.ErrConflict, Resource: row.Ref.String(), Field: "properties.identifier",
 			Message: "publisher, offer and sku must be unique in a gallery and are already used by " + twin.Ref.String()}
 	}
@@ -79,30 +79,30 @@ func (e *entry) freeIdentifier(row *gallery.Image) error {
 func imageDelete(e *entry, c *command.ImageDelete) (*none, error) {
 	row := e.Image(c.Ref)
 	if row == nil {
-		return nil, notFound(definition(c.Ref), c.Ref)
+		return nil, notFound(definitionNoun(c.Ref), c.Ref)
 	}
-	if err := check(c.If, c.Ref.String(), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, c.Ref.String(), row.ETag); err != nil {
 		return nil, err
 	}
 	if children := e.Versions(c.Ref); len(children) > 0 {
-		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", some(children, "version", versionName))
+		return nil, fail(gallery.ErrInUse, c.Ref.String(), "it has %s", describeList(children, "version", versionName))
 	}
-	if err := e.checkNothingToRetain(c.Ref); err != nil {
+	if err := checkNothingToRetain(e.View, c.Ref); err != nil {
 		return nil, err
 	}
 	for _, d := range e.DeletedVersionsOfImage(c.Ref) {
-		e.purgeWithParent(d, e.Principal, "its definition was deleted")
+		purgeWithParent(e, d, e.Principal, "its definition was deleted")
 	}
-	e.dropFromFeeds(row.Ref)
-	e.dropChannels(row.Ref)
-	e.dropMirror(row.Ref)
-	e.dropGrants(row.Scope())
+	dropFromFeeds(e.Tx, row.Ref)
+	dropChannels(e.Tx, row.Ref)
+	dropMirror(e.Tx, row.Ref)
+	dropAssignments(e.Tx, row.Scope())
 	state.Delete(e.Tx, row)
 	return nil, nil
 }
 
-// definition says what a ref names.
-func definition(r gallery.ImageRef) string {
+// definitionNoun says what a ref names.
+func definitionNoun(r gallery.ImageRef) string {
 	if r.Kind == gallery.ArtifactApplication {
 		return "application definition"
 	}

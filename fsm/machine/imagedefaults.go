@@ -5,20 +5,21 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
 // checkDefaults checks that the new defaults of an image could be used by a version.
-func (e *entry) checkDefaults(row, old *gallery.Image) error {
+func checkDefaults(view *state.View, row, old *gallery.Image) error {
 	name := row.Ref.String()
 	for i, t := range row.Defaults.Regions {
 		field := fmt.Sprintf("defaultRegions[%d]", i)
 		switch {
 		case old != nil && slices.Contains(old.Defaults.Regions, t): // a store that was removed since must not block other changes
-		case e.Region(t.Region) == nil:
+		case view.Region(t.Region) == nil:
 			return invalid(name, field+".name", "no region %q in this cluster", t.Region)
 		default:
-			if err := e.checkPlaceable(t); err != nil {
+			if err := checkPlaceable(view, t); err != nil {
 				return invalid(name, field, "%v", err)
 			}
 		}
@@ -27,17 +28,17 @@ func (e *entry) checkDefaults(row, old *gallery.Image) error {
 	if ref == nil {
 		return nil
 	}
-	set := e.EncryptionSet(*ref)
+	set := view.EncryptionSet(*ref)
 	if set == nil {
 		return invalid(name, "defaultEncryptionSet", "no encryption set %s in the image's subscription", ref)
 	}
 	row.Defaults.EncryptionSet = new(set.Ref)
-	return e.checkGroup(set.Ref.GroupRef)
+	return checkGroupNotDeleting(view, set.Ref.GroupRef)
 }
 
-func (e *entry) checkPlaceable(t gallery.DefaultRegion) error {
+func checkPlaceable(view *state.View, t gallery.DefaultRegion) error {
 	profile := gallery.PublishingProfile{TargetRegions: []gallery.TargetRegion{t.Target()}}
-	_, err := gallery.Slots(profile.Targets()[0], e.storesOf(t.Region))
+	_, err := gallery.Slots(profile.Targets()[0], storesOf(view, t.Region))
 	return err
 }
 
@@ -50,10 +51,10 @@ func checkRequiredEncryption(image *gallery.Image, row, old *gallery.ImageVersio
 	return nil
 }
 
-// notDefaultSet fails if the set is the default of an image outside the given resource group.
-func (e *entry) notDefaultSet(set gallery.EncryptionSetRef, except gallery.GroupName) error {
-	for _, g := range e.Galleries(set.Subscription) {
-		for _, image := range e.Images(g.Ref) {
+// checkNotDefaultSet fails if the set is the default of an image outside the given resource group.
+func checkNotDefaultSet(view *state.View, set gallery.EncryptionSetRef, except gallery.GroupName) error {
+	for _, g := range view.Galleries(set.Subscription) {
+		for _, image := range view.Images(g.Ref) {
 			if image.Defaults.UsesSet(set) && !strings.EqualFold(image.ResourceGroup, string(except)) {
 				return fail(gallery.ErrInUse, set.String(), "it is the default encryption set of image %s; "+
 					"change that with loggia image update --default-encryption-set", image.Ref)
@@ -64,7 +65,7 @@ func (e *entry) notDefaultSet(set gallery.EncryptionSetRef, except gallery.Group
 }
 
 // replaceDefaultRegion removes a region from the defaults of all images, and adds the region to, if that is not empty.
-func (e *entry) replaceDefaultRegion(from, to gallery.RegionName) {
+func replaceDefaultRegion(e *entry, from, to gallery.RegionName) {
 	for _, g := range e.Galleries("") {
 		rewrite(e.Tx, e.Images(g.Ref), func(image *gallery.Image) bool {
 			index := func(name gallery.RegionName) int {
@@ -77,7 +78,7 @@ func (e *entry) replaceDefaultRegion(from, to gallery.RegionName) {
 			regions := slices.Clone(image.Defaults.Regions)
 			if regions[at].Region = to; to == "" || index(to) >= 0 {
 				regions = slices.Delete(regions, at, at+1)
-			} else if e.checkPlaceable(regions[at]) != nil {
+			} else if checkPlaceable(e.View, regions[at]) != nil {
 				regions[at] = gallery.DefaultRegion{Region: to}
 			}
 			image.Defaults.Regions = regions

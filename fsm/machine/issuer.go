@@ -17,17 +17,17 @@ func issuerPut(e *entry, c *command.IssuerPut) (*gallery.Issuer, error) {
 	if old != nil {
 		etag = old.ETag
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
 	row.Created = e.Now()
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
-			return nil, named(err, name)
+			return nil, withResource(err, name)
 		}
 		row.Created = old.Created
 	}
-	if err := e.fitIssuer(&row); err != nil {
+	if err := checkIssuer(e.View, &row); err != nil {
 		return nil, err
 	}
 	row.ETag, row.Updated = e.Index(), e.Now()
@@ -35,12 +35,12 @@ func issuerPut(e *entry, c *command.IssuerPut) (*gallery.Issuer, error) {
 	return &row, nil
 }
 
-func (e *entry) fitIssuer(row *gallery.Issuer) error {
+func checkIssuer(view *state.View, row *gallery.Issuer) error {
 	name := string(row.ID)
-	if e.Tenant(row.Tenant) == nil {
+	if view.Tenant(row.Tenant) == nil {
 		return invalid(name, "tenant", "no tenant %s", row.Tenant)
 	}
-	for _, o := range e.Issuers() {
+	for _, o := range view.Issuers() {
 		if o.ID == row.ID {
 			continue
 		}
@@ -59,7 +59,7 @@ func issuerDelete(e *entry, c *command.IssuerDelete) (*none, error) {
 	if row == nil {
 		return nil, notFound("issuer", c.ID)
 	}
-	if err := check(c.If, string(c.ID), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, string(c.ID), row.ETag); err != nil {
 		return nil, err
 	}
 	state.Delete(e.Tx, row)

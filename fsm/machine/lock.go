@@ -10,25 +10,26 @@ import (
 )
 
 // refuseLocked is the admission rule of management locks.
-func refuseLocked(e *entry, c command.Command) error {
+func refuseLocked(view *state.View, c command.UserCommand) error {
 	if _, exempt := c.(command.LockExempt); exempt {
 		return nil
 	}
-	return e.checkLocks(e.action.ID, e.action.Verb == command.VerbDelete || c.Kind() == command.KindVersionPurge)
+	action := c.Action(view)
+	return checkLocks(view, action.ID, action.Verb == command.VerbDelete || c.Kind() == command.KindVersionPurge)
 }
 
-func (e *entry) checkLocks(id string, deleting bool) error {
-	locks := e.BlockingLocks(id, deleting)
+func checkLocks(view *state.View, id string, deleting bool) error {
+	locks := view.BlockingLocks(id, deleting)
 	if len(locks) == 0 {
 		return nil
 	}
 	return fail(gallery.ErrLocked, "", "the operation is blocked by %s; remove the lock and try again",
-		some(locks, "lock", func(l *gallery.Lock) string { return fmt.Sprintf("%q (%s) on %s", l.Name, l.Level, l.Scope) }))
+		describeList(locks, "lock", func(l *gallery.Lock) string { return fmt.Sprintf("%q (%s) on %s", l.Name, l.Level, l.Scope) }))
 }
 
 func lockPut(e *entry, c *command.LockPut) (*gallery.Lock, error) {
 	row := c.Lock
-	if row.Scope = e.lockableScope(row.Scope); !strings.EqualFold(row.Scope, c.Lock.Scope) || row.Scope == "" {
+	if row.Scope = lockableScope(e.View, row.Scope); !strings.EqualFold(row.Scope, c.Lock.Scope) || row.Scope == "" {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: c.Lock.Scope, Field: "scope",
 			Message: "a lock needs an existing subscription, resource group, gallery, definition, version or snapshot"}
 	}
@@ -38,7 +39,7 @@ func lockPut(e *entry, c *command.LockPut) (*gallery.Lock, error) {
 	} else if len(e.LocksAt(row.Scope)) >= gallery.MaxLocksPerScope {
 		return nil, fail(gallery.ErrQuota, row.Scope, "a scope has at most %d locks", gallery.MaxLocksPerScope)
 	}
-	if err := check(c.If, row.Name, row.ETag); err != nil {
+	if err := checkPrecondition(c.If, row.Name, row.ETag); err != nil {
 		return nil, err
 	}
 	row.ETag = e.Index()
@@ -48,20 +49,20 @@ func lockPut(e *entry, c *command.LockPut) (*gallery.Lock, error) {
 
 // lockableScope looks up a resource by the names in a scope and returns its id, or "". The caller compares that with the
 // scope, which checks the fixed segments and the resource group.
-func (e *entry) lockableScope(scope string) string {
+func lockableScope(view *state.View, scope string) string {
 	switch n := parseScope(scope); {
-	case n.depth == 2 && e.Subscription(n.group.Subscription) != nil:
+	case n.depth == 2 && view.Subscription(n.group.Subscription) != nil:
 		return n.group.Subscription.Scope()
-	case n.depth == 4 && e.Group(n.group) != nil:
-		return e.Group(n.group).Ref.Scope()
-	case n.depth == 8 && n.collection == "snapshots" && e.Snapshot(n.snapshot) != nil:
-		return e.Snapshot(n.snapshot).Scope()
-	case n.depth == 8 && e.Gallery(n.version.GalleryRef) != nil:
-		return e.Gallery(n.version.GalleryRef).Scope()
-	case n.depth == 10 && e.Image(n.version.ImageRef) != nil:
-		return e.Image(n.version.ImageRef).Scope()
-	case n.depth == 12 && e.Version(n.version) != nil: // a malformed number fails the caller's comparison
-		return e.Version(n.version).Scope()
+	case n.depth == 4 && view.Group(n.group) != nil:
+		return view.Group(n.group).Ref.Scope()
+	case n.depth == 8 && n.collection == "snapshots" && view.Snapshot(n.snapshot) != nil:
+		return view.Snapshot(n.snapshot).Scope()
+	case n.depth == 8 && view.Gallery(n.version.GalleryRef) != nil:
+		return view.Gallery(n.version.GalleryRef).Scope()
+	case n.depth == 10 && view.Image(n.version.ImageRef) != nil:
+		return view.Image(n.version.ImageRef).Scope()
+	case n.depth == 12 && view.Version(n.version) != nil: // a malformed number fails the caller's comparison
+		return view.Version(n.version).Scope()
 	}
 	return ""
 }
@@ -71,7 +72,7 @@ func lockDelete(e *entry, c *command.LockDelete) (*none, error) {
 	if row == nil {
 		return nil, notFound("lock", c.Name)
 	}
-	if err := check(c.If, c.Name, row.ETag); err != nil {
+	if err := checkPrecondition(c.If, c.Name, row.ETag); err != nil {
 		return nil, err
 	}
 	state.Delete(e.Tx, row)

@@ -4,14 +4,15 @@ import (
 	"slices"
 
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
 // fillDataDisks checks the data disks of a new managed image.
-func (e *entry) fillDataDisks(row *gallery.Snapshot) error {
+func fillDataDisks(view *state.View, row *gallery.Snapshot) error {
 	row.DataDisks = slices.Clone(row.DataDisks)
 	for i, data := range row.DataDisks {
-		d := e.Disk(data.Disk)
+		d := view.Disk(data.Disk)
 		if d == nil || d.Domain != row.Domain() || d.Kind != gallery.ContentDisk {
 			return invalid("", "properties.storageProfile.dataDisks", "the source of LUN %d does not exist", data.LUN)
 		}
@@ -21,8 +22,8 @@ func (e *entry) fillDataDisks(row *gallery.Snapshot) error {
 }
 
 // missingDisks returns the disks that have no complete replica in the resource's region.
-func (e *entry) missingDisks(s *gallery.Snapshot) []gallery.VersionDisk {
-	return slices.DeleteFunc(s.Disks(), func(d gallery.VersionDisk) bool { return e.wholeIn(d.Disk, s.Location) })
+func missingDisks(view *state.View, s *gallery.Snapshot) []gallery.VersionDisk {
+	return slices.DeleteFunc(s.Disks(), func(d gallery.VersionDisk) bool { return completeIn(view, d.Disk, s.Location) })
 }
 
 // startStaging initializes a new managed disk that has no source.
@@ -36,7 +37,7 @@ func startStaging(row *gallery.Snapshot) {
 
 // admitAccessLevel checks a grant against the state of the disk. A write grant activates the upload. After a failed
 // import it reopens the upload, with its pages.
-func (e *entry) admitAccessLevel(row *gallery.Snapshot, c *command.SnapshotGrant) error {
+func admitAccessLevel(view *state.View, row *gallery.Snapshot, c *command.SnapshotGrant) error {
 	switch write := c.WriteTo != ""; {
 	case !write && !row.AwaitsUpload():
 		return nil
@@ -49,7 +50,7 @@ func (e *entry) admitAccessLevel(row *gallery.Snapshot, c *command.SnapshotGrant
 	if staging.Node == "" {
 		staging.Node = c.WriteTo
 	}
-	if e.nodeIn(staging.Node, row.Location) != nil {
+	if checkNodeInRegion(view, staging.Node, row.Location) != nil {
 		return fail(gallery.ErrConflict, "", "the node that held the uploaded pages was removed; delete the disk and upload again")
 	}
 	staging.Import = gallery.ImportID(c.Access)
@@ -58,7 +59,7 @@ func (e *entry) admitAccessLevel(row *gallery.Snapshot, c *command.SnapshotGrant
 }
 
 // finishUpload starts the import of the uploaded pages once no write access is left. The operation waits for it.
-func (e *entry) finishUpload(row *gallery.Snapshot) {
+func finishUpload(e *entry, row *gallery.Snapshot) {
 	if !row.AwaitsUpload() || len(row.Access) > 0 {
 		return
 	}

@@ -24,7 +24,7 @@ func mirrorPut(e *entry, c *command.MirrorPut) (*gallery.Mirror, error) {
 	row, name := c.Mirror, c.Mirror.Image.String()
 	image := e.Image(row.Image)
 	if image == nil {
-		return nil, notFound(definition(row.Image), row.Image)
+		return nil, notFound(definitionNoun(row.Image), row.Image)
 	}
 	if e.Region(row.Location) == nil {
 		return nil, invalid(name, "location", "no region %q in this cluster", row.Location)
@@ -35,9 +35,9 @@ func mirrorPut(e *entry, c *command.MirrorPut) (*gallery.Mirror, error) {
 	} else if len(e.Mirrors(row.Image.Subscription)) >= gallery.MaxMirrors {
 		return nil, fail(gallery.ErrQuota, name, "a subscription can have at most %d mirrors; delete one first", gallery.MaxMirrors)
 	} else if len(e.Versions(row.Image)) == 0 {
-		e.forgetUnrevokedBuilds(row.Image) // otherwise the image would stay empty
+		forgetUnrevokedBuilds(e.Tx, row.Image) // otherwise the image would stay empty
 	}
-	return e.requestMirrorCheck(row), nil
+	return requestMirrorCheck(e.Tx, row), nil
 }
 
 func mirrorSync(e *entry, c *command.MirrorSync) (*gallery.Mirror, error) {
@@ -46,20 +46,20 @@ func mirrorSync(e *entry, c *command.MirrorSync) (*gallery.Mirror, error) {
 		return nil, notFound("mirror", c.Image)
 	}
 	if e.knows(feature.MirrorRegions) && e.Region(row.Location) == nil { // removed below that cluster version
-		e.moveMirror(row, "")
+		moveMirror(e, row, "")
 		row = e.Mirror(c.Image)
 	}
-	return e.requestMirrorCheck(*row), nil
+	return requestMirrorCheck(e.Tx, *row), nil
 }
 
-func (e *entry) requestMirrorCheck(row gallery.Mirror) *gallery.Mirror {
-	row.Status.Due, row.Status.Requested = e.Now(), true
-	return e.putMirror(row)
+func requestMirrorCheck(tx *state.Tx, row gallery.Mirror) *gallery.Mirror {
+	row.Status.Due, row.Status.Requested = tx.Now(), true
+	return putMirror(tx, row)
 }
 
-func (e *entry) putMirror(row gallery.Mirror) *gallery.Mirror {
-	row.ETag = e.Index()
-	state.Put(e.Tx, &row)
+func putMirror(tx *state.Tx, row gallery.Mirror) *gallery.Mirror {
+	row.ETag = tx.Index()
+	state.Put(tx, &row)
 	return &row
 }
 
@@ -73,12 +73,12 @@ func mirrorDelete(e *entry, c *command.MirrorDelete) (*none, error) {
 }
 
 // dropMirror removes the mirror and the build history of an image that is being deleted.
-func (e *entry) dropMirror(ref gallery.ImageRef) {
-	if history := e.BuildHistory(ref); history != nil {
-		state.Delete(e.Tx, history)
+func dropMirror(tx *state.Tx, ref gallery.ImageRef) {
+	if history := tx.BuildHistory(ref); history != nil {
+		state.Delete(tx, history)
 	}
-	if row := e.Mirror(ref); row != nil {
-		state.Delete(e.Tx, row)
+	if row := tx.Mirror(ref); row != nil {
+		state.Delete(tx, row)
 	}
 }
 
@@ -94,84 +94,84 @@ func mirrorReport(e *entry, c *command.MirrorReport) (*none, error) {
 	version, known := e.MirroredVersion(old, c.Checksum, c.File)
 	switch rejected := s.Rejected; {
 	case c.Error != "":
-		e.failMirrorImport(row, c.Error)
+		failMirrorImport(e, row, c.Error)
 		return nil, nil
 	case known:
-		e.markCurrent(&row.Status, version)
+		markCurrent(e.View, &row.Status, version)
 	case rejected != nil && rejected.Checksum == c.Checksum && rejected.File == c.File &&
 		!s.Requested && e.Now().Before(rejected.Until):
-		e.failMirror(row, rejected.Error)
+		failMirror(e.Tx, row, rejected.Error)
 		return nil, nil
 	default:
-		pending := &gallery.MirrorImport{ID: c.Import, Version: e.datedVersion(old), Checksum: c.Checksum, File: c.File}
+		pending := &gallery.MirrorImport{ID: c.Import, Version: datedVersion(e.Tx, old), Checksum: c.Checksum, File: c.File}
 		if e.knows(feature.MirrorBuilds) {
 			pending.Source = old.SourceKey(c.Checksum, c.File)
 		}
 		row.Status.Pending = pending
 	}
-	e.putMirror(row)
+	putMirror(e.Tx, row)
 	return nil, nil
 }
 
 // markCurrent records that the source has the content of a version.
-func (e *entry) markCurrent(s *gallery.MirrorStatus, version gallery.Version) {
+func markCurrent(view *state.View, s *gallery.MirrorStatus, version gallery.Version) {
 	s.Pending, s.Failures, s.Error, s.Rejected = nil, 0, "", nil
-	if e.knows(feature.MirrorBuilds) {
+	if knows(view, feature.MirrorBuilds) {
 		s.Offered = &version
 	}
 }
 
 // unfinishedVersion returns the version that a mirror is importing, or nil.
-func (e *entry) unfinishedVersion(m *gallery.Mirror) *gallery.ImageVersion {
+func unfinishedVersion(view *state.View, m *gallery.Mirror) *gallery.ImageVersion {
 	if pending := m.Status.Pending; pending != nil && pending.Started {
-		return e.Version(gallery.VersionRef{ImageRef: m.Image, Version: pending.Version})
+		return view.Version(gallery.VersionRef{ImageRef: m.Image, Version: pending.Version})
 	}
 	return nil
 }
 
 // failMirrorImport records a failure and removes the version of an unfinished import.
-func (e *entry) failMirrorImport(row gallery.Mirror, reason string) {
-	version := e.unfinishedVersion(&row)
+func failMirrorImport(e *entry, row gallery.Mirror, reason string) {
+	version := unfinishedVersion(e.View, &row)
 	if version == nil {
-		e.failMirror(row, reason)
+		failMirror(e.Tx, row, reason)
 		return
 	}
 	if pending := row.Status.Pending; e.knows(feature.MirrorBuilds) && version.Imports[0].Reason == gallery.ReasonSourceInvalid {
 		row.Status.Rejected = &gallery.MirrorRejection{Checksum: pending.Checksum, File: pending.File, Error: reason,
 			Until: e.Now().Add(max(rejectionTime, rejectionIntervals*row.Interval))}
 	}
-	e.rememberRemoved(version) // while the mirror still names its file
-	e.failMirror(row, reason)
+	rememberRemoved(e.Tx, version) // while the mirror still names its file
+	failMirror(e.Tx, row, reason)
 	// The version has no disks and nobody asked for it, so locks and soft delete do not apply.
-	e.removeVersion(version, false)
+	removeVersion(e, version, false)
 }
 
-func (e *entry) failMirror(row gallery.Mirror, reason string) {
+func failMirror(tx *state.Tx, row gallery.Mirror, reason string) {
 	s := &row.Status
 	if !s.Requested {
-		s.Due = e.Now().Add(min(firstMirrorRetry<<min(s.Failures, 20), row.Interval))
+		s.Due = tx.Now().Add(min(firstMirrorRetry<<min(s.Failures, 20), row.Interval))
 	}
 	s.Pending, s.Failures, s.Error = nil, s.Failures+1, reason
-	e.putMirror(row)
+	putMirror(tx, row)
 }
 
 // datedVersion returns the first free YYYYMMDD.0.N that is higher than the mirror's last version.
-func (e *entry) datedVersion(m *gallery.Mirror) gallery.Version {
-	year, month, day := e.Now().UTC().Date()
+func datedVersion(tx *state.Tx, m *gallery.Mirror) gallery.Version {
+	year, month, day := tx.Now().UTC().Date()
 	ref := gallery.VersionRef{ImageRef: m.Image, Version: gallery.Version{Major: uint32(year*10000 + int(month)*100 + day)}}
 	if last := m.Status.Last; last != nil && last.Version.Compare(ref.Version) >= 0 {
 		ref.Version = last.Version
 		ref.Version.Patch++
 	}
-	if e.knows(feature.MirrorBuilds) { // an earlier mirror of the image may have counted further
-		for _, used := range e.usedVersions(m.Image) {
+	if knows(tx.View, feature.MirrorBuilds) { // an earlier mirror of the image may have counted further
+		for _, used := range usedVersions(tx.View, m.Image) {
 			if used.Major == ref.Version.Major && used.Minor == ref.Version.Minor && used.Patch >= ref.Version.Patch &&
 				used.Patch < maxDailyBuilds {
 				ref.Version.Patch = used.Patch + 1
 			}
 		}
 	}
-	for e.VersionByNumber(ref) != nil || e.DeletedVersion(ref) != nil {
+	for tx.VersionByNumber(ref) != nil || tx.DeletedVersion(ref) != nil {
 		ref.Version.Patch++
 	}
 	return ref.Version
@@ -179,8 +179,8 @@ func (e *entry) datedVersion(m *gallery.Mirror) gallery.Version {
 
 // trackMirror keeps a mirror in step with the version that it imports, in the same entry. That is why no file is
 // imported twice, whatever fails in between. row is the version's new state, or nil if it is being removed.
-func (e *entry) trackMirror(ref gallery.VersionRef, row *gallery.ImageVersion) {
-	old := e.Mirror(ref.ImageRef)
+func trackMirror(tx *state.Tx, ref gallery.VersionRef, row *gallery.ImageVersion) {
+	old := tx.Mirror(ref.ImageRef)
 	if old == nil || old.Status.Pending == nil || old.Status.Pending.Version != ref.Version {
 		return
 	}
@@ -189,15 +189,15 @@ func (e *entry) trackMirror(ref gallery.VersionRef, row *gallery.ImageVersion) {
 	case !pending.Started:
 		if row != nil && len(row.Imports) > 0 && row.Imports[0].ID == pending.ID {
 			pending.Started, s.Pending = true, &pending
-			e.putMirror(mirror)
+			putMirror(tx, mirror)
 		}
 	case row == nil:
-		e.failMirror(mirror, "version "+ref.Version.String()+" was deleted during its import")
+		failMirror(tx, mirror, "version "+ref.Version.String()+" was deleted during its import")
 	case len(row.Imports) == 0:
 		pending.File = gallery.MirrorFile{URL: pending.File.URL}
 		s.Last = &pending
-		e.markCurrent(s, pending.Version)
-		e.rememberBuild(ref.ImageRef, gallery.Build{Version: ref.Version, Content: e.contentOf(row)}, pending.Source)
-		e.putMirror(mirror)
+		markCurrent(tx.View, s, pending.Version)
+		rememberBuild(tx, ref.ImageRef, gallery.Build{Version: ref.Version, Content: contentOf(tx.View, row)}, pending.Source)
+		putMirror(tx, mirror)
 	}
 }

@@ -10,54 +10,54 @@ import (
 )
 
 // contentOf identifies the guest bytes of a version, whatever file they came from. It is zero during an import.
-func (e *entry) contentOf(v *gallery.ImageVersion) digest.Digest {
+func contentOf(view *state.View, v *gallery.ImageVersion) digest.Digest {
 	if len(v.Imports) > 0 {
 		return digest.Digest{}
 	}
 	var roots []byte
 	for _, d := range slices.SortedFunc(slices.Values(v.Disks), func(a, b gallery.VersionDisk) int { return a.LUN - b.LUN }) {
-		if disk := e.Disk(d.Disk); disk != nil {
+		if disk := view.Disk(d.Disk); disk != nil {
 			roots = append(roots, disk.Root[:]...)
 		}
 	}
 	return digest.Of(roots)
 }
 
-func (e *entry) builds(ref gallery.ImageRef) []gallery.Build {
-	if h := e.BuildHistory(ref); h != nil {
+func knownBuilds(view *state.View, ref gallery.ImageRef) []gallery.Build {
+	if h := view.BuildHistory(ref); h != nil {
 		return h.Builds
 	}
 	return nil
 }
 
 // keptVersions returns the versions of an image, then its soft-deleted ones.
-func (e *entry) keptVersions(ref gallery.ImageRef) []*gallery.ImageVersion {
-	out := e.Versions(ref)
-	for _, d := range e.DeletedVersionsOfImage(ref) {
+func keptVersions(view *state.View, ref gallery.ImageRef) []*gallery.ImageVersion {
+	out := view.Versions(ref)
+	for _, d := range view.DeletedVersionsOfImage(ref) {
 		out = append(out, &d.Version)
 	}
 	return out
 }
 
 // usedVersions returns the numbers that an image has or is known to have had.
-func (e *entry) usedVersions(ref gallery.ImageRef) (out []gallery.Version) {
-	for _, v := range e.keptVersions(ref) {
+func usedVersions(view *state.View, ref gallery.ImageRef) (out []gallery.Version) {
+	for _, v := range keptVersions(view, ref) {
 		out = append(out, v.Ref.Version)
 	}
-	for _, b := range e.builds(ref) {
+	for _, b := range knownBuilds(view, ref) {
 		out = append(out, b.Version)
 	}
 	return out
 }
 
 // findBuild returns the build of an image that has the content.
-func (e *entry) findBuild(ref gallery.ImageRef, content digest.Digest) (gallery.Build, bool) {
-	for _, v := range e.keptVersions(ref) {
-		if e.contentOf(v) == content {
+func findBuild(view *state.View, ref gallery.ImageRef, content digest.Digest) (gallery.Build, bool) {
+	for _, v := range keptVersions(view, ref) {
+		if contentOf(view, v) == content {
 			return gallery.Build{Version: v.Ref.Version, Content: content}, true
 		}
 	}
-	for _, b := range e.builds(ref) {
+	for _, b := range knownBuilds(view, ref) {
 		if b.Content == content {
 			return b, true
 		}
@@ -67,46 +67,46 @@ func (e *entry) findBuild(ref gallery.ImageRef, content digest.Digest) (gallery.
 
 // discardKnownBuild removes the version of a mirror's import instead of completing it, if the image has or had the
 // content. It reports whether it did. finished is what the version would become, so no reader ever sees that state.
-func (e *entry) discardKnownBuild(importing, finished *gallery.ImageVersion) bool {
+func discardKnownBuild(e *entry, importing, finished *gallery.ImageVersion) bool {
 	if !e.knows(feature.MirrorBuilds) || !e.ImportedByMirror(importing) || len(finished.Imports) > 0 {
 		return false
 	}
 	image := importing.Ref.ImageRef
-	build, known := e.findBuild(image, e.contentOf(finished))
+	build, known := findBuild(e.View, image, contentOf(e.View, finished))
 	if !known {
 		return false
 	}
 	if m := e.Mirror(image); m != nil && m.Status.Pending != nil && m.Status.Pending.ID == importing.Imports[0].ID {
 		row := *m
-		e.rememberBuild(image, build, m.Status.Pending.Source)
-		e.markCurrent(&row.Status, build.Version)
-		e.putMirror(row)
+		rememberBuild(e.Tx, image, build, m.Status.Pending.Source)
+		markCurrent(e.View, &row.Status, build.Version)
+		putMirror(e.Tx, row)
 	}
-	e.removeVersion(importing, false)
+	removeVersion(e, importing, false)
 	return true
 }
 
 // rememberRemoved keeps the content of a version that is being deleted or purged, if it is revoked or its image is
 // mirrored. It must run while the version's disks and revocation exist.
-func (e *entry) rememberRemoved(v *gallery.ImageVersion) {
+func rememberRemoved(tx *state.Tx, v *gallery.ImageVersion) {
 	image := v.Ref.ImageRef
-	m := e.Mirror(image)
-	build := gallery.Build{Version: v.Ref.Version, Content: e.contentOf(v), Revoked: e.Revocation(v.Ref) != nil}
+	m := tx.Mirror(image)
+	build := gallery.Build{Version: v.Ref.Version, Content: contentOf(tx.View, v), Revoked: tx.Revocation(v.Ref) != nil}
 	switch {
 	case image.Kind != gallery.ArtifactImage:
 	case len(v.Imports) == 0 && (build.Revoked || m != nil):
-		e.rememberBuild(image, build, digest.Digest{})
+		rememberBuild(tx, image, build, digest.Digest{})
 	case build.Revoked && m != nil && m.Status.Pending != nil && m.Status.Pending.Version == build.Version:
-		e.rememberBuild(image, build, m.Status.Pending.Source) // revoked during its import
+		rememberBuild(tx, image, build, m.Status.Pending.Source) // revoked during its import
 	}
 }
 
 // rememberBuild makes a build the newest entry of the image's history, and adds a source to it unless that is zero.
-func (e *entry) rememberBuild(image gallery.ImageRef, build gallery.Build, source digest.Digest) {
-	if !e.knows(feature.MirrorBuilds) {
+func rememberBuild(tx *state.Tx, image gallery.ImageRef, build gallery.Build, source digest.Digest) {
+	if !knows(tx.View, feature.MirrorBuilds) {
 		return
 	}
-	builds := slices.Clone(e.builds(image))
+	builds := slices.Clone(knownBuilds(tx.View, image))
 	if i := slices.IndexFunc(builds, func(b gallery.Build) bool { return b.Content == build.Content && !b.Content.IsZero() }); i >= 0 {
 		old := builds[i]
 		builds = slices.Delete(builds, i, i+1)
@@ -117,15 +117,15 @@ func (e *entry) rememberBuild(image gallery.ImageRef, build gallery.Build, sourc
 	if !source.IsZero() && !slices.Contains(build.Sources, source) {
 		build.Sources = slices.Concat(build.Sources[max(0, len(build.Sources)+1-gallery.MaxBuildSources):], []digest.Digest{source})
 	}
-	e.putBuilds(image, append(builds, build), gallery.MaxKnownBuilds)
+	putBuilds(tx, image, append(builds, build), gallery.MaxKnownBuilds)
 }
 
-func (e *entry) forgetUnrevokedBuilds(image gallery.ImageRef) {
-	e.putBuilds(image, slices.Clone(e.builds(image)), 0)
+func forgetUnrevokedBuilds(tx *state.Tx, image gallery.ImageRef) {
+	putBuilds(tx, image, slices.Clone(knownBuilds(tx.View, image)), 0)
 }
 
 // putBuilds stores the newest of the builds. Revoked ones are counted apart, so that other builds cannot push them out.
-func (e *entry) putBuilds(image gallery.ImageRef, builds []gallery.Build, maxUnrevoked int) {
+func putBuilds(tx *state.Tx, image gallery.ImageRef, builds []gallery.Build, maxUnrevoked int) {
 	room := map[bool]int{false: maxUnrevoked, true: gallery.MaxRevokedBuilds}
 	for i, b := range slices.Backward(builds) {
 		if room[b.Revoked]--; room[b.Revoked] < 0 {
@@ -133,8 +133,8 @@ func (e *entry) putBuilds(image gallery.ImageRef, builds []gallery.Build, maxUnr
 		}
 	}
 	if len(builds) > 0 {
-		state.Put(e.Tx, &gallery.BuildHistory{Image: image, Builds: builds})
-	} else if old := e.BuildHistory(image); old != nil {
-		state.Delete(e.Tx, old)
+		state.Put(tx, &gallery.BuildHistory{Image: image, Builds: builds})
+	} else if old := tx.BuildHistory(image); old != nil {
+		state.Delete(tx, old)
 	}
 }

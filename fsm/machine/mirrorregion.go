@@ -4,64 +4,65 @@ import (
 	"slices"
 
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 )
 
 // moveMirrors takes all mirrors out of a region that is drained or removed. If to is empty, each gets its own choice.
-func (e *entry) moveMirrors(from, to gallery.RegionName) {
+func moveMirrors(e *entry, from, to gallery.RegionName) {
 	if !e.knows(feature.MirrorRegions) {
 		return
 	}
 	for _, m := range e.Mirrors("") {
 		if m.Location == from {
-			e.moveMirror(m, to)
+			moveMirror(e, m, to)
 		}
 	}
 }
 
 // moveMirror abandons a running import, which the new region then repeats.
-func (e *entry) moveMirror(old *gallery.Mirror, to gallery.RegionName) {
+func moveMirror(e *entry, old *gallery.Mirror, to gallery.RegionName) {
 	if to == "" {
-		if to = e.regionForMirror(old); to == "" {
+		if to = regionForMirror(e.View, old); to == "" {
 			return
 		}
 	}
-	row, version := *old, e.unfinishedVersion(old)
+	row, version := *old, unfinishedVersion(e.View, old)
 	if version != nil {
-		e.rememberRemoved(version) // while the mirror still names its file
+		rememberRemoved(e.Tx, version) // while the mirror still names its file
 	}
 	row.Location, row.Status.Pending = to, nil
-	e.requestMirrorCheck(row)
+	requestMirrorCheck(e.Tx, row)
 	if version != nil {
-		e.removeVersion(version, false)
+		removeVersion(e, version, false)
 	}
 	event := e.newEvent(&command.MirrorPut{Mirror: row})
 	event.Origin = gallery.Origin{CallerName: event.CallerName,
 		Note: "moved to region " + string(to) + ": an operator drained or removed region " + string(old.Location)}
-	e.appendEvent(*event)
+	appendEvent(e.Tx, *event)
 }
 
 // regionForMirror chooses a mirror's next region, preferably one where its owner wants the image. It returns "" if
 // the subscription can use no other region.
-func (e *entry) regionForMirror(m *gallery.Mirror) gallery.RegionName {
+func regionForMirror(view *state.View, m *gallery.Mirror) gallery.RegionName {
 	var candidates []gallery.RegionName
-	image := e.Image(m.Image)
+	image := view.Image(m.Image)
 	for _, r := range image.Defaults.Regions {
 		candidates = append(candidates, r.Region)
 	}
-	for _, v := range slices.Backward(e.Versions(m.Image)) {
+	for _, v := range slices.Backward(view.Versions(m.Image)) {
 		for _, t := range v.Publishing.TargetRegions {
 			candidates = append(candidates, t.Region)
 		}
 	}
 	candidates = append(candidates, image.Location)
-	for _, r := range e.Regions() {
+	for _, r := range view.Regions() {
 		candidates = append(candidates, r.Name)
 	}
 	for _, name := range candidates {
-		if name != m.Location && e.Region(name) != nil && len(e.storesOf(name)) > 0 &&
-			e.checkRegionAccess(m.Image.Subscription, name) == nil {
+		if name != m.Location && view.Region(name) != nil && len(storesOf(view, name)) > 0 &&
+			checkRegionAccess(view, m.Image.Subscription, name) == nil {
 			return name
 		}
 	}

@@ -9,9 +9,9 @@ import (
 )
 
 // moderationOf returns a copy of a version's row, or a new one.
-func (e *entry) moderationOf(ref gallery.VersionRef, publicID string) *gallery.Moderation {
+func moderationOf(view *state.View, ref gallery.VersionRef, publicID string) *gallery.Moderation {
 	row := &gallery.Moderation{Version: ref, PublicID: publicID}
-	if old := e.Moderation(ref); old != nil {
+	if old := view.Moderation(ref); old != nil {
 		row.Reports, row.Quarantine, row.Revocation = slices.Clone(old.Reports), old.Quarantine, old.Revocation
 		row.RevocationUndone = old.RevocationUndone
 	}
@@ -19,11 +19,11 @@ func (e *entry) moderationOf(ref gallery.VersionRef, publicID string) *gallery.M
 }
 
 // putModeration stores a row, or deletes it if it has become empty.
-func (e *entry) putModeration(row *gallery.Moderation) {
+func putModeration(tx *state.Tx, row *gallery.Moderation) {
 	if row.Reported() || row.Revocation != nil || row.RevocationUndone != 0 {
-		state.Put(e.Tx, row)
+		state.Put(tx, row)
 	} else {
-		state.Delete(e.Tx, row)
+		state.Delete(tx, row)
 	}
 }
 
@@ -39,7 +39,7 @@ func reportFile(e *entry, c *command.ReportFile) (*none, error) {
 			open++
 		}
 	}
-	row := e.moderationOf(c.Version, c.PublicID)
+	row := moderationOf(e.View, c.Version, c.PublicID)
 	row.Reports = slices.DeleteFunc(row.Reports, own)
 	if open >= gallery.MaxReportsPerPrincipal || len(row.Reports) >= gallery.MaxReportsPerVersion {
 		return nil, fail(gallery.ErrQuota, c.PublicID,
@@ -55,11 +55,11 @@ func reportFile(e *entry, c *command.ReportFile) (*none, error) {
 
 func reportDecide(e *entry, c *command.ReportDecide) (*none, error) {
 	if c.Quarantine == nil {
-		e.putModeration(&gallery.Moderation{Version: c.Version, Revocation: e.Revocation(c.Version),
+		putModeration(e.Tx, &gallery.Moderation{Version: c.Version, Revocation: e.Revocation(c.Version),
 			RevocationUndone: e.RevocationUndone(c.Version)})
 		return nil, nil
 	}
-	row, reason := e.moderationOf(c.Version, c.PublicID), *c.Quarantine
+	row, reason := moderationOf(e.View, c.Version, c.PublicID), *c.Quarantine
 	reason.By, reason.Time = e.Principal, e.Now()
 	row.Quarantine = &reason
 	state.Put(e.Tx, row)

@@ -15,7 +15,7 @@ func nodeJoin(e *entry, c *command.NodeJoin) (*gallery.Node, error) {
 		return nil, fail(gallery.ErrConflict, string(row.ID), "a node with this id has joined already")
 	}
 	if len(e.Nodes("")) > 0 || c.Token != "" {
-		if err := e.useJoinToken(c); err != nil {
+		if err := useJoinToken(e.Tx, c); err != nil {
 			return nil, err
 		}
 	}
@@ -28,9 +28,9 @@ func nodeJoin(e *entry, c *command.NodeJoin) (*gallery.Node, error) {
 }
 
 // useJoinToken takes one use off the token. Its errors don't tell a wrong secret from a token that is not there.
-func (e *entry) useJoinToken(c *command.NodeJoin) error {
-	t := e.JoinToken(c.Token)
-	if t == nil || t.Hash != c.Hash || t.Uses < 1 || !e.Now().Before(t.Expires) {
+func useJoinToken(tx *state.Tx, c *command.NodeJoin) error {
+	t := tx.JoinToken(c.Token)
+	if t == nil || t.Hash != c.Hash || t.Uses < 1 || !tx.Now().Before(t.Expires) {
 		return fail(gallery.ErrUnauthenticated, string(c.Node.ID),
 			"the join token is invalid, already used or expired; create one with loggia members join-token")
 	}
@@ -40,9 +40,9 @@ func (e *entry) useJoinToken(c *command.NodeJoin) error {
 	}
 	row := *t
 	if row.Uses--; row.Uses == 0 {
-		state.Delete(e.Tx, &row)
+		state.Delete(tx, &row)
 	} else {
-		state.Put(e.Tx, &row)
+		state.Put(tx, &row)
 	}
 	return nil
 }
@@ -82,32 +82,32 @@ func nodeRemove(e *entry, c *command.NodeRemove) (*none, error) {
 		return nil, notFound("node", c.ID)
 	}
 	for _, r := range e.ReplicasOfNode(c.ID) {
-		e.unclaim(r, "its node was removed")
+		endReplicaClaim(e.Tx, r, "its node was removed")
 	}
-	e.dropLimits(func(k gallery.LimitKey) bool { return k.FromNode == c.ID || k.ToNode == c.ID })
+	dropLimits(e.Tx, func(k gallery.LimitKey) bool { return k.FromNode == c.ID || k.ToNode == c.ID })
 	for _, r := range e.RepositoriesOfNode(c.ID) {
-		e.stopCollecting(r)
+		endRepositoryClaim(e.Tx, r)
 	}
 	if e.knows(feature.StoreOperations) {
-		e.setServed(row.Region, &command.StoresServed{Node: c.ID})
+		setServed(e.Tx, row.Region, &command.StoresServed{Node: c.ID})
 	}
-	e.expel(row)
+	deleteNode(e.Tx, row)
 	return nil, nil
 }
 
-// expel deletes a node, and notes that it is not to be let in again.
-func (e *entry) expel(n *gallery.Node) {
-	state.Delete(e.Tx, n)
-	if e.knows(feature.RemovedNodes) {
-		c := *e.Cluster()
+// deleteNode deletes a node, and notes that it is not to be let in again.
+func deleteNode(tx *state.Tx, n *gallery.Node) {
+	state.Delete(tx, n)
+	if knows(tx.View, feature.RemovedNodes) {
+		c := *tx.Cluster()
 		c.Removed = append(slices.Clone(c.Removed[max(0, len(c.Removed)+1-gallery.MaxRemoved):]), n.ID)
-		state.Put(e.Tx, &c)
+		state.Put(tx, &c)
 	}
 }
 
-// nodeIn checks that a node exists and belongs to a region.
-func (e *entry) nodeIn(id gallery.NodeID, region gallery.RegionName) error {
-	n := e.Node(id)
+// checkNodeInRegion checks that a node exists and belongs to a region.
+func checkNodeInRegion(view *state.View, id gallery.NodeID, region gallery.RegionName) error {
+	n := view.Node(id)
 	if n == nil {
 		return notFound("node", id)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -11,8 +12,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// begin prepares the operation that a header asks for. It has ended with the entry, unless a handler lets it wait.
-func (e *entry) begin() error {
+// beginOperation prepares the operation that a header asks for. It has ended with the entry, unless a handler lets it wait.
+func (e *entry) beginOperation() error {
 	s := e.Operation
 	if s == nil {
 		return nil
@@ -40,18 +41,18 @@ func (e *entry) recordOperation() {
 	state.Put(e.Tx, o)
 	if o.Version != nil {
 		if v := e.Version(*o.Version); v != nil {
-			e.progress(v)
+			updateVersionOperations(e.Tx, v)
 		}
 	}
 	if o.Snapshot != nil {
 		if s := e.Snapshot(*o.Snapshot); s != nil && s.Disk != "" {
-			e.progressOf(s.Disk)
+			updateDiskOperations(e.Tx, s.Disk)
 		}
 	}
 }
 
-// wait lets the operation of this entry wait, and returns its id; empty where there is none.
-func (e *entry) wait() gallery.OperationID {
+// keepOperationOpen lets the operation of this entry wait, and returns its id; empty where there is none.
+func (e *entry) keepOperationOpen() gallery.OperationID {
 	if e.started == nil {
 		return ""
 	}
@@ -68,7 +69,7 @@ func (e *entry) operationID() gallery.OperationID {
 }
 
 func (e *entry) waitForVersion(v *gallery.ImageVersion) gallery.OperationID {
-	id := e.wait()
+	id := e.keepOperationOpen()
 	if id != "" {
 		ref := v.Ref
 		e.started.Version = &ref
@@ -80,7 +81,7 @@ func (e *entry) waitForVersion(v *gallery.ImageVersion) gallery.OperationID {
 }
 
 func (e *entry) waitForSnapshot(s *gallery.Snapshot) gallery.OperationID {
-	id := e.wait()
+	id := e.keepOperationOpen()
 	if id != "" {
 		ref := s.Ref
 		e.started.Snapshot, e.started.Targets = &ref, []gallery.RegionName{s.Location}
@@ -89,74 +90,76 @@ func (e *entry) waitForSnapshot(s *gallery.Snapshot) gallery.OperationID {
 }
 
 func (e *entry) waitForGroup(ref gallery.GroupRef) gallery.OperationID {
-	id := e.wait()
+	id := e.keepOperationOpen()
 	if id != "" {
 		e.started.Group = &ref
 	}
 	return id
 }
 
-// end changes copies of open operations and puts them in place.
-func (e *entry) end(open []*gallery.Operation, how func(*gallery.Operation)) {
+// endOperations changes copies of open operations and puts them in place.
+func endOperations(tx *state.Tx, open []*gallery.Operation, how func(*gallery.Operation)) {
 	for _, o := range open {
 		row := *o
 		how(&row)
-		e.putOperation(&row)
+		putOperation(tx, &row)
 	}
 }
 
-func (e *entry) succeed(open []*gallery.Operation) {
-	e.end(open, func(o *gallery.Operation) { o.Succeed(e.Now()) })
+func succeedOperations(tx *state.Tx, open []*gallery.Operation) {
+	endOperations(tx, open, func(o *gallery.Operation) { o.Succeed(tx.Now()) })
 }
 
-// gone ends the operations of a resource that was deleted.
-func (e *entry) gone(open []*gallery.Operation) {
-	e.end(open, func(o *gallery.Operation) {
-		o.Fail(e.Now(), gallery.CodeResourceDeleted, "the resource was deleted before the operation was done")
+// failOperationsOfDeleted ends the operations of a resource that was deleted.
+func failOperationsOfDeleted(tx *state.Tx, open []*gallery.Operation) {
+	endOperations(tx, open, func(o *gallery.Operation) {
+		o.Fail(tx.Now(), gallery.CodeResourceDeleted, "the resource was deleted before the operation was done")
 	})
 }
 
-// endGroup ends the operations that waited for a group to go.
-func (e *entry) endGroup(ref gallery.GroupRef) { e.succeed(e.OperationsOfGroup(ref)) }
+// succeedGroupOperations ends the operations that waited for a group to go.
+func succeedGroupOperations(tx *state.Tx, ref gallery.GroupRef) {
+	succeedOperations(tx, tx.OperationsOfGroup(ref))
+}
 
-// progressOf looks at what waits for the copies of a disk: open operations of its versions, and snapshots that are being made.
+// updateDiskOperations looks at what waits for the copies of a disk: open operations of its versions, and snapshots that are being made.
 // Whatever changes replicas comes here.
-func (e *entry) progressOf(disk gallery.DiskID) {
-	for _, v := range e.VersionsAwaited(disk) {
-		e.progress(v)
+func updateDiskOperations(tx *state.Tx, disk gallery.DiskID) {
+	for _, v := range tx.VersionsAwaited(disk) {
+		updateVersionOperations(tx, v)
 	}
-	for _, s := range e.SnapshotsOfDisk(disk) {
-		e.settleSnapshot(s)
+	for _, s := range tx.SnapshotsOfDisk(disk) {
+		settleSnapshot(tx, s)
 	}
 }
 
-// progress ends the open operations of a version that has become what they waited for, or cannot become it by waiting.
-func (e *entry) progress(v *gallery.ImageVersion) {
-	open := e.OperationsOfVersion(v.Ref)
+// updateVersionOperations ends the open operations of a version that has become what they waited for, or cannot become it by waiting.
+func updateVersionOperations(tx *state.Tx, v *gallery.ImageVersion) {
+	open := tx.OperationsOfVersion(v.Ref)
 	if len(open) == 0 {
 		return
 	}
 	if v.ImportFailed() {
-		e.end(open, func(o *gallery.Operation) { failImport(e, o, v) })
+		endOperations(tx, open, func(o *gallery.Operation) { failImport(tx.Now(), o, v) })
 		return
 	}
 	if v.Importing() {
 		return
 	}
-	regions := e.VersionStatus(v)
+	regions := tx.VersionStatus(v)
 	switch {
 	case gallery.Aggregate(regions) == gallery.AggregatedCompleted:
-		e.succeed(open)
-	case hopeless(regions):
-		message, details := undone(regions)
-		e.end(open, func(o *gallery.Operation) { o.Fail(e.Now(), gallery.CodeReplicationJobs, message, details...) })
+		succeedOperations(tx, open)
+	case regionsFailedPermanently(regions):
+		message, details := describeIncomplete(regions)
+		endOperations(tx, open, func(o *gallery.Operation) { o.Fail(tx.Now(), gallery.CodeReplicationJobs, message, details...) })
 	}
 }
 
-func failImport(e *entry, o *gallery.Operation, v *gallery.ImageVersion) {
+func failImport(now time.Time, o *gallery.Operation, v *gallery.ImageVersion) {
 	for i := range v.Imports {
 		if m := &v.Imports[i]; m.Failed() {
-			o.Fail(e.Now(), gallery.CodeImportFailed, importText(&m.Import),
+			o.Fail(now, gallery.CodeImportFailed, importText(&m.Import),
 				gallery.OperationDetail{Code: string(m.Reason), Message: m.Message, Target: v.Ref.DiskField(m.LUN)})
 			return
 		}
@@ -171,13 +174,13 @@ func importText(i *gallery.Import) string {
 	return text
 }
 
-// hopeless says whether every region that is not done has failed with something that waiting does not cure.
-func hopeless(regions []gallery.RegionStatus) bool {
+// regionsFailedPermanently says whether every region that is not done has failed with something that waiting does not cure.
+func regionsFailedPermanently(regions []gallery.RegionStatus) bool {
 	failed := 0
 	for _, r := range regions {
 		switch {
 		case r.State == gallery.ReplicaCompleted:
-		case r.State == gallery.ReplicaFailed && slices.ContainsFunc(r.Replicas, incurable):
+		case r.State == gallery.ReplicaFailed && slices.ContainsFunc(r.Replicas, failedPermanently):
 			failed++
 		default:
 			return false
@@ -186,12 +189,12 @@ func hopeless(regions []gallery.RegionStatus) bool {
 	return failed > 0
 }
 
-func incurable(r gallery.Replica) bool {
+func failedPermanently(r gallery.Replica) bool {
 	return r.State == gallery.ReplicaFailed && !r.Reason.Curable()
 }
 
-// undone names the regions that are not done, with what is known of each.
-func undone(regions []gallery.RegionStatus) (string, []gallery.OperationDetail) {
+// describeIncomplete names the regions that are not done, with what is known of each.
+func describeIncomplete(regions []gallery.RegionStatus) (string, []gallery.OperationDetail) {
 	var names []string
 	var details []gallery.OperationDetail
 	for _, r := range regions {
@@ -211,7 +214,7 @@ func regionDetail(r gallery.RegionStatus) gallery.OperationDetail {
 		d.Code, d.Message = "Paused", d.Message+", paused since "+p.Since.Format("2006-01-02T15:04:05Z")+" by "+p.By
 		return d
 	}
-	worst := slices.IndexFunc(r.Replicas, incurable)
+	worst := slices.IndexFunc(r.Replicas, failedPermanently)
 	if worst < 0 {
 		worst = slices.IndexFunc(r.Replicas, func(x gallery.Replica) bool { return x.Reason != "" })
 	}
@@ -233,8 +236,8 @@ func expireOperations(e *entry, _ *command.ExpireOperations) (*command.Expired, 
 	out.More = len(due)+len(old) > command.MaxExpired
 	for _, o := range due[:min(len(due), command.MaxExpired)] {
 		row := *o
-		e.timeOut(&row)
-		e.putOperation(&row)
+		timeOutOperation(e.Tx, &row)
+		putOperation(e.Tx, &row)
 		out.Count++
 	}
 	for _, o := range old[:min(len(old), command.MaxExpired-out.Count)] {
@@ -244,20 +247,20 @@ func expireOperations(e *entry, _ *command.ExpireOperations) (*command.Expired, 
 	return out, nil
 }
 
-// timeOut ends an operation whose time is over and says what it still waited for.
-func (e *entry) timeOut(o *gallery.Operation) {
+// timeOutOperation ends an operation whose time is over and says what it still waited for.
+func timeOutOperation(tx *state.Tx, o *gallery.Operation) {
 	if o.Version != nil {
-		if v := e.Version(*o.Version); v != nil && len(v.Imports) == 0 {
-			message, details := undone(e.VersionStatus(v))
-			o.Fail(e.Now(), gallery.CodeReplicationJobs, message, details...)
+		if v := tx.Version(*o.Version); v != nil && len(v.Imports) == 0 {
+			message, details := describeIncomplete(tx.VersionStatus(v))
+			o.Fail(tx.Now(), gallery.CodeReplicationJobs, message, details...)
 			return
 		}
 	}
 	message := state.DataTimeoutMessage
 	if o.Group != nil {
 		message = fmt.Sprintf("after %s the resource group is not empty", gallery.OperationLife)
-	} else if !e.knows(feature.UnhashedText) {
+	} else if !knows(tx.View, feature.UnhashedText) {
 		message = state.LegacyDataTimeoutMessage
 	}
-	o.Fail(e.Now(), gallery.CodeTimedOut, message)
+	o.Fail(tx.Now(), gallery.CodeTimedOut, message)
 }

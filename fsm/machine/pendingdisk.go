@@ -13,7 +13,7 @@ import (
 // row has now. Until then the row keeps that disk, so it is replicated to the row's region and cannot be collected.
 
 // applyPendingDisks checks the pending disks of a put and starts, keeps or cancels their import. old is nil for a new row.
-func (e *entry) applyPendingDisks(row, old *gallery.Snapshot) error {
+func applyPendingDisks(tx *state.Tx, row, old *gallery.Snapshot) error {
 	var before []gallery.PendingDisk
 	if old != nil {
 		before = old.Pending
@@ -22,26 +22,26 @@ func (e *entry) applyPendingDisks(row, old *gallery.Snapshot) error {
 		return nil
 	}
 	for _, p := range row.Pending {
-		if err := e.checkDiskSize(row.Ref.Subscription, row.Location, p.GiB<<30); err != nil {
+		if err := checkDiskSize(tx.View, row.Ref.Subscription, row.Location, p.GiB<<30); err != nil {
 			return err
 		}
 	}
 	if row.Disk == "" {
 		return nil // the first import comes first
 	}
-	if slices.ContainsFunc(row.Access, func(a gallery.Access) bool { return row.Granted(a.ID, e.Now()) }) {
+	if slices.ContainsFunc(row.Access, func(a gallery.Access) bool { return row.Granted(a.ID, tx.Now()) }) {
 		return fail(gallery.ErrNotAllowed, "", "the size cannot change while a SAS URL is active; revoke access first")
 	}
-	e.importNextDisk(row)
-	if row.Import == nil && len(e.missingDisks(row)) == 0 {
+	importNextDisk(tx, row)
+	if row.Import == nil && len(missingDisks(tx.View, row)) == 0 {
 		row.State = gallery.SnapshotSucceeded
-		e.succeed(e.OperationsOfSnapshot(row.Ref))
+		succeedOperations(tx, tx.OperationsOfSnapshot(row.Ref))
 	}
 	return nil
 }
 
 // importNextDisk drops the pending disks that need no work and starts the import of the first of the others.
-func (e *entry) importNextDisk(row *gallery.Snapshot) {
+func importNextDisk(tx *state.Tx, row *gallery.Snapshot) {
 	var pending []gallery.PendingDisk
 	row.Import, row.State = nil, gallery.SnapshotCreating
 	for _, d := range row.Disks() {
@@ -51,7 +51,7 @@ func (e *entry) importNextDisk(row *gallery.Snapshot) {
 		}
 		pending = append(pending, gallery.PendingDisk{LUN: d.LUN, GiB: size})
 		if row.Import == nil {
-			id := sha256.Sum256(fmt.Appendf(nil, "%s %s %d %d", row.Scope(), d.Disk, size, e.Index()))
+			id := sha256.Sum256(fmt.Appendf(nil, "%s %s %d %d", row.Scope(), d.Disk, size, tx.Index()))
 			row.Import = &gallery.Import{Source: d.Disk,
 				ID: gallery.ImportID(fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16]))}
 		}
@@ -60,7 +60,7 @@ func (e *entry) importNextDisk(row *gallery.Snapshot) {
 }
 
 // completePendingDisk gives a row with pending disks the result of its import.
-func (e *entry) completePendingDisk(s *gallery.Snapshot, d *gallery.Disk) {
+func completePendingDisk(tx *state.Tx, s *gallery.Snapshot, d *gallery.Disk) {
 	row := *s
 	if s.Disk == "" || s.Pending[0].LUN == gallery.LUNOS {
 		row.Disk, row.Size, row.Staging = d.ID, d.Size, nil
@@ -69,11 +69,11 @@ func (e *entry) completePendingDisk(s *gallery.Snapshot, d *gallery.Disk) {
 		i := slices.IndexFunc(row.DataDisks, func(x gallery.VersionDisk) bool { return x.LUN == s.Pending[0].LUN })
 		row.DataDisks[i].Disk, row.DataDisks[i].SizeBytes = d.ID, d.Size
 	}
-	row.ETag = e.Index() // a put that was prepared with the previous disk must be prepared again
-	e.importNextDisk(&row)
-	state.Put(e.Tx, &row)
+	row.ETag = tx.Index() // a put that was prepared with the previous disk must be prepared again
+	importNextDisk(tx, &row)
+	state.Put(tx, &row)
 	if s.Disk != "" {
-		e.release(s.Import.Source)
+		releaseDisk(tx, s.Import.Source)
 	}
-	e.plan(d.ID)
+	planDisk(tx, d.ID)
 }

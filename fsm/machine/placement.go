@@ -9,57 +9,58 @@ import (
 	"loggia/internal/feature"
 )
 
-// place assigns stores to a disk's incomplete replicas and keeps one move for each complete replica on a draining
+// placeReplicas assigns stores to a disk's incomplete replicas and keeps one move for each complete replica on a draining
 // store. It never removes a complete replica.
-func (e *entry) place(disk gallery.DiskID) {
-	if !e.knows(feature.StoreOperations) {
+func placeReplicas(tx *state.Tx, disk gallery.DiskID) {
+	if !knows(tx.View, feature.StoreOperations) {
 		return
 	}
-	for _, r := range e.ReplicasOfDisk(disk) {
+	for _, r := range tx.ReplicasOfDisk(disk) {
 		switch {
-		case r.Key.IsMove() && !e.mustMove(e.Replica(r.Key.Final())):
-			e.remove(r)
+		case r.Key.IsMove() && !mustMove(tx.View, tx.Replica(r.Key.Final())):
+			removeReplica(tx, r)
 		case !r.Whole():
-			e.assignStore(r)
-		case e.mustMove(r) && e.Replica(r.Key.Move()) == nil:
+			assignStore(tx, r)
+		case mustMove(tx.View, r) && tx.Replica(r.Key.Move()) == nil:
 			move := &gallery.Replica{Key: r.Key.Move(), Domain: r.Domain, State: gallery.ReplicaUnknown,
-				Wanted: e.Now(), Priority: gallery.PriorityLow}
-			state.Put(e.Tx, move)
-			e.assignStore(move)
+				Wanted: tx.Now(), Priority: gallery.PriorityLow}
+			state.Put(tx, move)
+			assignStore(tx, move)
 		}
 	}
 }
 
-// healthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version 10 on,
+// replicaHealthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version 10 on,
 // readable and not known to be damaged. A handler that makes a replica healthy must settle its disk.
-func (e *entry) healthy(r *gallery.Replica) bool {
-	return r.Whole() && (!e.knows(feature.StoreOperations) || r.Reason != gallery.ReasonDamaged && e.Readable(r))
+func replicaHealthy(view *state.View, r *gallery.Replica) bool {
+	return r.Whole() && (!knows(view, feature.StoreOperations) || r.Reason != gallery.ReasonDamaged && view.Readable(r))
 }
 
-func (e *entry) mustMove(r *gallery.Replica) bool {
+func mustMove(view *state.View, r *gallery.Replica) bool {
 	if r == nil || !r.Whole() {
 		return false
 	}
-	s := e.Store(r.Store)
+	s := view.Store(r.Store)
 	return s != nil && s.Draining
 }
 
 // assignStore gives an incomplete replica a store, or a better one if its own cannot be written.
-func (e *entry) assignStore(r *gallery.Replica) {
+func assignStore(tx *state.Tx, r *gallery.Replica) {
 	if r.Claim != nil {
 		return
 	}
-	current := e.Store(r.Store)
+	current := tx.Store(r.Store)
 	usable := current != nil && current.AcceptsReplicas()
 	if usable && current.State == gallery.StoreOK {
 		return
 	}
-	if r.Remains() && !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), e.healthy) {
+	healthy := func(r *gallery.Replica) bool { return replicaHealthy(tx.View, r) }
+	if r.Remains() && !slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), healthy) {
 		return // what is left of it may be the only source
 	}
-	best := e.bestStore(r.Key, (*gallery.Store).AcceptsReplicas)
+	best := bestStore(tx.View, r.Key, (*gallery.Store).AcceptsReplicas)
 	if best == nil && current == nil {
-		e.awaitStore(r)
+		awaitStore(tx, r)
 	}
 	if best == nil || usable && best.State != gallery.StoreOK {
 		return
@@ -70,49 +71,49 @@ func (e *entry) assignStore(r *gallery.Replica) {
 		row.State, row.Reason = r.State, r.Reason
 	}
 	if current != nil {
-		e.remove(r)
+		removeReplica(tx, r)
 	}
-	state.Put(e.Tx, &row)
+	state.Put(tx, &row)
 }
 
 // awaitStore records why a replica has no store. If a suitable store only lacks a node, as in a partitioned region,
 // the replica has not failed and operations keep waiting for it.
-func (e *entry) awaitStore(r *gallery.Replica) {
+func awaitStore(tx *state.Tx, r *gallery.Replica) {
 	if r.Reason == gallery.ReasonNoSource || r.Reason == gallery.ReasonUnreachable {
 		return
 	}
 	row := *r
 	row.State, row.Reason, row.LastError = gallery.ReplicaFailed, gallery.ReasonNoStore, "the region has no store for it"
-	if s := e.bestStore(r.Key, func(s *gallery.Store) bool { return !s.Draining }); s != nil {
+	if s := bestStore(tx.View, r.Key, func(s *gallery.Store) bool { return !s.Draining }); s != nil {
 		row.State, row.Reason = gallery.ReplicaUnknown, gallery.ReasonStoreUnavailable
 		row.LastError = "no node serves store " + s.Path()
 	}
 	if row.State != r.State || row.Reason != r.Reason || row.LastError != r.LastError {
-		state.Put(e.Tx, &row)
+		state.Put(tx, &row)
 	}
 }
 
 // bestStore picks among the eligible stores: the zone, then the store, with the fewest replicas of the disk, then a
 // healthy store. Spread comes before health so that a short outage does not put two replicas on one store.
-func (e *entry) bestStore(k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
+func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
 	slot := k.Final().Slot
 	class := gallery.ClassStandard
 	if gallery.ClassOfSlot(slot) == gallery.PremiumLRS {
 		class = gallery.ClassPremium
 	}
 	perZone, perStore, excluded := map[string]int{}, map[gallery.StoreID]int{}, map[string]bool{}
-	for _, r := range e.ReplicasOfDisk(k.Disk) {
+	for _, r := range view.ReplicasOfDisk(k.Disk) {
 		other := r.Key.Final().Slot
 		if r.Key.Region != k.Region || other == slot || gallery.ClassOfSlot(other) != gallery.ClassOfSlot(slot) {
 			continue
 		}
-		if s := e.Store(r.Store); s != nil {
+		if s := view.Store(r.Store); s != nil {
 			perZone[s.Zone]++
 			perStore[s.ID]++
 			excluded[s.Zone] = excluded[s.Zone] || gallery.NeedDistinctZones(slot, other)
 		}
 	}
-	candidates := slices.DeleteFunc(e.Stores(k.Region), func(s *gallery.Store) bool {
+	candidates := slices.DeleteFunc(view.Stores(k.Region), func(s *gallery.Store) bool {
 		return s.Class != class || excluded[s.Zone] || !eligible(s)
 	})
 	if len(candidates) == 0 {
@@ -131,26 +132,26 @@ func (e *entry) bestStore(k gallery.ReplicaKey, eligible func(*gallery.Store) bo
 }
 
 // placeRegion revisits placement after a store of the region changed.
-func (e *entry) placeRegion(region gallery.RegionName) {
-	if !e.knows(feature.StoreOperations) {
+func placeRegion(tx *state.Tx, region gallery.RegionName) {
+	if !knows(tx.View, feature.StoreOperations) {
 		return
 	}
 	unsettled := func(r *gallery.Replica) bool {
-		return r.State == gallery.ReplicaRetiring || r.Key.Region == region && (!r.Whole() || e.mustMove(r))
+		return r.State == gallery.ReplicaRetiring || r.Key.Region == region && (!r.Whole() || mustMove(tx.View, r))
 	}
 	var previous gallery.DiskID
-	for _, r := range e.ReplicasOfRegion(region) {
-		if r.Key.Disk != previous && slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), unsettled) {
-			e.settle(r.Key.Disk)
+	for _, r := range tx.ReplicasOfRegion(region) {
+		if r.Key.Disk != previous && slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), unsettled) {
+			settleDisk(tx, r.Key.Disk)
 		}
 		previous = r.Key.Disk
 	}
 }
 
 // finishMove removes a move's row and the replica that it copied, and gives that replica's key to completed.
-func (e *entry) finishMove(move, completed *gallery.Replica) {
-	old := e.Replica(move.Key.Final()) // place removes a move together with its original
-	state.Delete(e.Tx, move)
-	e.remove(old)
+func finishMove(tx *state.Tx, move, completed *gallery.Replica) {
+	old := tx.Replica(move.Key.Final()) // place removes a move together with its original
+	state.Delete(tx, move)
+	removeReplica(tx, old)
 	completed.Key, completed.State, completed.Wanted, completed.Priority = old.Key, old.State, old.Wanted, old.Priority
 }

@@ -17,57 +17,57 @@ func principalPut(e *entry, c *command.PrincipalPut) (*gallery.Principal, error)
 	if old != nil {
 		etag = old.ETag
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
-			return nil, named(err, name)
+			return nil, withResource(err, name)
 		}
 		row.Secrets, row.Created = old.Secrets, old.Created
 	}
-	if err := e.fitPrincipal(&row, old); err != nil {
+	if err := checkPrincipal(e.View, &row, old); err != nil {
 		return nil, err
 	}
 	if old == nil {
-		e.newPrincipal(&row)
+		initPrincipal(e.Tx, &row)
 	}
-	e.putPrincipal(&row)
+	putPrincipal(e.Tx, &row)
 	return &row, nil
 }
 
-func (e *entry) newPrincipal(row *gallery.Principal) {
-	row.Created = e.Now()
+func initPrincipal(tx *state.Tx, row *gallery.Principal) {
+	row.Created = tx.Now()
 	row.Secrets = slices.Clone(row.Secrets)
 	for i := range row.Secrets {
-		row.Secrets[i].Created, row.Secrets[i].Expires = e.Now(), row.Secrets[i].Expires.UTC()
+		row.Secrets[i].Created, row.Secrets[i].Expires = tx.Now(), row.Secrets[i].Expires.UTC()
 	}
 }
 
-func (e *entry) putPrincipal(row *gallery.Principal) {
-	row.ETag, row.Updated = e.Index(), e.Now()
-	state.Put(e.Tx, row)
+func putPrincipal(tx *state.Tx, row *gallery.Principal) {
+	row.ETag, row.Updated = tx.Index(), tx.Now()
+	state.Put(tx, row)
 }
 
-// fitPrincipal checks a principal against all others.
-func (e *entry) fitPrincipal(row, old *gallery.Principal) error {
+// checkPrincipal checks a principal against all others.
+func checkPrincipal(view *state.View, row, old *gallery.Principal) error {
 	name := string(row.ID)
-	if e.Tenant(row.Tenant) == nil {
+	if view.Tenant(row.Tenant) == nil {
 		return invalid(name, "tenant", "no tenant %s", row.Tenant)
 	}
 	taken := func(p *gallery.Principal) bool { return p != nil && p.ID != row.ID }
-	if row.AppID != "" && taken(e.PrincipalByApp(row.AppID)) {
+	if row.AppID != "" && taken(view.PrincipalByApp(row.AppID)) {
 		return conflict(name, "appId", "already used by another principal")
 	}
-	if row.UserName != "" && taken(e.UserByName(row.Tenant, row.UserName)) {
+	if row.UserName != "" && taken(view.UserByName(row.Tenant, row.UserName)) {
 		return conflict(name, "userName", "already used by another user")
 	}
 	if x := row.External; x != nil {
-		is := e.Issuer(x.Issuer)
+		is := view.Issuer(x.Issuer)
 		if (old == nil || old.External == nil || *old.External != *x) && (is == nil || is.Tenant != row.Tenant) {
 			return invalid(name, "external.issuer", "no issuer %s", x.Issuer)
 		}
-		if row.Kind == gallery.KindUser && taken(e.UserByExternal(*x)) || row.Kind == gallery.KindGroup && taken(e.GroupByExternal(*x)) {
+		if row.Kind == gallery.KindUser && taken(view.UserByExternal(*x)) || row.Kind == gallery.KindGroup && taken(view.GroupByExternal(*x)) {
 			return conflict(name, "external", "already used by another principal")
 		}
 	}
@@ -75,7 +75,7 @@ func (e *entry) fitPrincipal(row, old *gallery.Principal) error {
 		if old != nil && slices.Contains(old.Groups, g) {
 			continue
 		}
-		if err := e.groupOf(row, g); err != nil {
+		if err := checkMembership(view, row, g); err != nil {
 			return err
 		}
 	}
@@ -86,17 +86,17 @@ func conflict(resource, field, message string) error {
 	return &gallery.Error{Kind: gallery.ErrConflict, Resource: resource, Field: field, Message: message}
 }
 
-// groupOf checks that a principal may be a member of a group.
-func (e *entry) groupOf(p *gallery.Principal, id gallery.PrincipalID) error {
-	if g := e.View.Principal(id); g == nil || g.Kind != gallery.KindGroup || g.Tenant != p.Tenant {
+// checkMembership checks that a principal may be a member of a group.
+func checkMembership(view *state.View, p *gallery.Principal, id gallery.PrincipalID) error {
+	if g := view.Principal(id); g == nil || g.Kind != gallery.KindGroup || g.Tenant != p.Tenant {
 		return invalid(string(p.ID), "groups", "no group %s in its tenant", id)
 	}
 	return nil
 }
 
 // changePrincipal writes a changed copy of a principal.
-func (e *entry) changePrincipal(id gallery.PrincipalID, change func(*gallery.Principal) error) (*gallery.Principal, error) {
-	old := e.View.Principal(id)
+func changePrincipal(tx *state.Tx, id gallery.PrincipalID, change func(*gallery.Principal) error) (*gallery.Principal, error) {
+	old := tx.Principal(id)
 	if old == nil {
 		return nil, notFound("principal", id)
 	}
@@ -104,7 +104,7 @@ func (e *entry) changePrincipal(id gallery.PrincipalID, change func(*gallery.Pri
 	if err := change(&row); err != nil {
 		return nil, err
 	}
-	e.putPrincipal(&row)
+	putPrincipal(tx, &row)
 	return &row, nil
 }
 
@@ -113,7 +113,7 @@ func principalDelete(e *entry, c *command.PrincipalDelete) (*none, error) {
 	if row == nil {
 		return nil, notFound("principal", c.ID)
 	}
-	if err := check(c.If, string(c.ID), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, string(c.ID), row.ETag); err != nil {
 		return nil, err
 	}
 	for _, a := range e.AssignmentsOf(c.ID) {
@@ -130,7 +130,7 @@ func principalDelete(e *entry, c *command.PrincipalDelete) (*none, error) {
 	for _, m := range e.Members(c.ID) {
 		member := *m
 		member.Groups = without(m.Groups, c.ID)
-		e.putPrincipal(&member)
+		putPrincipal(e.Tx, &member)
 	}
 	state.Delete(e.Tx, row)
 	return nil, nil
@@ -141,7 +141,7 @@ func without[T comparable](list []T, x T) []T {
 }
 
 func principalAddSecret(e *entry, c *command.PrincipalAddSecret) (*gallery.Principal, error) {
-	return e.changePrincipal(c.ID, func(row *gallery.Principal) error {
+	return changePrincipal(e.Tx, c.ID, func(row *gallery.Principal) error {
 		name := string(row.ID)
 		if row.Kind != gallery.KindServicePrincipal {
 			return fail(gallery.ErrNotAllowed, name, "only service principals have secrets")
@@ -164,7 +164,7 @@ func principalAddSecret(e *entry, c *command.PrincipalAddSecret) (*gallery.Princ
 }
 
 func principalRemoveSecret(e *entry, c *command.PrincipalRemoveSecret) (*gallery.Principal, error) {
-	return e.changePrincipal(c.ID, func(row *gallery.Principal) error {
+	return changePrincipal(e.Tx, c.ID, func(row *gallery.Principal) error {
 		if row.Secret(c.Secret) == nil {
 			return notFound("secret", c.Secret)
 		}
@@ -174,14 +174,14 @@ func principalRemoveSecret(e *entry, c *command.PrincipalRemoveSecret) (*gallery
 }
 
 func principalSetDisabled(e *entry, c *command.PrincipalSetDisabled) (*gallery.Principal, error) {
-	return e.changePrincipal(c.ID, func(row *gallery.Principal) error {
+	return changePrincipal(e.Tx, c.ID, func(row *gallery.Principal) error {
 		row.Disabled = c.Disabled
 		return nil
 	})
 }
 
 func principalSetMember(e *entry, c *command.PrincipalSetMember) (*gallery.Principal, error) {
-	return e.changePrincipal(c.ID, func(row *gallery.Principal) error {
+	return changePrincipal(e.Tx, c.ID, func(row *gallery.Principal) error {
 		row.Groups = without(row.Groups, c.Group)
 		if !c.Member {
 			return nil
@@ -190,7 +190,7 @@ func principalSetMember(e *entry, c *command.PrincipalSetMember) (*gallery.Princ
 			return fail(gallery.ErrQuota, string(row.ID), "at most %d direct memberships", gallery.MaxGroups)
 		}
 		row.Groups = append(row.Groups, c.Group)
-		return e.groupOf(row, c.Group)
+		return checkMembership(e.View, row, c.Group)
 	})
 }
 
@@ -213,11 +213,11 @@ func aclBootstrap(e *entry, c *command.ACLBootstrap) (*gallery.Principal, error)
 	case e.View.Principal(row.ID) != nil || e.Assignment(gallery.RootScope, c.Assignment) != nil:
 		return nil, fail(gallery.ErrConflict, name, "the id is taken")
 	}
-	if err := e.fitPrincipal(&row, nil); err != nil {
+	if err := checkPrincipal(e.View, &row, nil); err != nil {
 		return nil, err
 	}
-	e.newPrincipal(&row)
-	e.putPrincipal(&row)
+	initPrincipal(e.Tx, &row)
+	putPrincipal(e.Tx, &row)
 	state.Put(e.Tx, &gallery.RoleAssignment{ID: c.Assignment, Tenant: row.Tenant, Scope: gallery.RootScope, Principal: row.ID, PrincipalKind: row.Kind,
 		Role: c.Role, Description: "first owner", ETag: e.Index(), Created: e.Now(), CreatedBy: e.Principal, Updated: e.Now(), UpdatedBy: e.Principal})
 	founded := *cluster

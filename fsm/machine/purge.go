@@ -15,22 +15,22 @@ func nameReserved(ref gallery.VersionRef, by *gallery.DeletedVersion) error {
 }
 
 // recordPurge logs a purge that is not the entry's own action.
-func (e *entry) recordPurge(ref gallery.VersionRef, caller, why string) {
+func recordPurge(e *entry, ref gallery.VersionRef, caller, why string) {
 	event := e.newEvent(&command.VersionPurge{Ref: ref})
 	event.Caller, event.Note = caller, why
-	e.appendEvent(*event)
+	appendEvent(e.Tx, *event)
 }
 
 // purgeWithParent purges a version whose definition or resource group is deleted.
-func (e *entry) purgeWithParent(d *gallery.DeletedVersion, caller, why string) {
+func purgeWithParent(e *entry, d *gallery.DeletedVersion, caller, why string) {
 	if e.knows(feature.PurgeRight) {
-		e.recordPurge(d.Version.Ref, caller, why)
+		recordPurge(e, d.Version.Ref, caller, why)
 	}
-	e.purgeVersion(d)
+	purgeVersion(e.Tx, d)
 }
 
 // noteSoftDeleteOff marks the event of a gallery write that turns soft delete off.
-func (e *entry) noteSoftDeleteOff(row, old *gallery.Gallery) {
+func noteSoftDeleteOff(e *entry, row, old *gallery.Gallery) {
 	if e.knows(feature.PurgeRight) && old.SoftDeletePolicy().Enabled && !row.SoftDeletePolicy().Enabled {
 		e.event.Note = strings.TrimSuffix("soft delete turned off; "+e.event.Note, "; ")
 	}

@@ -36,11 +36,11 @@ func regionAccessPut(e *entry, c *command.RegionAccessPut) (*gallery.RegionAcces
 }
 
 // checkRegionAccess refuses new data in a restricted region for which the subscription has no approval.
-func (e *entry) checkRegionAccess(sub gallery.SubscriptionID, name gallery.RegionName) error {
-	if region := e.Region(name); region == nil || !region.Restricted {
+func checkRegionAccess(view *state.View, sub gallery.SubscriptionID, name gallery.RegionName) error {
+	if region := view.Region(name); region == nil || !region.Restricted {
 		return nil
 	}
-	switch access := e.RegionAccess(name, sub); {
+	switch access := view.RegionAccess(name, sub); {
 	case access == nil:
 		return fail(gallery.ErrNotAllowed, "", "region %q is restricted; run `loggia region access request %s`", name, name)
 	case access.State != gallery.RegionAccessApproved:
@@ -51,10 +51,10 @@ func (e *entry) checkRegionAccess(sub gallery.SubscriptionID, name gallery.Regio
 }
 
 // pruneRegionAccess deletes the requests of removed regions and subscriptions, so that a reused name inherits none.
-func (e *entry) pruneRegionAccess() {
-	for _, a := range e.RegionAccesses() {
-		if e.Region(a.Region) == nil || e.Subscription(a.Subscription) == nil {
-			state.Delete(e.Tx, a)
+func pruneRegionAccess(tx *state.Tx) {
+	for _, a := range tx.RegionAccesses() {
+		if tx.Region(a.Region) == nil || tx.Subscription(a.Subscription) == nil {
+			state.Delete(tx, a)
 		}
 	}
 }

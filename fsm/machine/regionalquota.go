@@ -7,49 +7,49 @@ import (
 	"loggia/internal/feature"
 )
 
-// regionalQuota refuses a new resource if the subscription is at its limit in the region.
-func (e *entry) regionalQuota(name gallery.QuotaName, sub gallery.SubscriptionID, at gallery.RegionName, resource, what string) error {
-	limit, _ := e.QuotaLimit(name, sub, at)
-	if e.QuotaUsed(name, sub, at) < limit {
+// checkRegionalQuota refuses a new resource if the subscription is at its limit in the region.
+func checkRegionalQuota(view *state.View, name gallery.QuotaName, sub gallery.SubscriptionID, at gallery.RegionName, resource, what string) error {
+	limit, _ := view.QuotaLimit(name, sub, at)
+	if view.QuotaUsed(name, sub, at) < limit {
 		return nil
 	}
 	advice := ""
-	if e.knows(feature.Admission) { // the text of older errors can be part of the state
+	if knows(view, feature.Admission) { // the text of older errors can be part of the state
 		advice = "; delete some, or ask an operator to raise the quota " + string(name)
 	}
-	if name == gallery.QuotaVersions && e.QuotaUsed(name, sub, at) > int64(e.VersionsIn(sub, at)) {
+	if name == gallery.QuotaVersions && view.QuotaUsed(name, sub, at) > int64(view.VersionsIn(sub, at)) {
 		advice = ", including soft-deleted ones; purge some, or ask an operator to raise the quota " + string(name)
 	}
 	return fail(gallery.ErrQuota, resource, "a subscription has at most %d %s in region %q%s", limit, what, at, advice)
 }
 
 // checkDiskQuotas is the admission rule for new resources that hold disks.
-func checkDiskQuotas(e *entry, c command.Command) error {
+func checkDiskQuotas(view *state.View, c command.UserCommand) error {
 	switch c := c.(type) {
 	case *command.VersionPut:
-		if v := &c.Version; e.isNewVersion(v.Ref) && (v.Ref.Kind == gallery.ArtifactImage || e.knows(feature.WiderQuotas)) {
-			return e.checkDiskSize(v.Ref.Subscription, v.Location, e.largest(v.Disks))
+		if v := &c.Version; isNewVersion(view, v.Ref) && (v.Ref.Kind == gallery.ArtifactImage || knows(view, feature.WiderQuotas)) {
+			return checkDiskSize(view, v.Ref.Subscription, v.Location, largestDiskSize(view, v.Disks))
 		}
 	case *command.SnapshotPut:
 		s := &c.Snapshot
-		if e.Snapshot(s.Ref) != nil {
+		if view.Snapshot(s.Ref) != nil {
 			return nil
 		}
-		size := e.largest(s.Disks())
+		size := largestDiskSize(view, s.Disks())
 		if s.Staging != nil {
 			size = s.Staging.Size
 		}
-		if err := e.checkDiskSize(s.Ref.Subscription, s.Location, size); err != nil {
+		if err := checkDiskSize(view, s.Ref.Subscription, s.Location, size); err != nil {
 			return err
 		}
-		return e.regionalQuota(s.Ref.Kind.Quota(), s.Ref.Subscription, s.Location, s.Ref.String(), s.Ref.Kind.Noun()+"s")
+		return checkRegionalQuota(view, s.Ref.Kind.Quota(), s.Ref.Subscription, s.Location, s.Ref.String(), s.Ref.Kind.Noun()+"s")
 	}
 	return nil
 }
 
-func (e *entry) largest(disks []gallery.VersionDisk) (size int64) {
+func largestDiskSize(view *state.View, disks []gallery.VersionDisk) (size int64) {
 	for _, d := range disks {
-		if row := e.Disk(d.Disk); row != nil {
+		if row := view.Disk(d.Disk); row != nil {
 			size = max(size, row.Size)
 		}
 	}
@@ -57,8 +57,8 @@ func (e *entry) largest(disks []gallery.VersionDisk) (size int64) {
 }
 
 // checkDiskSize enforces an operator's limit. The default limit is enforced where image files are read.
-func (e *entry) checkDiskSize(sub gallery.SubscriptionID, at gallery.RegionName, size int64) error {
-	if limit, overridden := e.QuotaLimit(gallery.QuotaDiskSize, sub, at); overridden && size > limit {
+func checkDiskSize(view *state.View, sub gallery.SubscriptionID, at gallery.RegionName, size int64) error {
+	if limit, overridden := view.QuotaLimit(gallery.QuotaDiskSize, sub, at); overridden && size > limit {
 		return fail(gallery.ErrQuota, "", "the disk has %d bytes and the limit in region %q is %d; "+
 			"use a smaller disk, or ask an operator to raise the quota DiskSize", size, at, limit)
 	}

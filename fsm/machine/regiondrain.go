@@ -17,11 +17,11 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		}
 	}
 	standard := gallery.TargetRegion{Region: c.To, ReplicaCount: 1, StorageClass: gallery.StandardLRS}
-	if _, err := gallery.Slots(standard, e.storesOf(c.To)); err != nil {
+	if _, err := gallery.Slots(standard, storesOf(e.View, c.To)); err != nil {
 		return nil, invalid(string(c.Region), "to", "region %q has no standard store; name another region", c.To)
 	}
-	e.replaceDefaultRegion(c.Region, c.To)
-	e.moveMirrors(c.Region, c.To)
+	replaceDefaultRegion(e, c.Region, c.To)
+	moveMirrors(e, c.Region, c.To)
 	out := &command.RegionDrained{}
 	drain := func(old *gallery.ImageVersion, put func(*gallery.ImageVersion)) error {
 		if out.Changed == command.MaxListed {
@@ -32,11 +32,11 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		case state.DrainDropTarget:
 			dropTarget(&row, c.Region)
 		case state.DrainAddTarget:
-			if err := e.addTarget(&row, old, c.Region, c.To); err != nil {
-				return named(err, old.Ref.String())
+			if err := addTarget(e.Tx, &row, old, c.Region, c.To); err != nil {
+				return withResource(err, old.Ref.String())
 			}
 			note = "added to region " + string(c.To)
-			if e.knows(feature.DrainKeepsLatest) && e.keepLatest(&row, c.To) {
+			if e.knows(feature.DrainKeepsLatest) && keepLatest(e.View, &row, c.To) {
 				note += " and excluded from latest"
 			}
 		default:
@@ -44,7 +44,7 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		}
 		row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 		put(&row)
-		e.recordDrain(&command.VersionPut{Version: row}, note, c.Region)
+		recordDrain(e, &command.VersionPut{Version: row}, note, c.Region)
 		out.Changed++
 		return nil
 	}
@@ -53,12 +53,12 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		slices.SortStableFunc(rows, func(a, b *gallery.ImageVersion) int { return b.Ref.Version.Compare(a.Ref.Version) })
 	}
 	for _, old := range rows {
-		if err := drain(old, e.putVersion); err != nil {
+		if err := drain(old, func(row *gallery.ImageVersion) { putVersion(e.Tx, row) }); err != nil {
 			return nil, err
 		}
 	}
 	for _, old := range e.AllDeletedVersions() {
-		if err := drain(&old.Version, func(row *gallery.ImageVersion) { e.putDeletedVersion(old, row) }); err != nil {
+		if err := drain(&old.Version, func(row *gallery.ImageVersion) { putDeletedVersion(e.Tx, old, row) }); err != nil {
 			return nil, err
 		}
 	}
@@ -70,27 +70,27 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		row.Location, row.ETag, row.Updated, row.UpdatedBy = c.To, e.Index(), e.Now(), e.Principal
 		state.Put(e.Tx, &row)
 		for _, d := range row.Disks() {
-			e.plan(d.Disk) // the old replica stays until the new one is complete
+			planDisk(e.Tx, d.Disk) // the old replica stays until the new one is complete
 		}
-		e.recordDrain(&command.SnapshotPut{Snapshot: row}, "moved to region "+string(c.To), c.Region)
+		recordDrain(e, &command.SnapshotPut{Snapshot: row}, "moved to region "+string(c.To), c.Region)
 		out.Changed++
 	}
 	return out, nil
 }
 
 // recordDrain tells the owner of a resource what a drain did to it.
-func (e *entry) recordDrain(write command.UserCommand, what string, drained gallery.RegionName) {
+func recordDrain(e *entry, write command.UserCommand, what string, drained gallery.RegionName) {
 	event := e.newEvent(write)
 	event.Origin = gallery.Origin{CallerName: event.CallerName, Note: what + ": an operator drains region " + string(drained)}
-	e.appendEvent(*event)
+	appendEvent(e.Tx, *event)
 }
 
 // addTarget gives a version the same replicas in to as in from, or one standard replica if to lacks the stores for that.
-func (e *entry) addTarget(row, old *gallery.ImageVersion, from, to gallery.RegionName) error {
+func addTarget(tx *state.Tx, row, old *gallery.ImageVersion, from, to gallery.RegionName) error {
 	t, _ := row.Publishing.Target(from)
 	t.Region = to
 	for _, set := range t.ReplicaSets() {
-		if _, err := gallery.Slots(set, e.storesOf(to)); err != nil {
+		if _, err := gallery.Slots(set, storesOf(tx.View, to)); err != nil {
 			t.ReplicaCount, t.StorageClass, t.Additional = 1, gallery.StandardLRS, gallery.ReplicaCounts{}
 		}
 	}
@@ -106,20 +106,20 @@ func (e *entry) addTarget(row, old *gallery.ImageVersion, from, to gallery.Regio
 			if d.Region != row.Location {
 				continue
 			}
-			if owner := e.EncryptionSet(d.Set); owner != nil && owner.KeyIn(to) != nil {
+			if owner := tx.EncryptionSet(d.Set); owner != nil && owner.KeyIn(to) != nil {
 				d.Set = owner.KeyIn(to).Set // the one that wraps the data key there
 			}
 			d.Region = to
 			row.Encryption = append(row.Encryption, d)
 		}
 	}
-	return e.applyEncryption(row, old)
+	return applyEncryption(tx, row, old)
 }
 
 // keepLatest excludes a version from latest in the region that addTarget has added, if it would replace the latest there.
 // It sets the version's own flag, which its owner sees and can clear, and exempts the drained region from it.
-func (e *entry) keepLatest(row *gallery.ImageVersion, region gallery.RegionName) (excluded bool) {
-	latest := e.Latest(region, row.Ref.ImageRef)
+func keepLatest(view *state.View, row *gallery.ImageVersion, region gallery.RegionName) (excluded bool) {
+	latest := view.Latest(region, row.Ref.ImageRef)
 	if latest == nil || row.Ref.Version.Compare(latest.Ref.Version) < 0 || row.Publishing.ExcludedFromLatest(region) {
 		return false
 	}
@@ -142,12 +142,12 @@ func dropTarget(row *gallery.ImageVersion, region gallery.RegionName) {
 	}
 }
 
-func (e *entry) putDeletedVersion(old *gallery.DeletedVersion, version *gallery.ImageVersion) {
-	e.recordUsage(&old.Version, version)
+func putDeletedVersion(tx *state.Tx, old *gallery.DeletedVersion, version *gallery.ImageVersion) {
+	recordUsage(tx, &old.Version, version)
 	row := *old
 	row.Version = *version
-	state.Put(e.Tx, &row)
+	state.Put(tx, &row)
 	for _, d := range version.Disks {
-		e.planForOne(d.Disk)
+		planDiskForOne(tx, d.Disk)
 	}
 }

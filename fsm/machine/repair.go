@@ -34,7 +34,7 @@ func replicaDamaged(e *entry, c *command.ReplicaDamaged) (*none, error) {
 }
 
 // concludeRepair updates repo.Repair when a scrub that started after the latest report has finished.
-func (e *entry) concludeRepair(repo *gallery.Repository) {
+func concludeRepair(tx *state.Tx, repo *gallery.Repository) {
 	scrub := repo.Checked
 	if repo.Repair == nil || scrub.More || scrub.Failed || scrub.Claim < repo.Repair.Index {
 		return
@@ -45,12 +45,12 @@ func (e *entry) concludeRepair(repo *gallery.Repository) {
 		return
 	}
 	repo.Repair = nil
-	for _, r := range e.ReplicasOfStore(repo.Key.Store) {
+	for _, r := range tx.ReplicasOfStore(repo.Key.Store) {
 		if r.Repository() == repo.Key && r.Whole() && r.Reason == gallery.ReasonDamaged {
 			row := *r
 			row.Reason = ""
-			state.Put(e.Tx, &row)
-			e.settle(r.Key.Disk)
+			state.Put(tx, &row)
+			settleDisk(tx, r.Key.Disk)
 		}
 	}
 }

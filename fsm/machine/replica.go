@@ -15,7 +15,7 @@ func replicaClaim(e *entry, c *command.ReplicaClaim) (*command.ReplicaGranted, e
 	if r == nil {
 		return nil, notFound("replica", c.Replica)
 	}
-	if err := e.nodeIn(c.Node, r.Key.Region); err != nil {
+	if err := checkNodeInRegion(e.View, c.Node, r.Key.Region); err != nil {
 		return nil, err
 	}
 	name := c.Replica.String()
@@ -30,7 +30,7 @@ func replicaClaim(e *entry, c *command.ReplicaClaim) (*command.ReplicaGranted, e
 		return nil, fail(gallery.ErrClaimed, name, "node %s holds a claim until %s", r.Claim.Node, r.Claim.Deadline.Format("15:04:05Z"))
 	}
 	row := *r
-	row.Tried = ended(r)
+	row.Tried = endedEpochs(r)
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease), Predecessors: row.Tried}
 	row.State, row.Reason = gallery.ReplicaReplicating, ""
 	row.Progress, row.Source = gallery.Progress{}, c.Source
@@ -41,7 +41,7 @@ func replicaClaim(e *entry, c *command.ReplicaClaim) (*command.ReplicaGranted, e
 	}
 	state.Put(e.Tx, &row)
 	if e.knows(feature.SpareLastReplica) {
-		e.settle(row.Key.Disk) // one that is made from what is left somewhere still has no source
+		settleDisk(e.Tx, row.Key.Disk) // one that is made from what is left somewhere still has no source
 		row = *e.Replica(row.Key)
 	}
 	return &command.ReplicaGranted{Replica: row, RepositoryEpoch: e.Repository(row.Repository()).Epoch}, nil
@@ -69,7 +69,7 @@ func replicaCheckpoint(e *entry, c *command.ReplicaCheckpoint) (*command.Checkpo
 		claim.Deadline = deadline
 		row.Claim = &claim
 		if p, ok := told[claim.Epoch]; ok {
-			row.Progress = forward(row.Progress, p.Progress)
+			row.Progress = advanceProgress(row.Progress, p.Progress)
 			if p.Source != "" {
 				row.Source = p.Source
 			}
@@ -91,8 +91,8 @@ func replicaCheckpoint(e *entry, c *command.ReplicaCheckpoint) (*command.Checkpo
 	return out, nil
 }
 
-// forward returns progress that is nowhere behind old (D6).
-func forward(old, p gallery.Progress) gallery.Progress {
+// advanceProgress returns progress that is nowhere behind old (D6).
+func advanceProgress(old, p gallery.Progress) gallery.Progress {
 	out := gallery.Progress{Total: max(old.Total, p.Total), Have: max(old.Have, p.Have), Sent: max(old.Sent, p.Sent), Left: p.Left}
 	if old.Total == p.Total && old.Total > 0 {
 		out.Left = min(old.Left, p.Left)
@@ -100,9 +100,9 @@ func forward(old, p gallery.Progress) gallery.Progress {
 	return out
 }
 
-// claimed returns the replica of a report whose epoch is that of the live claim (D5).
-func (e *entry) claimed(k gallery.ReplicaKey, epoch uint64) (*gallery.Replica, error) {
-	r := e.Replica(k)
+// claimedReplica returns the replica of a report whose epoch is that of the live claim (D5).
+func claimedReplica(view *state.View, k gallery.ReplicaKey, epoch uint64) (*gallery.Replica, error) {
+	r := view.Replica(k)
 	if r == nil {
 		return nil, notFound("replica", k)
 	}
@@ -113,7 +113,7 @@ func (e *entry) claimed(k gallery.ReplicaKey, epoch uint64) (*gallery.Replica, e
 }
 
 func replicaComplete(e *entry, c *command.ReplicaComplete) (*gallery.Replica, error) {
-	r, err := e.claimed(c.Replica, c.Epoch)
+	r, err := claimedReplica(e.View, c.Replica, c.Epoch)
 	if err != nil {
 		return nil, err
 	}
@@ -124,20 +124,20 @@ func replicaComplete(e *entry, c *command.ReplicaComplete) (*gallery.Replica, er
 	if c.Root != d.Root {
 		return nil, fail(gallery.ErrVerification, c.Replica.String(), "the content digest does not match the disk")
 	}
-	if err := e.changeSegments(r.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
-		return nil, named(err, c.Replica.String())
+	if err := changeSegments(e.Tx, r.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
+		return nil, withResource(err, c.Replica.String())
 	}
 	row := *r
 	row.State, row.Claim, row.Tried, row.Paused = gallery.ReplicaCompleted, nil, nil, nil
 	row.Reason, row.LastError, row.NextRetry = "", "", zeroTime
-	row.Progress = forward(r.Progress, c.Progress)
+	row.Progress = advanceProgress(r.Progress, c.Progress)
 	row.Progress.Left = 0
 	row.Finished, row.Table, row.Stored, row.CopiedLocally = e.Now(), c.Table, c.Stored, c.CopiedLocally
 	if r.Key.IsMove() {
-		e.finishMove(r, &row)
+		finishMove(e.Tx, r, &row)
 	}
 	state.Put(e.Tx, &row)
-	e.settle(c.Replica.Disk)
+	settleDisk(e.Tx, c.Replica.Disk)
 	return &row, nil
 }
 
@@ -145,7 +145,7 @@ func replicaFail(e *entry, c *command.ReplicaFail) (*gallery.Replica, error) {
 	r := e.Replica(c.Replica)
 	if !c.Final {
 		var err error
-		if r, err = e.claimed(c.Replica, c.Epoch); err != nil {
+		if r, err = claimedReplica(e.View, c.Replica, c.Epoch); err != nil {
 			return nil, err
 		}
 	} else if r == nil {
@@ -154,24 +154,24 @@ func replicaFail(e *entry, c *command.ReplicaFail) (*gallery.Replica, error) {
 		return nil, fail(gallery.ErrConflict, c.Replica.String(), "it is %s", r.State)
 	}
 	row := *r
-	row.State, row.Tried, row.Claim = gallery.ReplicaFailed, ended(r), nil
+	row.State, row.Tried, row.Claim = gallery.ReplicaFailed, endedEpochs(r), nil
 	row.Reason, row.LastError, row.NextRetry = c.Reason, c.Error, c.NextRetry.UTC()
-	row.Progress = forward(r.Progress, c.Progress)
+	row.Progress = advanceProgress(r.Progress, c.Progress)
 	state.Put(e.Tx, &row)
-	e.settle(c.Replica.Disk)
+	settleDisk(e.Tx, c.Replica.Disk)
 	return e.Replica(c.Replica), nil
 }
 
 func replicaRelease(e *entry, c *command.ReplicaRelease) (*none, error) {
-	r, err := e.claimed(c.Replica, c.Epoch)
+	r, err := claimedReplica(e.View, c.Replica, c.Epoch)
 	if err != nil {
 		return nil, err
 	}
 	row := *r
 	if c.Progress != (gallery.Progress{}) {
-		row.Progress = forward(r.Progress, c.Progress)
+		row.Progress = advanceProgress(r.Progress, c.Progress)
 	}
-	e.unclaim(&row, "")
+	endReplicaClaim(e.Tx, &row, "")
 	return nil, nil
 }
 
@@ -194,36 +194,36 @@ func replicaMarkLost(e *entry, c *command.ReplicaMarkLost) (*gallery.Replica, er
 	}
 	state.Put(e.Tx, &row)
 	if r.State == gallery.ReplicaRetiring {
-		e.remove(&row)
+		removeReplica(e.Tx, &row)
 	}
-	e.settle(c.Replica.Disk)
+	settleDisk(e.Tx, c.Replica.Disk)
 	if now := e.Replica(c.Replica); now != nil {
 		return now, nil
 	}
 	return &row, nil
 }
 
-// unclaim ends a replica's claim without a failure of the work: it is to be done anew.
-func (e *entry) unclaim(r *gallery.Replica, why string) {
+// endReplicaClaim ends a replica's claim without a failure of the work: it is to be done anew.
+func endReplicaClaim(tx *state.Tx, r *gallery.Replica, why string) {
 	row := *r
-	row.State, row.Tried, row.Claim = gallery.ReplicaUnknown, ended(r), nil
+	row.State, row.Tried, row.Claim = gallery.ReplicaUnknown, endedEpochs(r), nil
 	if why != "" {
 		row.LastError = why
 	}
-	state.Put(e.Tx, &row)
-	e.settle(row.Key.Disk)
+	state.Put(tx, &row)
+	settleDisk(tx, row.Key.Disk)
 }
 
-// ended returns the epochs of a replica's ended claims once its present claim has ended.
-func ended(r *gallery.Replica) []uint64 {
+// endedEpochs returns the epochs of a replica's ended claims once its present claim has ended.
+func endedEpochs(r *gallery.Replica) []uint64 {
 	if r.Claim == nil {
 		return r.Tried
 	}
-	return remembered(r.Tried, r.Claim.Epoch)
+	return appendEpoch(r.Tried, r.Claim.Epoch)
 }
 
-// remembered adds an epoch to those whose packs may be adopted and forgets the oldest above the bound.
-func remembered(epochs []uint64, epoch uint64) []uint64 {
+// appendEpoch adds an epoch to those whose packs may be adopted and forgets the oldest above the bound.
+func appendEpoch(epochs []uint64, epoch uint64) []uint64 {
 	from := max(0, len(epochs)+1-gallery.MaxPredecessors)
 	out := make([]uint64, 0, len(epochs)+1-from)
 	return append(append(out, epochs[from:]...), epoch)

@@ -12,8 +12,8 @@ import (
 )
 
 // changeSegments changes a repository's live segments, if its epoch has not moved and those to remove are live (D5).
-func (e *entry) changeSegments(k gallery.RepositoryKey, epoch uint64, add []gallery.Segment, remove []digest.Digest) error {
-	old := e.Repository(k)
+func changeSegments(tx *state.Tx, k gallery.RepositoryKey, epoch uint64, add []gallery.Segment, remove []digest.Digest) error {
+	old := tx.Repository(k)
 	if old.Epoch != epoch {
 		return fail(gallery.ErrStaleRepository, "", "the repository's epoch is %d, not %d", old.Epoch, epoch)
 	}
@@ -30,7 +30,7 @@ func (e *entry) changeSegments(k gallery.RepositoryKey, epoch uint64, add []gall
 		return fail(gallery.ErrStaleRepository, "", "a segment to remove is not live, or named twice")
 	}
 	for _, s := range add {
-		if s.Epoch >= e.Index() {
+		if s.Epoch >= tx.Index() {
 			return invalid("", "segments.epoch", "that of a claim granted before")
 		}
 		if !slices.ContainsFunc(kept, func(l gallery.Segment) bool { return l.ID == s.ID }) {
@@ -40,13 +40,13 @@ func (e *entry) changeSegments(k gallery.RepositoryKey, epoch uint64, add []gall
 	if len(kept) > gallery.MaxSegments {
 		return fail(gallery.ErrLimit, "", "%d live segments, at most %d: merge them", len(kept), gallery.MaxSegments)
 	}
-	if len(add) > 0 || len(remove) > 0 || e.knows(feature.GarbageCollection) {
+	if len(add) > 0 || len(remove) > 0 || knows(tx.View, feature.GarbageCollection) {
 		row := *old
 		row.Segments = kept
-		if e.knows(feature.GarbageCollection) {
-			row.Changed = e.Index()
+		if knows(tx.View, feature.GarbageCollection) {
+			row.Changed = tx.Index()
 		}
-		state.Put(e.Tx, &row)
+		state.Put(tx, &row)
 	}
 	return nil
 }
@@ -58,12 +58,12 @@ func repositoryCompact(e *entry, c *command.RepositoryCompact) (*gallery.Reposit
 		return nil, notFound("store", c.Repository.Store)
 	}
 	if e.knows(feature.GarbageCollection) {
-		if _, err := e.collecting(c.Repository, c.Claim); err != nil {
+		if _, err := claimedRepository(e.View, c.Repository, c.Claim); err != nil {
 			return nil, err
 		}
 	}
-	if err := e.changeSegments(c.Repository, c.Epoch, c.Add, c.Remove); err != nil {
-		return nil, named(err, repositoryName(c.Repository))
+	if err := changeSegments(e.Tx, c.Repository, c.Epoch, c.Add, c.Remove); err != nil {
+		return nil, withResource(err, repositoryName(c.Repository))
 	}
 	if e.knows(feature.Scrubs) && len(c.Remove) > 0 { // what is lost goes with them: copies and uploads that relied on it look again
 		row := *e.Repository(c.Repository)
@@ -75,11 +75,11 @@ func repositoryCompact(e *entry, c *command.RepositoryCompact) (*gallery.Reposit
 		row.Unsure = false
 		state.Put(e.Tx, &row)
 	}
-	return brief(e.Repository(c.Repository)), nil
+	return withoutSegments(e.Repository(c.Repository)), nil
 }
 
-// brief is a repository for a result: without its segments, which may be many.
-func brief(r *gallery.Repository) *gallery.Repository {
+// withoutSegments is a repository for a result: without its segments, which may be many.
+func withoutSegments(r *gallery.Repository) *gallery.Repository {
 	return &gallery.Repository{Key: r.Key, Epoch: r.Epoch, Condemned: r.Condemned, Changed: r.Changed, Claim: r.Claim, Last: r.Last, Asked: r.Asked, Checked: r.Checked, Checking: r.Checking, Unsure: r.Unsure}
 }
 
@@ -95,11 +95,11 @@ func repositoryCondemn(e *entry, c *command.RepositoryCondemn) (*gallery.Reposit
 		return nil, fail(gallery.ErrConflict, repositoryName(c.Repository), "the collection of epoch %d has not ended", old.Condemned.Epoch)
 	}
 	if e.knows(feature.GarbageCollection) {
-		if err := e.mayCondemn(c, old); err != nil {
+		if err := checkCondemn(e.Tx, c, old); err != nil {
 			return nil, err
 		}
-		if err := e.changeSegments(c.Repository, c.Epoch, c.Add, c.Remove); err != nil {
-			return nil, named(err, repositoryName(c.Repository))
+		if err := changeSegments(e.Tx, c.Repository, c.Epoch, c.Add, c.Remove); err != nil {
+			return nil, withResource(err, repositoryName(c.Repository))
 		}
 	}
 	row := *e.Repository(c.Repository)
@@ -108,10 +108,10 @@ func repositoryCondemn(e *entry, c *command.RepositoryCondemn) (*gallery.Reposit
 		Keys: strings.Join(c.Keys, " ")}
 	row.Unsure = row.Unsure || row.Condemned.Inline()
 	if c.Report != nil {
-		row.Last = reported(c.Report, c.Claim)
+		row.Last = gcReport(c.Report, c.Claim)
 	}
 	state.Put(e.Tx, &row)
-	return brief(&row), nil
+	return withoutSegments(&row), nil
 }
 
 func repositorySwept(e *entry, c *command.RepositorySwept) (*none, error) {
@@ -121,14 +121,14 @@ func repositorySwept(e *entry, c *command.RepositorySwept) (*none, error) {
 	}
 	accounted := c.Epoch
 	if e.knows(feature.GarbageCollection) {
-		if _, err := e.collecting(c.Repository, c.Claim); err != nil {
+		if _, err := claimedRepository(e.View, c.Repository, c.Claim); err != nil {
 			return nil, err
 		}
 		if !row.Condemned.Sweeping {
 			return nil, fail(gallery.ErrConflict, repositoryName(c.Repository), "nothing may be deleted yet")
 		}
 		accounted = row.Condemned.Began
-		row.Last = swept(row.Last, e.Now())
+		row.Last = finishedGCReport(row.Last, e.Now())
 	}
 	row.Condemned = nil
 	state.Put(e.Tx, &row)

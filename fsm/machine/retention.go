@@ -12,7 +12,7 @@ func retentionApply(e *entry, c *command.RetentionApply) (*none, error) {
 	if image == nil || old == nil {
 		return nil, notFound("version", c.Ref)
 	}
-	if e.expiryHeld() {
+	if expiryHeld(e.View) {
 		return nil, fail(gallery.ErrPrecondition, c.Ref.String(), "expiry is held")
 	}
 	if action, reason := e.Retention(image.Ref, image.Retention, e.Now()).Decide(old); action != c.Do {

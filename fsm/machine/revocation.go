@@ -2,6 +2,7 @@ package machine
 
 import (
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 )
@@ -14,8 +15,8 @@ func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
 	if c.Undo {
 		e.addNote("undo")
 		if e.Revocation(version.Ref) != nil {
-			e.setRevocation(version.Ref, nil)
-			e.recordOnChannels(version.Ref, gallery.ChannelActionUnrevoke)
+			setRevocation(e.Tx, version.Ref, nil)
+			recordOnChannels(e, version.Ref, gallery.ChannelActionUnrevoke)
 		}
 		if e.knows(feature.RecordedUndo) { // also without a revocation: a restore may have lost one that hosts remember
 			row := gallery.Moderation{Version: version.Ref}
@@ -23,20 +24,20 @@ func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
 				row = *old
 			}
 			row.RevocationUndone = e.Index()
-			e.putModeration(&row)
+			putModeration(e.Tx, &row)
 		}
 		return nil, nil
 	}
 	e.addNote("reason: " + c.Reason)
-	e.recordOnChannels(version.Ref, gallery.ChannelActionRevoke)
-	e.setRevocation(version.Ref, &gallery.Revocation{Reason: c.Reason, By: e.Principal, Time: e.Now()})
+	recordOnChannels(e, version.Ref, gallery.ChannelActionRevoke)
+	setRevocation(e.Tx, version.Ref, &gallery.Revocation{Reason: c.Reason, By: e.Principal, Time: e.Now()})
 	return nil, nil
 }
 
 // setRevocation writes or, for nil, removes the revocation of a version. Either drops the record of an undo.
-func (e *entry) setRevocation(ref gallery.VersionRef, r *gallery.Revocation) {
-	old := e.Moderation(ref)
-	if r == nil && e.Revocation(ref) == nil && e.RevocationUndone(ref) == 0 {
+func setRevocation(tx *state.Tx, ref gallery.VersionRef, r *gallery.Revocation) {
+	old := tx.Moderation(ref)
+	if r == nil && tx.Revocation(ref) == nil && tx.RevocationUndone(ref) == 0 {
 		return
 	}
 	row := gallery.Moderation{Version: ref}
@@ -44,11 +45,11 @@ func (e *entry) setRevocation(ref gallery.VersionRef, r *gallery.Revocation) {
 		row = *old
 	}
 	row.Revocation, row.RevocationUndone = r, 0
-	e.putModeration(&row)
+	putModeration(tx, &row)
 }
 
 // recordOnChannels adds to the history of each channel that has the version.
-func (e *entry) recordOnChannels(ref gallery.VersionRef, action gallery.ChannelAction) {
+func recordOnChannels(e *entry, ref gallery.VersionRef, action gallery.ChannelAction) {
 	for _, old := range e.Channels(ref.ImageRef) {
 		regions := e.ChannelRegions(old, ref.Version)
 		if len(regions) == 0 {
@@ -58,7 +59,7 @@ func (e *entry) recordOnChannels(ref gallery.VersionRef, action gallery.ChannelA
 			regions = nil
 		}
 		row := *old
-		e.recordMove(&row, action, ref.Version, regions)
-		e.putChannel(&row)
+		recordChannelMove(e, &row, action, ref.Version, regions)
+		putChannel(e, &row)
 	}
 }

@@ -8,16 +8,16 @@ import (
 
 // passRevocationToDisks runs when a version is deleted, while its revocation still exists. A disk that an export keeps
 // alive remembers whether its last version was revoked; see state.View.ExportWithheld.
-func (e *entry) passRevocationToDisks(row *gallery.ImageVersion) {
-	if !e.knows(feature.RevokedDisks) {
+func passRevocationToDisks(tx *state.Tx, row *gallery.ImageVersion) {
+	if !knows(tx.View, feature.RevokedDisks) {
 		return
 	}
-	revocation := e.Revocation(row.Ref)
+	revocation := tx.Revocation(row.Ref)
 	for _, d := range row.Disks {
-		if old := e.Disk(d.Disk); old != nil && (revocation != nil || old.Revocation != nil) {
+		if old := tx.Disk(d.Disk); old != nil && (revocation != nil || old.Revocation != nil) {
 			disk := *old
 			disk.Revocation = revocation
-			state.Put(e.Tx, &disk)
+			state.Put(tx, &disk)
 		}
 	}
 }

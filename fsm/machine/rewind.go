@@ -13,7 +13,7 @@ import (
 //
 // The times of versions and events stay as they are. They only delay deletions.
 type rewind struct {
-	*entry
+	*state.Tx
 	by time.Duration
 }
 

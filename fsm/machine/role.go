@@ -18,10 +18,10 @@ func rolePut(e *entry, c *command.RolePut) (*gallery.RoleDefinition, error) {
 	if old != nil {
 		etag = old.ETag
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
-	if err := e.fitRole(&row, old); err != nil {
+	if err := checkRole(e.View, &row, old); err != nil {
 		return nil, err
 	}
 	row.Created, row.CreatedBy = e.Now(), e.Principal
@@ -33,31 +33,31 @@ func rolePut(e *entry, c *command.RolePut) (*gallery.RoleDefinition, error) {
 	return &row, nil
 }
 
-func (e *entry) fitRole(row, old *gallery.RoleDefinition) error {
+func checkRole(view *state.View, row, old *gallery.RoleDefinition) error {
 	name := string(row.ID)
-	if e.isBuiltInRole(name) {
+	if isBuiltInRole(view, name) {
 		return fail(gallery.ErrNotAllowed, name, "a built-in role cannot be changed")
 	}
 	if old != nil && old.Tenant != row.Tenant {
 		return &gallery.Error{Kind: gallery.ErrImmutable, Resource: name, Field: "tenant", Message: "a role cannot move to another tenant"}
 	}
-	if e.Tenant(row.Tenant) == nil {
+	if view.Tenant(row.Tenant) == nil {
 		return invalid(name, "tenant", "no tenant %s", row.Tenant)
 	}
 	keepsName := old != nil && strings.EqualFold(old.Name, row.Name) // it may be older than the built-in role
-	if builtIn, is := rbac.BuiltInByName(row.Name); is && e.isBuiltInRole(builtIn.ID) && !keepsName {
+	if builtIn, is := rbac.BuiltInByName(row.Name); is && isBuiltInRole(view, builtIn.ID) && !keepsName {
 		return conflict(name, "properties.roleName", "a built-in role has this name")
 	}
-	if twin := e.RoleByName(row.Tenant, row.Name); twin != nil && twin.ID != row.ID {
+	if twin := view.RoleByName(row.Tenant, row.Name); twin != nil && twin.ID != row.ID {
 		return conflict(name, "properties.roleName", "role "+string(twin.ID)+" has this name")
 	}
 	return nil
 }
 
 // isBuiltInRole reports whether the entry's cluster version has a built-in role with this id.
-func (e *entry) isBuiltInRole(id string) bool {
+func isBuiltInRole(view *state.View, id string) bool {
 	role, ok := rbac.BuiltInByID(id)
-	return ok && (role.ID != rbac.ImagePublisher || e.knows(feature.ImagePublisher))
+	return ok && (role.ID != rbac.ImagePublisher || knows(view, feature.ImagePublisher))
 }
 
 func roleDelete(e *entry, c *command.RoleDelete) (*none, error) {
@@ -65,12 +65,12 @@ func roleDelete(e *entry, c *command.RoleDelete) (*none, error) {
 	if row == nil {
 		return nil, notFound("role definition", c.ID)
 	}
-	if err := check(c.If, string(c.ID), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, string(c.ID), row.ETag); err != nil {
 		return nil, err
 	}
 	if used := e.AssignmentsOfRole(c.ID); len(used) > 0 {
 		return nil, fail(gallery.ErrInUse, string(c.ID), "it is assigned by %s",
-			some(used, "role assignment", func(a *gallery.RoleAssignment) string { return string(a.ID) }))
+			describeList(used, "role assignment", func(a *gallery.RoleAssignment) string { return string(a.ID) }))
 	}
 	state.Delete(e.Tx, row)
 	return nil, nil
@@ -84,16 +84,16 @@ func assignmentPut(e *entry, c *command.AssignmentPut) (*gallery.RoleAssignment,
 	if old != nil {
 		etag = old.ETag
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
 	row.Created, row.CreatedBy = e.Now(), e.Principal
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
-			return nil, named(err, name)
+			return nil, withResource(err, name)
 		}
 		row.Scope, row.PrincipalKind, row.Created, row.CreatedBy = old.Scope, old.PrincipalKind, old.Created, old.CreatedBy
-	} else if err := e.newAssignment(&row); err != nil {
+	} else if err := prepareNewAssignment(e.View, &row); err != nil {
 		return nil, err
 	}
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
@@ -101,10 +101,10 @@ func assignmentPut(e *entry, c *command.AssignmentPut) (*gallery.RoleAssignment,
 	return &row, nil
 }
 
-// newAssignment checks and completes an assignment that is created.
-func (e *entry) newAssignment(row *gallery.RoleAssignment) error {
+// prepareNewAssignment checks and completes an assignment that is created.
+func prepareNewAssignment(view *state.View, row *gallery.RoleAssignment) error {
 	name := string(row.ID)
-	p := e.View.Principal(row.Principal)
+	p := view.Principal(row.Principal)
 	if p == nil {
 		return invalid(name, "properties.principalId", "no principal %s", row.Principal)
 	}
@@ -112,18 +112,18 @@ func (e *entry) newAssignment(row *gallery.RoleAssignment) error {
 		return invalid(name, "properties.principalType", "principal %s is a %s", p.ID, p.Kind)
 	}
 	row.PrincipalKind = p.Kind
-	if !e.isBuiltInRole(string(row.Role)) {
-		if r := e.Role(row.Role); r == nil || r.Tenant != row.Tenant {
+	if !isBuiltInRole(view, string(row.Role)) {
+		if r := view.Role(row.Role); r == nil || r.Tenant != row.Tenant {
 			return invalid(name, "properties.roleDefinitionId", "no role %s", row.Role)
 		}
 	}
 	sub, in := subscriptionOf(row.Scope)
 	if in {
-		if s := e.Subscription(sub); s == nil || s.Tenant != row.Tenant {
+		if s := view.Subscription(sub); s == nil || s.Tenant != row.Tenant {
 			return notFound("subscription", sub)
 		}
 	}
-	if twin := e.AssignmentOf(row.Principal, row.Role, row.Scope); twin != nil {
+	if twin := view.AssignmentOf(row.Principal, row.Role, row.Scope); twin != nil {
 		return fail(gallery.ErrAssignmentExists, name, "the role assignment already exists; its id is %s", twin.ID)
 	}
 	return nil
@@ -144,16 +144,16 @@ func assignmentDelete(e *entry, c *command.AssignmentDelete) (*gallery.RoleAssig
 	if row == nil {
 		return nil, notFound("role assignment", c.ID)
 	}
-	if err := check(c.If, string(c.ID), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, string(c.ID), row.ETag); err != nil {
 		return nil, err
 	}
 	state.Delete(e.Tx, row)
 	return row, nil
 }
 
-// dropGrants takes away the role assignments at a scope that is going, and below: what is made anew under the name begins without.
-func (e *entry) dropGrants(scope string) {
-	for _, a := range e.AssignmentsUnder(scope) {
-		state.Delete(e.Tx, a)
+// dropAssignments takes away the role assignments at a scope that is going, and below: what is made anew under the name begins without.
+func dropAssignments(tx *state.Tx, scope string) {
+	for _, a := range tx.AssignmentsUnder(scope) {
+		state.Delete(tx, a)
 	}
 }

@@ -11,7 +11,7 @@ func galleryShare(e *entry, c *command.GalleryShare) (*none, error) {
 	if old == nil {
 		return nil, notFound("gallery", c.Ref)
 	}
-	err := check(c.If, c.Ref.String(), old.ETag)
+	err := checkPrecondition(c.If, c.Ref.String(), old.ETag)
 	if err != nil {
 		return nil, err
 	}
@@ -19,12 +19,12 @@ func galleryShare(e *entry, c *command.GalleryShare) (*none, error) {
 	if row.Sharing, err = old.Sharing.Apply(c.Update, c.GUID); err != nil {
 		return nil, err
 	}
-	if err := e.checkShareable(&row); err != nil {
+	if err := checkShareable(e.View, &row); err != nil {
 		return nil, err
 	}
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, &row)
-	e.revokeConsumerURLs(old, row.Sharing)
+	revokeConsumerURLs(e.Tx, old, row.Sharing)
 	if e.started != nil {
 		e.started.Sharing = &c.Update
 	}
@@ -32,34 +32,34 @@ func galleryShare(e *entry, c *command.GalleryShare) (*none, error) {
 }
 
 // checkSharingRules is the admission rule for shared galleries and restricted regions.
-func checkSharingRules(e *entry, c command.Command) error {
+func checkSharingRules(view *state.View, c command.UserCommand) error {
 	switch c := c.(type) {
 	case *command.GalleryPut:
-		return e.checkShareable(&c.Gallery)
+		return checkShareable(view, &c.Gallery)
 	case *command.GalleryDelete:
-		return checkNotPublic(e.Gallery(c.Ref))
+		return checkNotPublic(view.Gallery(c.Ref))
 	case *command.GroupDelete:
-		return checkNotPublic(e.GalleriesOfGroup(c.Ref)...)
+		return checkNotPublic(view.GalleriesOfGroup(c.Ref)...)
 	case *command.VersionPut:
-		if deleted := e.DeletedVersion(c.Version.Ref); c.Restore && deleted != nil { // its replicas are still in place
-			return e.checkPublishable(&c.Version, &deleted.Version)
+		if deleted := view.DeletedVersion(c.Version.Ref); c.Restore && deleted != nil { // its replicas are still in place
+			return checkPublishable(view, &c.Version, &deleted.Version)
 		}
-		return e.checkPublishable(&c.Version, e.Version(c.Version.Ref))
+		return checkPublishable(view, &c.Version, view.Version(c.Version.Ref))
 	case *command.SnapshotPut:
-		if e.Snapshot(c.Snapshot.Ref) == nil {
-			return e.checkRegionAccess(c.Snapshot.Ref.Subscription, c.Snapshot.Location)
+		if view.Snapshot(c.Snapshot.Ref) == nil {
+			return checkRegionAccess(view, c.Snapshot.Ref.Subscription, c.Snapshot.Location)
 		}
 	}
 	return nil
 }
 
 // checkShareable refuses to convert a private gallery that holds an encrypted version.
-func (e *entry) checkShareable(row *gallery.Gallery) error {
-	if old := e.Gallery(row.Ref); old == nil || !old.Sharing.Private() || row.Sharing.Private() {
+func checkShareable(view *state.View, row *gallery.Gallery) error {
+	if old := view.Gallery(row.Ref); old == nil || !old.Sharing.Private() || row.Sharing.Private() {
 		return nil
 	}
-	for _, image := range e.Images(row.Ref) {
-		for _, v := range e.Versions(image.Ref) {
+	for _, image := range view.Images(row.Ref) {
+		for _, v := range view.Versions(image.Ref) {
 			if v.Encrypted() {
 				return fail(gallery.ErrNotAllowed, row.Ref.String(),
 					"a shared gallery cannot hold encrypted versions; delete %s or share another gallery", v.Ref)
@@ -70,8 +70,8 @@ func (e *entry) checkShareable(row *gallery.Gallery) error {
 }
 
 // checkPublishable checks a version against its gallery's sharing and the restricted regions. old may be nil.
-func (e *entry) checkPublishable(row, old *gallery.ImageVersion) error {
-	if g := e.Gallery(row.Ref.GalleryRef); g != nil && !g.Sharing.Private() && row.Encrypted() {
+func checkPublishable(view *state.View, row, old *gallery.ImageVersion) error {
+	if g := view.Gallery(row.Ref.GalleryRef); g != nil && !g.Sharing.Private() && row.Encrypted() {
 		return fail(gallery.ErrNotAllowed, row.Ref.String(),
 			"a shared gallery cannot hold encrypted versions; use a private gallery or reset this one's sharing")
 	}
@@ -81,12 +81,12 @@ func (e *entry) checkPublishable(row, old *gallery.ImageVersion) error {
 				continue
 			}
 		}
-		if err := e.checkRegionAccess(row.Ref.Subscription, t.Region); err != nil {
+		if err := checkRegionAccess(view, row.Ref.Subscription, t.Region); err != nil {
 			return err
 		}
 	}
 	if old == nil {
-		return e.checkRegionAccess(row.Ref.Subscription, row.Location)
+		return checkRegionAccess(view, row.Ref.Subscription, row.Location)
 	}
 	return nil
 }

@@ -43,18 +43,18 @@ func signatureDelete(e *entry, c *command.SignatureDelete) (*none, error) {
 	for _, s := range e.Signatures(c.Version) {
 		if s.ID == c.ID {
 			state.Delete(e.Tx, s)
-			return nil, e.dropUnsignedFromChannels(c.Version.ImageRef)
+			return nil, dropUnsignedFromChannels(e, c.Version.ImageRef)
 		}
 	}
 	return nil, notFound("signature", c.ID)
 }
 
 // dropSignatures runs after a version's row was removed. A soft-deleted version keeps its signatures.
-func (e *entry) dropSignatures(ref gallery.VersionRef) {
-	if e.DeletedVersion(ref) != nil {
+func dropSignatures(tx *state.Tx, ref gallery.VersionRef) {
+	if tx.DeletedVersion(ref) != nil {
 		return
 	}
-	for _, s := range e.Signatures(ref) {
-		state.Delete(e.Tx, s)
+	for _, s := range tx.Signatures(ref) {
+		state.Delete(tx, s)
 	}
 }

@@ -35,16 +35,16 @@ func limitRemove(e *entry, c *command.LimitRemove) (*none, error) {
 }
 
 // dropLimits takes away the limits of a region or node that is no more.
-func (e *entry) dropLimits(of func(gallery.LimitKey) bool) {
-	for _, l := range e.Limits() {
+func dropLimits(tx *state.Tx, of func(gallery.LimitKey) bool) {
+	for _, l := range tx.Limits() {
 		if of(l.Key) {
-			state.Delete(e.Tx, l)
+			state.Delete(tx, l)
 		}
 	}
 }
 
 func transferPause(e *entry, c *command.TransferPause) (*command.Steered, error) {
-	rows, err := e.steered(c.Version, c.Regions)
+	rows, err := replicasToPause(e.View, c.Version, c.Regions)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func transferPause(e *entry, c *command.TransferPause) (*command.Steered, error)
 }
 
 func transferResume(e *entry, c *command.TransferResume) (*command.Steered, error) {
-	rows, err := e.steered(c.Version, c.Regions)
+	rows, err := replicasToPause(e.View, c.Version, c.Regions)
 	if err != nil {
 		return nil, err
 	}
@@ -83,9 +83,9 @@ func transferResume(e *entry, c *command.TransferResume) (*command.Steered, erro
 	return out, nil
 }
 
-// steered returns the replicas of a version's disks in some of its targets, in all for none.
-func (e *entry) steered(ref gallery.VersionRef, regions []gallery.RegionName) ([]*gallery.Replica, error) {
-	v := e.Version(ref)
+// replicasToPause returns the replicas of a version's disks in some of its targets, in all for none.
+func replicasToPause(view *state.View, ref gallery.VersionRef, regions []gallery.RegionName) ([]*gallery.Replica, error) {
+	v := view.Version(ref)
 	if v == nil {
 		return nil, notFound("image version", ref)
 	}
@@ -99,7 +99,7 @@ func (e *entry) steered(ref gallery.VersionRef, regions []gallery.RegionName) ([
 		if slices.ContainsFunc(v.Disks[:i], func(o gallery.VersionDisk) bool { return o.Disk == d.Disk }) {
 			continue
 		}
-		for _, r := range e.ReplicasOfDisk(d.Disk) {
+		for _, r := range view.ReplicasOfDisk(d.Disk) {
 			if len(regions) == 0 || slices.Contains(regions, r.Key.Region) {
 				out = append(out, r)
 			}

@@ -29,15 +29,15 @@ func storePut(e *entry, c *command.StorePut) (*gallery.Store, error) {
 		row.State = gallery.StoreOK
 	}
 	if e.knows(feature.Adoption) && !e.Cluster().Recovered.IsZero() && e.Store(row.ID) == nil {
-		e.doubtUnknownRepositories(&row)
+		reindexUnknownRepositories(e.Tx, &row)
 	}
 	state.Put(e.Tx, &row)
 	for _, r := range e.ReplicasOfRegion(row.Region) {
 		if r.Store == "" && !e.knows(feature.StoreOperations) {
-			e.plan(r.Key.Disk)
+			planDisk(e.Tx, r.Key.Disk)
 		}
 	}
-	e.placeRegion(row.Region)
+	placeRegion(e.Tx, row.Region)
 	return &row, nil
 }
 
@@ -53,7 +53,7 @@ func storeSetState(e *entry, c *command.StoreSetState) (*none, error) {
 	}
 	state.Put(e.Tx, &row)
 	if row.State != old.State {
-		e.placeRegion(row.Region)
+		placeRegion(e.Tx, row.Region)
 	}
 	return nil, nil
 }
@@ -66,7 +66,7 @@ func storeRemove(e *entry, c *command.StoreRemove) (*command.RegionRemoved, erro
 	rows := e.ReplicasOfStore(c.ID)
 	if !c.Lost {
 		if len(rows) > 0 {
-			return nil, fail(gallery.ErrInUse, row.Name, "it holds %s", some(rows, "replica", func(r *gallery.Replica) string { return r.Key.String() }))
+			return nil, fail(gallery.ErrInUse, row.Name, "it holds %s", describeList(rows, "replica", func(r *gallery.Replica) string { return r.Key.String() }))
 		}
 		for _, u := range e.Uploads() {
 			if u.Store == c.ID && u.State == gallery.UploadOpen {
@@ -80,9 +80,9 @@ func storeRemove(e *entry, c *command.StoreRemove) (*command.RegionRemoved, erro
 		}
 	}
 	out := &command.RegionRemoved{}
-	disks := e.dropReplicas(rows, out)
-	e.dropStore(row)
-	e.replan(disks, out)
-	e.placeRegion(row.Region)
+	disks := dropReplicas(e.Tx, rows, out)
+	dropStore(e.Tx, row)
+	replanDisks(e.Tx, disks, out)
+	placeRegion(e.Tx, row.Region)
 	return out, nil
 }

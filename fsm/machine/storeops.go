@@ -17,7 +17,7 @@ func storeDrain(e *entry, c *command.StoreDrain) (*none, error) {
 	row.Draining = !c.Cancel
 	state.Put(e.Tx, &row)
 	for _, r := range e.ReplicasOfStore(c.ID) {
-		if c.Cancel || e.bestStore(r.Key, (*gallery.Store).AcceptsReplicas) != nil {
+		if c.Cancel || bestStore(e.View, r.Key, (*gallery.Store).AcceptsReplicas) != nil {
 			continue
 		}
 		where := ""
@@ -27,7 +27,7 @@ func storeDrain(e *entry, c *command.StoreDrain) (*none, error) {
 		return nil, fail(gallery.ErrNotAllowed, row.Path(),
 			"the region has no other %s store in service%s; add one to a node's configuration first", row.Class, where)
 	}
-	e.placeRegion(row.Region)
+	placeRegion(e.Tx, row.Region)
 	return nil, nil
 }
 
@@ -36,14 +36,14 @@ func storesServed(e *entry, c *command.StoresServed) (*none, error) {
 	if n == nil {
 		return nil, notFound("node", c.Node)
 	}
-	e.setServed(n.Region, c)
+	setServed(e.Tx, n.Region, c)
 	return nil, nil
 }
 
 // setServed records which of its region's stores a node serves.
-func (e *entry) setServed(region gallery.RegionName, c *command.StoresServed) {
+func setServed(tx *state.Tx, region gallery.RegionName, c *command.StoresServed) {
 	const unserved = "no node serves it"
-	for _, s := range e.Stores(region) {
+	for _, s := range tx.Stores(region) {
 		row := *s
 		row.Nodes = slices.DeleteFunc(slices.Clone(s.Nodes), func(id gallery.NodeID) bool { return id == c.Node })
 		if slices.Contains(c.Stores, s.ID) {
@@ -58,9 +58,9 @@ func (e *entry) setServed(region gallery.RegionName, c *command.StoresServed) {
 		case row.Unserved == "":
 			row.Unserved = unserved
 		}
-		state.Put(e.Tx, &row)
+		state.Put(tx, &row)
 	}
-	e.placeRegion(region)
+	placeRegion(tx, region)
 }
 
 // nodeSet returns the sorted union of the lists; nil if it is empty.

@@ -13,7 +13,7 @@ func tenantPut(e *entry, c *command.TenantPut) (*gallery.Tenant, error) {
 	if old := e.Tenant(row.ID); old != nil {
 		etag, row.Created = old.ETag, old.Created
 	}
-	if err := check(c.If, string(row.ID), etag); err != nil {
+	if err := checkPrecondition(c.If, string(row.ID), etag); err != nil {
 		return nil, err
 	}
 	row.ETag = e.Index()
@@ -30,7 +30,7 @@ func subscriptionPut(e *entry, c *command.SubscriptionPut) (*gallery.Subscriptio
 	if old != nil {
 		etag, row.Created = old.ETag, old.Created
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
 	if old != nil && old.Tenant != row.Tenant {
@@ -50,7 +50,7 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 	if row == nil {
 		return nil, notFound("subscription", c.ID)
 	}
-	if err := check(c.If, name, row.ETag); err != nil {
+	if err := checkPrecondition(c.If, name, row.ETag); err != nil {
 		return nil, err
 	}
 	if cl := e.Cluster(); cl != nil && cl.Subscription == c.ID {
@@ -58,45 +58,38 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 	}
 	groups := e.Groups(c.ID)
 	for _, g := range groups {
-		if !g.Ref.IsDefault() || !e.groupEmpty(g.Ref) {
-			return nil, fail(gallery.ErrInUse, name, "it has %s", some(groups, "resource group", func(g *gallery.ResourceGroup) string { return g.Ref.String() }))
+		if !g.Ref.IsDefault() || !groupEmpty(e.View, g.Ref) {
+			return nil, fail(gallery.ErrInUse, name, "it has %s", describeList(groups, "resource group", func(g *gallery.ResourceGroup) string { return g.Ref.String() }))
 		}
 	}
 	for _, g := range groups {
 		state.Delete(e.Tx, g)
 	}
 	for _, d := range e.Deployments(c.ID) { // only those at subscription scope are left
-		e.dropDeployment(d)
+		dropDeployment(e.Tx, d)
 	}
 	for _, d := range e.DiagnosticSettings(c.ID.Scope()) {
 		state.Delete(e.Tx, d)
 	}
-	e.dropGrants(c.ID.Scope())
+	dropAssignments(e.Tx, c.ID.Scope())
 	state.Delete(e.Tx, row)
-	e.pruneRegionAccess()
+	pruneRegionAccess(e.Tx)
 	return nil, nil
 }
 
-// knows says whether every member of the cluster understands a cluster version. What a kind did before that version it
-// must go on doing for entries from before: nodes that read them from the log must come to the state of those that did not.
-func (e *entry) knows(version uint32) bool {
-	c := e.Cluster()
-	return c != nil && c.Version >= version
-}
-
-// introduce writes the rows that everything of cluster version 2 relies on: the default tenant and subscription, and the
+// createTenancyRows writes the rows that everything of cluster version 2 relies on: the default tenant and subscription, and the
 // resource groups that galleries named before groups had rows.
-func (e *entry) introduce(c *gallery.Cluster) {
+func createTenancyRows(e *entry, c *gallery.Cluster) {
 	state.Put(e.Tx, &gallery.Tenant{ID: c.Tenant, Name: state.DefaultName, Created: c.Created, ETag: e.Index()})
 	state.Put(e.Tx, &gallery.Subscription{ID: c.Subscription, Tenant: c.Tenant, Name: state.DefaultName, Created: c.Created, ETag: e.Index()})
 	for _, g := range e.Galleries("") {
 		if e.Group(g.Group()) == nil {
-			e.makeGroup(g.Group(), g.Location)
+			createGroup(e, g.Group(), g.Location)
 		}
 	}
 }
 
-func (e *entry) makeGroup(ref gallery.GroupRef, at gallery.RegionName) {
+func createGroup(e *entry, ref gallery.GroupRef, at gallery.RegionName) {
 	state.Put(e.Tx, &gallery.ResourceGroup{Ref: ref, Location: at, ETag: e.Index(), Created: e.Now(), Updated: e.Now(),
 		CreatedBy: e.Principal, UpdatedBy: e.Principal})
 }

@@ -16,12 +16,12 @@ func expireClaims(e *entry, _ *command.ExpireClaims) (*command.Expired, error) {
 			out.More = true
 			break
 		}
-		e.unclaim(r, "the claim of node "+string(r.Claim.Node)+" expired")
+		endReplicaClaim(e.Tx, r, "the claim of node "+string(r.Claim.Node)+" expired")
 		out.Count++
 	}
 	for _, r := range e.ClaimedRepositories() {
 		if !e.Now().Before(r.Claim.Deadline) {
-			e.stopCollecting(r)
+			endRepositoryClaim(e.Tx, r)
 			out.Count++
 		}
 	}
@@ -29,7 +29,7 @@ func expireClaims(e *entry, _ *command.ExpireClaims) (*command.Expired, error) {
 }
 
 func expireUploads(e *entry, _ *command.ExpireUploads) (*command.Expired, error) {
-	if e.expiryHeld() {
+	if expiryHeld(e.View) {
 		return &command.Expired{}, nil
 	}
 	due := e.UploadsBefore(e.Now(), command.MaxExpired+1)
@@ -37,10 +37,10 @@ func expireUploads(e *entry, _ *command.ExpireUploads) (*command.Expired, error)
 	for _, u := range due[:min(len(due), command.MaxExpired)] {
 		switch u.State {
 		case gallery.UploadOpen:
-			e.abandon(u)
+			abandonUpload(e.Tx, u)
 		case gallery.UploadCompleted:
 			if !e.Referred(u.Disk) {
-				e.release(u.Disk)
+				releaseDisk(e.Tx, u.Disk)
 			}
 		}
 		state.Delete(e.Tx, u)

@@ -8,7 +8,7 @@ import (
 )
 
 func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error) {
-	if err := e.checkRegionAccess(e.SubscriptionOfUpload(c.Target), c.Region); err != nil {
+	if err := checkRegionAccess(e.View, e.SubscriptionOfUpload(c.Target), c.Region); err != nil {
 		return nil, err
 	}
 	name := string(c.ID)
@@ -17,16 +17,16 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 			return nil, fail(gallery.ErrConflict, name, "another upload has this id")
 		}
 		if u.State == gallery.UploadOpen && e.knows(feature.UploadAdmission) { // a lock or a quota may have come since
-			if err := e.admitUploadTarget(u.Target, c); err != nil {
+			if err := admitUploadTarget(e.View, u.Target, c); err != nil {
 				return nil, err
 			}
 		}
-		return e.granted(u), nil
+		return uploadGrant(e.View, u), nil
 	}
-	if err := e.nodeIn(c.Node, c.Region); err != nil {
+	if err := checkNodeInRegion(e.View, c.Node, c.Region); err != nil {
 		return nil, err
 	}
-	if err := e.admitUpload(c); err != nil {
+	if err := admitUpload(e.View, c); err != nil {
 		return nil, err
 	}
 	s := e.Store(c.Store)
@@ -39,7 +39,7 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 	if s.Draining {
 		return nil, fail(gallery.ErrUnavailable, name, "store %s is draining", s.Name)
 	}
-	if err := e.assignUploadKey(c.Domain, c.Region); err != nil {
+	if err := assignUploadKey(e.Tx, c.Domain, c.Region); err != nil {
 		return nil, err
 	}
 	row := &gallery.Upload{ID: c.ID, Domain: c.Domain, Region: c.Region, Store: c.Store, Slot: gallery.FirstSlot(s.Class),
@@ -49,11 +49,11 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 		row.Principal = c.Principal
 	}
 	state.Put(e.Tx, row)
-	return e.granted(row), nil
+	return uploadGrant(e.View, row), nil
 }
 
-func (e *entry) granted(u *gallery.Upload) *command.UploadGranted {
-	return &command.UploadGranted{Upload: *u, RepositoryEpoch: e.Repository(u.Repository()).Epoch}
+func uploadGrant(view *state.View, u *gallery.Upload) *command.UploadGranted {
+	return &command.UploadGranted{Upload: *u, RepositoryEpoch: view.Repository(u.Repository()).Epoch}
 }
 
 func uploadReopen(e *entry, c *command.UploadReopen) (*command.UploadGranted, error) {
@@ -63,22 +63,22 @@ func uploadReopen(e *entry, c *command.UploadReopen) (*command.UploadGranted, er
 	}
 	switch u.State {
 	case gallery.UploadCompleted:
-		return e.granted(u), nil
+		return uploadGrant(e.View, u), nil
 	case gallery.UploadAbandoned:
 		return nil, fail(gallery.ErrConflict, string(c.ID), "the upload was abandoned")
 	}
-	if err := e.nodeIn(c.Node, u.Region); err != nil {
+	if err := checkNodeInRegion(e.View, c.Node, u.Region); err != nil {
 		return nil, err
 	}
 	row := *u
-	row.Claim = gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease), Predecessors: remembered(u.Claim.Predecessors, u.Claim.Epoch)}
+	row.Claim = gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease), Predecessors: appendEpoch(u.Claim.Predecessors, u.Claim.Epoch)}
 	state.Put(e.Tx, &row)
-	return e.granted(&row), nil
+	return uploadGrant(e.View, &row), nil
 }
 
-// openUpload returns the upload of a report whose epoch is that of the live claim (D5).
-func (e *entry) openUpload(id gallery.UploadID, epoch uint64) (*gallery.Upload, error) {
-	u := e.Upload(id)
+// claimedUpload returns the upload of a report whose epoch is that of the live claim (D5).
+func claimedUpload(view *state.View, id gallery.UploadID, epoch uint64) (*gallery.Upload, error) {
+	u := view.Upload(id)
 	if u == nil {
 		return nil, notFound("upload", id)
 	}
@@ -92,7 +92,7 @@ func (e *entry) openUpload(id gallery.UploadID, epoch uint64) (*gallery.Upload, 
 }
 
 func uploadRenew(e *entry, c *command.UploadRenew) (*gallery.Upload, error) {
-	u, err := e.openUpload(c.ID, c.Epoch)
+	u, err := claimedUpload(e.View, c.ID, c.Epoch)
 	if err != nil {
 		return nil, err
 	}
@@ -114,49 +114,49 @@ func uploadAbandon(e *entry, c *command.UploadAbandon) (*none, error) {
 		return nil, nil
 	}
 	if u.State == gallery.UploadCompleted && e.knows(feature.UploadAdmission) && !e.Referred(u.Disk) {
-		e.discard(u)
+		discardUpload(e.Tx, u)
 		return nil, nil
 	}
 	epoch := c.Epoch
 	if epoch == 0 {
 		epoch = u.Claim.Epoch
 	}
-	u, err := e.openUpload(c.ID, epoch)
+	u, err := claimedUpload(e.View, c.ID, epoch)
 	if err != nil {
 		return nil, err
 	}
-	e.abandon(u)
+	abandonUpload(e.Tx, u)
 	return nil, nil
 }
 
-// abandon ends an open upload and tells the collector of what may lie in the store.
-func (e *entry) abandon(u *gallery.Upload) {
+// abandonUpload ends an open upload and tells the collector of what may lie in the store.
+func abandonUpload(tx *state.Tx, u *gallery.Upload) {
 	row := *u
 	row.State = gallery.UploadAbandoned
-	state.Put(e.Tx, &row)
-	state.Put(e.Tx, &gallery.Tombstone{Repository: u.Repository(), Index: e.Index(), Disk: gallery.DiskID(u.ID), Time: e.Now()})
+	state.Put(tx, &row)
+	state.Put(tx, &gallery.Tombstone{Repository: u.Repository(), Index: tx.Index(), Disk: gallery.DiskID(u.ID), Time: tx.Now()})
 }
 
-// discard ends an upload that is open, or whose disk nothing uses, and frees its data.
-func (e *entry) discard(u *gallery.Upload) {
+// discardUpload ends an upload that is open, or whose disk nothing uses, and frees its data.
+func discardUpload(tx *state.Tx, u *gallery.Upload) {
 	if u.State == gallery.UploadOpen {
-		e.abandon(u)
+		abandonUpload(tx, u)
 		return
 	}
 	row := *u
 	row.State, row.Disk = gallery.UploadAbandoned, ""
-	state.Put(e.Tx, &row)
-	e.release(u.Disk)
+	state.Put(tx, &row)
+	releaseDisk(tx, u.Disk)
 }
 
 // discardImports frees the data of the unfinished imports of a resource that is deleted.
-func (e *entry) discardImports(sub gallery.SubscriptionID, id string) {
-	if !e.knows(feature.UploadAdmission) {
+func discardImports(tx *state.Tx, sub gallery.SubscriptionID, id string) {
+	if !knows(tx.View, feature.UploadAdmission) {
 		return
 	}
-	for _, u := range e.UnusedUploads(sub) {
+	for _, u := range tx.UnusedUploads(sub) {
 		if gallery.FoldScope(u.Target) == gallery.FoldScope(id) {
-			e.discard(u)
+			discardUpload(tx, u)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func uploadComplete(e *entry, c *command.UploadComplete) (*gallery.Upload, error
 	if u := e.Upload(c.ID); u != nil && u.State == gallery.UploadCompleted && u.Disk == c.Disk {
 		return u, nil
 	}
-	u, err := e.openUpload(c.ID, c.Epoch)
+	u, err := claimedUpload(e.View, c.ID, c.Epoch)
 	if err != nil {
 		return nil, err
 	}
@@ -178,8 +178,8 @@ func uploadComplete(e *entry, c *command.UploadComplete) (*gallery.Upload, error
 	case e.Disk(c.Disk) != nil:
 		return nil, fail(gallery.ErrConflict, name, "disk %s exists already", c.Disk)
 	}
-	if err := e.changeSegments(u.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
-		return nil, named(err, name)
+	if err := changeSegments(e.Tx, u.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
+		return nil, withResource(err, name)
 	}
 	row := *u
 	row.State, row.Disk = gallery.UploadCompleted, c.Disk
@@ -189,6 +189,6 @@ func uploadComplete(e *entry, c *command.UploadComplete) (*gallery.Upload, error
 	state.Put(e.Tx, &gallery.Replica{Key: gallery.ReplicaKey{Disk: c.Disk, Region: u.Region, Slot: u.Slot}, Domain: u.Domain, Store: u.Store,
 		State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: c.Stored, Sent: c.Stored}, Started: u.Created, Finished: e.Now(),
 		Table: c.Table, Stored: c.Stored, Wanted: e.Now()})
-	e.place(c.Disk) // the store may have started draining during the upload
+	placeReplicas(e.Tx, c.Disk) // the store may have started draining during the upload
 	return &row, nil
 }

@@ -14,8 +14,8 @@ const writesPerRecord = 128
 
 // recordUsage preserves, for cost reports, what a change from old to next removes from the state.
 // It must run before the replicas are planned again. next is nil for a deletion.
-func (e *entry) recordUsage(old, next *gallery.ImageVersion) {
-	if old == nil || len(old.Imports) > 0 || !e.knows(feature.UsageRecords) {
+func recordUsage(tx *state.Tx, old, next *gallery.ImageVersion) {
+	if old == nil || len(old.Imports) > 0 || !knows(tx.View, feature.UsageRecords) {
 		return
 	}
 	var remaining []gallery.TargetRegion
@@ -25,15 +25,15 @@ func (e *entry) recordUsage(old, next *gallery.ImageVersion) {
 	if slices.Equal(old.Publishing.BilledSets(), remaining) && len(remaining) > 0 {
 		return
 	}
-	record := *e.UsageOf(old, e.Now())
+	record := *tx.UsageOf(old, tx.Now())
 	writes := slices.DeleteFunc(record.Writes, func(w gallery.ReplicaWrite) bool { return w.Replica.In(remaining) })
-	for record.Index = e.Index(); record.Part == 0 || len(writes) > 0; record.Part++ {
+	for record.Index = tx.Index(); record.Part == 0 || len(writes) > 0; record.Part++ {
 		part, n := record, min(len(writes), writesPerRecord)
 		part.Writes, writes, record.Sets = append([]gallery.ReplicaWrite(nil), writes[:n]...), writes[n:], nil
-		state.Put(e.Tx, &part)
+		state.Put(tx, &part)
 		for range 2 { // expired records leave faster than new ones arrive
-			if oldest := e.OldestUsageRecord(); e.Now().Sub(oldest.Until) > gallery.UsageHistory && !e.expiryHeld() {
-				state.Delete(e.Tx, oldest)
+			if oldest := tx.OldestUsageRecord(); tx.Now().Sub(oldest.Until) > gallery.UsageHistory && !expiryHeld(tx.View) {
+				state.Delete(tx, oldest)
 			}
 		}
 	}

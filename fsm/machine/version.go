@@ -16,16 +16,16 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	name := row.Ref.String()
 	image := e.Image(row.Ref.ImageRef)
 	if image == nil {
-		return nil, notFound(definition(row.Ref.ImageRef), row.Ref.ImageRef)
+		return nil, notFound(definitionNoun(row.Ref.ImageRef), row.Ref.ImageRef)
 	}
 	g := e.Gallery(image.Ref.GalleryRef)
 	if g == nil {
 		return nil, notFound("gallery", row.Ref.GalleryRef)
 	}
-	if err := e.checkGroup(g.Group()); err != nil {
+	if err := checkGroupNotDeleting(e.View, g.Group()); err != nil {
 		return nil, err
 	}
-	if err := e.resolveDeleted(c); err != nil {
+	if err := resolveDeleted(e.Tx, c); err != nil {
 		return nil, err
 	}
 	old := e.VersionByNumber(row.Ref)
@@ -36,61 +36,61 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	if old != nil {
 		etag = old.ETag
 	}
-	if err := check(c.If, name, etag); err != nil {
+	if err := checkPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
 	row.Ref.ImageRef, row.ResourceGroup = image.Ref, image.ResourceGroup
 	row.Publishing.EndOfLife = row.Publishing.EndOfLife.UTC()
 	row.Disks = slices.Clone(row.Disks)
-	prepare := func(row *gallery.ImageVersion) error { return e.newVersion(row, g) }
+	prepare := func(row *gallery.ImageVersion) error { return prepareNewVersion(e, row, g) }
 	if old != nil {
-		prepare = func(row *gallery.ImageVersion) error { return e.changedVersion(row, old) }
+		prepare = func(row *gallery.ImageVersion) error { return prepareVersionUpdate(e.View, row, old) }
 	}
 	if err := prepare(&row); err != nil {
-		return nil, named(err, name)
+		return nil, withResource(err, name)
 	}
 	if old != nil && !c.AllowRemoval {
-		if err := e.checkDropped(&row, old); err != nil {
-			return nil, named(err, name)
+		if err := checkDroppedReplicas(e.View, &row, old); err != nil {
+			return nil, withResource(err, name)
 		}
 	}
-	if err := e.checkTargets(&row, old); err != nil {
-		return nil, named(err, name)
+	if err := checkTargets(e.View, &row, old); err != nil {
+		return nil, withResource(err, name)
 	}
-	if err := e.checkReplicas(&row, old); err != nil {
-		return nil, named(err, name)
+	if err := checkReplicaTotal(e.View, &row, old); err != nil {
+		return nil, withResource(err, name)
 	}
-	if err := e.applyEncryption(&row, old); err != nil {
-		return nil, named(err, name)
+	if err := applyEncryption(e.Tx, &row, old); err != nil {
+		return nil, withResource(err, name)
 	}
 	if err := checkRequiredEncryption(image, &row, old, c.Restore); err != nil {
 		return nil, err
 	}
 	row.Operation = e.waitForVersion(&row)
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
-	e.putVersion(&row)
+	putVersion(e.Tx, &row)
 	if old != nil {
-		if err := e.recheckSignatures(row.Ref.ImageRef, old.Wire, row.Wire); err != nil {
+		if err := recheckSignatures(e, row.Ref.ImageRef, old.Wire, row.Wire); err != nil {
 			return nil, err
 		}
 		for _, d := range row.Disks {
-			e.retry(d.Disk)
+			retryReplicas(e.Tx, d.Disk)
 		}
 	}
 	return &row, nil
 }
 
-// newVersion checks and completes a version that is created.
-func (e *entry) newVersion(row *gallery.ImageVersion, g *gallery.Gallery) error {
+// prepareNewVersion checks and completes a version that is created.
+func prepareNewVersion(e *entry, row *gallery.ImageVersion, g *gallery.Gallery) error {
 	if len(row.Disks)+len(row.Imports) == 0 {
 		return invalid("", "properties.storageProfile.osDiskImage", "required")
 	}
 	for i := range row.Disks {
-		if err := e.fillDisk(row.Ref, &row.Disks[i], e.DiskDomain(row, row.Disks[i].LUN, g.Domain())); err != nil {
+		if err := fillDisk(e.View, row.Ref, &row.Disks[i], e.DiskDomain(row, row.Disks[i].LUN, g.Domain())); err != nil {
 			return err
 		}
 	}
-	if err := e.checkImports(row); err != nil {
+	if err := checkImports(e.View, row); err != nil {
 		return err
 	}
 	if len(row.Publishing.TargetRegions) == 0 {
@@ -101,9 +101,9 @@ func (e *entry) newVersion(row *gallery.ImageVersion, g *gallery.Gallery) error 
 }
 
 // fillDisk takes over what the disk's row says. A disk of another domain is told like one that is not there (S2).
-func (e *entry) fillDisk(ref gallery.VersionRef, d *gallery.VersionDisk, domain gallery.Domain) error {
+func fillDisk(view *state.View, ref gallery.VersionRef, d *gallery.VersionDisk, domain gallery.Domain) error {
 	field := ref.DiskField(d.LUN)
-	disk := e.Disk(d.Disk)
+	disk := view.Disk(d.Disk)
 	if disk == nil || disk.Domain != domain {
 		return invalid("", field, "no disk %s", d.Disk)
 	}
@@ -113,7 +113,7 @@ func (e *entry) fillDisk(ref gallery.VersionRef, d *gallery.VersionDisk, domain 
 	d.SizeBytes = disk.Size
 	if ref.Kind == gallery.ArtifactApplication {
 		d.HostCaching = ""
-		return fitBlob(d, field)
+		return checkBlobSize(d, field)
 	}
 	if d.HostCaching == "" {
 		d.HostCaching = gallery.CachingNone
@@ -121,8 +121,8 @@ func (e *entry) fillDisk(ref gallery.VersionRef, d *gallery.VersionDisk, domain 
 	return nil
 }
 
-// fitBlob checks the size of a package or of a configuration.
-func fitBlob(d *gallery.VersionDisk, field string) error {
+// checkBlobSize checks the size of a package or of a configuration.
+func checkBlobSize(d *gallery.VersionDisk, field string) error {
 	limit := int64(gallery.MaxAppPackage)
 	if d.LUN == gallery.LUNConfig {
 		limit = gallery.MaxAppConfig
@@ -133,8 +133,8 @@ func fitBlob(d *gallery.VersionDisk, field string) error {
 	return nil
 }
 
-// changedVersion checks and completes a version that follows old: what is absent and may not change is kept.
-func (e *entry) changedVersion(row, old *gallery.ImageVersion) error {
+// prepareVersionUpdate checks and completes a version that follows old: what is absent and may not change is kept.
+func prepareVersionUpdate(view *state.View, row, old *gallery.ImageVersion) error {
 	if len(row.Disks) == 0 {
 		row.Disks = slices.Clone(old.Disks)
 	}
@@ -157,8 +157,8 @@ func (e *entry) changedVersion(row, old *gallery.ImageVersion) error {
 		return err
 	}
 	for i := range row.Imports {
-		if was := &old.Imports[i]; again(&was.Import, &row.Imports[i].Import) {
-			row.Imports[i].Import = *fresh(&row.Imports[i].Import)
+		if was := &old.Imports[i]; retriesImport(&was.Import, &row.Imports[i].Import) {
+			row.Imports[i].Import = *untriedImport(&row.Imports[i].Import)
 		} else if row.Imports[i].Options != was.Options { // both are empty before cluster version 10
 			return fail(gallery.ErrConflict, "", "the import is running with other options; wait for it to end, or delete the version")
 		} else {
@@ -188,26 +188,26 @@ func keepPriorities(p, old *gallery.PublishingProfile) {
 const targetsField = "properties.publishingProfile.targetRegions"
 
 // checkTargets checks the target regions against the cluster's regions and stores.
-func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
+func checkTargets(view *state.View, row, old *gallery.ImageVersion) error {
 	home := false
 	for i, t := range row.Publishing.Targets() {
 		home = home || t.Region == row.Location
-		if e.Region(t.Region) == nil {
+		if view.Region(t.Region) == nil {
 			return invalid("", fmt.Sprintf("%s[%d].name", targetsField, i), "no region %q in this cluster", t.Region)
 		}
 		for _, set := range t.ReplicaSets() {
 			if old != nil && old.Publishing.ReplicasIn(t.Region, set.StorageClass) > 0 {
 				continue // already placed
 			}
-			if _, err := gallery.Slots(set, e.storesOf(t.Region)); err != nil {
+			if _, err := gallery.Slots(set, storesOf(view, t.Region)); err != nil {
 				return inTarget(err, i)
 			}
 		}
 	}
-	if !home && e.knows(feature.RegionDrain) && old != nil && !old.TargetsHome() {
+	if !home && knows(view, feature.RegionDrain) && old != nil && !old.TargetsHome() {
 		return nil // its home region was drained or removed
 	}
-	if !home && e.Region(row.Location) != nil {
+	if !home && view.Region(row.Location) != nil {
 		return invalid("", targetsField, "must include the version's home region %q", row.Location)
 	}
 	if !home && old == nil {
@@ -216,18 +216,18 @@ func (e *entry) checkTargets(row, old *gallery.ImageVersion) error {
 	return nil
 }
 
-// checkReplicas bounds the copies of a version over all regions. One that had more before the bound came may keep them.
+// checkReplicaTotal bounds the copies of a version over all regions. One that had more before the bound came may keep them.
 // From cluster version 10 on, only the per-region limit of Validate applies.
-func (e *entry) checkReplicas(row, old *gallery.ImageVersion) error {
-	n := copies(row)
-	if !e.knows(feature.Tenancy) || e.knows(feature.ReplicaSets) || n <= gallery.MaxVersionReplicas || old != nil && n <= copies(old) {
+func checkReplicaTotal(view *state.View, row, old *gallery.ImageVersion) error {
+	n := totalReplicas(row)
+	if !knows(view, feature.Tenancy) || knows(view, feature.ReplicaSets) || n <= gallery.MaxVersionReplicas || old != nil && n <= totalReplicas(old) {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrQuota, Field: targetsField,
 		Message: fmt.Sprintf("a version can have at most %d replicas across all regions, got %d", gallery.MaxVersionReplicas, n)}
 }
 
-func copies(v *gallery.ImageVersion) int {
+func totalReplicas(v *gallery.ImageVersion) int {
 	n := 0
 	for _, t := range v.Publishing.Targets() {
 		n += t.ReplicaCount
@@ -242,19 +242,19 @@ func inTarget(err error, i int) error {
 	return err
 }
 
-// checkDropped refuses to drop regions that have finished replicas, unless the safety profile allows it.
+// checkDroppedReplicas refuses to drop regions that have finished replicas, unless the safety profile allows it.
 // Before cluster version 10 it also refuses lower replica counts.
-func (e *entry) checkDropped(row, old *gallery.ImageVersion) error {
+func checkDroppedReplicas(view *state.View, row, old *gallery.ImageVersion) error {
 	if row.Safety.AllowDeletionOfReplicatedLocations || old.Safety.AllowDeletionOfReplicatedLocations {
 		return nil
 	}
 	var dropped []string
 	for _, was := range old.Publishing.ReplicaSets() {
-		if _, stays := row.Publishing.Target(was.Region); stays && e.knows(feature.ReplicaSets) {
+		if _, stays := row.Publishing.Target(was.Region); stays && knows(view, feature.ReplicaSets) {
 			continue
 		}
 		keep := row.Publishing.ReplicasIn(was.Region, was.StorageClass)
-		if keep < was.ReplicaCount && e.finishedBeyond(old, was, keep) {
+		if keep < was.ReplicaCount && hasCompletedBeyond(view, old, was, keep) {
 			dropped = append(dropped, string(was.Region))
 		}
 	}
@@ -265,12 +265,12 @@ func (e *entry) checkDropped(row, old *gallery.ImageVersion) error {
 		Message: "finished replicas would be deleted in " + strings.Join(slices.Compact(dropped), ", ") + "; set safetyProfile.allowDeletionOfReplicatedLocations to allow it"}
 }
 
-// finishedBeyond says whether a replica of v in target t, above the first keep ones, is whole.
-func (e *entry) finishedBeyond(v *gallery.ImageVersion, t gallery.TargetRegion, keep int) bool {
+// hasCompletedBeyond says whether a replica of v in target t, above the first keep ones, is whole.
+func hasCompletedBeyond(view *state.View, v *gallery.ImageVersion, t gallery.TargetRegion, keep int) bool {
 	slots := gallery.SlotNumbers(t.StorageClass, t.ReplicaCount)[len(gallery.SlotNumbers(t.StorageClass, keep)):]
 	for _, d := range v.Disks {
 		for _, n := range slots {
-			if r := e.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: t.Region, Slot: n}); r != nil && r.State == gallery.ReplicaCompleted {
+			if r := view.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: t.Region, Slot: n}); r != nil && r.State == gallery.ReplicaCompleted {
 				return true
 			}
 		}
@@ -283,26 +283,26 @@ func versionDelete(e *entry, c *command.VersionDelete) (*none, error) {
 	if row == nil {
 		return nil, notFound("image version", c.Ref)
 	}
-	if err := check(c.If, c.Ref.String(), row.ETag); err != nil {
+	if err := checkPrecondition(c.If, c.Ref.String(), row.ETag); err != nil {
 		return nil, err
 	}
-	if err := e.mayDelete(row); err != nil {
+	if err := checkVersionDeletable(e.Tx, row); err != nil {
 		return nil, err
 	}
-	if err := e.checkNotOnChannel(row.Ref); err != nil {
+	if err := checkNotOnChannel(e.View, row.Ref); err != nil {
 		return nil, err
 	}
-	e.removeVersion(row, c.Purge)
+	removeVersion(e, row, c.Purge)
 	return nil, nil
 }
 
-// mayDelete refuses to delete a version that is guarded until its end of life.
-func (e *entry) mayDelete(row *gallery.ImageVersion) error {
+// checkVersionDeletable refuses to delete a version that is guarded until its end of life.
+func checkVersionDeletable(tx *state.Tx, row *gallery.ImageVersion) error {
 	kind := gallery.ErrNotAllowed
-	if e.knows(feature.Tenancy) {
+	if knows(tx.View, feature.Tenancy) {
 		kind = gallery.ErrBlockedBeforeEOL
 	}
-	if end := row.Publishing.EndOfLife; row.Safety.BlockDeletionBeforeEndOfLife && e.Now().Before(end) {
+	if end := row.Publishing.EndOfLife; row.Safety.BlockDeletionBeforeEndOfLife && tx.Now().Before(end) {
 		return &gallery.Error{Kind: kind, Resource: row.Ref.String(), Field: "properties.safetyProfile.blockDeletionBeforeEndOfLife",
 			Message: "it cannot be deleted before its end of life on " + end.Format("2006-01-02T15:04:05Z")}
 	}
@@ -310,33 +310,33 @@ func (e *entry) mayDelete(row *gallery.ImageVersion) error {
 }
 
 // removeVersion takes a version away and what only it needed. purge bypasses soft delete.
-func (e *entry) removeVersion(row *gallery.ImageVersion, purge bool) {
-	e.recordUsage(row, nil)
-	e.rememberRemoved(row)
+func removeVersion(e *entry, row *gallery.ImageVersion, purge bool) {
+	recordUsage(e.Tx, row, nil)
+	rememberRemoved(e.Tx, row)
 	if !purge {
-		e.retainDeleted(row)
-	} else if e.softDeletePolicy(row.Ref.GalleryRef).Enabled {
-		e.recordPurge(row.Ref, e.Principal, "the deletion bypassed soft delete")
+		retainDeleted(e, row)
+	} else if softDeletePolicy(e.View, row.Ref.GalleryRef).Enabled {
+		recordPurge(e, row.Ref, e.Principal, "the deletion bypassed soft delete")
 	}
 	if len(row.Imports) > 0 {
-		e.discardImports(row.Ref.Subscription, row.Scope())
+		discardImports(e.Tx, row.Ref.Subscription, row.Scope())
 	}
 	for _, u := range e.DownloadURLs(row.Ref) {
 		state.Delete(e.Tx, u)
 	}
 	state.Delete(e.Tx, row)
-	e.dropDownloads(row.Ref)
-	e.dropSignatures(row.Ref)
-	e.trackMirror(row.Ref, nil)
-	e.dropFromChannels(row.Ref)
-	e.passRevocationToDisks(row)
+	dropDownloads(e.Tx, row.Ref)
+	dropSignatures(e.Tx, row.Ref)
+	trackMirror(e.Tx, row.Ref, nil)
+	dropFromChannels(e.Tx, row.Ref)
+	passRevocationToDisks(e.Tx, row)
 	if e.DeletedVersion(row.Ref) == nil { // a soft-deleted version stays revoked
-		e.setRevocation(row.Ref, nil)
+		setRevocation(e.Tx, row.Ref, nil)
 	}
 	for _, d := range row.Disks {
-		e.release(d.Disk)
+		releaseDisk(e.Tx, d.Disk)
 	}
-	e.dropFeedDigests(row.Ref)
-	e.gone(e.OperationsOfVersion(row.Ref))
-	e.dropGrants(row.Scope())
+	dropFeedDigests(e.Tx, row.Ref)
+	failOperationsOfDeleted(e.Tx, e.OperationsOfVersion(row.Ref))
+	dropAssignments(e.Tx, row.Scope())
 }
