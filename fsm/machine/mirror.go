@@ -74,7 +74,7 @@ func mirrorDelete(e *entry, c *command.MirrorDelete) (*none, error) {
 
 // dropMirror removes the mirror and the build history of an image that is being deleted.
 func dropMirror(tx *state.Tx, ref gallery.ImageRef) {
-	if history := tx.BuildHistory(ref); history != nil {
+	if history := state.BuildHistory(tx.View, ref); history != nil {
 		state.Delete(tx, history)
 	}
 	if row := tx.Mirror(ref); row != nil {
@@ -91,7 +91,7 @@ func mirrorReport(e *entry, c *command.MirrorReport) (*none, error) {
 	if s.Pending == nil {
 		row.Status.Checked, row.Status.Due, row.Status.Requested = e.Now(), e.Now().Add(row.Interval), false
 	}
-	version, known := e.MirroredVersion(old, c.Checksum, c.File)
+	version, known := state.MirroredVersion(e.View, old, c.Checksum, c.File)
 	switch rejected := s.Rejected; {
 	case c.Error != "":
 		failMirrorImport(e, row, c.Error)

@@ -24,7 +24,7 @@ func contentOf(view *state.View, v *gallery.ImageVersion) digest.Digest {
 }
 
 func knownBuilds(view *state.View, ref gallery.ImageRef) []gallery.Build {
-	if h := view.BuildHistory(ref); h != nil {
+	if h := state.BuildHistory(view, ref); h != nil {
 		return h.Builds
 	}
 	return nil
@@ -68,7 +68,7 @@ func findBuild(view *state.View, ref gallery.ImageRef, content digest.Digest) (g
 // discardKnownBuild removes the version of a mirror's import instead of completing it, if the image has or had the
 // content. It reports whether it did. finished is what the version would become, so no reader ever sees that state.
 func discardKnownBuild(e *entry, importing, finished *gallery.ImageVersion) bool {
-	if !e.knows(feature.MirrorBuilds) || !e.ImportedByMirror(importing) || len(finished.Imports) > 0 {
+	if !e.knows(feature.MirrorBuilds) || !state.ImportedByMirror(e.View, importing) || len(finished.Imports) > 0 {
 		return false
 	}
 	image := importing.Ref.ImageRef
@@ -134,7 +134,7 @@ func putBuilds(tx *state.Tx, image gallery.ImageRef, builds []gallery.Build, max
 	}
 	if len(builds) > 0 {
 		state.Put(tx, &gallery.BuildHistory{Image: image, Builds: builds})
-	} else if old := tx.BuildHistory(image); old != nil {
+	} else if old := state.BuildHistory(tx.View, image); old != nil {
 		state.Delete(tx, old)
 	}
 }

@@ -56,7 +56,7 @@ func reportFile(e *entry, c *command.ReportFile) (*none, error) {
 func reportDecide(e *entry, c *command.ReportDecide) (*none, error) {
 	if c.Quarantine == nil {
 		putModeration(e.Tx, &gallery.Moderation{Version: c.Version, Revocation: e.Revocation(c.Version),
-			RevocationUndone: e.RevocationUndone(c.Version)})
+			RevocationUndone: state.RevocationUndone(e.View, c.Version)})
 		return nil, nil
 	}
 	row, reason := moderationOf(e.View, c.Version, c.PublicID), *c.Quarantine

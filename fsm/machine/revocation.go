@@ -37,7 +37,7 @@ func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
 // setRevocation writes or, for nil, removes the revocation of a version. Either drops the record of an undo.
 func setRevocation(tx *state.Tx, ref gallery.VersionRef, r *gallery.Revocation) {
 	old := tx.Moderation(ref)
-	if r == nil && tx.Revocation(ref) == nil && tx.RevocationUndone(ref) == 0 {
+	if r == nil && tx.Revocation(ref) == nil && state.RevocationUndone(tx.View, ref) == 0 {
 		return
 	}
 	row := gallery.Moderation{Version: ref}

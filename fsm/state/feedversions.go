@@ -26,7 +26,7 @@ func (v *View) InFeed(feed *gallery.Feed, row *gallery.ImageVersion) bool {
 // ResolveInFeed is Resolve for the readers of a feed that includes the image. It returns only versions that the region
 // lists. The error is ErrRevoked, ErrUnavailable while digests are pending, or ErrNotFound. The last one has a single
 // message, so that hidden versions and their channels look like absent ones.
-func (v *View) ResolveInFeed(feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
+func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
 	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	row, err := v.Resolve(image, s, region, audienceOf(feed))
 	switch {

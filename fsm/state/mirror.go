@@ -24,12 +24,12 @@ var buildHistories = &table[gallery.BuildHistory]{name: "build history",
 	key: func(h *gallery.BuildHistory) []byte { return imageKey(h.Image) }}
 
 // BuildHistory returns the history of an image, or nil.
-func (v *View) BuildHistory(ref gallery.ImageRef) *gallery.BuildHistory {
+func BuildHistory(v *View, ref gallery.ImageRef) *gallery.BuildHistory {
 	return find(v, buildHistories, imageKey(ref))
 }
 
 // ImportedByMirror reports whether a mirror started the import that a version waits for.
-func (v *View) ImportedByMirror(row *gallery.ImageVersion) bool {
+func ImportedByMirror(v *View, row *gallery.ImageVersion) bool {
 	if len(row.Imports) == 0 {
 		return false
 	}
@@ -38,9 +38,9 @@ func (v *View) ImportedByMirror(row *gallery.ImageVersion) bool {
 }
 
 // MirroredVersion returns the version that was made from a file, and whether there is one. It may have been deleted.
-func (v *View) MirroredVersion(m *gallery.Mirror, checksum string, f gallery.MirrorFile) (gallery.Version, bool) {
+func MirroredVersion(v *View, m *gallery.Mirror, checksum string, f gallery.MirrorFile) (gallery.Version, bool) {
 	source := m.SourceKey(checksum, f)
-	if h := v.BuildHistory(m.Image); h != nil {
+	if h := BuildHistory(v, m.Image); h != nil {
 		for _, b := range h.Builds {
 			if slices.Contains(b.Sources, source) {
 				return b.Version, true
@@ -54,16 +54,16 @@ func (v *View) MirroredVersion(m *gallery.Mirror, checksum string, f gallery.Mir
 }
 
 // BuildRevoked reports whether a version is revoked, or was when it was deleted.
-func (v *View) BuildRevoked(ref gallery.VersionRef) bool {
+func BuildRevoked(v *View, ref gallery.VersionRef) bool {
 	if v.Version(ref) != nil || v.DeletedVersion(ref) != nil {
 		return v.Revocation(ref) != nil
 	}
-	h := v.BuildHistory(ref.ImageRef)
+	h := BuildHistory(v, ref.ImageRef)
 	return h != nil && slices.ContainsFunc(h.Builds, func(b gallery.Build) bool { return b.Version == ref.Version && b.Revoked })
 }
 
 // MirrorProblem says why a mirror does not keep its image current, or returns "". A hold on expiry is not its fault.
-func (v *View) MirrorProblem(m *gallery.Mirror, now time.Time) string {
+func MirrorProblem(v *View, m *gallery.Mirror, now time.Time) string {
 	switch {
 	case v.Region(m.Location) == nil:
 		return "its region " + string(m.Location) + " was removed"
@@ -74,7 +74,7 @@ func (v *View) MirrorProblem(m *gallery.Mirror, now time.Time) string {
 }
 
 // MirrorWait says why all mirrors wait, or returns "".
-func (v *View) MirrorWait() string {
+func MirrorWait(v *View) string {
 	hold := v.ExpiryHold()
 	if hold == nil {
 		return ""

@@ -9,7 +9,7 @@ import (
 
 // ServedIn returns a function that tells which of some regions may have served a version: those that it targets, that
 // hold one of its disks, or that it has left. A partitioned region does not learn that a version has left it.
-func (v *View) ServedIn(regions []gallery.RegionName) func(*gallery.ImageVersion) []gallery.RegionName {
+func ServedIn(v *View, regions []gallery.RegionName) func(*gallery.ImageVersion) []gallery.RegionName {
 	type stay struct {
 		version gallery.VersionRef
 		created int64

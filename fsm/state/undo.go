@@ -3,7 +3,7 @@ package state
 import "loggia/gallery"
 
 // RevocationUndone returns the index at which a version's revocation was last undone, or 0.
-func (v *View) RevocationUndone(ref gallery.VersionRef) uint64 {
+func RevocationUndone(v *View, ref gallery.VersionRef) uint64 {
 	if m := v.Moderation(ref); m != nil {
 		return m.RevocationUndone
 	}

@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 )
 
 // ResumeDownloads releases the hold that a recovery can set.
 func (s *Cluster) ResumeDownloads(ctx context.Context) error {
-	if s.o.State().CheckDownloads() == nil {
+	if state.CheckDownloads(s.o.State()) == nil {
 		return nil
 	}
 	_, err := s.propose(ctx, &command.DownloadHold{})

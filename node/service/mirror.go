@@ -141,8 +141,8 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror) (resource
 	}
 	out.Location = m.Location
 	startsAfresh := v.Mirror(m.Image) == nil && len(v.Versions(m.Image)) == 0
-	if version, known := v.MirroredVersion(&m, out.Checksum, out.File); known &&
-		(!startsAfresh || v.BuildRevoked(gallery.VersionRef{ImageRef: m.Image, Version: version})) {
+	if version, known := state.MirroredVersion(v, &m, out.Checksum, out.File); known &&
+		(!startsAfresh || state.BuildRevoked(v, gallery.VersionRef{ImageRef: m.Image, Version: version})) {
 		out.Known = &version
 	}
 	return out, nil
@@ -205,12 +205,12 @@ func (s *Mirrors) importOptions(m *gallery.Mirror) gallery.ImportOptions {
 // describe adds a mirror's condition. It hides the queries of its URLs from callers who may not change it.
 func (s *Mirrors) describe(ctx context.Context, m gallery.Mirror) resource.Mirror {
 	v := s.o.State()
-	out := resource.Mirror{Mirror: m, Problem: v.MirrorProblem(&m, s.o.Now()), Waiting: v.MirrorWait()}
+	out := resource.Mirror{Mirror: m, Problem: state.MirrorProblem(v, &m, s.o.Now()), Waiting: state.MirrorWait(v)}
 	if last := m.Status.Last; last != nil && resource.HasWildcard(m.URL) {
 		out.File = printable.URL(last.File.URL)
 	}
 	if offered := m.Status.Offered; offered != nil {
-		out.OffersRevoked = v.BuildRevoked(gallery.VersionRef{ImageRef: m.Image, Version: *offered})
+		out.OffersRevoked = state.BuildRevoked(v, gallery.VersionRef{ImageRef: m.Image, Version: *offered})
 	}
 	image, sub := v.Image(m.Image), v.Subscription(m.Image.Subscription)
 	if image == nil || sub == nil ||

@@ -63,7 +63,7 @@ func (s *Galleries) decideRetention(ctx context.Context, ref gallery.ImageRef, p
 	downloads *downloadCollector) []retentionDecision {
 	decide := func() (all []retentionDecision) {
 		v := s.o.State()
-		retention, servedIn := v.Retention(ref, policy, s.o.Now()), v.ServedIn(downloads.unreported)
+		retention, servedIn := v.Retention(ref, policy, s.o.Now()), state.ServedIn(v, downloads.unreported)
 		for _, row := range v.Versions(ref) {
 			d := retentionDecision{row, retention.Evaluate(row)}
 			if policy.KeepUsed > 0 && d.changes() {

@@ -94,7 +94,7 @@ func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.
 	if err != nil {
 		return nil, notShared(ref)
 	}
-	if err := v.CheckDownloads(); err != nil {
+	if err := state.CheckDownloads(v); err != nil {
 		return nil, err
 	}
 	row, err := v.Resolve(image.Ref, selector, q.Region, state.Consumer)

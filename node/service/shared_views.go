@@ -103,7 +103,7 @@ func publicImage(v *state.View, i *gallery.Image) resource.SharedImage {
 func publicVersion(v *state.View, row *gallery.ImageVersion, region gallery.RegionName, aliases []gallery.Alias) resource.SharedVersion {
 	out := resource.SharedVersion{Ref: publicRef(v, row.Ref.ImageRef, row.Ref.Version.String()), Number: row.Ref.Version,
 		Published: row.Created, EndOfLife: row.Publishing.EndOfLife, Regions: v.OfferedRegions(row),
-		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region), Aliases: aliases, RevocationUndone: v.RevocationUndone(row.Ref)}
+		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region), Aliases: aliases, RevocationUndone: state.RevocationUndone(v, row.Ref)}
 	for _, d := range row.Disks {
 		disk := resource.SharedDisk{LUN: d.LUN, HostCaching: d.HostCaching, Size: d.SizeBytes}
 		if content := v.Disk(d.Disk); content != nil {

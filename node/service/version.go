@@ -57,7 +57,7 @@ func (s *Galleries) find(ctx context.Context, v *state.View, g, i, number string
 
 // resolve is state.View.Resolve for the owner, whose errors may name the image.
 func resolve(v *state.View, image gallery.ImageRef, s gallery.Selector, region gallery.RegionName) (*gallery.ImageVersion, error) {
-	if err := v.CheckDownloads(); err != nil {
+	if err := state.CheckDownloads(v); err != nil {
 		return nil, err
 	}
 	row, err := v.Resolve(image, s, region, state.Owner)
@@ -108,7 +108,7 @@ func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersi
 	return func(row *gallery.ImageVersion) resource.Version {
 		out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref),
 			Revocation: v.Revocation(row.Ref), Aliases: aliases(row), Downloads: v.Downloads(row.Ref)}
-		out.RevocationUndone = v.RevocationUndone(row.Ref)
+		out.RevocationUndone = state.RevocationUndone(v, row.Ref)
 		for _, d := range row.Disks {
 			out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
 		}

@@ -8,7 +8,7 @@ import (
 )
 
 func downloadHoldProblems(v *state.View, _ time.Time) []v1.Problem {
-	if v.CheckDownloads() == nil {
+	if state.CheckDownloads(v) == nil {
 		return nil
 	}
 	return []v1.Problem{{Severity: v1.SeverityWarning, Check: "downloads", Subject: "cluster",

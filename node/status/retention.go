@@ -35,7 +35,7 @@ func newRetentionCheck(v *state.View, now time.Time, members []v1.Member) retent
 			c.offline = append(c.offline, region)
 		}
 	}
-	c.servedIn = v.ServedIn(c.offline)
+	c.servedIn = state.ServedIn(v, c.offline)
 	return c
 }
 

@@ -225,7 +225,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 		target := "/subscriptions/" + string(row.Ref.Subscription) + "/resourceGroups/" + string(row.ResourceGroup) + "/providers/Microsoft.Compute/galleries/" +
 			string(row.Ref.Gallery) + segment + string(row.Ref.Image) + "/versions/" + row.Ref.Version.String()
 		for _, i := range row.Imports {
-			if i.Failed() || v.ExpiryHold() != nil && v.ImportedByMirror(row) {
+			if i.Failed() || v.ExpiryHold() != nil && state.ImportedByMirror(v, row) {
 				continue
 			}
 			var completeDisks func([]gallery.UploadID) command.Command

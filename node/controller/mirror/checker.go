@@ -95,7 +95,7 @@ func (c Checker) Find(ctx context.Context, m *gallery.Mirror) (Offer, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	imported := func(checksum string, file gallery.MirrorFile) bool {
-		_, known := c.State().MirroredVersion(m, checksum, file)
+		_, known := state.MirroredVersion(c.State(), m, checksum, file)
 		return known
 	}
 	offer, err := findOffer(ctx, c.Web(), m, func(checksum string) bool { return imported(checksum, gallery.MirrorFile{}) })

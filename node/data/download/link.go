@@ -11,6 +11,7 @@ import (
 	"loggia/api/files"
 	"loggia/api/links"
 	"loggia/diskformat"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
@@ -106,7 +107,7 @@ func (l Links) Resolve(ctx context.Context, ref gallery.SnapshotRef, access gall
 	if err := l.Authorize(ctx, s); err != nil {
 		return files.Source{}, err
 	}
-	if err := v.CheckDownloads(); err != nil {
+	if err := state.CheckDownloads(v); err != nil {
 		return files.Source{}, err
 	}
 	if err := v.ExportWithheld(s); err != nil {

@@ -95,7 +95,7 @@ func (c *Catalog) Open(ctx context.Context, address, password string) (feed.Feed
 	if err != nil {
 		return nil, err
 	}
-	if err := v.CheckDownloads(); err != nil {
+	if err := state.CheckDownloads(v); err != nil {
 		return nil, err
 	}
 	f := &view{catalog: c, ctx: ctx, state: v, row: v.Feed(address)}
