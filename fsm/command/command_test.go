@@ -43,7 +43,7 @@ func TestEncodeRefuses(t *testing.T) {
 		"long request":               {Header{RequestID: strings.Repeat("x", MaxRequestID+1), Time: at.Time}, &ExpireClaims{}, gallery.ErrInvalid},
 		"no time":                    {Header{}, &ExpireClaims{}, gallery.ErrInvalid},
 		"far time":                   {Header{Time: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)}, &ExpireClaims{}, gallery.ErrInvalid},
-		"too large":                  {at, &GalleryPut{Gallery: wide()}, gallery.ErrLimit},
+		"too large":                  {at, &GalleryPut{Gallery: oversizedGallery()}, gallery.ErrLimit},
 		"most segments, and it fits": {at, &RepositoryCompact{Repository: someRepository, Add: segments(MaxSegmentChange), Remove: digests(MaxSegmentChange)}, ""},
 		"many segments":              {at, &RepositoryCompact{Repository: someRepository, Add: segments(MaxSegmentChange + 1)}, gallery.ErrInvalid},
 	} {
@@ -62,8 +62,8 @@ var someOperation = &gallery.OperationStart{ID: someID, Subscription: someID, Te
 
 var someRepository = gallery.RepositoryKey{Store: someID, Slot: 1, Domain: someID}
 
-// wide is a valid gallery that is larger than a command may be.
-func wide() gallery.Gallery {
+// oversizedGallery is a valid gallery that is larger than a command may be.
+func oversizedGallery() gallery.Gallery {
 	g := gallery.Gallery{Ref: gallery.GalleryRef{Subscription: someID, Gallery: "g"}, Tenant: someID, ResourceGroup: "default", Location: "a", Tags: map[string]string{}}
 	for i := range gallery.MaxTags {
 		g.Tags[strings.Repeat("k", gallery.MaxTagKey-1)+string(rune('0'+i))] = strings.Repeat("v", gallery.MaxTagValue)
@@ -148,9 +148,9 @@ func TestFatalError(t *testing.T) {
 	}
 }
 
-// TestNeeds holds that fields and headers of a later cluster version are not proposed before it, nor written under the first version
+// TestNewFieldsNeedTheirClusterVersion holds that fields and headers of a later cluster version are not proposed before it, nor written under the first version
 // of their kind.
-func TestNeeds(t *testing.T) {
+func TestNewFieldsNeedTheirClusterVersion(t *testing.T) {
 	plain := &VersionDelete{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: someID, Gallery: "g"}, Image: "i"}}}
 	app := *plain
 	app.Ref.Kind = gallery.ArtifactApplication

@@ -66,7 +66,7 @@ func filled(d Def, version uint16) Command {
 	n := 0
 	upto := d.Since
 	if version > 1 {
-		upto = d.grew[version-2]
+		upto = d.fieldVersions[version-2]
 	}
 	fill(reflect.ValueOf(c).Elem(), &n, upto)
 	return c

@@ -14,20 +14,20 @@ type Def struct {
 	Version uint16 // newest version of the body that this binary writes and reads
 	Since   uint32 // cluster version from which it may be proposed (M4); fields that came later say so themselves
 
-	grew   []uint32 // cluster versions at which the body grew
-	body   func() Command
-	result func() any // nil: no value
+	fieldVersions []uint32 // cluster versions at which the body grew
+	body          func() Command
+	result        func() any // nil: no value
 }
 
 // defs is filled by constant expressions only and never changes.
 var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(), usageDefs(),
-	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), upkeepDefs(), downloadURLDefs(), encryptionSetDefs(),
+	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), expireDefs(), downloadURLDefs(), encryptionSetDefs(),
 	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
 	expiryHoldDefs(), downloadHoldDefs(), channelDefs(), downloadDefs(),
 	feedDefs(),
 	mirrorDefs(), signatureDefs(), federationDefs(),
 	protectionDefs(), activityDefs(),
-	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), steeringDefs(), distanceDefs(),
+	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), bandwidthDefs(), distanceDefs(),
 	sharingDefs())
 
 func join(families ...[]Def) map[Kind]Def {
@@ -91,8 +91,8 @@ func def[B any, P interface {
 	Command
 }, R any](k Kind, name string) Def {
 	d := Def{Kind: k, Name: name, Version: 1, Since: 1, body: func() Command { return P(new(B)) }}
-	d.grew = growth(reflect.TypeFor[B]())
-	d.Version += uint16(len(d.grew))
+	d.fieldVersions = sinceVersions(reflect.TypeFor[B]())
+	d.Version += uint16(len(d.fieldVersions))
 	if _, none := any(new(R)).(*noValue); !none {
 		d.result = func() any { return new(R) }
 	}
@@ -104,8 +104,8 @@ func from(version uint32, defs ...Def) []Def {
 	for i := range defs {
 		d := &defs[i]
 		d.Since = version
-		d.grew = slices.DeleteFunc(d.grew, func(n uint32) bool { return n <= version })
-		d.Version = uint16(1 + len(d.grew))
+		d.fieldVersions = slices.DeleteFunc(d.fieldVersions, func(n uint32) bool { return n <= version })
+		d.Version = uint16(1 + len(d.fieldVersions))
 	}
 	return defs
 }

@@ -15,11 +15,11 @@ import (
 // Such fields are omitted while empty, so the bytes of a body that uses none are those of the first version.
 const sinceTag = "since"
 
-// growth returns the cluster versions at which the body type of a kind grew, ascending. Version v of the body (from 2) may
+// sinceVersions returns the cluster versions at which the body type of a kind grew, ascending. Version v of the body (from 2) may
 // hold what came with growth[v-2] and before.
-func growth(t reflect.Type) []uint32 {
+func sinceVersions(t reflect.Type) []uint32 {
 	found := map[uint32]bool{}
-	grown(t, found, map[reflect.Type]bool{})
+	collectSinceVersions(t, found, map[reflect.Type]bool{})
 	out := make([]uint32, 0, len(found))
 	for n := range found {
 		out = append(out, n)
@@ -28,10 +28,10 @@ func growth(t reflect.Type) []uint32 {
 	return out
 }
 
-func grown(t reflect.Type, found map[uint32]bool, seen map[reflect.Type]bool) {
+func collectSinceVersions(t reflect.Type, found map[uint32]bool, seen map[reflect.Type]bool) {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice:
-		grown(t.Elem(), found, seen)
+		collectSinceVersions(t.Elem(), found, seen)
 	case reflect.Struct:
 		if seen[t] {
 			return
@@ -41,7 +41,7 @@ func grown(t reflect.Type, found map[uint32]bool, seen map[reflect.Type]bool) {
 			if n := since(t.Field(i)); n > 0 {
 				found[n] = true
 			}
-			grown(t.Field(i).Type, found, seen)
+			collectSinceVersions(t.Field(i).Type, found, seen)
 		}
 	}
 }
@@ -58,54 +58,54 @@ func since(f reflect.StructField) uint32 {
 	return uint32(n)
 }
 
-// used returns the largest since of the fields in use under v.
-func used(v reflect.Value) uint32 {
-	var most uint32
+// highestSinceInUse returns the largest since of the fields in use under v.
+func highestSinceInUse(v reflect.Value) uint32 {
+	var highest uint32
 	switch v.Kind() {
 	case reflect.Pointer:
 		if !v.IsNil() {
-			return used(v.Elem())
+			return highestSinceInUse(v.Elem())
 		}
 	case reflect.Slice:
-		if !grows(v.Type().Elem()) {
+		if !hasSinceTags(v.Type().Elem()) {
 			return 0
 		}
 		for i := range v.Len() {
-			most = max(most, used(v.Index(i)))
+			highest = max(highest, highestSinceInUse(v.Index(i)))
 		}
 	case reflect.Struct:
-		if !grows(v.Type()) {
+		if !hasSinceTags(v.Type()) {
 			return 0
 		}
 		for i := range v.NumField() {
 			f := v.Field(i)
-			if n := since(v.Type().Field(i)); n > most && !f.IsZero() {
-				most = n
+			if n := since(v.Type().Field(i)); n > highest && !f.IsZero() {
+				highest = n
 			}
-			most = max(most, used(f))
+			highest = max(highest, highestSinceInUse(f))
 		}
 	}
-	return most
+	return highest
 }
 
-var growing sync.Map // reflect.Type -> bool: whether something under it has a since tag
+var sinceTagCache sync.Map // reflect.Type -> bool: whether something under it has a since tag
 
-func grows(t reflect.Type) bool {
-	if known, ok := growing.Load(t); ok {
+func hasSinceTags(t reflect.Type) bool {
+	if known, ok := sinceTagCache.Load(t); ok {
 		return known.(bool)
 	}
-	is := len(growth(t)) > 0
-	growing.Store(t, is)
+	is := len(sinceVersions(t)) > 0
+	sinceTagCache.Store(t, is)
 	return is
 }
 
 // version returns the version of the kind's body that c needs.
 func (d *Def) version(c Command) uint16 {
-	if len(d.grew) == 0 {
+	if len(d.fieldVersions) == 0 {
 		return 1
 	}
-	n := used(reflect.ValueOf(c))
-	for i, g := range d.grew {
+	n := highestSinceInUse(reflect.ValueOf(c))
+	for i, g := range d.fieldVersions {
 		if n <= g && n > d.Since {
 			return uint16(i + 2)
 		}
@@ -120,12 +120,12 @@ func Needs(h Header, c Command) uint32 {
 	if !ok {
 		return ^uint32(0)
 	}
-	n := max(d.Since, used(reflect.ValueOf(c)))
+	n := max(d.Since, highestSinceInUse(reflect.ValueOf(c)))
 	if h.Origin != nil {
 		n = max(n, ActivitySince)
 	}
 	if h.Operation != nil {
-		n = max(n, feature.Operations, used(reflect.ValueOf(h.Operation)))
+		n = max(n, feature.Operations, highestSinceInUse(reflect.ValueOf(h.Operation)))
 	}
 	if namesStoredBytes(c) { // older nodes refuse the name
 		n = max(n, feature.StoredBytes)
@@ -139,7 +139,7 @@ func Needs(h Header, c Command) uint32 {
 	if put, ok := c.(*ImagePut); ok {
 		for _, feature := range put.Image.Features { // older nodes refuse leading zeros here
 			version, _ := gallery.ParseVersion(feature.StartsAtVersion)
-			n = max(n, used(reflect.ValueOf(version)))
+			n = max(n, highestSinceInUse(reflect.ValueOf(version)))
 		}
 	}
 	return n

@@ -12,8 +12,8 @@ import (
 // Under cluster version 9 a command with two faults must report the same one as the released binary.
 func TestQuotaOrderByClusterVersion(t *testing.T) {
 	for clusterVersion, duplicateKind := range map[uint32]gallery.Kind{9: gallery.ErrConflict, 10: gallery.ErrQuota} {
-		r := newRig(t)
-		r.foundAs(clusterVersion, "a", "b")
+		r := newHarness(t)
+		r.bootstrapAt(clusterVersion, "a", "b")
 		for n := 1; n < gallery.MaxDefinitions; n++ {
 			r.do(&command.ImagePut{Image: image(fmt.Sprint("i", n), "a")})
 		}
@@ -36,8 +36,8 @@ func TestQuotaOrderByClusterVersion(t *testing.T) {
 }
 
 func TestAdmissionCoversAnyResourceInADeletingGroup(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	d := r.publish(1, 1)
 	for n := range command.MaxGroupSweep + 1 {
 		r.do(&command.VersionPut{Version: version(n, d, "a", "a")})

@@ -130,10 +130,10 @@ func storeResult(tx *state.Tx, requestID string, r command.Result) error {
 	if tx.Meta().Requests >= MaxRequests && c != nil && c.Version >= feature.BoundedRequests {
 		return nil // it was refused for that: what is remembered would fill the room that becomes free
 	}
-	var words []byte
+	var errorText []byte
 	if r.Err != nil && c != nil && c.Version >= feature.BoundedRequests {
 		var err error
-		if words, err = command.Marshal(r.Err); err != nil {
+		if errorText, err = command.Marshal(r.Err); err != nil {
 			return err
 		}
 		r.Err = &gallery.Error{Kind: r.Err.Kind}
@@ -142,9 +142,9 @@ func storeResult(tx *state.Tx, requestID string, r command.Result) error {
 	if err != nil {
 		return err
 	}
-	if len(b)+len(words) > command.MaxResult {
+	if len(b)+len(errorText) > command.MaxResult {
 		return fmt.Errorf("result of %s has %d bytes, at most %d", r.Kind, len(b), command.MaxResult)
 	}
-	state.Put(tx, &state.Request{ID: requestID, Index: tx.Index(), Kind: uint16(r.Kind), Time: tx.Now(), Result: b, Words: words})
+	state.Put(tx, &state.Request{ID: requestID, Index: tx.Index(), Kind: uint16(r.Kind), Time: tx.Now(), Result: b, Words: errorText})
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 )
 
 func TestChannelKeyNeedsASignatureOfTheCurrentActions(t *testing.T) {
-	r, key, app, v := newRig(t), signer.New(t), application("debian"), appVersion(1, "a")
-	r.found("a")
+	r, key, app, v := newHarness(t), signer.New(t), application("debian"), appVersion(1, "a")
+	r.bootstrap("a")
 	r.do(&command.ImagePut{Image: app})
 	id := r.uploadOf(1, 1, gallery.ContentBlob, gallery.DomainOf(tenant))
 	v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNPackage, Disk: id}}

@@ -10,8 +10,8 @@ import (
 
 // BenchmarkApply measures a change of target regions: decode, three rows, hash, commit.
 func BenchmarkApply(b *testing.B) {
-	r := newRig(b)
-	r.found("a", "b", "c")
+	r := newHarness(b)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	var entries [2][]byte
 	for i, targets := range [][]gallery.RegionName{{"a", "b"}, {"a", "b", "c"}} {
@@ -36,8 +36,8 @@ func BenchmarkVersions(b *testing.B) {
 		var before, after runtime.MemStats
 		runtime.GC()
 		runtime.ReadMemStats(&before)
-		r := newRig(b)
-		r.found("a", "b", "c")
+		r := newHarness(b)
+		r.bootstrap("a", "b", "c")
 		for n := range versions {
 			d := r.publish(n, 1)
 			if n%200 == 0 {
@@ -56,10 +56,10 @@ func BenchmarkVersions(b *testing.B) {
 }
 
 // merge leaves one live segment in the repository that publish writes to.
-func (r *rig) merge() {
+func (r *harness) merge() {
 	k := gallery.RepositoryKey{Store: store(1), Slot: 1, Domain: gallery.DomainOf(tenant)}
 	repo := r.m.View().Repository(k)
-	c := &command.RepositoryCompact{Repository: k, Epoch: repo.Epoch, Claim: r.collector(k, 1), Add: []gallery.Segment{segment(1, int(r.index)+1<<30)}}
+	c := &command.RepositoryCompact{Repository: k, Epoch: repo.Epoch, Claim: r.claimRepository(k, 1), Add: []gallery.Segment{segment(1, int(r.index)+1<<30)}}
 	for _, s := range repo.Segments {
 		c.Remove = append(c.Remove, s.ID)
 	}

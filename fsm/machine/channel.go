@@ -66,7 +66,8 @@ func channelToSet(tx *state.Tx, c *command.ChannelSet) (*gallery.Channel, error)
 	return row, checkPrecondition(c.If, row.String(), 0)
 }
 
-func existingChannel(view *state.View, image gallery.ImageRef, name gallery.ChannelName, p command.Precondition) (*gallery.Channel, error) {
+func existingChannel(view *state.View, image gallery.ImageRef, name gallery.ChannelName,
+	p command.Precondition) (*gallery.Channel, error) {
 	row := view.Channel(image, name)
 	if row == nil {
 		return nil, notFound("channel", &gallery.Channel{Image: image, Name: name})
@@ -254,7 +255,8 @@ func trimStacks(view *state.View, c *gallery.Channel) {
 	})
 }
 
-func recordChannelMove(e *entry, c *gallery.Channel, action gallery.ChannelAction, version gallery.Version, regions []gallery.RegionName) {
+func recordChannelMove(e *entry, c *gallery.Channel, action gallery.ChannelAction, version gallery.Version,
+	regions []gallery.RegionName) {
 	move := gallery.ChannelMove{Action: action, Version: version, Regions: regions, Time: e.Now(), By: e.Principal}
 	c.History = append([]gallery.ChannelMove{move}, c.History[:min(len(c.History), gallery.MaxChannelHistory-1)]...)
 }

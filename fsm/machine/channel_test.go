@@ -14,10 +14,10 @@ import (
 
 var debian = image("debian", "a").Ref
 
-// channelRig has the regions a and b, and the versions 1.0.1 to 1.0.n, complete in both.
-func channelRig(t *testing.T, n int) *rig {
-	r := newRig(t)
-	r.found("a", "b")
+// channelHarness has the regions a and b, and the versions 1.0.1 to 1.0.n, complete in both.
+func channelHarness(t *testing.T, n int) *harness {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	for patch := 1; patch <= n; patch++ {
 		r.putPending(patch)
 		r.replicate(patch, key(disk(patch), "b", 1), 2)
@@ -26,7 +26,7 @@ func channelRig(t *testing.T, n int) *rig {
 }
 
 // putPending creates a version that is complete in a and wanted in b.
-func (r *rig) putPending(patch int) {
+func (r *harness) putPending(patch int) {
 	r.do(&command.VersionPut{Version: version(patch, r.publish(patch, 1), "a", "a", "b")})
 }
 
@@ -43,7 +43,7 @@ func revoke(patch int) *command.VersionRevoke {
 }
 
 // wantResolved checks the patch number that a selector has in each region; "-" stands for none.
-func (r *rig) wantResolved(selector, want string) {
+func (r *harness) wantResolved(selector, want string) {
 	r.t.Helper()
 	s, _ := gallery.ParseSelector(selector)
 	var got []string
@@ -60,7 +60,7 @@ func (r *rig) wantResolved(selector, want string) {
 }
 
 func TestChannelMoves(t *testing.T) {
-	r := channelRig(t, 3)
+	r := channelHarness(t, 3)
 	for _, step := range []struct {
 		do   command.Command
 		want string
@@ -93,7 +93,7 @@ func TestChannelMoves(t *testing.T) {
 }
 
 func TestChannelWaitsForReplication(t *testing.T) {
-	r := channelRig(t, 1)
+	r := channelHarness(t, 1)
 	r.do(setStable(1))
 	last := gallery.MaxChannelHistory + 5
 	for patch := 2; patch <= last; patch++ {
@@ -115,7 +115,7 @@ func TestChannelWaitsForReplication(t *testing.T) {
 }
 
 func TestChannelRefusals(t *testing.T) {
-	r := channelRig(t, 2)
+	r := channelHarness(t, 2)
 	r.do(&command.VersionPut{Version: version(3, disk(1), "a", "a")})
 	r.do(revoke(2))
 	r.refuse(gallery.ErrNotFound, setStable(9))
@@ -142,7 +142,7 @@ func TestChannelRefusals(t *testing.T) {
 }
 
 func TestRevocationMovesAliasesBack(t *testing.T) {
-	r := channelRig(t, 2)
+	r := channelHarness(t, 2)
 	r.do(setStable(1))
 	r.do(setStable(2))
 	r.do(revoke(2))
@@ -179,7 +179,7 @@ func TestRevocationMovesAliasesBack(t *testing.T) {
 }
 
 func TestRevocationAndQuarantineAreIndependent(t *testing.T) {
-	r := channelRig(t, 2)
+	r := channelHarness(t, 2)
 	r.do(setStable(1))
 	r.do(setStable(2))
 	quarantine := &command.ReportDecide{Version: versionRef(2), PublicID: "/x", Quarantine: &gallery.Violation{Category: "Other", Details: "d"}}
@@ -197,7 +197,7 @@ func TestRevocationAndQuarantineAreIndependent(t *testing.T) {
 }
 
 func TestChannelsAndDeletion(t *testing.T) {
-	r := channelRig(t, 3)
+	r := channelHarness(t, 3)
 	r.changeGallery(func(g *gallery.Gallery) { g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true} })
 	r.do(setStable(1))
 	r.do(setStable(2))
@@ -234,7 +234,7 @@ func TestChannelsAndDeletion(t *testing.T) {
 }
 
 func TestImageDeleteDropsEmptyChannels(t *testing.T) {
-	r := channelRig(t, 1)
+	r := channelHarness(t, 1)
 	r.do(setStable(1))
 	r.do(revoke(1))
 	r.do(&command.VersionDelete{Ref: versionRef(1)})
@@ -246,7 +246,7 @@ func TestImageDeleteDropsEmptyChannels(t *testing.T) {
 }
 
 func TestChannelsUnderLocks(t *testing.T) {
-	r := channelRig(t, 2)
+	r := channelHarness(t, 2)
 	lock := gallery.Lock{Scope: r.m.View().Image(debian).Scope(), Name: "l", Level: gallery.LockCanNotDelete}
 	r.do(&command.LockPut{Lock: lock})
 	r.do(setStable(1))
@@ -261,7 +261,7 @@ func TestChannelsUnderLocks(t *testing.T) {
 }
 
 func TestRetentionSparesChannels(t *testing.T) {
-	r := channelRig(t, 6)
+	r := channelHarness(t, 6)
 	for _, c := range []command.Command{setStable(1), setStable(2), setStable(3), revoke(6)} {
 		r.do(c)
 	}
@@ -276,7 +276,7 @@ func TestRetentionSparesChannels(t *testing.T) {
 }
 
 func TestLostAliases(t *testing.T) {
-	r := channelRig(t, 0)
+	r := channelHarness(t, 0)
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a")})
 	r.putPending(2)
 	r.replicate(2, key(disk(2), "b", 1), 2)

@@ -8,8 +8,8 @@ import (
 )
 
 func TestConcurrentRotationStepIsRefused(t *testing.T) {
-	r := newRig(t)
-	r.foundAs(10, "west")
+	r := newHarness(t)
+	r.bootstrapAt(10, "west")
 	step := func(name string) command.Command {
 		active := &gallery.SealedKey{Key: []byte(name), Cert: []byte(name)}
 		return &command.ClusterSetKeys{Keys: gallery.ClusterKeys{Serial: 1, CA: gallery.KeySet{Active: active}}}

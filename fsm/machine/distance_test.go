@@ -8,8 +8,8 @@ import (
 )
 
 func TestDistances(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	put := func(a, b gallery.RegionName, n uint32) *command.DistancePut {
 		return &command.DistancePut{Distance: gallery.Distance{Pair: gallery.PairOf(a, b), Distance: n}}
 	}
@@ -38,6 +38,6 @@ func TestDistances(t *testing.T) {
 	r.do(&command.DistanceRemove{Pair: gallery.PairOf("a", "c")})
 	r.do(&command.RegionRemove{Region: "b", Lost: true})
 	if all := r.m.View().Distances(); len(all) != 0 {
-		t.Errorf("distances to a region that is no more: %v", all)
+		t.Errorf("distances to a removed region remain: %v", all)
 	}
 }

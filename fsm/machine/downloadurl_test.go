@@ -10,8 +10,8 @@ import (
 )
 
 func TestDownloadURLsAreLimitedAndPruned(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	ref, disk := versionRef(1), r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, disk, "a", "a")})
 	create := func(n int) *command.DownloadURLCreate {

@@ -12,7 +12,7 @@ import (
 const tenDays = 10 * 24 * time.Hour
 
 func TestHoldStopsEveryExpiry(t *testing.T) {
-	r, deleted := rigWithVersion(t, command.CurrentVersion)
+	r, deleted := harnessWithVersion(t, command.CurrentVersion)
 	for n := 2; n <= 3; n++ {
 		r.do(&command.VersionPut{Version: version(n, r.publish(n, 1), "a", "a")})
 	}
@@ -64,7 +64,7 @@ func TestHoldStopsEveryExpiry(t *testing.T) {
 
 func TestRecoveryHoldsExpiry(t *testing.T) {
 	for _, clusterVersion := range []uint32{9, 10, command.CurrentVersion} {
-		r, _ := rigWithVersion(t, clusterVersion)
+		r, _ := harnessWithVersion(t, clusterVersion)
 		expect := func(held bool, when string) {
 			t.Helper()
 			if hold := r.m.View().ExpiryHold(); (hold != nil) != held || held && hold.Reason != gallery.HoldRecovery {
@@ -87,7 +87,7 @@ func TestRecoveryHoldsExpiry(t *testing.T) {
 }
 
 func TestResumeMovesTimeAndDeadlinesBack(t *testing.T) {
-	r, v := rigWithVersion(t, command.CurrentVersion)
+	r, v := harnessWithVersion(t, command.CurrentVersion)
 	right := r.now.Add(time.Minute)
 	token := func(n int, expires time.Time) gallery.TokenID {
 		row := gallery.AccessToken{ID: id[gallery.TokenID](0x60, n), Hash: root(n), Name: "t", Expires: expires}

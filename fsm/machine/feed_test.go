@@ -24,8 +24,8 @@ func reportDigests(v *gallery.ImageVersion, n int, failure string) *command.Feed
 }
 
 func TestFeedCommands(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	g := versionRef(1).GalleryRef
 	for _, name := range []string{"", "Golden", "a.b", "a--b", "-a", "a/b"} {
 		if createFeed(name, "").Check() == nil {
@@ -60,8 +60,8 @@ func TestFeedCommands(t *testing.T) {
 }
 
 func TestFeedsEndWithTheirImagesAndGallery(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	first, second := versionRef(1).ImageRef, image("second", "a")
 	r.do(&command.ImagePut{Image: second})
 	r.do(createFeed("all", ""))
@@ -79,8 +79,8 @@ func TestFeedsEndWithTheirImagesAndGallery(t *testing.T) {
 }
 
 func TestFeedDigestsAreWrittenOnce(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	ref := versionRef(1)
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a")})
 	old := r.m.View().Version(ref)

@@ -11,16 +11,16 @@ import (
 
 var rg = gallery.GroupRef{Subscription: sub, Group: "Prod"}
 
-func (r *rig) group(ref gallery.GroupRef) *gallery.ResourceGroup {
+func (r *harness) group(ref gallery.GroupRef) *gallery.ResourceGroup {
 	r.t.Helper()
 	return r.do(&command.GroupPut{Group: gallery.ResourceGroup{Ref: ref, Location: "a"}}).Value.(*gallery.ResourceGroup)
 }
 
 func TestGroups(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	if d := r.m.View().Group(gallery.GroupRef{Subscription: sub, Group: "DEFAULT"}); d == nil || d.Location != "a" {
-		t.Fatalf("the default group is made on first need, got %+v", d)
+		t.Fatalf("the default group was not created on first use, got %+v", d)
 	}
 	h := gallery.Gallery{Ref: galleryRef("h"), Tenant: tenant, ResourceGroup: "prod", Location: "a"}
 	if e := r.refuse(gallery.ErrNoGroup, &command.GalleryPut{Gallery: h}); e.Field != "resourceGroup" {
@@ -41,7 +41,7 @@ func TestGroups(t *testing.T) {
 }
 
 // fillGroup puts a gallery with n versions of one disk, and a snapshot, into the group.
-func (r *rig) fillGroup(n int) gallery.DiskID {
+func (r *harness) fillGroup(n int) gallery.DiskID {
 	r.t.Helper()
 	r.group(rg)
 	r.do(&command.GalleryPut{Gallery: gallery.Gallery{Ref: galleryRef("p"), Tenant: tenant, ResourceGroup: "prod", Location: "a"}})
@@ -59,8 +59,8 @@ func (r *rig) fillGroup(n int) gallery.DiskID {
 }
 
 func TestGroupDelete(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	d := r.fillGroup(3)
 	out := r.start(1, gallery.OperationDelete, &command.GroupDelete{Ref: rg}).Value.(*command.GroupDeleted)
 	if out.Count != 6 || out.More {
@@ -69,16 +69,16 @@ func TestGroupDelete(t *testing.T) {
 	r.wantOperation(1, gallery.OperationSucceeded, "")
 	v := r.m.View()
 	if v.Group(rg) != nil || v.Gallery(galleryRef("p")) != nil || v.Disk(d) != nil || len(v.Snapshots(rg)) != 0 {
-		t.Error("something is left")
+		t.Error("the group or some of its contents remain")
 	}
 	if v.Gallery(galleryRef("g")) == nil {
-		t.Error("another group's gallery went")
+		t.Error("another group's gallery was deleted")
 	}
 }
 
-func TestGroupDeleteGoesOn(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+func TestGroupDeleteContinuesInSweeps(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.fillGroup(command.MaxGroupSweep + 10)
 	out := r.start(1, gallery.OperationDelete, &command.GroupDelete{Ref: rg}).Value.(*command.GroupDeleted)
 	if out.Count != command.MaxGroupSweep || !out.More {
@@ -105,9 +105,9 @@ func TestGroupDeleteGoesOn(t *testing.T) {
 	}
 }
 
-func TestGroupDeleteIsGuarded(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+func TestGroupDeleteRespectsEndOfLife(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	d := r.fillGroup(1)
 	v := version(9, d, "a", "a")
 	v.Ref.Gallery, v.Ref.Image, v.ResourceGroup = "p", "x", "prod"
@@ -121,8 +121,8 @@ func TestGroupDeleteIsGuarded(t *testing.T) {
 }
 
 func TestQuotas(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	for n := 1; n < gallery.MaxGalleries; n++ {
 		r.do(&command.GalleryPut{Gallery: gallery.Gallery{Ref: galleryRef("n" + strconv.Itoa(n)), Tenant: tenant, ResourceGroup: gallery.DefaultGroup, Location: "a"}})
 	}
@@ -133,8 +133,8 @@ func TestQuotas(t *testing.T) {
 }
 
 func TestReplicasOfAVersionAreBounded(t *testing.T) {
-	r := newRig(t)
-	r.foundAs(9, "a", "b")
+	r := newHarness(t)
+	r.bootstrapAt(9, "a", "b")
 	d := r.publish(1, 1)
 	v := version(1, d, "a", "a", "b")
 	v.Publishing.TargetRegions[0].ReplicaCount = 60

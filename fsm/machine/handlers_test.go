@@ -9,7 +9,7 @@ import (
 func TestEveryKindHasAHandler(t *testing.T) {
 	for _, d := range command.Defs() {
 		if handlers[d.Kind] == nil {
-			t.Errorf("%s has none", d.Name)
+			t.Errorf("%s has no handler", d.Name)
 		}
 	}
 	if len(handlers) != len(command.Defs()) {

@@ -31,8 +31,8 @@ type hashes struct {
 	recent []hashPoint // by index
 }
 
-// passed notes the multiples between two states; of several, the last one is enough.
-func (h *hashes) passed(before, after *state.View) {
+// record notes the multiples between two states; of several, the last one is enough.
+func (h *hashes) record(before, after *state.View) {
 	h.recent = append(h.recent[max(0, len(h.recent)+1-recentHashes):], hashPoint{after.Index(), after.Hash()})
 	if last := (after.Index() - 1) / HashInterval * HashInterval; last > before.Index() {
 		h.put(last, before.Hash())

@@ -9,7 +9,7 @@ import (
 )
 
 func TestHashAtRecentIndexes(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	want := map[uint64]digest.Digest{}
 	for range 1500 {
 		r.now = r.now.Add(time.Second)

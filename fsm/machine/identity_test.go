@@ -23,7 +23,7 @@ func user(n int, name string) gallery.Principal {
 	return gallery.Principal{ID: principalID(n), Tenant: tenant, Kind: gallery.KindUser, UserName: name, Name: "somebody"}
 }
 
-func groupOfPeople(n int) gallery.Principal {
+func principalGroup(n int) gallery.Principal {
 	return gallery.Principal{ID: principalID(n), Tenant: tenant, Kind: gallery.KindGroup, Name: "people"}
 }
 
@@ -36,8 +36,8 @@ func assignment(n int, p gallery.PrincipalID, role, scope string) gallery.RoleAs
 }
 
 func TestTenancy(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	if row := r.m.View().Tenant(tenant); row == nil || row.ETag == 0 {
 		t.Fatalf("the default tenant has no row: %+v", row)
 	}
@@ -62,10 +62,10 @@ func TestTenancy(t *testing.T) {
 	}
 }
 
-// TestVersion2 holds that a cluster founded before there were tenants and groups gets their rows when its version is raised, and that
+// TestUpgradeToVersion2CreatesTenancyRows holds that a cluster founded before there were tenants and groups gets their rows when its version is raised, and that
 // until then its entries do what they did.
-func TestVersion2(t *testing.T) {
-	r := newRig(t)
+func TestUpgradeToVersion2CreatesTenancyRows(t *testing.T) {
+	r := newHarness(t)
 	r.do(&command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1, 1), Tenant: tenant, Subscription: sub}})
 	r.do(&command.RegionPut{Region: gallery.Region{Name: "a"}})
 	r.do(&command.GalleryPut{Gallery: gallery.Gallery{Ref: galleryRef("g"), Tenant: tenant, ResourceGroup: "Legacy", Location: "a"}})
@@ -76,14 +76,14 @@ func TestVersion2(t *testing.T) {
 	r.do(&command.ClusterSetVersion{Version: 2})
 	v = r.m.View()
 	if v.Tenant(tenant).ETag == 0 || v.Subscription(sub).ETag == 0 || v.Group(gallery.GroupRef{Subscription: sub, Group: "legacy"}) == nil {
-		t.Fatal("version 2 gives them rows")
+		t.Fatal("the upgrade to version 2 did not create the rows")
 	}
 	r.refuse(gallery.ErrNoGroup, &command.GalleryPut{Gallery: gallery.Gallery{Ref: galleryRef("h"), Tenant: tenant, ResourceGroup: "none", Location: "a"}})
 }
 
 func TestPrincipals(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.do(&command.PrincipalPut{Principal: service(1)})
 	twin := service(2)
 	twin.AppID = service(1).AppID
@@ -104,11 +104,11 @@ func TestPrincipals(t *testing.T) {
 }
 
 func TestExternalIdentities(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	is := gallery.Issuer{ID: id[gallery.IssuerID](0x65, 1), Tenant: tenant, Name: "corp", URL: "https://id.example", ClientID: "loggia"}
 	x := gallery.ExternalIdentity{Issuer: is.ID, Subject: "4711"}
-	u, g := user(1, ""), groupOfPeople(2)
+	u, g := user(1, ""), principalGroup(2)
 	u.External, g.External = &x, &x
 	r.refuse(gallery.ErrInvalid, &command.PrincipalPut{Principal: u})
 	r.do(&command.IssuerPut{Issuer: is})
@@ -133,10 +133,10 @@ func TestExternalIdentities(t *testing.T) {
 }
 
 func TestSecrets(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.do(&command.PrincipalPut{Principal: service(1)})
-	r.do(&command.PrincipalPut{Principal: groupOfPeople(2)})
+	r.do(&command.PrincipalPut{Principal: principalGroup(2)})
 	r.refuse(gallery.ErrNotAllowed, &command.PrincipalAddSecret{ID: principalID(2), Secret: secret(0)})
 	short := secret(0)
 	short.Expires = r.now.Add(time.Minute)
@@ -160,9 +160,9 @@ func TestSecrets(t *testing.T) {
 }
 
 func TestDeletedPrincipalLeavesNothing(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
-	r.do(&command.PrincipalPut{Principal: groupOfPeople(1)})
+	r := newHarness(t)
+	r.bootstrap("a")
+	r.do(&command.PrincipalPut{Principal: principalGroup(1)})
 	r.do(&command.PrincipalPut{Principal: user(2, "")})
 	r.do(&command.PrincipalSetMember{ID: principalID(2), Group: principalID(1), Member: true})
 	r.refuse(gallery.ErrInvalid, &command.PrincipalSetMember{ID: principalID(1), Group: principalID(2), Member: true})
@@ -180,8 +180,8 @@ func TestDeletedPrincipalLeavesNothing(t *testing.T) {
 }
 
 func TestBootstrapOnce(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	first := &command.ACLBootstrap{Principal: service(1), Assignment: assignmentID(1), Role: rbac.Owner}
 	reader := *first
 	reader.Role = rbac.Reader
@@ -196,8 +196,8 @@ func TestBootstrapOnce(t *testing.T) {
 }
 
 func TestRoles(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.do(&command.PrincipalPut{Principal: user(1, "")})
 	role := gallery.RoleDefinition{ID: id[gallery.RoleID](0x67, 1), Tenant: tenant, Name: "Puller", AssignableScopes: []string{sub.Scope()},
 		Permissions: []gallery.Permission{{Actions: []string{"Microsoft.Compute/galleries/read"}}}}
@@ -219,8 +219,8 @@ func TestRoles(t *testing.T) {
 }
 
 func TestAssignments(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.do(&command.PrincipalPut{Principal: user(1, "")})
 	scope := sub.Scope() + "/resourceGroups/default"
 	a := assignment(1, principalID(1), rbac.Reader, scope)
@@ -229,7 +229,7 @@ func TestAssignments(t *testing.T) {
 	twin.ID, twin.Scope = assignmentID(2), strings.ToUpper(scope[:5])+scope[5:]
 	e := r.refuse(gallery.ErrAssignmentExists, &command.AssignmentPut{Assignment: twin})
 	if !strings.Contains(e.Message, string(a.ID)) {
-		t.Errorf("the holder is not named: %s", e.Message)
+		t.Errorf("the error does not name the existing assignment: %s", e.Message)
 	}
 	a.Description = "why"
 	r.do(&command.AssignmentPut{Assignment: a})
@@ -245,10 +245,10 @@ func TestAssignments(t *testing.T) {
 	}
 }
 
-// TestGrantsGoWithTheirResource holds that what is made anew under a name begins without the rights that were given to the old.
-func TestGrantsGoWithTheirResource(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+// TestAssignmentsAreDeletedWithTheirScope holds that what is made anew under a name begins without the rights that were given to the old.
+func TestAssignmentsAreDeletedWithTheirScope(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.do(&command.PrincipalPut{Principal: user(1, "")})
 	v := r.m.View()
 	g, i := v.Gallery(galleryRef("g")), v.Image(image("debian", "a").Ref)
@@ -257,7 +257,7 @@ func TestGrantsGoWithTheirResource(t *testing.T) {
 	r.do(&command.AssignmentPut{Assignment: assignment(3, principalID(1), rbac.Reader, sub.Scope())})
 	r.do(&command.ImageDelete{Ref: i.Ref})
 	if n := len(r.m.View().AssignmentsOf(principalID(1))); n != 2 {
-		t.Fatalf("%d assignments after the image went", n)
+		t.Fatalf("%d assignments after the image was deleted", n)
 	}
 	r.do(&command.GalleryDelete{Ref: g.Ref})
 	if left := r.m.View().AssignmentsOf(principalID(1)); len(left) != 1 || left[0].ID != assignmentID(3) {
@@ -266,8 +266,8 @@ func TestGrantsGoWithTheirResource(t *testing.T) {
 }
 
 func TestSigningKeys(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	k := gallery.SigningKey{ID: "k1", Public: []byte(`{"kty":"RSA"}`), Private: []byte("sealed"), NotBefore: r.now}
 	r.do(&command.SigningKeyPut{Key: k})
 	other := k

@@ -10,19 +10,19 @@ import (
 	"loggia/gallery/rbac"
 )
 
-func (r *rig) changeImage(change func(*gallery.Image)) *command.ImagePut {
+func (r *harness) changeImage(change func(*gallery.Image)) *command.ImagePut {
 	row := *r.m.View().Image(versionRef(0).ImageRef)
 	change(&row)
 	return &command.ImagePut{Image: row}
 }
 
-func (r *rig) enableSoftDelete() {
+func (r *harness) enableSoftDelete() {
 	g := *r.m.View().Gallery(galleryRef("g"))
 	g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
 	r.do(&command.GalleryPut{Gallery: g})
 }
 
-func (r *rig) addEncryptionSet() gallery.EncryptionSet {
+func (r *harness) addEncryptionSet() gallery.EncryptionSet {
 	set := gallery.EncryptionSet{Location: "a", KeyURL: "https://v/keys/k", Domain: gallery.EncryptedDomain(tenant, id[string](9, 1)),
 		Ref: gallery.EncryptionSetRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}, Name: "s"}}
 	r.do(&command.EncryptionSetPut{Set: set})
@@ -30,8 +30,8 @@ func (r *rig) addEncryptionSet() gallery.EncryptionSet {
 }
 
 func TestRequiredEncryptionRefusesNewPlaintext(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.enableSoftDelete()
 	set, d := r.addEncryptionSet(), r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a")})
@@ -61,8 +61,8 @@ func TestRequiredEncryptionRefusesNewPlaintext(t *testing.T) {
 }
 
 func TestDefaultsFollowRegionsAndSets(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c", "d")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c", "d")
 	set := r.addEncryptionSet()
 	with := func(set *gallery.EncryptionSetRef, regions ...gallery.DefaultRegion) *command.ImagePut {
 		return r.changeImage(func(i *gallery.Image) { i.Defaults = gallery.ImageDefaults{Regions: regions, EncryptionSet: set} })
@@ -84,8 +84,8 @@ func TestDefaultsFollowRegionsAndSets(t *testing.T) {
 }
 
 func TestDownloadsLastUntilThePurge(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.enableSoftDelete()
 	d, ref := r.publish(1, 1), versionRef(1)
 	r.do(&command.VersionPut{Version: version(1, d, "a")})
@@ -115,8 +115,8 @@ func TestDownloadsLastUntilThePurge(t *testing.T) {
 }
 
 func TestKeepUsedSparesADownloadedVersion(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	d := r.publish(1, 1)
 	for patch := range 2 {
 		r.do(&command.VersionPut{Version: version(patch, d, "a")})
@@ -132,8 +132,8 @@ func TestKeepUsedSparesADownloadedVersion(t *testing.T) {
 }
 
 func TestACustomRoleKeepsTheNameImagePublisher(t *testing.T) {
-	r := newRig(t)
-	r.foundAs(rbac.ImagePublisherSince-1, "a")
+	r := newHarness(t)
+	r.bootstrapAt(rbac.ImagePublisherSince-1, "a")
 	role := gallery.RoleDefinition{ID: id[gallery.RoleID](7, 1), Tenant: tenant, Name: "Image Publisher",
 		Permissions: []gallery.Permission{{Actions: []string{"*/read"}}}, AssignableScopes: []string{"/"}}
 	r.do(&command.RolePut{Role: role})

@@ -8,8 +8,8 @@ import (
 )
 
 func TestImportWithOptionsAndSeveralDisks(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	v := version(1, "", "a", "a")
 	put := func(n int, o gallery.ImportOptions) command.Command {
 		source := gallery.Import{ID: importID(n), URI: "https://images.example/vm.zip", Options: o}

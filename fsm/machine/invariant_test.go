@@ -68,12 +68,12 @@ func (c *chaos) checkDisk(v *state.View, d *gallery.Disk) {
 	})
 	for _, r := range rows {
 		c.must(r.Key.IsMove() || want[r.Key] != (r.State == gallery.ReplicaRetiring), "%s is %s and wanted %t", r.Key, r.State, want[r.Key])
-		c.must(r.State != gallery.ReplicaRetiring || !completed, "%s still retires beside a completed one", r.Key)
-		c.must(!whole || r.Reason != gallery.ReasonNoSource, "%s says NoSource and there is one", r.Key)
-		c.must(whole || r.Claim != nil || r.Reason == gallery.ReasonNoSource, "%s does not say NoSource, but %q", r.Key, r.Reason)
+		c.must(r.State != gallery.ReplicaRetiring || !completed, "%s is still Retiring although another replica is Completed", r.Key)
+		c.must(!whole || r.Reason != gallery.ReasonNoSource, "%s has reason NoSource although a complete replica exists", r.Key)
+		c.must(whole || r.Claim != nil || r.Reason == gallery.ReasonNoSource, "%s has reason %q, want NoSource", r.Key, r.Reason)
 		delete(want, r.Key)
 	}
-	c.must(len(want) == 0, "wanted without a row: %v", want)
+	c.must(len(want) == 0, "desired replicas without a row: %v", want)
 }
 
 // checkLast holds D11: what had a whole copy keeps one, but for losses.
@@ -90,33 +90,33 @@ func (c *chaos) checkLast(before, after *state.View, d gallery.DiskID, cmd comma
 	}
 	had := slices.ContainsFunc(before.ReplicasOfDisk(d), (*gallery.Replica).Whole)
 	has := slices.ContainsFunc(after.ReplicasOfDisk(d), (*gallery.Replica).Whole)
-	c.must(!had || has, "%s took the last whole copy of %s", cmd.Kind(), d)
+	c.must(!had || has, "%s removed the last complete replica of %s", cmd.Kind(), d)
 }
 
-// most is the highest priority of the versions that want a replica, and of a snapshot, whose is normal.
-func most(v *state.View, r *gallery.Replica) gallery.Priority {
+// highestPriority is the highest priority of the versions that want a replica, and of a snapshot, whose is normal.
+func highestPriority(v *state.View, r *gallery.Replica) gallery.Priority {
 	if r.State == gallery.ReplicaRetiring {
 		return r.Priority // nobody wants it any more
 	}
-	var found []gallery.Priority
+	var priorities []gallery.Priority
 	for _, x := range v.VersionsOfDisk(r.Key.Disk) {
 		t, ok := x.Publishing.Target(r.Key.Region)
 		if ok && len(x.Imports) == 0 && x.Publishing.ReplicasIn(t.Region, gallery.ClassOfSlot(r.Key.Slot)) > 0 {
-			found = append(found, t.Priority)
+			priorities = append(priorities, t.Priority)
 		}
 	}
 	for _, s := range v.SnapshotsOfDisk(r.Key.Disk) {
 		if s.Location == r.Key.Region && slices.Contains(gallery.SlotNumbers(gallery.StandardLRS, gallery.MaxReplicas), r.Key.Slot) {
-			found = append(found, "")
+			priorities = append(priorities, "")
 		}
 	}
 	out := gallery.PriorityLow
-	for _, p := range found {
+	for _, p := range priorities {
 		if p.Rank() > out.Rank() {
 			out = p
 		}
 	}
-	if out == gallery.PriorityNormal || len(found) == 0 {
+	if out == gallery.PriorityNormal || len(priorities) == 0 {
 		out = ""
 	}
 	return out
@@ -124,20 +124,20 @@ func most(v *state.View, r *gallery.Replica) gallery.Priority {
 
 func (c *chaos) checkReplica(before, after *state.View, r *gallery.Replica) {
 	c.must(after.Disk(r.Key.Disk) != nil, "%s has no disk", r.Key)
-	c.must(r.Store == "" || after.Store(r.Store) != nil && after.Store(r.Store).Region == r.Key.Region, "%s lies in no store of its region", r.Key)
+	c.must(r.Store == "" || after.Store(r.Store) != nil && after.Store(r.Store).Region == r.Key.Region, "%s is not in a store of its region", r.Key)
 	c.must(r.Store != "" || !r.Whole() && r.Claim == nil, "%s is %s without a store", r.Key, r.State)
 	c.must((r.State == gallery.ReplicaReplicating) == (r.Claim != nil), "%s is %s, claim %v", r.Key, r.State, r.Claim)
 	if r.Key.IsMove() {
 		from := after.Replica(r.Key.Final())
-		c.must(!r.Whole() && from != nil && from.Whole() && after.Store(from.Store).Draining, "%s moves nothing", r.Key)
+		c.must(!r.Whole() && from != nil && from.Whole() && after.Store(from.Store).Draining, "move %s has no complete original on a draining store", r.Key)
 	} else if r.Whole() && after.Store(r.Store).Draining {
 		c.must(after.Replica(r.Key.Move()) != nil, "%s stays on a draining store", r.Key)
 	}
 	if was := before.Replica(r.Key); !r.Whole() && r.Store != "" && (was == nil || was.Store != r.Store) {
 		c.must(after.Store(r.Store).AcceptsReplicas(), "%s was placed on an unserved or draining store", r.Key)
 	}
-	c.must(r.Key.IsMove() || r.Priority == most(after, r), "%s has the priority %q", r.Key, r.Priority)
-	c.must(r.Paused == nil || !r.Whole(), "%s is whole and paused", r.Key)
+	c.must(r.Key.IsMove() || r.Priority == highestPriority(after, r), "%s has the priority %q", r.Key, r.Priority)
+	c.must(r.Paused == nil || !r.Whole(), "%s is complete and paused", r.Key)
 	if r.Claim == nil {
 		return
 	}
@@ -145,7 +145,7 @@ func (c *chaos) checkReplica(before, after *state.View, r *gallery.Replica) {
 		c.must(was.Claim != nil && was.Claim.Epoch == r.Claim.Epoch, "%s was claimed while it is paused", r.Key)
 	}
 	n := after.Node(r.Claim.Node)
-	c.must(n != nil && n.Region == r.Key.Region, "%s is claimed from elsewhere", r.Key)
+	c.must(n != nil && n.Region == r.Key.Region, "%s is claimed by a node of another region", r.Key)
 	c.must(!slices.Contains(r.Claim.Predecessors, r.Claim.Epoch), "%s: a claim is its own predecessor", r.Key)
 	if was := before.Replica(r.Key); was != nil && was.Claim != nil && was.Claim.Epoch == r.Claim.Epoch {
 		p, q := was.Progress, r.Progress
@@ -166,7 +166,7 @@ func (c *chaos) checkCollector(before, after *state.View, cmd command.Command) {
 		r := after.Repository(x.Repository)
 		c.must(!after.Meta().Time.Before(r.Condemned.Time.Add(x.Grace)), "swept within the grace time")
 		for _, p := range after.ReplicasOfStore(r.Key.Store) {
-			c.must(p.Repository() != r.Key || p.Claim == nil || p.Claim.Epoch > x.Epoch || after.Meta().Time.After(p.Claim.Deadline), "%s is older than what is swept", p.Key)
+			c.must(p.Repository() != r.Key || p.Claim == nil || p.Claim.Epoch > x.Epoch || after.Meta().Time.After(p.Claim.Deadline), "%s has a lease that predates the sweep's deletion list", p.Key)
 		}
 	case *command.ReplicaComplete:
 		r := before.Replica(x.Replica)

@@ -115,7 +115,7 @@ func (m *Machine) Apply(index, term uint64, data []byte) any {
 	}
 	after := st.View()
 	m.mu.Lock()
-	m.hashes.passed(before, after)
+	m.hashes.record(before, after)
 	m.mu.Unlock()
 	return r
 }

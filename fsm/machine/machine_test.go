@@ -13,10 +13,10 @@ import (
 	"loggia/internal/digest"
 )
 
-// story is a log with something of everything.
-func story(t testing.TB) *rig {
-	r := newRig(t)
-	r.found("a", "b", "c")
+// populatedHarness is a log with something of everything.
+func populatedHarness(t testing.TB) *harness {
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d1, d2 := r.publish(1, 1), r.publish(2, 2)
 	r.do(&command.VersionPut{Version: version(1, d1, "a", "a", "b", "c")})
 	r.do(&command.VersionPut{Version: version(2, d2, "a", "a", "b")})
@@ -31,8 +31,8 @@ func story(t testing.TB) *rig {
 }
 
 func TestSameLogSameState(t *testing.T) {
-	r := story(t)
-	other := newRig(t)
+	r := populatedHarness(t)
+	other := newHarness(t)
 	for _, b := range r.log {
 		other.apply(b)
 	}
@@ -47,9 +47,9 @@ func TestSameLogSameState(t *testing.T) {
 }
 
 func TestRestore(t *testing.T) {
-	r := story(t)
+	r := populatedHarness(t)
 	image := r.snapshot()
-	restored := &rig{t: t, m: machine.New(), index: r.index, now: r.now}
+	restored := &harness{t: t, m: machine.New(), index: r.index, now: r.now}
 	view := restored.m.View()
 	if err := restored.m.Restore(bytes.NewReader(image)); err != nil {
 		t.Fatal(err)
@@ -57,11 +57,11 @@ func TestRestore(t *testing.T) {
 	select {
 	case <-view.Replaced():
 	default:
-		t.Fatal("who watched the old state was not woken")
+		t.Fatal("watchers of the old state were not woken")
 	}
 	_, want := r.m.Hash()
 	if i, got := restored.m.Hash(); got != want || i != r.index {
-		t.Fatal("the restored state is another")
+		t.Fatal("the restored state differs")
 	}
 	if !bytes.Equal(restored.snapshot(), image) {
 		t.Fatal("the restored state gives another snapshot")
@@ -71,12 +71,12 @@ func TestRestore(t *testing.T) {
 	restored.do(next)
 	_, want = r.m.Hash()
 	if _, got := restored.m.Hash(); got != want {
-		t.Fatal("the states part after the restore")
+		t.Fatal("the states diverge after the restore")
 	}
 }
 
 func TestDamagedSnapshot(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	r.do(&command.RegionPut{Region: gallery.Region{Name: "a"}})
 	r.send(command.Header{RequestID: "r"}, &command.RegionPut{Region: gallery.Region{Name: "b"}})
 	image := r.snapshot()
@@ -106,7 +106,7 @@ func TestDamagedSnapshot(t *testing.T) {
 }
 
 func FuzzRestore(f *testing.F) {
-	for _, image := range [][]byte{story(f).snapshot(), newRig(f).snapshot()} {
+	for _, image := range [][]byte{populatedHarness(f).snapshot(), newHarness(f).snapshot()} {
 		f.Add(image[:len(image)-digest.Size])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -125,9 +125,9 @@ func FuzzRestore(f *testing.F) {
 	})
 }
 
-func TestRequestOnce(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+func TestRepeatedRequestIsAppliedOnce(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	put := func(reqID, name string) command.Result {
 		return r.send(command.Header{RequestID: reqID}, &command.GalleryPut{If: command.Precondition{Absent: true},
 			Gallery: gallery.Gallery{Ref: galleryRef(name), Tenant: tenant, ResourceGroup: "default", Location: "a"}})
@@ -138,7 +138,7 @@ func TestRequestOnce(t *testing.T) {
 		t.Fatalf("first %+v, second %+v", first, second)
 	}
 	if g := second.Value.(*gallery.Gallery); g.Ref != galleryRef("once") || g.ETag != first.Index {
-		t.Fatalf("the repeat answers %+v", g)
+		t.Fatalf("the repeated request returned %+v", g)
 	}
 	if res := r.send(command.Header{RequestID: "x"}, &command.GalleryDelete{Ref: galleryRef("once")}); !errors.Is(res.Failure(), gallery.ErrConflict) {
 		t.Fatalf("another command under the same id: %v", res.Err)
@@ -158,7 +158,7 @@ func TestRequestOnce(t *testing.T) {
 }
 
 func TestFatal(t *testing.T) {
-	good := func(r *rig) []byte {
+	good := func(r *harness) []byte {
 		b, err := command.Encode(command.Header{Time: r.now}, &command.RegionPut{Region: gallery.Region{Name: "a"}})
 		if err != nil {
 			t.Fatal(err)
@@ -172,7 +172,7 @@ func TestFatal(t *testing.T) {
 		"too long":     make([]byte, command.MaxSize+1),
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
+			r := newHarness(t)
 			r.apply(good(r))
 			before := r.snapshot()
 			fatal, ok := r.m.Apply(2, 1, data).(interface{ Fatal() bool })
@@ -187,7 +187,7 @@ func TestFatal(t *testing.T) {
 			}
 		})
 	}
-	r := newRig(t)
+	r := newHarness(t)
 	r.apply(good(r))
 	if _, ok := r.m.Apply(1, 1, good(r)).(command.Result); ok {
 		t.Fatal("the same index was applied twice")
@@ -195,7 +195,7 @@ func TestFatal(t *testing.T) {
 }
 
 func TestTimeNeverGoesBack(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	r.do(&command.RegionPut{Region: gallery.Region{Name: "a"}})
 	r.now = r.now.Add(-time.Hour)
 	r.do(&command.RegionPut{Region: gallery.Region{Name: "b"}})
@@ -205,7 +205,7 @@ func TestTimeNeverGoesBack(t *testing.T) {
 }
 
 func TestHashAt(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	put := func() { r.do(&command.RegionPut{Region: gallery.Region{Name: "a"}}) }
 	r.index = 998
 	put() // 999
@@ -213,13 +213,13 @@ func TestHashAt(t *testing.T) {
 	r.index = 1000 // 1000 was no command
 	put()
 	if got, ok := r.m.HashAt(1000); !ok || got != want {
-		t.Fatal("the hash at 1000 is that after 999")
+		t.Fatal("the hash at index 1000 is not the one after entry 999")
 	}
 	r.index = 1999
 	put()
 	_, want = r.m.Hash()
 	if got, ok := r.m.HashAt(2000); !ok || got != want {
-		t.Fatal("the hash at 2000")
+		t.Fatal("wrong hash at index 2000")
 	}
 	if i, _, ok := r.m.LatestHash(); !ok || i != 2000 {
 		t.Fatalf("latest %d", i)
@@ -227,8 +227,8 @@ func TestHashAt(t *testing.T) {
 }
 
 func TestWatch(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	woken := func(w interface{ Wait(context.Context) error }) bool {
@@ -263,7 +263,7 @@ func TestWatch(t *testing.T) {
 }
 
 func TestWaitApplied(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	done := make(chan error, 1)
 	go func() { done <- r.m.WaitApplied(t.Context(), 2) }()
 	r.do(&command.RegionPut{Region: gallery.Region{Name: "a"}})

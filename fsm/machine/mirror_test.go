@@ -11,30 +11,30 @@ import (
 	"loggia/gallery"
 )
 
-type mirrorRig struct {
-	*rig
+type mirrorHarness struct {
+	*harness
 	image   gallery.ImageRef
 	imports int
 }
 
-func newMirrorRig(t *testing.T) *mirrorRig {
-	r := &mirrorRig{rig: newRig(t), image: version(1, "", "a", "a").Ref.ImageRef}
-	r.found("a", "b", "c")
+func newMirrorHarness(t *testing.T) *mirrorHarness {
+	r := &mirrorHarness{harness: newHarness(t), image: version(1, "", "a", "a").Ref.ImageRef}
+	r.bootstrap("a", "b", "c")
 	r.do(&command.MirrorPut{Mirror: gallery.Mirror{Image: r.image, URL: "https://images.example/d.img",
 		Checksums: "https://images.example/SHA256SUMS", Interval: time.Hour, Location: "a"}})
 	return r
 }
 
-func (r *mirrorRig) status() gallery.MirrorStatus { return r.m.View().Mirror(r.image).Status }
+func (r *mirrorHarness) status() gallery.MirrorStatus { return r.m.View().Mirror(r.image).Status }
 
-func (r *mirrorRig) report(digit, failure string) *command.MirrorReport {
+func (r *mirrorHarness) report(digit, failure string) *command.MirrorReport {
 	r.imports++
 	return &command.MirrorReport{Image: r.image, ETag: r.m.View().Mirror(r.image).ETag, Error: failure,
 		Checksum: "sha256:" + strings.Repeat(digit, 64), Import: importID(r.imports)}
 }
 
 // start creates the pending version, as the leader does.
-func (r *mirrorRig) start() gallery.VersionRef {
+func (r *mirrorHarness) start() gallery.VersionRef {
 	pending, v := r.status().Pending, version(1, "", "a", "a")
 	v.Ref.Version, v.Disks = pending.Version, nil
 	v.Imports = []gallery.DiskImport{{LUN: gallery.LUNOS, Import: gallery.Import{ID: pending.ID, URI: "https://images.example/d.img",
@@ -43,13 +43,13 @@ func (r *mirrorRig) start() gallery.VersionRef {
 	return v.Ref
 }
 
-func (r *mirrorRig) finish(ref gallery.VersionRef) {
+func (r *mirrorHarness) finish(ref gallery.VersionRef) {
 	r.uploadOf(r.imports, 1, gallery.ContentDisk, gallery.DomainOf(tenant))
 	r.do(&command.VersionImported{Ref: ref, Import: r.status().Pending.ID, Upload: upload(r.imports)})
 }
 
 func TestMirrorImportsEachChecksumOnce(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	first := r.report("1", "")
 	r.do(first)
 	r.refuse(gallery.ErrPrecondition, first)             // a second node of the region
@@ -70,7 +70,7 @@ func TestMirrorImportsEachChecksumOnce(t *testing.T) {
 }
 
 func TestMirrorFailuresBackOffAndLeaveNoVersion(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	for _, want := range []time.Duration{30 * time.Second, time.Minute, 2 * time.Minute} {
 		r.do(r.report("1", ""))
 		ref := r.start()
@@ -93,7 +93,7 @@ func TestMirrorFailuresBackOffAndLeaveNoVersion(t *testing.T) {
 }
 
 func TestMirrorLeavesOthersVersionsAlone(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	r.do(r.report("1", ""))
 	v := version(1, r.uploadOf(50, 1, gallery.ContentDisk, gallery.DomainOf(tenant)), "a", "a")
 	v.Ref.Version = r.status().Pending.Version
@@ -111,7 +111,7 @@ func TestMirrorLeavesOthersVersionsAlone(t *testing.T) {
 
 // offer reports a checksum and, if the mirror asks for the file, imports it with the given content. It reports whether
 // the file was downloaded.
-func (r *mirrorRig) offer(checksum, content int) bool {
+func (r *mirrorHarness) offer(checksum, content int) bool {
 	r.t.Helper()
 	report := r.report("0", "")
 	report.Checksum = fmt.Sprintf("sha256:%064x", checksum)
@@ -122,7 +122,7 @@ func (r *mirrorRig) offer(checksum, content int) bool {
 	return true
 }
 
-func (r *mirrorRig) finishWith(ref gallery.VersionRef, id gallery.ImportID, content int) {
+func (r *mirrorHarness) finishWith(ref gallery.VersionRef, id gallery.ImportID, content int) {
 	r.t.Helper()
 	n := r.imports
 	g := r.do(&command.UploadOpen{ID: upload(n), Domain: gallery.DomainOf(tenant), Region: "a", Store: store(1), Node: node(1),
@@ -132,17 +132,17 @@ func (r *mirrorRig) finishWith(ref gallery.VersionRef, id gallery.ImportID, cont
 	r.do(&command.VersionImported{Ref: ref, Import: id, Upload: upload(n)})
 }
 
-func (r *mirrorRig) last() gallery.VersionRef {
+func (r *mirrorHarness) last() gallery.VersionRef {
 	return gallery.VersionRef{ImageRef: r.image, Version: r.status().Last.Version}
 }
 
-func (r *mirrorRig) recreate() {
+func (r *mirrorHarness) recreate() {
 	row := *r.m.View().Mirror(r.image)
 	r.do(&command.MirrorDelete{Image: r.image})
 	r.do(&command.MirrorPut{Mirror: row})
 }
 
-func (r *mirrorRig) wantVersions(want int) {
+func (r *mirrorHarness) wantVersions(want int) {
 	r.t.Helper()
 	if got := len(r.m.View().Versions(r.image)); got != want || r.status().Pending != nil || r.status().Error != "" {
 		r.t.Fatalf("%d versions, want %d: %+v", got, want, r.status())
@@ -150,7 +150,7 @@ func (r *mirrorRig) wantVersions(want int) {
 }
 
 func TestMirrorOfFlappingServerMakesTwoVersions(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	for i, build := range []int{1, 2, 1, 2, 1} {
 		if downloaded := r.offer(build, build); downloaded != (i < 2) {
 			t.Errorf("check %d: downloaded is %v", i, downloaded)
@@ -163,8 +163,8 @@ func TestMirrorOfFlappingServerMakesTwoVersions(t *testing.T) {
 }
 
 func TestMirrorKeepsRevokedContentOut(t *testing.T) {
-	remove := func(r *mirrorRig, ref gallery.VersionRef) { r.do(&command.VersionDelete{Ref: ref}) }
-	softDelete := func(r *mirrorRig, ref gallery.VersionRef) {
+	remove := func(r *mirrorHarness, ref gallery.VersionRef) { r.do(&command.VersionDelete{Ref: ref}) }
+	softDelete := func(r *mirrorHarness, ref gallery.VersionRef) {
 		g := *r.m.View().Gallery(ref.GalleryRef)
 		g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
 		r.do(&command.GalleryPut{Gallery: g})
@@ -172,13 +172,13 @@ func TestMirrorKeepsRevokedContentOut(t *testing.T) {
 			r.t.Fatal("the version is not soft-deleted")
 		}
 	}
-	for name, then := range map[string]func(*mirrorRig, gallery.VersionRef){
-		"kept": func(*mirrorRig, gallery.VersionRef) {}, "deleted": remove, "soft-deleted": softDelete,
-		"purged": func(r *mirrorRig, ref gallery.VersionRef) {
+	for name, then := range map[string]func(*mirrorHarness, gallery.VersionRef){
+		"kept": func(*mirrorHarness, gallery.VersionRef) {}, "deleted": remove, "soft-deleted": softDelete,
+		"purged": func(r *mirrorHarness, ref gallery.VersionRef) {
 			softDelete(r, ref)
 			r.do(&command.VersionPurge{Ref: ref})
 		},
-		"pushed out by other builds": func(r *mirrorRig, ref gallery.VersionRef) {
+		"pushed out by other builds": func(r *mirrorHarness, ref gallery.VersionRef) {
 			remove(r, ref)
 			for n := range gallery.MaxKnownBuilds + 5 {
 				r.offer(100+n, 100+n)
@@ -190,7 +190,7 @@ func TestMirrorKeepsRevokedContentOut(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newMirrorRig(t)
+			r := newMirrorHarness(t)
 			r.offer(1, 1)
 			revoked := r.last()
 			r.do(&command.VersionRevoke{Ref: revoked, Reason: "broken"})
@@ -200,7 +200,7 @@ func TestMirrorKeepsRevokedContentOut(t *testing.T) {
 				r.offer(checksum, 1)
 				r.wantVersions(before)
 				if offered := *r.status().Offered; offered != revoked.Version || !state.BuildRevoked(r.m.View(), revoked) {
-					t.Fatalf("the source is taken for %s", offered)
+					t.Fatalf("the source is identified as version %s", offered)
 				}
 				r.recreate()
 			}
@@ -213,7 +213,7 @@ func TestMirrorKeepsRevokedContentOut(t *testing.T) {
 }
 
 func TestImportOfDeletedMirrorSkipsRevokedContent(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	r.offer(1, 1)
 	r.do(&command.VersionRevoke{Ref: r.last(), Reason: "broken"})
 	r.do(r.report("2", ""))
@@ -225,7 +225,7 @@ func TestImportOfDeletedMirrorSkipsRevokedContent(t *testing.T) {
 }
 
 func TestMirrorSkipsBuildRevokedDuringItsImport(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	r.do(r.report("1", ""))
 	ref := r.start()
 	r.do(&command.VersionRevoke{Ref: ref, Reason: "broken"})
@@ -235,7 +235,7 @@ func TestMirrorSkipsBuildRevokedDuringItsImport(t *testing.T) {
 }
 
 func TestNewMirrorFillsEmptyImage(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	r.offer(1, 1)
 	r.do(&command.VersionDelete{Ref: r.last()})
 	r.recreate()
@@ -248,7 +248,7 @@ func TestNewMirrorFillsEmptyImage(t *testing.T) {
 }
 
 func TestMirrorDoesNotDownloadRejectedFileAgain(t *testing.T) {
-	r := newMirrorRig(t)
+	r := newMirrorHarness(t)
 	downloads := func(validator string) bool {
 		report := r.report("1", "")
 		report.File = gallery.MirrorFile{URL: "https://images.example/d.img", Validator: validator}
@@ -278,7 +278,7 @@ func TestMirrorLeavesRegion(t *testing.T) {
 		"c": &command.RegionDrain{Region: "a", To: "c"},
 		"b": &command.RegionRemove{Region: "a", Lost: true},
 	} {
-		r := newMirrorRig(t)
+		r := newMirrorHarness(t)
 		r.do(r.report("1", ""))
 		r.start()
 		r.do(leave)

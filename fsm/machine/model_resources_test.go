@@ -209,7 +209,7 @@ func (c *chaos) chooseIdentity(v *state.View) command.Command {
 	n := c.rnd.IntN(10)
 	p := user(n, fmt.Sprint("u", c.rnd.IntN(8)))
 	if n%2 == 1 {
-		p = groupOfPeople(n)
+		p = principalGroup(n)
 	}
 	switch c.rnd.IntN(9) {
 	case 0, 1, 2:
@@ -247,11 +247,11 @@ func (c *chaos) checkResources(v *state.View) {
 		}
 		if s.State != gallery.SnapshotSucceeded {
 			c.must(!slices.ContainsFunc(v.ReplicasOfDisk(s.Disk), func(r *gallery.Replica) bool { return r.Key.Region == s.Location && r.Whole() }),
-				"snapshot %s is %s and its copy is there", s.Ref, s.State)
+				"snapshot %s is %s although its replica is complete", s.Ref, s.State)
 		}
 		c.must(s.Disk == "" || v.Disk(s.Disk) != nil && v.Disk(s.Disk).Domain == s.Domain(), "snapshot %s has no disk of its domain", s.Ref)
 		c.must(v.Group(s.Ref.GroupRef) != nil, "snapshot %s has no group", s.Ref)
-		c.must(len(s.Access) <= gallery.MaxAccess, "snapshot %s has %d links", s.Ref, len(s.Access))
+		c.must(len(s.Access) <= gallery.MaxAccess, "snapshot %s has %d SAS URLs", s.Ref, len(s.Access))
 	}
 	for _, g := range v.Galleries("") {
 		c.must(v.Group(g.Group()) != nil, "gallery %s has no group", g.Ref)
@@ -286,8 +286,8 @@ func (c *chaos) checkOpen(v *state.View, o *gallery.Operation) {
 			}
 			moving = moving || r.State != gallery.ReplicaCompleted && (r.State != gallery.ReplicaFailed || curable)
 		}
-		c.must(!done, "operation %s waits for what is done", o.ID)
-		c.must(moving, "operation %s waits for what cannot come", o.ID)
+		c.must(!done, "operation %s waits for a version that is complete", o.ID)
+		c.must(moving, "operation %s waits for replicas that have failed permanently", o.ID)
 	case o.Snapshot != nil:
 		s := v.Snapshot(*o.Snapshot)
 		c.must(s != nil && s.State == gallery.SnapshotCreating, "operation %s waits for a snapshot that is %v", o.ID, s)
@@ -299,14 +299,14 @@ func (c *chaos) checkOpen(v *state.View, o *gallery.Operation) {
 func (c *chaos) checkIdentities(v *state.View) {
 	grants := map[string]bool{}
 	for _, a := range v.AssignmentsUnder(gallery.RootScope) {
-		c.must(v.Principal(a.Principal) != nil, "assignment %s is of nobody", a.ID)
+		c.must(v.Principal(a.Principal) != nil, "assignment %s has no principal", a.ID)
 		k := fmt.Sprint(a.Principal, a.Role, gallery.FoldScope(a.Scope))
-		c.must(!grants[k], "a grant stands twice: %s", k)
+		c.must(!grants[k], "duplicate role assignment: %s", k)
 		grants[k] = true
 		c.must(v.AssignmentOf(a.Principal, a.Role, a.Scope) == a, "assignment %s is not found by its grant", a.ID)
 	}
 	for _, t := range v.AccessTokens() {
-		c.must(t.Owner == "" || v.Principal(t.Owner) != nil, "token %s is of nobody", t.ID)
+		c.must(t.Owner == "" || v.Principal(t.Owner) != nil, "token %s has no owner", t.ID)
 	}
 	names := map[string]bool{}
 	for _, p := range v.Principals("") {

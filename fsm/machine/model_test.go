@@ -19,7 +19,7 @@ var modelRegions = []gallery.RegionName{"a", "b", "c", "d"}
 
 // chaos sends random commands, most of them sensible, and checks after each what must always hold.
 type chaos struct {
-	*rig
+	*harness
 	rnd     *rand.Rand
 	disks   int
 	uploads int
@@ -29,8 +29,8 @@ type chaos struct {
 	operations, imports, tokens int // how many were begun
 }
 
-// mustDo are the kinds of which one at least is accepted.
-var mustDo = []command.Kind{command.KindVersionPut, command.KindVersionDelete, command.KindReplicaComplete, command.KindReplicaFail,
+// requiredKinds are the kinds of which one at least is accepted.
+var requiredKinds = []command.Kind{command.KindVersionPut, command.KindVersionDelete, command.KindReplicaComplete, command.KindReplicaFail,
 	command.KindExpireClaims, command.KindReplicaMarkLost, command.KindStoreRemove, command.KindUploadComplete,
 	command.KindRepositoryClaim, command.KindRepositoryRelease, command.KindRepositoryCompact, command.KindRepositoryCondemn,
 	command.KindRepositorySweep, command.KindRepositorySwept, command.KindRepositoryChecked, command.KindRepositoryAsk, command.KindClusterSetCollection,
@@ -40,9 +40,9 @@ var mustDo = []command.Kind{command.KindVersionPut, command.KindVersionDelete, c
 	command.KindLimitPut, command.KindLimitRemove, command.KindTransferPause, command.KindTransferResume,
 	command.KindDistancePut, command.KindDistanceRemove}
 
-// undone are the kinds of mustDo of which none was accepted.
-func undone(done map[command.Kind]int) (never []command.Kind) {
-	for _, k := range mustDo {
+// missingKinds are the kinds of mustDo of which none was accepted.
+func missingKinds(done map[command.Kind]int) (never []command.Kind) {
+	for _, k := range requiredKinds {
 		if done[k] == 0 {
 			never = append(never, k)
 		}
@@ -53,19 +53,19 @@ func undone(done map[command.Kind]int) (never []command.Kind) {
 func TestRandomCommands(t *testing.T) {
 	s := seeded.Seed(t)
 	all := map[command.Kind]int{}
-	for round := uint64(0); round < 4 || round < 16 && len(undone(all)) > 0; round++ { // some come rarely
-		c := &chaos{rig: newRig(t), rnd: rand.New(rand.NewPCG(s, round)), done: map[command.Kind]int{}}
-		c.found(modelRegions...)
+	for round := uint64(0); round < 4 || round < 16 && len(missingKinds(all)) > 0; round++ { // some come rarely
+		c := &chaos{harness: newHarness(t), rnd: rand.New(rand.NewPCG(s, round)), done: map[command.Kind]int{}}
+		c.bootstrap(modelRegions...)
 		c.group(rg)
 		for range 3000 {
 			c.step()
 		}
-		c.same()
+		c.checkSnapshot()
 		for k, n := range c.done {
 			all[k] += n
 		}
 	}
-	if never := undone(all); len(never) > 0 {
+	if never := missingKinds(all); len(never) > 0 {
 		t.Errorf("never did %s", never)
 	}
 }
@@ -89,15 +89,15 @@ func (c *chaos) step() {
 	if stale, ok := cmd.(*command.ReplicaComplete); ok && slices.ContainsFunc(c.old, func(o command.ReplicaComplete) bool { return o.Epoch == stale.Epoch }) {
 		c.t.Fatalf("entry %d: a completion of the ended claim %d was accepted", c.index, stale.Epoch)
 	}
-	c.remember(before, after)
+	c.recordStaleCompletions(before, after)
 	c.check(before, after, cmd)
 	if c.rnd.IntN(200) == 0 {
-		c.same()
+		c.checkSnapshot()
 	}
 }
 
-// remember keeps completions that the ended claims would have sent.
-func (c *chaos) remember(before, after *state.View) {
+// recordStaleCompletions keeps completions that the ended claims would have sent.
+func (c *chaos) recordStaleCompletions(before, after *state.View) {
 	for _, r := range before.ClaimedReplicas() {
 		if after.ReplicaByEpoch(r.Claim.Epoch) == nil {
 			c.old = append(c.old, command.ReplicaComplete{Replica: r.Key, Epoch: r.Claim.Epoch,
@@ -151,7 +151,7 @@ func (c *chaos) choose() command.Command {
 	case n < 86:
 		return &command.ExpireClaims{}
 	case n < 88:
-		return c.chooseSteering(v)
+		return c.chooseBandwidth(v)
 	case n < 90:
 		return &command.ExpireUploads{}
 	case n < 94:
@@ -260,8 +260,8 @@ func (c *chaos) chooseReplica(v *state.View) command.Command {
 		Add: []gallery.Segment{segment(e, int(e))}}
 }
 
-// chooseSteering changes a limit or a distance, or pauses or resumes a version.
-func (c *chaos) chooseSteering(v *state.View) command.Command {
+// chooseBandwidth changes a limit or a distance, or pauses or resumes a version.
+func (c *chaos) chooseBandwidth(v *state.View) command.Command {
 	region := func() gallery.RegionName { return modelRegions[c.rnd.IntN(len(modelRegions))] }
 	k := gallery.LimitKey{From: region()}
 	if to := region(); to != k.From {
@@ -343,8 +343,8 @@ func (c *chaos) chooseRepository(v *state.View) command.Command {
 	return &command.RepositorySweep{Repository: r.Key, Claim: r.Claim.Epoch, Epoch: r.Epoch, Grace: lease / 2}
 }
 
-// same checks that a snapshot and the log give the same machine (M3, M7), and goes on with the restored one.
-func (c *chaos) same() {
+// checkSnapshot checks that a snapshot and the log give the same machine (M3, M7), and goes on with the restored one.
+func (c *chaos) checkSnapshot() {
 	image := c.snapshot()
 	next := machine.New()
 	if err := next.Restore(bytes.NewReader(image)); err != nil {

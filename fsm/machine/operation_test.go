@@ -13,7 +13,7 @@ import (
 func operationID(n int) gallery.OperationID { return id[gallery.OperationID](0x71, n) }
 
 // start applies a command that must succeed and asks for operation n.
-func (r *rig) start(n int, kind gallery.OperationKind, c command.Command) command.Result {
+func (r *harness) start(n int, kind gallery.OperationKind, c command.Command) command.Result {
 	r.t.Helper()
 	res := r.send(command.Header{Principal: "ops", Operation: &gallery.OperationStart{ID: operationID(n), Subscription: sub, Tenant: tenant, Location: "a",
 		Kind: kind, Resource: sub.Scope()}}, c)
@@ -23,7 +23,7 @@ func (r *rig) start(n int, kind gallery.OperationKind, c command.Command) comman
 	return res
 }
 
-func (r *rig) wantOperation(n int, status gallery.OperationStatus, code string) *gallery.Operation {
+func (r *harness) wantOperation(n int, status gallery.OperationStatus, code string) *gallery.Operation {
 	r.t.Helper()
 	o := r.m.View().Operation(operationID(n))
 	if o == nil || o.Status != status || o.Code != code {
@@ -36,27 +36,27 @@ func (r *rig) wantOperation(n int, status gallery.OperationStatus, code string) 
 }
 
 func TestOperationEndsWithItsEntry(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.start(1, gallery.OperationUpdate, &command.GalleryPut{Gallery: *r.m.View().Gallery(galleryRef("g"))})
 	r.wantOperation(1, gallery.OperationSucceeded, "")
 	before := r.m.View().Meta().Sum
 	res := r.send(command.Header{Operation: &gallery.OperationStart{ID: operationID(2), Location: "a", Kind: gallery.OperationCreate, Resource: "/"}},
 		&command.ImageDelete{Ref: image("none", "a").Ref})
 	if res.Err == nil || r.m.View().Meta().Sum != before {
-		t.Fatalf("a refused write leaves no operation: %v", res.Err)
+		t.Fatalf("a refused write must leave no operation: %v", res.Err)
 	}
 	res = r.send(command.Header{Operation: &gallery.OperationStart{ID: operationID(1), Location: "a", Kind: gallery.OperationCreate, Resource: "/"}},
 		&command.RegionPut{Region: gallery.Region{Name: "z"}})
 	if res.Err == nil || res.Err.Kind != gallery.ErrConflict {
-		t.Fatalf("an id of an operation is used once, got %v", res.Err)
+		t.Fatalf("a reused operation id must conflict, got %v", res.Err)
 	}
 }
 
 // TestBadOperation holds that the machine refuses what no proposer would encode.
 func TestBadOperation(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	b, err := command.Marshal(map[int]any{1: command.KindExpireClaims, 2: 1, 5: r.now, 6: map[int]int{},
 		7: map[int]any{1: "x", 4: "a", 5: "create", 6: "/"}})
 	if err != nil {
@@ -69,8 +69,8 @@ func TestBadOperation(t *testing.T) {
 }
 
 func TestVersionOperation(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	res := r.start(1, gallery.OperationCreate, &command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	if v := res.Value.(*gallery.ImageVersion); v.Operation != operationID(1) {
@@ -90,8 +90,8 @@ func TestVersionOperation(t *testing.T) {
 }
 
 func TestVersionOperationFails(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	r.start(1, gallery.OperationCreate, &command.VersionPut{Version: version(1, d, "a", "a", "b", "c")})
 	g := r.claim(key(d, "b", 1), 2)
@@ -116,10 +116,10 @@ func TestVersionOperationFails(t *testing.T) {
 	r.wantOperation(3, gallery.OperationSucceeded, "")
 }
 
-// TestNewestWishCounts holds that the operation of an older write goes on with what the newest one wants.
-func TestNewestWishCounts(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+// TestOperationFollowsNewestTargets holds that the operation of an older write goes on with what the newest one wants.
+func TestOperationFollowsNewestTargets(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	v := version(1, d, "a", "a", "b")
 	v.Safety.AllowDeletionOfReplicatedLocations = true
@@ -132,8 +132,8 @@ func TestNewestWishCounts(t *testing.T) {
 }
 
 func TestDeleteEndsOperations(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.start(1, gallery.OperationCreate, &command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	r.start(2, gallery.OperationDelete, &command.VersionDelete{Ref: versionRef(1)})
@@ -142,8 +142,8 @@ func TestDeleteEndsOperations(t *testing.T) {
 }
 
 func TestExpireOperations(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.start(1, gallery.OperationCreate, &command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	r.now = r.now.Add(gallery.OperationLife - time.Second)
@@ -159,6 +159,6 @@ func TestExpireOperations(t *testing.T) {
 	r.now = r.now.Add(gallery.OperationHistory)
 	r.do(&command.ExpireOperations{})
 	if r.m.View().Operation(operationID(1)) != nil {
-		t.Error("it is still remembered")
+		t.Error("the ended operation was not deleted")
 	}
 }

@@ -136,14 +136,14 @@ func settleReplicas(tx *state.Tx, disk gallery.DiskID) {
 	completed := slices.ContainsFunc(rows, func(r *gallery.Replica) bool {
 		return r.State == gallery.ReplicaCompleted && replicaHealthy(tx.View, r)
 	})
-	whole := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
+	anyComplete := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
 	for _, r := range rows {
 		switch {
 		case r.State == gallery.ReplicaRetiring && completed:
 			removeReplica(tx, r)
-		case !whole && r.Reason != gallery.ReasonNoSource:
+		case !anyComplete && r.Reason != gallery.ReasonNoSource:
 			setNoSource(tx, r)
-		case whole && r.Reason == gallery.ReasonNoSource:
+		case anyComplete && r.Reason == gallery.ReasonNoSource:
 			row := *r
 			row.Reason, row.NextRetry = "", zeroTime
 			if row.Claim == nil {

@@ -220,8 +220,8 @@ func aclBootstrap(e *entry, c *command.ACLBootstrap) (*gallery.Principal, error)
 	putPrincipal(e.Tx, &row)
 	state.Put(e.Tx, &gallery.RoleAssignment{ID: c.Assignment, Tenant: row.Tenant, Scope: gallery.RootScope, Principal: row.ID, PrincipalKind: row.Kind,
 		Role: c.Role, Description: "first owner", ETag: e.Index(), Created: e.Now(), CreatedBy: e.Principal, Updated: e.Now(), UpdatedBy: e.Principal})
-	founded := *cluster
-	founded.Bootstrapped = e.Now()
-	state.Put(e.Tx, &founded)
+	bootstrapped := *cluster
+	bootstrapped.Bootstrapped = e.Now()
+	state.Put(e.Tx, &bootstrapped)
 	return &row, nil
 }

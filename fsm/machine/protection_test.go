@@ -11,14 +11,14 @@ import (
 	"loggia/gallery"
 )
 
-func rigWithVersion(t *testing.T, clusterVersion uint32) (*rig, *gallery.ImageVersion) {
-	r := newRig(t)
-	r.foundAs(clusterVersion, "a", "b")
+func harnessWithVersion(t *testing.T, clusterVersion uint32) (*harness, *gallery.ImageVersion) {
+	r := newHarness(t)
+	r.bootstrapAt(clusterVersion, "a", "b")
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a", "b")})
 	return r, r.m.View().Version(versionRef(1))
 }
 
-func (r *rig) changeGallery(change func(*gallery.Gallery)) {
+func (r *harness) changeGallery(change func(*gallery.Gallery)) {
 	g := *r.m.View().Gallery(galleryRef("g"))
 	change(&g)
 	r.do(&command.GalleryPut{Gallery: g})
@@ -27,7 +27,7 @@ func (r *rig) changeGallery(change func(*gallery.Gallery)) {
 func TestLocksAtEveryScope(t *testing.T) {
 	for _, level := range []gallery.LockLevel{gallery.LockCanNotDelete, gallery.LockReadOnly} {
 		for _, depth := range []int{2, 4, 8, 10, 12} {
-			r, v := rigWithVersion(t, command.CurrentVersion)
+			r, v := harnessWithVersion(t, command.CurrentVersion)
 			scope := strings.Join(strings.Split(v.Scope(), "/")[:depth+1], "/")
 			r.refuse(gallery.ErrNotFound, &command.LockPut{Lock: gallery.Lock{Scope: scope + "0", Name: "l", Level: level}})
 			r.do(&command.LockPut{Lock: gallery.Lock{Scope: strings.ToUpper(scope), Name: "Keep", Level: level}})
@@ -57,7 +57,7 @@ func TestLocksAtEveryScope(t *testing.T) {
 }
 
 func TestSoftDeleteKeepsReplicasUntilExpiry(t *testing.T) {
-	r, v := rigWithVersion(t, command.CurrentVersion)
+	r, v := harnessWithVersion(t, command.CurrentVersion)
 	r.changeGallery(func(g *gallery.Gallery) { g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true} })
 	r.refuse(gallery.ErrInUse, &command.GroupDelete{Ref: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}})
 	r.do(&command.VersionDelete{Ref: v.Ref})
@@ -92,7 +92,7 @@ func TestSoftDeleteKeepsReplicasUntilExpiry(t *testing.T) {
 
 func TestSoftDeleteStoredByTheFirstRelease(t *testing.T) {
 	for _, upgraded := range []bool{false, true} {
-		r, v := rigWithVersion(t, 9)
+		r, v := harnessWithVersion(t, 9)
 		r.changeGallery(func(g *gallery.Gallery) {
 			g.Wire = []byte(`{"properties":{"softDeletePolicy":{"isSoftDeleteEnabled":true}}}`)
 		})
@@ -112,7 +112,7 @@ func TestSoftDeleteStoredByTheFirstRelease(t *testing.T) {
 }
 
 func TestEventsHaveTheOutcome(t *testing.T) {
-	r, v := rigWithVersion(t, command.CurrentVersion)
+	r, v := harnessWithVersion(t, command.CurrentVersion)
 	before := r.m.View().ActivityHead().Sequence
 	r.start(1, gallery.OperationUpdate, &command.VersionPut{Version: *v})
 	for range 2 { // a repeated request is logged once
@@ -132,8 +132,8 @@ func TestEventsHaveTheOutcome(t *testing.T) {
 }
 
 func TestRegionWithTheOnlyDataKey(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	set := gallery.EncryptionSet{Location: "b", KeyURL: "https://v/keys/k", Domain: gallery.EncryptedDomain(tenant, id[string](9, 1)),
 		Ref: gallery.EncryptionSetRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}, Name: "s"}}
 	r.do(&command.EncryptionSetPut{Set: set})
@@ -152,8 +152,8 @@ func TestRegionWithTheOnlyDataKey(t *testing.T) {
 
 func TestRemovedRegionLeavesNoWrappedKey(t *testing.T) {
 	for _, otherCopyError := range []string{"", "the key is missing"} {
-		r := newRig(t)
-		r.found("a", "b", "c")
+		r := newHarness(t)
+		r.bootstrap("a", "b", "c")
 		set := gallery.EncryptionSet{Location: "b", KeyURL: "https://v/keys/k", Domain: gallery.EncryptedDomain(tenant, id[string](9, 1)),
 			Ref: gallery.EncryptionSetRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}, Name: "s"}}
 		r.do(&command.EncryptionSetPut{Set: set})
@@ -176,8 +176,8 @@ func TestRemovedRegionLeavesNoWrappedKey(t *testing.T) {
 }
 
 func TestRestoreAfterARegionWasRestricted(t *testing.T) {
-	r := newRig(t)
-	r.foundAs(command.CurrentVersion, "a", "b", "c")
+	r := newHarness(t)
+	r.bootstrapAt(command.CurrentVersion, "a", "b", "c")
 	v := version(1, r.publish(1, 1), "a", "a", "b")
 	r.do(&command.VersionPut{Version: v})
 	r.changeGallery(func(g *gallery.Gallery) { g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true} })

@@ -12,15 +12,15 @@ import (
 
 var defaultGroup = gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}
 
-func (r *rig) setQuota(name gallery.QuotaName, at gallery.RegionName, limit int64) {
+func (r *harness) setQuota(name gallery.QuotaName, at gallery.RegionName, limit int64) {
 	r.do(&command.QuotaPut{Quota: gallery.Quota{Key: gallery.QuotaKey{Name: name, Subscription: sub, Region: at}, Limit: limit}})
 }
 
-func (r *rig) setSoftDelete(on bool) {
+func (r *harness) setSoftDelete(on bool) {
 	r.changeGallery(func(g *gallery.Gallery) { g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: on} })
 }
 
-func (r *rig) wantStored(a, b int64) {
+func (r *harness) wantStored(a, b int64) {
 	r.t.Helper()
 	if got := r.m.View().StoredBytes(sub); got["a"] != a || got["b"] != b {
 		r.t.Fatalf("stored bytes are %v, want %d in a and %d in b", got, a, b)
@@ -38,7 +38,7 @@ const debianVersions = "galleries/g/images/debian/versions/"
 
 func TestSoftDeletedVersionsCount(t *testing.T) {
 	for _, clusterVersion := range []uint32{10, 11} {
-		r, v := rigWithVersion(t, clusterVersion)
+		r, v := harnessWithVersion(t, clusterVersion)
 		r.setQuota(gallery.QuotaVersions, "", 1)
 		r.setSoftDelete(true)
 		r.do(&command.VersionDelete{Ref: v.Ref})
@@ -61,19 +61,19 @@ func TestUploadIsRefusedByTheRulesOfItsTarget(t *testing.T) {
 	set := gallery.EncryptionSet{Location: "a", KeyURL: "https://v/keys/k", Domain: gallery.EncryptedDomain(tenant, id[string](9, 1)),
 		Ref: gallery.EncryptionSetRef{GroupRef: defaultGroup, Name: "s"}}
 	const next, app = debianVersions + "2.0.0", "galleries/g/applications/agent/versions/1.0.0"
-	quota := func(name gallery.QuotaName, limit int64) func(*rig, *command.UploadOpen) {
-		return func(r *rig, _ *command.UploadOpen) { r.setQuota(name, "a", limit) }
+	quota := func(name gallery.QuotaName, limit int64) func(*harness, *command.UploadOpen) {
+		return func(r *harness, _ *command.UploadOpen) { r.setQuota(name, "a", limit) }
 	}
-	lock := func(r *rig, _ *command.UploadOpen) {
+	lock := func(r *harness, _ *command.UploadOpen) {
 		r.do(&command.LockPut{Lock: gallery.Lock{Scope: defaultGroup.Scope(), Name: "l", Level: gallery.LockReadOnly}})
 	}
-	encrypt := func(r *rig, c *command.UploadOpen) {
+	encrypt := func(r *harness, c *command.UploadOpen) {
 		r.do(&command.EncryptionSetPut{Set: set})
 		c.Domain = set.Domain
 	}
 	for name, c := range map[string]struct {
 		target string
-		setup  func(*rig, *command.UploadOpen)
+		setup  func(*harness, *command.UploadOpen)
 		want   gallery.Kind // empty: admitted
 	}{
 		"version count":          {next, quota(gallery.QuotaVersions, 1), gallery.ErrQuota},
@@ -87,35 +87,35 @@ func TestUploadIsRefusedByTheRulesOfItsTarget(t *testing.T) {
 		"existing version":       {debianVersions + "1.0.1", nil, gallery.ErrPrecondition},
 		"encrypted snapshot":     {"snapshots/s", encrypt, gallery.ErrInvalid},
 		"encrypted version":      {next, encrypt, ""},
-		"blob for a disk":        {next, func(_ *rig, c *command.UploadOpen) { c.Content = gallery.ContentBlob }, gallery.ErrInvalid},
-		"blob above the maximum": {app, func(_ *rig, c *command.UploadOpen) { c.Content, c.Size = gallery.ContentBlob, 3<<30 }, gallery.ErrInvalid},
-		"blob above DiskSize": {app, func(r *rig, c *command.UploadOpen) {
+		"blob for a disk":        {next, func(_ *harness, c *command.UploadOpen) { c.Content = gallery.ContentBlob }, gallery.ErrInvalid},
+		"blob above the maximum": {app, func(_ *harness, c *command.UploadOpen) { c.Content, c.Size = gallery.ContentBlob, 3<<30 }, gallery.ErrInvalid},
+		"blob above DiskSize": {app, func(r *harness, c *command.UploadOpen) {
 			r.setQuota(gallery.QuotaDiskSize, "", 1000)
 			c.Content = gallery.ContentBlob
 		}, gallery.ErrQuota},
-		"encrypted application": {app, func(r *rig, c *command.UploadOpen) {
+		"encrypted application": {app, func(r *harness, c *command.UploadOpen) {
 			encrypt(r, c)
 			c.Content = gallery.ContentBlob
 		}, gallery.ErrInvalid},
-		"encrypted and shared": {next, func(r *rig, c *command.UploadOpen) {
+		"encrypted and shared": {next, func(r *harness, c *command.UploadOpen) {
 			encrypt(r, c)
 			r.changeGallery(func(g *gallery.Gallery) { g.Sharing.Mode = "Groups" })
 		}, gallery.ErrNotAllowed},
-		"soft-deleted name": {debianVersions + "1.0.1", func(r *rig, _ *command.UploadOpen) {
+		"soft-deleted name": {debianVersions + "1.0.1", func(r *harness, _ *command.UploadOpen) {
 			r.setSoftDelete(true)
 			r.do(&command.VersionDelete{Ref: versionRef(1)})
 		}, gallery.ErrConflict},
-		"quota of another home": {next, func(r *rig, c *command.UploadOpen) {
+		"quota of another home": {next, func(r *harness, c *command.UploadOpen) {
 			r.setQuota(gallery.QuotaVersions, "a", 0)
 			c.Home = "b"
 		}, ""},
-		"resumed under a lock": {next, func(r *rig, c *command.UploadOpen) {
+		"resumed under a lock": {next, func(r *harness, c *command.UploadOpen) {
 			r.do(c)
 			lock(r, c)
 		}, gallery.ErrLocked},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, _ := rigWithVersion(t, command.CurrentVersion)
+			r, _ := harnessWithVersion(t, command.CurrentVersion)
 			open := openFor(2, c.target)
 			if c.setup != nil {
 				c.setup(r, open)
@@ -130,7 +130,7 @@ func TestUploadIsRefusedByTheRulesOfItsTarget(t *testing.T) {
 }
 
 func TestStoredBytes(t *testing.T) {
-	r, v := rigWithVersion(t, command.CurrentVersion) // each disk takes 1,000 bytes
+	r, v := harnessWithVersion(t, command.CurrentVersion) // each disk takes 1,000 bytes
 	r.setQuota(gallery.QuotaStoredBytes, "", 2500)
 	r.do(&command.VersionPut{Version: version(2, disk(1), "a", "a")})
 	r.wantStored(1000, 1000)
@@ -177,7 +177,7 @@ func TestStoredBytes(t *testing.T) {
 }
 
 func TestEachPurgeWithAGroupIsLogged(t *testing.T) {
-	r, _ := rigWithVersion(t, command.CurrentVersion)
+	r, _ := harnessWithVersion(t, command.CurrentVersion)
 	r.setSoftDelete(true)
 	n := command.MaxGroupSweep + 1
 	for i := 2; i <= n; i++ {
@@ -197,8 +197,8 @@ func TestEachPurgeWithAGroupIsLogged(t *testing.T) {
 }
 
 func TestRemoveAVersionsHomeRegion(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 2), "b", "b", "a")})
 	if err := r.refuse(gallery.ErrInUse, &command.RegionRemove{Region: "b"}); !strings.Contains(err.Message, "region drain") {
 		t.Errorf("no advice in %v", err)
@@ -210,8 +210,8 @@ func TestRemoveAVersionsHomeRegion(t *testing.T) {
 }
 
 func TestDrainRegion(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	r.setSoftDelete(true)
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 2), "b", "b")})
 	r.do(&command.VersionPut{Version: version(2, r.publish(2, 2), "b", "b", "c")})

@@ -9,8 +9,8 @@ import (
 	"loggia/gallery"
 )
 
-// TestARefusalChangesNothing: whatever a handler wrote before it refused is not in the state.
-func TestARefusalChangesNothing(t *testing.T) {
+// TestFailedHandlerIsRolledBack: whatever a handler wrote before it refused is not in the state.
+func TestFailedHandlerIsRolledBack(t *testing.T) {
 	right := handlers[command.KindRegionPut]
 	t.Cleanup(func() { handlers[command.KindRegionPut] = right })
 	handlers[command.KindRegionPut] = func(e *entry, _ command.Command) (any, error) {

@@ -8,7 +8,8 @@ import (
 )
 
 // checkRegionalQuota refuses a new resource if the subscription is at its limit in the region.
-func checkRegionalQuota(view *state.View, name gallery.QuotaName, sub gallery.SubscriptionID, at gallery.RegionName, resource, what string) error {
+func checkRegionalQuota(view *state.View, name gallery.QuotaName, sub gallery.SubscriptionID, at gallery.RegionName,
+	resource, what string) error {
 	limit, _ := view.QuotaLimit(name, sub, at)
 	if view.QuotaUsed(name, sub, at) < limit {
 		return nil

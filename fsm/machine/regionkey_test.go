@@ -9,8 +9,8 @@ import (
 )
 
 func TestRegionWithTheOnlyUsableKeyStays(t *testing.T) {
-	r := newRig(t)
-	r.foundAs(command.CurrentVersion, "a", "b")
+	r := newHarness(t)
+	r.bootstrapAt(command.CurrentVersion, "a", "b")
 	set := gallery.EncryptionSet{Location: "b", KeyURL: "https://v/keys/k", Domain: gallery.EncryptedDomain(tenant, id[string](9, 1)),
 		Ref: gallery.EncryptionSetRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.DefaultGroup}, Name: "s"}}
 	r.do(&command.EncryptionSetPut{Set: set})

@@ -59,16 +59,16 @@ func replicaCheckpoint(e *entry, c *command.ReplicaCheckpoint) (*command.Checkpo
 		row.Claim.Deadline = deadline
 		state.Put(e.Tx, &row)
 	}
-	told := make(map[uint64]command.ClaimProgress, len(c.Claims))
+	reported := make(map[uint64]command.ClaimProgress, len(c.Claims))
 	for _, p := range c.Claims {
-		told[p.Epoch] = p
+		reported[p.Epoch] = p
 	}
 	for _, r := range e.ReplicasOfNode(c.Node) {
 		live[r.Claim.Epoch] = true
 		row, claim := *r, *r.Claim
 		claim.Deadline = deadline
 		row.Claim = &claim
-		if p, ok := told[claim.Epoch]; ok {
+		if p, ok := reported[claim.Epoch]; ok {
 			row.Progress = advanceProgress(row.Progress, p.Progress)
 			if p.Source != "" {
 				row.Source = p.Source

@@ -9,8 +9,8 @@ import (
 )
 
 func TestPublishAndReplicate(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	r.wantState(key(d, "a", 1), gallery.ReplicaCompleted)
 	r.do(&command.VersionPut{Version: version(0, d, "a", "a", "b", "c")})
@@ -30,13 +30,13 @@ func TestPublishAndReplicate(t *testing.T) {
 		t.Fatalf("aggregated %s", got)
 	}
 	if v.Latest("b", versionRef(0).ImageRef) == nil || v.Version(versionRef(0)).ETag != etag {
-		t.Fatal("latest in b, with the etag as it was")
+		t.Fatal("want a latest version in b and an unchanged etag")
 	}
 }
 
-func TestHomeNoTarget(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+func TestUploadReplicaOutsideTargetsRetires(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(0, d, "b", "b")})
 	r.wantState(key(d, "a", 1), gallery.ReplicaRetiring)
@@ -49,8 +49,8 @@ func TestHomeNoTarget(t *testing.T) {
 }
 
 func TestTargetsChange(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(0, d, "a", "a", "b")})
 	r.replicate(1, key(d, "b", 1), 2)
@@ -71,8 +71,8 @@ func TestTargetsChange(t *testing.T) {
 }
 
 func TestClaims(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.JoinTokenPut{Token: gallery.JoinToken{ID: id[gallery.TokenID](9, 9), Hash: root(9), Region: "b", Seat: gallery.SeatStandby, Expires: r.now.Add(life), Uses: 1}})
 	r.do(&command.NodeJoin{Node: gallery.Node{ID: node(9), Region: "b", Address: "127.0.0.1:2", Seat: gallery.SeatStandby}, Token: id[gallery.TokenID](9, 9), Hash: root(9)})
 	d := r.publish(1, 1)
@@ -121,8 +121,8 @@ func TestClaims(t *testing.T) {
 }
 
 func TestRegionRemove(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d1, d2 := r.publish(1, 1), r.publish(2, 1)
 	r.do(&command.VersionPut{Version: version(1, d1, "a", "a", "b")})
 	r.do(&command.VersionPut{Version: version(2, d2, "a", "a", "b")})
@@ -144,8 +144,8 @@ func TestRegionRemove(t *testing.T) {
 }
 
 func TestMarkLost(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	r.do(&command.ReplicaMarkLost{Replica: key(d, "a", 1), Reason: gallery.ReasonDamaged})
@@ -158,11 +158,11 @@ func TestMarkLost(t *testing.T) {
 	}
 }
 
-// TestMarkLostAtOnce: where two regions find their copies of a disk damaged at once, the second one keeps what it has, and the first is made whole
+// TestConcurrentDamageKeepsLastReplica: where two regions find their copies of a disk damaged at once, the second one keeps what it has, and the first is made whole
 // from that and from what it has itself (D11).
-func TestMarkLostAtOnce(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+func TestConcurrentDamageKeepsLastReplica(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a", "b", "c")})
 	r.replicate(1, key(d, "b", 1), 2)
@@ -190,18 +190,18 @@ func TestMarkLostAtOnce(t *testing.T) {
 	}
 	// What is left of them is no whole copy, but something.
 	if row := r.claim(key(d, "b", 1), 2).Replica; !row.Remains() || row.Reason != gallery.ReasonNoSource || row.State != gallery.ReplicaReplicating {
-		t.Errorf("while it is made from what is left: %+v", row)
+		t.Errorf("while it is rebuilt from partial data: %+v", row)
 	}
 	if row := r.m.View().Replica(key(d, "c", 1)); row.Remains() {
-		t.Error("something is left of a copy that never was")
+		t.Error("a replica that was never complete has remaining data")
 	}
 }
 
-// TestLostCopiesAreAccountedFor: what lies in the store of a copy that was given up, and is then no longer wanted, is garbage that the collector can
+// TestLostReplicaLeavesTombstone: what lies in the store of a copy that was given up, and is then no longer wanted, is garbage that the collector can
 // explain.
-func TestLostCopiesAreAccountedFor(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+func TestLostReplicaLeavesTombstone(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	r.replicate(1, key(d, "b", 1), 2)
@@ -215,10 +215,10 @@ func TestLostCopiesAreAccountedFor(t *testing.T) {
 	}
 }
 
-// TestRetiringIsSpared: a copy that is no longer wanted is the last one until another is whole; nobody gives it up, as nothing would be left of it.
-func TestRetiringIsSpared(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+// TestRetiringReplicaCannotBeMarkedLost: a copy that is no longer wanted is the last one until another is whole; nobody gives it up, as nothing would be left of it.
+func TestRetiringReplicaCannotBeMarkedLost(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "b", "b")})
 	r.wantState(key(d, "a", 1), gallery.ReplicaRetiring)
@@ -229,8 +229,8 @@ func TestRetiringIsSpared(t *testing.T) {
 }
 
 func TestStoreLost(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	r.replicate(1, key(d, "b", 1), 2)
@@ -248,8 +248,8 @@ func TestStoreLost(t *testing.T) {
 }
 
 func TestSharedDisk(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	r.do(&command.VersionPut{Version: version(2, d, "a", "a", "c")})
@@ -263,9 +263,9 @@ func TestSharedDisk(t *testing.T) {
 	}
 }
 
-func TestClassesSideBySide(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+func TestReplicasInTwoStorageClasses(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.StorePut{Store: gallery.Store{ID: store(7), Region: "a", Name: "fast", Zone: "2", Class: gallery.ClassPremium, Kind: gallery.KindS3}})
 	d := r.publish(1, 1)
 	v := version(1, d, "a", "a")
@@ -273,7 +273,7 @@ func TestClassesSideBySide(t *testing.T) {
 	r.do(&command.VersionPut{Version: v})
 	r.wantState(key(d, "a", 1), gallery.ReplicaRetiring)
 	if r.m.View().Latest("a", versionRef(1).ImageRef) == nil {
-		t.Fatal("a whole copy in another class counts for latest")
+		t.Fatal("a complete replica in another class must count for latest")
 	}
 	r.replicate(1, key(d, "a", 101), 1)
 	r.wantState(key(d, "a", 1), "")

@@ -8,8 +8,8 @@ import (
 )
 
 func TestAdditionalReplicaSets(t *testing.T) {
-	r := newRig(t)
-	r.foundAs(10, "a", "b")
+	r := newHarness(t)
+	r.bootstrapAt(10, "a", "b")
 	d := r.publish(1, 1)
 	put := func(extra gallery.ReplicaCounts) *command.VersionPut {
 		v := version(1, d, "a", "a", "b")

@@ -10,14 +10,14 @@ import (
 )
 
 func TestRestoredNodeLogsTheEndOfAnOpenOperation(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.start(1, gallery.OperationCreate, &command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a", "b")})
-	restored := &rig{t: t, m: machine.New(), index: r.index, now: r.now}
+	restored := &harness{t: t, m: machine.New(), index: r.index, now: r.now}
 	if err := restored.m.Restore(bytes.NewReader(r.snapshot())); err != nil {
 		t.Fatal(err)
 	}
-	for _, each := range []*rig{r, restored} {
+	for _, each := range []*harness{r, restored} {
 		each.replicate(1, key(disk(1), "b", 1), 2)
 	}
 	if r.m.View().Meta().Sum != restored.m.View().Meta().Sum {

@@ -8,9 +8,9 @@ import (
 )
 
 // dropSecondRegion replicates a version to regions a and b, applies fault, and removes b from the targets.
-func dropSecondRegion(t *testing.T, clusterVersion uint32, fault command.Command) (*rig, gallery.ReplicaKey) {
-	r := newRig(t)
-	r.foundAs(clusterVersion, "a", "b")
+func dropSecondRegion(t *testing.T, clusterVersion uint32, fault command.Command) (*harness, gallery.ReplicaKey) {
+	r := newHarness(t)
+	r.bootstrapAt(clusterVersion, "a", "b")
 	dropped := key(r.publish(1, 1), "b", 1)
 	r.do(&command.VersionPut{Version: version(1, disk(1), "a", "a", "b")})
 	r.replicate(1, dropped, 2)
@@ -45,8 +45,8 @@ func TestLastUndamagedReplicaStaysUntilTheScrubEnds(t *testing.T) {
 }
 
 func TestDrainKeepsRemainsWhileTheOtherReplicaIsDamaged(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	home, other := key(r.publish(1, 1), "a", 1), key(disk(1), "b", 1)
 	r.do(&command.VersionPut{Version: version(1, disk(1), "a", "a", "b")})
 	r.replicate(1, other, 2)

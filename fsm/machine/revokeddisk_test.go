@@ -9,8 +9,8 @@ import (
 )
 
 func TestExportStaysWithheldAfterItsVersionIsDeleted(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.changeGallery(func(g *gallery.Gallery) { g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true} })
 	d := r.publish(1, 1)
 	first, second, export := version(1, d, "a", "a"), version(2, d, "a", "a"), snapshot("export", d)

@@ -11,14 +11,14 @@ import (
 )
 
 func TestGalleryRules(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	g := gallery.Gallery{Ref: galleryRef("G"), Tenant: tenant, ResourceGroup: "default", Location: "a", Description: "new"}
 	r.refuse(gallery.ErrPrecondition, &command.GalleryPut{Gallery: g, If: command.Precondition{Absent: true}})
 	etag := r.m.View().Gallery(g.Ref).ETag
 	row := r.do(&command.GalleryPut{Gallery: g, If: command.Precondition{ETag: etag}}).Value.(*gallery.Gallery)
 	if row.Ref.Gallery != "g" || row.ETag == etag || row.CreatedBy != "ops" {
-		t.Fatalf("the first spelling stays and the etag moves: %+v", row)
+		t.Fatalf("want the first spelling and a new etag: %+v", row)
 	}
 	r.refuse(gallery.ErrPrecondition, &command.GalleryPut{Gallery: g, If: command.Precondition{ETag: etag}})
 	g.Location = "b"
@@ -37,8 +37,8 @@ func TestGalleryRules(t *testing.T) {
 }
 
 func TestImageRules(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	twin := image("other", "a")
 	twin.Identifier = gallery.Identifier{Publisher: "ACME", Offer: "os", SKU: "debian"}
 	if e := r.refuse(gallery.ErrConflict, &command.ImagePut{Image: twin}); e.Field != "properties.identifier" {
@@ -63,8 +63,8 @@ func TestImageRules(t *testing.T) {
 }
 
 func TestVersionRules(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	wantField := func(v gallery.ImageVersion, field string) {
 		t.Helper()
@@ -102,13 +102,13 @@ func TestVersionRules(t *testing.T) {
 }
 
 func TestUploads(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	open := &command.UploadOpen{ID: upload(1), Domain: gallery.DomainOf(tenant), Region: "a", Store: store(1), Node: node(1),
 		Content: gallery.ContentDisk, Size: 512, Lease: lease, Life: life}
 	first := r.do(open).Value.(*command.UploadGranted).Upload.Claim
 	if again := r.do(open).Value.(*command.UploadGranted).Upload.Claim; again.Epoch != first.Epoch {
-		t.Fatal("opened twice, granted twice")
+		t.Fatal("opening the upload again granted a new lease")
 	}
 	other := *open
 	other.Size = 1024
@@ -133,7 +133,7 @@ func TestUploads(t *testing.T) {
 		t.Fatalf("%d uploads expired", n)
 	}
 	if v := r.m.View(); v.Disk(disk(1)) != nil || v.Upload(upload(1)) != nil {
-		t.Fatal("a disk that no version took stayed")
+		t.Fatal("an unused disk outlived its upload")
 	}
 	r.do(&command.StoreSetState{ID: store(1), State: gallery.StoreFull, Reason: "no room"})
 	fresh := *open
@@ -142,8 +142,8 @@ func TestUploads(t *testing.T) {
 }
 
 func TestJoin(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	join := &command.NodeJoin{Node: gallery.Node{ID: node(5), Region: "b", Address: "h:1", Seat: gallery.SeatVoter}}
 	r.refuse(gallery.ErrUnauthenticated, join)
 	join.Token, join.Hash = id[gallery.TokenID](7, 7), root(7)
@@ -157,7 +157,7 @@ func TestJoin(t *testing.T) {
 	r.refuse(gallery.ErrForbidden, &seat)
 	r.do(join)
 	if r.m.View().Region("b") == nil || r.m.View().JoinToken(join.Token).Uses != 1 {
-		t.Fatal("the join makes the region and takes one use")
+		t.Fatal("the join must create the region and consume one use of the token")
 	}
 	r.refuse(gallery.ErrConflict, join)
 	r.now = r.now.Add(life)
@@ -172,13 +172,13 @@ func TestJoin(t *testing.T) {
 }
 
 func TestRepositoryEpoch(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a", "b")})
 	g := r.claim(key(d, "b", 1), 2)
 	repo := g.Replica.Repository()
-	claim := r.collector(repo, 2)
+	claim := r.claimRepository(repo, 2)
 	r.do(&command.RepositoryCondemn{Repository: repo, List: root(5), Claim: claim, Marked: r.index})
 	done := command.ReplicaComplete{Replica: key(d, "b", 1), Epoch: g.Replica.Claim.Epoch, RepositoryEpoch: g.RepositoryEpoch, Root: root(1), Table: root(1)}
 	r.refuse(gallery.ErrStaleRepository, &done)
@@ -188,7 +188,7 @@ func TestRepositoryEpoch(t *testing.T) {
 	// Merging segments: what is removed must be live.
 	home := gallery.RepositoryKey{Store: store(1), Slot: 1, Domain: gallery.DomainOf(tenant)}
 	old := r.m.View().Repository(home).Segments
-	claim = r.collector(home, 1)
+	claim = r.claimRepository(home, 1)
 	r.refuse(gallery.ErrStaleClaim, &command.RepositoryCompact{Repository: home, Claim: claim - 1, Add: []gallery.Segment{segment(1, 50)}})
 	r.refuse(gallery.ErrStaleRepository, &command.RepositoryCompact{Repository: home, Claim: claim, Add: []gallery.Segment{segment(1, 50)}, Remove: []digestID{root(1)}})
 	r.do(&command.RepositoryCompact{Repository: home, Claim: claim, Add: []gallery.Segment{segment(1, 50)}, Remove: []digestID{old[0].ID}})
@@ -205,9 +205,9 @@ func TestRepositoryEpoch(t *testing.T) {
 	}
 }
 
-func TestClusterOnce(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+func TestClusterInitOnceAndVersionsOnlyRise(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	err := r.refuse(gallery.ErrConflict, &command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1, 2), Tenant: tenant, Subscription: sub}})
 	if !errors.Is(err, gallery.ErrConflict) {
 		t.Fatal(err)

@@ -13,8 +13,8 @@ import (
 
 // Allocations stand in for CPU time, which a loaded machine cannot measure.
 func TestApplyCostIsIndependentOfVersionsPerDisk(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	n := 0
 	put := func() {
@@ -39,8 +39,8 @@ func TestApplyCostIsIndependentOfVersionsPerDisk(t *testing.T) {
 }
 
 func TestTalliesMatchTheRows(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(100, d, "a", "a")})
 	random := rand.New(rand.NewPCG(1, 2))

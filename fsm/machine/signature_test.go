@@ -10,15 +10,15 @@ import (
 )
 
 // signing returns the command that signs a stored version.
-func (r *rig) signing(key signer.Key, patch int) *command.SignatureAdd {
+func (r *harness) signing(key signer.Key, patch int) *command.SignatureAdd {
 	v := r.m.View().Version(versionRef(patch))
 	return &command.SignatureAdd{Version: v.Ref, Published: v.Created, Disks: []gallery.DiskID{v.Disks[0].Disk},
 		Bundle: key.Sign([]byte(v.Ref.String()))}
 }
 
 func TestSignaturesLastAsLongAsTheirVersion(t *testing.T) {
-	r, key, ref := newRig(t), signer.New(t), versionRef(1)
-	r.found("a")
+	r, key, ref := newHarness(t), signer.New(t), versionRef(1)
+	r.bootstrap("a")
 	want := func(n int) {
 		t.Helper()
 		if got := len(r.m.View().Signatures(ref)); got != n {
@@ -54,8 +54,8 @@ func TestSignaturesLastAsLongAsTheirVersion(t *testing.T) {
 }
 
 func TestChannelWithAKeyServesOnlySignedVersions(t *testing.T) {
-	r, key, image := newRig(t), signer.New(t), versionRef(1).ImageRef
-	r.found("a")
+	r, key, image := newHarness(t), signer.New(t), versionRef(1).ImageRef
+	r.bootstrap("a")
 	set := func(patch int) *command.ChannelSet {
 		return &command.ChannelSet{Image: image, Name: "stable", Version: new(versionRef(patch).Version)}
 	}
@@ -111,9 +111,9 @@ func TestChannelWithAKeyServesOnlySignedVersions(t *testing.T) {
 	serves("1")
 }
 
-func TestFederatedCredentialsAreLimitedAndGoWithTheirPrincipal(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+func TestFederatedCredentialsAreLimitedAndDeletedWithPrincipal(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	p := gallery.Principal{ID: id[gallery.PrincipalID](0x61, 1), AppID: id[gallery.AppID](0x62, 1), Name: "ci",
 		Kind: gallery.KindServicePrincipal, Tenant: r.m.View().Cluster().Tenant}
 	put := func(name string, subject int) *command.FederatedPut {

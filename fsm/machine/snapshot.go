@@ -184,7 +184,8 @@ func retriesImport(old, given *gallery.Import) bool {
 }
 
 // importedDisk returns the disk of a completed upload that is to be the disk of an import.
-func importedDisk(view *state.View, id gallery.UploadID, domain gallery.Domain, at gallery.RegionName, kind gallery.ContentKind) (*gallery.Disk, error) {
+func importedDisk(view *state.View, id gallery.UploadID, domain gallery.Domain, at gallery.RegionName,
+	kind gallery.ContentKind) (*gallery.Disk, error) {
 	u := view.Upload(id)
 	if u == nil {
 		return nil, notFound("upload", id)

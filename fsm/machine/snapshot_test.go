@@ -22,7 +22,7 @@ func importing(name string, n int) gallery.Snapshot {
 }
 
 // uploadOf completes upload n in the region of node at, of a kind, and returns its disk.
-func (r *rig) uploadOf(n, at int, kind gallery.ContentKind, domain gallery.Domain) gallery.DiskID {
+func (r *harness) uploadOf(n, at int, kind gallery.ContentKind, domain gallery.Domain) gallery.DiskID {
 	r.t.Helper()
 	g := r.do(&command.UploadOpen{ID: upload(n), Domain: domain, Region: r.m.View().Node(node(at)).Region, Store: store(at), Node: node(at),
 		Content: kind, Size: 1 << 20, Lease: lease, Life: life}).Value.(*command.UploadGranted)
@@ -31,7 +31,7 @@ func (r *rig) uploadOf(n, at int, kind gallery.ContentKind, domain gallery.Domai
 	return disk(n)
 }
 
-func (r *rig) wantSnapshot(name string, want gallery.SnapshotState) {
+func (r *harness) wantSnapshot(name string, want gallery.SnapshotState) {
 	r.t.Helper()
 	if s := r.m.View().Snapshot(snapshot(name, "").Ref); s == nil || s.State != want {
 		r.t.Fatalf("snapshot %s is %+v, want %s", name, s, want)
@@ -39,8 +39,8 @@ func (r *rig) wantSnapshot(name string, want gallery.SnapshotState) {
 }
 
 func TestSnapshotHoldsItsDisk(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.group(rg)
 	r.refuse(gallery.ErrInvalid, &command.SnapshotPut{Snapshot: snapshot("s", disk(9))})
 	d := r.publish(1, 2)
@@ -68,7 +68,7 @@ func TestSnapshotHoldsItsDisk(t *testing.T) {
 	r.wantState(key(d, "a", 1), gallery.ReplicaCompleted)
 	r.do(&command.SnapshotDelete{Ref: snapshot("COPY", "").Ref})
 	if r.m.View().Disk(d) != nil {
-		t.Error("the disk outlived all that had it")
+		t.Error("the disk outlived its last snapshot")
 	}
 	// The collector is told where its bytes lie, and what they are.
 	for _, id := range []gallery.StoreID{store(1), store(2)} {
@@ -78,9 +78,9 @@ func TestSnapshotHoldsItsDisk(t *testing.T) {
 	}
 }
 
-func TestSnapshotKeeps(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+func TestSnapshotUpdateKeepsItsDisk(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.group(rg)
 	d := r.publish(1, 1)
 	made := r.do(&command.SnapshotPut{Snapshot: snapshot("S", d)}).Value.(*gallery.Snapshot)
@@ -99,8 +99,8 @@ func TestSnapshotKeeps(t *testing.T) {
 }
 
 func TestSnapshotImport(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.group(rg)
 	r.start(1, gallery.OperationCreate, &command.SnapshotPut{Snapshot: importing("s", 1)})
 	r.wantOperation(1, gallery.OperationInProgress, "")
@@ -129,8 +129,8 @@ func TestSnapshotImport(t *testing.T) {
 }
 
 func TestSnapshotImportFails(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.group(rg)
 	ref := importing("s", 1).Ref
 	r.start(1, gallery.OperationCreate, &command.SnapshotPut{Snapshot: importing("s", 1)})
@@ -144,7 +144,7 @@ func TestSnapshotImportFails(t *testing.T) {
 	}
 	r.do(&command.SnapshotPut{Snapshot: snapshot("s", "")})
 	if s := r.m.View().Snapshot(ref); s.State != gallery.SnapshotFailed || !s.Import.Failed() {
-		t.Errorf("a write that names no import tries none: %+v", s)
+		t.Errorf("a write without an import must not retry it: %+v", s)
 	}
 	elsewhere := importing("s", 2)
 	elsewhere.Import.URI += "x"
@@ -158,8 +158,8 @@ func TestSnapshotImportFails(t *testing.T) {
 }
 
 func TestSnapshotAccess(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.group(rg)
 	d := r.publish(1, 1)
 	ref := snapshot("s", d).Ref
@@ -177,11 +177,11 @@ func TestSnapshotAccess(t *testing.T) {
 	r.now = r.now.Add(time.Hour)
 	r.do(&command.SnapshotGrant{Ref: ref, Access: accessID(100), Life: time.Hour})
 	if n := len(r.m.View().Snapshot(ref).Access); n != 2 {
-		t.Errorf("%d links, ended ones should go", n)
+		t.Errorf("%d SAS URLs, want the expired ones removed", n)
 	}
 	r.do(&command.SnapshotRevoke{Ref: ref})
 	if n := len(r.m.View().Snapshot(ref).Access); n != 0 {
-		t.Errorf("%d links after all were revoked", n)
+		t.Errorf("%d SAS URLs after all were revoked", n)
 	}
 }
 
@@ -199,17 +199,17 @@ func appVersion(patch int, targets ...gallery.RegionName) gallery.ImageVersion {
 
 // TestApplication holds that an application lives beside an image of the same name, with versions that replicate like any other.
 func TestApplication(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.ImagePut{Image: application("debian")})
 	r.do(&command.ImagePut{Image: application("second")}) // no identifier to be unique
-	told := application("second")
-	told.EULA, told.PrivacyURI = "eula", "https://privacy.example"
-	r.do(&command.ImagePut{Image: told})
-	told.EULA = "" // unlike an image's
-	r.do(&command.ImagePut{Image: told})
-	told.OSType = gallery.OSWindows
-	r.refuse(gallery.ErrImmutable, &command.ImagePut{Image: told})
+	app := application("second")
+	app.EULA, app.PrivacyURI = "eula", "https://privacy.example"
+	r.do(&command.ImagePut{Image: app})
+	app.EULA = "" // unlike an image's
+	r.do(&command.ImagePut{Image: app})
+	app.OSType = gallery.OSWindows
+	r.refuse(gallery.ErrImmutable, &command.ImagePut{Image: app})
 	d := r.uploadOf(1, 1, gallery.ContentBlob, gallery.DomainOf(tenant))
 	whole := r.publish(2, 1)
 	v := appVersion(1, "a", "b")
@@ -243,8 +243,8 @@ func blobImport(lun, n int, uri string) gallery.DiskImport {
 }
 
 func TestVersionImport(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.ImagePut{Image: application("debian")})
 	v := appVersion(1, "a", "b")
 	v.Imports = []gallery.DiskImport{blobImport(gallery.LUNPackage, 1, "package"), blobImport(gallery.LUNConfig, 2, "config")}
@@ -261,13 +261,13 @@ func TestVersionImport(t *testing.T) {
 	r.now = r.now.Add(2 * life)
 	r.do(&command.ExpireUploads{})
 	if r.m.View().Disk(config) == nil {
-		t.Fatal("a disk that a version waits with was dropped")
+		t.Fatal("the disk of a version with a pending import was deleted")
 	}
 	r.do(&command.VersionImportFailed{Ref: v.Ref, Import: importID(1), Reason: gallery.ReasonUnreachable, Message: "no answer"})
 	r.wantOperation(1, gallery.OperationFailed, gallery.CodeImportFailed)
 	again := *r.m.View().Version(v.Ref)
 	if again.Provisioning(r.m.View().VersionStatus(&again), nil) != gallery.ProvisioningFailed || len(r.m.View().VersionsImporting("a")) != 0 {
-		t.Error("it is not given up")
+		t.Error("the version has not failed")
 	}
 	again.Imports = []gallery.DiskImport{blobImport(gallery.LUNPackage, 3, "package")}
 	r.start(2, gallery.OperationUpdate, &command.VersionPut{Version: again})
@@ -286,8 +286,8 @@ func TestVersionImport(t *testing.T) {
 
 // TestImportOfAnotherDomain holds that a source of another domain may be named, and that its disk is not used itself.
 func TestImportOfAnotherDomain(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	foreign := r.uploadOf(1, 1, gallery.ContentDisk, gallery.DomainOf(otherTenant))
 	v := version(1, foreign, "a", "a")
 	r.refuse(gallery.ErrInvalid, &command.VersionPut{Version: v})
@@ -306,8 +306,8 @@ func TestImportOfAnotherDomain(t *testing.T) {
 }
 
 func TestRegionKeepsItsSnapshots(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.group(rg)
 	d := r.publish(1, 2)
 	s := snapshot("s", d)
@@ -319,6 +319,6 @@ func TestRegionKeepsItsSnapshots(t *testing.T) {
 	}
 	r.do(&command.RegionRemove{Region: "b", Lost: true})
 	if len(r.m.View().ReplicasOfRegion("b")) != 0 {
-		t.Error("a lost region wants copies")
+		t.Error("a lost region still has replicas")
 	}
 }

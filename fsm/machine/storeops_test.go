@@ -11,13 +11,13 @@ import (
 )
 
 // addStore adds store(n) to region a, served by node(1).
-func (r *rig) addStore(n int, zone string) {
+func (r *harness) addStore(n int, zone string) {
 	r.t.Helper()
 	r.do(&command.StorePut{Store: gallery.Store{ID: store(n), Region: "a", Name: fmt.Sprint("s", n), Zone: zone,
 		Class: gallery.ClassStandard, Kind: gallery.KindFilesystem, Nodes: []gallery.NodeID{node(1)}}})
 }
 
-func (r *rig) wantPlaced(k gallery.ReplicaKey, on gallery.StoreID, state gallery.ReplicaState) {
+func (r *harness) wantPlaced(k gallery.ReplicaKey, on gallery.StoreID, state gallery.ReplicaState) {
 	r.t.Helper()
 	if row := r.m.View().Replica(k); row == nil || row.Store != on || row.State != state {
 		r.t.Fatalf("%s: got %+v, want %s on store %q", k, row, state, on)
@@ -25,8 +25,8 @@ func (r *rig) wantPlaced(k gallery.ReplicaKey, on gallery.StoreID, state gallery
 }
 
 func TestDrainKeepsReplicaUntilItsMoveCompletes(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	k := key(r.publish(1, 1), "a", 1)
 	r.do(&command.VersionPut{Version: version(1, k.Disk, "a", "a")})
 	r.refuse(gallery.ErrNotAllowed, &command.StoreDrain{ID: store(1)})
@@ -52,8 +52,8 @@ func TestDrainKeepsReplicaUntilItsMoveCompletes(t *testing.T) {
 }
 
 func TestDrainKeepsZonesDistinct(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	r.addStore(2, "2")
 	r.addStore(3, "3")
 	v := version(1, r.publish(1, 1), "a", "a")
@@ -68,8 +68,8 @@ func TestDrainKeepsZonesDistinct(t *testing.T) {
 }
 
 func TestPlacementAvoidsUnservedAndFullStores(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.StoresServed{Node: node(1)})
 	k := key(r.publish(1, 2), "a", 1)
 	r.do(&command.VersionPut{Version: version(1, k.Disk, "b", "a", "b")})
@@ -86,8 +86,8 @@ func TestPlacementAvoidsUnservedAndFullStores(t *testing.T) {
 }
 
 func TestRemoveLostStoreNamesLastCopies(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a", "b")})
 	remove := &command.StoreRemove{ID: store(1), Lost: true, KeepLastCopies: true}
 	if err := r.refuse(gallery.ErrInUse, remove); !strings.Contains(err.Message, "g/debian/1.0.1") {
@@ -101,8 +101,8 @@ func TestRemoveLostStoreNamesLastCopies(t *testing.T) {
 }
 
 func TestRepairStaysQueuedUntilALaterScrubEnds(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+	r := newHarness(t)
+	r.bootstrap("a")
 	k := key(r.publish(1, 1), "a", 1)
 	repo := r.m.View().Replica(k).Repository()
 	claim := func() uint64 {
@@ -124,8 +124,8 @@ func TestRepairStaysQueuedUntilALaterScrubEnds(t *testing.T) {
 }
 
 func TestLatestIncludesAVersionUnderRepair(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a", "b")})
 	r.replicate(1, key(disk(1), "b", 1), 2)
 	r.do(&command.ReplicaMarkLost{Replica: key(disk(1), "a", 1), Reason: gallery.ReasonDamaged})

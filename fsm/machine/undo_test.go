@@ -9,7 +9,7 @@ import (
 )
 
 func TestUndoRecordsItsIndex(t *testing.T) {
-	r := channelRig(t, 2)
+	r := channelHarness(t, 2)
 	undo := &command.VersionRevoke{Ref: versionRef(2), Undo: true}
 	want := func(step string, index uint64) {
 		t.Helper()

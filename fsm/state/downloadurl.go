@@ -11,7 +11,7 @@ var downloadURLs = &table[gallery.DownloadURL]{name: "downloadURL",
 	indexes: []index[gallery.DownloadURL]{
 		one("version", false, func(u *gallery.DownloadURL) []byte { return versionKey(u.Version) }),
 		one("creator", false, func(u *gallery.DownloadURL) []byte { return key(u.CreatedBy) }),
-		one("expires", false, func(u *gallery.DownloadURL) []byte { return instant(nil, u.Expires) })}}
+		one("expires", false, func(u *gallery.DownloadURL) []byte { return appendTime(nil, u.Expires) })}}
 
 // DownloadURL returns a download URL, which may have expired.
 func (v *View) DownloadURL(id gallery.AccessID) *gallery.DownloadURL {

@@ -70,8 +70,8 @@ func TestGroupsOf(t *testing.T) {
 	}
 }
 
-// TestDefaults holds that a cluster founded before there were tenants has its default ones.
-func TestDefaults(t *testing.T) {
+// TestDefaultTenantWithoutRow holds that a cluster founded before there were tenants has its default ones.
+func TestDefaultTenantWithoutRow(t *testing.T) {
 	s := New()
 	commit(t, s, 1, func(tx *Tx) { Put(tx, &gallery.Cluster{ID: "c", Tenant: "t", Subscription: "s", Created: start}) })
 	v := s.View()
@@ -80,11 +80,11 @@ func TestDefaults(t *testing.T) {
 	}
 	commit(t, s, 2, func(tx *Tx) { Put(tx, &gallery.Tenant{ID: "t", Name: "mine"}) })
 	if v := s.View(); v.Tenant("t").Name != "mine" || len(v.Tenants()) != 1 {
-		t.Error("a row of its own counts")
+		t.Error("the stored row must replace the default")
 	}
 }
 
-func TestApplicationsApart(t *testing.T) {
+func TestApplicationsAndImagesAreListedSeparately(t *testing.T) {
 	s := New()
 	ref := gallery.GalleryRef{Subscription: "s", Gallery: "g"}
 	commit(t, s, 1, func(tx *Tx) {
@@ -112,15 +112,15 @@ func TestOperationsByTime(t *testing.T) {
 		t.Errorf("%d open", n)
 	}
 	if len(v.OperationsDue(start, 9)) != 0 || len(v.OperationsDue(start.Add(time.Hour), 9)) != 1 || len(v.OperationsDue(start.Add(time.Hour), 0)) != 0 {
-		t.Error("due by deadline")
+		t.Error("OperationsDue returned the wrong operations")
 	}
 	if len(v.OperationsEnded(start, 9)) != 1 || len(v.OperationsEnded(start.Add(-time.Second), 9)) != 0 {
-		t.Error("ended by time")
+		t.Error("OperationsEnded returned the wrong operations")
 	}
 }
 
-// TestFirstTables holds that a state without rows of later tables gives a snapshot that names none (C7).
-func TestFirstTables(t *testing.T) {
+// TestSnapshotOmitsTrailingEmptyTables holds that a state without rows of later tables gives a snapshot that names none (C7).
+func TestSnapshotOmitsTrailingEmptyTables(t *testing.T) {
 	s := New()
 	commit(t, s, 1, func(tx *Tx) { Put(tx, &gallery.Region{Name: "a"}) })
 	names := func() bool {

@@ -111,5 +111,5 @@ func operationWaits(o *gallery.Operation) []byte {
 
 func number(b []byte, n uint64) []byte { return binary.BigEndian.AppendUint64(b, n) }
 
-// instant orders by time; times in the state are never before 1970.
-func instant(b []byte, t time.Time) []byte { return number(b, uint64(t.UnixMilli())) }
+// appendTime orders by time; times in the state are never before 1970.
+func appendTime(b []byte, t time.Time) []byte { return number(b, uint64(t.UnixMilli())) }

@@ -26,9 +26,9 @@ import (
 const (
 	snapshotMagic   = "loggiafs"
 	snapshotVersion = 1
-	// firstTables is how many tables the first release knows. Later ones are named only up to the last that has rows, so that
+	// firstReleaseTables is how many tables the first release knows. Later ones are named only up to the last that has rows, so that
 	// a binary without them reads the snapshots of a cluster that uses none (C7).
-	firstTables = 15
+	firstReleaseTables = 15
 	// maxRow bounds one record, in bytes. The largest row is a repository with gallery.MaxSegments segments, below 80 KiB.
 	maxRow = 1 << 20
 )
@@ -51,7 +51,7 @@ type tableCount struct {
 
 // Write writes the view as a snapshot. Equal states give equal bytes.
 func (v *View) Write(w io.Writer) error {
-	out := &hashing{w: bufio.NewWriterSize(w, 1<<16), h: sha256.New()}
+	out := &hashingWriter{w: bufio.NewWriterSize(w, 1<<16), h: sha256.New()}
 	m := v.Meta()
 	h := snapshotHeader{Index: m.Index, Term: m.Term, Time: m.Time, Sum: m.Sum[:]}
 	for _, t := range inOrder() {
@@ -61,7 +61,7 @@ func (v *View) Write(w io.Writer) error {
 		}
 		h.Tables = append(h.Tables, tableCount{t.tableName(), n})
 	}
-	for n := len(h.Tables); n > firstTables && h.Tables[n-1].Rows == 0; n-- {
+	for n := len(h.Tables); n > firstReleaseTables && h.Tables[n-1].Rows == 0; n-- {
 		h.Tables = h.Tables[:n-1]
 	}
 	out.write(binary.BigEndian.AppendUint16([]byte(snapshotMagic), snapshotVersion))
@@ -83,21 +83,21 @@ func (v *View) Write(w io.Writer) error {
 	return nil
 }
 
-// hashing writes and hashes until the first error.
-type hashing struct {
+// hashingWriter writes and hashes until the first error.
+type hashingWriter struct {
 	w   *bufio.Writer
 	h   hash.Hash
 	err error
 }
 
-func (o *hashing) write(b []byte) {
+func (o *hashingWriter) write(b []byte) {
 	if o.err == nil {
 		o.h.Write(b)
 		_, o.err = o.w.Write(b)
 	}
 }
 
-func (o *hashing) record(row any) error {
+func (o *hashingWriter) record(row any) error {
 	b, err := command.Marshal(row)
 	if err != nil {
 		return err

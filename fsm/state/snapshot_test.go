@@ -12,8 +12,8 @@ import (
 	"loggia/gallery"
 )
 
-// TestSnapshotWhoseRowsAreOthers: bytes that are as they were written are refused all the same, where their rows do not give the hash that the writer's state had.
-func TestSnapshotWhoseRowsAreOthers(t *testing.T) {
+// TestSnapshotWithWrongStateHashIsRejected: bytes that are as they were written are refused all the same, where their rows do not give the hash that the writer's state had.
+func TestSnapshotWithWrongStateHashIsRejected(t *testing.T) {
 	s := New()
 	tx := s.Begin(7, 1, time.Unix(1, 0))
 	Put(tx, &gallery.Region{Name: "a"})

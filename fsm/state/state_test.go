@@ -65,8 +65,8 @@ func roundTrip[T Row](tx *Tx, row *T) {
 	Delete(tx, row)
 }
 
-// TestSum holds that the sum depends on the rows, not on how they came.
-func TestSum(t *testing.T) {
+// TestHashIgnoresWriteOrder holds that the sum depends on the rows, not on how they came.
+func TestHashIgnoresWriteOrder(t *testing.T) {
 	a, b := New(), New()
 	regions := func(s *State, names ...string) {
 		for i, n := range names {
@@ -84,7 +84,7 @@ func TestSum(t *testing.T) {
 	}
 }
 
-func TestViewStays(t *testing.T) {
+func TestViewIsImmutable(t *testing.T) {
 	s := New()
 	commit(t, s, 1, func(tx *Tx) { Put(tx, &gallery.Region{Name: "x"}) })
 	v := s.View()
@@ -96,7 +96,7 @@ func TestViewStays(t *testing.T) {
 	tx.Abort()
 	commit(t, s, 2, func(tx *Tx) { Delete(tx, &gallery.Region{Name: "x"}) })
 	if len(v.Regions()) != 1 || len(s.View().Regions()) != 0 {
-		t.Fatal("a view stays as it is")
+		t.Fatal("a later commit changed an existing view")
 	}
 }
 
@@ -120,8 +120,8 @@ func TestVersionsInNumericOrder(t *testing.T) {
 	}
 }
 
-// TestWatchMany holds that a watch above its bound still wakes.
-func TestWatchMany(t *testing.T) {
+// TestWatchFiresBeyondItsLimit holds that a watch above its bound still wakes.
+func TestWatchFiresBeyondItsLimit(t *testing.T) {
 	s := New()
 	v, w := s.View().Watched()
 	for i := range 3 * maxWatched {

@@ -32,7 +32,7 @@ var (
 			one("epoch", true, replicaEpoch), one("node", false, replicaNode)}}
 	uploads = &table[gallery.Upload]{name: "upload", key: func(u *gallery.Upload) []byte { return key(u.ID) },
 		indexes: []index[gallery.Upload]{one("node", false, uploadNode), one("disk", false, uploadDisk),
-			one("expires", false, func(u *gallery.Upload) []byte { return instant(nil, u.Expires) })}}
+			one("expires", false, func(u *gallery.Upload) []byte { return appendTime(nil, u.Expires) })}}
 	repositories = &table[gallery.Repository]{name: "repository", key: func(r *gallery.Repository) []byte { return repositoryKey(r.Key) },
 		indexes: []index[gallery.Repository]{one("epoch", true, collectorEpoch), one("node", false, collectorNode)}}
 	tombstones = &table[gallery.Tombstone]{name: "tombstone", key: tombstoneKey}
@@ -123,14 +123,14 @@ func operationDeadline(o *gallery.Operation) []byte {
 	if !o.Open() {
 		return nil
 	}
-	return instant(nil, o.Deadline)
+	return appendTime(nil, o.Deadline)
 }
 
 func operationEnded(o *gallery.Operation) []byte {
 	if o.Open() {
 		return nil
 	}
-	return instant(nil, o.Ended)
+	return appendTime(nil, o.Ended)
 }
 
 func snapshotDisks(s *gallery.Snapshot) (keys [][]byte) {

@@ -100,7 +100,7 @@ func (v *View) tally(key []byte) []targetCount {
 	if err != nil {
 		panic(err) // the table and its index are constants
 	}
-	v.note(tallyTable, changed)
+	v.watchChannel(tallyTable, changed)
 	if row == nil {
 		return nil
 	}

@@ -44,13 +44,13 @@ func (w *Watch) Wait(ctx context.Context) error {
 	return set.WatchCtx(ctx)
 }
 
-func (w *Watch) add(ch, whole <-chan struct{}) {
+func (w *Watch) add(ch, wholeTable <-chan struct{}) {
 	if w == nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.set.AddWithLimit(maxWatched, ch, whole)
+	w.set.AddWithLimit(maxWatched, ch, wholeTable)
 }
 
 // Changed returns a channel that is closed when any entry after this view is applied, or the state is replaced.
@@ -89,7 +89,7 @@ func findBy[T Row](v *View, t *table[T], index string, key []byte) *T {
 	if err != nil {
 		panic(err) // tables and indexes are constants
 	}
-	v.note(t.name, ch)
+	v.watchChannel(t.name, ch)
 	r, _ := row.(*T)
 	return r
 }
@@ -114,7 +114,7 @@ func (v *View) iterate(table, index string, prefix []byte, reverse bool) func(fu
 		if err != nil {
 			panic(err) // tables and indexes are constants
 		}
-		v.note(table, it.WatchCh())
+		v.watchChannel(table, it.WatchCh())
 		for r := it.Next(); r != nil; r = it.Next() {
 			if !yield(r) {
 				return
@@ -123,8 +123,8 @@ func (v *View) iterate(table, index string, prefix []byte, reverse bool) func(fu
 	}
 }
 
-// note adds a channel to the watch; beyond its bound, the channel of the whole table.
-func (v *View) note(table string, ch <-chan struct{}) {
+// watchChannel adds a channel to the watch; beyond its bound, the channel of the whole table.
+func (v *View) watchChannel(table string, ch <-chan struct{}) {
 	if v.watch == nil {
 		return
 	}

@@ -34,11 +34,11 @@ var bugs = []bug{
 	{name: "progress goes back", rule: "D6", file: "fsm/machine/replica.go", pkg: "fsm/machine", tests: ".",
 		right: "Sent: max(old.Sent, p.Sent)", wrong: "Sent: p.Sent"},
 	{name: "the last whole copy retires", rule: "D11", file: "fsm/machine/plan.go", pkg: "fsm/machine", tests: ".",
-		right: "case r.State == gallery.ReplicaRetiring && completed:", wrong: "case r.State == gallery.ReplicaRetiring && (completed || whole || true):"},
-	{name: "what was completed after the mark is condemned", rule: "D2", file: "fsm/machine/collection.go", pkg: "fsm/machine", tests: ".",
+		right: "case r.State == gallery.ReplicaRetiring && completed:", wrong: "case r.State == gallery.ReplicaRetiring && (completed || anyComplete || true):"},
+	{name: "what was completed after the mark is condemned", rule: "D2", file: "fsm/machine/gc.go", pkg: "fsm/machine", tests: ".",
 		right: "if old.Changed > c.Marked {", wrong: "if old.Changed > c.Marked+1 {"},
-	{name: "condemned keys are deleted below an older claim", rule: "D2", file: "fsm/machine/collection.go", pkg: "fsm/machine", tests: ".",
-		right: "if epoch := e.olderClaim(c.Repository, c.Epoch); epoch != 0 {", wrong: "if epoch := e.olderClaim(c.Repository, c.Epoch); epoch == 1 {"},
+	{name: "condemned keys are deleted below an older claim", rule: "D2", file: "fsm/machine/gc.go", pkg: "fsm/machine", tests: ".",
+		right: "if epoch := olderClaim(e.View, c.Repository, c.Epoch); epoch != 0 {", wrong: "if epoch := olderClaim(e.View, c.Repository, c.Epoch); epoch == 1 {"},
 
 	// Consensus.
 	{name: "a leader that was replaced answers strong reads", rule: "M1", file: "cluster/consensus/read.go", pkg: "cluster/consensus", tests: ".",

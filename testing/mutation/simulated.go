@@ -37,7 +37,7 @@ var simulatedBugs = []bug{
 	{name: "staleness counts from the last read", file: "node/raftclient/freshness.go", violates: "within its limit on staleness",
 		right: "_ = r.once(ctx)", wrong: ""},
 	{name: "a drain moves the destination's latest", file: "fsm/machine/regiondrain.go", violates: "the drain moved latest",
-		right: "&& e.keepLatest(&row, c.To) {", wrong: "&& false {"},
+		right: "&& keepLatest(e.View, &row, c.To) {", wrong: "&& false {"},
 	{name: "a channel accepts an outdated signature", file: "fsm/machine/channelkey.go", violates: "require an outdated signature",
-		right: " && e.coversStatement(ref, b.Digest)", wrong: ""},
+		right: " && coversStatement(view, ref, b.Digest)", wrong: ""},
 }

@@ -7,7 +7,7 @@ import (
 	"loggia/gallery"
 )
 
-func steeringDefs() []Def {
+func bandwidthDefs() []Def {
 	return from(3,
 		def[LimitPut, *LimitPut, gallery.Limit](KindLimitPut, "limit.put"),
 		def[LimitRemove, *LimitRemove, noValue](KindLimitRemove, "limit.remove"),
@@ -58,12 +58,12 @@ func (c *LimitPut) Check() error { return c.Limit.Validate() }
 func (c *LimitRemove) Check() error { return c.Key.Validate() }
 
 // Check implements Command.
-func (c *TransferPause) Check() error { return checkSteered(c.Version, c.Regions) }
+func (c *TransferPause) Check() error { return checkPauseTarget(c.Version, c.Regions) }
 
 // Check implements Command.
-func (c *TransferResume) Check() error { return checkSteered(c.Version, c.Regions) }
+func (c *TransferResume) Check() error { return checkPauseTarget(c.Version, c.Regions) }
 
-func checkSteered(v gallery.VersionRef, regions []gallery.RegionName) error {
+func checkPauseTarget(v gallery.VersionRef, regions []gallery.RegionName) error {
 	if len(regions) > gallery.MaxTargetRegions {
 		return invalid("regions", "at most %d", gallery.MaxTargetRegions)
 	}

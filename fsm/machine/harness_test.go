@@ -22,8 +22,8 @@ const (
 
 var epoch0 = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// rig is a machine with a log: each do is one entry.
-type rig struct {
+// harness is a machine with a log: each do is one entry.
+type harness struct {
 	t     testing.TB
 	m     *machine.Machine
 	index uint64
@@ -31,7 +31,7 @@ type rig struct {
 	log   [][]byte
 }
 
-func newRig(t testing.TB) *rig { return &rig{t: t, m: machine.New(), now: epoch0} }
+func newHarness(t testing.TB) *harness { return &harness{t: t, m: machine.New(), now: epoch0} }
 
 func id[T ~string](family, n int) T {
 	return T(fmt.Sprintf("%08x-0000-4000-8000-%012x", family, n))
@@ -47,7 +47,7 @@ func segment(e uint64, n int) gallery.Segment {
 }
 
 // send applies a command as the next entry and returns its result.
-func (r *rig) send(h command.Header, c command.Command) command.Result {
+func (r *harness) send(h command.Header, c command.Command) command.Result {
 	r.t.Helper()
 	h.Time = r.now
 	b, err := command.Encode(h, c)
@@ -57,7 +57,7 @@ func (r *rig) send(h command.Header, c command.Command) command.Result {
 	return r.apply(b)
 }
 
-func (r *rig) apply(b []byte) command.Result {
+func (r *harness) apply(b []byte) command.Result {
 	r.t.Helper()
 	r.index++
 	r.log = append(r.log, b)
@@ -70,7 +70,7 @@ func (r *rig) apply(b []byte) command.Result {
 }
 
 // do applies a command that must succeed.
-func (r *rig) do(c command.Command) command.Result {
+func (r *harness) do(c command.Command) command.Result {
 	r.t.Helper()
 	res := r.send(command.Header{Principal: "ops"}, c)
 	if res.Err != nil {
@@ -80,7 +80,7 @@ func (r *rig) do(c command.Command) command.Result {
 }
 
 // refuse applies a command that must fail with a kind, and checks that nothing but time and index changed.
-func (r *rig) refuse(kind gallery.Kind, c command.Command) *gallery.Error {
+func (r *harness) refuse(kind gallery.Kind, c command.Command) *gallery.Error {
 	r.t.Helper()
 	before := r.m.View()
 	res := r.send(command.Header{}, c)
@@ -93,14 +93,14 @@ func (r *rig) refuse(kind gallery.Kind, c command.Command) *gallery.Error {
 	return res.Err
 }
 
-// found makes a cluster of regions a, b, c... with one standard store and one node each: store(i), node(i).
-func (r *rig) found(regions ...gallery.RegionName) {
+// bootstrap makes a cluster of regions a, b, c... with one standard store and one node each: store(i), node(i).
+func (r *harness) bootstrap(regions ...gallery.RegionName) {
 	r.t.Helper()
-	r.foundAs(command.CurrentVersion, regions...)
+	r.bootstrapAt(command.CurrentVersion, regions...)
 }
 
-// foundAs is found by nodes of an older release.
-func (r *rig) foundAs(version uint32, regions ...gallery.RegionName) {
+// bootstrapAt is found by nodes of an older release.
+func (r *harness) bootstrapAt(version uint32, regions ...gallery.RegionName) {
 	r.t.Helper()
 	r.do(&command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1, 1), Tenant: tenant, Subscription: sub, Version: version}})
 	for i, name := range regions {
@@ -140,7 +140,7 @@ func version(patch int, d gallery.DiskID, at gallery.RegionName, targets ...gall
 }
 
 // publish uploads disk n in the region of node at (its number) and returns the disk's id.
-func (r *rig) publish(n, at int) gallery.DiskID {
+func (r *harness) publish(n, at int) gallery.DiskID {
 	r.t.Helper()
 	region := r.m.View().Node(node(at)).Region
 	g := r.do(&command.UploadOpen{ID: upload(n), Domain: gallery.DomainOf(tenant), Region: region, Store: store(at), Node: node(at),
@@ -154,33 +154,33 @@ func key(d gallery.DiskID, at gallery.RegionName, slot int) gallery.ReplicaKey {
 	return gallery.ReplicaKey{Disk: d, Region: at, Slot: slot}
 }
 
-func (r *rig) claim(k gallery.ReplicaKey, n int) *command.ReplicaGranted {
+func (r *harness) claim(k gallery.ReplicaKey, n int) *command.ReplicaGranted {
 	r.t.Helper()
 	return r.do(&command.ReplicaClaim{Replica: k, Node: node(n), Lease: lease}).Value.(*command.ReplicaGranted)
 }
 
 // replicate claims and completes a replica of the disk made by publish(n, ...).
-func (r *rig) replicate(n int, k gallery.ReplicaKey, by int) {
+func (r *harness) replicate(n int, k gallery.ReplicaKey, by int) {
 	r.t.Helper()
 	g := r.claim(k, by)
 	r.do(&command.ReplicaComplete{Replica: k, Epoch: g.Replica.Claim.Epoch, RepositoryEpoch: g.RepositoryEpoch, Root: root(n), Table: root(n), Stored: 10})
 }
 
-func (r *rig) state(k gallery.ReplicaKey) gallery.ReplicaState {
+func (r *harness) state(k gallery.ReplicaKey) gallery.ReplicaState {
 	if row := r.m.View().Replica(k); row != nil {
 		return row.State
 	}
 	return ""
 }
 
-func (r *rig) wantState(k gallery.ReplicaKey, want gallery.ReplicaState) {
+func (r *harness) wantState(k gallery.ReplicaKey, want gallery.ReplicaState) {
 	r.t.Helper()
 	if got := r.state(k); got != want {
 		r.t.Fatalf("%s is %q, want %q", k, got, want)
 	}
 }
 
-func (r *rig) snapshot() []byte {
+func (r *harness) snapshot() []byte {
 	r.t.Helper()
 	var b bytes.Buffer
 	s := r.m.Snapshot()

@@ -12,34 +12,34 @@ func home(at int) gallery.RepositoryKey {
 	return gallery.RepositoryKey{Store: store(at), Slot: 1, Domain: gallery.DomainOf(tenant)}
 }
 
-// collector claims a repository for a node and returns the epoch.
-func (r *rig) collector(k gallery.RepositoryKey, by int) uint64 {
+// claimRepository claims a repository for a node and returns the epoch.
+func (r *harness) claimRepository(k gallery.RepositoryKey, by int) uint64 {
 	r.t.Helper()
 	return r.do(&command.RepositoryClaim{Repository: k, Node: node(by), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
 }
 
-func (r *rig) repository(k gallery.RepositoryKey) *gallery.Repository {
+func (r *harness) repository(k gallery.RepositoryKey) *gallery.Repository {
 	return r.m.View().Repository(k)
 }
 
-// second adds another node to region b.
-func (r *rig) second(n int) {
+// addNode adds another node to region b.
+func (r *harness) addNode(n int) {
 	r.t.Helper()
 	r.do(&command.JoinTokenPut{Token: gallery.JoinToken{ID: id[gallery.TokenID](9, n), Hash: root(n), Region: "b", Seat: gallery.SeatStandby, Expires: r.now.Add(life), Uses: 1}})
 	r.do(&command.NodeJoin{Node: gallery.Node{ID: node(n), Region: "b", Address: "127.0.0.1:2", Seat: gallery.SeatStandby}, Token: id[gallery.TokenID](9, n), Hash: root(n)})
 }
 
-func TestCollectorIsOne(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
-	r.second(9)
+func TestRepositoryHasOneLeaseHolder(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	r.addNode(9)
 	k := home(2)
-	first := r.collector(k, 2)
+	first := r.claimRepository(k, 2)
 	r.refuse(gallery.ErrClaimed, &command.RepositoryClaim{Repository: k, Node: node(9), Lease: lease})
 	r.refuse(gallery.ErrInvalid, &command.RepositoryClaim{Repository: k, Node: node(1), Lease: lease})
-	again := r.collector(k, 2) // the node has restarted
+	again := r.claimRepository(k, 2) // the node has restarted
 	if again == first {
-		t.Fatal("a restart must supersede")
+		t.Fatal("a restarted node did not get a new epoch")
 	}
 	r.refuse(gallery.ErrStaleClaim, &command.RepositoryCondemn{Repository: k, List: root(1), Claim: first, Marked: r.index})
 	r.refuse(gallery.ErrStaleClaim, &command.RepositoryRelease{Repository: k, Claim: first})
@@ -54,19 +54,19 @@ func TestCollectorIsOne(t *testing.T) {
 	if n := r.do(&command.ExpireClaims{}).Value.(*command.Expired).Count; n != 1 {
 		t.Fatalf("%d claims expired, want 1", n)
 	}
-	r.collector(k, 9)
+	r.claimRepository(k, 9)
 	r.do(&command.NodeRemove{ID: node(9)})
 	if r.repository(k).Claim != nil {
-		t.Fatal("a removed node still collects")
+		t.Fatal("a removed node still holds the lease")
 	}
 }
 
-func TestCondemnFollowsTheMark(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+func TestDeletionListNeedsCurrentMark(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	k := home(1)
-	claim := r.collector(k, 1)
+	claim := r.claimRepository(k, 1)
 	marked := r.index
 	e := r.publish(2, 1)                                                                                                  // completed after the mark: it may rely on anything
 	condemn := &command.RepositoryCondemn{Repository: k, List: root(9), Claim: claim, Marked: r.index - 1, Began: marked} // the entry before the completion
@@ -95,14 +95,14 @@ func TestCondemnFollowsTheMark(t *testing.T) {
 	r.wantState(key(e, "a", 1), gallery.ReplicaCompleted)
 }
 
-func TestSweepWaits(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+func TestSweepWaitsForGraceAndOlderLeases(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(0, d, "a", "a", "b")})
 	k := home(2)
 	older := r.claim(key(d, "b", 1), 2).Replica.Claim
-	claim := r.collector(k, 2)
+	claim := r.claimRepository(k, 2)
 	r.do(&command.RepositoryCondemn{Repository: k, List: root(9), Claim: claim, Marked: r.index})
 	sweep := &command.RepositorySweep{Repository: k, Claim: claim, Epoch: r.index, Grace: time.Hour}
 	r.refuse(gallery.ErrUnavailable, sweep)
@@ -118,11 +118,11 @@ func TestSweepWaits(t *testing.T) {
 	}
 }
 
-func TestCollectionIsOffAfterRecovery(t *testing.T) {
-	r := newRig(t)
-	r.found("a")
+func TestGCIsOffAfterRecovery(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
 	k := home(1)
-	claim := r.collector(k, 1)
+	claim := r.claimRepository(k, 1)
 	r.do(&command.RepositoryCondemn{Repository: k, List: root(9), Claim: claim, Marked: r.index})
 	r.do(&command.ClusterSetGeneration{Generation: 1})
 	sweep := &command.RepositorySweep{Repository: k, Claim: claim, Epoch: r.repository(k).Condemned.Epoch}
@@ -133,8 +133,8 @@ func TestCollectionIsOffAfterRecovery(t *testing.T) {
 
 // TestNoIndexIsTrustedAfterRecovery: who has begun to rely on one looks again, and nothing is condemned, until the store was looked through.
 func TestNoIndexIsTrustedAfterRecovery(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(0, d, "a", "a", "b")})
 	r.do(&command.ClusterSetGeneration{Generation: 1})
@@ -145,20 +145,20 @@ func TestNoIndexIsTrustedAfterRecovery(t *testing.T) {
 	}
 	k := home(1)
 	r.do(&command.ClusterSetCollection{})
-	claim := r.collector(k, 1)
+	claim := r.claimRepository(k, 1)
 	condemn := &command.RepositoryCondemn{Repository: k, Epoch: r.repository(k).Epoch, List: root(9), Claim: claim, Marked: r.index}
 	r.refuse(gallery.ErrNotAllowed, condemn)
 	r.do(&command.RepositoryCompact{Repository: k, Epoch: r.repository(k).Epoch, Claim: claim, Sure: true})
 	if r.repository(k).Unsure {
-		t.Error("it is not trusted after the store was looked through")
+		t.Error("the index is not trusted after reindexing")
 	}
 	condemn.Epoch, condemn.Marked = r.repository(k).Epoch, r.index
 	r.do(condemn)
 }
 
-func TestOperatorAsks(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+func TestOperatorRequestsGC(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	r.publish(1, 1)
 	r.refuse(gallery.ErrNotFound, &command.RepositoryAsk{Region: "z"})
 	r.refuse(gallery.ErrNotFound, &command.RepositoryAsk{Region: "a", Store: store(2)})
@@ -171,16 +171,16 @@ func TestOperatorAsks(t *testing.T) {
 	if out.Count != 1 || !row.Due() || row.Asked.Index != out.Index || !row.Asked.DryRun {
 		t.Fatalf("asked %+v, row %+v", out, row)
 	}
-	claim := r.collector(home(1), 1)
+	claim := r.claimRepository(home(1), 1)
 	r.do(&command.RepositoryRelease{Repository: home(1), Claim: claim, Report: &gallery.Collection{State: gallery.CollectionDryRun, Asked: out.Index}})
 	if row = r.repository(home(1)); row.Due() || row.Claim != nil || row.Last.Ended.IsZero() {
 		t.Fatalf("after the run %+v", row)
 	}
 }
 
-// TestBeforeTheCollector holds that entries from before cluster version 3 mean what they meant.
-func TestBeforeTheCollector(t *testing.T) {
-	r := newRig(t)
+// TestGCEntriesBeforeVersion3 holds that entries from before cluster version 3 mean what they meant.
+func TestGCEntriesBeforeVersion3(t *testing.T) {
+	r := newHarness(t)
 	r.do(&command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1, 1), Tenant: tenant, Subscription: sub, Version: 2}})
 	r.do(&command.NodeJoin{Node: gallery.Node{ID: node(1), Region: "a", Address: "127.0.0.1:1", Seat: gallery.SeatVoter}})
 	r.do(&command.StorePut{Store: gallery.Store{ID: store(1), Region: "a", Name: "main", Zone: "1", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}})
@@ -198,18 +198,18 @@ func TestBeforeTheCollector(t *testing.T) {
 	}
 }
 
-// TestRecoveredByAnOlderRelease: the doubts come with the version that knows them.
-func TestRecoveredByAnOlderRelease(t *testing.T) {
+// TestUpgradeReindexesRecoveredCluster: the doubts come with the version that knows them.
+func TestUpgradeReindexesRecoveredCluster(t *testing.T) {
 	for _, recovered := range []bool{false, true} {
-		r := newRig(t)
-		r.foundAs(8, "a")
+		r := newHarness(t)
+		r.bootstrapAt(8, "a")
 		d := r.publish(1, 1)
 		r.do(&command.VersionPut{Version: version(0, d, "a", "a")})
 		if recovered {
 			r.do(&command.ClusterSetGeneration{Generation: 5})
 		}
 		if r.repository(home(1)).Unsure {
-			t.Error("version 8 knows of doubts")
+			t.Error("cluster version 8 marked a repository for reindexing")
 		}
 		r.do(&command.ClusterSetVersion{Version: 9})
 		if got := r.repository(home(1)).Unsure; got != recovered {

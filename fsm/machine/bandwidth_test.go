@@ -12,8 +12,8 @@ import (
 func pair(from, to gallery.RegionName) gallery.LimitKey { return gallery.LimitKey{From: from, To: to} }
 
 func TestLimits(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	set := func(k gallery.LimitKey, rate gallery.Rate) *command.LimitPut {
 		return &command.LimitPut{Limit: gallery.Limit{Key: k, Rate: rate}}
 	}
@@ -35,13 +35,13 @@ func TestLimits(t *testing.T) {
 	}
 	r.do(&command.RegionRemove{Region: "b", Lost: true})
 	if all := r.m.View().Limits(); len(all) != 0 {
-		t.Errorf("limits of a region that is no more: %v", all)
+		t.Errorf("limits of a removed region remain: %v", all)
 	}
 }
 
 func TestPauseAndResume(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b", "c")
+	r := newHarness(t)
+	r.bootstrap("a", "b", "c")
 	d := r.publish(1, 1)
 	v := version(0, d, "a", "a", "b", "c")
 	v.Publishing.Priority = gallery.PriorityLow
@@ -93,15 +93,15 @@ func TestPauseAndResume(t *testing.T) {
 	r.do(&command.TransferPause{Version: v.Ref, Regions: []gallery.RegionName{"b"}})
 	r.do(&command.ReplicaComplete{Replica: b, Epoch: again.Replica.Claim.Epoch, RepositoryEpoch: again.RepositoryEpoch, Root: root(1), Table: root(1)})
 	if r.m.View().Replica(b).Paused != nil {
-		t.Error("a whole copy is paused")
+		t.Error("a complete replica is paused")
 	}
 	r.replicate(1, c, 3)
 	r.refuse(gallery.ErrConflict, &command.TransferPause{Version: v.Ref})
 }
 
 func TestPriorityFollowsVersions(t *testing.T) {
-	r := newRig(t)
-	r.found("a", "b")
+	r := newHarness(t)
+	r.bootstrap("a", "b")
 	d := r.publish(1, 1)
 	low := version(0, d, "a", "a", "b")
 	low.Publishing.Priority = gallery.PriorityLow
@@ -115,6 +115,6 @@ func TestPriorityFollowsVersions(t *testing.T) {
 	}
 	r.do(&command.VersionDelete{Ref: high.Ref})
 	if p := r.m.View().Replica(key(d, "b", 1)).Priority; p != gallery.PriorityLow {
-		t.Errorf("priority %q after the urgent version went", p)
+		t.Errorf("priority %q after the high-priority version was deleted", p)
 	}
 }

@@ -1,6 +1,6 @@
 package command
 
-func upkeepDefs() []Def {
+func expireDefs() []Def {
 	return []Def{
 		def[ExpireClaims, *ExpireClaims, Expired](KindExpireClaims, "upkeep.expireClaims"),
 		def[ExpireUploads, *ExpireUploads, Expired](KindExpireUploads, "upkeep.expireUploads"),
