@@ -31,7 +31,8 @@ const (
 // Target is the resource that a command acts on. It need not exist.
 type Target struct {
 	Type string // for example Microsoft.Compute/galleries/images
-	// ID is the resource id; compare after gallery.FoldScope. Resources outside subscriptions have /providers/TYPE/NAME.
+	// ID is the resource id. Normalize it with gallery.FoldScope before comparing. Resources outside subscriptions have
+	// the id /providers/TYPE/NAME.
 	ID string
 }
 

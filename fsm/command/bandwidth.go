@@ -16,32 +16,32 @@ func bandwidthDefs() []Def {
 	)
 }
 
-// LimitPut sets a limit or changes it. ErrNotFound where a region or node that it names is not there, ErrLimit above gallery.MaxLimits.
-// Its result is the *gallery.Limit.
+// LimitPut sets a bandwidth limit. It fails with ErrNotFound if it names an unknown region or node, and with ErrLimit
+// above gallery.MaxLimits. Its result is the *gallery.Limit.
 type LimitPut struct {
 	Limit gallery.Limit `cbor:"1,keyasint"`
 }
 
-// LimitRemove lifts a limit. ErrNotFound where there is none.
+// LimitRemove removes a bandwidth limit. It fails with ErrNotFound if there is none.
 type LimitRemove struct {
 	Key gallery.LimitKey `cbor:"1,keyasint"`
 }
 
-// TransferPause lets the copies of a version that are not whole rest: their claims are given back and no new ones are granted, what is there is
-// kept. One that is paused already stays as it is. ErrInvalid for a region that is no target, ErrConflict where every copy is whole.
-// Its result is *Steered.
+// TransferPause pauses the incomplete replicas of a version. Workers release their leases, no new lease is granted, and
+// transferred data is kept. Replicas that are already paused are unchanged. It fails with ErrInvalid for a region that
+// is not a target, and with ErrConflict if all replicas are complete. Its result is *Steered.
 type TransferPause struct {
 	Version gallery.VersionRef   `cbor:"1,keyasint"`
-	Regions []gallery.RegionName `cbor:"2,keyasint,omitempty"` // none: all of the version's targets
+	Regions []gallery.RegionName `cbor:"2,keyasint,omitempty"` // empty for all of the version's targets
 }
 
-// TransferResume ends what TransferPause began; the copies are due at once. Its result is *Steered.
+// TransferResume resumes paused replicas and makes them due at once. Its result is *Steered.
 type TransferResume struct {
 	Version gallery.VersionRef   `cbor:"1,keyasint"`
 	Regions []gallery.RegionName `cbor:"2,keyasint,omitempty"`
 }
 
-// Steered says how many replicas a command changed.
+// Steered holds the number of replicas that were paused or resumed.
 type Steered struct {
 	Replicas int `cbor:"1,keyasint,omitempty"`
 }

@@ -23,7 +23,8 @@ func channelDefs() []Def {
 	)
 }
 
-// ChannelSet creates or moves a channel. ErrRevoked for a revoked version, ErrQuota above gallery.MaxChannels.
+// ChannelSet creates or moves a channel. It fails with ErrRevoked for a revoked version, and with ErrQuota above
+// gallery.MaxChannels.
 type ChannelSet struct {
 	Image   gallery.ImageRef     `cbor:"1,keyasint"`
 	Name    gallery.ChannelName  `cbor:"2,keyasint"`
@@ -35,8 +36,8 @@ type ChannelSet struct {
 	If     Precondition `cbor:"7,keyasint,omitzero"`
 }
 
-// ChannelRollback moves each of the regions back by one version. Without regions it takes the version that was set last
-// off the channel. ErrConflict if that would leave a region without a version.
+// ChannelRollback moves each of the regions back by one version. Without regions, it removes the most recently set
+// version from the channel. It fails with ErrConflict if that would leave a region without a version.
 type ChannelRollback struct {
 	Image   gallery.ImageRef     `cbor:"1,keyasint"`
 	Name    gallery.ChannelName  `cbor:"2,keyasint"`

@@ -17,7 +17,7 @@ func positive(field string, n uint64) error {
 	return nil
 }
 
-// checkID refuses what is no UUID in canonical text.
+// checkID rejects an id that is not a UUID in canonical form.
 func checkID[T ~string](field string, id T) error {
 	if !gallery.ValidID(string(id)) {
 		return invalid(field, "must be a lowercase UUID, such as 3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f")
@@ -32,7 +32,7 @@ func checkRegion(field string, r gallery.RegionName) error {
 	return nil
 }
 
-// first returns the first error that is one.
+// first returns the first non-nil error.
 func first(errs ...error) error {
 	for _, err := range errs {
 		if err != nil {

@@ -13,23 +13,24 @@ func clusterDefs() []Def {
 	}, from(3, def[ClusterSetCollection, *ClusterSetCollection, noValue](KindClusterSetCollection, "cluster.setCollection"))...)
 }
 
-// ClusterInit founds the cluster, once (ErrConflict after). Its result is the *gallery.Cluster.
+// ClusterInit bootstraps the cluster. It fails with ErrConflict if that has already happened. Its result is the
+// *gallery.Cluster.
 type ClusterInit struct {
-	Cluster gallery.Cluster `cbor:"1,keyasint"` // Created is set by the machine; Version 0 means 1
+	Cluster gallery.Cluster `cbor:"1,keyasint"` // apply sets Created; Version 0 means 1
 }
 
-// ClusterSetVersion raises what every member understands; it never goes down.
+// ClusterSetVersion raises the cluster version, once every member supports the new one. It cannot lower it.
 type ClusterSetVersion struct {
 	Version uint32 `cbor:"1,keyasint"`
 }
 
-// ClusterSetGeneration follows a recovery (C8); it only grows. From cluster version 3 on it turns collection off, and from 9 on no repository's index is relied on before its region has looked
-// at the store.
+// ClusterSetGeneration raises the cluster's generation after a recovery (C8). From cluster version 3 on, it turns
+// garbage collection off. From version 9 on, it also marks every repository for reindexing.
 type ClusterSetGeneration struct {
 	Generation uint64 `cbor:"1,keyasint"`
 }
 
-// ClusterSetCollection turns the collection of garbage on or off, in all regions.
+// ClusterSetCollection turns garbage collection on or off in all regions.
 type ClusterSetCollection struct {
 	Off bool `cbor:"1,keyasint,omitempty"`
 }

@@ -2,7 +2,7 @@ package command
 
 import "github.com/fxamacker/cbor/v2"
 
-// Bounds of what a decoder takes. A command is at most MaxSize bytes, so no length in it can be larger.
+// The limits of the decoder. No length inside a command can exceed MaxSize.
 const (
 	// MaxSize bounds an encoded command, in bytes (M8).
 	MaxSize = 32 << 10
@@ -19,8 +19,8 @@ var encMode = must(func() (cbor.EncMode, error) {
 	return o.EncMode()
 }())
 
-// decMode refuses what encMode never writes: repeated keys, fields that nobody knows (M4), indefinite
-// lengths, tags, invalid UTF-8.
+// decMode rejects what encMode never writes: duplicate keys, unknown fields (M4), indefinite lengths, tags and invalid
+// UTF-8.
 var decMode = must(cbor.DecOptions{
 	DupMapKey:         cbor.DupMapKeyEnforcedAPF,
 	ExtraReturnErrors: cbor.ExtraDecErrorUnknownField,
@@ -31,10 +31,10 @@ var decMode = must(cbor.DecOptions{
 	MaxNestedLevels:   maxNesting,
 }.DecMode())
 
-// Marshal writes a value of the state or the log in the one deterministic encoding.
+// Marshal encodes a row or a command as deterministic CBOR.
 func Marshal(v any) ([]byte, error) { return encMode.Marshal(v) }
 
-// Unmarshal reads what Marshal writes, and nothing else.
+// Unmarshal decodes the output of Marshal. It rejects unknown fields and duplicate keys.
 func Unmarshal(b []byte, v any) error { return decMode.Unmarshal(b, v) }
 
 func must[T any](v T, err error) T {

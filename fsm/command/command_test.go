@@ -108,7 +108,7 @@ func TestDecodeRefuses(t *testing.T) {
 	}
 }
 
-// TestResults walks every kind's result type through the wire.
+// TestResults encodes and decodes the result type of every kind.
 func TestResults(t *testing.T) {
 	for _, d := range Defs() {
 		r := Result{Kind: d.Kind, Index: 7}
@@ -148,8 +148,7 @@ func TestFatalError(t *testing.T) {
 	}
 }
 
-// TestNewFieldsNeedTheirClusterVersion holds that fields and headers of a later cluster version are not proposed before it, nor written under the first version
-// of their kind.
+// A command that uses a newer field or header needs that cluster version, and is not encoded as version 1 of its kind.
 func TestNewFieldsNeedTheirClusterVersion(t *testing.T) {
 	plain := &VersionDelete{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: someID, Gallery: "g"}, Image: "i"}}}
 	app := *plain

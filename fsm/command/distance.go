@@ -9,13 +9,13 @@ func distanceDefs() []Def {
 	)
 }
 
-// DistancePut says how far two regions are from each other, or changes it. ErrNotFound where one of them is not there, ErrLimit above
-// gallery.MaxDistances. Its result is the *gallery.Distance.
+// DistancePut sets the link cost between two regions. It fails with ErrNotFound if a region does not exist, and with
+// ErrLimit above gallery.MaxDistances. Its result is the *gallery.Distance.
 type DistancePut struct {
 	Distance gallery.Distance `cbor:"1,keyasint"`
 }
 
-// DistanceRemove takes back what was said of a pair. ErrNotFound where nothing was.
+// DistanceRemove removes the link cost between two regions. It fails with ErrNotFound if none is set.
 type DistanceRemove struct {
 	Pair gallery.RegionPair `cbor:"1,keyasint"`
 }

@@ -1,2 +1,2 @@
-// Package command defines what can be written to the log: the kinds, their bodies, their results and their bytes.
+// Package command defines the commands of the Raft log: their kinds, bodies, results and encoding.
 package command

@@ -30,7 +30,7 @@ type DownloadReport struct {
 // DownloadEntry is the use of one version since the node's previous report.
 type DownloadEntry struct {
 	Version   gallery.VersionRef `cbor:"1,keyasint"`
-	Published time.Time          `cbor:"2,keyasint"` // tells the version from a later one with its number
+	Published time.Time          `cbor:"2,keyasint"` // distinguishes the version from a later one with the same number
 	Count     uint32             `cbor:"3,keyasint,omitempty"`
 	Last      time.Time          `cbor:"4,keyasint"`
 }

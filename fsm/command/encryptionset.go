@@ -49,7 +49,8 @@ func (c *EncryptionSetDelete) Check() error { return c.Ref.Validate() }
 func (c *EncryptionSetDelete) Action(Resolver) Action { return encryptionSetTarget(c.Ref).delete() }
 
 // DataKeyReport is a node's report on its region's copy of a data key. It sets or clears the error, and replaces the
-// copy if Wrapped is set. It fails with ErrConflict if another node or a rotation came first.
+// copy if Wrapped is set. It fails with ErrConflict if another node or a key rotation has changed the copy since the
+// node read it.
 type DataKeyReport struct {
 	Domain      gallery.Domain     `cbor:"1,keyasint"`
 	Region      gallery.RegionName `cbor:"2,keyasint"`

@@ -10,26 +10,26 @@ import (
 	"loggia/gallery"
 )
 
-// Kind is a kind of command. Kinds only grow; a retired one stays listed.
+// Kind identifies a type of command. Kinds are never removed, even when they are no longer used.
 type Kind uint16
 
 // Command is the body of one kind.
 type Command interface {
-	// Kind returns the kind whose body this is.
+	// Kind returns the command's kind.
 	Kind() Kind
-	// Check refuses a body whose shape breaks a rule that needs no state. The proposer calls it
-	// for a good message, the machine for the truth. Its errors are *gallery.Error.
+	// Check validates the body without reading the state, and returns a *gallery.Error. The proposer calls it to fail
+	// early, and apply calls it again to enforce it.
 	Check() error
 }
 
-// Header is what every command carries beside its body.
+// Header holds the fields that every command has in addition to its body.
 type Header struct {
-	// RequestID makes a repeat within 24 h of state time return the first result (M2). Empty for the reports
-	// of nodes, which are fenced by their claim's epoch instead.
+	// RequestID is the idempotency key: a repeat within 24 h of state time returns the first result (M2). It is empty
+	// for node reports, which are fenced by their lease's epoch instead.
 	RequestID string
-	Principal string    // who asked, for people and for the audit
+	Principal string    // the caller, as shown to users and in the activity log
 	Time      time.Time // the proposer's clock; the state's time is the largest seen
-	// Operation asks for a row that tells people how the write stands; nil: none.
+	// Operation requests an asynchronous operation that tracks the write. It may be nil.
 	Operation *gallery.OperationStart
 	// Origin describes the request for the activity log; nil for the cluster's own commands.
 	Origin *gallery.Origin
@@ -41,7 +41,7 @@ const (
 	MaxPrincipal = 256
 )
 
-// Envelope is one decoded entry of the log.
+// Envelope is one decoded Raft entry.
 type Envelope struct {
 	Header
 	Kind    Kind
@@ -60,10 +60,10 @@ type envelope struct {
 	Origin    *gallery.Origin         `cbor:"8,keyasint,omitempty"`
 }
 
-// FatalError says that an entry of the log can't be applied by this binary: going on would let the
-// state part from that of other nodes, so the process must stop (M4).
+// FatalError means that this binary cannot apply a Raft entry. The process must stop, because its state would otherwise
+// diverge from that of the other nodes (M4).
 type FatalError struct {
-	Index uint64 // of the entry; 0 where it is not known
+	Index uint64 // of the entry, or 0 if unknown
 	Err   error
 }
 
@@ -74,7 +74,7 @@ func (e *FatalError) Error() string {
 // Unwrap returns the cause.
 func (e *FatalError) Unwrap() error { return e.Err }
 
-// Fatal is true: the process must stop.
+// Fatal always returns true: the process must stop.
 func (e *FatalError) Fatal() bool { return true }
 
 // ErrUnknownKind is returned for a kind, or a version of a kind, that this binary does not know.
@@ -82,8 +82,8 @@ var ErrUnknownKind = errors.New("unknown command kind")
 
 var errHeader = errors.New("invalid command header")
 
-// Encode writes one entry of the log. It refuses, with an *gallery.Error, a body that fails its Check, and
-// whatever Decode would refuse: nothing undecodable is ever proposed.
+// Encode encodes a command as a Raft entry. It returns a *gallery.Error if the body fails its Check or Decode would
+// reject the result, so an undecodable entry is never proposed.
 func Encode(h Header, body Command) ([]byte, error) {
 	d, ok := defs[body.Kind()]
 	if !ok {
@@ -115,8 +115,8 @@ func Encode(h Header, body Command) ([]byte, error) {
 	return out, nil
 }
 
-// Decode reads one entry of the log. Any error means that the entry can't be applied here.
-// It does not Check the body: that is for the machine to answer.
+// Decode decodes one Raft entry. Any error means that this binary cannot apply the entry. It does not call Check,
+// because an invalid body is an ordinary command failure that apply reports.
 func Decode(data []byte) (Envelope, error) {
 	if len(data) > MaxSize {
 		return Envelope{}, fmt.Errorf("%w: %d bytes, at most %d", errHeader, len(data), MaxSize)
@@ -142,7 +142,8 @@ func Decode(data []byte) (Envelope, error) {
 	return Envelope{Header{e.RequestID, e.Principal, e.Time.UTC(), e.Operation, e.Origin}, e.Kind, e.Version, body}, nil
 }
 
-// maxTime leaves room for deadlines after it: RFC 3339 ends with the year 9999.
+// maxTime is the latest time that an entry may have. It leaves room for deadlines before the year 9999, where RFC 3339
+// ends.
 var maxTime = time.Date(9000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func (e *envelope) check() error {

@@ -8,24 +8,24 @@ func expireDefs() []Def {
 	}
 }
 
-// ExpireClaims ends the claims on replicas, and those of collectors, whose deadline has passed in state time. Only the leader proposes
-// it, after it has led for one full lease. Its result is *Expired.
+// ExpireClaims ends the leases on replicas and repositories whose deadline has passed in state time. Only the leader
+// proposes it, after it has been leader for one full lease period. Its result is *Expired.
 type ExpireClaims struct{}
 
-// ExpireUploads abandons open uploads whose end has passed, drops ended ones, and drops disks of completed uploads that no
-// version refers to by then. Its result is *Expired.
+// ExpireUploads deletes expired uploads. It abandons those that are still open, and deletes the disks of completed ones
+// that nothing uses. Its result is *Expired.
 type ExpireUploads struct{}
 
-// PruneRequests forgets the results of requests older than 24 h of state time. Its result is *Expired.
+// PruneRequests deletes the stored results of requests that are older than 24 h in state time. Its result is *Expired.
 type PruneRequests struct{}
 
-// Expired counts what went. More says that the bound of one command (MaxExpired) was reached.
+// Expired counts the rows that a command expired. More is set if it stopped at MaxExpired.
 type Expired struct {
 	Count int  `cbor:"1,keyasint,omitempty"`
 	More  bool `cbor:"2,keyasint,omitempty"`
 }
 
-// MaxExpired bounds the rows that one upkeep command touches, so that apply stays short.
+// MaxExpired limits the rows that one expiry command changes, so that apply stays short.
 const MaxExpired = 1000
 
 func (*ExpireClaims) Kind() Kind  { return KindExpireClaims }

@@ -31,8 +31,8 @@ type ExpiryHold struct {
 	Detail string             `cbor:"2,keyasint,omitempty"`
 }
 
-// ExpiryResume releases the hold, if there is one, and sets the state's time. It is the only command that can move
-// that time back. Deadlines that were set by the wrong clock move back with it.
+// ExpiryResume releases the hold, if there is one, and sets the state's time. It is the only command that can move that
+// time back. Deadlines that were set while the clock was wrong move back with it.
 type ExpiryResume struct {
 	Time time.Time `cbor:"1,keyasint"` // the leader's system time, which an operator has confirmed
 }

@@ -38,8 +38,8 @@ type FeedDelete struct {
 	Name    string             `cbor:"2,keyasint"`
 }
 
-// FeedDigests reports the digests of a version, or a failure to compute them. The first complete report stays.
-// It fails with ErrNotFound if the version was deleted or replaced.
+// FeedDigests reports the digests of a version, or a failure to compute them. Reports after the first complete one are
+// ignored. It fails with ErrNotFound if the version was deleted or replaced.
 type FeedDigests struct {
 	Digests gallery.FeedDigests `cbor:"1,keyasint"` // apply sets Failures and Updated
 }

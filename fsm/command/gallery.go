@@ -9,14 +9,15 @@ func galleryDefs() []Def {
 	}
 }
 
-// GalleryPut creates or replaces a gallery; the caller has merged what its client did not send. ETag and times are
-// the machine's. Its result is the *gallery.Gallery.
+// GalleryPut creates or replaces a gallery. The proposer must fill in the fields that the client omitted. Apply sets
+// the ETag and the times. Its result is the *gallery.Gallery.
 type GalleryPut struct {
 	Gallery gallery.Gallery `cbor:"1,keyasint"`
 	If      Precondition    `cbor:"2,keyasint,omitzero"`
 }
 
-// GalleryDelete removes a gallery that holds nothing (else ErrInUse). Deleting what is not there gives ErrNotFound.
+// GalleryDelete removes a gallery. It fails with ErrInUse if the gallery is not empty, and with ErrNotFound if it does
+// not exist.
 type GalleryDelete struct {
 	Ref gallery.GalleryRef `cbor:"1,keyasint"`
 	If  Precondition       `cbor:"2,keyasint,omitzero"`

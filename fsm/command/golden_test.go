@@ -18,8 +18,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// fill sets every field under v to a value that is not zero and depends only on the order of the fields, so that a golden file shows
-// each key in use. Fields that came after the cluster version `upto` stay empty and are not counted.
+// fill sets every field in v to a nonzero value that depends only on the order of the fields, so that a golden file
+// contains each key. It skips the fields that were added after cluster version upto.
 func fill(v reflect.Value, n *int, upto uint32) {
 	*n++
 	switch v.Interface().(type) {
@@ -60,7 +60,7 @@ func fill(v reflect.Value, n *int, upto uint32) {
 	}
 }
 
-// filled returns a body of a version of a kind with every field in use.
+// filled returns a body for one version of a kind, with every field set.
 func filled(d Def, version uint16) Command {
 	c := d.body()
 	n := 0
@@ -76,8 +76,8 @@ func goldenPath(d Def, version uint16) string {
 	return filepath.Join("testdata", fmt.Sprintf("%03d.%s.v%d.hex", d.Kind, d.Name, version))
 }
 
-// TestGolden holds the bytes of every version of every kind ever released. A file is written once, with LOGGIA_GOLDEN=new, and
-// never changed: other bytes need another version of the kind.
+// TestGolden checks the encoding of every version of every kind. A golden file is written once, with LOGGIA_GOLDEN=new,
+// and never changed. A different encoding needs a new version of the kind.
 func TestGolden(t *testing.T) {
 	for _, d := range Defs() {
 		for version := uint16(1); version <= d.Version; version++ {
@@ -109,7 +109,7 @@ func golden(t *testing.T, d Def, version uint16) {
 	}
 }
 
-// TestGoldenOperation holds the bytes of a header that asks for an operation.
+// TestGoldenOperation checks the encoding of a header that requests an operation.
 func TestGoldenOperation(t *testing.T) {
 	var start gallery.OperationStart
 	n := 0
@@ -154,7 +154,7 @@ func readGolden(t *testing.T, path string, create []byte) []byte {
 	return want
 }
 
-// TestGoldenComplete holds that kinds only grow: each file still has its kind, and it still decodes.
+// TestGoldenComplete checks that no kind was removed: every golden file must still decode.
 func TestGoldenComplete(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.hex")
 	if err != nil {

@@ -9,13 +9,14 @@ func imageDefs() []Def {
 	}
 }
 
-// ImagePut creates or replaces an image definition; the caller has merged what its client did not send. Its result is the *gallery.Image.
+// ImagePut creates or replaces an image definition. The proposer must fill in the fields that the client omitted. Its
+// result is the *gallery.Image.
 type ImagePut struct {
 	Image gallery.Image `cbor:"1,keyasint"`
 	If    Precondition  `cbor:"2,keyasint,omitzero"`
 }
 
-// ImageDelete removes an image definition that has no versions (else ErrInUse).
+// ImageDelete removes an image definition. It fails with ErrInUse if the definition has versions.
 type ImageDelete struct {
 	Ref gallery.ImageRef `cbor:"1,keyasint"`
 	If  Precondition     `cbor:"2,keyasint,omitzero"`

@@ -11,26 +11,27 @@ func issuerDefs() []Def {
 	)
 }
 
-// IssuerPut adds or changes an outside issuer. A name, or a URL with its client id, that another one has gives ErrConflict. Its
-// result is the *gallery.Issuer.
+// IssuerPut adds or changes an external OIDC provider. It fails with ErrConflict if another provider has the same name,
+// or the same URL and client id. Its result is the *gallery.Issuer.
 type IssuerPut struct {
 	Issuer gallery.Issuer `cbor:"1,keyasint"`
 	If     Precondition   `cbor:"2,keyasint,omitzero"`
 }
 
-// IssuerDelete removes an outside issuer. Principals for whom it vouched stay, and cannot log in through it.
+// IssuerDelete removes an external OIDC provider. Its principals stay, but can no longer log in through it.
 type IssuerDelete struct {
 	ID gallery.IssuerID `cbor:"1,keyasint"`
 	If Precondition     `cbor:"2,keyasint,omitzero"`
 }
 
-// SigningKeyPut adds a signing key, or says when one retires; its keys and the beginning never change (ErrImmutable), and
-// a retirement is only brought forward. Its result is the *gallery.SigningKey.
+// SigningKeyPut adds a signing key, or sets when one retires. The key material and NotBefore cannot change
+// (ErrImmutable), and a retirement can only be moved earlier. Its result is the *gallery.SigningKey.
 type SigningKeyPut struct {
-	Key gallery.SigningKey `cbor:"1,keyasint"` // Created is set by the machine
+	Key gallery.SigningKey `cbor:"1,keyasint"` // apply sets Created
 }
 
-// SigningKeyDelete removes a signing key that has retired (else ErrInUse), or any where Force is set, as after a theft.
+// SigningKeyDelete removes a signing key. It fails with ErrInUse if the key has not retired, unless Force is set, for
+// example because the key was stolen.
 type SigningKeyDelete struct {
 	ID    string `cbor:"1,keyasint"`
 	Force bool   `cbor:"2,keyasint,omitempty"`

@@ -1,6 +1,6 @@
 package command
 
-// The kinds. A number is never used again; families begin at round numbers.
+// The command kinds. A number is never reused. Each family of commands begins at a round number.
 const (
 	KindClusterInit          Kind = 10
 	KindClusterSetVersion    Kind = 11

@@ -22,8 +22,8 @@ func mirrorDefs() []Def {
 	)
 }
 
-// MirrorPut creates a mirror, or replaces its settings and creator and keeps its status. The list is then read at once.
-// It fails with ErrQuota above gallery.MaxMirrors. Its result is the *gallery.Mirror.
+// MirrorPut creates a mirror, or replaces its settings and creator and keeps its status. Either makes a check of the
+// source due at once. It fails with ErrQuota above gallery.MaxMirrors. Its result is the *gallery.Mirror.
 type MirrorPut struct {
 	Mirror gallery.Mirror `cbor:"1,keyasint"`
 }
@@ -38,9 +38,9 @@ type MirrorSync struct {
 	Image gallery.ImageRef `cbor:"1,keyasint"`
 }
 
-// MirrorReport records the checksum that the list names, or why a check or an import failed. A new checksum reserves a
-// version number. A failure removes the version of an unfinished import. It fails with ErrPrecondition if the mirror
-// has changed since ETag.
+// MirrorReport records the checksum that the source publishes, or why a check or an import failed. A new checksum
+// reserves a version number. A failure removes the version of an unfinished import. It fails with ErrPrecondition if
+// the mirror has changed since ETag.
 type MirrorReport struct {
 	Image    gallery.ImageRef `cbor:"1,keyasint"`
 	ETag     uint64           `cbor:"2,keyasint"`

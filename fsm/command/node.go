@@ -13,22 +13,22 @@ func nodeDefs() []Def {
 	}, from(10, def[NodeReport, *NodeReport, noValue](KindNodeReport, "node.report"))...)
 }
 
-// NodeJoin adds a node, and its region where that is new, and uses up one use of a join token whose region, seat and (if it names
-// one) zone must be the node's. The first node of a cluster needs no token. An id is never used twice (C2).
-// Its result is the *gallery.Node.
+// NodeJoin adds a node, and its region if that is new. It consumes one use of a join token, whose region, Raft role and
+// optional zone must match the node's. The first node of a cluster needs no token. A node id is never reused (C2). Its
+// result is the *gallery.Node.
 type NodeJoin struct {
 	Node  gallery.Node    `cbor:"1,keyasint"`
 	Token gallery.TokenID `cbor:"2,keyasint,omitempty"`
 	Hash  digest.Digest   `cbor:"3,keyasint,omitzero"` // SHA-256 of the token's secret
 }
 
-// NodeUpdate changes a node's addresses, seat or binary version. Region, zone and the time of
-// joining stay. Its result is the *gallery.Node.
+// NodeUpdate changes a node's addresses, Raft role or binary version. Its region, zone and join time cannot change. Its
+// result is the *gallery.Node.
 type NodeUpdate struct {
 	Node gallery.Node `cbor:"1,keyasint"`
 }
 
-// NodeRemove removes a node and ends its claims on replicas; its uploads may be reopened elsewhere.
+// NodeRemove removes a node and ends its leases on replicas. Other nodes may reopen its uploads.
 type NodeRemove struct {
 	ID gallery.NodeID `cbor:"1,keyasint"`
 }

@@ -2,8 +2,8 @@ package command
 
 import "loggia/gallery"
 
-// NodeReport updates what a node knows best about itself. Unlike NodeUpdate it leaves the seat alone,
-// so it cannot undo a concurrent promotion. Errors: ErrNotFound, ErrInvalid.
+// NodeReport updates a node's addresses and versions. Unlike NodeUpdate, it does not change the Raft role, so it cannot
+// undo a concurrent promotion. Errors: ErrNotFound, ErrInvalid.
 type NodeReport struct {
 	ID                gallery.NodeID `cbor:"1,keyasint"`
 	Address           string         `cbor:"2,keyasint"`

@@ -6,7 +6,7 @@ func operationDefs() []Def {
 	)
 }
 
-// ExpireOperations ends open operations whose deadline has passed, naming the regions that are not done, and forgets those that ended
+// ExpireOperations fails the open operations whose deadline has passed, and deletes those that ended more than
 // gallery.OperationHistory ago. Only the leader proposes it. Its result is *Expired.
 type ExpireOperations struct{}
 

@@ -1,6 +1,6 @@
 package command
 
-// Precondition is checked in apply, before anything changes. The zero value asks for nothing.
+// Precondition is checked in apply, before anything changes. The zero value always passes.
 type Precondition struct {
 	ETag   uint64 `cbor:"1,keyasint,omitempty"` // If-Match: the resource exists with this etag
 	Exists bool   `cbor:"2,keyasint,omitempty"` // If-Match: *

@@ -14,9 +14,9 @@ func principalDefs() []Def {
 	)
 }
 
-// PrincipalPut creates or replaces a principal. A client id, an external identity or a user name that another one has gives
-// ErrConflict; kind, tenant and client id never change. On an update the secrets are kept: two people who add one
-// each must not lose one. Its result is the *gallery.Principal.
+// PrincipalPut creates or replaces a principal. It fails with ErrConflict if another principal has the same client id,
+// external identity or user name. The kind, tenant and client id cannot change. An update keeps the stored secrets, so
+// that it cannot lose one that was added concurrently. Its result is the *gallery.Principal.
 type PrincipalPut struct {
 	Principal gallery.Principal `cbor:"1,keyasint"`
 	If        Precondition      `cbor:"2,keyasint,omitzero"`
@@ -28,10 +28,11 @@ type PrincipalDelete struct {
 	If Precondition        `cbor:"2,keyasint,omitzero"`
 }
 
-// PrincipalAddSecret adds a secret to a service principal; expired ones go where there is no room. Its result is the *gallery.Principal.
+// PrincipalAddSecret adds a secret to a service principal. At the limit, it first removes the expired secrets. Its
+// result is the *gallery.Principal.
 type PrincipalAddSecret struct {
 	ID     gallery.PrincipalID `cbor:"1,keyasint"`
-	Secret gallery.Secret      `cbor:"2,keyasint"` // Created is set by the machine
+	Secret gallery.Secret      `cbor:"2,keyasint"` // apply sets Created
 }
 
 // PrincipalRemoveSecret removes a secret. Its result is the *gallery.Principal.
@@ -40,21 +41,22 @@ type PrincipalRemoveSecret struct {
 	Secret string              `cbor:"2,keyasint"` // its id
 }
 
-// PrincipalSetDisabled takes a principal's rights and tokens away, or gives them back. Its result is the *gallery.Principal.
+// PrincipalSetDisabled disables or enables a principal. A disabled principal has no rights, and its tokens do not work.
+// Its result is the *gallery.Principal.
 type PrincipalSetDisabled struct {
 	ID       gallery.PrincipalID `cbor:"1,keyasint"`
 	Disabled bool                `cbor:"2,keyasint,omitempty"`
 }
 
-// PrincipalSetMember makes a principal a member of a group of its tenant, or no longer one. Its result is the *gallery.Principal.
+// PrincipalSetMember adds a principal to a group of its tenant, or removes it. Its result is the *gallery.Principal.
 type PrincipalSetMember struct {
 	ID     gallery.PrincipalID `cbor:"1,keyasint"`
 	Group  gallery.PrincipalID `cbor:"2,keyasint"`
 	Member bool                `cbor:"3,keyasint,omitempty"`
 }
 
-// ACLBootstrap makes the first owner, once in the life of a cluster (ErrConflict after): a service principal of the default tenant
-// that is Owner of everything. Its result is the *gallery.Principal.
+// ACLBootstrap creates the first owner: a service principal of the default tenant with the role Owner at the root
+// scope. It succeeds once per cluster, and then fails with ErrConflict. Its result is the *gallery.Principal.
 type ACLBootstrap struct {
 	Principal  gallery.Principal    `cbor:"1,keyasint"`
 	Assignment gallery.AssignmentID `cbor:"2,keyasint"`

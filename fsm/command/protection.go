@@ -56,7 +56,7 @@ func (*ExpireDeletedVersions) Check() error { return nil }
 func (*LockPut) IgnoresLocks()    {}
 func (*LockDelete) IgnoresLocks() {}
 
-// Download URLs only grant or revoke a read.
+// Locks do not block download URLs, which only grant or revoke read access.
 
 func (*DownloadURLCreate) IgnoresLocks() {}
 func (*DownloadURLRevoke) IgnoresLocks() {}

@@ -12,27 +12,27 @@ func regionDefs() []Def {
 // KindRegionDrain is the kind of RegionDrain.
 const KindRegionDrain Kind = 501
 
-// RegionPut adds a region or changes how it is displayed. Its result is the *gallery.Region.
+// RegionPut adds a region or changes its display name. Its result is the *gallery.Region.
 type RegionPut struct {
 	Region gallery.Region `cbor:"1,keyasint"`
 }
 
-// RegionRemove removes a region with its stores. It is refused (ErrInUse) while a version wants it,
-// it has nodes or open uploads, or it holds the last whole copy of a live version (D11).
-// From cluster version 11 on, a version whose home it is does not prevent that if another of its regions has it.
-// Lost overrides all of that for a region that will not come back. Its result is *RegionRemoved.
+// RegionRemove removes a region with its stores. It fails with ErrInUse while a version targets the region, or the
+// region has nodes, open uploads or the last complete replica of a disk (D11). From cluster version 11 on, a version's
+// home region can be removed if the version is complete in another region. Lost skips all these checks, for a region
+// that will not come back. Its result is *RegionRemoved.
 type RegionRemove struct {
 	Region gallery.RegionName `cbor:"1,keyasint"`
 	Lost   bool               `cbor:"2,keyasint,omitempty"`
 }
 
-// RegionRemoved lists what went with a region: at most MaxListed of each.
+// RegionRemoved describes the effects of removing a region or store. Each list has at most MaxListed items.
 type RegionRemoved struct {
-	NoSource []gallery.VersionRef `cbor:"1,keyasint,omitempty"` // versions without a whole copy anywhere
+	NoSource []gallery.VersionRef `cbor:"1,keyasint,omitempty"` // versions that have no complete replica left
 	Changed  []gallery.VersionRef `cbor:"2,keyasint,omitempty"` // versions that no longer name the region
 	Nodes    []gallery.NodeID     `cbor:"3,keyasint,omitempty"` // removed with it
 	Replicas int                  `cbor:"4,keyasint,omitempty"` // rows removed
-	More     bool                 `cbor:"5,keyasint,omitempty"` // a list was cut
+	More     bool                 `cbor:"5,keyasint,omitempty"` // a list was truncated
 }
 
 // MaxListed bounds each list in a result.
@@ -47,9 +47,9 @@ func (c *RegionPut) Check() error { return c.Region.Validate() }
 // Check implements Command.
 func (c *RegionRemove) Check() error { return checkRegion("region", c.Region) }
 
-// RegionDrain takes the next step of moving everything out of a region, for at most MaxListed resources. A version that has
-// no other region gains To, one that is complete in another region loses Region, and a snapshot moves to To.
-// It is repeated until the region is unused. Its result is *RegionDrained.
+// RegionDrain takes the next step of moving everything out of a region, for at most MaxListed resources. A version that
+// has no other region gets To as a target. A version that is complete in another region drops Region. A snapshot moves
+// to To. The caller repeats the command until the region is unused. Its result is *RegionDrained.
 type RegionDrain struct {
 	Region gallery.RegionName `cbor:"1,keyasint"`
 	To     gallery.RegionName `cbor:"2,keyasint"`

@@ -12,14 +12,14 @@ type Def struct {
 	Kind    Kind
 	Name    string // family.verb
 	Version uint16 // newest version of the body that this binary writes and reads
-	Since   uint32 // cluster version from which it may be proposed (M4); fields that came later say so themselves
+	Since   uint32 // cluster version from which it may be proposed (M4); later fields have their own since tags
 
-	fieldVersions []uint32 // cluster versions at which the body grew
+	fieldVersions []uint32 // cluster versions that added fields to the body
 	body          func() Command
 	result        func() any // nil: no value
 }
 
-// defs is filled by constant expressions only and never changes.
+// defs holds every kind. It never changes after initialization.
 var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(), usageDefs(),
 	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), expireDefs(), downloadURLDefs(), encryptionSetDefs(),
 	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
@@ -62,24 +62,25 @@ func (k Kind) String() string {
 	return "unknown"
 }
 
-// Allowed says whether every member of a cluster of this version understands kind k. No proposer sends
-// one that is not allowed; Needs counts in the fields of one command, too.
+// Allowed reports whether every member of a cluster of this version understands kind k. A kind that is not allowed must
+// not be proposed. Needs also considers the fields that a command uses.
 func Allowed(k Kind, clusterVersion uint32) bool {
 	d, ok := defs[k]
 	return ok && d.Since <= clusterVersion
 }
 
-// CurrentVersion is the cluster version that this binary understands in full. A new cluster begins with it.
+// CurrentVersion is the cluster version that this binary fully supports. A new cluster starts at it.
+// Each version added the following; package internal/feature names the gates.
 //
 //	1  the kinds 10 to 122
 //	2  tenancy, groups, identity, roles, operations, snapshots, applications and imports
-//	3  limits, pauses and priorities of transfers; the collector's claim
-//	4  distances between regions; checks that regions make of themselves
-//	5  repairs that leave the last whole copy
-//	6  how old a state a gallery may be read from; collections that purge; progress of copies that rest
-//	7  who writes to a repository looks again when something there is found damaged
-//	8  nodes that were removed are not let in again; remembered errors are compared by their kind
-//	9  after a recovery no index is relied on before its store was looked through
+//	3  limits, pauses and priorities of transfers; repository leases for garbage collection
+//	4  link costs between regions; scrubs
+//	5  repairs that keep the last complete replica
+//	6  staleness limits of galleries; purging garbage collection; progress of paused replicas
+//	7  writers reload the index of a repository in which damage was found
+//	8  removed nodes cannot rejoin; the hash covers only the kind of a stored error
+//	9  stores are reindexed after a recovery
 //	10 the kinds from 230 on, and the fields and apply rules that are gated on 10
 //	11 the kinds from 400 on, and the fields and apply rules that are gated on 11; the hash omits message text
 //	12 the kinds from 600 on, and the fields and apply rules that are gated on 12
@@ -99,7 +100,8 @@ func def[B any, P interface {
 	return d
 }
 
-// from gives the kinds of a family the cluster version that they came with: what their bodies held then is their first version.
+// from sets the cluster version that introduced some kinds. Fields that existed by then belong to version 1 of their
+// bodies.
 func from(version uint32, defs ...Def) []Def {
 	for i := range defs {
 		d := &defs[i]

@@ -18,9 +18,9 @@ func replicaDefs() []Def {
 	}
 }
 
-// ReplicaClaim asks for the right to make a replica that is wanted and not whole; the epoch granted is the entry's index.
-// ErrClaimed while another node's claim stands (only ExpireClaims ends it); a node supersedes its own at once.
-// Its result is *ReplicaGranted.
+// ReplicaClaim requests the lease on an incomplete replica. The lease's epoch is the entry's index. A node can replace
+// its own lease at any time. Another node's lease causes ErrClaimed until ExpireClaims ends it. Its result is
+// *ReplicaGranted.
 type ReplicaClaim struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Node    gallery.NodeID     `cbor:"2,keyasint"`
@@ -28,22 +28,22 @@ type ReplicaClaim struct {
 	Source  string             `cbor:"4,keyasint,omitempty"`
 }
 
-// ReplicaGranted is the replica with its claim, and the epoch of the repository it writes to.
+// ReplicaGranted holds the replica with its new lease, and the epoch of the repository that it writes to.
 type ReplicaGranted struct {
 	Replica         gallery.Replica `cbor:"1,keyasint"`
 	RepositoryEpoch uint64          `cbor:"2,keyasint,omitempty"`
 }
 
-// ClaimProgress tells how far the claim of an epoch has come.
+// ClaimProgress is the progress of the replication whose lease has the given epoch.
 type ClaimProgress struct {
 	Epoch    uint64           `cbor:"1,keyasint"`
 	Progress gallery.Progress `cbor:"2,keyasint,omitzero"`
 	Source   string           `cbor:"3,keyasint,omitempty"`
 }
 
-// ReplicaCheckpoint renews every claim of a node, on replicas and uploads, listed or not, and keeps the progress
-// that is listed: the one report of progress in the log (M8). Progress never goes backwards within an
-// epoch (D6). Its result is *Checkpointed.
+// ReplicaCheckpoint renews all leases of a node, whether they are listed or not, and stores the progress of the listed
+// ones. It is the only periodic progress report in the Raft log (M8). Progress never goes backwards within an epoch
+// (D6). Its result is *Checkpointed.
 type ReplicaCheckpoint struct {
 	Node   gallery.NodeID  `cbor:"1,keyasint"`
 	Lease  time.Duration   `cbor:"2,keyasint"`
@@ -53,20 +53,20 @@ type ReplicaCheckpoint struct {
 // MaxCheckpoint bounds the claims listed in one checkpoint.
 const MaxCheckpoint = 256
 
-// Checkpointed lists the epochs reported that are no claim of the node (D5): its workers stop.
+// Checkpointed lists the reported epochs whose leases the node no longer holds (D5). The node must stop those workers.
 type Checkpointed struct {
 	Stale []uint64 `cbor:"1,keyasint,omitempty"`
 }
 
-// ReplicaComplete makes the replica Completed. ErrStaleClaim, ErrStaleRepository (D5) and ErrVerification (another root
-// than the disk's) change nothing. Its result is the *gallery.Replica.
+// ReplicaComplete marks a replica as Completed. It fails with ErrStaleClaim or ErrStaleRepository if an epoch is
+// outdated (D5), and with ErrVerification if Root differs from the disk's. Its result is the *gallery.Replica.
 type ReplicaComplete struct {
 	Replica         gallery.ReplicaKey `cbor:"1,keyasint"`
 	Epoch           uint64             `cbor:"2,keyasint"`
 	RepositoryEpoch uint64             `cbor:"3,keyasint,omitempty"`
 	Root            digest.Digest      `cbor:"4,keyasint"`
 	Table           digest.Digest      `cbor:"5,keyasint"`
-	Stored          int64              `cbor:"6,keyasint,omitempty"` // bytes that this copy added
+	Stored          int64              `cbor:"6,keyasint,omitempty"` // bytes that this replica added to the store
 	Progress        gallery.Progress   `cbor:"7,keyasint,omitzero"`
 	Add             []gallery.Segment  `cbor:"8,keyasint,omitempty"`
 	Remove          []digest.Digest    `cbor:"9,keyasint,omitempty"`
@@ -74,7 +74,7 @@ type ReplicaComplete struct {
 	CopiedLocally int64 `cbor:"50,keyasint,omitempty" since:"10"` // see gallery.Replica
 }
 
-// ReplicaFail ends a claim without success; the loop tries again from NextRetry. Its result is the *gallery.Replica.
+// ReplicaFail ends a lease with a failure. Replication is retried at NextRetry. Its result is the *gallery.Replica.
 type ReplicaFail struct {
 	Replica   gallery.ReplicaKey `cbor:"1,keyasint"`
 	Epoch     uint64             `cbor:"2,keyasint"`
@@ -82,24 +82,26 @@ type ReplicaFail struct {
 	Error     string             `cbor:"4,keyasint,omitempty"` // at most gallery.MaxLastError bytes
 	NextRetry time.Time          `cbor:"5,keyasint,omitzero"`
 	Progress  gallery.Progress   `cbor:"6,keyasint,omitzero"`
-	// Final ends a wait that never got a claim (an unreachable region): Epoch is 0 and the replica must have none.
+	// Final fails a replica that no node has claimed, such as one in an unreachable region. Epoch must be 0, and the
+	// replica must have no lease.
 	Final bool `cbor:"7,keyasint,omitempty"`
 }
 
-// ReplicaRelease gives a claim back, as in a planned stop, without a failure.
+// ReplicaRelease gives up a lease without a failure, for example when a node shuts down.
 type ReplicaRelease struct {
 	Replica  gallery.ReplicaKey `cbor:"1,keyasint"`
 	Epoch    uint64             `cbor:"2,keyasint"`
-	Progress gallery.Progress   `cbor:"3,keyasint,omitzero" since:"6"` // how far the work came; zero: as it was last told
+	Progress gallery.Progress   `cbor:"3,keyasint,omitzero" since:"6"` // zero keeps the last reported progress
 }
 
-// ReplicaMarkLost puts a whole replica back to Unknown, because objects of it are lost or damaged. Where it was the last whole one,
-// the disk's other replicas get NoSource. Its result is the *gallery.Replica.
+// ReplicaMarkLost resets a complete replica to Unknown, because some of its objects are lost or damaged. If it was the
+// last complete one, the disk's replicas get the reason NoSource. Its result is the *gallery.Replica.
 type ReplicaMarkLost struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Reason  gallery.Reason     `cbor:"2,keyasint"`
 	Error   string             `cbor:"3,keyasint,omitempty"`
-	// Spare has the last whole replica of a disk left as it is (D11): the error is ErrNotAllowed. So do repairs that nobody asked for.
+	// Spare makes the command fail with ErrNotAllowed for the last complete replica of a disk (D11). Automatic repairs
+	// set it.
 	Spare bool `cbor:"4,keyasint,omitempty" since:"5"`
 }
 

@@ -24,32 +24,35 @@ func repositoryDefs() []Def {
 	))
 }
 
-// RepositoryCompact replaces live segments by others that say the same or more. ErrStaleRepository where the epoch moved or a
-// removed segment is not live. Its result is the *gallery.Repository.
+// RepositoryCompact replaces live index segments with merged or rebuilt ones. It fails with ErrStaleRepository if the
+// epoch has changed or a removed segment is not live. Its result is the *gallery.Repository.
 type RepositoryCompact struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	Epoch      uint64                `cbor:"2,keyasint,omitempty"` // of the repository
 	Add        []gallery.Segment     `cbor:"3,keyasint,omitempty"`
 	Remove     []digest.Digest       `cbor:"4,keyasint,omitempty"`
-	// Claim is the collector's, from cluster version 3 on: it must be the live one.
+	// Claim is the epoch of the repository's current lease. It is required from cluster version 3 on.
 	Claim uint64 `cbor:"5,keyasint,omitempty" since:"3"`
-	// Sure says that the segments list by now what lies in the store (gallery.Repository.Unsure).
+	// Sure reports that the store was reindexed. It clears gallery.Repository.Unsure.
 	Sure bool `cbor:"6,keyasint,omitempty" since:"9"`
 }
 
-// RepositoryCondemn moves the repository's epoch to the entry's index: from then on the keys in the stored list count as absent, and
-// live segments change to those that don't name them. ErrConflict while another list stands. From cluster version 3 on the claim must be
-// the collector's live one (ErrStaleClaim), collection must be on (ErrNotAllowed), and nothing that relies on the repository
-// may have been completed since the state that was marked (ErrStaleRepository). Its result is the *gallery.Repository.
+// RepositoryCondemn commits a garbage collection's deletion list, and replaces the live segments with ones that omit
+// the listed keys. It sets the repository's epoch to the entry's index, and from then on those keys count as absent. It
+// fails with ErrConflict while another list is pending. Its result is the *gallery.Repository.
+//
+// From cluster version 3 on, Claim must be the current lease (ErrStaleClaim), garbage collection must be on
+// (ErrNotAllowed), and no replica or upload may have completed in the repository since the marked state
+// (ErrStaleRepository).
 type RepositoryCondemn struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
-	Epoch      uint64                `cbor:"2,keyasint,omitempty"` // of the repository before
+	Epoch      uint64                `cbor:"2,keyasint,omitempty"` // of the repository, before this command
 	List       digest.Digest         `cbor:"3,keyasint"`
-	Claim      uint64                `cbor:"4,keyasint,omitempty"` // the list lies in g/<claim>/<list>
+	Claim      uint64                `cbor:"4,keyasint,omitempty"` // the list is stored at g/<claim>/<list>
 	Add        []gallery.Segment     `cbor:"5,keyasint,omitempty" since:"3"`
 	Remove     []digest.Digest       `cbor:"6,keyasint,omitempty" since:"3"`
 	Marked     uint64                `cbor:"7,keyasint,omitempty" since:"3"` // index of the newest state that was marked
-	Began      uint64                `cbor:"8,keyasint,omitempty" since:"3"` // and of the first: deletes up to it are accounted for
+	Began      uint64                `cbor:"8,keyasint,omitempty" since:"3"` // index of the first marked state; the run covers deletions up to it
 	Report     *gallery.Collection   `cbor:"9,keyasint,omitempty" since:"3"`
 	Keys       []string              `cbor:"10,keyasint,omitempty" since:"11"` // see gallery.Condemnation
 }
@@ -57,40 +60,42 @@ type RepositoryCondemn struct {
 // InlineListSince is the cluster version from which garbage collection works without writing to the store.
 const InlineListSince = feature.InlineDeletionList
 
-// RepositorySwept ends a collection: its keys are deleted. Tombstones up to the Condemn's index go with it.
+// RepositorySwept ends a garbage collection after its keys were deleted. It removes the tombstones that the run has
+// covered.
 type RepositorySwept struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
-	Epoch      uint64                `cbor:"2,keyasint"` // of the Condemn
+	Epoch      uint64                `cbor:"2,keyasint"` // the epoch that RepositoryCondemn set
 	Claim      uint64                `cbor:"3,keyasint,omitempty" since:"3"`
 }
 
-// RepositoryClaim gives the repository's one collector's claim to a node of its region; its epoch is the entry's index. It
-// supersedes the node's own (ErrClaimed for another node's). Its result is the *gallery.Repository.
+// RepositoryClaim leases a repository to a node of its region, for garbage collection or a scrub. The lease's epoch is
+// the entry's index. A node can replace its own lease; another node's lease causes ErrClaimed. Its result is the
+// *gallery.Repository.
 type RepositoryClaim struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	Node       gallery.NodeID        `cbor:"2,keyasint"`
 	Lease      time.Duration         `cbor:"3,keyasint"`
-	// Checking says that it is claimed to check or repair, and not to collect.
+	// Checking marks the lease as one for a scrub or repair, rather than for garbage collection.
 	Checking bool `cbor:"4,keyasint,omitempty" since:"4"`
 }
 
-// RepositoryRelease gives the collector's claim back and tells how the run stands; without a report nothing else changes.
+// RepositoryRelease gives up the lease on a repository, and stores the garbage collection's report if there is one.
 type RepositoryRelease struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	Claim      uint64                `cbor:"2,keyasint"`
 	Report     *gallery.Collection   `cbor:"3,keyasint,omitempty"`
 }
 
-// RepositorySweep asks for leave to delete what is condemned. ErrUnavailable: the grace time is not over, or a claim from
-// before the Condemn is still open.
+// RepositorySweep requests permission to delete the keys on the deletion list. It fails with ErrUnavailable during the
+// grace period, and while a lease from before the RepositoryCondemn is still held.
 type RepositorySweep struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	Claim      uint64                `cbor:"2,keyasint"`
-	Epoch      uint64                `cbor:"3,keyasint"` // of the Condemn
+	Epoch      uint64                `cbor:"3,keyasint"` // the epoch that RepositoryCondemn set
 	Grace      time.Duration         `cbor:"4,keyasint,omitempty"`
 }
 
-// RepositoryAsk has every repository of a region's stores, or of one of them, collected as soon as a node can. Its result is
+// RepositoryAsk requests garbage collection of every repository in a region, or in one of its stores. Its result is
 // *RepositoriesAsked.
 type RepositoryAsk struct {
 	Region gallery.RegionName `cbor:"1,keyasint"`
@@ -100,19 +105,21 @@ type RepositoryAsk struct {
 	Purge  bool               `cbor:"5,keyasint,omitempty" since:"6"`
 }
 
-// RepositoriesAsked says of how many repositories a request is, and its index.
+// RepositoriesAsked holds the number of repositories that a RepositoryAsk covers, and the index that identifies the
+// request.
 type RepositoriesAsked struct {
 	Count int    `cbor:"1,keyasint,omitempty"`
 	Index uint64 `cbor:"2,keyasint,omitempty"`
 }
 
-// RepositoryChecked tells how a turn of the region's own checks stands, under the collector's claim, which goes on. It counts rounds and
-// repairs itself: Turn has what the turn did, with Repaired since its last report.
+// RepositoryChecked reports the progress of a scrub pass, and keeps the repository's lease. Turn describes the pass so
+// far, except that Turn.Repaired counts only the repairs since the previous report. Apply maintains the totals of
+// cycles and repairs.
 type RepositoryChecked struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	Claim      uint64                `cbor:"2,keyasint"`
 	Turn       gallery.Check         `cbor:"3,keyasint"`
-	Wrapped    bool                  `cbor:"4,keyasint,omitempty"` // the turn has ended a round
+	Wrapped    bool                  `cbor:"4,keyasint,omitempty"` // the pass has completed a full scrub cycle
 }
 
 func (*RepositoryChecked) Kind() Kind { return KindRepositoryChecked }

@@ -9,16 +9,16 @@ import (
 	"loggia/gallery"
 )
 
-// Result is what applying one entry gave. A business failure is Err; the entry is applied all the same.
+// Result is the outcome of applying one entry. A rejected command has Err set, and its entry still counts as applied.
 type Result struct {
 	Kind     Kind
-	Index    uint64         // of the entry; of the first one where this is a repeat
+	Index    uint64         // of the entry; for a repeated request, of the first entry
 	Repeated bool           // the request id was seen before, and this is its first result
-	Value    any            // a pointer to the kind's result type, or nil; not to be changed
-	Err      *gallery.Error // nil: it took effect
+	Value    any            // a pointer to the kind's result type, or nil; must not be modified
+	Err      *gallery.Error // nil if the command succeeded
 }
 
-// Failure returns Err as an error, nil where there is none.
+// Failure returns Err as an error, or nil if the command succeeded.
 func (r *Result) Failure() error {
 	if r.Err == nil {
 		return nil
@@ -36,7 +36,7 @@ type result struct {
 
 var errResult = errors.New("invalid result")
 
-// EncodeResult writes a result for another node or for the state.
+// EncodeResult encodes a result, for sending to another node or storing in the state.
 func EncodeResult(r Result) ([]byte, error) {
 	w := result{Kind: r.Kind, Index: r.Index, Repeated: r.Repeated, Err: r.Err}
 	if r.Value != nil {

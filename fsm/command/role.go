@@ -11,27 +11,28 @@ func roleDefs() []Def {
 	)
 }
 
-// RolePut creates or replaces a role of a tenant; the caller has asked gallery/rbac about its patterns. A name that another role of
-// the tenant or a built-in one has gives ErrConflict. Its result is the *gallery.RoleDefinition.
+// RolePut creates or replaces a custom role. The proposer must validate its action patterns with package rbac. It fails
+// with ErrConflict if a built-in role or another role of the tenant has the same name. Its result is the
+// *gallery.RoleDefinition.
 type RolePut struct {
 	Role gallery.RoleDefinition `cbor:"1,keyasint"`
 	If   Precondition           `cbor:"2,keyasint,omitzero"`
 }
 
-// RoleDelete removes a role of a tenant that nobody is assigned (else ErrInUse).
+// RoleDelete removes a custom role. It fails with ErrInUse if the role is assigned.
 type RoleDelete struct {
 	ID gallery.RoleID `cbor:"1,keyasint"`
 	If Precondition   `cbor:"2,keyasint,omitzero"`
 }
 
-// AssignmentPut gives a principal a role at a scope, or describes an assignment anew. The same grant under another id gives
-// ErrAssignmentExists. Its result is the *gallery.RoleAssignment.
+// AssignmentPut assigns a role to a principal at a scope, or updates an assignment's description. It fails with
+// ErrAssignmentExists if the same assignment exists under another id. Its result is the *gallery.RoleAssignment.
 type AssignmentPut struct {
 	Assignment gallery.RoleAssignment `cbor:"1,keyasint"`
 	If         Precondition           `cbor:"2,keyasint,omitzero"`
 }
 
-// AssignmentDelete takes a role away. Its result is the *gallery.RoleAssignment that was.
+// AssignmentDelete removes a role assignment. Its result is the deleted *gallery.RoleAssignment.
 type AssignmentDelete struct {
 	Scope string               `cbor:"1,keyasint"`
 	ID    gallery.AssignmentID `cbor:"2,keyasint"`

@@ -21,7 +21,8 @@ func sharingDefs() []Def {
 	)
 }
 
-// GalleryShare changes who a gallery is shared with. ErrNotAllowed if that would share an encrypted version.
+// GalleryShare changes who a gallery is shared with. It fails with ErrNotAllowed if that would share an encrypted
+// version.
 type GalleryShare struct {
 	Ref    gallery.GalleryRef    `cbor:"1,keyasint"`
 	Update gallery.SharingUpdate `cbor:"2,keyasint"`

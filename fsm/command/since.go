@@ -11,12 +11,13 @@ import (
 	"loggia/internal/feature"
 )
 
-// A field that a body gained after its kind was released carries `since:"N"`: from cluster version N on it may be written.
-// Such fields are omitted while empty, so the bytes of a body that uses none are those of the first version.
+// A field that was added to a body after its kind was released has the tag `since:"N"`, and may be set from cluster
+// version N on. Such fields are omitted when empty, so a body that uses none has the same bytes as in its first
+// version.
 const sinceTag = "since"
 
-// sinceVersions returns the cluster versions at which the body type of a kind grew, ascending. Version v of the body (from 2) may
-// hold what came with growth[v-2] and before.
+// sinceVersions returns the cluster versions that added fields to a body type, in ascending order. Version v of the
+// body, for v >= 2, may use the fields added up to the cluster version at index v-2.
 func sinceVersions(t reflect.Type) []uint32 {
 	found := map[uint32]bool{}
 	collectSinceVersions(t, found, map[reflect.Type]bool{})
@@ -58,7 +59,7 @@ func since(f reflect.StructField) uint32 {
 	return uint32(n)
 }
 
-// highestSinceInUse returns the largest since of the fields in use under v.
+// highestSinceInUse returns the highest since tag among the nonzero fields in v, at any depth.
 func highestSinceInUse(v reflect.Value) uint32 {
 	var highest uint32
 	switch v.Kind() {
@@ -88,7 +89,7 @@ func highestSinceInUse(v reflect.Value) uint32 {
 	return highest
 }
 
-var sinceTagCache sync.Map // reflect.Type -> bool: whether something under it has a since tag
+var sinceTagCache sync.Map // reflect.Type -> bool: whether the type has a field with a since tag, at any depth
 
 func hasSinceTags(t reflect.Type) bool {
 	if known, ok := sinceTagCache.Load(t); ok {
@@ -113,8 +114,8 @@ func (d *Def) version(c Command) uint16 {
 	return 1
 }
 
-// Needs returns the cluster version from which a command may be proposed: that of its kind, of its header and of the fields
-// it uses.
+// Needs returns the lowest cluster version at which a command may be proposed. It considers the kind, the header and
+// the fields that are set.
 func Needs(h Header, c Command) uint32 {
 	d, ok := defs[c.Kind()]
 	if !ok {

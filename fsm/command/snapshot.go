@@ -19,29 +19,31 @@ func snapshotDefs() []Def {
 	)
 }
 
-// SnapshotPut creates a snapshot of a disk of its domain, or of one that a node of its region is to import; or replaces what may change.
-// On an update disk and import are kept, except that an import that failed is tried again when a new one of the same source is given.
-// It is Creating until a whole copy is in its region. State, size and access are the machine's. Its result is the *gallery.Snapshot.
+// SnapshotPut creates or updates a snapshot. A new snapshot names an existing disk of its domain, or an import that a
+// node of its region will run. It is Creating until its region has a complete replica. An update keeps the disk and the
+// import, except that a new import of the same source retries a failed one. Apply sets State, Size and Access. Its
+// result is the *gallery.Snapshot.
 type SnapshotPut struct {
 	Snapshot gallery.Snapshot `cbor:"1,keyasint"`
 	If       Precondition     `cbor:"2,keyasint,omitzero"`
 }
 
-// SnapshotDelete removes a snapshot and, where nothing else has it, its disk.
+// SnapshotDelete removes a snapshot, and its disk if nothing else uses it.
 type SnapshotDelete struct {
 	Ref gallery.SnapshotRef `cbor:"1,keyasint"`
 	If  Precondition        `cbor:"2,keyasint,omitzero"`
 }
 
-// SnapshotComplete gives a snapshot the disk of a completed upload of its domain. ErrStaleClaim where the import is not the one under way
-// (D5). Its result is the *gallery.Snapshot.
+// SnapshotComplete gives a snapshot the disk of a completed upload in its domain. It fails with ErrStaleClaim if Import
+// is not the running import (D5). Its result is the *gallery.Snapshot.
 type SnapshotComplete struct {
 	Ref    gallery.SnapshotRef `cbor:"1,keyasint"`
 	Import gallery.ImportID    `cbor:"2,keyasint"`
 	Upload gallery.UploadID    `cbor:"3,keyasint"`
 }
 
-// SnapshotFail gives an import up. ErrStaleClaim where it is not the one under way. Its result is the *gallery.Snapshot.
+// SnapshotFail marks a snapshot's import as failed. It fails with ErrStaleClaim if Import is not the running import.
+// Its result is the *gallery.Snapshot.
 type SnapshotFail struct {
 	Ref     gallery.SnapshotRef `cbor:"1,keyasint"`
 	Import  gallery.ImportID    `cbor:"2,keyasint"`
@@ -49,8 +51,8 @@ type SnapshotFail struct {
 	Message string              `cbor:"4,keyasint,omitempty"` // at most gallery.MaxLastError bytes
 }
 
-// SnapshotGrant notes a link to a snapshot's bytes; ended ones go. ErrConflict while its bytes are not there, ErrQuota above gallery.MaxAccess live ones.
-// Its result is the *gallery.Snapshot.
+// SnapshotGrant records a SAS URL for a snapshot and removes the expired ones. It fails with ErrConflict while the
+// snapshot has no data, and with ErrQuota above gallery.MaxAccess. Its result is the *gallery.Snapshot.
 type SnapshotGrant struct {
 	Ref    gallery.SnapshotRef `cbor:"1,keyasint"`
 	Access gallery.AccessID    `cbor:"2,keyasint"`
@@ -60,21 +62,23 @@ type SnapshotGrant struct {
 	WriteTo gallery.NodeID `cbor:"4,keyasint,omitempty" since:"10"`
 }
 
-// SnapshotRevoke ends one link to a snapshot's bytes, all for an empty id. Its result is the *gallery.Snapshot.
+// SnapshotRevoke revokes one SAS URL of a snapshot, or all of them if Access is empty. Its result is the
+// *gallery.Snapshot.
 type SnapshotRevoke struct {
 	Ref    gallery.SnapshotRef `cbor:"1,keyasint"`
 	Access gallery.AccessID    `cbor:"2,keyasint,omitempty"`
 }
 
-// VersionImported puts the disk of a completed upload in the place of an import of a version. With the last one the version's
-// replicas are wanted. ErrStaleClaim where the import is not under way (D5). Its result is the *gallery.ImageVersion.
+// VersionImported replaces an import of a version with the disk of a completed upload. Replication starts after the
+// last import. It fails with ErrStaleClaim if the import is not running (D5). Its result is the *gallery.ImageVersion.
 type VersionImported struct {
 	Ref    gallery.VersionRef `cbor:"1,keyasint"`
 	Import gallery.ImportID   `cbor:"2,keyasint"`
 	Upload gallery.UploadID   `cbor:"3,keyasint"`
 }
 
-// VersionImportFailed gives an import of a version up. ErrStaleClaim where it is not under way. Its result is the *gallery.ImageVersion.
+// VersionImportFailed marks an import of a version as failed. It fails with ErrStaleClaim if the import is not running.
+// Its result is the *gallery.ImageVersion.
 type VersionImportFailed struct {
 	Ref     gallery.VersionRef `cbor:"1,keyasint"`
 	Import  gallery.ImportID   `cbor:"2,keyasint"`

@@ -14,23 +14,23 @@ func storeDefs() []Def {
 	)
 }
 
-// StorePut adds a store to its region or changes it; region, zone, class and kind never change
-// (ErrImmutable). Replicas that waited for a store get their place. Its result is the *gallery.Store.
+// StorePut adds a store to its region or updates it. The region, zone, class and kind cannot change (ErrImmutable).
+// Replicas that were waiting for a store are placed. Its result is the *gallery.Store.
 type StorePut struct {
 	Store gallery.Store `cbor:"1,keyasint"`
 }
 
-// StoreSetState tells how a store is.
+// StoreSetState reports a store's health and capacity.
 type StoreSetState struct {
 	ID        gallery.StoreID    `cbor:"1,keyasint"`
 	State     gallery.StoreState `cbor:"2,keyasint"`
 	Reason    string             `cbor:"3,keyasint,omitempty"`
 	Capacity  gallery.Capacity   `cbor:"4,keyasint,omitzero"`
-	Abilities []byte             `cbor:"5,keyasint,omitempty"` // absent: kept
+	Abilities []byte             `cbor:"5,keyasint,omitempty"` // empty keeps the stored value
 }
 
-// StoreRemove removes a store. It is refused (ErrInUse) while a replica or an open upload lies there. Lost
-// overrides that: what lay there is wanted anew in other stores of the region. Its result is *RegionRemoved.
+// StoreRemove removes a store. It fails with ErrInUse while the store has a replica or an open upload. Lost skips that
+// check, and the store's replicas are created again in the region's other stores. Its result is *RegionRemoved.
 type StoreRemove struct {
 	ID   gallery.StoreID `cbor:"1,keyasint"`
 	Lost bool            `cbor:"2,keyasint,omitempty"`

@@ -37,8 +37,9 @@ type StoreFault struct {
 	Reason string          `cbor:"2,keyasint"`
 }
 
-// ReplicaDamaged reports that a read found corruption in a replica, and queues a repair of its repository.
-// A complete replica stays complete until a scrub confirms the damage. ErrNotFound: it is no longer on that store.
+// ReplicaDamaged reports that a read found corruption in a replica, and queues a repair of its repository. A complete
+// replica stays complete until a scrub confirms the damage. It fails with ErrNotFound if the replica is no longer on
+// that store.
 type ReplicaDamaged struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Store   gallery.StoreID    `cbor:"2,keyasint"`

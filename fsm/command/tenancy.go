@@ -13,53 +13,54 @@ func tenancyDefs() []Def {
 	)
 }
 
-// TenantPut adds a tenant or names it anew. Its result is the *gallery.Tenant.
+// TenantPut adds or renames a tenant. Its result is the *gallery.Tenant.
 type TenantPut struct {
-	Tenant gallery.Tenant `cbor:"1,keyasint"` // ETag and Created are the machine's
+	Tenant gallery.Tenant `cbor:"1,keyasint"` // apply sets ETag and Created
 	If     Precondition   `cbor:"2,keyasint,omitzero"`
 }
 
-// SubscriptionPut adds a subscription or names it anew; its tenant must be there and never changes. Its result is
-// the *gallery.Subscription.
+// SubscriptionPut adds or renames a subscription. Its tenant must exist and cannot change. Its result is the
+// *gallery.Subscription.
 type SubscriptionPut struct {
 	Subscription gallery.Subscription `cbor:"1,keyasint"`
 	If           Precondition         `cbor:"2,keyasint,omitzero"`
 }
 
-// SubscriptionDelete removes a subscription that holds nothing (else ErrInUse) with the role assignments in it. The
-// default one stays (ErrNotAllowed).
+// SubscriptionDelete removes a subscription and its role assignments. It fails with ErrInUse if the subscription is not
+// empty, and with ErrNotAllowed for the default subscription.
 type SubscriptionDelete struct {
 	ID gallery.SubscriptionID `cbor:"1,keyasint"`
 	If Precondition           `cbor:"2,keyasint,omitzero"`
 }
 
-// GroupPut creates or replaces a resource group; its location never changes (ErrImmutable), and while it is being deleted it
-// cannot be written (ErrDeleting). Its result is the *gallery.ResourceGroup.
+// GroupPut creates or replaces a resource group. It fails with ErrImmutable if the location changes, and with
+// ErrDeleting while the group is being deleted. Its result is the *gallery.ResourceGroup.
 type GroupPut struct {
 	Group gallery.ResourceGroup `cbor:"1,keyasint"`
 	If    Precondition          `cbor:"2,keyasint,omitzero"`
 }
 
-// GroupDelete removes a resource group with all that it holds. Of what is inside, MaxGroupSweep rows go with this command; while
-// More is true the group is Deleting, nothing new comes in, and GroupSweep goes on. A version that is guarded until its end of
-// life refuses the whole (ErrBlockedBeforeEOL). Its result is *GroupDeleted.
+// GroupDelete removes a resource group and its contents, at most MaxGroupSweep rows of them. If more remain, the group
+// is Deleting and accepts no writes until GroupSweep has removed the rest. If a version is protected until its end of
+// life, the command fails with ErrBlockedBeforeEOL and deletes nothing. Its result is *GroupDeleted.
 type GroupDelete struct {
 	Ref gallery.GroupRef `cbor:"1,keyasint"`
 	If  Precondition     `cbor:"2,keyasint,omitzero"`
 }
 
-// GroupSweep goes on with the deletion of a resource group. Only the leader proposes it. Its result is *GroupDeleted.
+// GroupSweep continues the deletion of a resource group. Only the leader proposes it. Its result is *GroupDeleted.
 type GroupSweep struct {
 	Ref gallery.GroupRef `cbor:"1,keyasint"`
 }
 
-// GroupDeleted counts what went with a resource group. More says that it is not empty yet.
+// GroupDeleted counts the rows that one command deleted from a resource group. More is set if the group is not empty
+// yet.
 type GroupDeleted struct {
 	Count int  `cbor:"1,keyasint,omitempty"`
 	More  bool `cbor:"2,keyasint,omitempty"`
 }
 
-// MaxGroupSweep bounds the rows that one command takes out of a resource group.
+// MaxGroupSweep limits the rows that one command deletes from a resource group.
 const MaxGroupSweep = 500
 
 func (*TenantPut) Kind() Kind          { return KindTenantPut }

@@ -11,9 +11,10 @@ func tokenDefs() []Def {
 	}
 }
 
-// AccessTokenPut adds an access token (ErrConflict where the id is taken). Its result is the *gallery.AccessToken.
+// AccessTokenPut adds an access token. It fails with ErrConflict if the id is taken. Its result is the
+// *gallery.AccessToken.
 type AccessTokenPut struct {
-	Token gallery.AccessToken `cbor:"1,keyasint"` // Created is set by the machine
+	Token gallery.AccessToken `cbor:"1,keyasint"` // apply sets Created
 }
 
 // AccessTokenDelete removes an access token.
@@ -21,9 +22,9 @@ type AccessTokenDelete struct {
 	ID gallery.TokenID `cbor:"1,keyasint"`
 }
 
-// JoinTokenPut adds a join token (ErrConflict where the id is taken). Its result is the *gallery.JoinToken.
+// JoinTokenPut adds a join token. It fails with ErrConflict if the id is taken. Its result is the *gallery.JoinToken.
 type JoinTokenPut struct {
-	Token gallery.JoinToken `cbor:"1,keyasint"` // Created is set by the machine
+	Token gallery.JoinToken `cbor:"1,keyasint"` // apply sets Created
 }
 
 // JoinTokenDelete removes a join token.

@@ -20,15 +20,15 @@ func uploadDefs() []Def {
 // KindUploadReserve is the kind of UploadReserve.
 const KindUploadReserve Kind = 500
 
-// MaxLease bounds how long a claim may be asked for at once, MaxUploadLife an upload.
+// MaxLease is the longest lease that one command may request. MaxUploadLife is the longest lifetime of an upload.
 const (
 	MaxLease      = 24 * time.Hour
 	MaxUploadLife = 30 * 24 * time.Hour
 )
 
-// UploadOpen begins the publish of one disk and grants its claim, whose epoch is the entry's index. The same upload opened
-// again (same id, domain, region, size, kind) returns it as it stands, with no new epoch; another
-// one under the id gives ErrConflict. Its result is *UploadGranted.
+// UploadOpen starts the upload of one disk and grants its lease, whose epoch is the entry's index. Opening it again
+// with the same id, domain, region, size and kind returns the existing upload and lease. A different upload with the
+// same id fails with ErrConflict. Its result is *UploadGranted.
 type UploadOpen struct {
 	ID      gallery.UploadID    `cbor:"1,keyasint"`
 	Domain  gallery.Domain      `cbor:"2,keyasint"`
@@ -39,15 +39,18 @@ type UploadOpen struct {
 	Size    int64               `cbor:"7,keyasint"` // guest bytes
 	Lease   time.Duration       `cbor:"8,keyasint"` // of the claim
 	Life    time.Duration       `cbor:"9,keyasint"` // of the upload
-	// Principal is who asked the node, Target the canonical id of what the disk is for. Those of the first opening stay.
+	// Principal is the caller, and Target is the canonical id of the resource that will use the disk. Opening the
+	// upload again changes neither.
 	Principal string `cbor:"10,keyasint,omitempty" since:"2"`
 	Target    string `cbor:"11,keyasint,omitempty" since:"2"`
-	// Home is the location that the target will have, if it is not Region. Its quotas decide whether the target can be created.
+	// Home is the location that the target will have, if it is not Region. The quotas in that region decide whether the
+	// target can be created.
 	Home gallery.RegionName `cbor:"12,keyasint,omitempty" since:"11"`
 }
 
-// UploadReopen gives the claim to a node of the same region, superseding whoever had it: another node, or the same one before it
-// restarted. Its result is *UploadGranted, with the superseded epochs as the claim's predecessors.
+// UploadReopen gives an upload's lease to a node of the same region. It replaces the previous lease, which another node
+// held, or the same node before a restart. Its result is *UploadGranted, whose claim lists the replaced epochs as
+// predecessors.
 type UploadReopen struct {
 	ID    gallery.UploadID `cbor:"1,keyasint"`
 	Node  gallery.NodeID   `cbor:"2,keyasint"`
@@ -60,7 +63,8 @@ type UploadGranted struct {
 	RepositoryEpoch uint64         `cbor:"2,keyasint,omitempty"`
 }
 
-// UploadRenew puts off the claim's deadline, and the upload's end where Life is given. ErrStaleClaim for an old epoch. Its result is the *gallery.Upload.
+// UploadRenew extends the lease, and the upload's lifetime if Life is set. It fails with ErrStaleClaim for an old
+// epoch. Its result is the *gallery.Upload.
 type UploadRenew struct {
 	ID    gallery.UploadID `cbor:"1,keyasint"`
 	Epoch uint64           `cbor:"2,keyasint"`
@@ -68,8 +72,8 @@ type UploadRenew struct {
 	Life  time.Duration    `cbor:"4,keyasint,omitempty"`
 }
 
-// UploadReserve raises the part of the quota StoredBytes that an open upload holds to Want, or as far as the quota allows.
-// It fails with ErrQuota if that is less than Need. Its result is the *gallery.Upload.
+// UploadReserve raises an open upload's reservation of the StoredBytes quota to Want, or as far as the quota allows. It
+// fails with ErrQuota if that is less than Need. Its result is the *gallery.Upload.
 type UploadReserve struct {
 	ID    gallery.UploadID `cbor:"1,keyasint"`
 	Epoch uint64           `cbor:"2,keyasint"`
@@ -77,15 +81,15 @@ type UploadReserve struct {
 	Want  int64            `cbor:"4,keyasint"`
 }
 
-// UploadAbandon ends an open upload. Epoch 0 asks in a person's name, whoever holds the claim.
-// From cluster version 11 on, it also discards a completed upload whose disk nothing uses.
+// UploadAbandon ends an open upload. A user's request has Epoch 0, which matches any lease. From cluster version 11 on,
+// it also discards a completed upload whose disk nothing uses.
 type UploadAbandon struct {
 	ID    gallery.UploadID `cbor:"1,keyasint"`
 	Epoch uint64           `cbor:"2,keyasint,omitempty"`
 }
 
-// UploadComplete makes the disk, and its first Completed replica where it was uploaded. ErrStaleClaim or
-// ErrStaleRepository (D5) change nothing. Its result is the *gallery.Upload.
+// UploadComplete creates the disk, and its first Completed replica in the store of the upload. It fails with
+// ErrStaleClaim or ErrStaleRepository if an epoch is outdated (D5). Its result is the *gallery.Upload.
 type UploadComplete struct {
 	ID              gallery.UploadID  `cbor:"1,keyasint"`
 	Epoch           uint64            `cbor:"2,keyasint"`
@@ -93,12 +97,12 @@ type UploadComplete struct {
 	Disk            gallery.DiskID    `cbor:"4,keyasint"`
 	Root            digest.Digest     `cbor:"5,keyasint"`
 	Table           digest.Digest     `cbor:"6,keyasint"`
-	Data            int64             `cbor:"7,keyasint,omitempty"` // guest bytes that are no hole
-	Stored          int64             `cbor:"8,keyasint,omitempty"` // bytes that a whole copy takes
+	Data            int64             `cbor:"7,keyasint,omitempty"` // guest bytes outside holes
+	Stored          int64             `cbor:"8,keyasint,omitempty"` // stored size of a complete replica
 	FlatSHA256      digest.Digest     `cbor:"9,keyasint,omitzero"`
 	Add             []gallery.Segment `cbor:"10,keyasint,omitempty"`
 	Remove          []digest.Digest   `cbor:"11,keyasint,omitempty"` // ids of live segments that Add supersedes
-	Size            int64             `cbor:"12,keyasint,omitempty"` // guest bytes; 0: as opened
+	Size            int64             `cbor:"12,keyasint,omitempty"` // guest bytes; 0 means the size given to UploadOpen
 
 	Deduplicated int64 `cbor:"50,keyasint,omitempty" since:"10"` // see gallery.Disk
 }
@@ -162,7 +166,7 @@ func (c *UploadComplete) Check() error {
 		checkBytes("stored", c.Stored), checkBytes("size", c.Size), checkSegments(c.Add, c.Remove))
 }
 
-// SectorSize divides the size of every disk, in bytes.
+// SectorSize is the size of a sector in bytes. Every disk's size is a multiple of it.
 const SectorSize = 512
 
 func checkSize(kind gallery.ContentKind, n int64) error {

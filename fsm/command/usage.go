@@ -27,7 +27,7 @@ type PricesPut struct {
 }
 
 // RetentionApply shrinks or deletes a version. Apply evaluates the definition's policy again, and fails with
-// ErrPrecondition if it no longer calls for that.
+// ErrPrecondition if the policy no longer calls for that action.
 type RetentionApply struct {
 	Ref gallery.VersionRef      `cbor:"1,keyasint"`
 	Do  gallery.RetentionAction `cbor:"2,keyasint"`

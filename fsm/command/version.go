@@ -9,9 +9,10 @@ func versionDefs() []Def {
 	}
 }
 
-// VersionPut creates or replaces an image version, and with it the replicas that are wanted. Its disks were made by uploads;
-// absent on an update they are kept. Dropping a region that has finished replicas needs
-// allowDeletionOfReplicatedLocations, before or in this write (ErrNotAllowed). Its result is the *gallery.ImageVersion.
+// VersionPut creates or replaces an image version and plans its replicas. Its disks come from uploads, and an update
+// that omits them keeps them. Dropping a region with complete replicas fails with ErrNotAllowed, unless
+// allowDeletionOfReplicatedLocations is set in the stored version or in this write. Its result is the
+// *gallery.ImageVersion.
 type VersionPut struct {
 	Version gallery.ImageVersion `cbor:"1,keyasint"`
 	If      Precondition         `cbor:"2,keyasint,omitzero"`
@@ -21,12 +22,12 @@ type VersionPut struct {
 	Restore bool `cbor:"9,keyasint,omitempty" since:"10"`
 }
 
-// VersionDelete removes a version and, with the last version that has them, its disks and their replicas.
-// ErrNotAllowed while blockDeletionBeforeEndOfLife holds.
+// VersionDelete removes a version, and its disks and their replicas if nothing else uses them. It fails with
+// ErrNotAllowed while blockDeletionBeforeEndOfLife protects the version.
 type VersionDelete struct {
 	Ref gallery.VersionRef `cbor:"1,keyasint"`
 	If  Precondition       `cbor:"2,keyasint,omitzero"`
-	// Purge deletes the version permanently, also if its gallery has soft delete.
+	// Purge deletes the version permanently, even if its gallery has soft delete.
 	Purge bool `cbor:"3,keyasint,omitempty" since:"11"`
 }
 

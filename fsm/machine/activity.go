@@ -22,8 +22,8 @@ func NewWithArchive(a Archive) *Machine {
 	return &Machine{hashes: new(hashes), state: state.New(), archive: a}
 }
 
-// newEvent describes a user command, from the state before it runs. Events are part of the state hash, so changing any
-// of this text needs a new cluster version.
+// newEvent describes a user command, using the state before the command runs. Events are part of the state hash, so
+// changing any of this text needs a new cluster version.
 func (e *entry) newEvent(c command.UserCommand) *gallery.Event {
 	if !e.knows(feature.ActivityLog) {
 		return nil
@@ -76,7 +76,7 @@ func describeAssignment(a *gallery.RoleAssignment) string {
 
 func describeSharing(u *gallery.SharingUpdate) string {
 	text := string(u.Operation)
-	if len(u.Tenants) > 0 { // first, since a long note is truncated
+	if len(u.Tenants) > 0 { // tenants come first, since a long note is truncated
 		text += fmt.Sprintf(", tenants %s", u.Tenants)
 	}
 	if len(u.Subscriptions) > 0 {
@@ -85,7 +85,8 @@ func describeSharing(u *gallery.SharingUpdate) string {
 	return text
 }
 
-// recordEvent logs the outcome of a user command. Failures without an Origin are the cluster's own retries and are skipped.
+// recordEvent logs the outcome of a user command. It skips failures without an Origin, which are the cluster's own
+// retries.
 func (e *entry) recordEvent(failure *gallery.Error) {
 	if e.event == nil || failure != nil && e.Origin == nil {
 		return

@@ -9,7 +9,7 @@ import (
 	"loggia/gallery"
 )
 
-// Under cluster version 9 a command with two faults must report the same one as the released binary.
+// At cluster version 9, a command that breaks two rules must report the same error as the released binary.
 func TestQuotaOrderByClusterVersion(t *testing.T) {
 	for clusterVersion, duplicateKind := range map[uint32]gallery.Kind{9: gallery.ErrConflict, 10: gallery.ErrQuota} {
 		r := newHarness(t)

@@ -59,7 +59,7 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 	}
 	row := gallery.ImageVersion{Ref: ref, Location: home}
 	if g := view.Gallery(ref.GalleryRef); g == nil || !strings.EqualFold(g.ResourceGroup, string(n.group.Group)) {
-		// The gallery may be created after the upload. One in another group is not the caller's to know.
+		// The gallery may be created after the upload. A gallery in another group must not be revealed to the caller.
 		return cmp.Or(checkGroupNotDeleting(view, n.group), checkLocks(view, n.group.Scope(), false),
 			checkRegionalQuota(view, gallery.QuotaVersions, ref.Subscription, home, ref.String(), "versions"))
 	}

@@ -6,8 +6,8 @@ import (
 	"loggia/gallery"
 )
 
-// reindexUnknownRepositories has stores reindexed wherever they could hold one of their region's replicas. A recovered
-// state does not know of the moves that came after it.
+// reindexUnknownRepositories marks for reindexing every repository that has no row but could hold one of its region's
+// replicas. A recovered state is missing any replica moves that happened after its backup.
 func reindexUnknownRepositories(tx *state.Tx, stores ...*gallery.Store) {
 	seen := map[gallery.RepositoryKey]bool{}
 	for _, s := range stores {
@@ -44,7 +44,7 @@ func replicaAdopt(e *entry, c *command.ReplicaAdopt) (*none, error) {
 	if e.Repository(row.Repository()).Unsure {
 		return nil, fail(gallery.ErrStaleRepository, name, "the store has not been reindexed yet")
 	}
-	// This also makes a garbage collection that is marking look again.
+	// This also makes a garbage collection in its mark phase include the adopted replica.
 	if err := changeSegments(e.Tx, row.Repository(), c.RepositoryEpoch, nil, nil); err != nil {
 		return nil, withResource(err, name)
 	}

@@ -11,8 +11,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// apply writes one entry. Its error is fatal; a business failure is in the result, and has changed nothing but
-// the memory of requests.
+// apply applies one entry. A returned error is fatal. A rejected command has its error in the result, and only its
+// event and its result are stored.
 func apply(st *state.State, archive Archive, index, term uint64, e command.Envelope) (command.Result, error) {
 	tx := st.Begin(index, term, e.Time)
 	if r, seen, err := previousResult(tx, e); seen || err != nil {
@@ -80,7 +80,7 @@ func run(at *entry, e command.Envelope) (any, error) {
 	return value, cmp.Or(at.lateRefusal, checkStoredBytes())
 }
 
-// resultError turns a handler's error into one that survives the log.
+// resultError converts a handler's error to a *gallery.Error that can be encoded and stored.
 func resultError(kind command.Kind, err error) *gallery.Error {
 	var e *gallery.Error
 	if !errors.As(err, &e) {
@@ -94,7 +94,7 @@ func resultError(kind command.Kind, err error) *gallery.Error {
 	return &out
 }
 
-// previousResult returns the first result of a request id that is remembered.
+// previousResult returns the stored result of the entry's request id, and reports whether there is one.
 func previousResult(tx *state.Tx, e command.Envelope) (command.Result, bool, error) {
 	if e.RequestID == "" {
 		return command.Result{}, false, nil
@@ -121,14 +121,14 @@ func previousResult(tx *state.Tx, e command.Envelope) (command.Result, bool, err
 	return r, true, nil
 }
 
-// storeResult keeps the result under the request id.
+// storeResult stores the result under the request id, for deduplication.
 func storeResult(tx *state.Tx, requestID string, r command.Result) error {
 	if requestID == "" {
 		return nil
 	}
 	c := tx.Cluster()
 	if tx.Meta().Requests >= MaxRequests && c != nil && c.Version >= feature.BoundedRequests {
-		return nil // it was refused for that: what is remembered would fill the room that becomes free
+		return nil // the command was rejected because the table is full; storing that would keep it full
 	}
 	var errorText []byte
 	if r.Err != nil && c != nil && c.Version >= feature.BoundedRequests {

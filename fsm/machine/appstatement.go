@@ -11,9 +11,10 @@ import (
 	"loggia/internal/signature"
 )
 
-// The statement of an image version never changes. That of an application version includes custom actions, which can.
+// The signed statement of an image version never changes. That of an application version includes custom actions, which
+// can change.
 
-// coversStatement reports whether a signature's digest is still that of the version's statement under its own name.
+// coversStatement reports whether a signature's digest still matches the statement of the version under its own name.
 func coversStatement(view *state.View, ref gallery.VersionRef, digest [sha256.Size]byte) bool {
 	version := view.Version(ref)
 	if !knows(view, feature.CurrentSignatures) || version == nil || version.App == nil {

@@ -34,7 +34,7 @@ func limitRemove(e *entry, c *command.LimitRemove) (*none, error) {
 	return nil, nil
 }
 
-// dropLimits takes away the limits of a region or node that is no more.
+// dropLimits deletes the bandwidth limits whose keys match, such as those of a removed region or node.
 func dropLimits(tx *state.Tx, of func(gallery.LimitKey) bool) {
 	for _, l := range tx.Limits() {
 		if of(l.Key) {
@@ -83,7 +83,8 @@ func transferResume(e *entry, c *command.TransferResume) (*command.Steered, erro
 	return out, nil
 }
 
-// replicasToPause returns the replicas of a version's disks in some of its targets, in all for none.
+// replicasToPause returns the replicas of a version's disks in the given target regions, or in all regions if none is
+// given.
 func replicasToPause(view *state.View, ref gallery.VersionRef, regions []gallery.RegionName) ([]*gallery.Replica, error) {
 	v := view.Version(ref)
 	if v == nil {

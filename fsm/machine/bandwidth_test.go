@@ -89,7 +89,7 @@ func TestPauseAndResume(t *testing.T) {
 		t.Errorf("a release that says nothing of progress leaves %+v", p)
 	}
 	again = r.claim(b, 2)
-	// A copy that was as good as done when the pause came is done.
+	// A replica can still complete after it was paused.
 	r.do(&command.TransferPause{Version: v.Ref, Regions: []gallery.RegionName{"b"}})
 	r.do(&command.ReplicaComplete{Replica: b, Epoch: again.Replica.Claim.Epoch, RepositoryEpoch: again.RepositoryEpoch, Root: root(1), Table: root(1)})
 	if r.m.View().Replica(b).Paused != nil {

@@ -29,7 +29,8 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkVersions tells what 100,000 versions of one disk each, wanted in three regions, take in memory and in a snapshot.
+// BenchmarkVersions measures the memory and snapshot size of 100,000 versions, each with one disk and three target
+// regions.
 func BenchmarkVersions(b *testing.B) {
 	const versions = 100_000
 	for b.Loop() {

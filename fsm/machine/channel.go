@@ -168,7 +168,7 @@ func versionsToWithdraw(view *state.View, c *gallery.Channel, regions []gallery.
 	return moves
 }
 
-// checkRolledBack refuses a rollback that empties the channel, or takes away the only version of a region.
+// checkRolledBack refuses a rollback that empties the channel, or leaves a region without a version.
 func checkRolledBack(view *state.View, row, old *gallery.Channel) error {
 	var lost []gallery.RegionName
 	empty := true

@@ -25,7 +25,7 @@ func channelHarness(t *testing.T, n int) *harness {
 	return r
 }
 
-// putPending creates a version that is complete in a and wanted in b.
+// putPending creates a version that is complete in a and not yet replicated to b.
 func (r *harness) putPending(patch int) {
 	r.do(&command.VersionPut{Version: version(patch, r.publish(patch, 1), "a", "a", "b")})
 }
@@ -76,7 +76,7 @@ func TestChannelMoves(t *testing.T) {
 		{rollBackStable("a"), "1 2"},
 		{setStable(3, "b"), "1 3"},
 		{setStable(2, "a"), "2 3"},
-		{rollBackStable(), "1 3"}, // the last one set, not the highest
+		{rollBackStable(), "1 3"}, // rolls back the version that was set last, not the highest
 		{rollBackStable(), "1 2"},
 		{setStable(3, "a", "a"), "3 2"},
 		{rollBackStable("a", "b"), "1 1"},
@@ -167,7 +167,7 @@ func TestRevocationMovesAliasesBack(t *testing.T) {
 	r.do(&command.VersionRevoke{Ref: versionRef(2), Undo: true})
 	r.wantResolved("stable", "2 2")
 	r.do(revoke(2))
-	r.do(rollBackStable()) // makes the move back permanent, and goes no further
+	r.do(rollBackStable()) // drops the revoked version from the channel, and nothing else
 	r.do(&command.VersionRevoke{Ref: versionRef(2), Undo: true})
 	r.wantResolved("stable", "1 1")
 	r.wantResolved("latest", "2 2")

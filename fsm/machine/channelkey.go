@@ -8,8 +8,9 @@ import (
 	"loggia/internal/signature"
 )
 
-// Every version on the stacks of a channel with a RequiredKey is signed by that key. The commands that could break
-// this rule restore it, so a rollback or revocation never reaches an unsigned version, and reads verify nothing.
+// Invariant: every version on the stacks of a channel with a RequiredKey is signed by that key. Each command that could
+// break this rule restores it. A rollback or revocation therefore never reaches an unsigned version, and reads need not
+// verify signatures.
 
 // signedForChannel reports whether a version satisfies the channel's key. Signatures under another name do not count.
 func signedForChannel(view *state.View, c *gallery.Channel, number gallery.Version) bool {
@@ -19,7 +20,7 @@ func signedForChannel(view *state.View, c *gallery.Channel, number gallery.Versi
 	keys, _ := signature.ParsePublicKeys([]byte(c.RequiredKey)) // checked by ChannelSet
 	ref := gallery.VersionRef{ImageRef: c.Image, Version: number}
 	for _, s := range view.Signatures(ref) {
-		b, err := signature.ParseBundle(s.Bundle) // its digest was that of the statement when it was added
+		b, err := signature.ParseBundle(s.Bundle) // SignatureAdd checked its digest against the statement
 		if err == nil && s.SignedAs == "" && coversStatement(view, ref, b.Digest) &&
 			slices.ContainsFunc(keys, func(k signature.PublicKey) bool { return k.Signed(b.Digest, b.Value) }) {
 			return true

@@ -30,11 +30,11 @@ func clusterSetVersion(e *entry, c *command.ClusterSetVersion) (*none, error) {
 		if row.Version < feature.Tenancy && c.Version >= feature.Tenancy {
 			createTenancyRows(e, row)
 		}
-		if row.Version < feature.ReindexOnRecovery && c.Version >= feature.ReindexOnRecovery && row.Generation > 1 { // it was recovered by nodes that knew nothing of doubts
+		if row.Version < feature.ReindexOnRecovery && c.Version >= feature.ReindexOnRecovery && row.Generation > 1 { // it was recovered by a release that did not reindex
 			reindexAfterRecovery(e.Tx, row)
 		}
 		if c.Version >= feature.ExpiryHold {
-			row.ExpiryHold = e.ExpiryHold() // older versions only imply it
+			row.ExpiryHold = e.ExpiryHold() // older cluster versions derive the hold instead of storing it
 		}
 		if row.Version < feature.Adoption && c.Version >= feature.Adoption && !row.Recovered.IsZero() {
 			reindexUnknownRepositories(e.Tx, e.Stores("")...)
@@ -64,13 +64,14 @@ func clusterSetGeneration(e *entry, c *command.ClusterSetGeneration) (*none, err
 	})
 }
 
-// reindexAfterRecovery has nobody rely on what the log says of stores until somebody has looked: it went on from an earlier state.
+// reindexAfterRecovery records the time of a recovery and marks all repositories for reindexing. The cluster resumed
+// from an older state, so its indexes may no longer match the stores.
 func reindexAfterRecovery(tx *state.Tx, c *gallery.Cluster) {
 	c.Recovered = tx.Now()
 	for _, s := range tx.Stores("") {
 		for _, r := range tx.RepositoriesOfStore(s.ID) {
 			row := *r
-			row.Unsure, row.Epoch = true, tx.Index() // who has begun to rely on it looks again (D5)
+			row.Unsure, row.Epoch = true, tx.Index() // the new epoch makes running writers reload the index (D5)
 			state.Put(tx, &row)
 		}
 	}

@@ -130,7 +130,7 @@ func setDeploymentState(tx *state.Tx, row gallery.Deployment, to gallery.Deploym
 	state.Put(tx, &row)
 }
 
-// logDeploymentEnd logs the outcome of a run, unless it has ended before.
+// logDeploymentEnd logs the outcome of a run, unless it is already logged.
 func logDeploymentEnd(tx *state.Tx, row *gallery.Deployment, outcome gallery.DeploymentState) {
 	if row.Event == nil {
 		return

@@ -49,7 +49,7 @@ func applyEncryption(tx *state.Tx, row, old *gallery.ImageVersion) error {
 			}
 			at := regionOfDomain{owner.Domain, t.Region}
 			if k := owner.KeyIn(t.Region); k == nil || !k.Set.Equal(set) {
-				// With two wrapping keys for one data key, revoking either would protect nothing.
+				// If two keys wrapped the same data key, revoking one of them would protect nothing.
 				if k != nil && (assigned[at] || regionKeyInUse(tx.View, owner, t.Region)) {
 					return invalid("", encryptionField, "disks of encryption set %s already use %s in region %s; "+
 						"name that set there, or another set in %s", home, k.Set, t.Region, row.Location)

@@ -27,7 +27,7 @@ func distanceRemove(e *entry, c *command.DistanceRemove) (*none, error) {
 	return nil, nil
 }
 
-// dropDistances takes away what was said of a region that is no more.
+// dropDistances deletes the link costs of a removed region.
 func dropDistances(tx *state.Tx, r gallery.RegionName) {
 	for _, d := range tx.Distances() {
 		if d.Pair.A == r || d.Pair.B == r {

@@ -27,7 +27,7 @@ func downloadReport(e *entry, c *command.DownloadReport) (*none, error) {
 	return nil, nil
 }
 
-// dropDownloads forgets the use of a version that is gone, unless it can still be restored.
+// dropDownloads deletes the download count of a deleted version, unless the version can still be restored.
 func dropDownloads(tx *state.Tx, ref gallery.VersionRef) {
 	if row := tx.Downloads(ref); !row.Last.IsZero() && tx.DeletedVersion(ref) == nil {
 		state.Delete(tx, &row)

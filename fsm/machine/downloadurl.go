@@ -55,8 +55,9 @@ func downloadURLRevoke(e *entry, c *command.DownloadURLRevoke) (*none, error) {
 	return nil, nil
 }
 
-// revokeConsumerURLs deletes the URLs of removed recipients, so that sharing again does not revive them.
-// A URL does not record which recipient gave its creator access, so the creator's tenant decides.
+// revokeConsumerURLs deletes the download URLs of recipients that a gallery is no longer shared with, so that sharing
+// it again does not revive them. A URL does not record which recipient gave its creator access, so URLs are matched by
+// the creator's tenant.
 func revokeConsumerURLs(tx *state.Tx, old *gallery.Gallery, sharing gallery.Sharing) {
 	affected := slices.Clone(old.Sharing.Tenants)
 	for _, id := range old.Sharing.Subscriptions {

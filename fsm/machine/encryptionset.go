@@ -132,7 +132,7 @@ func removeEncryptionSet(tx *state.Tx, set *gallery.EncryptionSet) {
 	}
 	state.Delete(tx, set)
 	dropAssignments(tx, set.Ref.Scope())
-	// A copy of another set's data key that is still needed goes back to that set's own key.
+	// If another set's data key was wrapped by this set and is still needed, its own set wraps it from here on.
 	editKeysWrappedBy(tx, set.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
 		k.Set = owner.Ref
 		return k.Region == owner.Location || tx.Region(owner.Location) == nil ||
@@ -149,8 +149,8 @@ func onlyDataKeyIn(view *state.View, set *gallery.EncryptionSet, region gallery.
 	return slices.Contains(regions, region) && !slices.ContainsFunc(regions, usableElsewhere)
 }
 
-// dropRegionKeys forgets a removed region's copies of the data keys, so that a new region with its name does not need
-// its key. The last working copy stays.
+// dropRegionKeys deletes a removed region's copies of the data keys, so that a new region of the same name does not
+// need the old wrapping key. It keeps the last working copy.
 func dropRegionKeys(tx *state.Tx, region gallery.RegionName) {
 	worksElsewhere := func(k gallery.RegionKey) bool {
 		return k.Region != region && k.Wrapped.Ciphertext != "" && k.Error == "" && tx.Region(k.Region) != nil

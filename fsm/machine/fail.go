@@ -19,7 +19,7 @@ func notFound(what string, id any) error {
 	return fail(gallery.ErrNotFound, fmt.Sprint(id), "no such %s", what)
 }
 
-// checkPrecondition compares a precondition with a resource: its etag, 0 where it does not exist.
+// checkPrecondition checks a precondition against a resource's etag, which is 0 if the resource does not exist.
 func checkPrecondition(p command.Precondition, resource string, etag uint64) error {
 	switch {
 	case p.Absent && etag != 0:
@@ -33,7 +33,7 @@ func checkPrecondition(p command.Precondition, resource string, etag uint64) err
 	return nil
 }
 
-// withResource returns an error about a resource that came without one.
+// withResource sets the Resource of a *gallery.Error that has none.
 func withResource(err error, resource string) error {
 	if e, ok := err.(*gallery.Error); ok && e.Resource == "" {
 		c := *e

@@ -38,7 +38,8 @@ func feedCreate(e *entry, c *command.FeedCreate) (*gallery.Feed, error) {
 	return &row, nil
 }
 
-// feedOf also compares the gallery, because that is what the command was authorized and admitted for.
+// feedOf returns a feed of the given gallery. It checks the gallery because the command was authorized and admitted for
+// that one only.
 func feedOf(view *state.View, ref gallery.GalleryRef, name string) (*gallery.Feed, error) {
 	row := view.Feed(view.FeedAddress(ref.Subscription, name))
 	if row == nil || row.Gallery.Fold() != ref.Fold() {

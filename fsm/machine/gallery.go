@@ -40,7 +40,8 @@ func galleryPut(e *entry, c *command.GalleryPut) (*gallery.Gallery, error) {
 	return &row, nil
 }
 
-// prepareNewGallery checks a gallery that is created against its subscription and its resource group.
+// prepareNewGallery checks a new gallery against its subscription and resource group, and fills in the group's stored
+// name.
 func prepareNewGallery(e *entry, row *gallery.Gallery) error {
 	if !e.knows(feature.Tenancy) {
 		return nil
@@ -61,7 +62,7 @@ func prepareNewGallery(e *entry, row *gallery.Gallery) error {
 	return nil
 }
 
-// etagOf returns the etag of a gallery, 0 where there is none.
+// etagOf returns the etag of a gallery, or 0 for nil.
 func etagOf(g *gallery.Gallery) uint64 {
 	if g == nil {
 		return 0
@@ -89,10 +90,10 @@ func galleryDelete(e *entry, c *command.GalleryDelete) (*none, error) {
 	return nil, nil
 }
 
-// maxNamesInMessage is how many of many things a message names.
+// maxNamesInMessage limits the names that describeList prints.
 const maxNamesInMessage = 5
 
-// describeList names the first few of many things: "7 versions: a, b, c, d, e, ...".
+// describeList counts the items and names the first few, for example "7 versions: a, b, c, d, e, ...".
 func describeList[T any](all []T, noun string, name func(T) string) string {
 	names := make([]string, 0, maxNamesInMessage+1)
 	for i, x := range all {

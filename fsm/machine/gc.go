@@ -27,14 +27,15 @@ func repositoryClaim(e *entry, c *command.RepositoryClaim) (*gallery.Repository,
 	return withoutSegments(&row), nil
 }
 
-// endRepositoryClaim ends a collector's claim without a word from it: whoever comes next goes on from what is committed.
+// endRepositoryClaim ends the lease on a repository without a report from its holder. The next holder continues from
+// the committed state.
 func endRepositoryClaim(tx *state.Tx, r *gallery.Repository) {
 	row := *r
 	row.Claim, row.Checking = nil, false
 	state.Put(tx, &row)
 }
 
-// claimedRepository returns the repository whose live collector's claim has an epoch (D5).
+// claimedRepository returns the repository if its current lease has the given epoch, and ErrStaleClaim otherwise (D5).
 func claimedRepository(view *state.View, k gallery.RepositoryKey, epoch uint64) (*gallery.Repository, error) {
 	r := view.Repository(k)
 	if r.Claim == nil || r.Claim.Epoch != epoch {
@@ -64,7 +65,7 @@ func gcReport(r *gallery.Collection, claim uint64) *gallery.Collection {
 	return &out
 }
 
-// finishedGCReport is a run's report once everything that it condemned is deleted.
+// finishedGCReport returns the report of a garbage collection that has deleted everything on its list.
 func finishedGCReport(last *gallery.Collection, now time.Time) *gallery.Collection {
 	out := gallery.Collection{}
 	if last != nil {
@@ -74,8 +75,9 @@ func finishedGCReport(last *gallery.Collection, now time.Time) *gallery.Collecti
 	return &out
 }
 
-// checkCondemn holds a collector to what makes a list safe: the claim is its own, collection is on, and whatever was completed in the
-// repository is in the state that it marked. So nobody's completed copy needs a condemned key.
+// checkCondemn checks that a deletion list is safe to commit: the collector holds the lease, garbage collection is on,
+// and the marked state includes every replica and upload that was completed in the repository. No complete replica can
+// then need a listed key.
 func checkCondemn(tx *state.Tx, c *command.RepositoryCondemn, old *gallery.Repository) error {
 	name := repositoryName(c.Repository)
 	if _, err := claimedRepository(tx.View, c.Repository, c.Claim); err != nil {
@@ -84,7 +86,7 @@ func checkCondemn(tx *state.Tx, c *command.RepositoryCondemn, old *gallery.Repos
 	if tx.Cluster().CollectionOff {
 		return fail(gallery.ErrNotAllowed, name, "garbage collection is off (enable it with loggia operator gc on)")
 	}
-	if old.Unsure && len(c.Keys) == 0 { // an inline list has only packs without a live chunk
+	if old.Unsure && len(c.Keys) == 0 { // an inline list contains only packs without a live chunk
 		return fail(gallery.ErrNotAllowed, name, "the store has not been reindexed since the cluster was recovered")
 	}
 	if old.Changed > c.Marked {
@@ -96,8 +98,8 @@ func checkCondemn(tx *state.Tx, c *command.RepositoryCondemn, old *gallery.Repos
 	return nil
 }
 
-// repositorySweep gives leave to delete: state time has passed the grace time, and every claim from before the Condemn, whose holder
-// might still look at the old keys, has ended. A node that has let its lease run out holds none any more.
+// repositorySweep permits the deletion of the listed keys. The grace period must have passed in state time. Every lease
+// from before the RepositoryCondemn must have ended or expired, since its holder might still use those keys.
 func repositorySweep(e *entry, c *command.RepositorySweep) (*none, error) {
 	old, err := claimedRepository(e.View, c.Repository, c.Claim)
 	if err != nil {
@@ -123,7 +125,8 @@ func repositorySweep(e *entry, c *command.RepositorySweep) (*none, error) {
 	return nil, nil
 }
 
-// olderClaim returns an epoch below a bound whose claim on something in the repository is held; 0: none.
+// olderClaim returns the epoch of an unexpired replica or upload lease in the repository that is older than below, or 0
+// if there is none.
 func olderClaim(tx *state.Tx, k gallery.RepositoryKey, below uint64) uint64 {
 	held := func(c *gallery.Claim) bool {
 		return c != nil && c.Epoch < below && !tx.Now().After(c.Deadline)

@@ -68,7 +68,7 @@ func TestDeletionListNeedsCurrentMark(t *testing.T) {
 	k := home(1)
 	claim := r.claimRepository(k, 1)
 	marked := r.index
-	e := r.publish(2, 1)                                                                                                  // completed after the mark: it may rely on anything
+	e := r.publish(2, 1)                                                                                                  // completed after the mark, so it may use any chunk
 	condemn := &command.RepositoryCondemn{Repository: k, List: root(9), Claim: claim, Marked: r.index - 1, Began: marked} // the entry before the completion
 	r.refuse(gallery.ErrStaleRepository, condemn)
 	condemn.Marked = r.index
@@ -77,7 +77,7 @@ func TestDeletionListNeedsCurrentMark(t *testing.T) {
 	r.refuse(gallery.ErrNotAllowed, condemn)
 	r.do(&command.ClusterSetCollection{})
 	r.do(&command.VersionPut{Version: version(1, d, "a", "a")})
-	r.do(&command.VersionDelete{Ref: versionRef(1)}) // a delete after the mark changes nothing, and stays to be accounted for
+	r.do(&command.VersionDelete{Ref: versionRef(1)}) // a deletion after the mark is harmless, and its tombstone stays for the next run
 	r.do(condemn)
 	row := r.repository(k)
 	if row.Epoch != r.index || row.Condemned == nil || row.Condemned.Began != marked || len(row.Segments) != 2 || row.Segments[1].ID != segment(claim, 70).ID {
@@ -111,7 +111,7 @@ func TestSweepWaitsForGraceAndOlderLeases(t *testing.T) {
 	r.refuse(gallery.ErrUnavailable, sweep)
 	r.refuse(gallery.ErrStaleRepository, &command.ReplicaComplete{Replica: key(d, "b", 1), Epoch: older.Epoch, Root: root(1), Table: root(1)})
 	r.do(&command.ReplicaRelease{Replica: key(d, "b", 1), Epoch: older.Epoch})
-	r.claim(key(d, "b", 1), 2) // one from after the Condemn is no hindrance
+	r.claim(key(d, "b", 1), 2) // a lease from after the RepositoryCondemn does not block the sweep
 	r.do(sweep)
 	if !r.repository(k).Condemned.Sweeping {
 		t.Fatal("not sweeping")
@@ -131,7 +131,8 @@ func TestGCIsOffAfterRecovery(t *testing.T) {
 	r.do(sweep)
 }
 
-// TestNoIndexIsTrustedAfterRecovery: who has begun to rely on one looks again, and nothing is condemned, until the store was looked through.
+// After a recovery, running writers must reload the index, and no deletion list is accepted until the store is
+// reindexed.
 func TestNoIndexIsTrustedAfterRecovery(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b")
@@ -178,7 +179,7 @@ func TestOperatorRequestsGC(t *testing.T) {
 	}
 }
 
-// TestGCEntriesBeforeVersion3 holds that entries from before cluster version 3 mean what they meant.
+// Entries from before cluster version 3 must replay with their original effect.
 func TestGCEntriesBeforeVersion3(t *testing.T) {
 	r := newHarness(t)
 	r.do(&command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1, 1), Tenant: tenant, Subscription: sub, Version: 2}})
@@ -198,7 +199,7 @@ func TestGCEntriesBeforeVersion3(t *testing.T) {
 	}
 }
 
-// TestUpgradeReindexesRecoveredCluster: the doubts come with the version that knows them.
+// A cluster that an older release recovered is marked for reindexing when it is upgraded to version 9.
 func TestUpgradeReindexesRecoveredCluster(t *testing.T) {
 	for _, recovered := range []bool{false, true} {
 		r := newHarness(t)

@@ -53,7 +53,8 @@ func groupDeleting(g *gallery.ResourceGroup) error {
 	return fail(gallery.ErrDeleting, g.Ref.String(), "the resource group is being deleted")
 }
 
-// ensureGroup checks that something may be put into a resource group. The default one is made on first need.
+// ensureGroup returns the resource group for a new resource. It fails if the group is missing or being deleted. The
+// default group is created on first use.
 func ensureGroup(e *entry, ref gallery.GroupRef, at gallery.RegionName, resource string) (*gallery.ResourceGroup, error) {
 	if g := e.Group(ref); g != nil && g.Deleting {
 		return nil, groupDeleting(g)
@@ -71,7 +72,7 @@ func noGroup(ref gallery.GroupRef, resource string) error {
 	return &gallery.Error{Kind: gallery.ErrNoGroup, Resource: resource, Field: "resourceGroup", Message: "no resource group " + ref.String()}
 }
 
-// checkGroupNotDeleting refuses to write what lies in a resource group that is being deleted.
+// checkGroupNotDeleting rejects a write into a resource group that is being deleted.
 func checkGroupNotDeleting(view *state.View, ref gallery.GroupRef) error {
 	if g := view.Group(ref); g != nil && g.Deleting {
 		return groupDeleting(g)
@@ -121,7 +122,7 @@ func groupSweep(e *entry, c *command.GroupSweep) (*command.GroupDeleted, error) 
 	return sweepGroup(e, row), nil
 }
 
-// checkGroupDeletable refuses a deletion that would take a version which is guarded until its end of life.
+// checkGroupDeletable fails if a version in the group is protected by soft delete, or until its end of life.
 func checkGroupDeletable(tx *state.Tx, ref gallery.GroupRef) error {
 	for _, g := range tx.GalleriesOfGroup(ref) {
 		for _, i := range tx.Artifacts(g.Ref) {
@@ -138,7 +139,7 @@ func checkGroupDeletable(tx *state.Tx, ref gallery.GroupRef) error {
 	return nil
 }
 
-// sweepGroup takes what one command may out of a resource group and, once it is empty, the group itself.
+// sweepGroup deletes up to command.MaxGroupSweep rows from a resource group, and the group itself once it is empty.
 func sweepGroup(e *entry, g *gallery.ResourceGroup) *command.GroupDeleted {
 	out := &command.GroupDeleted{}
 	if !sweepDeployments(e.Tx, g.Ref, out) ||
@@ -152,7 +153,7 @@ func sweepGroup(e *entry, g *gallery.ResourceGroup) *command.GroupDeleted {
 	return out
 }
 
-// countDeletion counts one row that goes; false says that the command has no room for it.
+// countDeletion counts one deleted row. It returns false if the command has already reached its limit.
 func countDeletion(out *command.GroupDeleted) bool {
 	if out.Count == command.MaxGroupSweep {
 		return false

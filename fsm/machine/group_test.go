@@ -94,7 +94,7 @@ func TestGroupDeleteContinuesInSweeps(t *testing.T) {
 	i.Ref.Gallery, i.ResourceGroup = "p", "prod"
 	r.refuse(gallery.ErrDeleting, &command.ImagePut{Image: i})
 	r.refuse(gallery.ErrDeleting, &command.SnapshotPut{Snapshot: snapshot("t", disk(1))})
-	r.start(2, gallery.OperationDelete, &command.GroupDelete{Ref: rg}) // a second wish waits for the same
+	r.start(2, gallery.OperationDelete, &command.GroupDelete{Ref: rg}) // a second request waits for the same deletion
 	if out := r.do(&command.GroupSweep{Ref: rg}).Value.(*command.GroupDeleted); out.More {
 		t.Fatalf("got %+v", out)
 	}

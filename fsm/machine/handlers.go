@@ -4,7 +4,7 @@ import "loggia/fsm/command"
 
 type handler func(*entry, command.Command) (any, error)
 
-// handlers has one for every kind in command.Defs; a test holds it to that.
+// handlers has one handler for every kind in command.Defs. TestEveryKindHasAHandler checks that.
 var handlers = map[command.Kind]handler{
 	command.KindClusterInit:           of(clusterInit),
 	command.KindClusterSetVersion:     of(clusterSetVersion),
@@ -147,7 +147,7 @@ var handlers = map[command.Kind]handler{
 	command.KindRegionAccessPut:       of(regionAccessPut),
 }
 
-// of adapts a handler of one body type. A result of nil type R stands for no value.
+// of converts a handler with typed body and result to the common signature. A nil result means no value.
 func of[B any, P interface {
 	*B
 	command.Command

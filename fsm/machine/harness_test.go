@@ -22,7 +22,7 @@ const (
 
 var epoch0 = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// harness is a machine with a log: each do is one entry.
+// harness is a test machine that records its log. Each command is one entry.
 type harness struct {
 	t     testing.TB
 	m     *machine.Machine
@@ -79,7 +79,7 @@ func (r *harness) do(c command.Command) command.Result {
 	return res
 }
 
-// refuse applies a command that must fail with a kind, and checks that nothing but time and index changed.
+// refuse applies a command that must fail with the given error kind, and checks that no row changed.
 func (r *harness) refuse(kind gallery.Kind, c command.Command) *gallery.Error {
 	r.t.Helper()
 	before := r.m.View()
@@ -93,13 +93,14 @@ func (r *harness) refuse(kind gallery.Kind, c command.Command) *gallery.Error {
 	return res.Err
 }
 
-// bootstrap makes a cluster of regions a, b, c... with one standard store and one node each: store(i), node(i).
+// bootstrap bootstraps a cluster with the given regions. Region i, counted from 1, has node(i) and the standard store
+// store(i).
 func (r *harness) bootstrap(regions ...gallery.RegionName) {
 	r.t.Helper()
 	r.bootstrapAt(command.CurrentVersion, regions...)
 }
 
-// bootstrapAt is found by nodes of an older release.
+// bootstrapAt is like bootstrap, at a given cluster version.
 func (r *harness) bootstrapAt(version uint32, regions ...gallery.RegionName) {
 	r.t.Helper()
 	r.do(&command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1, 1), Tenant: tenant, Subscription: sub, Version: version}})
@@ -139,7 +140,7 @@ func version(patch int, d gallery.DiskID, at gallery.RegionName, targets ...gall
 	return v
 }
 
-// publish uploads disk n in the region of node at (its number) and returns the disk's id.
+// publish uploads disk n through node(at) and returns the disk's id.
 func (r *harness) publish(n, at int) gallery.DiskID {
 	r.t.Helper()
 	region := r.m.View().Node(node(at)).Region

@@ -10,11 +10,11 @@ import (
 // HashInterval is the number of entries between two hashes that nodes compare (M3).
 const HashInterval = 1000
 
-// keptHashes is how many of them are remembered: a node that lags by more finds none to compare.
+// keptHashes is how many of those hashes are kept. A node that lags further behind has none to compare.
 const keptHashes = 64
 
-// recentHashes is the number of latest commands whose hashes are remembered too, so that an idle cluster finds a
-// difference without waiting for the next multiple.
+// recentHashes is the number of most recent commands whose hashes are also kept, so that an idle cluster detects
+// divergence without waiting for the next multiple of HashInterval.
 const recentHashes = 1024
 
 type hashPoint struct {
@@ -22,8 +22,8 @@ type hashPoint struct {
 	hash  digest.Digest
 }
 
-// hashes is a ring of the hashes at multiples of HashInterval. Entries that are no commands never reach the machine, so the hash at a
-// multiple is that of the last command at or before it.
+// hashes keeps the state hashes at multiples of HashInterval and after recent commands. Raft entries that are not
+// commands never reach the machine, so the hash at an index is the one after the last command at or before it.
 type hashes struct {
 	ring [keptHashes]hashPoint
 	next int
@@ -31,7 +31,7 @@ type hashes struct {
 	recent []hashPoint // by index
 }
 
-// record notes the multiples between two states; of several, the last one is enough.
+// record records the hash after an entry, and at the last multiple of HashInterval that the entry reached or skipped.
 func (h *hashes) record(before, after *state.View) {
 	h.recent = append(h.recent[max(0, len(h.recent)+1-recentHashes):], hashPoint{after.Index(), after.Hash()})
 	if last := (after.Index() - 1) / HashInterval * HashInterval; last > before.Index() {

@@ -15,7 +15,7 @@ func TestHashAtRecentIndexes(t *testing.T) {
 		r.now = r.now.Add(time.Second)
 		r.do(&command.ExpireClaims{})
 		_, want[r.index] = r.m.Hash()
-		r.index++ // an entry that is no command
+		r.index++ // a Raft entry that is not a command
 	}
 	last := r.index - 1
 	for index, state := range map[uint64]uint64{last: last, last - 1: last - 2, last - 1500: last - 1500} {

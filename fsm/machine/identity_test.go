@@ -62,8 +62,8 @@ func TestTenancy(t *testing.T) {
 	}
 }
 
-// TestUpgradeToVersion2CreatesTenancyRows holds that a cluster founded before there were tenants and groups gets their rows when its version is raised, and that
-// until then its entries do what they did.
+// A cluster that predates tenants and groups gets their rows when it is upgraded to version 2. Until then its entries
+// keep their original effect.
 func TestUpgradeToVersion2CreatesTenancyRows(t *testing.T) {
 	r := newHarness(t)
 	r.do(&command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1, 1), Tenant: tenant, Subscription: sub}})
@@ -113,7 +113,7 @@ func TestExternalIdentities(t *testing.T) {
 	r.refuse(gallery.ErrInvalid, &command.PrincipalPut{Principal: u})
 	r.do(&command.IssuerPut{Issuer: is})
 	r.do(&command.PrincipalPut{Principal: u})
-	r.do(&command.PrincipalPut{Principal: g}) // a group's claim may be somebody's subject
+	r.do(&command.PrincipalPut{Principal: g}) // a group claim may equal a user's subject
 	v := r.m.View()
 	if a, b := v.UserByExternal(x), v.GroupByExternal(x); a == nil || a.ID != u.ID || b == nil || b.ID != g.ID {
 		t.Errorf("found %v and %v", a, b)
@@ -245,7 +245,7 @@ func TestAssignments(t *testing.T) {
 	}
 }
 
-// TestAssignmentsAreDeletedWithTheirScope holds that what is made anew under a name begins without the rights that were given to the old.
+// A new resource must not inherit the role assignments of a deleted one with the same name.
 func TestAssignmentsAreDeletedWithTheirScope(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a")

@@ -53,7 +53,7 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 	return &row, nil
 }
 
-// checkNewImage checks what only counts when an image definition is created.
+// checkNewImage runs the checks that apply only when a definition is created.
 func checkNewImage(e *entry, row *gallery.Image) error {
 	name := row.Ref.String()
 	if e.Region(row.Location) == nil {

@@ -43,7 +43,7 @@ func checkPlaceable(view *state.View, t gallery.DefaultRegion) error {
 }
 
 // checkRequiredEncryption refuses a write that adds plaintext to an image that requires encryption: a new or restored
-// version, or the retry of a failed import. Versions from before the requirement can still be changed.
+// version, or the retry of a failed import. Versions that predate the requirement can still be changed.
 func checkRequiredEncryption(image *gallery.Image, row, old *gallery.ImageVersion, restore bool) error {
 	if old == nil || restore || row.Importing() && !old.Importing() {
 		return image.CheckEncryption(row)
@@ -64,7 +64,8 @@ func checkNotDefaultSet(view *state.View, set gallery.EncryptionSetRef, except g
 	return nil
 }
 
-// replaceDefaultRegion removes a region from the defaults of all images, and adds the region to, if that is not empty.
+// replaceDefaultRegion replaces the region from with the region to in the defaults of all images. If to is empty, it
+// only removes from.
 func replaceDefaultRegion(e *entry, from, to gallery.RegionName) {
 	for _, g := range e.Galleries("") {
 		rewrite(e.Tx, e.Images(g.Ref), func(image *gallery.Image) bool {

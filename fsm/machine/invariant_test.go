@@ -11,7 +11,7 @@ import (
 
 type digestID = digest.Digest
 
-// check holds a step to the invariants, computed the dumb way from the rows.
+// check verifies the invariants after one command, by recomputing them naively from the rows.
 func (c *chaos) check(before, after *state.View, cmd command.Command) {
 	c.t.Helper()
 	for _, d := range after.Disks() {
@@ -39,7 +39,7 @@ func (c *chaos) must(ok bool, format string, args ...any) {
 	}
 }
 
-// checkDisk compares the rows of a disk with what its versions and snapshots want.
+// checkDisk compares the replica rows of a disk with what its versions and snapshots request.
 func (c *chaos) checkDisk(v *state.View, d *gallery.Disk) {
 	versions, rows := v.VersionsOfDisk(d.ID), v.ReplicasOfDisk(d.ID)
 	snapshots := v.SnapshotsOfDisk(d.ID)
@@ -76,7 +76,7 @@ func (c *chaos) checkDisk(v *state.View, d *gallery.Disk) {
 	c.must(len(want) == 0, "desired replicas without a row: %v", want)
 }
 
-// checkLast holds D11: what had a whole copy keeps one, but for losses.
+// checkLast verifies D11: a disk keeps a complete replica, unless the command reports a loss.
 func (c *chaos) checkLast(before, after *state.View, d gallery.DiskID, cmd command.Command) {
 	switch x := cmd.(type) {
 	case *command.ReplicaMarkLost:
@@ -93,10 +93,11 @@ func (c *chaos) checkLast(before, after *state.View, d gallery.DiskID, cmd comma
 	c.must(!had || has, "%s removed the last complete replica of %s", cmd.Kind(), d)
 }
 
-// highestPriority is the highest priority of the versions that want a replica, and of a snapshot, whose is normal.
+// highestPriority returns the highest priority among the versions and snapshots that request a replica. Snapshots have
+// normal priority.
 func highestPriority(v *state.View, r *gallery.Replica) gallery.Priority {
 	if r.State == gallery.ReplicaRetiring {
-		return r.Priority // nobody wants it any more
+		return r.Priority // nothing requests it any more
 	}
 	var priorities []gallery.Priority
 	for _, x := range v.VersionsOfDisk(r.Key.Disk) {
@@ -153,8 +154,8 @@ func (c *chaos) checkReplica(before, after *state.View, r *gallery.Replica) {
 	}
 }
 
-// checkCollector holds what makes it safe to delete (D2, D5): a list is committed only over a state in which everything completed was
-// marked, and its keys go only after what is older has ended.
+// checkCollector verifies that deletions are safe (D2, D5). A deletion list is committed only if the mark included
+// every completion, and its keys are deleted only after all older leases have ended.
 func (c *chaos) checkCollector(before, after *state.View, cmd command.Command) {
 	switch x := cmd.(type) {
 	case *command.RepositoryCondemn:

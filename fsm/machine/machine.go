@@ -16,26 +16,28 @@ import (
 // RequestLife is how long a request id is remembered, in state time (M2).
 const RequestLife = 24 * time.Hour
 
-// MaxRequests bounds the remembered requests; above it commands with a request id get ErrLimit until some are forgotten.
+// MaxRequests limits the stored request results. At the limit, commands with a request id fail with ErrLimit until old
+// results are pruned.
 const MaxRequests = 1 << 20
 
-// Machine is the replicated state machine. Apply and Restore are called by one goroutine; all else by any.
+// Machine is the replicated state machine. Apply and Restore must be called from one goroutine. The other methods are
+// safe for concurrent use.
 type Machine struct {
 	archive Archive // may be nil
 
 	mu     sync.RWMutex // guards the fields below; never held while a command is applied
 	state  *state.State
 	hashes *hashes
-	fatal  *command.FatalError // set: nothing is applied any more
+	fatal  *command.FatalError // once set, no further entry is applied
 }
 
 // New returns a machine with an empty state.
 func New() *Machine { return &Machine{hashes: new(hashes), state: state.New()} }
 
-// View returns the state as it is now.
+// View returns a view of the current state.
 func (m *Machine) View() *state.View { return m.current().View() }
 
-// Watched returns the state as it is now, and a Watch that wakes when something read through that view changes.
+// Watched returns a view of the current state, and a Watch that fires when something read through that view changes.
 func (m *Machine) Watched() (*state.View, *state.Watch) { return m.View().Watched() }
 
 // Applied returns the index and the term of the last entry applied.
@@ -44,8 +46,8 @@ func (m *Machine) Applied() (index, term uint64) {
 	return meta.Index, meta.Term
 }
 
-// WaitApplied blocks until an entry of at least index is applied, or ctx ends. Entries that are no commands
-// don't come here: wait only for the index of a command.
+// WaitApplied blocks until the applied index is at least index, or ctx ends. Pass only the index of a command: other
+// Raft entries never reach the machine.
 func (m *Machine) WaitApplied(ctx context.Context, index uint64) error {
 	for {
 		v := m.View()
@@ -89,8 +91,8 @@ func (m *Machine) current() *state.State {
 
 var errOrder = errors.New("the entry is not after the last one")
 
-// Apply applies one entry of the log and returns a command.Result; or, where that is impossible, a
-// *command.FatalError: then the index has not moved, nothing more is applied and the process must stop (M4).
+// Apply applies one Raft entry and returns a command.Result. If the entry cannot be applied, it returns a
+// *command.FatalError. The index then stays unchanged, no further entry is applied, and the process must stop (M4).
 func (m *Machine) Apply(index, term uint64, data []byte) any {
 	m.mu.RLock()
 	st, fatal := m.state, m.fatal
@@ -127,10 +129,10 @@ func (m *Machine) stop(index uint64, err error) *command.FatalError {
 	return m.fatal
 }
 
-// Snapshot is the state at one index, to be written aside while the machine goes on.
+// Snapshot is the state at one index. It can be written out while the machine applies further entries.
 type Snapshot struct{ view *state.View }
 
-// Snapshot takes a pointer to the state as it is now, in constant time.
+// Snapshot captures the current state in constant time.
 func (m *Machine) Snapshot() *Snapshot { return &Snapshot{m.View()} }
 
 // Index returns the index of the last entry in the snapshot.
@@ -139,11 +141,11 @@ func (s *Snapshot) Index() uint64 { return s.view.Index() }
 // Write writes the snapshot. Equal states give equal bytes.
 func (s *Snapshot) Write(w io.Writer) error { return s.view.Write(w) }
 
-// Release lets the state go.
+// Release drops the reference to the state, so that its memory can be freed.
 func (s *Snapshot) Release() { s.view = nil }
 
-// Restore replaces the state by a snapshot, verified as a whole before anything changes (M7); who watched the old
-// state is woken. On an error the old state stays.
+// Restore replaces the state with a snapshot and wakes the watchers of the old state. The whole snapshot is verified
+// first (M7), so an error leaves the old state in place.
 func (m *Machine) Restore(r io.Reader) error {
 	next, err := state.Read(r)
 	if err != nil {

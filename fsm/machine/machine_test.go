@@ -13,7 +13,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// populatedHarness is a log with something of everything.
+// populatedHarness returns a machine that has applied commands of many kinds.
 func populatedHarness(t testing.TB) *harness {
 	r := newHarness(t)
 	r.bootstrap("a", "b", "c")
@@ -110,7 +110,7 @@ func FuzzRestore(f *testing.F) {
 		f.Add(image[:len(image)-digest.Size])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		seal := digest.Of(b) // with it the rows are looked at too
+		seal := digest.Of(b) // a valid trailing digest lets the fuzzer reach the row checks
 		m := machine.New()
 		if m.Restore(bytes.NewReader(append(b, seal[:]...))) != nil {
 			return
@@ -210,7 +210,7 @@ func TestHashAt(t *testing.T) {
 	r.index = 998
 	put() // 999
 	_, want := r.m.Hash()
-	r.index = 1000 // 1000 was no command
+	r.index = 1000 // entry 1000 was not a command
 	put()
 	if got, ok := r.m.HashAt(1000); !ok || got != want {
 		t.Fatal("the hash at index 1000 is not the one after entry 999")

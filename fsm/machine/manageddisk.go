@@ -35,8 +35,8 @@ func startStaging(row *gallery.Snapshot) {
 	}
 }
 
-// admitAccessLevel checks a grant against the state of the disk. A write grant activates the upload. After a failed
-// import it reopens the upload, with its pages.
+// admitAccessLevel checks an access grant against the state of a managed disk. A write grant activates the upload.
+// After a failed import, it reopens the upload and keeps the uploaded pages.
 func admitAccessLevel(view *state.View, row *gallery.Snapshot, c *command.SnapshotGrant) error {
 	switch write := c.WriteTo != ""; {
 	case !write && !row.AwaitsUpload():

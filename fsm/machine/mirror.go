@@ -16,7 +16,8 @@ const (
 	// may have been in the transfer or in one server of several.
 	rejectionTime      = 24 * time.Hour
 	rejectionIntervals = 4
-	// maxDailyBuilds is above what a mirror can count to in a day. Higher numbers come from users.
+	// maxDailyBuilds exceeds the number of builds that a mirror can import in a day. Higher patch numbers come from
+	// users.
 	maxDailyBuilds = 1_000_000
 )
 
@@ -45,7 +46,7 @@ func mirrorSync(e *entry, c *command.MirrorSync) (*gallery.Mirror, error) {
 	if row == nil {
 		return nil, notFound("mirror", c.Image)
 	}
-	if e.knows(feature.MirrorRegions) && e.Region(row.Location) == nil { // removed below that cluster version
+	if e.knows(feature.MirrorRegions) && e.Region(row.Location) == nil { // its region was removed before cluster version 12
 		moveMirror(e, row, "")
 		row = e.Mirror(c.Image)
 	}
@@ -140,9 +141,9 @@ func failMirrorImport(e *entry, row gallery.Mirror, reason string) {
 		row.Status.Rejected = &gallery.MirrorRejection{Checksum: pending.Checksum, File: pending.File, Error: reason,
 			Until: e.Now().Add(max(rejectionTime, rejectionIntervals*row.Interval))}
 	}
-	rememberRemoved(e.Tx, version) // while the mirror still names its file
+	rememberRemoved(e.Tx, version) // must run before the mirror forgets the pending file
 	failMirror(e.Tx, row, reason)
-	// The version has no disks and nobody asked for it, so locks and soft delete do not apply.
+	// The version has no disks and no user created it, so locks and soft delete do not apply.
 	removeVersion(e, version, false)
 }
 
@@ -163,7 +164,7 @@ func datedVersion(tx *state.Tx, m *gallery.Mirror) gallery.Version {
 		ref.Version = last.Version
 		ref.Version.Patch++
 	}
-	if knows(tx.View, feature.MirrorBuilds) { // an earlier mirror of the image may have counted further
+	if knows(tx.View, feature.MirrorBuilds) { // an earlier mirror of the image may have used higher numbers
 		for _, used := range usedVersions(tx.View, m.Image) {
 			if used.Major == ref.Version.Major && used.Minor == ref.Version.Minor && used.Patch >= ref.Version.Patch &&
 				used.Patch < maxDailyBuilds {
@@ -177,8 +178,8 @@ func datedVersion(tx *state.Tx, m *gallery.Mirror) gallery.Version {
 	return ref.Version
 }
 
-// trackMirror keeps a mirror in step with the version that it imports, in the same entry. That is why no file is
-// imported twice, whatever fails in between. row is the version's new state, or nil if it is being removed.
+// trackMirror updates a mirror in the same entry as the version that it imports, so that no failure in between can
+// import a file twice. row is the version's new state, or nil if it is being removed.
 func trackMirror(tx *state.Tx, ref gallery.VersionRef, row *gallery.ImageVersion) {
 	old := tx.Mirror(ref.ImageRef)
 	if old == nil || old.Status.Pending == nil || old.Status.Pending.Version != ref.Version {

@@ -39,7 +39,7 @@ func keptVersions(view *state.View, ref gallery.ImageRef) []*gallery.ImageVersio
 	return out
 }
 
-// usedVersions returns the numbers that an image has or is known to have had.
+// usedVersions returns the version numbers that an image has, or had according to its build history.
 func usedVersions(view *state.View, ref gallery.ImageRef) (out []gallery.Version) {
 	for _, v := range keptVersions(view, ref) {
 		out = append(out, v.Ref.Version)
@@ -65,8 +65,9 @@ func findBuild(view *state.View, ref gallery.ImageRef, content digest.Digest) (g
 	return gallery.Build{}, false
 }
 
-// discardKnownBuild removes the version of a mirror's import instead of completing it, if the image has or had the
-// content. It reports whether it did. finished is what the version would become, so no reader ever sees that state.
+// discardKnownBuild removes the version of a mirror's import if the image has or had the same content, and reports
+// whether it did. finished is the row that completing the import would write. It is not stored yet, so no reader ever
+// sees a duplicate.
 func discardKnownBuild(e *entry, importing, finished *gallery.ImageVersion) bool {
 	if !e.knows(feature.MirrorBuilds) || !state.ImportedByMirror(e.View, importing) || len(finished.Imports) > 0 {
 		return false
@@ -86,8 +87,8 @@ func discardKnownBuild(e *entry, importing, finished *gallery.ImageVersion) bool
 	return true
 }
 
-// rememberRemoved keeps the content of a version that is being deleted or purged, if it is revoked or its image is
-// mirrored. It must run while the version's disks and revocation exist.
+// rememberRemoved adds a version that is being deleted or purged to the build history, if it is revoked or its image is
+// mirrored. It must run before the version's disks and revocation are removed.
 func rememberRemoved(tx *state.Tx, v *gallery.ImageVersion) {
 	image := v.Ref.ImageRef
 	m := tx.Mirror(image)
@@ -124,7 +125,8 @@ func forgetUnrevokedBuilds(tx *state.Tx, image gallery.ImageRef) {
 	putBuilds(tx, image, slices.Clone(knownBuilds(tx.View, image)), 0)
 }
 
-// putBuilds stores the newest of the builds. Revoked ones are counted apart, so that other builds cannot push them out.
+// putBuilds stores the newest builds, up to a limit. Revoked builds have a separate limit, so that other builds cannot
+// evict them.
 func putBuilds(tx *state.Tx, image gallery.ImageRef, builds []gallery.Build, maxUnrevoked int) {
 	room := map[bool]int{false: maxUnrevoked, true: gallery.MaxRevokedBuilds}
 	for i, b := range slices.Backward(builds) {

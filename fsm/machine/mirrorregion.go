@@ -9,7 +9,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// moveMirrors takes all mirrors out of a region that is drained or removed. If to is empty, each gets its own choice.
+// moveMirrors moves all mirrors out of a region that is drained or removed. If to is empty, regionForMirror chooses a
+// region for each.
 func moveMirrors(e *entry, from, to gallery.RegionName) {
 	if !e.knows(feature.MirrorRegions) {
 		return
@@ -21,7 +22,7 @@ func moveMirrors(e *entry, from, to gallery.RegionName) {
 	}
 }
 
-// moveMirror abandons a running import, which the new region then repeats.
+// moveMirror moves a mirror to another region. A running import is abandoned, and the new region repeats it.
 func moveMirror(e *entry, old *gallery.Mirror, to gallery.RegionName) {
 	if to == "" {
 		if to = regionForMirror(e.View, old); to == "" {
@@ -30,7 +31,7 @@ func moveMirror(e *entry, old *gallery.Mirror, to gallery.RegionName) {
 	}
 	row, version := *old, unfinishedVersion(e.View, old)
 	if version != nil {
-		rememberRemoved(e.Tx, version) // while the mirror still names its file
+		rememberRemoved(e.Tx, version) // must run before the mirror forgets the pending file
 	}
 	row.Location, row.Status.Pending = to, nil
 	requestMirrorCheck(e.Tx, row)

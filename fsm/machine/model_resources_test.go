@@ -11,7 +11,7 @@ import (
 	"loggia/gallery/rbac"
 )
 
-// header asks for an operation beside every second command, and sometimes lets hours pass.
+// header requests an operation for half of the commands, and sometimes advances the clock by hours.
 func (c *chaos) header() command.Header {
 	if c.rnd.IntN(400) == 0 {
 		c.now = c.now.Add(13 * time.Hour)
@@ -27,7 +27,7 @@ func (c *chaos) header() command.Header {
 	return command.Header{Operation: &gallery.OperationStart{ID: operationID(c.operations), Subscription: sub, Tenant: tenant, Location: "a", Kind: kind, Resource: sub.Scope()}}
 }
 
-// chooseResource is about what lies beside image versions, and about who may do what.
+// chooseResource picks a command for snapshots, applications, resource groups or identities.
 func (c *chaos) chooseResource(v *state.View) command.Command {
 	switch n := c.rnd.IntN(100); {
 	case n < 14:
@@ -52,7 +52,7 @@ func (c *chaos) chooseResource(v *state.View) command.Command {
 	return c.chooseIdentity(v)
 }
 
-// source is a new import of one of few URIs, or of a disk.
+// source returns a new import from one of three URIs, or from a disk.
 func (c *chaos) source(v *state.View) gallery.Import {
 	c.imports++
 	i := gallery.Import{ID: importID(c.imports), URI: fmt.Sprint("https://store.example/", c.rnd.IntN(3))}
@@ -87,7 +87,7 @@ func (c *chaos) chooseSnapshot(v *state.View) command.Command {
 	return &command.SnapshotPut{Snapshot: s}
 }
 
-// chooseImported reports, rightly or not, on the import of a snapshot.
+// chooseImported picks a valid or stale report on the import of a snapshot.
 func (c *chaos) chooseImported(v *state.View) command.Command {
 	s, ok := pick(c, v.SnapshotsOfSubscription(""))
 	if !ok {
@@ -103,7 +103,7 @@ func (c *chaos) chooseImported(v *state.View) command.Command {
 	return &command.SnapshotComplete{Ref: s.Ref, Import: i, Upload: c.someUpload(v, s.Location, gallery.ContentDisk)}
 }
 
-// someUpload prefers completed ones of a region and a kind.
+// someUpload picks an upload, usually a completed one of the given region and kind.
 func (c *chaos) someUpload(v *state.View, at gallery.RegionName, kind gallery.ContentKind) gallery.UploadID {
 	var fit []*gallery.Upload
 	for _, u := range v.Uploads() {
@@ -119,7 +119,7 @@ func (c *chaos) someUpload(v *state.View, at gallery.RegionName, kind gallery.Co
 
 var modelApp = gallery.ImageRef{GalleryRef: galleryRef("p"), Image: "tool", Kind: gallery.ArtifactApplication}
 
-// chooseApplication works on an application in the group that comes and goes.
+// chooseApplication picks a command for an application in the resource group that chooseGroup creates and deletes.
 func (c *chaos) chooseApplication(v *state.View) command.Command {
 	if v.Gallery(modelApp.GalleryRef) == nil {
 		return &command.GalleryPut{Gallery: gallery.Gallery{Ref: modelApp.GalleryRef, Tenant: tenant, ResourceGroup: string(rg.Group), Location: "a"}}
@@ -150,7 +150,7 @@ func (c *chaos) chooseApplication(v *state.View) command.Command {
 	return &command.VersionPut{Version: row}
 }
 
-// rewrite puts a version that is there; half of the time it asks for its imports once more.
+// rewrite updates or deletes an existing version. Half of the time it retries the version's imports.
 func (c *chaos) rewrite(row gallery.ImageVersion, old *gallery.ImageVersion) command.Command {
 	switch c.rnd.IntN(6) {
 	case 0:
@@ -204,7 +204,8 @@ func (c *chaos) chooseAccess(v *state.View) command.Command {
 	return &command.SnapshotGrant{Ref: s.Ref, Access: accessID(c.rnd.IntN(20)), Life: time.Hour}
 }
 
-// chooseIdentity works on ten principals, the odd ones groups, and what they are assigned.
+// chooseIdentity picks a command for one of ten principals or their role assignments. The odd-numbered principals are
+// groups.
 func (c *chaos) chooseIdentity(v *state.View) command.Command {
 	n := c.rnd.IntN(10)
 	p := user(n, fmt.Sprint("u", c.rnd.IntN(8)))
@@ -233,7 +234,7 @@ func (c *chaos) chooseIdentity(v *state.View) command.Command {
 	return &command.AssignmentPut{Assignment: assignment(c.rnd.IntN(20), p.ID, roles[c.rnd.IntN(2)], scopes[c.rnd.IntN(len(scopes))])}
 }
 
-// checkResources holds what must always be true of operations, snapshots, groups and identities.
+// checkResources verifies the invariants of operations, snapshots, groups and identities.
 func (c *chaos) checkResources(v *state.View) {
 	c.t.Helper()
 	for _, o := range v.OpenOperations() {
@@ -266,7 +267,7 @@ func (c *chaos) checkResources(v *state.View) {
 	c.checkIdentities(v)
 }
 
-// checkOpen holds that an open operation waits for something that is there and not done, and that waiting may help.
+// checkOpen verifies that an open operation waits for an existing resource that is incomplete and can still complete.
 func (c *chaos) checkOpen(v *state.View, o *gallery.Operation) {
 	c.must(o.Ended.IsZero() && !o.Deadline.IsZero(), "operation %s is open, ended %s", o.ID, o.Ended)
 	switch {

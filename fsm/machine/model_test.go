@@ -17,7 +17,7 @@ import (
 
 var modelRegions = []gallery.RegionName{"a", "b", "c", "d"}
 
-// chaos sends random commands, most of them sensible, and checks after each what must always hold.
+// chaos sends random commands, most of them valid, and checks the invariants after each.
 type chaos struct {
 	*harness
 	rnd     *rand.Rand
@@ -26,10 +26,10 @@ type chaos struct {
 	old     []command.ReplicaComplete // completions whose claim has ended
 	done    map[command.Kind]int      // accepted, by kind
 
-	operations, imports, tokens int // how many were begun
+	operations, imports, tokens int // how many were started
 }
 
-// requiredKinds are the kinds of which one at least is accepted.
+// requiredKinds lists the kinds that the test must apply successfully at least once.
 var requiredKinds = []command.Kind{command.KindVersionPut, command.KindVersionDelete, command.KindReplicaComplete, command.KindReplicaFail,
 	command.KindExpireClaims, command.KindReplicaMarkLost, command.KindStoreRemove, command.KindUploadComplete,
 	command.KindRepositoryClaim, command.KindRepositoryRelease, command.KindRepositoryCompact, command.KindRepositoryCondemn,
@@ -40,7 +40,7 @@ var requiredKinds = []command.Kind{command.KindVersionPut, command.KindVersionDe
 	command.KindLimitPut, command.KindLimitRemove, command.KindTransferPause, command.KindTransferResume,
 	command.KindDistancePut, command.KindDistanceRemove}
 
-// missingKinds are the kinds of mustDo of which none was accepted.
+// missingKinds returns the required kinds that were never accepted.
 func missingKinds(done map[command.Kind]int) (never []command.Kind) {
 	for _, k := range requiredKinds {
 		if done[k] == 0 {
@@ -53,7 +53,7 @@ func missingKinds(done map[command.Kind]int) (never []command.Kind) {
 func TestRandomCommands(t *testing.T) {
 	s := seeded.Seed(t)
 	all := map[command.Kind]int{}
-	for round := uint64(0); round < 4 || round < 16 && len(missingKinds(all)) > 0; round++ { // some come rarely
+	for round := uint64(0); round < 4 || round < 16 && len(missingKinds(all)) > 0; round++ { // some kinds rarely succeed
 		c := &chaos{harness: newHarness(t), rnd: rand.New(rand.NewPCG(s, round)), done: map[command.Kind]int{}}
 		c.bootstrap(modelRegions...)
 		c.group(rg)
@@ -96,7 +96,7 @@ func (c *chaos) step() {
 	}
 }
 
-// recordStaleCompletions keeps completions that the ended claims would have sent.
+// recordStaleCompletions records the completions that the holders of ended leases would send.
 func (c *chaos) recordStaleCompletions(before, after *state.View) {
 	for _, r := range before.ClaimedReplicas() {
 		if after.ReplicaByEpoch(r.Claim.Epoch) == nil {
@@ -106,7 +106,7 @@ func (c *chaos) recordStaleCompletions(before, after *state.View) {
 	}
 }
 
-// number is the n of disk(n).
+// number returns n for the id disk(n).
 func (c *chaos) number(d gallery.DiskID) int {
 	n, err := strconv.ParseInt(string(d[24:]), 16, 64)
 	if err != nil {
@@ -260,7 +260,7 @@ func (c *chaos) chooseReplica(v *state.View) command.Command {
 		Add: []gallery.Segment{segment(e, int(e))}}
 }
 
-// chooseBandwidth changes a limit or a distance, or pauses or resumes a version.
+// chooseBandwidth changes a bandwidth limit or a link cost, or pauses or resumes a version.
 func (c *chaos) chooseBandwidth(v *state.View) command.Command {
 	region := func() gallery.RegionName { return modelRegions[c.rnd.IntN(len(modelRegions))] }
 	k := gallery.LimitKey{From: region()}
@@ -284,7 +284,7 @@ func (c *chaos) chooseBandwidth(v *state.View) command.Command {
 			far = d.Pair
 		}
 		return &command.DistanceRemove{Pair: far}
-	case 0: // one that there is, every other time: of so few commands none would meet one by chance
+	case 0: // often pick an existing limit, since a random key would rarely match
 		if l, ok := pick(c, v.Limits()); ok && c.rnd.IntN(2) == 0 {
 			k = l.Key
 		}
@@ -332,7 +332,7 @@ func (c *chaos) chooseRepository(v *state.View) command.Command {
 	}
 	if r.Condemned == nil {
 		marked := c.index
-		if c.rnd.IntN(3) == 0 { // a mark from before
+		if c.rnd.IntN(3) == 0 { // an outdated mark
 			marked = c.rnd.Uint64N(c.index) + 1
 		}
 		return &command.RepositoryCondemn{Repository: r.Key, Epoch: r.Epoch, List: root(0), Claim: r.Claim.Epoch, Marked: marked, Began: marked}
@@ -343,7 +343,8 @@ func (c *chaos) chooseRepository(v *state.View) command.Command {
 	return &command.RepositorySweep{Repository: r.Key, Claim: r.Claim.Epoch, Epoch: r.Epoch, Grace: lease / 2}
 }
 
-// checkSnapshot checks that a snapshot and the log give the same machine (M3, M7), and goes on with the restored one.
+// checkSnapshot checks that restoring a snapshot gives the same state hash (M3, M7), and continues with the restored
+// machine.
 func (c *chaos) checkSnapshot() {
 	image := c.snapshot()
 	next := machine.New()

@@ -27,7 +27,7 @@ func nodeJoin(e *entry, c *command.NodeJoin) (*gallery.Node, error) {
 	return &row, nil
 }
 
-// useJoinToken takes one use off the token. Its errors don't tell a wrong secret from a token that is not there.
+// useJoinToken consumes one use of the token. A wrong secret and an unknown token get the same error.
 func useJoinToken(tx *state.Tx, c *command.NodeJoin) error {
 	t := tx.JoinToken(c.Token)
 	if t == nil || t.Hash != c.Hash || t.Uses < 1 || !tx.Now().Before(t.Expires) {
@@ -95,7 +95,7 @@ func nodeRemove(e *entry, c *command.NodeRemove) (*none, error) {
 	return nil, nil
 }
 
-// deleteNode deletes a node, and notes that it is not to be let in again.
+// deleteNode deletes a node and records its id, so that it cannot join again.
 func deleteNode(tx *state.Tx, n *gallery.Node) {
 	state.Delete(tx, n)
 	if knows(tx.View, feature.RemovedNodes) {

@@ -12,7 +12,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// beginOperation prepares the operation that a header asks for. It has ended with the entry, unless a handler lets it wait.
+// beginOperation prepares the operation that the header requests. It succeeds with this entry, unless the handler keeps
+// it open.
 func (e *entry) beginOperation() error {
 	s := e.Operation
 	if s == nil {
@@ -29,7 +30,7 @@ func (e *entry) beginOperation() error {
 	return nil
 }
 
-// recordOperation puts the operation beside what the handler wrote, and looks whether it waits for something that is there already.
+// recordOperation stores the entry's operation. If the state that it waits for is already reached, it ends at once.
 func (e *entry) recordOperation() {
 	o := e.started
 	if o == nil {
@@ -51,7 +52,7 @@ func (e *entry) recordOperation() {
 	}
 }
 
-// keepOperationOpen lets the operation of this entry wait, and returns its id; empty where there is none.
+// keepOperationOpen keeps the entry's operation in progress and returns its id, or "" if the entry has no operation.
 func (e *entry) keepOperationOpen() gallery.OperationID {
 	if e.started == nil {
 		return ""
@@ -97,7 +98,7 @@ func (e *entry) waitForGroup(ref gallery.GroupRef) gallery.OperationID {
 	return id
 }
 
-// endOperations changes copies of open operations and puts them in place.
+// endOperations calls how on a copy of each open operation and stores the copy.
 func endOperations(tx *state.Tx, open []*gallery.Operation, how func(*gallery.Operation)) {
 	for _, o := range open {
 		row := *o
@@ -110,20 +111,20 @@ func succeedOperations(tx *state.Tx, open []*gallery.Operation) {
 	endOperations(tx, open, func(o *gallery.Operation) { o.Succeed(tx.Now()) })
 }
 
-// failOperationsOfDeleted ends the operations of a resource that was deleted.
+// failOperationsOfDeleted fails the open operations of a resource that was deleted.
 func failOperationsOfDeleted(tx *state.Tx, open []*gallery.Operation) {
 	endOperations(tx, open, func(o *gallery.Operation) {
 		o.Fail(tx.Now(), gallery.CodeResourceDeleted, "the resource was deleted before the operation was done")
 	})
 }
 
-// succeedGroupOperations ends the operations that waited for a group to go.
+// succeedGroupOperations completes the operations that waited for a resource group's deletion.
 func succeedGroupOperations(tx *state.Tx, ref gallery.GroupRef) {
 	succeedOperations(tx, tx.OperationsOfGroup(ref))
 }
 
-// updateDiskOperations looks at what waits for the copies of a disk: open operations of its versions, and snapshots that are being made.
-// Whatever changes replicas comes here.
+// updateDiskOperations updates everything that waits for the replicas of a disk: the open operations of its versions,
+// and snapshots that are being created. It must run after every change of a replica.
 func updateDiskOperations(tx *state.Tx, disk gallery.DiskID) {
 	for _, v := range tx.VersionsAwaited(disk) {
 		updateVersionOperations(tx, v)
@@ -133,7 +134,8 @@ func updateDiskOperations(tx *state.Tx, disk gallery.DiskID) {
 	}
 }
 
-// updateVersionOperations ends the open operations of a version that has become what they waited for, or cannot become it by waiting.
+// updateVersionOperations ends the open operations of a version once its replication has completed, or its import or
+// replication has failed permanently.
 func updateVersionOperations(tx *state.Tx, v *gallery.ImageVersion) {
 	open := tx.OperationsOfVersion(v.Ref)
 	if len(open) == 0 {
@@ -174,7 +176,8 @@ func importText(i *gallery.Import) string {
 	return text
 }
 
-// regionsFailedPermanently says whether every region that is not done has failed with something that waiting does not cure.
+// regionsFailedPermanently reports whether some region is incomplete, and every incomplete region has a failure that
+// retries cannot fix.
 func regionsFailedPermanently(regions []gallery.RegionStatus) bool {
 	failed := 0
 	for _, r := range regions {
@@ -193,7 +196,7 @@ func failedPermanently(r gallery.Replica) bool {
 	return r.State == gallery.ReplicaFailed && !r.Reason.Curable()
 }
 
-// describeIncomplete names the regions that are not done, with what is known of each.
+// describeIncomplete returns a message that names the incomplete regions, and one detail for each.
 func describeIncomplete(regions []gallery.RegionStatus) (string, []gallery.OperationDetail) {
 	var names []string
 	var details []gallery.OperationDetail
@@ -247,7 +250,7 @@ func expireOperations(e *entry, _ *command.ExpireOperations) (*command.Expired, 
 	return out, nil
 }
 
-// timeOutOperation ends an operation whose time is over and says what it still waited for.
+// timeOutOperation fails an operation whose deadline has passed, with a message that says what it was waiting for.
 func timeOutOperation(tx *state.Tx, o *gallery.Operation) {
 	if o.Version != nil {
 		if v := tx.Version(*o.Version); v != nil && len(v.Imports) == 0 {

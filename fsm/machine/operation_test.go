@@ -53,7 +53,7 @@ func TestOperationEndsWithItsEntry(t *testing.T) {
 	}
 }
 
-// TestBadOperation holds that the machine refuses what no proposer would encode.
+// Apply must reject an invalid operation, even though Encode never writes one.
 func TestBadOperation(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a")
@@ -82,11 +82,11 @@ func TestVersionOperation(t *testing.T) {
 	}
 	g := r.claim(key(d, "b", 1), 2)
 	r.do(&command.ReplicaFail{Replica: key(d, "b", 1), Epoch: g.Replica.Claim.Epoch, Reason: gallery.ReasonUnreachable})
-	r.wantOperation(1, gallery.OperationInProgress, "") // waiting may cure it
+	r.wantOperation(1, gallery.OperationInProgress, "") // a retry may still succeed
 	r.replicate(1, key(d, "b", 1), 2)
 	r.wantOperation(1, gallery.OperationSucceeded, "")
 	r.start(2, gallery.OperationUpdate, &command.VersionPut{Version: version(1, d, "a", "a", "b")})
-	r.wantOperation(2, gallery.OperationSucceeded, "") // everything is there already
+	r.wantOperation(2, gallery.OperationSucceeded, "") // all replicas are already complete
 }
 
 func TestVersionOperationFails(t *testing.T) {
@@ -102,7 +102,7 @@ func TestVersionOperationFails(t *testing.T) {
 	if len(o.Details) != 1 || o.Details[0].Target != "b" || !strings.Contains(o.Details[0].Message, "StoreFull: no room") {
 		t.Errorf("details %+v", o.Details)
 	}
-	// A later write tries again at once, fails again, and heals when there is room.
+	// A later write retries at once and fails again. The replica completes once the store has space.
 	r.start(2, gallery.OperationUpdate, &command.VersionPut{Version: version(1, d, "a", "a", "b", "c")})
 	r.wantOperation(2, gallery.OperationInProgress, "")
 	if row := r.m.View().Replica(key(d, "b", 1)); row.State != gallery.ReplicaUnknown || !row.NextRetry.IsZero() || row.LastError != "no room" {
@@ -116,7 +116,7 @@ func TestVersionOperationFails(t *testing.T) {
 	r.wantOperation(3, gallery.OperationSucceeded, "")
 }
 
-// TestOperationFollowsNewestTargets holds that the operation of an older write goes on with what the newest one wants.
+// An older write's operation waits for the target regions of the newest write.
 func TestOperationFollowsNewestTargets(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b", "c")

@@ -9,8 +9,9 @@ import (
 	"loggia/gallery"
 )
 
-// The pending disks of a snapshot row are replaced one at a time, each by an import whose source is the disk that the
-// row has now. Until then the row keeps that disk, so it is replicated to the row's region and cannot be collected.
+// The pending disks of a snapshot row are replaced one at a time, each by an import from the row's current disk. The
+// row keeps that disk until the import completes, so the disk is replicated to the row's region and is safe from
+// garbage collection.
 
 // applyPendingDisks checks the pending disks of a put and starts, keeps or cancels their import. old is nil for a new row.
 func applyPendingDisks(tx *state.Tx, row, old *gallery.Snapshot) error {
@@ -27,7 +28,7 @@ func applyPendingDisks(tx *state.Tx, row, old *gallery.Snapshot) error {
 		}
 	}
 	if row.Disk == "" {
-		return nil // the first import comes first
+		return nil // the initial import must complete first
 	}
 	if slices.ContainsFunc(row.Access, func(a gallery.Access) bool { return row.Granted(a.ID, tx.Now()) }) {
 		return fail(gallery.ErrNotAllowed, "", "the size cannot change while a SAS URL is active; revoke access first")
@@ -69,7 +70,7 @@ func completePendingDisk(tx *state.Tx, s *gallery.Snapshot, d *gallery.Disk) {
 		i := slices.IndexFunc(row.DataDisks, func(x gallery.VersionDisk) bool { return x.LUN == s.Pending[0].LUN })
 		row.DataDisks[i].Disk, row.DataDisks[i].SizeBytes = d.ID, d.Size
 	}
-	row.ETag = tx.Index() // a put that was prepared with the previous disk must be prepared again
+	row.ETag = tx.Index() // a put that was based on the previous disk must fail its precondition
 	importNextDisk(tx, &row)
 	state.Put(tx, &row)
 	if s.Disk != "" {

@@ -30,8 +30,8 @@ func placeReplicas(tx *state.Tx, disk gallery.DiskID) {
 	}
 }
 
-// replicaHealthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version 10 on,
-// readable and not known to be damaged. A handler that makes a replica healthy must settle its disk.
+// replicaHealthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version
+// 10 on, readable and not known to be damaged. A handler that makes a replica healthy must call settleDisk.
 func replicaHealthy(view *state.View, r *gallery.Replica) bool {
 	return r.Whole() && (!knows(view, feature.StoreOperations) || r.Reason != gallery.ReasonDamaged && view.Readable(r))
 }
@@ -56,7 +56,7 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	}
 	healthy := func(r *gallery.Replica) bool { return replicaHealthy(tx.View, r) }
 	if r.Remains() && !slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), healthy) {
-		return // what is left of it may be the only source
+		return // its remaining data may be the only source
 	}
 	best := bestStore(tx.View, r.Key, (*gallery.Store).AcceptsReplicas)
 	if best == nil && current == nil {
@@ -93,8 +93,9 @@ func awaitStore(tx *state.Tx, r *gallery.Replica) {
 	}
 }
 
-// bestStore picks among the eligible stores: the zone, then the store, with the fewest replicas of the disk, then a
-// healthy store. Spread comes before health so that a short outage does not put two replicas on one store.
+// bestStore picks one of the eligible stores, or returns nil. It prefers the zone with the fewest replicas of the disk,
+// then the store with the fewest, then a healthy store. Health comes last so that a short outage does not put two
+// replicas on one store.
 func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
 	slot := k.Final().Slot
 	class := gallery.ClassStandard
@@ -148,9 +149,9 @@ func placeRegion(tx *state.Tx, region gallery.RegionName) {
 	}
 }
 
-// finishMove removes a move's row and the replica that it copied, and gives that replica's key to completed.
+// finishMove deletes the row of a finished move and the original replica. completed takes over the original's key.
 func finishMove(tx *state.Tx, move, completed *gallery.Replica) {
-	old := tx.Replica(move.Key.Final()) // place removes a move together with its original
+	old := tx.Replica(move.Key.Final()) // never nil: placeReplicas removes a move together with its original
 	state.Delete(tx, move)
 	removeReplica(tx, old)
 	completed.Key, completed.State, completed.Wanted, completed.Priority = old.Key, old.State, old.Wanted, old.Priority

@@ -8,8 +8,9 @@ import (
 	"loggia/internal/feature"
 )
 
-// planDisk makes the replica rows of a disk what its versions and snapshots want, the largest count of each region and class. New rows are Unknown.
-// Rows that nobody wants any more go, but a whole one stays Retiring while no wanted one is whole (D11).
+// planDisk makes a disk's replica rows match what its versions and snapshots request: the highest count for each region
+// and storage class. New rows are Unknown. Rows that are no longer needed are removed, except that a complete one stays
+// as Retiring until a needed one is complete (D11).
 func planDisk(tx *state.Tx, disk gallery.DiskID) {
 	if tx.Disk(disk) != nil {
 		planReplicas(tx, disk)
@@ -17,8 +18,8 @@ func planDisk(tx *state.Tx, disk gallery.DiskID) {
 	}
 }
 
-// planDiskForOne is plan after a single version or snapshot was written or deleted. The caller updates the operations of that
-// resource. Those of the others, which may be thousands, are visited only if a replica changed.
+// planDiskForOne is planDisk for use after a single version or snapshot was written or deleted. The caller updates that
+// resource's operations. The disk's other resources, which may be thousands, are visited only if a replica changed.
 func planDiskForOne(tx *state.Tx, disk gallery.DiskID) {
 	if !knows(tx.View, feature.ReplicaSets) {
 		planDisk(tx, disk)
@@ -59,7 +60,8 @@ func planReplicas(tx *state.Tx, disk gallery.DiskID) {
 	settleReplicas(tx, disk)
 }
 
-// slotsOfTarget places the replicas of one target, keeping the places they have. Slots for which the region has no store have none.
+// slotsOfTarget returns the slots of one target region. Existing replicas keep their stores. A slot's Store is empty if
+// none is assigned yet.
 func slotsOfTarget(view *state.View, disk gallery.DiskID, t gallery.TargetRegion) []gallery.Slot {
 	var kept []gallery.Slot
 	for _, r := range view.ReplicasOfDisk(disk) {
@@ -67,7 +69,7 @@ func slotsOfTarget(view *state.View, disk gallery.DiskID, t gallery.TargetRegion
 			kept = append(kept, gallery.Slot{Number: r.Key.Slot, Store: r.Store})
 		}
 	}
-	if !knows(view, feature.ReplicaSets) { // from version 10 on, place assigns the stores of new slots
+	if !knows(view, feature.ReplicaSets) { // from cluster version 10 on, placeReplicas assigns the stores of new slots
 		if placed, err := gallery.Slots(t, storesOf(view, t.Region), kept...); err == nil {
 			return placed
 		}
@@ -92,14 +94,14 @@ func storesOf(view *state.View, region gallery.RegionName) []gallery.Store {
 	return out
 }
 
-// ensureReplica makes sure that a wanted replica has a row, in a store if there is one.
+// ensureReplica creates or updates the row of a desired replica. store is empty if it has none yet.
 func ensureReplica(tx *state.Tx, d *gallery.Disk, k gallery.ReplicaKey, store gallery.StoreID, p gallery.Priority) {
 	if p == gallery.PriorityNormal {
 		p = ""
 	}
 	old := tx.Replica(k)
 	if old != nil && old.Store != store && old.Store != "" {
-		removeReplica(tx, old) // its store is no place for it any more
+		removeReplica(tx, old) // its slot was assigned to another store
 		old = nil
 	}
 	row := gallery.Replica{Key: k, Domain: d.Domain, State: gallery.ReplicaUnknown, Wanted: tx.Now()}
@@ -124,8 +126,9 @@ func ensureReplica(tx *state.Tx, d *gallery.Disk, k gallery.ReplicaKey, store ga
 	state.Put(tx, &row)
 }
 
-// settleDisk ends what a disk's whole copies decide: Retiring rows go once a healthy copy is Completed (D11); without any whole
-// copy the others say NoSource, and with one they no longer do.
+// settleDisk updates a disk's replicas and operations after a replica changed. Retiring replicas are removed once a
+// healthy one is Completed (D11). If no replica is complete, all get the reason NoSource, which is cleared when one
+// completes.
 func settleDisk(tx *state.Tx, disk gallery.DiskID) {
 	settleReplicas(tx, disk)
 	updateDiskOperations(tx, disk)
@@ -158,8 +161,9 @@ func settleReplicas(tx *state.Tx, disk gallery.DiskID) {
 	placeReplicas(tx, disk)
 }
 
-// retryReplicas makes the failed copies of a disk due at once: whoever writes the version again asks for that, and their operation waits
-// for what comes of it. What no attempt can cure stays as it is.
+// retryReplicas makes the failed replicas of a disk due for an immediate retry. It runs when a user writes a version
+// again, and that write's operation waits for the outcome. Replicas without a source or a store stay failed, since a
+// retry cannot help.
 func retryReplicas(tx *state.Tx, disk gallery.DiskID) {
 	for _, r := range tx.ReplicasOfDisk(disk) {
 		if r.State != gallery.ReplicaFailed || r.Reason == gallery.ReasonNoSource || r.Reason == gallery.ReasonNoStore {
@@ -171,8 +175,8 @@ func retryReplicas(tx *state.Tx, disk gallery.DiskID) {
 	}
 }
 
-// setNoSource says that no region has the bytes. A worker that has claimed the replica may still hold
-// them all, so its claim stands.
+// setNoSource marks a replica whose disk is complete in no region. A worker that holds its lease may still have all the
+// data, so the lease stays.
 func setNoSource(tx *state.Tx, r *gallery.Replica) {
 	row := *r
 	row.Reason = gallery.ReasonNoSource
@@ -182,9 +186,10 @@ func setNoSource(tx *state.Tx, r *gallery.Replica) {
 	state.Put(tx, &row)
 }
 
-// removeReplica takes a replica's row away and tells the collector of what may lie in its store.
+// removeReplica deletes a replica's row. If its store may contain data for it, it leaves a tombstone for garbage
+// collection.
 func removeReplica(tx *state.Tx, r *gallery.Replica) {
-	held := r.Whole() || !r.Table.IsZero() // whole, or what is left of a whole one
+	held := r.Whole() || !r.Table.IsZero() // it is complete, or once was
 	if r.Store != "" && (held || r.Claim != nil || len(r.Tried) > 0) {
 		t := &gallery.Tombstone{Repository: r.Repository(), Index: tx.Index(), Disk: r.Key.Disk, Time: tx.Now()}
 		if d := tx.Disk(r.Key.Disk); d != nil && held {
@@ -198,7 +203,8 @@ func removeReplica(tx *state.Tx, r *gallery.Replica) {
 	state.Delete(tx, r)
 }
 
-// releaseDisk follows the removal of a version or a snapshot: a disk that none has goes with its replicas.
+// releaseDisk runs after a version or snapshot of a disk was removed. It deletes the disk and its replicas if nothing
+// else uses it, and plans the replicas again otherwise.
 func releaseDisk(tx *state.Tx, disk gallery.DiskID) {
 	if tx.Referred(disk) {
 		planDiskForOne(tx, disk)

@@ -49,7 +49,7 @@ func putPrincipal(tx *state.Tx, row *gallery.Principal) {
 	state.Put(tx, row)
 }
 
-// checkPrincipal checks a principal against all others.
+// checkPrincipal checks a principal's tenant, issuer and groups, and that no other principal has its unique names.
 func checkPrincipal(view *state.View, row, old *gallery.Principal) error {
 	name := string(row.ID)
 	if view.Tenant(row.Tenant) == nil {

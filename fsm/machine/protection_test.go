@@ -45,7 +45,7 @@ func TestLocksAtEveryScope(t *testing.T) {
 			} else {
 				r.do(&command.VersionPut{Version: *v})
 			}
-			if depth == 12 { // the id of this sibling starts with the locked one
+			if depth == 12 { // this sibling's id has the locked id as a prefix
 				r.do(&command.VersionPut{Version: version(10, disk(1), "a", "a")})
 				r.do(&command.VersionDelete{Ref: versionRef(10)})
 			}

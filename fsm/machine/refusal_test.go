@@ -9,7 +9,7 @@ import (
 	"loggia/gallery"
 )
 
-// TestFailedHandlerIsRolledBack: whatever a handler wrote before it refused is not in the state.
+// Rows that a handler wrote before it failed must be rolled back.
 func TestFailedHandlerIsRolledBack(t *testing.T) {
 	right := handlers[command.KindRegionPut]
 	t.Cleanup(func() { handlers[command.KindRegionPut] = right })

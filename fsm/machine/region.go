@@ -58,7 +58,7 @@ func regionRemove(e *entry, c *command.RegionRemove) (*command.RegionRemoved, er
 	return out, nil
 }
 
-// checkRegionUnused says what still needs a region.
+// checkRegionUnused returns ErrInUse if anything still needs the region.
 func checkRegionUnused(view *state.View, name gallery.RegionName) error {
 	var hasNodes error
 	if n := view.Nodes(name); len(n) > 0 {
@@ -73,8 +73,8 @@ func checkRegionUnused(view *state.View, name gallery.RegionName) error {
 	return cmp.Or(hasNodes, checkNoDataIn(view, name))
 }
 
-// checkNoVersionNeeds fails if a version targets the region. An owner can neither drop a version's home region nor change a
-// soft-deleted version, so those need the region only if no other one has them.
+// checkNoVersionNeeds fails if a version targets the region. An owner can neither drop a version's home region nor
+// change a soft-deleted version, so in those two cases it fails only if no other region has the version.
 func checkNoVersionNeeds(view *state.View, name gallery.RegionName) error {
 	needing := slices.DeleteFunc(view.VersionsOfRegion(name), func(v *gallery.ImageVersion) bool {
 		return v.Location == name && view.CompleteOutside(v, name)
@@ -120,14 +120,14 @@ func checkNoDataIn(view *state.View, name gallery.RegionName) error {
 	return nil
 }
 
-// healthyInOtherRegion says whether another region has a healthy copy of the replica's disk.
+// healthyInOtherRegion reports whether another region has a healthy replica of the same disk.
 func healthyInOtherRegion(view *state.View, r *gallery.Replica) bool {
 	return slices.ContainsFunc(view.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool {
 		return o.Key.Region != r.Key.Region && replicaHealthy(view, o)
 	})
 }
 
-// dropTargets takes a region out of the targets of all versions.
+// dropTargets removes a region from the targets of all versions.
 func dropTargets(e *entry, name gallery.RegionName, out *command.RegionRemoved) {
 	for _, v := range e.VersionsOfRegion(name) {
 		row := *v
@@ -140,7 +140,7 @@ func dropTargets(e *entry, name gallery.RegionName, out *command.RegionRemoved) 
 	}
 }
 
-// dropReplicas takes away rows whose store is gone or going, and returns their disks in order.
+// dropReplicas deletes the replicas of a store or region that is being removed, and returns their disks, sorted.
 func dropReplicas(tx *state.Tx, rows []*gallery.Replica, out *command.RegionRemoved) []gallery.DiskID {
 	var disks []gallery.DiskID
 	for _, r := range rows {
@@ -152,7 +152,7 @@ func dropReplicas(tx *state.Tx, rows []*gallery.Replica, out *command.RegionRemo
 	return slices.Compact(disks)
 }
 
-// dropStore takes away a store with all that is known of its inside.
+// dropStore deletes a store with its repositories and tombstones, and abandons its open uploads.
 func dropStore(tx *state.Tx, s *gallery.Store) {
 	for _, u := range tx.Uploads() {
 		if u.Store == s.ID && u.State == gallery.UploadOpen {
@@ -170,7 +170,8 @@ func dropStore(tx *state.Tx, s *gallery.Store) {
 	state.Delete(tx, s)
 }
 
-// replanDisks wants the disks' copies anew after some were lost, and lists the versions that have none left.
+// replanDisks plans the replicas of disks again after some were lost. It adds the versions that have no complete
+// replica left to out.NoSource.
 func replanDisks(tx *state.Tx, disks []gallery.DiskID, out *command.RegionRemoved) {
 	for _, d := range disks {
 		versions := tx.VersionsOfDisk(d)
@@ -193,7 +194,7 @@ func replanDisks(tx *state.Tx, disks []gallery.DiskID, out *command.RegionRemove
 	}
 }
 
-// appendBounded adds to a bounded list of a result.
+// appendBounded appends to a list in a result, or sets out.More if the list is full.
 func appendBounded[T any](list *[]T, x T, out *command.RegionRemoved) {
 	if len(*list) == command.MaxListed {
 		out.More = true

@@ -49,7 +49,7 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		return nil
 	}
 	rows := e.VersionsOfRegion(c.Region)
-	if e.knows(feature.DrainKeepsLatest) { // highest first, so that keepLatest never defers to a version of an earlier step
+	if e.knows(feature.DrainKeepsLatest) { // highest version first, so that keepLatest is not misled by a lower one that this drain added
 		slices.SortStableFunc(rows, func(a, b *gallery.ImageVersion) int { return b.Ref.Version.Compare(a.Ref.Version) })
 	}
 	for _, old := range rows {
@@ -78,14 +78,15 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 	return out, nil
 }
 
-// recordDrain tells the owner of a resource what a drain did to it.
+// recordDrain logs what a drain did to a resource, so that its owner sees it in the activity log.
 func recordDrain(e *entry, write command.UserCommand, what string, drained gallery.RegionName) {
 	event := e.newEvent(write)
 	event.Origin = gallery.Origin{CallerName: event.CallerName, Note: what + ": an operator drains region " + string(drained)}
 	appendEvent(e.Tx, *event)
 }
 
-// addTarget gives a version the same replicas in to as in from, or one standard replica if to lacks the stores for that.
+// addTarget adds the region to as a target of a version, with the same replicas as in the region from. If to lacks the
+// stores for those, it gets one standard replica.
 func addTarget(tx *state.Tx, row, old *gallery.ImageVersion, from, to gallery.RegionName) error {
 	t, _ := row.Publishing.Target(from)
 	t.Region = to
@@ -107,7 +108,7 @@ func addTarget(tx *state.Tx, row, old *gallery.ImageVersion, from, to gallery.Re
 				continue
 			}
 			if owner := tx.EncryptionSet(d.Set); owner != nil && owner.KeyIn(to) != nil {
-				d.Set = owner.KeyIn(to).Set // the one that wraps the data key there
+				d.Set = owner.KeyIn(to).Set // the set that wraps the data key in that region
 			}
 			d.Region = to
 			row.Encryption = append(row.Encryption, d)
@@ -116,8 +117,9 @@ func addTarget(tx *state.Tx, row, old *gallery.ImageVersion, from, to gallery.Re
 	return applyEncryption(tx, row, old)
 }
 
-// keepLatest excludes a version from latest in the region that addTarget has added, if it would replace the latest there.
-// It sets the version's own flag, which its owner sees and can clear, and exempts the drained region from it.
+// keepLatest runs after addTarget. It excludes the version from latest in the added region if it would replace the
+// latest version there. It sets the version-wide flag, which the owner can see and clear, and overrides the flag for
+// the drained region.
 func keepLatest(view *state.View, row *gallery.ImageVersion, region gallery.RegionName) (excluded bool) {
 	latest := view.Latest(region, row.Ref.ImageRef)
 	if latest == nil || row.Ref.Version.Compare(latest.Ref.Version) < 0 || row.Publishing.ExcludedFromLatest(region) {

@@ -41,7 +41,7 @@ func replicaClaim(e *entry, c *command.ReplicaClaim) (*command.ReplicaGranted, e
 	}
 	state.Put(e.Tx, &row)
 	if e.knows(feature.SpareLastReplica) {
-		settleDisk(e.Tx, row.Key.Disk) // one that is made from what is left somewhere still has no source
+		settleDisk(e.Tx, row.Key.Disk) // a replica that is rebuilt from partial data keeps the reason NoSource
 		row = *e.Replica(row.Key)
 	}
 	return &command.ReplicaGranted{Replica: row, RepositoryEpoch: e.Repository(row.Repository()).Epoch}, nil
@@ -91,7 +91,7 @@ func replicaCheckpoint(e *entry, c *command.ReplicaCheckpoint) (*command.Checkpo
 	return out, nil
 }
 
-// advanceProgress returns progress that is nowhere behind old (D6).
+// advanceProgress merges a progress report with the old progress, so that no value moves backwards (D6).
 func advanceProgress(old, p gallery.Progress) gallery.Progress {
 	out := gallery.Progress{Total: max(old.Total, p.Total), Have: max(old.Have, p.Have), Sent: max(old.Sent, p.Sent), Left: p.Left}
 	if old.Total == p.Total && old.Total > 0 {
@@ -100,7 +100,7 @@ func advanceProgress(old, p gallery.Progress) gallery.Progress {
 	return out
 }
 
-// claimedReplica returns the replica of a report whose epoch is that of the live claim (D5).
+// claimedReplica returns the replica if its current lease has the given epoch, and ErrStaleClaim otherwise (D5).
 func claimedReplica(view *state.View, k gallery.ReplicaKey, epoch uint64) (*gallery.Replica, error) {
 	r := view.Replica(k)
 	if r == nil {
@@ -190,7 +190,7 @@ func replicaMarkLost(e *entry, c *command.ReplicaMarkLost) (*gallery.Replica, er
 	row := gallery.Replica{Key: r.Key, Domain: r.Domain, Store: r.Store, State: gallery.ReplicaUnknown,
 		Reason: c.Reason, LastError: c.Error, Wanted: r.Wanted, Priority: r.Priority}
 	if e.knows(feature.SpareLastReplica) {
-		row.Table = r.Table // it was whole once
+		row.Table = r.Table // a replica that was once complete keeps its frame table
 	}
 	state.Put(e.Tx, &row)
 	if r.State == gallery.ReplicaRetiring {
@@ -203,7 +203,7 @@ func replicaMarkLost(e *entry, c *command.ReplicaMarkLost) (*gallery.Replica, er
 	return &row, nil
 }
 
-// endReplicaClaim ends a replica's claim without a failure of the work: it is to be done anew.
+// endReplicaClaim ends a replica's lease without recording a failure, so that any node can claim it again.
 func endReplicaClaim(tx *state.Tx, r *gallery.Replica, why string) {
 	row := *r
 	row.State, row.Tried, row.Claim = gallery.ReplicaUnknown, endedEpochs(r), nil
@@ -214,7 +214,7 @@ func endReplicaClaim(tx *state.Tx, r *gallery.Replica, why string) {
 	settleDisk(tx, row.Key.Disk)
 }
 
-// endedEpochs returns the epochs of a replica's ended claims once its present claim has ended.
+// endedEpochs returns the epochs of a replica's earlier leases, followed by that of its current lease.
 func endedEpochs(r *gallery.Replica) []uint64 {
 	if r.Claim == nil {
 		return r.Tried
@@ -222,7 +222,8 @@ func endedEpochs(r *gallery.Replica) []uint64 {
 	return appendEpoch(r.Tried, r.Claim.Epoch)
 }
 
-// appendEpoch adds an epoch to those whose packs may be adopted and forgets the oldest above the bound.
+// appendEpoch adds an epoch to the list of those whose packs may be adopted. It drops the oldest beyond
+// gallery.MaxPredecessors.
 func appendEpoch(epochs []uint64, epoch uint64) []uint64 {
 	from := max(0, len(epochs)+1-gallery.MaxPredecessors)
 	out := make([]uint64, 0, len(epochs)+1-from)

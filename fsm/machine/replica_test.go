@@ -54,7 +54,8 @@ func TestTargetsChange(t *testing.T) {
 	d := r.publish(1, 1)
 	r.do(&command.VersionPut{Version: version(0, d, "a", "a", "b")})
 	r.replicate(1, key(d, "b", 1), 2)
-	// Dropping a finished region needs leave; an unfinished one does not.
+	// Dropping a region with a complete replica needs allowDeletionOfReplicatedLocations. Dropping an incomplete one
+	// does not.
 	r.refuse(gallery.ErrNotAllowed, &command.VersionPut{Version: version(0, d, "a", "a")})
 	v := version(0, d, "a", "a", "b", "c")
 	v.Publishing.TargetRegions[1].ReplicaCount = 2
@@ -152,14 +153,14 @@ func TestMarkLost(t *testing.T) {
 	if row := r.m.View().Replica(key(d, "b", 1)); row.Reason != gallery.ReasonNoSource {
 		t.Fatalf("b has reason %q", row.Reason)
 	}
-	r.replicate(1, key(d, "a", 1), 1) // repaired from what is there
+	r.replicate(1, key(d, "a", 1), 1) // repaired from its remaining data
 	if row := r.m.View().Replica(key(d, "b", 1)); row.Reason != "" || row.State != gallery.ReplicaUnknown {
 		t.Fatalf("b after the repair: %+v", row)
 	}
 }
 
-// TestConcurrentDamageKeepsLastReplica: where two regions find their copies of a disk damaged at once, the second one keeps what it has, and the first is made whole
-// from that and from what it has itself (D11).
+// If both complete replicas of a disk are found damaged at once, only the first is given up. It is repaired from the
+// second and from its own remaining data (D11).
 func TestConcurrentDamageKeepsLastReplica(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b", "c")
@@ -178,17 +179,17 @@ func TestConcurrentDamageKeepsLastReplica(t *testing.T) {
 		t.Fatalf("c has reason %q", row.Reason)
 	}
 	r.replicate(1, key(d, "a", 1), 1)
-	r.do(lost("b")) // now there is another
+	r.do(lost("b")) // allowed, since a is complete again
 	r.wantState(key(d, "b", 1), gallery.ReplicaUnknown)
 
 	r.refuse(gallery.ErrNotAllowed, lost("a"))
-	r.do(&command.ReplicaMarkLost{Replica: key(d, "a", 1), Reason: gallery.ReasonDamaged}) // a person decides
+	r.do(&command.ReplicaMarkLost{Replica: key(d, "a", 1), Reason: gallery.ReasonDamaged}) // an operator's request, without Spare
 	for _, region := range []gallery.RegionName{"a", "b", "c"} {
 		if row := r.m.View().Replica(key(d, region, 1)); row.Reason != gallery.ReasonNoSource {
 			t.Errorf("%s has reason %q", region, row.Reason)
 		}
 	}
-	// What is left of them is no whole copy, but something.
+	// No replica is complete, but those that once were still have partial data.
 	if row := r.claim(key(d, "b", 1), 2).Replica; !row.Remains() || row.Reason != gallery.ReasonNoSource || row.State != gallery.ReplicaReplicating {
 		t.Errorf("while it is rebuilt from partial data: %+v", row)
 	}
@@ -197,8 +198,7 @@ func TestConcurrentDamageKeepsLastReplica(t *testing.T) {
 	}
 }
 
-// TestLostReplicaLeavesTombstone: what lies in the store of a copy that was given up, and is then no longer wanted, is garbage that the collector can
-// explain.
+// A replica that was marked lost and then deleted leaves a tombstone, so garbage collection can account for its data.
 func TestLostReplicaLeavesTombstone(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b")
@@ -207,7 +207,7 @@ func TestLostReplicaLeavesTombstone(t *testing.T) {
 	r.replicate(1, key(d, "b", 1), 2)
 	b := r.m.View().Replica(key(d, "b", 1))
 	r.do(&command.ReplicaMarkLost{Replica: b.Key, Reason: gallery.ReasonDamaged, Spare: true})
-	r.claim(b.Key, 2) // and the repair does not come to its end
+	r.claim(b.Key, 2) // the repair never finishes
 	r.do(&command.VersionDelete{Ref: versionRef(1)})
 	got := r.m.View().Tombstones(b.Repository())
 	if len(got) != 1 || got[0].Root != root(1) || got[0].Table != b.Table || b.Table.IsZero() {
@@ -215,7 +215,8 @@ func TestLostReplicaLeavesTombstone(t *testing.T) {
 	}
 }
 
-// TestRetiringReplicaCannotBeMarkedLost: a copy that is no longer wanted is the last one until another is whole; nobody gives it up, as nothing would be left of it.
+// A Retiring replica is the only complete one. It cannot be marked lost, because that would also delete its remaining
+// data.
 func TestRetiringReplicaCannotBeMarkedLost(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b")

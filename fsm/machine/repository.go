@@ -11,7 +11,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// changeSegments changes a repository's live segments, if its epoch has not moved and those to remove are live (D5).
+// changeSegments adds and removes live segments of a repository. It fails with ErrStaleRepository if the epoch has
+// changed, or a segment to remove is not live (D5).
 func changeSegments(tx *state.Tx, k gallery.RepositoryKey, epoch uint64, add []gallery.Segment, remove []digest.Digest) error {
 	old := tx.Repository(k)
 	if old.Epoch != epoch {
@@ -65,7 +66,7 @@ func repositoryCompact(e *entry, c *command.RepositoryCompact) (*gallery.Reposit
 	if err := changeSegments(e.Tx, c.Repository, c.Epoch, c.Add, c.Remove); err != nil {
 		return nil, withResource(err, repositoryName(c.Repository))
 	}
-	if e.knows(feature.Scrubs) && len(c.Remove) > 0 { // what is lost goes with them: copies and uploads that relied on it look again
+	if e.knows(feature.Scrubs) && len(c.Remove) > 0 { // removed segments may have listed lost chunks, so writers must reload the index
 		row := *e.Repository(c.Repository)
 		row.Epoch = e.Index()
 		state.Put(e.Tx, &row)
@@ -78,7 +79,7 @@ func repositoryCompact(e *entry, c *command.RepositoryCompact) (*gallery.Reposit
 	return withoutSegments(e.Repository(c.Repository)), nil
 }
 
-// withoutSegments is a repository for a result: without its segments, which may be many.
+// withoutSegments returns a copy of a repository for use in a result. It omits the segments, which may be many.
 func withoutSegments(r *gallery.Repository) *gallery.Repository {
 	return &gallery.Repository{Key: r.Key, Epoch: r.Epoch, Condemned: r.Condemned, Changed: r.Changed, Claim: r.Claim, Last: r.Last, Asked: r.Asked, Checked: r.Checked, Checking: r.Checking, Unsure: r.Unsure}
 }

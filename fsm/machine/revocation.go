@@ -18,7 +18,7 @@ func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
 			setRevocation(e.Tx, version.Ref, nil)
 			recordOnChannels(e, version.Ref, gallery.ChannelActionUnrevoke)
 		}
-		if e.knows(feature.RecordedUndo) { // also without a revocation: a restore may have lost one that hosts remember
+		if e.knows(feature.RecordedUndo) { // even if it is not revoked: a restore may have lost a revocation that hosts still know
 			row := gallery.Moderation{Version: version.Ref}
 			if old := e.Moderation(version.Ref); old != nil {
 				row = *old
@@ -34,7 +34,8 @@ func versionRevoke(e *entry, c *command.VersionRevoke) (*none, error) {
 	return nil, nil
 }
 
-// setRevocation writes or, for nil, removes the revocation of a version. Either drops the record of an undo.
+// setRevocation stores the revocation of a version, or removes it if r is nil. Both clear the record of an earlier
+// undo.
 func setRevocation(tx *state.Tx, ref gallery.VersionRef, r *gallery.Revocation) {
 	old := tx.Moderation(ref)
 	if r == nil && tx.Revocation(ref) == nil && state.RevocationUndone(tx.View, ref) == 0 {

@@ -6,8 +6,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// passRevocationToDisks runs when a version is deleted, while its revocation still exists. A disk that an export keeps
-// alive remembers whether its last version was revoked; see state.View.ExportWithheld.
+// passRevocationToDisks runs when a version is deleted, before its revocation is removed. A disk that an export keeps
+// alive records whether its last version was revoked; see state.View.ExportWithheld.
 func passRevocationToDisks(tx *state.Tx, row *gallery.ImageVersion) {
 	if !knows(tx.View, feature.RevokedDisks) {
 		return

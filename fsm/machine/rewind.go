@@ -8,10 +8,10 @@ import (
 	"loggia/gallery"
 )
 
-// rewind corrects rows after the state's time was moved back. Without it, credentials would outlive their lifetime
-// and leases, retries and scrubs would wait for the old time to come again.
+// rewind corrects rows after the state's time was moved back. Without it, credentials would outlive their lifetime, and
+// leases, retries and scrubs would wait until the clock reached the wrong time again.
 //
-// The times of versions and events stay as they are. They only delay deletions.
+// The times of versions and events are not corrected, since they only delay deletions.
 type rewind struct {
 	*state.Tx
 	by time.Duration
@@ -24,7 +24,7 @@ func (r rewind) all() {
 	r.repositories()
 }
 
-// shift moves the times back that are set.
+// shift moves each nonzero time back.
 func (r rewind) shift(times ...*time.Time) {
 	for _, t := range times {
 		if !t.IsZero() {
@@ -76,8 +76,8 @@ func (r rewind) credentials() {
 	}
 }
 
-// shiftToken is shiftIfFuture for an expiry that came from a system clock. One that precedes its creation time was
-// set after that clock had been fixed, and is correct.
+// shiftToken is shiftIfFuture for an expiry that came from a system clock. An expiry that precedes its creation time
+// was set after that clock had been fixed, so it is left unchanged.
 func (r rewind) shiftToken(created, expires *time.Time) bool {
 	if expires.Before(*created) {
 		return r.shiftIfFuture(created)

@@ -44,7 +44,7 @@ func checkRole(view *state.View, row, old *gallery.RoleDefinition) error {
 	if view.Tenant(row.Tenant) == nil {
 		return invalid(name, "tenant", "no tenant %s", row.Tenant)
 	}
-	keepsName := old != nil && strings.EqualFold(old.Name, row.Name) // it may be older than the built-in role
+	keepsName := old != nil && strings.EqualFold(old.Name, row.Name) // a custom role may predate the built-in role of that name
 	if builtIn, is := rbac.BuiltInByName(row.Name); is && isBuiltInRole(view, builtIn.ID) && !keepsName {
 		return conflict(name, "properties.roleName", "a built-in role has this name")
 	}
@@ -101,7 +101,7 @@ func assignmentPut(e *entry, c *command.AssignmentPut) (*gallery.RoleAssignment,
 	return &row, nil
 }
 
-// prepareNewAssignment checks and completes an assignment that is created.
+// prepareNewAssignment checks a new role assignment and fills in its principal's kind.
 func prepareNewAssignment(view *state.View, row *gallery.RoleAssignment) error {
 	name := string(row.ID)
 	p := view.Principal(row.Principal)
@@ -129,7 +129,7 @@ func prepareNewAssignment(view *state.View, row *gallery.RoleAssignment) error {
 	return nil
 }
 
-// subscriptionOf returns the subscription that a scope lies in.
+// subscriptionOf returns the subscription that contains a scope.
 func subscriptionOf(scope string) (gallery.SubscriptionID, bool) {
 	rest, ok := strings.CutPrefix(gallery.FoldScope(scope), "/subscriptions/")
 	if !ok {
@@ -151,7 +151,8 @@ func assignmentDelete(e *entry, c *command.AssignmentDelete) (*gallery.RoleAssig
 	return row, nil
 }
 
-// dropAssignments takes away the role assignments at a scope that is going, and below: what is made anew under the name begins without.
+// dropAssignments deletes the role assignments at and below a scope that is being deleted, so that a new resource of
+// the same name does not inherit them.
 func dropAssignments(tx *state.Tx, scope string) {
 	for _, a := range tx.AssignmentsUnder(scope) {
 		state.Delete(tx, a)

@@ -82,7 +82,7 @@ func TestVersionRules(t *testing.T) {
 	if len(row.Publishing.TargetRegions) != 1 || row.Publishing.TargetRegions[0].Region != "a" || row.Disks[0].SizeBytes != 1<<20 {
 		t.Fatalf("absent targets mean the location: %+v", row)
 	}
-	// Absent disks and targets are kept, an explicit other disk is refused.
+	// An update keeps the disks and targets that it omits, and must not name another disk.
 	bare.Safety.AllowDeletionOfReplicatedLocations = true
 	row = r.do(&command.VersionPut{Version: bare}).Value.(*gallery.ImageVersion)
 	if len(row.Disks) != 1 || len(row.Publishing.TargetRegions) != 1 {
@@ -127,7 +127,7 @@ func TestUploads(t *testing.T) {
 	r.refuse(gallery.ErrStaleRepository, &complete)
 	complete.Remove = nil
 	r.do(&complete)
-	r.do(&complete) // said again after a lost answer
+	r.do(&complete) // a retry after a lost response
 	r.now = r.now.Add(life)
 	if n := r.do(&command.ExpireUploads{}).Value.(*command.Expired).Count; n != 1 {
 		t.Fatalf("%d uploads expired", n)
@@ -195,7 +195,7 @@ func TestRepositoryEpoch(t *testing.T) {
 	if now := r.m.View().Repository(home).Segments; len(now) != 1 || now[0] != segment(1, 50) {
 		t.Fatalf("segments %v", now)
 	}
-	// What a repair took out may be what somebody relies on: it looks again.
+	// A writer may rely on the removed segments, so the epoch must change.
 	if now := r.m.View().Repository(home).Epoch; now != r.index {
 		t.Errorf("epoch %d, want %d", now, r.index)
 	}

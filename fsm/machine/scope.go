@@ -13,7 +13,7 @@ type scopeNames struct {
 	group      gallery.GroupRef
 	snapshot   gallery.SnapshotRef
 	version    gallery.VersionRef
-	badVersion error // why the last segment is no version number
+	badVersion error // why the last segment is not a version number
 }
 
 func parseScope(scope string) (n scopeNames) {

@@ -10,7 +10,8 @@ import (
 	"loggia/internal/feature"
 )
 
-// repositoryChecked keeps the report of a turn, and what is remembered beyond it: rounds, repairs, and when something was bad last.
+// repositoryChecked stores the report of a scrub pass. It also maintains the values that span passes: the scrub cycle,
+// the number of repairs and the time of the last finding.
 func repositoryChecked(e *entry, c *command.RepositoryChecked) (*none, error) {
 	old, err := claimedRepository(e.View, c.Repository, c.Claim)
 	if err != nil {
@@ -24,7 +25,7 @@ func repositoryChecked(e *entry, c *command.RepositoryChecked) (*none, error) {
 	now.Claim, now.Began, now.Ended, now.Damaged = c.Claim, c.Turn.Began.UTC(), e.Now(), slices.Clone(c.Turn.Damaged)
 	now.Round, now.Whole, now.Finished, now.LastBad = before.Round, before.Whole, before.Finished, before.LastBad
 	now.Repairs = before.Repairs + c.Turn.Repaired
-	if before.Claim == c.Claim { // the same turn has reported before
+	if before.Claim == c.Claim { // not the first report of this pass
 		now.Repaired += before.Repaired
 	}
 	if now.Round.IsZero() {
@@ -40,7 +41,7 @@ func repositoryChecked(e *entry, c *command.RepositoryChecked) (*none, error) {
 	row := *old
 	row.Checked = &now
 	if e.knows(feature.RecheckOnDamage) && slices.ContainsFunc(now.Damaged, func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }) {
-		row.Epoch = e.Index() // copies and uploads that rely on it look again (D5)
+		row.Epoch = e.Index() // replications and uploads that rely on the index must reload it (D5)
 	}
 	concludeRepair(e.Tx, &row)
 	state.Put(e.Tx, &row)

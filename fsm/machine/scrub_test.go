@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// TestScrubReportsAccumulate holds what is remembered of a repository's checks beyond the newest turn.
+// Scrub reports accumulate cycles, repairs and the time of the last finding across passes.
 func TestScrubReportsAccumulate(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b")

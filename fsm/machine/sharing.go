@@ -53,7 +53,7 @@ func checkSharingRules(view *state.View, c command.UserCommand) error {
 	return nil
 }
 
-// checkShareable refuses to convert a private gallery that holds an encrypted version.
+// checkShareable refuses to share a private gallery that holds an encrypted version.
 func checkShareable(view *state.View, row *gallery.Gallery) error {
 	if old := view.Gallery(row.Ref); old == nil || !old.Sharing.Private() || row.Sharing.Private() {
 		return nil

@@ -44,10 +44,10 @@ func snapshotPut(e *entry, c *command.SnapshotPut) (*gallery.Snapshot, error) {
 			planDisk(e.Tx, d.Disk)
 		}
 	}
-	return e.Snapshot(row.Ref), nil // its copy may have failed already
+	return e.Snapshot(row.Ref), nil // read it again, since planning may have failed it
 }
 
-// prepareNewSnapshot checks and completes a snapshot that is created.
+// prepareNewSnapshot checks a new snapshot and fills in the fields that apply sets.
 func prepareNewSnapshot(e *entry, row *gallery.Snapshot) error {
 	s := e.Subscription(row.Ref.Subscription)
 	if s == nil {
@@ -95,13 +95,13 @@ func prepareNewSnapshot(e *entry, row *gallery.Snapshot) error {
 	return nil
 }
 
-// completeIn says whether a region has a whole copy of a disk.
+// completeIn reports whether a region has a complete replica of a disk.
 func completeIn(view *state.View, disk gallery.DiskID, at gallery.RegionName) bool {
 	return slices.ContainsFunc(view.ReplicasOfDisk(disk), func(r *gallery.Replica) bool { return r.Key.Region == at && r.Whole() })
 }
 
-// settleSnapshot ends the making of a snapshot whose copy has come, or cannot come by waiting. One that has succeeded stays so: the
-// copy's own state tells of a loss.
+// settleSnapshot marks a snapshot as succeeded once its replicas are complete, or as failed if one has failed
+// permanently. A snapshot that has succeeded keeps that state, and a later loss shows only in the replica's state.
 func settleSnapshot(tx *state.Tx, s *gallery.Snapshot) {
 	if s.State == gallery.SnapshotSucceeded || s.Disk == "" {
 		return
@@ -133,7 +133,7 @@ func settleSnapshot(tx *state.Tx, s *gallery.Snapshot) {
 	endOperations(tx, tx.OperationsOfSnapshot(row.Ref), func(o *gallery.Operation) { o.Fail(tx.Now(), gallery.CodeReplicationJobs, message, details...) })
 }
 
-// checkImport checks that the source of an import, where it is a disk of ours, is there.
+// checkImport checks that the source of an import exists, if it is a disk in this cluster.
 func checkImport(view *state.View, i *gallery.Import, kind gallery.ContentKind, field string) error {
 	if i.Source == "" {
 		return nil
@@ -144,7 +144,7 @@ func checkImport(view *state.View, i *gallery.Import, kind gallery.ContentKind, 
 	return nil
 }
 
-// prepareSnapshotUpdate checks and completes a snapshot that follows old: disk, state and links are kept.
+// prepareSnapshotUpdate checks the update of a snapshot, and copies its disk, state and SAS grants from old.
 func prepareSnapshotUpdate(view *state.View, row, old *gallery.Snapshot) error {
 	if err := checkGroupNotDeleting(view, old.Ref.GroupRef); err != nil {
 		return err
@@ -171,19 +171,20 @@ func prepareSnapshotUpdate(view *state.View, row, old *gallery.Snapshot) error {
 	return nil
 }
 
-// untriedImport is an import that nobody has tried.
+// untriedImport returns a copy of an import without the failure of an earlier attempt.
 func untriedImport(i *gallery.Import) *gallery.Import {
 	c := *i
 	c.Reason, c.Message = "", ""
 	return &c
 }
 
-// retriesImport says whether an import that failed is asked for once more.
+// retriesImport reports whether given is a retry of the failed import old: the same source with a new id.
 func retriesImport(old, given *gallery.Import) bool {
 	return old != nil && given != nil && old.Failed() && given.ID != old.ID && given.Same(old)
 }
 
-// importedDisk returns the disk of a completed upload that is to be the disk of an import.
+// importedDisk returns the disk of a completed upload, after checking that it has the domain, region and kind that an
+// import needs.
 func importedDisk(view *state.View, id gallery.UploadID, domain gallery.Domain, at gallery.RegionName,
 	kind gallery.ContentKind) (*gallery.Disk, error) {
 	u := view.Upload(id)
@@ -204,7 +205,7 @@ func staleImport(resource string, id gallery.ImportID) error {
 	return fail(gallery.ErrStaleClaim, resource, "import %s is not running", id)
 }
 
-// importingSnapshot returns the snapshot whose import is under way and has the id.
+// importingSnapshot returns a snapshot if the import with the given id is running for it.
 func importingSnapshot(view *state.View, ref gallery.SnapshotRef, id gallery.ImportID) (*gallery.Snapshot, error) {
 	s := view.Snapshot(ref)
 	if s == nil {
@@ -263,7 +264,7 @@ func snapshotDelete(e *entry, c *command.SnapshotDelete) (*none, error) {
 	return nil, nil
 }
 
-// removeSnapshot takes a snapshot away and what only it needed.
+// removeSnapshot deletes a snapshot, its role assignments and any disks that nothing else uses.
 func removeSnapshot(tx *state.Tx, row *gallery.Snapshot) {
 	if row.Import != nil {
 		discardImports(tx, row.Ref.Subscription, row.Scope())
@@ -276,7 +277,8 @@ func removeSnapshot(tx *state.Tx, row *gallery.Snapshot) {
 	dropAssignments(tx, row.Scope())
 }
 
-// changeAccess writes a snapshot with other links; ended ones go. Links move no etag: they are nothing that a person writes.
+// changeAccess drops a snapshot's expired SAS grants, calls change and stores the result. The etag stays the same,
+// because grants are not part of the resource that users write.
 func changeAccess(tx *state.Tx, ref gallery.SnapshotRef, change func(*gallery.Snapshot) error) (*gallery.Snapshot, error) {
 	s := tx.Snapshot(ref)
 	if s == nil {
@@ -321,7 +323,7 @@ func snapshotRevoke(e *entry, c *command.SnapshotRevoke) (*gallery.Snapshot, err
 	})
 }
 
-// importingVersion returns the version whose import has the id and is under way, and its place among the imports.
+// importingVersion returns a version and the position of its running import with the given id.
 func importingVersion(view *state.View, ref gallery.VersionRef, id gallery.ImportID) (*gallery.ImageVersion, int, error) {
 	v := view.Version(ref)
 	if v == nil {
@@ -391,7 +393,8 @@ func versionImportFailed(e *entry, c *command.VersionImportFailed) (*gallery.Ima
 	return &row, nil
 }
 
-// putVersion puts a version in place, wants its replicas once it has all its disks, and looks at its operations.
+// putVersion stores a version, plans its replicas and updates its mirror and its operations. A version gets replicas
+// only once all its disks are imported.
 func putVersion(tx *state.Tx, row *gallery.ImageVersion) {
 	recordUsage(tx, tx.Version(row.Ref), row)
 	if len(row.Imports) == 0 {
@@ -405,7 +408,7 @@ func putVersion(tx *state.Tx, row *gallery.ImageVersion) {
 	updateVersionOperations(tx, row)
 }
 
-// checkImports checks the disks that are to be imported. Nobody has tried them.
+// checkImports checks the imports of a new version and clears their failure fields.
 func checkImports(view *state.View, row *gallery.ImageVersion) error {
 	row.Imports = slices.Clone(row.Imports)
 	for i := range row.Imports {

@@ -21,7 +21,7 @@ func importing(name string, n int) gallery.Snapshot {
 	return s
 }
 
-// uploadOf completes upload n in the region of node at, of a kind, and returns its disk.
+// uploadOf completes upload n through node(at) and returns its disk.
 func (r *harness) uploadOf(n, at int, kind gallery.ContentKind, domain gallery.Domain) gallery.DiskID {
 	r.t.Helper()
 	g := r.do(&command.UploadOpen{ID: upload(n), Domain: domain, Region: r.m.View().Node(node(at)).Region, Store: store(at), Node: node(at),
@@ -46,7 +46,7 @@ func TestSnapshotHoldsItsDisk(t *testing.T) {
 	d := r.publish(1, 2)
 	r.start(1, gallery.OperationCreate, &command.SnapshotPut{Snapshot: snapshot("s", d)})
 	r.wantOperation(1, gallery.OperationInProgress, "")
-	r.wantState(key(d, "a", 1), gallery.ReplicaUnknown) // a copy is wanted where the snapshot lies
+	r.wantState(key(d, "a", 1), gallery.ReplicaUnknown) // the snapshot's region needs a replica
 	r.wantState(key(d, "b", 1), gallery.ReplicaRetiring)
 	r.refuse(gallery.ErrConflict, &command.SnapshotGrant{Ref: snapshot("s", d).Ref, Access: accessID(1), Life: time.Hour})
 	g := r.claim(key(d, "a", 1), 1)
@@ -54,7 +54,7 @@ func TestSnapshotHoldsItsDisk(t *testing.T) {
 	r.wantOperation(1, gallery.OperationFailed, gallery.CodeReplicationJobs)
 	r.wantSnapshot("s", gallery.SnapshotFailed)
 	r.replicate(1, key(d, "a", 1), 1)
-	r.wantSnapshot("s", gallery.SnapshotSucceeded) // the loop went on
+	r.wantSnapshot("s", gallery.SnapshotSucceeded) // a later attempt succeeded
 	r.start(2, gallery.OperationUpdate, &command.SnapshotPut{Snapshot: snapshot("s", "")})
 	r.wantOperation(2, gallery.OperationSucceeded, "")
 	r.wantState(key(d, "b", 1), "")
@@ -70,7 +70,7 @@ func TestSnapshotHoldsItsDisk(t *testing.T) {
 	if r.m.View().Disk(d) != nil {
 		t.Error("the disk outlived its last snapshot")
 	}
-	// The collector is told where its bytes lie, and what they are.
+	// Tombstones tell garbage collection where the disk's data is, and its root.
 	for _, id := range []gallery.StoreID{store(1), store(2)} {
 		if left := r.m.View().TombstonesOfStore(id); len(left) != 1 || left[0].Disk != d || left[0].Root.IsZero() {
 			t.Errorf("tombstones in store %s: %+v", id, left)
@@ -113,7 +113,7 @@ func TestSnapshotImport(t *testing.T) {
 	r.uploadOf(1, 1, gallery.ContentBlob, gallery.DomainOf(tenant))
 	r.uploadOf(2, 1, gallery.ContentDisk, gallery.DomainOf(otherTenant))
 	r.uploadOf(3, 2, gallery.ContentDisk, gallery.DomainOf(tenant))
-	for n := 1; n <= 3; n++ { // no disk, of another domain, elsewhere
+	for n := 1; n <= 3; n++ { // a blob, another domain, another region
 		r.refuse(gallery.ErrInvalid, &command.SnapshotComplete{Ref: ref, Import: importID(1), Upload: upload(n)})
 	}
 	d := r.uploadOf(4, 1, gallery.ContentDisk, gallery.DomainOf(tenant))
@@ -197,16 +197,16 @@ func appVersion(patch int, targets ...gallery.RegionName) gallery.ImageVersion {
 	return v
 }
 
-// TestApplication holds that an application lives beside an image of the same name, with versions that replicate like any other.
+// An application can share its name with an image, and its versions replicate like image versions.
 func TestApplication(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a", "b")
 	r.do(&command.ImagePut{Image: application("debian")})
-	r.do(&command.ImagePut{Image: application("second")}) // no identifier to be unique
+	r.do(&command.ImagePut{Image: application("second")}) // applications have no identifier that must be unique
 	app := application("second")
 	app.EULA, app.PrivacyURI = "eula", "https://privacy.example"
 	r.do(&command.ImagePut{Image: app})
-	app.EULA = "" // unlike an image's
+	app.EULA = "" // unlike an image's EULA, it can change
 	r.do(&command.ImagePut{Image: app})
 	app.OSType = gallery.OSWindows
 	r.refuse(gallery.ErrImmutable, &command.ImagePut{Image: app})
@@ -217,7 +217,7 @@ func TestApplication(t *testing.T) {
 	r.refuse(gallery.ErrInvalid, &command.VersionPut{Version: v})
 	v.Disks[0].Disk = d
 	r.start(1, gallery.OperationCreate, &command.VersionPut{Version: v})
-	r.refuse(gallery.ErrInvalid, &command.VersionPut{Version: version(1, d, "a", "a")}) // a blob is no disk
+	r.refuse(gallery.ErrInvalid, &command.VersionPut{Version: version(1, d, "a", "a")}) // an image version cannot use a blob
 	r.replicate(1, key(d, "b", 1), 2)
 	r.wantOperation(1, gallery.OperationSucceeded, "")
 	if latest := r.m.View().Latest("b", v.Ref.ImageRef); latest == nil || latest.Ref.Version != v.Ref.Version {
@@ -253,7 +253,7 @@ func TestVersionImport(t *testing.T) {
 	if list := r.m.View().VersionsImporting("a"); len(list) != 1 {
 		t.Fatalf("importing %v", list)
 	}
-	// The configuration comes first; nothing is wanted before the package is here, too.
+	// The configuration is imported first. Replication does not start until the package is imported too.
 	config := r.uploadOf(1, 1, gallery.ContentBlob, gallery.DomainOf(tenant))
 	r.do(&command.VersionImported{Ref: v.Ref, Import: importID(2), Upload: upload(1)})
 	r.wantState(key(config, "b", 1), "")
@@ -284,7 +284,7 @@ func TestVersionImport(t *testing.T) {
 	r.wantOperation(2, gallery.OperationSucceeded, "")
 }
 
-// TestImportOfAnotherDomain holds that a source of another domain may be named, and that its disk is not used itself.
+// A version can import a disk of another domain, but cannot use that disk directly.
 func TestImportOfAnotherDomain(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a")

@@ -14,7 +14,8 @@ func softDeletePolicy(view *state.View, ref gallery.GalleryRef) gallery.SoftDele
 	return gallery.SoftDeletePolicy{}
 }
 
-// retainDeleted keeps a version that is being deleted, if its gallery asks for that and all its disks are imported.
+// retainDeleted soft-deletes a version that is being deleted, if its gallery has soft delete on and all its disks are
+// imported.
 func retainDeleted(e *entry, row *gallery.ImageVersion) {
 	if policy := softDeletePolicy(e.View, row.Ref.GalleryRef); policy.Enabled && len(row.Imports) == 0 {
 		state.Put(e.Tx, &gallery.DeletedVersion{Version: *row, Deleted: e.Now(), DeletedBy: e.Principal,

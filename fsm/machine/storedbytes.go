@@ -80,7 +80,8 @@ func checkImportStorage(view *state.View, c command.UserCommand) error {
 	return nil
 }
 
-// storageExceeded is the refusal by the quota StoredBytes. It names the unfinished uploads other than own, which no list shows.
+// storageExceeded returns the error for an exceeded StoredBytes quota. It names the unfinished uploads other than own,
+// since users cannot list them.
 func storageExceeded(view *state.View, sub gallery.SubscriptionID, at gallery.RegionName, usage string, own gallery.UploadID) error {
 	held := slices.DeleteFunc(view.UnusedUploads(sub), func(u *gallery.Upload) bool {
 		return u.Region != at || view.UploadBytes(u) == 0 || u.ID == own
@@ -109,7 +110,7 @@ func uploadReserve(e *entry, c *command.UploadReserve) (*gallery.Upload, error) 
 	state.Put(e.Tx, &wanted)
 	granted, after := wanted, e.StoredBytes(sub)[u.Region]
 	if limit := storageLimit(e.View, sub, u.Region); limit >= 0 {
-		granted.Reserved -= max(after-max(limit, before), 0) // what is held already stays
+		granted.Reserved -= max(after-max(limit, before), 0) // an existing reservation is never reduced
 	}
 	if granted.Reserved < c.Need {
 		return nil, storageExceeded(e.View, sub, u.Region, fmt.Sprintf("would store at least %d", after-wanted.Reserved+c.Need), u.ID)

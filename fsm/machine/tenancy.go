@@ -77,8 +77,8 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 	return nil, nil
 }
 
-// createTenancyRows writes the rows that everything of cluster version 2 relies on: the default tenant and subscription, and the
-// resource groups that galleries named before groups had rows.
+// createTenancyRows writes the rows that cluster version 2 requires: the default tenant and subscription, and the
+// resource groups that existing galleries name.
 func createTenancyRows(e *entry, c *gallery.Cluster) {
 	state.Put(e.Tx, &gallery.Tenant{ID: c.Tenant, Name: state.DefaultName, Created: c.Created, ETag: e.Index()})
 	state.Put(e.Tx, &gallery.Subscription{ID: c.Subscription, Tenant: c.Tenant, Name: state.DefaultName, Created: c.Created, ETag: e.Index()})

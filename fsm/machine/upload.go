@@ -16,7 +16,7 @@ func uploadOpen(e *entry, c *command.UploadOpen) (*command.UploadGranted, error)
 		if u.Domain != c.Domain || u.Region != c.Region || u.Size != c.Size || u.Kind != c.Content {
 			return nil, fail(gallery.ErrConflict, name, "another upload has this id")
 		}
-		if u.State == gallery.UploadOpen && e.knows(feature.UploadAdmission) { // a lock or a quota may have come since
+		if u.State == gallery.UploadOpen && e.knows(feature.UploadAdmission) { // a lock or quota may have been added since it was opened
 			if err := admitUploadTarget(e.View, u.Target, c); err != nil {
 				return nil, err
 			}
@@ -76,7 +76,7 @@ func uploadReopen(e *entry, c *command.UploadReopen) (*command.UploadGranted, er
 	return uploadGrant(e.View, &row), nil
 }
 
-// claimedUpload returns the upload of a report whose epoch is that of the live claim (D5).
+// claimedUpload returns an open upload if its current lease has the given epoch (D5).
 func claimedUpload(view *state.View, id gallery.UploadID, epoch uint64) (*gallery.Upload, error) {
 	u := view.Upload(id)
 	if u == nil {
@@ -129,7 +129,7 @@ func uploadAbandon(e *entry, c *command.UploadAbandon) (*none, error) {
 	return nil, nil
 }
 
-// abandonUpload ends an open upload and tells the collector of what may lie in the store.
+// abandonUpload ends an open upload, and leaves a tombstone so that garbage collection can account for its data.
 func abandonUpload(tx *state.Tx, u *gallery.Upload) {
 	row := *u
 	row.State = gallery.UploadAbandoned

@@ -31,7 +31,7 @@ func recordUsage(tx *state.Tx, old, next *gallery.ImageVersion) {
 		part, n := record, min(len(writes), writesPerRecord)
 		part.Writes, writes, record.Sets = append([]gallery.ReplicaWrite(nil), writes[:n]...), writes[n:], nil
 		state.Put(tx, &part)
-		for range 2 { // expired records leave faster than new ones arrive
+		for range 2 { // delete two for each new record, so that a backlog shrinks
 			if oldest := tx.OldestUsageRecord(); tx.Now().Sub(oldest.Until) > gallery.UsageHistory && !expiryHeld(tx.View) {
 				state.Delete(tx, oldest)
 			}

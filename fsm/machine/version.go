@@ -80,7 +80,7 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	return &row, nil
 }
 
-// prepareNewVersion checks and completes a version that is created.
+// prepareNewVersion checks a new version and fills in its disk sizes and defaults.
 func prepareNewVersion(e *entry, row *gallery.ImageVersion, g *gallery.Gallery) error {
 	if len(row.Disks)+len(row.Imports) == 0 {
 		return invalid("", "properties.storageProfile.osDiskImage", "required")
@@ -100,7 +100,8 @@ func prepareNewVersion(e *entry, row *gallery.ImageVersion, g *gallery.Gallery) 
 	return e.lateRefusal
 }
 
-// fillDisk takes over what the disk's row says. A disk of another domain is told like one that is not there (S2).
+// fillDisk copies the size from the disk's row and sets the default caching. A disk of another domain gets the same
+// error as a missing one (S2).
 func fillDisk(view *state.View, ref gallery.VersionRef, d *gallery.VersionDisk, domain gallery.Domain) error {
 	field := ref.DiskField(d.LUN)
 	disk := view.Disk(d.Disk)
@@ -121,7 +122,7 @@ func fillDisk(view *state.View, ref gallery.VersionRef, d *gallery.VersionDisk, 
 	return nil
 }
 
-// checkBlobSize checks the size of a package or of a configuration.
+// checkBlobSize checks the size of an application's package or configuration file.
 func checkBlobSize(d *gallery.VersionDisk, field string) error {
 	limit := int64(gallery.MaxAppPackage)
 	if d.LUN == gallery.LUNConfig {
@@ -133,7 +134,8 @@ func checkBlobSize(d *gallery.VersionDisk, field string) error {
 	return nil
 }
 
-// prepareVersionUpdate checks and completes a version that follows old: what is absent and may not change is kept.
+// prepareVersionUpdate checks the update of a version. Disks, imports and target regions that the update omits are
+// copied from old.
 func prepareVersionUpdate(view *state.View, row, old *gallery.ImageVersion) error {
 	if len(row.Disks) == 0 {
 		row.Disks = slices.Clone(old.Disks)
@@ -169,7 +171,7 @@ func prepareVersionUpdate(view *state.View, row, old *gallery.ImageVersion) erro
 	return nil
 }
 
-// keepPriorities takes over those that a write does not name: clients of Azure know nothing of them.
+// keepPriorities keeps the old replication priorities where a write omits them, because Azure clients never send them.
 func keepPriorities(p, old *gallery.PublishingProfile) {
 	if p.Priority == "" {
 		p.Priority = old.Priority
@@ -216,8 +218,8 @@ func checkTargets(view *state.View, row, old *gallery.ImageVersion) error {
 	return nil
 }
 
-// checkReplicaTotal bounds the copies of a version over all regions. One that had more before the bound came may keep them.
-// From cluster version 10 on, only the per-region limit of Validate applies.
+// checkReplicaTotal limits a version's replicas across all regions. A version that had more before the limit existed
+// may keep them. From cluster version 10 on, only the per-region limit of Validate applies.
 func checkReplicaTotal(view *state.View, row, old *gallery.ImageVersion) error {
 	n := totalReplicas(row)
 	if !knows(view, feature.Tenancy) || knows(view, feature.ReplicaSets) || n <= gallery.MaxVersionReplicas || old != nil && n <= totalReplicas(old) {
@@ -265,7 +267,7 @@ func checkDroppedReplicas(view *state.View, row, old *gallery.ImageVersion) erro
 		Message: "finished replicas would be deleted in " + strings.Join(slices.Compact(dropped), ", ") + "; set safetyProfile.allowDeletionOfReplicatedLocations to allow it"}
 }
 
-// hasCompletedBeyond says whether a replica of v in target t, above the first keep ones, is whole.
+// hasCompletedBeyond reports whether v has a Completed replica in target t, other than in the first keep slots.
 func hasCompletedBeyond(view *state.View, v *gallery.ImageVersion, t gallery.TargetRegion, keep int) bool {
 	slots := gallery.SlotNumbers(t.StorageClass, t.ReplicaCount)[len(gallery.SlotNumbers(t.StorageClass, keep)):]
 	for _, d := range v.Disks {
@@ -296,7 +298,7 @@ func versionDelete(e *entry, c *command.VersionDelete) (*none, error) {
 	return nil, nil
 }
 
-// checkVersionDeletable refuses to delete a version that is guarded until its end of life.
+// checkVersionDeletable refuses to delete a version that is protected until its end of life.
 func checkVersionDeletable(tx *state.Tx, row *gallery.ImageVersion) error {
 	kind := gallery.ErrNotAllowed
 	if knows(tx.View, feature.Tenancy) {
@@ -309,7 +311,7 @@ func checkVersionDeletable(tx *state.Tx, row *gallery.ImageVersion) error {
 	return nil
 }
 
-// removeVersion takes a version away and what only it needed. purge bypasses soft delete.
+// removeVersion deletes a version and everything that only it needed. purge bypasses soft delete.
 func removeVersion(e *entry, row *gallery.ImageVersion, purge bool) {
 	recordUsage(e.Tx, row, nil)
 	rememberRemoved(e.Tx, row)

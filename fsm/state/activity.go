@@ -38,7 +38,8 @@ func (v *View) ActivitySegment(last uint64) *gallery.ActivitySegment {
 	return find(v, activitySegments, number(nil, last))
 }
 
-// ExpiredActivity returns the start of the log as far as it is past retention. Dropping it leaves no gap in the chain.
+// ExpiredActivity returns the oldest segments and events, up to the first that is still within retention. Dropping them
+// leaves no gap in the hash chain.
 func (v *View) ExpiredActivity(now time.Time) ([]*gallery.ActivitySegment, []*gallery.Event) {
 	cutoff := now.Add(-gallery.ActivityRetention)
 	segments := v.ActivitySegments()

@@ -22,7 +22,7 @@ func (v *View) Channels(image gallery.ImageRef) []*gallery.Channel {
 // AllChannels returns the channels of all definitions.
 func (v *View) AllChannels() []*gallery.Channel { return list(v, channels, "id", nil) }
 
-// ChannelPosition is where a channel stands in one region. Each version may be nil.
+// ChannelPosition holds the versions that a channel selects in one region. Each may be nil.
 type ChannelPosition struct {
 	Target   *gallery.ImageVersion // the newest that is not withheld; the region may not have it yet
 	Current  *gallery.ImageVersion // what the region serves
@@ -78,7 +78,7 @@ func isVersion(row *gallery.ImageVersion, version gallery.Version) bool {
 	return row != nil && row.Ref.Version == version
 }
 
-// channelExemptions says, for each version that a channel needs, why retention must leave it alone.
+// channelExemptions returns, for each version that a channel needs, the reason why retention must keep it.
 func (v *View) channelExemptions(image gallery.ImageRef) map[gallery.Version]string {
 	reasons := map[gallery.Version]string{}
 	for _, c := range v.Channels(image) {

@@ -2,8 +2,8 @@ package state
 
 import "loggia/gallery"
 
-// CheckDownloads returns ErrUnavailable while downloads are held. Whoever sends a client a version's bytes, or resolves
-// "latest" or a channel for one, calls it first. Resolve does not, because apply and status must ignore the hold.
+// CheckDownloads returns ErrUnavailable while downloads are held. Call it before sending a version's bytes to a client,
+// or resolving "latest" or a channel for one. Resolve does not call it, because apply and status must ignore the hold.
 func CheckDownloads(v *View) error {
 	if c := v.Cluster(); c == nil || !c.DownloadsHeld {
 		return nil

@@ -78,7 +78,7 @@ func (v *View) UnreadableKeys(region gallery.RegionName) (out []*gallery.Encrypt
 	return out
 }
 
-// keyFault says why the region of an encrypted replica cannot decrypt it, or returns "".
+// keyFault returns why the region of an encrypted replica cannot decrypt it, or "".
 func (v *View) keyFault(r *gallery.Replica) string {
 	if !r.Domain.Encrypted() {
 		return ""

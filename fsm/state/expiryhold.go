@@ -9,8 +9,8 @@ import (
 
 // ExpiryHold returns the hold on expiry, or nil.
 //
-// Older cluster versions cannot store a hold. There, a recovered cluster is held while its garbage collection is off.
-// The leader enforces that hold, and apply does not.
+// Older cluster versions cannot store a hold. For them it reports one while a recovered cluster has garbage collection
+// off. Only the leader enforces such a hold; apply ignores it.
 func (v *View) ExpiryHold() *gallery.ExpiryHold {
 	c := v.Cluster()
 	switch {
@@ -22,10 +22,10 @@ func (v *View) ExpiryHold() *gallery.ExpiryHold {
 	return c.ExpiryHold
 }
 
-// SetTime sets the state's time, also to an earlier one.
+// SetTime sets the state's time. Unlike Begin, it can move the time back.
 func (tx *Tx) SetTime(t time.Time) { tx.meta.Time = t.UTC() }
 
-// AllDownloadURLs returns every download URL, also the expired ones.
+// AllDownloadURLs returns every download URL, including expired ones.
 func (v *View) AllDownloadURLs() []*gallery.DownloadURL { return list(v, downloadURLs, "id", nil) }
 
 // AllSnapshots returns every snapshot, managed disk and managed image.

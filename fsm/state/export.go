@@ -7,13 +7,13 @@ import (
 	"loggia/gallery"
 )
 
-// ExportWithheld returns ErrRevoked for a managed disk that is an unchanged export of a revoked version. Azure's clients
-// download a version by creating such a disk and reading its SAS URL. The disk or snapshot that a version was built
-// from is not an export, and neither is the copy that another tenant stores. Deleting the version changes nothing.
+// ExportWithheld returns ErrRevoked for a managed disk that is an unchanged export of a revoked version, even after
+// that version is deleted. Azure's clients download a version by creating such a disk and reading its SAS URL. The disk
+// or snapshot that a version was built from is not an export, and neither is a copy that another tenant stores.
 func (v *View) ExportWithheld(s *gallery.Snapshot) (revoked error) {
 	for _, row := range v.VersionsOfDisk(s.Disk) {
 		if revoked = v.Withheld(row.Ref, Owner); revoked == nil {
-			return nil // the same bytes are still on offer
+			return nil // another version still offers the same bytes
 		}
 	}
 	if revoked == nil {
@@ -48,7 +48,7 @@ func createdFromGallery(s *gallery.Snapshot) bool {
 	_ = json.Unmarshal(s.Wire, &body) // a resource that was not created through ARM has no source
 	creation := body.Properties.CreationData
 	for _, r := range []reference{creation.GalleryImageReference, creation.ImageReference} {
-		id := strings.ToLower(r.ID) // may also be that of a managed image
+		id := strings.ToLower(r.ID) // may also be the id of a managed image
 		if strings.Contains(id, "/microsoft.compute/galleries/") || r.SharedGalleryImageID != "" || r.CommunityGalleryImageID != "" {
 			return true
 		}

@@ -17,15 +17,15 @@ func audienceOf(feed *gallery.Feed) Audience {
 
 func (a Audience) isFeed() bool { return a == privateFeed || a == anonymousFeed }
 
-// InFeed reports whether a feed holds a version of its gallery. It is listed once it has digests, in the regions that
-// have it. A quarantine applies to private feeds too, since their secrets go to people outside the tenant.
+// InFeed reports whether a version of the feed's gallery belongs in the feed. It is listed once it has digests, in the
+// regions that have it. A quarantine applies to private feeds too, since their secrets go to people outside the tenant.
 func (v *View) InFeed(feed *gallery.Feed, row *gallery.ImageVersion) bool {
 	return feed.Includes(row.Ref.Image) && feed.Offers(row) && v.Withheld(row.Ref, audienceOf(feed)) == nil
 }
 
-// ResolveInFeed is Resolve for the readers of a feed that includes the image. It returns only versions that the region
-// lists. The error is ErrRevoked, ErrUnavailable while digests are pending, or ErrNotFound. The last one has a single
-// message, so that hidden versions and their channels look like absent ones.
+// ResolveInFeed is Resolve for the readers of a feed that includes the image. It returns only versions that the feed
+// lists in the region. The error is ErrRevoked, ErrUnavailable while digests are pending, or ErrNotFound. ErrNotFound
+// always has the same message, so that hidden versions and their channels look like missing ones.
 func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
 	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	row, err := v.Resolve(image, s, region, audienceOf(feed))

@@ -9,8 +9,8 @@ import (
 	"loggia/internal/digest"
 )
 
-// sum is the sum of the hashes of all rows, in four lanes of 64 bits that wrap. Adding and taking
-// away rows keeps it up to date, in whatever order they come.
+// sum is the sum of the hashes of all rows, in four wrapping 64-bit lanes. It is updated as rows are added and removed,
+// and does not depend on their order.
 type sum [4]uint64
 
 func (s *sum) add(d digest.Digest) {
@@ -25,7 +25,8 @@ func (s *sum) sub(d digest.Digest) {
 	}
 }
 
-// rowHash is the SHA-256 of the table's name, a zero byte and the row's encoding, without what is not the same on all members.
+// rowHash returns the SHA-256 of the table's name, a zero byte and the row's encoding. It leaves out message text that
+// may differ between releases.
 func rowHash(table string, row any, omitText bool) (digest.Digest, error) {
 	if omitText {
 		row = withoutText(row)
@@ -46,7 +47,8 @@ func rowHash(table string, row any, omitText bool) (digest.Digest, error) {
 	return digest.Digest(h.Sum(nil)), nil
 }
 
-// digest condenses the sum with the state's time. The applied index is not in it: entries that are no commands move it unseen.
+// digest hashes the sum together with the state's time. It omits the applied index, which differs between nodes because
+// Raft entries that are not commands never reach the machine.
 func (m *Meta) digest() digest.Digest {
 	b := binary.BigEndian.AppendUint64(nil, uint64(m.Time.UnixNano()))
 	for _, lane := range m.Sum {

@@ -10,7 +10,7 @@ import (
 	"loggia/gallery"
 )
 
-// TestAssignmentsByScope holds that scopes are cut at whole segments and that case does not count.
+// Scopes match by whole segments, ignoring case.
 func TestAssignmentsByScope(t *testing.T) {
 	s := New()
 	commit(t, s, 1, func(tx *Tx) {
@@ -70,7 +70,7 @@ func TestGroupsOf(t *testing.T) {
 	}
 }
 
-// TestDefaultTenantWithoutRow holds that a cluster founded before there were tenants has its default ones.
+// A cluster that predates tenants still has the default tenant and subscription.
 func TestDefaultTenantWithoutRow(t *testing.T) {
 	s := New()
 	commit(t, s, 1, func(tx *Tx) { Put(tx, &gallery.Cluster{ID: "c", Tenant: "t", Subscription: "s", Created: start}) })
@@ -119,7 +119,7 @@ func TestOperationsByTime(t *testing.T) {
 	}
 }
 
-// TestSnapshotOmitsTrailingEmptyTables holds that a state without rows of later tables gives a snapshot that names none (C7).
+// A snapshot omits trailing empty tables, so that older releases can read it (C7).
 func TestSnapshotOmitsTrailingEmptyTables(t *testing.T) {
 	s := New()
 	commit(t, s, 1, func(tx *Tx) { Put(tx, &gallery.Region{Name: "a"}) })

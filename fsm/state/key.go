@@ -7,8 +7,8 @@ import (
 	"loggia/gallery"
 )
 
-// Keys are made of texts, each ended by a zero byte (no name or id holds one), and of big-endian numbers, so
-// that the order of the bytes is the order of the parts.
+// A key is a sequence of zero-terminated strings and big-endian numbers, so keys sort by their parts. No name or id
+// contains a zero byte.
 
 func text[T ~string](b []byte, s T) []byte { return append(append(b, s...), 0) }
 
@@ -24,7 +24,8 @@ func galleryKey(r gallery.GalleryRef) []byte {
 	return text(key(string(r.Subscription)), r.Gallery.Fold())
 }
 
-// applicationMark stands before the names of applications, so that they lie beside those of images and never meet them.
+// applicationMark is the prefix of an application's name in a key. It lets applications share a table with images
+// without name collisions.
 const applicationMark = "@"
 
 func imageKey(r gallery.ImageRef) []byte {
@@ -74,7 +75,8 @@ func snapshotKey(r gallery.SnapshotRef) []byte {
 	return text(text(groupKey(r.GroupRef), r.Kind), r.Name.Fold())
 }
 
-// scopeKey begins the keys of what is at a scope or below it: scopes are cut at whole segments.
+// scopeKey returns the key prefix of everything at or below a scope. It ends with a slash, so only whole segments
+// match.
 func scopeKey(scope string) []byte {
 	s := gallery.FoldScope(scope)
 	if s != gallery.RootScope {
@@ -83,12 +85,12 @@ func scopeKey(scope string) []byte {
 	return []byte(s)
 }
 
-// atScopeKey begins the keys of what is at a scope itself.
+// atScopeKey returns the key prefix of everything at exactly this scope.
 func atScopeKey(scope string) []byte { return append(scopeKey(scope), 0) }
 
 func assignmentKey(scope string, id gallery.AssignmentID) []byte { return text(atScopeKey(scope), id) }
 
-// The first bytes of what an open operation waits for.
+// The first byte of an open operation's index key says what kind of resource it waits for.
 const (
 	waitsForVersion  = 'v'
 	waitsForSnapshot = 's'
@@ -111,5 +113,5 @@ func operationWaits(o *gallery.Operation) []byte {
 
 func number(b []byte, n uint64) []byte { return binary.BigEndian.AppendUint64(b, n) }
 
-// appendTime orders by time; times in the state are never before 1970.
+// appendTime appends a time so that keys sort chronologically. Times in the state are never before 1970.
 func appendTime(b []byte, t time.Time) []byte { return number(b, uint64(t.UnixMilli())) }

@@ -62,7 +62,8 @@ func BuildRevoked(v *View, ref gallery.VersionRef) bool {
 	return h != nil && slices.ContainsFunc(h.Builds, func(b gallery.Build) bool { return b.Version == ref.Version && b.Revoked })
 }
 
-// MirrorProblem says why a mirror does not keep its image current, or returns "". A hold on expiry is not its fault.
+// MirrorProblem returns why a mirror does not keep its image current, or "". A delay that an expiry hold causes is not
+// reported.
 func MirrorProblem(v *View, m *gallery.Mirror, now time.Time) string {
 	switch {
 	case v.Region(m.Location) == nil:
@@ -73,7 +74,7 @@ func MirrorProblem(v *View, m *gallery.Mirror, now time.Time) string {
 	return m.Problem(now)
 }
 
-// MirrorWait says why all mirrors wait, or returns "".
+// MirrorWait returns why all mirrors are paused, or "".
 func MirrorWait(v *View) string {
 	hold := v.ExpiryHold()
 	if hold == nil {

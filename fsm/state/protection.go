@@ -41,7 +41,7 @@ func (v *View) Locks(scope string, below bool) []*gallery.Lock {
 	return append(found, v.LocksAt(scope)...)
 }
 
-// BlockingLocks returns the locks that forbid deleting a resource, or else those that forbid changing it.
+// BlockingLocks returns the locks that forbid deleting a resource or, if deleting is false, changing it.
 func (v *View) BlockingLocks(id string, deleting bool) []*gallery.Lock {
 	return slices.DeleteFunc(v.Locks(id, deleting), func(l *gallery.Lock) bool {
 		return !deleting && l.Level != gallery.LockReadOnly

@@ -6,7 +6,7 @@ import (
 	"loggia/gallery"
 )
 
-// Cluster returns what cluster this is; nil before it is founded.
+// Cluster returns the cluster's row, or nil before the cluster is bootstrapped.
 func (v *View) Cluster() *gallery.Cluster { return find(v, clusters, []byte{0}) }
 
 // Region returns one region.
@@ -18,13 +18,13 @@ func (v *View) Regions() []*gallery.Region { return list(v, regions, "id", nil) 
 // Store returns one store.
 func (v *View) Store(id gallery.StoreID) *gallery.Store { return find(v, stores, key(id)) }
 
-// Readable says whether the store of a copy is known and can be read, as far as the log knows.
+// Readable reports whether a replica's store exists and was readable when it was last reported.
 func (v *View) Readable(r *gallery.Replica) bool {
 	s := v.Store(r.Store)
 	return s != nil && s.Readable()
 }
 
-// Stores returns the stores of a region, all for an empty name.
+// Stores returns the stores of a region, or all stores if region is empty.
 func (v *View) Stores(region gallery.RegionName) []*gallery.Store {
 	if region == "" {
 		return list(v, stores, "id", nil)
@@ -35,7 +35,7 @@ func (v *View) Stores(region gallery.RegionName) []*gallery.Store {
 // Node returns one node.
 func (v *View) Node(id gallery.NodeID) *gallery.Node { return find(v, nodes, key(id)) }
 
-// Nodes returns the nodes of a region, all for an empty name.
+// Nodes returns the nodes of a region, or all nodes if region is empty.
 func (v *View) Nodes(region gallery.RegionName) []*gallery.Node {
 	if region == "" {
 		return list(v, nodes, "id", nil)
@@ -62,7 +62,7 @@ func (v *View) Gallery(ref gallery.GalleryRef) *gallery.Gallery {
 	return find(v, galleries, galleryKey(ref))
 }
 
-// Galleries returns the galleries of a subscription, all for an empty one.
+// Galleries returns the galleries of a subscription, or all galleries if sub is empty.
 func (v *View) Galleries(sub gallery.SubscriptionID) []*gallery.Gallery {
 	if sub == "" {
 		return list(v, galleries, "id", nil)
@@ -70,7 +70,7 @@ func (v *View) Galleries(sub gallery.SubscriptionID) []*gallery.Gallery {
 	return list(v, galleries, "id", key(sub))
 }
 
-// Image returns one definition of an image or, by the ref's kind, of an application.
+// Image returns an image or application definition, depending on the kind of ref.
 func (v *View) Image(ref gallery.ImageRef) *gallery.Image { return find(v, images, imageKey(ref)) }
 
 // Images returns the image definitions of a gallery.
@@ -83,12 +83,12 @@ func (v *View) Applications(ref gallery.GalleryRef) []*gallery.Image {
 	return list(v, images, "id", append(galleryKey(ref), applicationMark...))
 }
 
-// Artifacts returns everything that a gallery holds, of all kinds.
+// Artifacts returns the image and application definitions of a gallery.
 func (v *View) Artifacts(ref gallery.GalleryRef) []*gallery.Image {
 	return list(v, images, "id", galleryKey(ref))
 }
 
-// ImageByIdentifier returns the image definition of a gallery with an identifier; case does not count.
+// ImageByIdentifier returns the image definition of a gallery that has an identifier, ignoring case.
 func (v *View) ImageByIdentifier(ref gallery.GalleryRef, id gallery.Identifier) *gallery.Image {
 	return findBy(v, images, "identifier", identifierKey(&gallery.Image{Ref: gallery.ImageRef{GalleryRef: ref}, Identifier: id}))
 }
@@ -101,7 +101,7 @@ func (v *View) Version(ref gallery.VersionRef) *gallery.ImageVersion {
 	return nil
 }
 
-// VersionsImporting returns the versions whose home is a region and that wait for a node to make a disk.
+// VersionsImporting returns the versions with the given home region that have an import to run.
 func (v *View) VersionsImporting(home gallery.RegionName) []*gallery.ImageVersion {
 	return list(v, versions, "importing", key(home))
 }
@@ -114,12 +114,12 @@ func (v *View) Versions(ref gallery.ImageRef) []*gallery.ImageVersion {
 // AllVersions returns every image version, by subscription, gallery, image and number.
 func (v *View) AllVersions() []*gallery.ImageVersion { return list(v, versions, "id", nil) }
 
-// VersionsOfDisk returns the versions that have a disk.
+// VersionsOfDisk returns the versions that use a disk.
 func (v *View) VersionsOfDisk(id gallery.DiskID) []*gallery.ImageVersion {
 	return list(v, versions, "disk", key(id))
 }
 
-// VersionsOfRegion returns the versions that name a region as a target. It looks at every version.
+// VersionsOfRegion returns the versions that target a region. It scans all versions.
 func (v *View) VersionsOfRegion(name gallery.RegionName) []*gallery.ImageVersion {
 	return slices.DeleteFunc(v.AllVersions(), func(x *gallery.ImageVersion) bool {
 		return !slices.ContainsFunc(x.Publishing.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == name })
@@ -134,7 +134,7 @@ func (v *View) Latest(region gallery.RegionName, ref gallery.ImageRef) *gallery.
 	return v.latest(ref, region, Owner, nil)
 }
 
-// VersionStatus sums up a version in each of its target regions.
+// VersionStatus returns the replication status of a version in each of its target regions.
 func (v *View) VersionStatus(version *gallery.ImageVersion) []gallery.RegionStatus {
 	var rows []gallery.Replica
 	for _, d := range version.Disks {
@@ -155,7 +155,7 @@ func (v *View) DefinitionsIn(sub gallery.SubscriptionID, at gallery.RegionName) 
 	return count(v, images, key(sub), func(i *gallery.Image) bool { return i.Location == at })
 }
 
-// count walks the rows whose key begins with prefix.
+// count counts the rows whose key begins with prefix and for which is returns true.
 func count[T Row](v *View, t *table[T], prefix []byte, is func(*T) bool) int {
 	n := 0
 	for r := range v.iterate(t.name, "id", prefix, false) {

@@ -9,8 +9,8 @@ import (
 	"loggia/internal/digest"
 )
 
-// AccessTokenByHash returns the access token with the SHA-256 of a secret. The look-up is by a digest, so its time tells
-// nothing of the secret (S6).
+// AccessTokenByHash returns the access token whose secret has the given SHA-256. The lookup uses only the digest, so
+// its timing reveals nothing about the secret (S6).
 func (v *View) AccessTokenByHash(hash digest.Digest) *gallery.AccessToken {
 	return findBy(v, accessTokens, "hash", hash[:])
 }
@@ -26,7 +26,7 @@ func (v *View) Replica(k gallery.ReplicaKey) *gallery.Replica {
 	return find(v, replicas, replicaKey(k))
 }
 
-// ReplicaByEpoch returns the replica whose live claim has an epoch.
+// ReplicaByEpoch returns the replica whose current lease has the given epoch.
 func (v *View) ReplicaByEpoch(epoch uint64) *gallery.Replica {
 	return findBy(v, replicas, "epoch", number(nil, epoch))
 }
@@ -41,7 +41,7 @@ func (v *View) ReplicasOfRegion(name gallery.RegionName) []*gallery.Replica {
 	return list(v, replicas, "region", key(name))
 }
 
-// ReplicasOfStore returns the replicas placed in a store. It looks at every replica of the store's region.
+// ReplicasOfStore returns the replicas placed in a store. It scans all replicas of the store's region.
 func (v *View) ReplicasOfStore(id gallery.StoreID) []*gallery.Replica {
 	s := v.Store(id)
 	if s == nil {
@@ -58,27 +58,27 @@ func (v *View) ReplicasOfNode(id gallery.NodeID) []*gallery.Replica {
 // ClaimedReplicas returns every claimed replica, oldest epoch first.
 func (v *View) ClaimedReplicas() []*gallery.Replica { return list(v, replicas, "epoch", nil) }
 
-// Limit returns one limit.
+// Limit returns one bandwidth limit.
 func (v *View) Limit(k gallery.LimitKey) *gallery.Limit { return find(v, limits, limitKey(k)) }
 
-// Limits returns all limits.
+// Limits returns all bandwidth limits.
 func (v *View) Limits() []*gallery.Limit { return list(v, limits, "id", nil) }
 
-// Distance returns what is said of a pair of regions.
+// Distance returns the configured link cost between two regions, or nil.
 func (v *View) Distance(p gallery.RegionPair) *gallery.Distance {
 	return find(v, distances, pairKey(p))
 }
 
-// Distances returns all distances between regions.
+// Distances returns all configured link costs.
 func (v *View) Distances() []*gallery.Distance { return list(v, distances, "id", nil) }
 
 // Upload returns one upload.
 func (v *View) Upload(id gallery.UploadID) *gallery.Upload { return find(v, uploads, key(id)) }
 
-// Uploads returns all uploads, also ended ones that have not expired.
+// Uploads returns all uploads, including ended ones that have not expired.
 func (v *View) Uploads() []*gallery.Upload { return list(v, uploads, "id", nil) }
 
-// UploadOfDisk returns the upload that a disk came from, or nil: it has expired.
+// UploadOfDisk returns the upload that created a disk, or nil if that upload has expired.
 func (v *View) UploadOfDisk(id gallery.DiskID) *gallery.Upload {
 	for _, u := range list(v, uploads, "disk", key(id)) {
 		return u
@@ -104,7 +104,7 @@ func (v *View) UploadsBefore(t time.Time, limit int) []*gallery.Upload {
 	return out
 }
 
-// Repository returns what the log knows of a repository; one without a row has epoch 0 and no segments.
+// Repository returns a repository's row. If there is none, it returns an empty one with epoch 0.
 func (v *View) Repository(k gallery.RepositoryKey) *gallery.Repository {
 	if r := find(v, repositories, repositoryKey(k)); r != nil {
 		return r
@@ -117,7 +117,7 @@ func (v *View) RepositoriesOfStore(id gallery.StoreID) []*gallery.Repository {
 	return list(v, repositories, "id", key(id))
 }
 
-// RepositoryKeys returns every repository of a store that something lies in, may lie in or has lain in, in the order of their keys.
+// RepositoryKeys returns the sorted keys of all repositories in a store that have a row, a tombstone or a replica.
 func (v *View) RepositoryKeys(id gallery.StoreID) []gallery.RepositoryKey {
 	seen := map[gallery.RepositoryKey]bool{}
 	for _, r := range v.RepositoriesOfStore(id) {
@@ -139,12 +139,12 @@ func (v *View) RepositoryKeys(id gallery.StoreID) []gallery.RepositoryKey {
 	return out
 }
 
-// ClaimedRepositories returns the repositories whose collector's claim is live, oldest epoch first.
+// ClaimedRepositories returns the repositories that are leased for garbage collection or a scrub, oldest epoch first.
 func (v *View) ClaimedRepositories() []*gallery.Repository {
 	return list(v, repositories, "epoch", nil)
 }
 
-// RepositoriesOfNode returns the repositories that a node collects.
+// RepositoriesOfNode returns the repositories whose lease a node holds.
 func (v *View) RepositoriesOfNode(id gallery.NodeID) []*gallery.Repository {
 	return list(v, repositories, "node", key(id))
 }
@@ -159,10 +159,10 @@ func (v *View) TombstonesOfStore(id gallery.StoreID) []*gallery.Tombstone {
 	return list(v, tombstones, "id", key(id))
 }
 
-// Request returns the remembered outcome of a request id.
+// Request returns the stored result of a request id, or nil.
 func (v *View) Request(id string) *Request { return find(v, requests, key(id)) }
 
-// RequestsBefore returns at most limit remembered requests applied before t, oldest first.
+// RequestsBefore returns at most limit stored results of requests that were applied before t, oldest first.
 func (v *View) RequestsBefore(t time.Time, limit int) []*Request {
 	var out []*Request
 	for r := range v.iterate(requests.name, "index", nil, false) {

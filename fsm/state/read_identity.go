@@ -9,7 +9,7 @@ import (
 // DefaultName is the display name of the tenant and the subscription that every cluster has.
 const DefaultName = "default"
 
-// Tenant returns one tenant. The default one is there as soon as the cluster is founded.
+// Tenant returns one tenant. The default tenant exists as soon as the cluster is bootstrapped.
 func (v *View) Tenant(id gallery.TenantID) *gallery.Tenant {
 	if t := find(v, tenants, key(id)); t != nil {
 		return t
@@ -29,7 +29,7 @@ func (v *View) Tenants() []*gallery.Tenant {
 	return all
 }
 
-// Subscription returns one subscription. The default one is there as soon as the cluster is founded.
+// Subscription returns one subscription. The default subscription exists as soon as the cluster is bootstrapped.
 func (v *View) Subscription(id gallery.SubscriptionID) *gallery.Subscription {
 	if s := find(v, subscriptions, key(id)); s != nil {
 		return s
@@ -40,7 +40,7 @@ func (v *View) Subscription(id gallery.SubscriptionID) *gallery.Subscription {
 	return nil
 }
 
-// Subscriptions returns the subscriptions of a tenant, all for an empty one.
+// Subscriptions returns the subscriptions of a tenant, or all subscriptions if tenant is empty.
 func (v *View) Subscriptions(tenant gallery.TenantID) []*gallery.Subscription {
 	all := list(v, subscriptions, "id", nil)
 	if c := v.Cluster(); c != nil && find(v, subscriptions, key(c.Subscription)) == nil {
@@ -62,7 +62,7 @@ func (v *View) Groups(sub gallery.SubscriptionID) []*gallery.ResourceGroup {
 // GroupsDeleting returns the resource groups that are being deleted.
 func (v *View) GroupsDeleting() []*gallery.ResourceGroup { return list(v, groups, "deleting", nil) }
 
-// GalleriesOfGroup returns the galleries of a resource group. It looks at every gallery of the subscription.
+// GalleriesOfGroup returns the galleries of a resource group. It scans all galleries of the subscription.
 func (v *View) GalleriesOfGroup(ref gallery.GroupRef) []*gallery.Gallery {
 	return slices.DeleteFunc(v.Galleries(ref.Subscription), func(g *gallery.Gallery) bool { return g.Group().Fold() != ref.Fold() })
 }
@@ -77,22 +77,22 @@ func (v *View) PrincipalByApp(id gallery.AppID) *gallery.Principal {
 	return findBy(v, principals, "app", key(id))
 }
 
-// UserByExternal returns the user for whom an outside issuer vouches.
+// UserByExternal returns the user that has an identity at an external OIDC provider.
 func (v *View) UserByExternal(e gallery.ExternalIdentity) *gallery.Principal {
 	return findBy(v, principals, "external", externalKey(false, e))
 }
 
-// GroupByExternal returns the group that a value of an outside issuer's group claim names.
+// GroupByExternal returns the group that a value in an external OIDC provider's group claim maps to.
 func (v *View) GroupByExternal(e gallery.ExternalIdentity) *gallery.Principal {
 	return findBy(v, principals, "external", externalKey(true, e))
 }
 
-// UserByName returns the user of a tenant with a user name; case does not count.
+// UserByName returns the user of a tenant that has a user name, ignoring case.
 func (v *View) UserByName(tenant gallery.TenantID, name string) *gallery.Principal {
 	return findBy(v, principals, "userName", nameKey(tenant, name))
 }
 
-// Principals returns the principals of a tenant, all for an empty one.
+// Principals returns the principals of a tenant, or all principals if tenant is empty.
 func (v *View) Principals(tenant gallery.TenantID) []*gallery.Principal {
 	return slices.DeleteFunc(list(v, principals, "id", nil), func(p *gallery.Principal) bool { return tenant != "" && p.Tenant != tenant })
 }
@@ -102,9 +102,10 @@ func (v *View) Members(group gallery.PrincipalID) []*gallery.Principal {
 	return list(v, principals, "group", key(group))
 }
 
-// GroupsOf returns the groups that a principal is in, directly or not: those in `also` (told by an outside issuer) count like its own.
-// Groups that are disabled, of another tenant or gone give nothing. At most gallery.MaxGroupClosure, through at most
-// gallery.MaxGroupDepth levels; nearest first.
+// GroupsOf returns the groups that a principal belongs to, directly or indirectly, nearest first. The groups in also
+// come from an external OIDC provider and count as direct memberships. Groups that are disabled, deleted or in another
+// tenant are skipped. It returns at most gallery.MaxGroupClosure groups and follows at most gallery.MaxGroupDepth
+// levels.
 func (v *View) GroupsOf(p *gallery.Principal, also ...gallery.PrincipalID) []gallery.PrincipalID {
 	var out []gallery.PrincipalID
 	seen := map[gallery.PrincipalID]bool{p.ID: true}
@@ -128,15 +129,15 @@ func (v *View) GroupsOf(p *gallery.Principal, also ...gallery.PrincipalID) []gal
 	return out
 }
 
-// Role returns one role that a tenant made.
+// Role returns one custom role.
 func (v *View) Role(id gallery.RoleID) *gallery.RoleDefinition { return find(v, roles, key(id)) }
 
-// RoleByName returns a tenant's own role with a name; case does not count.
+// RoleByName returns the custom role of a tenant that has a name, ignoring case.
 func (v *View) RoleByName(tenant gallery.TenantID, name string) *gallery.RoleDefinition {
 	return findBy(v, roles, "name", nameKey(tenant, name))
 }
 
-// Roles returns the roles that a tenant made, all for an empty one.
+// Roles returns the custom roles of a tenant, or all custom roles if tenant is empty.
 func (v *View) Roles(tenant gallery.TenantID) []*gallery.RoleDefinition {
 	return slices.DeleteFunc(list(v, roles, "id", nil), func(r *gallery.RoleDefinition) bool { return tenant != "" && r.Tenant != tenant })
 }
@@ -146,7 +147,7 @@ func (v *View) Assignment(scope string, id gallery.AssignmentID) *gallery.RoleAs
 	return find(v, assignments, assignmentKey(scope, id))
 }
 
-// AssignmentsOf returns the role assignments of a principal itself, by role.
+// AssignmentsOf returns the direct role assignments of a principal, ordered by role.
 func (v *View) AssignmentsOf(id gallery.PrincipalID) []*gallery.RoleAssignment {
 	return list(v, assignments, "grant", key(id))
 }
@@ -166,15 +167,15 @@ func (v *View) AssignmentsUnder(scope string) []*gallery.RoleAssignment {
 	return list(v, assignments, "id", scopeKey(scope))
 }
 
-// AssignmentsOfRole returns the assignments of a role. It looks at every assignment.
+// AssignmentsOfRole returns the assignments of a role. It scans all assignments.
 func (v *View) AssignmentsOfRole(id gallery.RoleID) []*gallery.RoleAssignment {
 	return slices.DeleteFunc(v.AssignmentsUnder(gallery.RootScope), func(a *gallery.RoleAssignment) bool { return a.Role != id })
 }
 
-// Issuer returns one outside issuer.
+// Issuer returns one external OIDC provider.
 func (v *View) Issuer(id gallery.IssuerID) *gallery.Issuer { return find(v, issuers, key(id)) }
 
-// Issuers returns all outside issuers.
+// Issuers returns all external OIDC providers.
 func (v *View) Issuers() []*gallery.Issuer { return list(v, issuers, "id", nil) }
 
 // SigningKey returns one signing key.

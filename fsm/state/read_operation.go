@@ -33,12 +33,12 @@ func (v *View) OperationsOfSnapshot(ref gallery.SnapshotRef) []*gallery.Operatio
 	return list(v, operations, "open", append([]byte{waitsForSnapshot}, snapshotKey(ref)...))
 }
 
-// OperationsOfGroup returns the open operations that wait for a resource group to go.
+// OperationsOfGroup returns the open operations that wait for a resource group's deletion.
 func (v *View) OperationsOfGroup(ref gallery.GroupRef) []*gallery.Operation {
 	return list(v, operations, "open", append([]byte{waitsForGroup}, groupKey(ref)...))
 }
 
-// OperationsDue returns at most limit open operations whose deadline is at or before t, in order of it.
+// OperationsDue returns at most limit open operations whose deadline is at or before t, earliest deadline first.
 func (v *View) OperationsDue(t time.Time, limit int) []*gallery.Operation {
 	return v.operationsUntil("deadline", t, limit, func(o *gallery.Operation) time.Time { return o.Deadline })
 }
@@ -70,7 +70,7 @@ func (v *View) Snapshots(ref gallery.GroupRef) []*gallery.Snapshot {
 	return list(v, snapshots, "id", groupKey(ref))
 }
 
-// SnapshotsOfSubscription returns the snapshots of a subscription, by group; all for an empty one.
+// SnapshotsOfSubscription returns the snapshots of a subscription, ordered by group, or all snapshots if sub is empty.
 func (v *View) SnapshotsOfSubscription(sub gallery.SubscriptionID) []*gallery.Snapshot {
 	if sub == "" {
 		return list(v, snapshots, "id", nil)
@@ -78,17 +78,17 @@ func (v *View) SnapshotsOfSubscription(sub gallery.SubscriptionID) []*gallery.Sn
 	return list(v, snapshots, "id", key(sub))
 }
 
-// SnapshotsOfDisk returns the snapshots that have a disk.
+// SnapshotsOfDisk returns the snapshots that use a disk.
 func (v *View) SnapshotsOfDisk(id gallery.DiskID) []*gallery.Snapshot {
 	return list(v, snapshots, "disk", key(id))
 }
 
-// SnapshotsImporting returns the snapshots of a region that wait for a node to make their disk.
+// SnapshotsImporting returns the snapshots of a region that have an import to run.
 func (v *View) SnapshotsImporting(region gallery.RegionName) []*gallery.Snapshot {
 	return list(v, snapshots, "importing", key(region))
 }
 
-// Referred says whether a version or a snapshot has the disk.
+// Referred reports whether a version, a soft-deleted version or a snapshot uses the disk.
 func (v *View) Referred(id gallery.DiskID) bool {
 	return findBy(v, versions, "disk", key(id)) != nil || findBy(v, snapshots, "disk", key(id)) != nil ||
 		findBy(v, deletedVersions, "disk", key(id)) != nil

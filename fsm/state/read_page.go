@@ -43,7 +43,8 @@ func seek[T Row](v *View, t *table[T], prefix, after []byte) iter.Seq[*T] {
 	}
 }
 
-// SnapshotsAfter yields the snapshots of after's subscription that follow it. Without a group and a name it yields all.
+// SnapshotsAfter yields the snapshots that follow after in its subscription. If after has no group and no name, it
+// yields all of the subscription's snapshots.
 func (v *View) SnapshotsAfter(after gallery.SnapshotRef) iter.Seq[*gallery.Snapshot] {
 	return seek(v, snapshots, key(after.Subscription), snapshotKey(after))
 }

@@ -18,7 +18,8 @@ func (v *View) StoreNamed(region gallery.RegionName, name string) *gallery.Store
 	return nil
 }
 
-// ReplicaFault says why a complete replica cannot be read now. The reason is empty if it can, or is not complete.
+// ReplicaFault returns why a complete replica cannot be read now. The reason is empty if the replica is readable or
+// incomplete.
 func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
 	if !r.Whole() {
 		return "", ""

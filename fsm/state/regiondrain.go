@@ -23,9 +23,9 @@ type DrainStep int
 // The steps of a drain.
 const (
 	DrainDone        DrainStep = iota // the version does not target the region
-	DrainImporting                    // nothing, until its import succeeds or it is deleted
-	DrainAddTarget                    // it has no other region
-	DrainReplicating                  // nothing, until another region has it
+	DrainImporting                    // wait until its import succeeds or it is deleted
+	DrainAddTarget                    // add the destination, since the version has no other region
+	DrainReplicating                  // wait until another region has the version
 	DrainDropTarget
 )
 

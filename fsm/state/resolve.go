@@ -8,17 +8,17 @@ import (
 	"loggia/gallery"
 )
 
-// Audience says through which name of its gallery a version is read.
+// Audience says who reads a version, and so which versions are hidden.
 type Audience int
 
 // The audiences.
 const (
-	Owner    Audience = iota // the gallery's own name
-	Consumer                 // a shared or community name; quarantined and encrypted versions are hidden
+	Owner    Audience = iota // reads through the gallery's own name
+	Consumer                 // reads through a shared or community name; quarantined and encrypted versions are hidden
 
 	// The aliases of a feed skip versions that have no digests yet.
 	privateFeed   // quarantined versions are hidden
-	anonymousFeed // encrypted ones too
+	anonymousFeed // quarantined and encrypted versions are hidden
 )
 
 // Revocation returns why a version is revoked, or nil.
@@ -103,7 +103,7 @@ func (v *View) resolveChannel(image gallery.ImageRef, name gallery.ChannelName, 
 	if stack := c.Stack(region); len(stack) > 0 && v.ChannelPosition(c, region, audience).Target == nil {
 		err := v.Withheld(gallery.VersionRef{ImageRef: image, Version: stack[0].Version}, audience)
 		if gallery.KindOf(err) == gallery.ErrRevoked {
-			return nil, err // nothing to go back to
+			return nil, err // the channel has no earlier version to fall back to
 		}
 	}
 	return nil, errNotInRegion("channel %s has no complete version in %s", name, cmp.Or(region, "any region"))
@@ -162,8 +162,8 @@ func (v *View) Aliases(image gallery.ImageRef, audience Audience) func(*gallery.
 	}
 }
 
-// LostAliases predicts which aliases would resolve to nothing, and where, if a stored version got the publishing profile
-// after. A nil profile stands for deleting or revoking the version.
+// LostAliases predicts which aliases would no longer resolve, and in which regions, if a stored version's publishing
+// profile were replaced with after. A nil profile stands for deleting or revoking the version.
 func (v *View) LostAliases(ref gallery.VersionRef, after *gallery.PublishingProfile) (lost []gallery.Alias) {
 	row := v.Version(ref)
 	if row == nil {

@@ -14,8 +14,8 @@ import (
 	"loggia/internal/digest"
 )
 
-// Read builds a state from a snapshot. It is verified as a whole: layout, counts, order, trailing digest and the state's hash.
-// Any fault gives an error that wraps ErrSnapshot, and no state.
+// Read builds a state from a snapshot. It verifies the layout, row counts, row order, trailing digest and state hash.
+// Every error wraps ErrSnapshot.
 func Read(r io.Reader) (*State, error) {
 	in := &snapshotReader{r: bufio.NewReaderSize(r, 1<<16), h: sha256.New()}
 	h, err := in.header()
@@ -105,7 +105,7 @@ func (in *snapshotReader) header() (*snapshotHeader, error) {
 	return &h, nil
 }
 
-// rows reads all tables, the trailing digest and the end.
+// rows reads all tables, then checks the trailing digest and that no bytes follow it.
 func (in *snapshotReader) rows(tx *Tx, h *snapshotHeader) error {
 	tables := inOrder()
 	for i, t := range h.Tables {
@@ -134,7 +134,7 @@ func (in *snapshotReader) rows(tx *Tx, h *snapshotHeader) error {
 	return nil
 }
 
-// load adds the row of a record whose key must come after last, and returns that key.
+// load decodes a record, adds its row and returns the row's key, which must be greater than last.
 func (t *table[T]) load(tx *Tx, record, last []byte) ([]byte, error) {
 	row := new(T)
 	if err := command.Unmarshal(record, row); err != nil {

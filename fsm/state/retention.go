@@ -23,22 +23,24 @@ type Retention struct {
 	channels           map[gallery.Version]string // see channelExemptions
 }
 
-// ranking has the highest versions of one class that are neither revoked nor being imported, in descending order.
+// ranking holds the highest versions of one class (releases, or versions excluded from latest), in descending order. It
+// omits versions that are revoked or being imported.
 type ranking struct {
 	// healthy are readable in all their regions. Only these count towards the policy's numbers, so failed builds and
 	// damaged versions cannot push out the good ones.
 	healthy []*gallery.ImageVersion
-	all     []*gallery.ImageVersion // those that would count if every region had its replicas
+	all     []*gallery.ImageVersion // the versions that would count if every region had its replicas
 }
 
-// regionLatest is a region's latest, and what it would be after a revocation. Each may be nil.
+// regionLatest holds a region's latest version, and the one that would replace it if it were revoked. Each may be nil.
 type regionLatest struct{ current, fallback *gallery.ImageVersion }
 
 // RetentionDecision is what a policy does with one version.
 type RetentionDecision struct {
 	Action gallery.RetentionAction
 	Reason string
-	// Blocked is what the policy would do if the regions in WaitsFor had their replicas. It is empty if it waits for none.
+	// Blocked is what the policy would do if the regions in WaitsFor had their replicas. It is empty if the policy is
+	// not waiting for any region.
 	Blocked  gallery.RetentionAction
 	WaitsFor []gallery.RegionName
 	Since    time.Time // the earliest write among the versions that those regions lack
@@ -94,7 +96,7 @@ func (r *Retention) Decide(row *gallery.ImageVersion) (action gallery.RetentionA
 	return d.Action, d.Reason
 }
 
-// Evaluate is Decide, and also says what the policy waits for.
+// Evaluate is like Decide, and also reports what the policy waits for.
 func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 	keep := func(reason string) RetentionDecision {
 		return RetentionDecision{Action: gallery.RetentionKeep, Reason: reason}
@@ -165,8 +167,8 @@ func (r *Retention) waitingFor(blocked gallery.RetentionAction, newest []*galler
 	return d
 }
 
-// exemption says why a version must not be touched. If the only reason is that it will be latest in a region once it
-// arrives there, it returns that region instead.
+// exemption returns why retention must not change a version, or "". If the only reason is that the version will become
+// latest in a region once it is replicated there, it returns that region as arrivesIn instead.
 func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrivesIn gallery.RegionName) {
 	end := row.Publishing.EndOfLife
 	switch {
@@ -204,8 +206,8 @@ func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrives
 	return reason, arrivesIn
 }
 
-// latestIn returns a region's latest, and the version that a revocation of it would fall back to. A policy of a single
-// version explicitly asks for no fallback.
+// latestIn returns a region's latest version, and the one that would replace it if it were revoked. There is no
+// fallback if the policy allows only one version.
 func (r *Retention) latestIn(image gallery.ImageRef, region gallery.RegionName) (current, fallback *gallery.ImageVersion) {
 	l, known := r.latest[region]
 	if !known {

@@ -7,8 +7,9 @@ import (
 	"loggia/gallery"
 )
 
-// ServedIn returns a function that tells which of some regions may have served a version: those that it targets, that
-// hold one of its disks, or that it has left. A partitioned region does not learn that a version has left it.
+// ServedIn returns a function that lists which of the given regions may have served a version: those that it targets,
+// that hold one of its disks, or that it used to target. The last case matters because a partitioned region does not
+// learn that it is no longer a target.
 func ServedIn(v *View, regions []gallery.RegionName) func(*gallery.ImageVersion) []gallery.RegionName {
 	type stay struct {
 		version gallery.VersionRef

@@ -26,14 +26,14 @@ import (
 const (
 	snapshotMagic   = "loggiafs"
 	snapshotVersion = 1
-	// firstReleaseTables is how many tables the first release knows. Later ones are named only up to the last that has rows, so that
-	// a binary without them reads the snapshots of a cluster that uses none (C7).
+	// firstReleaseTables is the number of tables in the first release. A snapshot omits trailing empty tables after
+	// those, so that an older binary can read it as long as the cluster uses no newer table (C7).
 	firstReleaseTables = 15
 	// maxRow bounds one record, in bytes. The largest row is a repository with gallery.MaxSegments segments, below 80 KiB.
 	maxRow = 1 << 20
 )
 
-// ErrSnapshot is wrapped by every refusal of a snapshot (M7).
+// ErrSnapshot is wrapped by every error that Read returns (M7).
 var ErrSnapshot = errors.New("damaged or foreign snapshot, or one written by a newer release")
 
 type snapshotHeader struct {
@@ -83,7 +83,7 @@ func (v *View) Write(w io.Writer) error {
 	return nil
 }
 
-// hashingWriter writes and hashes until the first error.
+// hashingWriter writes bytes and hashes them. It stops at the first error.
 type hashingWriter struct {
 	w   *bufio.Writer
 	h   hash.Hash
@@ -107,7 +107,7 @@ func (o *hashingWriter) record(row any) error {
 	return o.err
 }
 
-// anyTable is a table whose row type is forgotten.
+// anyTable is a table of any row type.
 type anyTable interface {
 	tableName() string
 	schema() *memdb.TableSchema

@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-// TestSnapshotWithWrongStateHashIsRejected: bytes that are as they were written are refused all the same, where their rows do not give the hash that the writer's state had.
+// A snapshot with a valid trailing digest is still rejected if its rows do not match the state hash in its header.
 func TestSnapshotWithWrongStateHashIsRejected(t *testing.T) {
 	s := New()
 	tx := s.Begin(7, 1, time.Unix(1, 0))

@@ -10,18 +10,18 @@ import (
 	"loggia/internal/digest"
 )
 
-// Meta is what the state knows of itself. It changes with every entry, in the same step as the rows.
+// Meta holds the state's position, time and hash. It is updated atomically with the rows by every entry.
 type Meta struct {
-	Index    uint64    // applied
+	Index    uint64    // of the last applied entry
 	Term     uint64    // of that entry
-	Time     time.Time // largest time of any command: never goes backwards
+	Time     time.Time // largest time of any command; only Tx.SetTime moves it back
 	Sum      sum
-	Requests int // rows of remembered requests
+	Requests int // number of stored request results
 
 	omitText bool // Sum leaves out message text; derived from the cluster version
 }
 
-// State is one instance of the replicated state. It is safe for many readers beside one writer.
+// State is one instance of the replicated state. It allows many concurrent readers and one writer.
 type State struct {
 	db        *memdb.MemDB
 	abandoned chan struct{}
@@ -42,13 +42,13 @@ func New() *State {
 	return s
 }
 
-// Abandon wakes all who watch this state, because another one has taken its place. Call it once.
+// Abandon wakes all watchers of this state, after another state has replaced it. Call it only once.
 func (s *State) Abandon() { close(s.abandoned) }
 
-// View returns a view of the state as it is now; it stays as it is while the state moves on.
+// View returns an immutable view of the current state.
 func (s *State) View() *View { return &View{txn: s.db.Txn(false), abandoned: s.abandoned} }
 
-// Begin starts the writing of entry index. Only one write is open at a time; end it with Commit or Abort.
+// Begin starts the transaction for the entry at index. Only one can be open at a time; end it with Commit or Abort.
 func (s *State) Begin(index, term uint64, at time.Time) *Tx {
 	v := &View{txn: s.db.Txn(true), abandoned: s.abandoned}
 	meta := *v.Meta()
@@ -59,7 +59,7 @@ func (s *State) Begin(index, term uint64, at time.Time) *Tx {
 	return &Tx{View: v, meta: meta}
 }
 
-// Tx is the writing of one entry: a view that sees its own writes.
+// Tx is the write transaction of one entry. Its View sees its own writes.
 type Tx struct {
 	*View
 	meta Meta
@@ -69,10 +69,10 @@ type Tx struct {
 // Index returns the index of the entry being applied.
 func (tx *Tx) Index() uint64 { return tx.meta.Index }
 
-// Now returns the state's time, the entry's time taken in.
+// Now returns the state's time: the later of the entry's time and the previous state's.
 func (tx *Tx) Now() time.Time { return tx.meta.Time }
 
-// Abort drops all that was written.
+// Abort discards all writes of the transaction.
 func (tx *Tx) Abort() { tx.txn.Abort() }
 
 // Commit makes the writes and the applied index visible in one step. An error means that a row could
@@ -89,17 +89,17 @@ func (tx *Tx) Commit() error {
 	return nil
 }
 
-// Hash returns the state's hash as the writes so far make it.
+// Hash returns the state's hash, including the writes so far.
 func (tx *Tx) Hash() digest.Digest { return tx.meta.digest() }
 
-// Put adds a row or takes the place of the one with its key. The row must not be changed afterwards.
+// Put adds a row, or replaces the one with the same key. The row must not be modified afterwards.
 func Put[T Row](tx *Tx, row *T) {
 	t := tableOf[T]()
 	account(tx, t, find(tx.View, t, t.key(row)), row)
 	tx.fail(tx.txn.Insert(t.name, row))
 }
 
-// Delete removes the row with row's key, if it is there.
+// Delete removes the row that has the same key as row, if there is one.
 func Delete[T Row](tx *Tx, row *T) {
 	t := tableOf[T]()
 	old := find(tx.View, t, t.key(row))
@@ -110,7 +110,7 @@ func Delete[T Row](tx *Tx, row *T) {
 	tx.fail(tx.txn.Delete(t.name, old))
 }
 
-// account keeps the sum, the tallies and the count of requests while old gives way to row; nil stands for none.
+// account updates the hash sum, the tallies and the request count when row replaces old. Either may be nil.
 func account[T Row](tx *Tx, t *table[T], old, row *T) {
 	if c, ok := any(row).(*gallery.Cluster); ok {
 		tx.setOmitText(c != nil && c.Version >= UnhashedTextSince)

@@ -65,7 +65,7 @@ func roundTrip[T Row](tx *Tx, row *T) {
 	Delete(tx, row)
 }
 
-// TestHashIgnoresWriteOrder holds that the sum depends on the rows, not on how they came.
+// The hash depends on the rows, not on the order of the writes.
 func TestHashIgnoresWriteOrder(t *testing.T) {
 	a, b := New(), New()
 	regions := func(s *State, names ...string) {
@@ -120,7 +120,7 @@ func TestVersionsInNumericOrder(t *testing.T) {
 	}
 }
 
-// TestWatchFiresBeyondItsLimit holds that a watch above its bound still wakes.
+// A watch still fires when it has more than maxWatched channels.
 func TestWatchFiresBeyondItsLimit(t *testing.T) {
 	s := New()
 	v, w := s.View().Watched()

@@ -7,9 +7,9 @@ import (
 	"loggia/gallery"
 )
 
-// StoredBytes returns by region what counts against a subscription's quota StoredBytes: the replicas that its versions,
-// soft-deleted versions and snapshots request, its page uploads, and the uploads whose disks nothing uses yet.
-// It reads all rows of the subscription, so apply calls it only where the quota is set.
+// StoredBytes returns, for each region, the bytes that count against a subscription's StoredBytes quota: the replicas
+// that its versions, soft-deleted versions and snapshots request, its page uploads, and the uploads whose disks nothing
+// uses yet. It reads all rows of the subscription, so apply calls it only if the quota is set.
 func (v *View) StoredBytes(sub gallery.SubscriptionID) map[gallery.RegionName]int64 {
 	type replicaSet struct {
 		disk   gallery.DiskID
@@ -75,7 +75,7 @@ func (v *View) UnusedUploads(sub gallery.SubscriptionID) []*gallery.Upload {
 	})
 }
 
-// UploadBytes returns what an unused upload holds: its disk, or else its reservation.
+// UploadBytes returns the size of an unused upload's disk, or its reservation if it has no disk yet.
 func (v *View) UploadBytes(u *gallery.Upload) int64 {
 	if d := v.Disk(u.Disk); d != nil {
 		return d.Stored

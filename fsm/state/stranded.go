@@ -2,8 +2,8 @@ package state
 
 import "loggia/gallery"
 
-// Stranded reports whether a replica may lie on another store than a recovered state says: its store has not been
-// seen since the recovery, lacks its data or was removed.
+// Stranded reports whether a replica may be on a different store than the recovered state records. That is possible if
+// its store has not been seen since the recovery, lacks its data or was removed.
 func (v *View) Stranded(r *gallery.Replica) bool {
 	disk, store := v.Disk(r.Key.Disk), v.Store(r.Store)
 	switch {

@@ -9,18 +9,19 @@ import (
 	"loggia/gallery"
 )
 
-// Request is the remembered outcome of a command with a request id (M2).
+// Request is the stored result of a command that has a request id (M2).
 type Request struct {
 	ID     string    `cbor:"1,keyasint"`
-	Index  uint64    `cbor:"2,keyasint"` // of the first entry
+	Index  uint64    `cbor:"2,keyasint"` // of the entry that first carried the id
 	Kind   uint16    `cbor:"3,keyasint"`
-	Time   time.Time `cbor:"4,keyasint"` // of the state when it was applied
-	Result []byte    `cbor:"5,keyasint"` // command.EncodeResult, of an error only its kind
-	// Words is the error with its texts. Releases word them differently, so they are not in the state's hash (M3).
+	Time   time.Time `cbor:"4,keyasint"` // state time when it was applied
+	Result []byte    `cbor:"5,keyasint"` // from command.EncodeResult; an error has only its kind here
+	// Words is the encoded error, including its message. Releases word messages differently, so the state hash omits it
+	// (M3).
 	Words []byte `cbor:"6,keyasint,omitempty"`
 }
 
-// Row is what a table can hold.
+// Row is the set of types that tables can hold.
 type Row interface {
 	gallery.Cluster | gallery.Region | gallery.Store | gallery.Node | gallery.AccessToken | gallery.JoinToken |
 		gallery.Gallery | gallery.Image | gallery.ImageVersion | gallery.Disk | gallery.Replica | gallery.Upload |
@@ -35,14 +36,14 @@ type Row interface {
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet
 }
 
-// table describes one table: its key and its further indexes. Tables are constants.
+// table describes one table: its primary key and its secondary indexes. Tables never change at run time.
 type table[T Row] struct {
 	name    string
 	key     func(*T) []byte
 	indexes []index[T]
 }
 
-// index is a further way to look rows up. A row whose value is nil is left out of it.
+// index is a secondary index. It omits rows for which values returns nil.
 type index[T Row] struct {
 	name   string
 	unique bool
@@ -68,7 +69,7 @@ func (t *table[T]) schema() *memdb.TableSchema {
 	return s
 }
 
-// exact takes a ready key; as a prefix it is the same bytes.
+// exact is the part of an indexer that accepts an already encoded key or key prefix.
 type exact struct{}
 
 func (exact) FromArgs(args ...any) ([]byte, error) {

@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// The tables. An index entry costs about half a kilobyte of memory, so there is one only where a look-up is frequent.
+// The core tables. An index entry costs about 0.5 KB of memory, so only frequent lookups have an index.
 var (
 	clusters = &table[gallery.Cluster]{name: "cluster", key: func(*gallery.Cluster) []byte { return []byte{0} }}
 	regions  = &table[gallery.Region]{name: "region", key: func(r *gallery.Region) []byte { return key(r.Name) }}
@@ -40,7 +40,7 @@ var (
 		indexes: []index[Request]{one("index", true, func(r *Request) []byte { return number(nil, r.Index) })}}
 )
 
-// The tables of who may do what, and of what lies beside galleries.
+// The tables for identity, access control, operations, snapshots and transfer settings.
 var (
 	tenants       = &table[gallery.Tenant]{name: "tenant", key: func(t *gallery.Tenant) []byte { return key(t.ID) }}
 	subscriptions = &table[gallery.Subscription]{name: "subscription", key: func(s *gallery.Subscription) []byte { return key(s.ID) }}
@@ -86,7 +86,7 @@ func principalExternal(p *gallery.Principal) []byte {
 	return externalKey(p.Kind == gallery.KindGroup, *p.External)
 }
 
-// externalKey keeps users and groups apart: the value of a group claim may be somebody's subject.
+// externalKey separates users from groups, because the value of a group claim may equal a user's subject.
 func externalKey(group bool, e gallery.ExternalIdentity) []byte {
 	kind := "user"
 	if group {
@@ -114,7 +114,7 @@ func nameKey(tenant gallery.TenantID, name string) []byte {
 	return key(string(tenant), strings.ToLower(name))
 }
 
-// grantKey is unique, and begins with the principal.
+// grantKey identifies an assignment by principal, role and scope. The principal comes first, for lookups by prefix.
 func grantKey(a *gallery.RoleAssignment) []byte {
 	return append(key(string(a.Principal), string(a.Role)), scopeKey(a.Scope)...)
 }
@@ -190,7 +190,7 @@ func collectorNode(r *gallery.Repository) []byte {
 	return key(r.Claim.Node)
 }
 
-// uploadNode holds open uploads only: an ended one has no claim to renew.
+// uploadNode indexes only open uploads, since an ended one has no lease to renew.
 func uploadNode(u *gallery.Upload) []byte {
 	if u.State != gallery.UploadOpen {
 		return nil
@@ -198,7 +198,7 @@ func uploadNode(u *gallery.Upload) []byte {
 	return key(u.Claim.Node)
 }
 
-// uploadDisk is what became of an upload.
+// uploadDisk indexes an upload by the disk that it created.
 func uploadDisk(u *gallery.Upload) []byte {
 	if u.Disk == "" {
 		return nil
@@ -206,7 +206,7 @@ func uploadDisk(u *gallery.Upload) []byte {
 	return key(u.Disk)
 }
 
-// inOrder lists the tables as snapshots hold them: new ones are added at the end.
+// inOrder lists the tables in snapshot order. Add new tables at the end.
 func inOrder() []anyTable {
 	return []anyTable{clusters, regions, stores, nodes, accessTokens, joinTokens, galleries, images, versions,
 		disks, replicas, uploads, repositories, tombstones, requests,
@@ -228,7 +228,7 @@ func tableOf[T Row]() *table[T] {
 			return t
 		}
 	}
-	panic("a row type without a table") // Row lists exactly the types of inOrder; a test walks them
+	panic("a row type without a table") // Row lists exactly the types of inOrder
 }
 
 const metaTable = "meta"
@@ -243,7 +243,7 @@ func schema() *memdb.DBSchema {
 	return s
 }
 
-// metaIndexer gives the one meta row its key.
+// metaIndexer returns a constant key for the single Meta row.
 type metaIndexer struct{ exact }
 
 func (metaIndexer) FromObject(any) (bool, []byte, error) { return true, []byte{0}, nil }

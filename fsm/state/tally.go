@@ -57,7 +57,7 @@ func (tx *Tx) tallyRow(row any, delta int) {
 		for _, d := range r.Disks {
 			tx.addToTally(key(tallyVersionTargets, d.Disk), delta, targets...)
 		}
-	case *gallery.DeletedVersion: // like a snapshot, it can outlive a region that it names
+	case *gallery.DeletedVersion: // counted with snapshots, because it too can outlive a region that it names
 		tx.addToTally(key(tallyDeletedHomes, r.Version.Ref.Subscription), delta, gallery.TargetRegion{Region: r.Version.Location})
 		for _, d := range r.Version.Disks {
 			tx.addToTally(key(tallySnapshotTargets, d.Disk), delta, r.Version.Publishing.ReplicaSets()...)
@@ -77,7 +77,7 @@ func (tx *Tx) addToTally(key []byte, delta int, targets ...gallery.TargetRegion)
 	}
 	counts := slices.Clone(tx.tally(key))
 	for _, t := range targets {
-		// Only the fields that decide placement, in one spelling.
+		// Keep only the fields that decide placement, and normalize the default priority.
 		t = gallery.TargetRegion{Region: t.Region, ReplicaCount: t.ReplicaCount, StorageClass: t.StorageClass,
 			Priority: cmp.Or(t.Priority, gallery.PriorityNormal)}
 		if i := slices.IndexFunc(counts, func(c targetCount) bool { return c.target == t }); i >= 0 {

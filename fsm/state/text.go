@@ -18,7 +18,8 @@ const (
 	LegacyDataTimeoutMessage = "after 24h0m0s its bytes are not here"
 )
 
-// withoutText returns a row without its messages. Codes and reasons stay. List each table here in setOmitText too.
+// withoutText returns a row without its messages. Codes and reasons stay. Each table that is handled here must also be
+// listed in setOmitText.
 func withoutText(row any) any {
 	switch row := row.(type) {
 	case *gallery.Operation:

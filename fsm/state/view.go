@@ -10,33 +10,35 @@ import (
 	"loggia/internal/digest"
 )
 
-// View reads the state as it was at one index. It is safe for many goroutines. Rows that it returns are shared: copy before changing.
-// A row that is not there is nil; lists are in the order of the keys.
+// View reads the state as it was at one index. It is safe for concurrent use. The rows that it returns are shared, so
+// copy one before changing it. Getters return nil for a missing row, and lists are in key order.
+//
+// Add only plain getters as methods. Other queries belong in a function or type of their subject, such as Retention.
 type View struct {
 	txn       *memdb.Txn
 	abandoned <-chan struct{}
 	watch     *Watch
 }
 
-// Watch gathers what a view has read, so that its owner can wait until any of that changes.
+// Watch records what a view has read, so that the caller can wait until any of it changes.
 type Watch struct {
 	mu        sync.Mutex
 	set       memdb.WatchSet
 	abandoned <-chan struct{}
 }
 
-// maxWatched bounds the channels of one watch; above it the watch wakes on any change of what it read last.
+// maxWatched limits the channels of one Watch. Beyond the limit, a read makes it watch the whole table.
 const maxWatched = 256
 
-// Watched returns a view of the same state that notes everything read through it in the Watch.
+// Watched returns a view of the same state, and a Watch that records everything read through that view.
 func (v *View) Watched() (*View, *Watch) {
 	w := &Watch{set: memdb.NewWatchSet(), abandoned: v.abandoned}
 	w.set.Add(v.abandoned)
 	return &View{txn: v.txn, abandoned: v.abandoned, watch: w}, w
 }
 
-// Wait blocks until something that the view has read so far changes, or the state is replaced as a whole, and
-// then returns nil; or until ctx ends, and then returns its error. It may wake without a change.
+// Wait blocks until something that the view has read changes or the state is replaced, and then returns nil. It returns
+// the context's error if ctx ends first. It may also return nil without a change.
 func (w *Watch) Wait(ctx context.Context) error {
 	w.mu.Lock()
 	set := maps.Clone(w.set)
@@ -53,8 +55,8 @@ func (w *Watch) add(ch, wholeTable <-chan struct{}) {
 	w.set.AddWithLimit(maxWatched, ch, wholeTable)
 }
 
-// Changed returns a channel that is closed when any entry after this view is applied, or the state is replaced.
-// The second case is told by Replaced.
+// Changed returns a channel that is closed when the next entry is applied. Use Replaced to also detect a restored
+// snapshot.
 func (v *View) Changed() <-chan struct{} {
 	ch, _, err := v.txn.FirstWatch(metaTable, "id", []byte{0})
 	if err != nil {
@@ -63,10 +65,10 @@ func (v *View) Changed() <-chan struct{} {
 	return ch
 }
 
-// Replaced returns a channel that is closed when a restored snapshot has taken the place of this state.
+// Replaced returns a channel that is closed when a restored snapshot has replaced this state.
 func (v *View) Replaced() <-chan struct{} { return v.abandoned }
 
-// Meta returns what the state knows of itself. Reading it is not noted in a Watch: use Changed.
+// Meta returns the state's position, time and hash sum. A Watch does not record this read; use Changed instead.
 func (v *View) Meta() *Meta {
 	row, err := v.txn.First(metaTable, "id", []byte{0})
 	if err != nil {
@@ -94,7 +96,7 @@ func findBy[T Row](v *View, t *table[T], index string, key []byte) *T {
 	return r
 }
 
-// list returns the rows whose key in an index begins with prefix, all for an empty one.
+// list returns the rows whose key in an index begins with prefix. An empty prefix matches all rows.
 func list[T Row](v *View, t *table[T], index string, prefix []byte) []*T {
 	var out []*T
 	for r := range v.iterate(t.name, index, prefix, false) {
@@ -103,7 +105,7 @@ func list[T Row](v *View, t *table[T], index string, prefix []byte) []*T {
 	return out
 }
 
-// iterate yields rows in the order of the index, or against it. The state must not be written while it runs.
+// iterate yields rows in index order, or in reverse. The state must not be written while it runs.
 func (v *View) iterate(table, index string, prefix []byte, reverse bool) func(func(any) bool) {
 	return func(yield func(any) bool) {
 		get := v.txn.Get
@@ -123,7 +125,7 @@ func (v *View) iterate(table, index string, prefix []byte, reverse bool) func(fu
 	}
 }
 
-// watchChannel adds a channel to the watch; beyond its bound, the channel of the whole table.
+// watchChannel adds a channel to the view's Watch, or the whole table's channel once the Watch has reached maxWatched.
 func (v *View) watchChannel(table string, ch <-chan struct{}) {
 	if v.watch == nil {
 		return
