@@ -38,7 +38,7 @@ var bugs = []bug{
 	{name: "what was completed after the mark is condemned", rule: "D2", file: "fsm/machine/gc.go", pkg: "fsm/machine", tests: ".",
 		right: "if old.Changed > c.Marked {", wrong: "if old.Changed > c.Marked+1 {"},
 	{name: "condemned keys are deleted below an older claim", rule: "D2", file: "fsm/machine/gc.go", pkg: "fsm/machine", tests: ".",
-		right: "if epoch := olderClaim(e.View, c.Repository, c.Epoch); epoch != 0 {", wrong: "if epoch := olderClaim(e.View, c.Repository, c.Epoch); epoch == 1 {"},
+		right: "if epoch := olderClaim(e.Tx, c.Repository, c.Epoch); epoch != 0 {", wrong: "if epoch := olderClaim(e.Tx, c.Repository, c.Epoch); epoch == 1 {"},
 
 	// Consensus.
 	{name: "a leader that was replaced answers strong reads", rule: "M1", file: "cluster/consensus/read.go", pkg: "cluster/consensus", tests: ".",
