@@ -67,8 +67,8 @@ dist: $(NFPM) ## archives, deb, rpm, OCI image and Helm chart in bin/dist (TARGE
 	@scripts/setup.sh dist
 	@GO=$(GO) NFPM=$(NFPM) packaging/build.sh
 
-docs: ## regenerate docs/reference, docs/azure-compatibility.md and the Helm chart's schema
-	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia ./api/azure
+docs: ## regenerate the generated pages of docs/reference and the Helm chart's schema
+	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia ./api/azure ./scripts/openapi
 	document=$$($(GO) run ./scripts/openapi) && printf '%s\n' "$$document" > docs/reference/openapi.json
 	schema=$$($(GO) run ./scripts/helmschema) && printf '%s\n' "$$schema" > packaging/helm/loggia/values.schema.json
 

@@ -44,7 +44,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replicas in {{ $labels.region }} keep failing."
-          runbook_url: docs/troubleshooting.md#replica-errors
+          runbook_url: docs/operations/troubleshooting.md#replica-errors
 
       - alert: LoggiaStoreDown
         expr: max by (job, region, store) (loggia_store_available and on (job, instance) loggia_leader == 1) == 0
@@ -104,7 +104,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Encrypted versions cannot be read in {{ $labels.region }}."
-          runbook_url: docs/encryption.md#when-a-key-is-unavailable
+          runbook_url: docs/operations/encryption.md#when-a-key-is-unavailable
 
       - alert: LoggiaFeedDigestsFailing
         expr: max by (job) (loggia_feed_digests_failed and on (job, instance) loggia_leader == 1) > 0
@@ -112,7 +112,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Feeds omit versions whose digests cannot be computed."
-          runbook_url: docs/feeds.md#digests-cannot-be-computed
+          runbook_url: docs/operations/troubleshooting.md#feed-digests-cannot-be-computed
 
       - alert: LoggiaBackupOverdue
         expr: time() - max by (job) (loggia_backup_last_timestamp_seconds) > 2 * min by (job) (loggia_backup_interval_seconds)
@@ -136,7 +136,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A mirror does not keep its image current.
-          runbook_url: docs/mirrors.md#a-mirror-is-failing
+          runbook_url: docs/operations/troubleshooting.md#a-mirror-is-failing
 
       - alert: LoggiaExpiryHeld
         expr: max by (job) (loggia_expiry_held) == 1

@@ -86,7 +86,7 @@ tests:
           - exp_labels: {severity: warning, job: loggia, region: west}
             exp_annotations:
               summary: Replicas in west keep failing.
-              runbook_url: docs/troubleshooting.md#replica-errors
+              runbook_url: docs/operations/troubleshooting.md#replica-errors
       - {alertname: LoggiaReplicationFailing, eval_time: 45m, exp_alerts: []}
 
   - name: LoggiaStoreDown ignores the stale state of a partitioned node
@@ -204,7 +204,7 @@ tests:
           - exp_labels: {severity: critical, job: loggia, region: east}
             exp_annotations:
               summary: Encrypted versions cannot be read in east.
-              runbook_url: docs/encryption.md#when-a-key-is-unavailable
+              runbook_url: docs/operations/encryption.md#when-a-key-is-unavailable
       - {alertname: LoggiaEncryptionKeyUnavailable, eval_time: 11m, exp_alerts: []}
 
   - name: LoggiaFeedDigestsFailing allows time for retries
@@ -220,7 +220,7 @@ tests:
           - exp_labels: {severity: warning, job: loggia}
             exp_annotations:
               summary: Feeds omit versions whose digests cannot be computed.
-              runbook_url: docs/feeds.md#digests-cannot-be-computed
+              runbook_url: docs/operations/troubleshooting.md#feed-digests-cannot-be-computed
       - {alertname: LoggiaFeedDigestsFailing, eval_time: 41m, exp_alerts: []}
 
   - name: LoggiaBackupOverdue goes by the newest backup of any node
@@ -268,7 +268,7 @@ tests:
           - exp_labels: {severity: warning, job: loggia}
             exp_annotations:
               summary: A mirror does not keep its image current.
-              runbook_url: docs/mirrors.md#a-mirror-is-failing
+              runbook_url: docs/operations/troubleshooting.md#a-mirror-is-failing
       - {alertname: LoggiaMirrorFailing, eval_time: 75m, exp_alerts: []}
 
   - name: LoggiaExpiryHeld

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds the release artifacts into bin/dist. Run it with make dist; docs/installation.md lists the variables.
+# Builds the release artifacts into bin/dist. Run it with make dist; docs/development/testing.md lists the variables.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 umask 022

@@ -4,7 +4,7 @@ set -euo pipefail
 trap 'echo "packaging/check.sh:$LINENO failed: $BASH_COMMAND" >&2' ERR
 cd "$(dirname "$0")/.."
 helm=$(scripts/conda.sh kubernetes-helm=4.2.0)/helm
-dist=$PWD/bin/dist work=$(mktemp -d)
+repo=$PWD dist=$PWD/bin/dist work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 (cd "$dist" && sha256sum --quiet -c SHA256SUMS)
 cd "$work"
@@ -48,9 +48,10 @@ for invalid in regions.east.replicas=2 bootstrap=north regoins.a=1 config.region
   fi
 done
 
-# Follow the installation page with the deb's binary.
-awk '/^```/ { on = /sh$/; next } on' deb/usr/share/doc/loggia/docs/installation.md >page.sh
+# Run 3 regions with the deb's binary.
+[[ -s deb/usr/share/doc/loggia/docs/README.md ]]
+cp "$repo/packaging/three-regions.sh" regions.sh
 env -i HOME="$work" PATH="${loggia%/*}:$PATH" timeout 180 \
-  sh -ec 'trap "kill \$nodes 2>/dev/null" EXIT; . ./page.sh; trap - EXIT' &>page.log || { tail -n 30 ./*.log && false; }
+  sh -ec 'trap "kill \$nodes 2>/dev/null" EXIT; . ./regions.sh; trap - EXIT' &>regions.log || { tail -n 30 ./*.log && false; }
 [[ -s pulled.raw ]]
 echo "ok: archive, deb, rpm, image and chart of $version"

@@ -24,7 +24,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"PUT", galleryPath, ""},
 	{"PATCH", galleryPath, ""},
 	{"DELETE", galleryPath, "synchronous"},
-	{"POST", galleryPath + "/share", "Add also converts a private gallery; see [Sharing](sharing.md)"},
+	{"POST", galleryPath + "/share", "Add also converts a private gallery; see [Sharing](../guide/15-sharing.md)"},
 	{"GET", galleryPath + "/images", ""},
 	{"GET", galleryPath + "/images/{image}", ""},
 	{"PUT", galleryPath + "/images/{image}", ""},
@@ -67,7 +67,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", subPath + "/providers/Microsoft.Compute/diskEncryptionSets", ""},
 	{"GET", groupPath + "/providers/Microsoft.Compute/diskEncryptionSets", ""},
 	{"GET", encryptionSetPath, ""},
-	{"PUT", encryptionSetPath, "returns before the regions have tried the key; see [encryption](encryption.md)"},
+	{"PUT", encryptionSetPath, "returns before the regions have tried the key; see [encryption](../operations/encryption.md)"},
 	{"PATCH", encryptionSetPath, ""},
 	{"DELETE", encryptionSetPath, ""},
 	{"GET", encryptionSetPath + "/associatedResources", ""},
@@ -82,7 +82,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", subPath + compute + "/disks", ""},
 	{"GET", groupPath + compute + "/disks", ""},
 	{"GET", groupPath + compute + "/disks/{name}", ""},
-	{"PUT", groupPath + compute + "/disks/{name}", "Upload, Empty, FromImage, Copy and Import; see [Managed disks](managed-disks.md)"},
+	{"PUT", groupPath + compute + "/disks/{name}", "Upload, Empty, FromImage, Copy and Import; see [Managed disks](../platforms/managed-disks.md)"},
 	{"PATCH", groupPath + compute + "/disks/{name}", ""},
 	{"DELETE", groupPath + compute + "/disks/{name}", ""},
 	{"POST", diskPath + "/beginGetAccess", "Read, or Write for a page-blob upload"},
@@ -104,13 +104,13 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", authority + "/permissions", ""},
 	{"GET", authority + "/locks", "`atScope()`"},
 	{"GET", authority + "/locks/{name}", ""},
-	{"PUT", authority + "/locks/{name}", "see [Protection](protection.md)"},
+	{"PUT", authority + "/locks/{name}", "see [Locks](../guide/13-retention.md#locks)"},
 	{"DELETE", authority + "/locks/{name}", ""},
 	{"GET", scopeSegment + "/providers/Microsoft.Insights/diagnosticSettings", ""},
 	{"GET", scopeSegment + "/providers/Microsoft.Insights/diagnosticSettings/{name}", ""},
 	{"PUT", scopeSegment + "/providers/Microsoft.Insights/diagnosticSettings/{name}", "subscription or root scope; destinations are configured by the operator"},
 	{"DELETE", scopeSegment + "/providers/Microsoft.Insights/diagnosticSettings/{name}", ""},
-	{"GET", subPath + "/providers/Microsoft.Insights/eventtypes/management/values", "no Started events; see [Activity log](activity-log.md)"},
+	{"GET", subPath + "/providers/Microsoft.Insights/eventtypes/management/values", "no Started events; see [Activity log](../operations/activity-log.md)"},
 	{"GET", subPath + "/resourceGroups", ""},
 	{"GET", groupPath, ""},
 	{"HEAD", groupPath, ""},
@@ -122,7 +122,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", deploymentsPath, "ordered by name; `$filter` by `provisioningState`"},
 	{"GET", deploymentPath, ""},
 	{"HEAD", deploymentPath, ""},
-	{"PUT", deploymentPath, "inline templates only; see [Templates](templates.md#differences-from-azure)"},
+	{"PUT", deploymentPath, "inline templates only; see [Templates](../platforms/templates.md#differences-from-azure)"},
 	{"DELETE", deploymentPath, "synchronous"},
 	{"POST", deploymentPath + "/validate", "synchronous"},
 	{"POST", deploymentPath + "/whatIf", "synchronous; no `Ignore` entries"},
@@ -136,7 +136,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", subDeploymentsPath, "ordered by name; `$filter` by `provisioningState`"},
 	{"GET", subDeploymentPath, ""},
 	{"HEAD", subDeploymentPath, ""},
-	{"PUT", subDeploymentPath, "Incremental mode only; see [Templates](templates.md#differences-from-azure)"},
+	{"PUT", subDeploymentPath, "Incremental mode only; see [Templates](../platforms/templates.md#differences-from-azure)"},
 	{"DELETE", subDeploymentPath, "synchronous"},
 	{"POST", subDeploymentPath + "/validate", "synchronous"},
 	{"POST", subDeploymentPath + "/whatIf", "synchronous; no `Ignore` entries"},
@@ -145,7 +145,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", subDeploymentPath + "/operationStatuses/{run}", ""},
 	{"GET", subDeploymentPath + "/operations", "includes those of nested deployments"},
 	{"GET", subDeploymentPath + "/operations/{operation}", ""},
-	{"POST", groupPath + "/exportTemplate", "synchronous; JSON only; see [Templates](templates.md#exporting-a-resource-group)"},
+	{"POST", groupPath + "/exportTemplate", "synchronous; JSON only; see [Templates](../platforms/templates.md#exporting-a-resource-group)"},
 	{"GET", tagsPath, ""},
 	{"PUT", tagsPath, ""},
 	{"PATCH", tagsPath, "Merge, Replace, Delete"},
@@ -190,14 +190,13 @@ This page lists the Azure operations and fields that Loggia supports. It is gene
 
 *Same* means that Loggia returns the responses that unmodified Azure clients expect (` + "`make test-clients`" + `). Operations marked *not yet* return 404.
 
-The tested clients are the Azure CLI, the Go, Python, Java and JavaScript SDKs, Ansible, and [OpenTofu with the azurerm provider](terraform.md).
-The .NET SDK is untested.
+See [Azure clients](../platforms/azure.md) for their set-up, and [Tested with](tested-with.md) for those that were run.
 
 `
 
 func TestCompatibilityPage(t *testing.T) {
 	want := preface + operationsTable(t) + fieldsTable()
-	file := filepath.Join("..", "..", "docs", "azure-compatibility.md")
+	file := filepath.Join("..", "..", "docs", "reference", "azure-compatibility.md")
 	if os.Getenv("LOGGIA_GOLDEN") == "new" {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -205,7 +204,7 @@ func TestCompatibilityPage(t *testing.T) {
 	}
 	got, err := os.ReadFile(file)
 	if err != nil || string(got) != want {
-		t.Errorf("docs/azure-compatibility.md is out of date (%v); LOGGIA_GOLDEN=new go test ./api/azure regenerates it", err)
+		t.Errorf("docs/reference/azure-compatibility.md is out of date (%v); LOGGIA_GOLDEN=new go test ./api/azure regenerates it", err)
 	}
 }
 

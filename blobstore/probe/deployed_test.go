@@ -71,7 +71,7 @@ func TestDeployedBuckets(t *testing.T) {
 }
 
 func testDocumentedPolicy(t *testing.T, srv s3servers.Server) {
-	manual, err := os.ReadFile("../../docs/object-stores.md")
+	manual, err := os.ReadFile("../../docs/operations/stores.md")
 	must(t, err)
 	_, policy, _ := strings.Cut(string(manual), "```json\n")
 	policy, _, _ = strings.Cut(policy, "```")

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"unicode/utf8"
 )
 
 var (
@@ -15,31 +16,90 @@ var (
 	markdownLink    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	markdownHeading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	notInAnchor     = regexp.MustCompile(`[^\pL\pN _-]`)
+	// manualPath matches a page, a section or a decision record's number, but not the path of another site's URL.
+	manualPath = regexp.MustCompile(`(?:^|[^\w/]|\.\./|/loggia/)(docs/[\w/-]+(?:\.(?:md|json)(?:#[\w-]+)?|/\d{4}\b))`)
 )
 
-func TestRelativeMarkdownLinks(t *testing.T) {
-	module, checked := os.DirFS("../.."), 0
-	err := fs.WalkDir(module, ".", func(page string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
+// eachTextFile visits the repository's text files, except for hidden directories, dependencies and build output.
+func eachTextFile(t *testing.T, visit func(module fs.FS, file, text string)) {
+	module := os.DirFS("../..")
+	err := fs.WalkDir(module, ".", func(file string, entry fs.DirEntry, err error) error {
+		if err != nil {
 			return err
-		case entry.IsDir() && (entry.Name() == "node_modules" || page != "." && entry.Name()[0] == '.'):
+		}
+		switch name := entry.Name(); {
+		case entry.IsDir() && (file == "bin" || name == "node_modules" || name[0] == '.' && !checkedHidden[file]):
 			return fs.SkipDir
-		case path.Ext(page) != ".md":
+		case !entry.Type().IsRegular():
 			return nil
 		}
-		text, err := fs.ReadFile(module, page)
-		for _, match := range markdownLink.FindAllStringSubmatch(markdownCode.ReplaceAllString(string(text), ""), -1) {
+		text, err := fs.ReadFile(module, file)
+		if utf8.Valid(text) {
+			visit(module, file, string(text))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+var checkedHidden = map[string]bool{".": true, ".ci": true, ".github": true}
+
+func TestRelativeMarkdownLinks(t *testing.T) {
+	checked := 0
+	eachTextFile(t, func(module fs.FS, page, text string) {
+		if path.Ext(page) != ".md" {
+			return
+		}
+		for _, match := range markdownLink.FindAllStringSubmatch(markdownCode.ReplaceAllString(text, ""), -1) {
 			checked++
 			if link, err := url.Parse(match[1]); err != nil || !link.IsAbs() && !linkResolves(module, page, link) {
 				t.Errorf("%s: broken link %s", page, match[1])
 			}
 		}
-		return err
 	})
-	if err != nil || checked == 0 {
-		t.Fatalf("checked %d links: %v", checked, err)
+	if checked == 0 {
+		t.Error("found no links")
 	}
+}
+
+// TestManualPaths covers alerts, help texts, error messages, the console, packaging, scripts and comments.
+func TestManualPaths(t *testing.T) {
+	checked := 0
+	eachTextFile(t, func(module fs.FS, file, text string) {
+		if !strings.Contains(text, "docs/") {
+			return
+		}
+		for _, match := range manualPath.FindAllStringSubmatch(text, -1) {
+			checked++
+			page, section, _ := strings.Cut(match[1], "#")
+			if records, _ := fs.Glob(module, page+"-*.md"); len(records) == 1 {
+				continue
+			}
+			if !linkResolves(module, ".", &url.URL{Path: page, Fragment: section}) {
+				t.Errorf("%s: %s is not in the manual", file, match[1])
+			}
+		}
+	})
+	if checked == 0 {
+		t.Error("found no paths")
+	}
+}
+
+func TestEveryPageIsInAnIndex(t *testing.T) {
+	eachTextFile(t, func(module fs.FS, file, _ string) {
+		if !strings.HasPrefix(file, "docs/") || path.Ext(file) != ".md" || file == "docs/README.md" {
+			return
+		}
+		for dir := path.Dir(file); dir != "."; dir = path.Dir(dir) {
+			index, _ := fs.ReadFile(module, dir+"/README.md") // most directories have none
+			if strings.Contains(string(index), "]("+strings.TrimPrefix(file, dir+"/")+")") {
+				return
+			}
+		}
+		t.Errorf("no README.md of the manual links to %s", file)
+	})
 }
 
 func linkResolves(module fs.FS, page string, link *url.URL) bool {

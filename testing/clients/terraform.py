@@ -67,7 +67,7 @@ def refused(line, reason):
 
 
 def soft_delete(disk, plugins):
-    """Replaces a version in a gallery with soft delete, as docs/terraform.md describes."""
+    """Replaces a version in a gallery with soft delete, as docs/platforms/terraform.md describes."""
     def deleted():
         return sorted(v["name"] for v in read("loggia version list-deleted soft/debian -o json"))
 
@@ -118,7 +118,7 @@ def serve_job_token(directory, issuer, subject):
 
 
 def oidc(served, issuer, plugins):
-    """Logs in with use_oidc and no secret, as docs/federation.md describes."""
+    """Logs in with use_oidc and no secret, as docs/platforms/ci.md describes."""
     saved = dict(os.environ)
     os.chdir(tempfile.mkdtemp(dir=served.parent))
     shutil.copy(ROOT / "testing/clients/oidc.tf", ".")

@@ -23,7 +23,7 @@ func TestCosign(t *testing.T) {
 if cosign verify-blob --key pub.pem --bundle loggia.sigstore.json --insecure-ignore-tlog other.txt; then exit 1; fi
 `
 	out := runScript(t, c.with("COSIGN_PASSWORD=secret", "HOME="+t.TempDir(), "PATH="+tools+":"+os.Getenv("PATH")), dir,
-		strings.Join(shellBlocks(repositoryFile(t, "docs/signatures.md")), "")+tampered)
+		strings.Join(shellBlocks(repositoryFile(t, "docs/guide/10-signatures.md")), "")+tampered)
 	if !strings.Contains(out, "Verified OK") {
 		t.Errorf("cosign verified nothing:\n%s", out)
 	}

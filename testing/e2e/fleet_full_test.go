@@ -85,7 +85,7 @@ func TestHypervisorTools(t *testing.T) {
 	t.Run("nbd restart", func(t *testing.T) {
 		server, uri := s.startNBD(t, "g/i/1.0.0")
 		_, socket, _ := strings.Cut(uri, "=")
-		page, err := os.ReadFile("../../docs/nbd.md")
+		page, err := os.ReadFile("../../docs/platforms/nbd.md")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 // TestGettingStarted runs the sh blocks of the page in one shell, which stops at the first failure.
 func TestGettingStarted(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/getting-started.md")
+	page, err := os.ReadFile("../../docs/guide/01-quick-start.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -81,7 +81,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestReferencesMatchTheManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/performance.md")
+	page, err := os.ReadFile("../../../docs/reference/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestReferencesMatchTheManual(t *testing.T) {
 		}
 		row := fmt.Sprintf("`%s` | %.2f | %.2f | %.0f |", ref.job, ref.ofPipe, ref.ofRestic, ref.wireMB)
 		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/performance.md lacks the row %s", row)
+			t.Errorf("docs/reference/performance.md lacks the row %s", row)
 		}
 	}
 }
