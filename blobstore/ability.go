@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Checksum names a way to let a store check what it received. The names are kept in the log.
+// Checksum is an algorithm with which a store verifies uploads. The values are persisted in the cluster state.
 type Checksum string
 
 // The checksums, cheapest first on a machine with CRC and SHA instructions.
@@ -20,7 +20,7 @@ const (
 	ChecksumNone   Checksum = "none"   // the store checks nothing: sizes are compared after each Put
 )
 
-// Checksums lists what a probe tries, in the order of their price.
+// Checksums returns the algorithms that a probe tries, cheapest first.
 func Checksums() []Checksum { return []Checksum{ChecksumCRC32C, ChecksumSHA256, ChecksumMD5} }
 
 // Sum computes the checksum of data, in the byte order in which S3 encodes it.
@@ -32,31 +32,30 @@ func (c Checksum) Sum(data []byte) []byte {
 		sum := sha256.Sum256(data)
 		return sum[:]
 	case ChecksumMD5:
-		sum := md5.Sum(data) // against damage on the way, not against malice
+		sum := md5.Sum(data) // detects corruption in transit; not used for security
 		return sum[:]
 	}
 	return nil
 }
 
-// The interfaces below are for the probe. A store implements those that mean something for it;
-// decorators do not pass them on.
+// The probe uses the optional interfaces below. Decorators do not forward them.
 
-// ChecksumPutter puts an object together with a checksum that may be wrong.
+// ChecksumPutter stores an object with a caller-supplied checksum, which may be wrong.
 type ChecksumPutter interface {
-	// PutChecksum stores data and sends sum (raw bytes) as its checksum. A store that looks
-	// refuses a wrong one with ErrDamaged.
+	// PutChecksum stores data and sends sum (raw bytes) as its checksum. A store that verifies checksums rejects a
+	// wrong one with ErrDamaged.
 	PutChecksum(ctx context.Context, key string, data []byte, kind Checksum, sum []byte) error
 }
 
-// ConditionalPutter puts an object unless there is one.
+// ConditionalPutter stores an object only if its key is unused.
 type ConditionalPutter interface {
-	// PutIfAbsent stores data under key; stored is false where the store refused because the
-	// key is taken. Conditions are never the only lock: some stores ignore them. Errors:
-	// errors.ErrUnsupported where the store refuses them, and as for Put.
+	// PutIfAbsent stores data under key. stored is false if the key already exists. Some stores ignore the condition,
+	// so it must never be the only lock. It returns errors.ErrUnsupported if the store rejects conditions, and
+	// otherwise the same errors as Put.
 	PutIfAbsent(ctx context.Context, key string, data []byte) (stored bool, err error)
 }
 
-// Clock is a store that can be asked for its time.
+// Clock is a store that can report its time.
 type Clock interface {
 	// Time returns the store's time, exact to about a second.
 	Time(ctx context.Context) (time.Time, error)

@@ -6,11 +6,10 @@ import (
 	"fmt"
 )
 
-// Copy copies inside s, where s or what it decorates can. Otherwise the error wraps
-// errors.ErrUnsupported, and the caller gets and puts.
+// Copy copies an object within s. If the underlying store cannot copy, the error wraps errors.ErrUnsupported, and the
+// caller must use Get and Put.
 //
-// Decorators have a Copy that goes through here, so that being a Copier by type says nothing
-// about a decorated store: ask CanCopy.
+// Every decorator implements Copier through this function, so a type assertion proves nothing. Use CanCopy.
 func Copy(ctx context.Context, s Store, from, to string) error {
 	c, ok := s.(Copier)
 	if !ok {
@@ -19,7 +18,7 @@ func Copy(ctx context.Context, s Store, from, to string) error {
 	return c.Copy(ctx, from, to)
 }
 
-// CanCopy says whether Copy works on s.
+// CanCopy reports whether Copy works on s.
 func CanCopy(s Store) bool {
 	for {
 		u, ok := s.(interface{ Unwrap() Store })

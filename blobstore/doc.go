@@ -1,5 +1,5 @@
-// Package blobstore keeps immutable objects by key in one store.
+// Package blobstore stores immutable objects by key.
 //
-// The contract is Store; filesystem, s3 and memory implement it, retry, limit, metrics and
-// reserve decorate it, compose puts them together, and storetest holds all of them to it.
+// Store is the interface. The packages filesystem, s3 and memory implement it. The packages retry, limit, metrics and
+// reserve decorate it, and compose combines them. Package storetest is the conformance suite for all of them.
 package blobstore

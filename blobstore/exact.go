@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// CheckRange turns the range of a Get into a length for an object of size bytes, or fails with
-// ErrRange. A range of no bytes may stand at the very end.
+// CheckRange returns the length of a Get range in an object of size bytes, or ErrRange. An empty range at the end of
+// the object is valid.
 func CheckRange(off, n, size int64) (int64, error) {
 	if off < 0 || off > size || n > size-off {
 		return 0, fmt.Errorf("%w: %d bytes at %d of %d", ErrRange, n, off, size)
@@ -17,17 +17,17 @@ func CheckRange(off, n, size int64) (int64, error) {
 	return n, nil
 }
 
-// Exactly reads n bytes of r and then io.EOF. Where r ends before, or has more, it fails with
-// ErrDamaged. Closing it closes r.
+// Exactly returns a reader that yields n bytes from r and then io.EOF. It fails with ErrDamaged if r is shorter or
+// longer. Closing it closes r.
 func Exactly(r io.ReadCloser, n int64) io.ReadCloser {
 	return &exact{r: r, want: n, left: n}
 }
 
-// exact counts what is still due. Invariant: 0 <= left <= want.
+// exact counts the remaining bytes. Invariant: 0 <= left <= want.
 type exact struct {
 	r          io.ReadCloser
 	want, left int64
-	err        error // what every later Read answers
+	err        error // returned by every later Read
 }
 
 func (e *exact) Read(p []byte) (int, error) {
@@ -57,10 +57,10 @@ func (e *exact) Read(p []byte) (int, error) {
 	return n, e.err
 }
 
-// end looks for a byte too many.
+// end checks that r has no extra bytes.
 func (e *exact) end() error {
 	var one [1]byte
-	for range 100 { // a reader may give nothing without an error, but not for ever (io.ErrNoProgress)
+	for range 100 { // Read may return 0, nil; give up eventually with io.ErrNoProgress
 		n, err := e.r.Read(one[:])
 		if n > 0 {
 			return fmt.Errorf("%w: body longer than %d bytes", ErrDamaged, e.want)

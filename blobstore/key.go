@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// Bounds of a key, in bytes. A segment becomes a file name in most stores, and 255 is what file
-// systems allow.
+// Key length limits, in bytes. Most stores use a segment as a file name, which file systems limit to 255.
 const (
 	MaxKey     = 512
 	MaxSegment = 255
@@ -28,8 +27,7 @@ func CheckKey(key string) error {
 	return nil
 }
 
-// PossiblePrefix says whether any key can begin with prefix. Some services refuse to be asked for
-// the others.
+// PossiblePrefix reports whether a valid key can begin with prefix. Some services reject listings of other prefixes.
 func PossiblePrefix(prefix string) bool {
 	if len(prefix) > MaxKey {
 		return false

@@ -8,7 +8,7 @@ import (
 // Kind is the short stable name of a failure, as metrics and status show it.
 type Kind string
 
-// The kinds, one per error of this package, and three more.
+// There is one kind for each error of this package, plus KindOK, KindCanceled and KindOther.
 const (
 	KindOK          Kind = "ok"
 	KindNotFound    Kind = "not_found"
@@ -24,8 +24,7 @@ const (
 	KindOther       Kind = "other"
 )
 
-// KindOf names the kind of err; nil is KindOK. Where an error wraps several, the one that says
-// most about what to do comes first.
+// KindOf classifies err, and returns KindOK for nil. If err wraps several kinds, the most actionable one wins.
 func KindOf(err error) Kind {
 	if err == nil {
 		return KindOK

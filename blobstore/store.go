@@ -7,57 +7,55 @@ import (
 	"time"
 )
 
-// MaxObject bounds one object, in bytes. Everything that Loggia stores is cut to fit, so that
-// every write is one request of known size, held in one buffer that a retry can send again.
+// MaxObject is the maximum object size, in bytes. Loggia splits larger data, so every write is one request of known
+// size from a buffer that a retry can resend.
 const MaxObject = 64 << 20
 
-// Store keeps immutable objects by key. It is safe for use by many goroutines.
+// Store keeps immutable objects by key. It is safe for concurrent use.
 //
-// Keys are relative paths of one or more segments of [a-z0-9._-], joined by single slashes; no
-// segment is "." or ".."; at most 512 bytes, and 255 per segment. Anything else is refused with
-// ErrInvalidKey (CheckKey). No caller uses one key as a folder of another ("a" and "a/b"): many
-// stores are file systems, which refuse that with ErrInvalidKey.
+// Keys are relative paths of one or more segments of [a-z0-9._-], joined by single slashes; no segment is "." or "..";
+// at most 512 bytes, and 255 per segment. Anything else is refused with ErrInvalidKey (CheckKey). Callers must not use
+// one key as a folder of another ("a" and "a/b"): many stores are file systems, which refuse that with ErrInvalidKey.
 //
-// A decorator (retry, limit, metrics) keeps this same contract; the conformance suite in
-// storetest holds every implementation and every decorator to it.
+// Decorators (retry, limit, metrics) follow the same contract. Package storetest verifies it for every implementation
+// and decorator.
 type Store interface {
-	// Put stores data under key. It is atomic: a reader sees the whole object or none, also
-	// after a crash; when Put returns nil the object is durable. Writing the same bytes twice
-	// is harmless; the caller never writes other bytes under a key in use. Put keeps no
-	// reference to data. A Put whose context has ended before it began leaves nothing; one that
-	// is cancelled or fails on its way leaves the whole object or nothing that List shows, never
-	// a part (a request that has left cannot be unsent, and deleting after it could hit an
-	// object that was there before).
+	// Put stores data under key, atomically: readers see the whole object or none of it, even after a crash. The object
+	// is durable when Put returns nil. Writing the same bytes twice is harmless, but callers must never write different
+	// bytes to an existing key. Put keeps no reference to data.
+	//
+	// If ctx has already ended, nothing is stored. If Put fails or is canceled later, the object is either complete or
+	// absent. Put does not clean up in that case, because it could delete an object that existed before.
+	//
 	// Errors: ErrFull, ErrTooLarge, ErrInvalidKey, ErrThrottled, ErrForbidden, ErrUnavailable.
 	Put(ctx context.Context, key string, data []byte) error
 
-	// Get opens n bytes of the object from offset off; n < 0 means to its end. The reader gives
-	// exactly the bytes asked for and then io.EOF, or fails with ErrDamaged where the store
-	// ends early or sends more: a short body is never taken for a short object. A range that
-	// starts or ends beyond the object fails with ErrRange, at once or at the first Read.
-	// The caller closes the reader. Errors: ErrNotFound, ErrRange, ErrDamaged and as for Put.
+	// Get opens n bytes of the object at offset off. A negative n reads to the end. The reader returns exactly the
+	// requested bytes and then io.EOF. It fails with ErrDamaged if the store sends fewer or more. A range that extends
+	// beyond the object fails with ErrRange, either immediately or on the first Read. The caller must close the reader.
+	//
+	// Errors: ErrNotFound, ErrRange, ErrDamaged and those of Put.
 	Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error)
 
-	// Stat returns what is known of one object. Error: ErrNotFound.
+	// Stat returns an object's metadata, or ErrNotFound.
 	Stat(ctx context.Context, key string) (Info, error)
 
-	// List calls fn for every object whose key starts with prefix and sorts after the key
-	// after (which may be empty), in byte order of the keys. An error of fn ends the list and is
-	// returned as it is. A listing that fails half-way returns an error after fn has seen a part.
+	// List calls fn, in byte order, for every object whose key starts with prefix and is greater than after (which may
+	// be empty). An error from fn stops the listing and is returned unwrapped. List may fail after fn has seen some of
+	// the objects.
 	List(ctx context.Context, prefix, after string, fn func(Info) error) error
 
-	// Delete removes the object; that it was not there is no error.
+	// Delete removes the object. A missing object is not an error.
 	Delete(ctx context.Context, key string) error
 
-	// Capacity says how much room there is. A store that cannot tell (most S3 services)
-	// answers Known false.
+	// Capacity returns the total and free space. Known is false if the store cannot tell, as with most S3 services.
 	Capacity(ctx context.Context) (Capacity, error)
 }
 
 // Copier is implemented by stores that copy an object without moving its bytes through the caller.
 // Callers use the functions Copy and CanCopy, which see through decorators.
 type Copier interface {
-	// Copy makes to an equal, durable copy of from. Error: ErrNotFound and as for Put.
+	// Copy durably copies the object from to the key to. Errors: ErrNotFound and those of Put.
 	Copy(ctx context.Context, from, to string) error
 }
 
@@ -68,7 +66,7 @@ type Info struct {
 	Modified time.Time // by the store's clock
 }
 
-// Capacity is the room of a store, in bytes.
+// Capacity is a store's total and free space, in bytes.
 type Capacity struct {
 	Known       bool
 	Total, Free int64
@@ -87,8 +85,8 @@ var (
 	ErrDamaged     = errors.New("store returned corrupt data")
 )
 
-// Permanent says whether repeating the same call cannot help before somebody changes something.
-// Unknown errors are taken for passing ones; a cancelled context is permanent for its call.
+// Permanent reports whether retrying the call is pointless. Context errors are permanent, and unknown errors are
+// assumed to be transient.
 func Permanent(err error) bool {
 	for _, k := range []error{ErrNotFound, ErrInvalidKey, ErrRange, ErrTooLarge, ErrFull, ErrForbidden,
 		context.Canceled, context.DeadlineExceeded} {

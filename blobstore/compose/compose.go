@@ -1,4 +1,4 @@
-// Package compose puts the decorators around a store, in the one right order.
+// Package compose wraps a store in its decorators, in the required order.
 package compose
 
 import (
@@ -12,7 +12,7 @@ import (
 	"loggia/blobstore/retry"
 )
 
-// Options say what to put around a store.
+// Options configures the decorators.
 type Options struct {
 	Name    string           // of the store in metrics
 	Metrics *metrics.Metrics // nil: not counted
@@ -21,7 +21,7 @@ type Options struct {
 	Retry   *retry.Options // nil means retry.Default
 }
 
-// Validate reports what is wrong.
+// Validate checks the options.
 func (o Options) Validate() error {
 	var err error
 	if o.Metrics != nil && o.Name == "" {
@@ -30,24 +30,24 @@ func (o Options) Validate() error {
 	return errors.Join(err, o.Reserve.Validate())
 }
 
-// Store is a store as the rest of Loggia sees it. It is a blobstore.Copier by type; ask
-// blobstore.CanCopy.
+// Store is a fully decorated store. It always implements blobstore.Copier, so use blobstore.CanCopy to find out whether
+// copying works.
 type Store struct {
 	*retry.Store
 
-	Space   *reserve.Store // its state, and reservations
-	Limiter *limit.Limiter // nil where Options had none
+	Space   *reserve.Store // free space and reservations
+	Limiter *limit.Limiter // nil if Options.Limiter was nil
 }
 
-// Run watches the store until ctx ends.
+// Run monitors the store's free space until ctx ends.
 func (s *Store) Run(ctx context.Context) error { return s.Space.Run(ctx) }
 
-// Wrap composes, from the outside in:
+// Wrap adds these decorators, from the outermost to the innermost:
 //
-//	retry    waits between attempts hold no slot of the limit
-//	reserve  a full store is seen at once, and is not retried; the watch sees single attempts
-//	limit    every attempt counts against the bounds
-//	metrics  every attempt is counted, by its own time without the waits
+//	retry    holds no limiter slot while it waits between attempts
+//	reserve  fails fast if the store is full, and sees each attempt
+//	limit    counts each attempt against the limits
+//	metrics  measures each attempt, excluding waits
 func Wrap(next blobstore.Store, o Options) *Store {
 	policies := retry.Default()
 	if o.Retry != nil {

@@ -40,7 +40,7 @@ func TestContract(t *testing.T) {
 	})
 }
 
-// TestContractWithoutCopy: the decorators of a store that cannot copy say so.
+// The decorators must report that the underlying store cannot copy.
 func TestContractWithoutCopy(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) blobstore.Store {
 		return Wrap(struct{ blobstore.Store }{memory.New(nil, 0)}, options(t))

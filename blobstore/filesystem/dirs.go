@@ -10,14 +10,14 @@ import (
 	"loggia/internal/atomicfile"
 )
 
-// dirs knows which directories are certainly on disk, name included. Without it a writer that
-// finds a directory just made by another one would answer before that directory is durable.
+// dirs tracks which directories are known to be durable. Without it, a writer could find a directory that another
+// writer has just created, and return before that directory is synced.
 type dirs struct {
 	root string
 	mode os.FileMode
 
 	mu    sync.Mutex
-	known map[string]struct{} // bounded by maxKnownDirs; a hint that costs an fsync when lost
+	known map[string]struct{} // a cache of at most maxKnownDirs entries; a miss costs an fsync
 }
 
 const maxKnownDirs = 4096
@@ -26,8 +26,8 @@ func newDirs(root string, mode os.FileMode) *dirs {
 	return &dirs{root: root, mode: mode, known: map[string]struct{}{}}
 }
 
-// ensure makes dir and its parents below the root, durably. It never makes the root: a root that
-// has gone is a disk that is not mounted.
+// ensure durably creates dir and its parents below the root. It never creates the root, because a missing root means
+// that the disk is not mounted.
 func (d *dirs) ensure(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -58,7 +58,7 @@ func (d *dirs) ensureLocked(dir string) error {
 	return nil
 }
 
-// forget drops what is known of dir and its parents, after a sign that one was removed.
+// forget removes dir and its parents from the cache, because one of them may have been deleted.
 func (d *dirs) forget(dir string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -67,7 +67,7 @@ func (d *dirs) forget(dir string) {
 	}
 }
 
-// prune removes dir and its parents below the root as far as they are empty. Failing is harmless.
+// prune removes dir and its parents below the root if they are empty. Failures are harmless.
 func (d *dirs) prune(dir string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -79,7 +79,7 @@ func (d *dirs) prune(dir string) {
 	}
 }
 
-// makeDir makes one directory and makes its name durable.
+// makeDir creates one directory and syncs its parent.
 func makeDir(dir string, mode os.FileMode) error {
 	if err := os.Mkdir(dir, mode); err != nil {
 		if errors.Is(err, fs.ErrExist) {

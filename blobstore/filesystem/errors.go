@@ -10,7 +10,7 @@ import (
 	"loggia/blobstore"
 )
 
-// direction tells reading from writing, where one errno means two things.
+// direction distinguishes reads from writes, because some errnos mean different things for each.
 type direction bool
 
 const (
@@ -18,7 +18,8 @@ const (
 	writing direction = true
 )
 
-// wrap gives a failure of the file system its kind. Errors of the contract and of contexts pass.
+// wrap maps a file system error to a blobstore error. Errors that already have a kind, including context errors, are
+// returned unchanged.
 func wrap(err error, d direction) error {
 	if err == nil || blobstore.KindOf(err) != blobstore.KindOther {
 		return err
@@ -41,16 +42,16 @@ func kind(err error, d direction) error {
 	case is(fs.ErrPermission, syscall.EROFS):
 		return blobstore.ErrForbidden
 	case d == writing && is(syscall.ENOTDIR, syscall.EISDIR, syscall.ENOTEMPTY, syscall.EEXIST):
-		return blobstore.ErrInvalidKey // one key is a folder of another
+		return blobstore.ErrInvalidKey // one key is a parent directory of another
 	case d == reading && is(syscall.ENOTDIR, syscall.EISDIR, syscall.ELOOP):
-		return blobstore.ErrNotFound // a folder or a foreign symlink is no object
+		return blobstore.ErrNotFound // a directory or symlink is not an object
 	case d == reading && is(syscall.EIO, syscall.EBADMSG):
-		return blobstore.ErrDamaged // the disk cannot give these bytes back
+		return blobstore.ErrDamaged // the disk cannot read the data
 	}
 	return blobstore.ErrUnavailable
 }
 
-// begin checks what every call checks first.
+// begin validates the key and checks ctx.
 func begin(ctx context.Context, op, key string) error {
 	if err := blobstore.CheckKey(key); err != nil {
 		return fmt.Errorf("%s: %w", op, err)

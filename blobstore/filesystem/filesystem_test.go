@@ -77,7 +77,7 @@ func TestLeftoversAreSweptWhenNobodyWrites(t *testing.T) {
 	if err := os.WriteFile(left, []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	second := openAt(t, dir) // while first may be writing that very file
+	second := openAt(t, dir) // the first store may still be writing that file
 	if _, err := os.Stat(left); err != nil {
 		t.Fatalf("swept a file that may be in use: %v", err)
 	}

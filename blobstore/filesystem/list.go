@@ -20,7 +20,7 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 		err = l.walk("")
 	}
 	if l.stopped != nil {
-		return l.stopped // the caller's own error, as it is
+		return l.stopped // returned unwrapped
 	}
 	return named("list", prefix, err)
 }
@@ -50,8 +50,8 @@ func (l *lister) walk(base string) error {
 	return nil
 }
 
-// names returns the entries of a directory, folders with a slash at their end, in byte order:
-// that is the order of the full keys, since "a-b" < "a/x" < "a0" although "a" < "a-b".
+// names returns a directory's entries in byte order, with a slash appended to subdirectories. The slash makes this the
+// order of the full keys: "a-b" < "a/x" < "a0", although "a" < "a-b".
 func (l *lister) names(base string) ([]string, error) {
 	entries, err := os.ReadDir(filepath.Join(l.s.objects, filepath.FromSlash(base)))
 	if err != nil {
@@ -64,7 +64,7 @@ func (l *lister) names(base string) ([]string, error) {
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
 		if blobstore.CheckKey(base+e.Name()) != nil {
-			continue // foreign
+			continue // not created by this store
 		}
 		switch {
 		case e.IsDir():
@@ -101,7 +101,7 @@ func (l *lister) entry(key string) error {
 	return l.stopped
 }
 
-// skip says that no key of a folder is asked for.
+// skip reports whether the listing excludes every key in a folder.
 func (l *lister) skip(folder string) bool {
 	if !strings.HasPrefix(folder, l.prefix) && !strings.HasPrefix(l.prefix, folder) {
 		return true

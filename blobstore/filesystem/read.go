@@ -12,7 +12,7 @@ import (
 	"loggia/blobstore"
 )
 
-// readError gives a failure to look at or open an object its kind.
+// readError maps an error from stat or open to a blobstore error.
 func (s *Store) readError(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return s.missing()
@@ -20,12 +20,12 @@ func (s *Store) readError(err error) error {
 	return wrap(err, reading)
 }
 
-// openObject opens the file of an object and says how long it is, in bytes.
+// openObject opens an object's file and returns its size in bytes.
 func (s *Store) openObject(ctx context.Context, op, key string) (*os.File, int64, error) {
 	if err := begin(ctx, op, key); err != nil {
 		return nil, 0, err
 	}
-	// O_NONBLOCK: a foreign pipe must not hold us up.
+	// O_NONBLOCK prevents a hang if the file is a named pipe.
 	f, err := os.OpenFile(s.path(key), os.O_RDONLY|noFollow|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, 0, named(op, key, s.readError(err))
@@ -42,7 +42,7 @@ func (s *Store) openObject(ctx context.Context, op, key string) (*os.File, int64
 	return nil, 0, named(op, key, errors.Join(err, f.Close()))
 }
 
-// Get implements blobstore.Store. The reader goes by pread, and stops when ctx does.
+// Get implements blobstore.Store. The reader uses pread and fails once ctx ends.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
 	f, size, err := s.openObject(ctx, "get", key)
 	if err != nil {

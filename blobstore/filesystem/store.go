@@ -12,17 +12,16 @@ import (
 	"loggia/internal/hostfs"
 )
 
-// Options are the few things that a directory leaves open.
+// Options configures a Store.
 type Options struct {
-	// Mode of new files; of directories it is the same with search where there is read.
-	// 0 means 0600.
+	// Mode is the mode of new files; 0 means 0600. Directories also get the execute bit for each read bit.
 	Mode os.FileMode
 }
 
 // Store is a blobstore.Store and a blobstore.Copier over a directory:
 //
 //	objects/<key>   the objects, one file each
-//	.tmp/           files being written, and the lock of those who write them
+//	.tmp/           files being written; writers hold a shared lock on it
 //
 // Other files are ignored. Several processes may use one directory.
 type Store struct {
@@ -30,16 +29,16 @@ type Store struct {
 	tmp     string // absolute, in the same file system
 	mode    os.FileMode
 	dirMode os.FileMode
-	root    os.FileInfo // of objects, as Open found it
-	lock    *os.File    // shared lock on .tmp: "somebody writes here"
+	root    os.FileInfo // the objects directory at the time of Open
+	lock    *os.File    // shared lock on .tmp, which marks this process as a writer
 	dirs    *dirs
 }
 
-// leftoverAge is how old a temporary file must be to be swept while other processes use the
-// store. One object is written in seconds; a day is beyond doubt.
+// leftoverAge is the age at which a temporary file is deleted even though other processes use the store. Writing an
+// object takes seconds, so a day is safe.
 const leftoverAge = 24 * time.Hour
 
-// Open makes the directory where it is missing, and sweeps what crashed writers left.
+// Open creates the directory if necessary, and deletes temporary files left by crashed writers.
 func Open(dir string, o Options) (*Store, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -52,7 +51,7 @@ func Open(dir string, o Options) (*Store, error) {
 		objects: filepath.Join(dir, "objects"),
 		tmp:     filepath.Join(dir, ".tmp"),
 		mode:    o.Mode,
-		dirMode: o.Mode | o.Mode>>2&0o111, // r brings x
+		dirMode: o.Mode | o.Mode>>2&0o111, // add x for each r
 	}
 	s.dirs = newDirs(s.objects, s.dirMode)
 	if err := s.open(dir); err != nil {
@@ -79,16 +78,17 @@ func (s *Store) open(dir string) error {
 	return nil
 }
 
-// Close gives up the store's lock. Calls after it still work; leftovers may then be swept by others.
+// Close releases the store's lock. The store still works afterwards, but other processes may delete its temporary
+// files.
 func (s *Store) Close() error { return s.lock.Close() }
 
-// path is where key lies. Keys are made of safe bytes only and have no "..", see CheckKey.
+// path returns the file of key. CheckKey guarantees that keys have only safe characters and no "..".
 func (s *Store) path(key string) string {
 	return filepath.Join(s.objects, filepath.FromSlash(key))
 }
 
-// mounted fails with ErrUnavailable when the directory was unmounted or replaced since Open. That
-// must not look like a store that lost everything, nor take new objects.
+// mounted returns ErrUnavailable if the directory was unmounted or replaced since Open. Such a store must neither
+// appear empty nor accept writes.
 func (s *Store) mounted() error {
 	now, err := os.Stat(s.objects)
 	if err != nil {
@@ -100,7 +100,7 @@ func (s *Store) mounted() error {
 	return nil
 }
 
-// missing is what "no such file" means.
+// missing returns the error for a missing file: ErrNotFound, or ErrUnavailable if the store is not mounted.
 func (s *Store) missing() error {
 	if err := s.mounted(); err != nil {
 		return err
@@ -122,7 +122,7 @@ func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 	}
 	c := blobstore.Capacity{Known: true, Total: space.Total, Free: space.Free}
 	if space.OutOfInodes {
-		c.Free = 0 // no inode left: no file can be made
+		c.Free = 0 // out of inodes
 	}
 	return c, nil
 }

@@ -10,8 +10,8 @@ import (
 	"loggia/internal/filelock"
 )
 
-// lockAndSweep takes a shared lock on the temporary directory and removes leftovers: all of them
-// when nobody else holds the lock, else only those too old to be in use.
+// lockAndSweep takes a shared lock on the temporary directory and deletes leftover files. If another process holds the
+// lock, it deletes only those older than leftoverAge.
 func lockAndSweep(tmp string) (*os.File, error) {
 	lock, err := os.Open(tmp)
 	if err != nil {
@@ -19,7 +19,7 @@ func lockAndSweep(tmp string) (*os.File, error) {
 	}
 	before := time.Now().Add(-leftoverAge)
 	if alone, _ := filelock.TryLock(lock); alone {
-		before = time.Now().Add(leftoverAge) // alone: whatever their date
+		before = time.Now().Add(leftoverAge) // no other writer, so delete files of any age
 	}
 	err = sweep(tmp, before)
 	if err == nil {

@@ -14,7 +14,7 @@ import (
 	"loggia/internal/atomicfile"
 )
 
-// step is how much is written between two looks at the context, in bytes.
+// step is the number of bytes written between checks of the context.
 const step = 4 << 20
 
 // Put implements blobstore.Store: temporary file, fsync, rename, fsync of the directory.
@@ -25,7 +25,7 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return named("put", key, s.write(ctx, key, fill(ctx, data), os.Rename))
 }
 
-// PutIfAbsent implements blobstore.ConditionalPutter by a hard link, which no file system makes over a name that is taken.
+// PutIfAbsent implements blobstore.ConditionalPutter with a hard link, which fails if the name exists.
 func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (bool, error) {
 	if err := blobstore.CheckPut(key, len(data)); err != nil {
 		return false, fmt.Errorf("put if absent: %w", err)
@@ -39,12 +39,12 @@ func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (bool,
 
 var errTaken = errors.New("key already exists")
 
-// link is os.Rename that replaces nothing.
+// link is like os.Rename, but fails if path exists.
 func link(tmp, path string) error {
 	err := os.Link(tmp, path)
 	switch {
 	case err == nil:
-		_ = os.Remove(tmp) // else the next Open sweeps it
+		_ = os.Remove(tmp) // on failure, the next Open deletes it
 		return nil
 	case errors.Is(err, fs.ErrExist):
 		return errTaken
@@ -54,7 +54,7 @@ func link(tmp, path string) error {
 	return err
 }
 
-// fill returns what writes data to a file until ctx ends.
+// fill returns a function that writes data to a file, and stops early if ctx ends.
 func fill(ctx context.Context, data []byte) func(*os.File) error {
 	return func(f *os.File) error {
 		for rest := data; len(rest) > 0; {
@@ -71,9 +71,8 @@ func fill(ctx context.Context, data []byte) func(*os.File) error {
 	}
 }
 
-// Copy implements blobstore.Copier. The kernel copies (copy_file_range), sharing blocks where the
-// file system can. Hard links are not used: the copy would have the age of the original, which
-// the collector goes by.
+// Copy implements blobstore.Copier with copy_file_range, which shares blocks if the file system supports that. A hard
+// link would keep the original's modification time, which garbage collection relies on.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
 	if err := blobstore.CheckKey(to); err != nil {
 		return fmt.Errorf("copy: %w", err)
@@ -104,7 +103,7 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	}, os.Rename))
 }
 
-// write makes the object key of what fill writes; name gives the finished file its name.
+// write creates an object. fill writes its temporary file, and name moves that file into place.
 func (s *Store) write(ctx context.Context, key string, fill func(*os.File) error, name func(tmp, path string) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -125,19 +124,19 @@ func (s *Store) write(ctx context.Context, key string, fill func(*os.File) error
 	}
 	err = errors.Join(err, f.Close())
 	if err == nil {
-		err = ctx.Err() // the last moment at which nothing has happened
+		err = ctx.Err() // last chance to cancel without any effect
 	}
 	if err == nil {
 		err = s.publish(f.Name(), s.path(key), name)
 	}
 	if err != nil {
-		_ = os.Remove(f.Name()) // else the next Open sweeps it
+		_ = os.Remove(f.Name()) // on failure, the next Open deletes it
 	}
 	return wrap(err, writing)
 }
 
-// publish gives the finished file its name. A directory may be pruned by a Delete between its
-// making and the rename; then it is made again, at most a few times.
+// publish moves a finished file into place. A concurrent Delete may prune the directory before the rename, so it
+// retries a few times.
 func (s *Store) publish(tmp, path string, name func(tmp, path string) error) error {
 	dir := filepath.Dir(path)
 	for range 10 {
@@ -164,8 +163,7 @@ func (s *Store) publish(tmp, path string, name func(tmp, path string) error) err
 	return fmt.Errorf("%w: a directory was removed during the write", blobstore.ErrUnavailable)
 }
 
-// syncDir makes a name in dir durable. A directory that vanished took the name with it, by a
-// Delete of the same key, which is that caller's affair.
+// syncDir syncs a directory. A missing directory is not an error: a concurrent Delete of the same key removed it.
 func (s *Store) syncDir(dir string) error {
 	err := atomicfile.SyncDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -174,7 +172,7 @@ func (s *Store) syncDir(dir string) error {
 	return err
 }
 
-// Delete implements blobstore.Store. It is durable when it returns, and takes empty directories along.
+// Delete implements blobstore.Store. The deletion is durable on return. Empty parent directories are removed too.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	if err := begin(ctx, "delete", key); err != nil {
 		return err
@@ -185,7 +183,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 func (s *Store) delete(path string) error {
 	st, err := os.Lstat(path)
 	if err == nil && !st.Mode().IsRegular() {
-		return nil // a folder or a foreign file is no object
+		return nil // only regular files are objects
 	}
 	if err == nil {
 		err = os.Remove(path)

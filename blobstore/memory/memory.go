@@ -29,8 +29,8 @@ type object struct {
 	modified time.Time
 }
 
-// New returns an empty store that dates objects by now (nil means time.Now). A total above 0 is
-// its capacity in bytes.
+// New returns an empty store that timestamps objects with now (nil means time.Now). total is its capacity in bytes, or
+// 0 for unlimited.
 func New(now func() time.Time, total int64) *Store {
 	if now == nil {
 		now = time.Now
@@ -75,7 +75,7 @@ func (s *Store) set(op, key string, data []byte) error {
 	return s.hold(op, key, data)
 }
 
-// hold is set for who has the lock.
+// setLocked is like set, for callers that hold the lock.
 func (s *Store) hold(op, key string, data []byte) error {
 	used := s.used + int64(len(data)) - int64(len(s.objects[key].data))
 	if s.total > 0 && used > s.total {
@@ -115,7 +115,7 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 	return &body{ctx: ctx, r: bytes.NewReader(o.data[off : off+n])}, nil
 }
 
-// body stops when its context does.
+// body is a reader that fails once its context ends.
 type body struct {
 	ctx context.Context
 	r   *bytes.Reader
@@ -143,7 +143,7 @@ func info(key string, o object) blobstore.Info {
 	return blobstore.Info{Key: key, Size: int64(len(o.data)), Modified: o.modified}
 }
 
-// List implements blobstore.Store, from the objects of one moment.
+// List implements blobstore.Store. It lists a consistent snapshot.
 func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
 	for _, i := range s.matching(prefix, after) {
 		if err := ctx.Err(); err != nil {

@@ -1,4 +1,4 @@
-// Package metrics counts what a store is asked, how it answers, and how long it takes.
+// Package metrics measures a store's requests, their results and their duration.
 package metrics
 
 import (
@@ -9,7 +9,7 @@ import (
 	"loggia/blobstore/retry"
 )
 
-// Metrics are the collectors of all stores of a process, told apart by the label store.
+// Metrics holds the collectors for all stores of a process. The label "store" distinguishes them.
 type Metrics struct {
 	requests *prometheus.CounterVec
 	bytes    *prometheus.CounterVec

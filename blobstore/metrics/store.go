@@ -19,7 +19,7 @@ type Store struct {
 	sent, received prometheus.Counter
 }
 
-// NewStore decorates next, under the name of the store.
+// NewStore decorates next. name is the value of the label "store".
 func NewStore(next blobstore.Store, m *Metrics, name string) *Store {
 	return &Store{next: next, m: m, name: name,
 		sent: m.bytes.WithLabelValues(name, "sent"), received: m.bytes.WithLabelValues(name, "received")}
@@ -28,8 +28,8 @@ func NewStore(next blobstore.Store, m *Metrics, name string) *Store {
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
-// begin counts a request that starts. The function that it returns counts its end; calls after
-// the first do nothing.
+// begin records the start of a request and returns a function that records its end. Only the first call of that
+// function counts.
 func (s *Store) begin(op string) func(error) {
 	start := time.Now()
 	s.m.inFlight.WithLabelValues(s.name).Inc()

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// windows collects how many requests stores may have in flight. It is safe for many goroutines.
+// windows is a collector for the stores' concurrency limits. It is safe for concurrent use.
 type windows struct {
 	desc *prometheus.Desc
 
@@ -19,7 +19,7 @@ func newWindows() *windows {
 		"Current adaptive limit on concurrent requests to an object store.", []string{"store", "kind"}, nil)}
 }
 
-// Window shows what of returns as the store's; a later call for the same store takes its place.
+// Window exports the concurrency limits that of returns. A later call for the same store replaces the function.
 func (m *Metrics) Window(store string, of func() (reads, writes int)) {
 	m.windows.mu.Lock()
 	defer m.windows.mu.Unlock()

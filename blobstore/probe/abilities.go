@@ -1,4 +1,4 @@
-// Package probe finds out what a store can do, by trying.
+// Package probe detects a store's capabilities by testing them.
 package probe
 
 import (
@@ -10,25 +10,26 @@ import (
 	"loggia/blobstore"
 )
 
-// Abilities are what a probe found. They are kept in the log and shown; fields are only added.
+// Abilities are the results of a probe. They are persisted in the cluster state and shown to users, so fields may only
+// be added.
 type Abilities struct {
 	ReadAfterWrite bool `json:"readAfterWrite"`
-	ListAfterWrite bool `json:"listAfterWrite"` // an observation, not a promise: never rely on a listing
+	ListAfterWrite bool `json:"listAfterWrite"` // informational: never rely on a listing being current
 	Range          bool `json:"range"`
-	Overwrite      bool `json:"overwrite"` // a second put of the same bytes is taken
+	Overwrite      bool `json:"overwrite"` // a second put of the same bytes succeeds
 	Delete         bool `json:"delete"`
 	ConditionalPut bool `json:"conditionalPut"` // If-None-Match is really enforced
 	ServerCopy     bool `json:"serverCopy"`
-	Capacity       bool `json:"capacity"` // the store says how much room it has
-	Links          bool `json:"links"`    // a link opens its range and no other
+	Capacity       bool `json:"capacity"` // the store reports its free space
+	Links          bool `json:"links"`    // a presigned URL grants only its signed range
 
 	// Checksum is the cheapest one that the store enforces, or "none"; Enforced lists them all.
 	Checksum blobstore.Checksum   `json:"checksum"`
 	Enforced []blobstore.Checksum `json:"enforced,omitempty"`
 
 	SkewMillis  int64    `json:"skewMillis"`  // the store's clock minus ours; exact to about 1,000
-	SkewAlarm   bool     `json:"skewAlarm"`   // above a minute: somebody should look
-	ExpiryRules []string `json:"expiryRules"` // rules by which the store deletes by itself
+	SkewAlarm   bool     `json:"skewAlarm"`   // the skew exceeds a minute
+	ExpiryRules []string `json:"expiryRules"` // lifecycle rules that would delete objects
 
 	// Warnings describe settings that waste space or could not be checked. The store is usable regardless.
 	Warnings []string `json:"warnings,omitempty"`
@@ -45,10 +46,10 @@ const (
 	SkewRefuse = 15 * time.Minute
 )
 
-// ErrUnfit says that a store cannot be used. Its message names every reason.
+// ErrUnfit means that a store cannot be used. The error message lists every reason.
 var ErrUnfit = errors.New("store failed the compatibility check")
 
-// check returns an error wrapping ErrUnfit when the store lacks what nobody can do without.
+// check returns an error wrapping ErrUnfit if the store lacks a required capability.
 func (a Abilities) check() error {
 	if a.skew() > SkewRefuse { // nothing else was tried
 		return fmt.Errorf("%w: clock skew is %v, the limit is %v; synchronize the clocks", ErrUnfit, a.skew(), SkewRefuse)

@@ -8,13 +8,13 @@ import (
 	"loggia/blobstore"
 )
 
-// passing says that an answer is no answer: the store could not be asked.
+// inconclusive reports whether err means that the request failed for a reason unrelated to the capability under test.
 func passing(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, blobstore.ErrThrottled) || errors.Is(err, blobstore.ErrForbidden) || errors.Is(err, blobstore.ErrFull)
 }
 
-// conditionalPut puts other bytes under a taken key: only a refusal that left the first ones, and
-// a free key that was taken, mean that the condition is enforced.
+// conditionalPut tests whether conditional puts are enforced. A put to an unused key must succeed, and a put to an
+// existing key must be rejected and leave the object unchanged.
 func (p *prober) conditionalPut(ctx context.Context) error {
 	c, ok := p.s.(blobstore.ConditionalPutter)
 	if !ok {
@@ -34,7 +34,7 @@ func (p *prober) conditionalPut(ctx context.Context) error {
 	return err
 }
 
-// unable turns the refusal of an ability into its absence.
+// unable returns err if it is inconclusive. Other errors just mean that the capability is missing.
 func (p *prober) unable(ctx context.Context, err error) error {
 	if passing(ctx, err) {
 		return err
@@ -42,8 +42,8 @@ func (p *prober) unable(ctx context.Context, err error) error {
 	return nil
 }
 
-// checksums sends each kind rightly and wrongly. Enforced is what takes the first, refuses the
-// second, and keeps nothing of it.
+// checksums sends a correct and a wrong checksum of each kind. A kind is enforced if the store accepts the first,
+// rejects the second, and stores nothing for it.
 func (p *prober) checksums(ctx context.Context) error {
 	c, ok := p.s.(blobstore.ChecksumPutter)
 	if !ok {

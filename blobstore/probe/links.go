@@ -11,11 +11,11 @@ import (
 	"loggia/internal/ranged"
 )
 
-// linkLife is the life of the probe's own link.
+// linkLife is the lifetime of the probe's presigned URL.
 const linkLife = time.Minute
 
-// links follows a link rightly and wrongly: whoever holds one must get its range and no other. Where the service is asked for
-// something else than signed and answers, no link to it is ever given out.
+// links tests that a presigned URL grants its signed range and no other. If the service accepts another range,
+// presigned URLs are never issued for this store.
 func (p *prober) links(ctx context.Context) error {
 	l, ok := p.s.(blobstore.Linker)
 	if !ok {

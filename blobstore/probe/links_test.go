@@ -12,7 +12,7 @@ import (
 	"loggia/blobstore/memory"
 )
 
-// lender gives links to a service that looks at signatures as check does.
+// presigningStore presigns URLs for a mock service.
 type lender struct {
 	*memory.Store
 	url string
@@ -22,7 +22,7 @@ func (l lender) Link(_ context.Context, key string, _, _ int64, _ time.Duration)
 	return blobstore.Link{Origin: l.url, Path: "/" + key}, nil
 }
 
-// TestLaxLinks: a service that answers another range than was signed gets no links.
+// Presigned URLs must be disabled for a service that serves a range other than the signed one.
 func TestLaxLinks(t *testing.T) {
 	const signed = "bytes=100-149"
 	for name, c := range map[string]struct {

@@ -13,9 +13,9 @@ import (
 	"loggia/blobstore"
 )
 
-// Options are what the probe needs of its caller.
+// Options configures a probe.
 type Options struct {
-	Now func() time.Time // our clock, against which the store's is held; nil means time.Now
+	Now func() time.Time // the local clock, for measuring skew; nil means time.Now
 	ID  string           // makes the probe's keys unique; empty means a new UUID
 
 	// Previous is the result of an earlier successful probe of the same store, or nil. With it, a store that is
@@ -23,12 +23,11 @@ type Options struct {
 	Previous *Abilities
 }
 
-// cleanUp bounds the time for deleting what the probe wrote, also after its context has ended.
+// cleanupTimeout limits the deletion of the probe's objects.
 const cleanUp = 30 * time.Second
 
-// Probe tries what s can do under keys of its own, and deletes them in the end. s is the store
-// itself, without decorators. The abilities found are returned with an error that wraps ErrUnfit,
-// too; other errors mean that the store could not be asked.
+// Probe tests s with temporary objects, which it deletes afterwards. s must not be decorated. If the error wraps
+// ErrUnfit, the returned abilities are still valid. Other errors mean that the probe could not be completed.
 func Probe(ctx context.Context, s blobstore.Store, o Options) (a Abilities, err error) {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -45,7 +44,7 @@ func Probe(ctx context.Context, s blobstore.Store, o Options) (a Abilities, err 
 		name string
 		try  func(context.Context) error
 	}{
-		{"clock", p.clock}, // first: with a wrong clock everything else is refused
+		{"clock", p.clock}, // first, because a wrong clock makes all other requests fail
 		{"expiry rules", p.expiry},
 		{"settings", p.settings},
 		{"write and read", p.readAfterWrite},
@@ -79,11 +78,11 @@ type prober struct {
 	s      blobstore.Store
 	now    func() time.Time
 	prefix string
-	keys   []string // that may exist
+	keys   []string // to delete afterwards
 	found  Abilities
 }
 
-// key makes a key, to be deleted in the end.
+// key returns a key for a test object, and registers it for deletion.
 func (p *prober) key(name string) string {
 	key := p.prefix + name
 	p.keys = append(p.keys, key)
@@ -93,7 +92,7 @@ func (p *prober) key(name string) string {
 // data is long enough to have a range in its middle, and differs between probes.
 func (p *prober) data() []byte { return bytes.Repeat([]byte(p.prefix), 100) }
 
-// clean deletes on a context of its own, so that a cancelled probe leaves nothing either.
+// clean deletes the test objects, even if ctx is canceled.
 func (p *prober) clean(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
 	defer cancel()
@@ -120,7 +119,7 @@ func (p *prober) clock(ctx context.Context) error {
 	return nil
 }
 
-// skew compares their time, told in whole seconds, with the span in which they told it.
+// skew compares the store's time, which is in whole seconds, with the local interval in which it was requested.
 func (p *prober) skew(theirs, before time.Time) {
 	after := p.now()
 	var d time.Duration
@@ -134,7 +133,7 @@ func (p *prober) skew(theirs, before time.Time) {
 	p.found.SkewAlarm = d.Abs() > SkewAlarm
 }
 
-// clockOfObjects takes the date of an object, where the store has no clock to ask.
+// clockOfObjects measures skew from an object's modification time, for stores that do not implement Clock.
 func (p *prober) clockOfObjects(ctx context.Context) error {
 	if _, ok := p.s.(blobstore.Clock); ok {
 		return nil
@@ -179,7 +178,7 @@ func (p *prober) inherit(a Abilities) {
 	p.found = a
 }
 
-// read returns the bytes of a range, or nil where the store damages or denies it.
+// read returns the bytes of a range, or nil if the store corrupts them or reports them missing.
 func (p *prober) read(ctx context.Context, key string, off, n int64) ([]byte, error) {
 	r, err := p.s.Get(ctx, key, off, n)
 	if err == nil {
@@ -220,7 +219,7 @@ func (p *prober) ranges(ctx context.Context) error {
 func (p *prober) overwrite(ctx context.Context) error {
 	err := p.s.Put(ctx, p.prefix+"object", p.data())
 	if errors.Is(err, blobstore.ErrForbidden) {
-		return nil // an object lock, or a right to add only
+		return nil // an object lock, or a policy that only allows new objects
 	}
 	if err != nil {
 		return err

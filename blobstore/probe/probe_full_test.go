@@ -52,7 +52,7 @@ func TestRealServers(t *testing.T) {
 	}
 }
 
-// testExpiry: a rule that deletes our objects makes a bucket unfit, one for others does not.
+// A lifecycle rule makes a bucket unfit only if it would delete this store's objects.
 func testExpiry(t *testing.T, srv s3servers.Server, s *s3.Store, bucket string) {
 	client, err := srv.S3()
 	if err != nil {

@@ -44,10 +44,10 @@ func TestFilesystem(t *testing.T) {
 	wantEmpty(t, s)
 }
 
-// sloppy is an S3 service that takes everything and looks at nothing.
+// sloppy is an S3 service that ignores checksums and conditions.
 type sloppy struct {
 	*memory.Store
-	enforce blobstore.Checksum // except this
+	enforce blobstore.Checksum // the one checksum that it does verify
 	time    time.Time
 }
 

@@ -1,5 +1,4 @@
-// Package reserve watches the free space of a store, so that full is a named state that is
-// reached before the disk is.
+// Package reserve monitors a store's free space, and rejects writes before the disk is actually full.
 package reserve
 
 import (
@@ -12,27 +11,27 @@ import (
 	"loggia/blobstore"
 )
 
-// Status is the state of a store in a word.
+// Status summarizes the state of a store.
 type Status string
 
-// The states. Unknown is that before the first look.
+// The statuses. A store is Unknown until its first poll.
 const (
 	Unknown     Status = "unknown"
 	OK          Status = "ok"
 	Full        Status = "full"
 	Unavailable Status = "unavailable"
-	Forbidden   Status = "forbidden" // it answers, and refuses
+	Forbidden   Status = "forbidden" // the store denies access
 )
 
-// Options say how much is kept free, and how often the watch looks.
+// Options configures the free space to keep and the polling interval.
 type Options struct {
 	Floor    int64         // bytes that stay free; 0 means 1 GiB
-	Interval time.Duration // between two looks; 0 means 15 s
+	Interval time.Duration // between polls; 0 means 15 s
 	Now      func() time.Time
-	Changed  func(State) // called when the status changes, by whoever saw it; may be nil
+	Changed  func(State) // if set, called on the goroutine that observes a status change
 }
 
-// Validate reports numbers below 0.
+// Validate rejects negative values.
 func (o Options) Validate() error {
 	if o.Floor < 0 || o.Interval < 0 {
 		return errors.New("reserve: the floor and interval must not be negative")
@@ -40,41 +39,41 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// defaultFloor leaves a file system room to work, and the collector to write what it must.
+// defaultFloor leaves working space for the file system and for garbage collection.
 const defaultFloor = 1 << 30
 
-// State is what the watch knows. It may be read by status pages: Err holds no secret.
+// State is the last known state of a store. Err contains no secrets, so status pages may show it.
 type State struct {
 	Status   Status             `json:"status"`
-	Capacity blobstore.Capacity `json:"capacity"` // Free as of Checked, less what was put since or is under way
+	Capacity blobstore.Capacity `json:"capacity"` // Free is as of Checked, minus later and pending writes
 	Floor    int64              `json:"floor"`    // bytes
 	Reserved int64              `json:"reserved"` // bytes promised and not yet released
-	Checked  time.Time          `json:"checked"`  // of the last look
+	Checked  time.Time          `json:"checked"`  // time of the last poll
 	Err      string             `json:"err,omitempty"`
 	// AtFloor means that the floor, and not the store below, is what makes the status Full.
 	AtFloor bool `json:"atFloor,omitempty"`
 }
 
-// Store guards the floor of the store below. Reservations are promises among those who ask: a Put
-// looks only at the floor, so that its own reservation is not in its way.
+// Store rejects writes that would leave less free space than the floor. Reservations only limit other reservations. Put
+// ignores them, so that a caller is not blocked by its own reservation.
 type Store struct {
 	next    blobstore.Store
 	o       Options
-	looking chan struct{} // holds one while the store is asked
+	looking chan struct{} // semaphore: one Capacity request at a time
 
 	mu       sync.Mutex
 	capacity blobstore.Capacity // as of checked
 	checked  time.Time
-	pending  int64 // bytes of puts under way: the look may or may not have seen them
+	pending  int64 // bytes of puts in progress, which capacity may or may not include
 	written  int64 // bytes of puts that ended since checked
 	reserved int64 // >= 0
 	denied   int64 // size of the last write that the floor refused; 0 once it would fit
-	refused  bool  // the store itself said full since checked, whatever its capacity
-	err      error // of the last look
+	refused  bool  // the store returned ErrFull since the last poll
+	err      error // of the last poll
 	status   Status
 }
 
-// New decorates next. Until Run or Check has looked, nothing is refused.
+// New decorates next. No write is rejected until Run or Check has polled the store.
 func New(next blobstore.Store, o Options) *Store {
 	if o.Floor == 0 {
 		o.Floor = defaultFloor
@@ -88,7 +87,7 @@ func New(next blobstore.Store, o Options) *Store {
 	return &Store{next: next, o: o, looking: make(chan struct{}, 1), status: Unknown}
 }
 
-// Run looks at once and then at intervals, until ctx ends.
+// Run polls immediately and then once per interval, until ctx ends.
 func (s *Store) Run(ctx context.Context) error {
 	tick := time.NewTicker(s.o.Interval)
 	defer tick.Stop()
@@ -102,28 +101,28 @@ func (s *Store) Run(ctx context.Context) error {
 	}
 }
 
-// Check looks once, for at most an interval, and returns what it found.
+// Check polls the store once, with the interval as its timeout, and returns the state.
 func (s *Store) Check(ctx context.Context) State {
 	began, before := s.o.Now(), s.writtenSoFar()
 	bounded, cancel := context.WithTimeout(ctx, s.o.Interval)
 	defer cancel()
 	c, err := s.look(bounded)
 	if ctx.Err() != nil || errors.Is(err, blobstore.ErrThrottled) {
-		return s.State() // our caller gave up, or the store has much to do: that says nothing of what it can
+		return s.State() // cancellation and throttling say nothing about the store's health
 	}
 	s.update(func() {
 		s.checked, s.err = began, err
 		if err == nil {
 			s.capacity = c
-			s.written -= before // what ended during the look counts until the next
+			s.written -= before // writes that finished during this poll still count until the next one
 			s.refused = false
 		}
 	})
 	return s.State()
 }
 
-// look asks for the capacity, and does not wait for longer than ctx: a file system over a network may keep who asks for as long as its server is away. There is one
-// such question at a time.
+// poll requests the capacity. It returns when ctx ends even if the request hangs, as it can on a network file system
+// whose server is down. At most one request is in flight.
 func (s *Store) look(ctx context.Context) (blobstore.Capacity, error) {
 	silent := fmt.Errorf("%w: no response within %v", blobstore.ErrUnavailable, s.o.Interval)
 	select {
@@ -155,7 +154,7 @@ func (s *Store) writtenSoFar() int64 {
 	return s.written
 }
 
-// update changes the fields and reports the change of the status that comes of it.
+// update calls change under the lock, and reports any resulting status change.
 func (s *Store) update(change func()) {
 	s.mu.Lock()
 	change()
@@ -187,15 +186,16 @@ func (s *Store) statusLocked() Status {
 	return OK
 }
 
-// atFloorLocked counts a refused write too: writes stop before the floor, so they never bring the room down to 0.
+// atFloorLocked reports whether the floor is reached. A rejected write counts too, because writes stop short of the
+// floor and never use up the space exactly.
 func (s *Store) atFloorLocked() bool {
 	return s.capacity.Known && (s.roomLocked() <= 0 || s.denied > 0)
 }
 
-// roomLocked is what may still be put, in bytes, reservations aside.
+// roomLocked returns the bytes that may still be written, ignoring reservations.
 func (s *Store) roomLocked() int64 { return s.freeLocked() - s.o.Floor }
 
-// freeLocked errs on the side of less.
+// freeLocked returns a lower bound of the free space.
 func (s *Store) freeLocked() int64 { return s.capacity.Free - s.written - s.pending }
 
 func (s *Store) stateLocked() State {
@@ -217,8 +217,8 @@ func (s *Store) State() State {
 	return s.stateLocked()
 }
 
-// Reserve sets n bytes aside until release is called (once or more), or fails with ErrFull. Where
-// the capacity is not known, only a store that said full itself refuses.
+// Reserve reserves n bytes until release is called, or fails with ErrFull. release is idempotent. If the capacity is
+// unknown, Reserve fails only after the store itself has returned ErrFull.
 func (s *Store) Reserve(n int64) (release func(), err error) {
 	if n < 0 {
 		return nil, fmt.Errorf("reserve: %d bytes", n)
@@ -236,7 +236,7 @@ func (s *Store) Reserve(n int64) (release func(), err error) {
 	}), nil
 }
 
-// refuseLocked returns ErrFull when n more bytes would reach into the floor.
+// refuseLocked returns ErrFull if n more bytes would leave less free space than the floor.
 func (s *Store) refuseLocked(n int64) error {
 	switch {
 	case s.refused:

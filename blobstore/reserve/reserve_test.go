@@ -135,7 +135,7 @@ func TestStoreThatSaysFullItself(t *testing.T) {
 	if _, err := s.Reserve(1); !errors.Is(err, blobstore.ErrFull) {
 		t.Errorf("got %v, want ErrFull", err)
 	}
-	s.Check(t.Context()) // a look later one put may try again
+	s.Check(t.Context()) // after the next poll, a put is attempted again
 	want(t, s, OK)
 	if err := s.Put(t.Context(), "k", nil); err != nil {
 		t.Error(err)
@@ -164,7 +164,7 @@ func TestRunFollowsTheStore(t *testing.T) {
 		}
 		below.Heal()
 		step(OK)
-		below.Add(faults.Rule{Op: faults.Capacity, Delay: time.Hour}) // hangs: a look ends after an interval
+		below.Add(faults.Rule{Op: faults.Capacity, Delay: time.Hour}) // hangs, so the poll times out
 		time.Sleep(time.Second)
 		step(Unavailable)
 		below.Heal()
@@ -179,7 +179,7 @@ func TestRunFollowsTheStore(t *testing.T) {
 	})
 }
 
-// asked is a store whose capacity is what a test says.
+// stubCapacity is a store whose Capacity method is supplied by the test.
 type asked struct {
 	blobstore.Store
 	answer func(ctx context.Context) (blobstore.Capacity, error)
@@ -187,7 +187,7 @@ type asked struct {
 
 func (a asked) Capacity(ctx context.Context) (blobstore.Capacity, error) { return a.answer(ctx) }
 
-// TestAStoreThatDoesNotAnswer: a file system whose server is away keeps who asks, whatever they say; the state says so all the same, and is right again later.
+// A network file system can hang and ignore the context. The state must show the outage, and recover afterwards.
 func TestAStoreThatDoesNotAnswer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		back := make(chan struct{})
@@ -211,7 +211,7 @@ func TestAStoreThatDoesNotAnswer(t *testing.T) {
 	})
 }
 
-// TestABusyStoreIsNotAway: it answers that it has too much to do, which is no reason to leave it out.
+// A store that throttles requests must not be marked unavailable.
 func TestABusyStoreIsNotAway(t *testing.T) {
 	var says error
 	s := New(asked{answer: func(context.Context) (blobstore.Capacity, error) { return blobstore.Capacity{}, says }}, Options{})

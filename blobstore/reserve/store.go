@@ -31,7 +31,7 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 // Copy implements blobstore.Copier, counting the copy's size.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
 	if !blobstore.CanCopy(s.next) {
-		return blobstore.Copy(ctx, s.next, from, to) // for its error
+		return blobstore.Copy(ctx, s.next, from, to) // returns the ErrUnsupported error
 	}
 	if err := blobstore.CheckKey(to); err != nil {
 		return fmt.Errorf("copy: %w", err)
@@ -43,7 +43,7 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	return s.grow(ctx, "copy", to, info.Size, func() error { return blobstore.Copy(ctx, s.next, from, to) })
 }
 
-// grow makes a call that adds n bytes, and learns from its outcome.
+// grow runs a call that writes n bytes, and updates the state from its result.
 func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() error) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s %s: %w", op, key, err)
@@ -56,7 +56,7 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 		s.pending -= n
 		switch {
 		case errors.Is(err, blobstore.ErrFull):
-			s.refused = true // until the next look
+			s.refused = true // until the next poll
 		case err == nil:
 			s.written += n
 		}
@@ -64,7 +64,7 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 	return err
 }
 
-// claim counts n bytes before they are written, so that many puts at once keep the floor too.
+// claim counts n bytes before they are written, so that concurrent puts also respect the floor.
 func (s *Store) claim(n int64, useFloor bool) error {
 	var refused error
 	s.update(func() {
@@ -95,10 +95,10 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	return s.next.List(ctx, prefix, after, fn)
 }
 
-// Delete implements blobstore.Store. The room that it makes shows at the next look.
+// Delete implements blobstore.Store. The freed space is seen at the next poll.
 func (s *Store) Delete(ctx context.Context, key string) error { return s.next.Delete(ctx, key) }
 
-// Capacity implements blobstore.Store, past the watch.
+// Capacity implements blobstore.Store. It queries the store directly.
 func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 	return s.next.Capacity(ctx)
 }

@@ -1,4 +1,4 @@
-// Package retry repeats calls of a store that may succeed next time, by the kind of failure.
+// Package retry retries failed store calls, with one policy per kind of failure.
 package retry
 
 import (
@@ -9,34 +9,34 @@ import (
 	"loggia/internal/backoff"
 )
 
-// Policy says how often a kind of failure is met, and with what waits.
+// Policy sets the number of attempts and the backoff for one kind of failure.
 type Policy struct {
-	Attempts int // in all, the first one too
+	Attempts int // including the first
 	Wait     backoff.Policy
 }
 
-// Options are the policies; Default has the values we run with.
+// Options holds the retry policies. Default returns the production values.
 type Options struct {
 	Throttled   Policy // the store asks to slow down
-	Unavailable Policy // network, 5xx, and whatever has no kind
-	Damaged     Policy // short bodies, sums that the store refused
+	Unavailable Policy // network errors, 5xx responses and unclassified errors
+	Damaged     Policy // truncated bodies and rejected checksums
 
 	Random  backoff.Random // nil means math/rand/v2
 	Observe func(Event)    // called before each wait, from many goroutines; may be nil
 }
 
-// Event is one failure that will be repeated.
+// Event describes a failure that will be retried.
 type Event struct {
-	Op      string // put, get, read (a body that broke), stat, list, delete, capacity, copy
+	Op      string // put, get, read (of a response body), stat, list, delete, capacity or copy
 	Key     string
 	Kind    blobstore.Kind
 	Err     error
-	Attempt int // that failed, from 1
+	Attempt int // the attempt that failed, starting at 1
 	Wait    time.Duration
 }
 
-// Default outlasts a restart of the service (about 40 s on average) and a throttled minute (about
-// 2 min), and gives damage three chances: a second disk or path may be sound.
+// Default retries for about 40 s if the service is unavailable, which covers a restart, and for about 2 minutes if it
+// throttles. Corrupt data gets three attempts, because another disk or path may be intact.
 func Default() Options {
 	return Options{
 		Throttled:   Policy{Attempts: 10, Wait: backoff.Policy{Base: time.Second, Max: 60 * time.Second}},
@@ -45,7 +45,7 @@ func Default() Options {
 	}
 }
 
-// budget counts the failures of one call, per kind. It is not safe for many goroutines.
+// budget counts the failures of one call, per kind. It is not safe for concurrent use.
 type budget struct {
 	o       *Options
 	op, key string
@@ -57,8 +57,8 @@ func (o *Options) budget(op, key string) *budget {
 	return &budget{o: o, op: op, key: key, failed: map[blobstore.Kind]*backoff.Backoff{}}
 }
 
-// again waits and returns nil when the call should be repeated, else the error to answer with:
-// err itself, or the context's when that ended first.
+// again waits and returns nil if the call should be retried. Otherwise it returns err, or the context's error if ctx
+// ends during the wait.
 func (b *budget) again(ctx context.Context, op string, err error) error {
 	if blobstore.Permanent(err) {
 		return err

@@ -28,14 +28,14 @@ func TestContract(t *testing.T) {
 	})
 }
 
-// TestContractOverFaults lets every third call fail or break: nobody notices.
+// The store must conform even if every third call to the underlying store fails.
 func TestContractOverFaults(t *testing.T) {
 	o := Default()
 	o.Random = func() float64 { return 0 }
 	storetest.Run(t, func(*testing.T) blobstore.Store { return New(&flaky{Store: memory.New(nil, 0)}, o) })
 }
 
-// flaky fails at random, in ways that pass.
+// flaky injects random transient failures.
 type flaky struct{ *memory.Store }
 
 func (f *flaky) fault() error {
@@ -52,7 +52,7 @@ func (f *flaky) Put(ctx context.Context, key string, data []byte) error {
 	if err := f.Store.Put(ctx, key, data); err != nil {
 		return err
 	}
-	return f.fault() // the answer is lost
+	return f.fault() // the write succeeded, but its response may be lost
 }
 
 func (f *flaky) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
@@ -92,7 +92,7 @@ func TestKindsAreRepeatedByTheirPolicy(t *testing.T) {
 	for _, c := range []struct {
 		err   error
 		calls int
-		least time.Duration // waited with the longest draws
+		least time.Duration // total wait with maximum jitter
 	}{
 		{blobstore.ErrNotFound, 1, 0}, {blobstore.ErrForbidden, 1, 0}, {blobstore.ErrFull, 1, 0}, {blobstore.ErrInvalidKey, 1, 0},
 		{blobstore.ErrRange, 1, 0}, {blobstore.ErrTooLarge, 1, 0}, {context.Canceled, 1, 0},
@@ -166,7 +166,7 @@ func TestBrokenBodiesGoOn(t *testing.T) {
 				}
 				got, err := io.ReadAll(body)
 				if r[1] == 100_000 && name == "at end" {
-					return // all bytes were given, then the store misbehaved: see TestTooLongIsNotRepeated
+					return // the store failed after the last byte: see TestTooLongIsNotRetried
 				}
 				if err != nil || !bytes.Equal(got, want) {
 					t.Errorf("%s %v: got %d bytes, %v; want %d", name, r, len(got), err, len(want))
@@ -227,7 +227,7 @@ func TestListGoesOnWhereItBroke(t *testing.T) {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 		calls := 0
-		stop := fmt.Errorf("mine: %w", blobstore.ErrUnavailable) // looks like a store's error, but is the function's
+		stop := fmt.Errorf("mine: %w", blobstore.ErrUnavailable) // looks retryable, but comes from the callback
 		err = s.List(t.Context(), "k", "", func(blobstore.Info) error { calls++; return stop })
 		if err != stop || calls != 1 {
 			t.Errorf("got %v in %d calls, want the function's error in one", err, calls)

@@ -8,7 +8,7 @@ import (
 	"loggia/blobstore"
 )
 
-// Store repeats the calls of the store below.
+// Store retries failed calls to the store that it decorates.
 type Store struct {
 	next blobstore.Store
 	o    Options
@@ -20,7 +20,7 @@ func New(next blobstore.Store, o Options) *Store { return &Store{next: next, o: 
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
-// repeat calls until it succeeds, or the budget says no.
+// repeat retries call until it succeeds or the budget is exhausted.
 func (s *Store) repeat(ctx context.Context, op, key string, call func() error) error {
 	b := s.o.budget(op, key)
 	for {
@@ -34,7 +34,7 @@ func (s *Store) repeat(ctx context.Context, op, key string, call func() error) e
 	}
 }
 
-// Put implements blobstore.Store. A put whose answer was lost is sent again, which is harmless.
+// Put implements blobstore.Store. It is idempotent, so retrying after a lost response is safe.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return s.repeat(ctx, "put", key, func() error { return s.next.Put(ctx, key, data) })
 }
@@ -56,7 +56,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 // Copy implements blobstore.Copier.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
 	if !blobstore.CanCopy(s.next) {
-		return blobstore.Copy(ctx, s.next, from, to) // for its error, once
+		return blobstore.Copy(ctx, s.next, from, to) // returns the ErrUnsupported error, without retries
 	}
 	return s.repeat(ctx, "copy", to, func() error { return blobstore.Copy(ctx, s.next, from, to) })
 }
@@ -70,8 +70,8 @@ func (s *Store) Capacity(ctx context.Context) (c blobstore.Capacity, err error) 
 	return c, err
 }
 
-// List implements blobstore.Store. A listing that failed half-way goes on behind the last key
-// that fn saw; errors of fn are not repeated.
+// List implements blobstore.Store. A failed listing resumes after the last key passed to fn. Errors from fn are not
+// retried.
 func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
 	b := s.o.budget("list", prefix)
 	for {
@@ -91,8 +91,8 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	}
 }
 
-// Get implements blobstore.Store. A body that breaks is opened again where it broke, within the
-// same budget.
+// Get implements blobstore.Store. If reading the body fails, it is reopened at that offset, within the same retry
+// budget.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
 	r := &reader{s: s, ctx: ctx, key: key, off: off, left: n, budget: s.o.budget("get", key)}
 	if err := r.open(); err != nil {
@@ -101,16 +101,16 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 	return r, nil
 }
 
-// reader is a body that goes on. Objects never change, so the rest of another answer fits.
+// reader is a body that resumes after errors. That is safe because objects are immutable.
 type reader struct {
 	s      *Store
 	ctx    context.Context
 	key    string
 	off    int64 // of the next byte
-	left   int64 // bytes due; below 0: to the end
+	left   int64 // remaining bytes; negative means up to the end
 	budget *budget
 	body   io.ReadCloser // nil after it broke and was closed
-	err    error         // what every later Read answers
+	err    error         // returned by every later Read
 }
 
 func (r *reader) open() error {
@@ -145,8 +145,8 @@ func (r *reader) Read(p []byte) (int, error) {
 	return 0, r.err
 }
 
-// recover opens the body again, or returns the error to answer with. With all bytes given there
-// is nothing to open: an error then means that the store sent more than it should have.
+// recover reopens the body, or returns the error for the caller. An error after the last byte is not retried, because
+// it means that the store sent too much.
 func (r *reader) recover(err error) error {
 	if err == io.EOF || r.left == 0 {
 		return err

@@ -14,7 +14,7 @@ import (
 	"loggia/testing/harness/s3servers"
 )
 
-// BenchmarkObjects writes and reads packs as nodes do, three at once, over TLS; cpu-s/GB is this process alone, without the server.
+// BenchmarkObjects writes and reads three packs concurrently over TLS, as nodes do. cpu-s/GB excludes the server.
 func BenchmarkObjects(b *testing.B) {
 	const size, atOnce = 8 << 20, 3
 	data := make([]byte, size)
@@ -63,7 +63,7 @@ func BenchmarkObjects(b *testing.B) {
 	}
 }
 
-// spent is the processor time of this process, in seconds.
+// cpuSeconds returns the CPU time of this process.
 func spent(b *testing.B) float64 {
 	b.Helper()
 	var u syscall.Rusage

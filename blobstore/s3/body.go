@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// upload is the body of one PUT. net/http may go on reading a body after the request was given
-// up; release ends that, so that the caller may use its buffer again. It waits for a write that is under way, which ends with its
-// connection at the latest: the request is cancelled before.
+// upload is the body of one PUT. net/http may keep reading a body after the request was abandoned. The release method
+// stops that, so that the caller can reuse its buffer. It waits for a write in progress, which cannot hang because the
+// request is canceled first.
 type upload struct {
 	watch *watch
 
@@ -20,7 +20,7 @@ type upload struct {
 	gone bool
 }
 
-// passed is how much of a body goes to the connection at once, in bytes: within the stall timeout that much must move.
+// writeSize is the number of bytes per write to the connection. Each write must finish within the stall timeout.
 const passed = 128 << 10
 
 var errReleased = errors.New("upload was aborted")
@@ -29,7 +29,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	return u.pass(len(p), func(b []byte) (int, error) { return copy(p, b), nil })
 }
 
-// WriteTo implements io.WriterTo: connections of package bulk take the body as it lies.
+// WriteTo implements io.WriterTo, so that connections of package bulk can send the body without copying it.
 func (u *upload) WriteTo(w io.Writer) (n int64, err error) {
 	for {
 		m, err := u.pass(passed, w.Write)
@@ -46,7 +46,7 @@ func (u *upload) WriteTo(w io.Writer) (n int64, err error) {
 // Close implements io.Closer: see release.
 func (u *upload) Close() error { return nil }
 
-// pass gives at most n of the bytes that are left to a function; io.EOF: there are none.
+// pass passes up to n of the remaining bytes to a function. It returns io.EOF if none remain.
 func (u *upload) pass(n int, to func([]byte) (int, error)) (int, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -55,7 +55,7 @@ func (u *upload) pass(n int, to func([]byte) (int, error)) (int, error) {
 	}
 	u.watch.moved()
 	if len(u.rest) == 0 {
-		u.watch.pause() // from here the timeout of the answer counts
+		u.watch.pause() // the response timeout applies from here
 		return 0, io.EOF
 	}
 	n, err := to(u.rest[:min(n, len(u.rest))])
@@ -65,8 +65,8 @@ func (u *upload) pass(n int, to func([]byte) (int, error)) (int, error) {
 
 type uploadKey struct{}
 
-// bare gives a request the upload of its context for a body, if that is what the body is: minio-go hands bodies on in
-// readers of its own. To net/http a body of no bytes would be one of unknown length.
+// unwrapBody replaces a request's body with the upload in its context, which minio-go has wrapped in its own readers.
+// Empty bodies are left alone, because net/http would treat them as having unknown length.
 func bare(req *http.Request) *http.Request {
 	u, ok := req.Context().Value(uploadKey{}).(*upload)
 	if !ok || req.Method != http.MethodPut || req.ContentLength == 0 || req.ContentLength != int64(u.left()) {
@@ -89,15 +89,15 @@ func (u *upload) release() {
 	u.rest, u.gone = nil, true
 }
 
-// watch cancels a context with errStalled when nothing moves for a while.
+// watch is a stall timer. It cancels a context with errStalled if a transfer makes no progress.
 type watch struct {
 	timer *time.Timer
 	limit time.Duration
 	stop  context.CancelCauseFunc
 }
 
-// newWatch returns a context that ends with parent, or when the watch is neither moved nor paused
-// for limit. stop must be called in the end.
+// newWatch returns a child of parent that is canceled if the watch runs for limit without being reset or paused. The
+// caller must stop the watch.
 func newWatch(parent context.Context, limit time.Duration) (context.Context, *watch) {
 	ctx, cancel := context.WithCancelCause(parent)
 	w := &watch{limit: limit, stop: cancel}
@@ -116,7 +116,7 @@ func (w *watch) end() {
 
 // download is the body of one GET.
 type download struct {
-	parent, ctx context.Context // the caller's, and the watch's below it
+	parent, ctx context.Context // the caller's context, and its child that the watch cancels
 	watch       *watch
 	key         string
 	body        io.ReadCloser
@@ -125,23 +125,23 @@ type download struct {
 func (d *download) Read(p []byte) (int, error) {
 	d.watch.moved()
 	n, err := d.body.Read(p)
-	d.watch.pause() // the caller may take its time
+	d.watch.pause() // time between reads is not a stall
 	if err == nil || err == io.EOF {
 		return n, err
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) && d.ctx.Err() == nil {
-		return n, io.EOF // before its time: blobstore.Exactly calls it damaged
+		return n, io.EOF // if this is early, blobstore.Exactly reports ErrDamaged
 	}
 	return n, wrap(d.parent, "get", d.key, stalled(d.ctx, err))
 }
 
 func (d *download) Close() error {
 	d.watch.end()
-	_ = d.body.Close() // nothing of an answer can be lost by closing it
+	_ = d.body.Close() // closing a response body loses no data
 	return nil
 }
 
-// stalled puts the watch's finding in the place of the cancellation that it caused.
+// stalled returns errStalled if the watch canceled the request, and err otherwise.
 func stalled(ctx context.Context, err error) error {
 	if err != nil && errors.Is(context.Cause(ctx), errStalled) {
 		return errStalled

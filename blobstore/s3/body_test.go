@@ -15,7 +15,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// TestReleasedUploadReadsNoMore plays the transport that goes on reading after Put has returned.
+// This simulates a transport that keeps reading after Put has returned.
 func TestReleasedUploadReadsNoMore(t *testing.T) {
 	_, w := newWatch(t.Context(), time.Minute)
 	defer w.end()
@@ -36,7 +36,7 @@ func TestReleasedUploadReadsNoMore(t *testing.T) {
 	}()
 	<-half
 	u.release()
-	for i := range data { // the race detector sees anybody who still reads
+	for i := range data { // the race detector reports any remaining reader
 		data[i] = 1
 	}
 	if err := <-ended; !errors.Is(err, errReleased) && err != io.EOF {
@@ -47,11 +47,11 @@ func TestReleasedUploadReadsNoMore(t *testing.T) {
 	}
 }
 
-// TestReleaseWaitsForAWrite holds that memory which is being written is not given back before.
+// release must not return while the buffer is being written to the connection.
 func TestReleaseWaitsForAWrite(t *testing.T) {
 	_, w := newWatch(t.Context(), time.Minute)
 	defer w.end()
-	data := make([]byte, 1000*passed) // more than is written before release comes to it
+	data := make([]byte, 1000*passed) // large enough that release interrupts the write
 	u := &upload{watch: w, rest: data}
 	begun, ended := make(chan struct{}), make(chan error)
 	var once sync.Once
@@ -68,7 +68,7 @@ func TestReleaseWaitsForAWrite(t *testing.T) {
 	}()
 	<-begun
 	u.release()
-	for i := range data { // the race detector sees anybody who still reads
+	for i := range data { // the race detector reports any remaining reader
 		data[i] = 1
 	}
 	if err := <-ended; !errors.Is(err, errReleased) {
@@ -80,7 +80,7 @@ type writer func([]byte) (int, error)
 
 func (w writer) Write(b []byte) (int, error) { return w(b) }
 
-// TestUploadsAreBare holds that the transport has the body itself, in spite of what minio-go puts around it.
+// The transport must get the upload itself, without minio-go's wrappers.
 func TestUploadsAreBare(t *testing.T) {
 	_, w := newWatch(t.Context(), time.Minute)
 	defer w.end()

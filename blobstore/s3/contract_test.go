@@ -103,7 +103,7 @@ func testNoBucket(t *testing.T, srv s3servers.Server) {
 	}
 }
 
-// testNeighbours: what lies beside our prefix in the bucket is not ours.
+// testNeighbours checks that objects outside the store's prefix are ignored.
 func testNeighbours(t *testing.T, srv s3servers.Server) {
 	o := optionsFor(srv, srv.NewBucket(t))
 	all := open(t, o)
@@ -135,7 +135,7 @@ func testNeighbours(t *testing.T, srv s3servers.Server) {
 	}
 }
 
-// testChecksums: right sums are taken by whoever enforces them, wrong ones leave nothing.
+// testChecksums checks that correct checksums are accepted, and that a put with a wrong one stores nothing.
 func testChecksums(t *testing.T, srv s3servers.Server) {
 	s := open(t, optionsFor(srv, srv.NewBucket(t)))
 	data := []byte("some bytes")
@@ -220,7 +220,7 @@ func testRotation(t *testing.T, srv s3servers.Server) {
 	_ = r.Close()
 }
 
-// testObjects reads objects of others at random, under keys that are none of ours.
+// testObjects tests random access to objects whose keys are not valid blobstore keys.
 func testObjects(t *testing.T, srv s3servers.Server) {
 	bucket := srv.NewBucket(t)
 	s := open(t, optionsFor(srv, bucket))

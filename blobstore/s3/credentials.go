@@ -26,9 +26,9 @@ type Credentials struct {
 	// Names of environment variables, read when the store is opened. TokenEnv may be empty.
 	AccessKeyEnv, SecretKeyEnv, TokenEnv string
 
-	// File in the form of ~/.aws/credentials (names with or without "aws_", its profile Profile
-	// or "default"), readable by its owner and group only. It is read again whenever it changes, so keys
-	// can be rotated without a restart.
+	// File is in the format of ~/.aws/credentials, with optional "aws_" prefixes. Profile defaults to "default". Only
+	// the owner and group may have access. The file is reread when it changes, so keys can be rotated without a
+	// restart.
 	File    string
 	Profile string
 
@@ -57,7 +57,7 @@ func (c Credentials) String() string {
 // GoString keeps secrets out of %#v too.
 func (c Credentials) GoString() string { return "s3.Credentials{" + c.String() + "}" }
 
-// Validate reports a choice that is none, or more than one.
+// Validate checks that exactly one source is set.
 func (c Credentials) Validate() error {
 	static := c.AccessKey != "" || c.SecretKey != ""
 	env := c.AccessKeyEnv != "" || c.SecretKeyEnv != ""
@@ -83,7 +83,7 @@ func (c Credentials) Validate() error {
 	return nil
 }
 
-// open returns the provider for minio-go. It reads once, so that a wrong file is found at the start.
+// open returns the provider for minio-go. It reads the credentials once, to detect a bad file at startup.
 func (c Credentials) open(transport http.RoundTripper) (credentials.Provider, error) {
 	switch {
 	case c.WebIdentityTokenFile != "":
@@ -118,8 +118,8 @@ func (v value) signingKeys() credentials.Value {
 		SignerType: credentials.SignatureV4}
 }
 
-// fileProvider is a credentials.Provider that looks at the file before every request (one stat).
-// A file that is broken while it is being replaced does not take the last good keys away.
+// fileProvider is a credentials.Provider that stats the file before every request. If the file is invalid, for example
+// while it is being replaced, the last valid keys stay in use.
 type fileProvider struct {
 	path, profile string
 
@@ -197,8 +197,8 @@ func readCredentials(path, profile string) (value, fs.FileInfo, error) {
 	return v, st, nil
 }
 
-// parseCredentials reads lines "name = value" in sections "[profile]"; lines before the first
-// section belong to every profile. Its errors say nothing of the content.
+// parseCredentials parses "name = value" lines in "[profile]" sections. Lines before the first section apply to every
+// profile. Errors never quote the content.
 func parseCredentials(b []byte, profile string) (value, error) {
 	if len(b) > maxCredentials {
 		return value{}, fmt.Errorf("longer than %d bytes", maxCredentials)

@@ -1,6 +1,8 @@
-// Package s3 keeps objects in one bucket of an S3 service.
+// Package s3 stores objects in one bucket of an S3 service.
 //
-// It is the only importer of minio-go, whose traps it closes: no multipart (every object is one
-// PUT of known size), no silent retries (package retry does that), no body read after Put has
-// returned, no error document taken for an answer, no short body taken for an object.
+// It is the only package that imports minio-go, and it guards against that library's pitfalls:
+//   - Put sends one request of known size, never a multipart upload.
+//   - Retries are left to package retry.
+//   - The caller's buffer is not read after Put returns.
+//   - An error document with status 200 is an error, and so is a truncated body.
 package s3

@@ -15,20 +15,19 @@ import (
 	"loggia/blobstore"
 )
 
-// ErrNoBucket says that the bucket is not there. It comes with blobstore.ErrUnavailable, never with
-// ErrNotFound: a bucket that is missing says nothing about the objects, and it may be made.
+// ErrNoBucket means that the bucket does not exist. It is combined with blobstore.ErrUnavailable, never with
+// ErrNotFound: a missing bucket does not prove that objects are lost, and it may still be created.
 var ErrNoBucket = errors.New("bucket does not exist")
 
-// ErrCertificate says that the service's certificate was not accepted; it comes with
-// blobstore.ErrUnavailable.
+// ErrCertificate means that the service's certificate was rejected. It is combined with blobstore.ErrUnavailable.
 var ErrCertificate = errors.New("the S3 server's certificate is not trusted")
 
-// errStalled ends a request in which no byte moves.
+// errStalled cancels a request that makes no progress.
 var errStalled = errors.New("transfer stalled and timed out")
 
-// wrap gives a failure its kind. The cause's text is kept and its chain is cut where the kind is
-// our finding: the timeouts of net and net/http call themselves context.DeadlineExceeded, which
-// would make a passing failure look like the caller's own deadline, and permanent.
+// wrap maps a failure to a blobstore error. It keeps the cause's text, but does not wrap a cause that it has
+// classified. Timeouts of net and net/http match context.DeadlineExceeded, so a transient failure would otherwise look
+// like the caller's own deadline, which is not retried.
 func wrap(ctx context.Context, op, key string, err error) error {
 	if err == nil {
 		return nil
@@ -67,7 +66,7 @@ func classify(err error) error {
 	return fmt.Errorf("%w: %v", blobstore.ErrUnavailable, err)
 }
 
-// classifyAnswer goes by the code, then by the status where the code is new to us.
+// classifyResponse classifies by the S3 error code, or by the HTTP status if the code is unknown.
 func classifyAnswer(a minio.ErrorResponse) error {
 	text := fmt.Sprintf("%s (%s, status %d)", a.Error(), a.Code, a.StatusCode)
 	if a.RequestID != "" && a.RequestID != "minio" {
@@ -86,7 +85,7 @@ func classifyAnswer(a minio.ErrorResponse) error {
 	return fmt.Errorf("%w: %s", kind, text)
 }
 
-// codes are those of AWS, MinIO, Ceph RGW, Garage, SeaweedFS, versitygw and Wasabi that matter.
+// codes maps the relevant error codes of AWS, MinIO, Ceph RGW, Garage, SeaweedFS, versitygw and Wasabi.
 var codes = map[string]error{
 	"NoSuchKey": blobstore.ErrNotFound,
 
@@ -115,8 +114,8 @@ var codes = map[string]error{
 	"KeyTooLongError": blobstore.ErrInvalidKey, "XMinioInvalidObjectName": blobstore.ErrInvalidKey,
 	"XMinioParentIsObject": blobstore.ErrInvalidKey, "XMinioObjectExistsAsDirectory": blobstore.ErrInvalidKey,
 	"ObjectParentIsFile": blobstore.ErrInvalidKey,
-	// versitygw removes folders that became empty; a put that makes its folder in the same moment loses the race and is told
-	// this. No key of ours is a folder of another, so it is never the truth, and the same put succeeds when it is repeated.
+	// versitygw returns this when a put races with the removal of an empty folder. Loggia never uses a key as the
+	// folder of another, so the error is transient and a retry succeeds.
 	"ExistingObjectIsDirectory": blobstore.ErrUnavailable,
 }
 
@@ -140,7 +139,7 @@ func statusKind(a minio.ErrorResponse) error {
 	return blobstore.ErrUnavailable
 }
 
-// code returns the S3 code of an answer, or "".
+// code returns the S3 error code in err, or "".
 func code(err error) string {
 	var answer minio.ErrorResponse
 	if errors.As(err, &answer) {

@@ -15,7 +15,7 @@ import (
 	"loggia/blobstore"
 )
 
-// Get implements blobstore.Store by one GET; only ranges that HTTP cannot say ask with HEAD first.
+// Get implements blobstore.Store with one GET. Only ranges that HTTP cannot express need a HEAD.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
 	if err := begin(ctx, "get", key); err != nil {
 		return nil, err
@@ -28,12 +28,12 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 	}
 	r, err := s.get(ctx, key, off, n)
 	if n < 0 && off > 0 && errors.Is(err, blobstore.ErrRange) {
-		return s.nothing(ctx, key, off) // from the very end on there are no bytes, which is no error
+		return s.nothing(ctx, key, off) // an empty range at the end of the object is valid
 	}
 	return r, err
 }
 
-// nothing is a body of no bytes at off, where that is inside the object.
+// emptyBody returns an empty body, after checking that off is within the object.
 func (s *Store) nothing(ctx context.Context, key string, off int64) (io.ReadCloser, error) {
 	info, err := s.Stat(ctx, key)
 	if err != nil {
@@ -64,13 +64,13 @@ func (s *Store) get(ctx context.Context, key string, off, n int64) (io.ReadClose
 	d := &download{parent: ctx, ctx: wctx, watch: watch, key: key, body: body}
 	length, err := answered(header, ranged, off, n)
 	if err != nil {
-		_ = d.Close() // the answer is of no use
+		_ = d.Close() // the response is rejected anyway
 		return nil, wrap(ctx, "get", key, err)
 	}
 	return blobstore.Exactly(d, length), nil
 }
 
-// answered checks that an answer gives the range asked for, and returns its length.
+// checkResponseRange checks that a response has the requested range, and returns its length.
 func answered(h http.Header, ranged bool, off, n int64) (int64, error) {
 	length, err := strconv.ParseInt(h.Get("Content-Length"), 10, 64)
 	if err != nil || length < 0 {
@@ -80,7 +80,7 @@ func answered(h http.Header, ranged bool, off, n int64) (int64, error) {
 		return length, nil
 	}
 	text := h.Get("Content-Range")
-	if text == "" { // the whole object: right only where that was asked for
+	if text == "" { // the whole object, which is only valid if it was requested
 		switch {
 		case off == 0 && (n < 0 || n == length):
 			return length, nil

@@ -10,8 +10,8 @@ import (
 	"loggia/blobstore"
 )
 
-// Link implements blobstore.Linker by a presigned GET whose Range header is among what is signed. Only on AWS, and only the
-// first time, the service is asked for something: the bucket's region.
+// Link implements blobstore.Linker with a presigned GET that signs the Range header. It sends no request, except once
+// on AWS to find the bucket's region.
 func (s *Store) Link(ctx context.Context, key string, off, n int64, life time.Duration) (blobstore.Link, error) {
 	if err := begin(ctx, "link", key); err != nil {
 		return blobstore.Link{}, err
@@ -30,7 +30,7 @@ func (s *Store) Link(ctx context.Context, key string, off, n int64, life time.Du
 	return blobstore.Link{Origin: u.Scheme + "://" + u.Host, Path: u.RequestURI(), CA: s.ca}, nil
 }
 
-// certificates returns the certificates of a PEM file, and nothing else that may stand in it.
+// certificates returns only the certificates of a PEM file, dropping any other content such as keys.
 func certificates(file []byte) (out []byte) {
 	for {
 		var block *pem.Block

@@ -48,7 +48,7 @@ func selfSigned(t *testing.T, until time.Time) ([]byte, tls.Certificate) {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-// liar returns a store on a server that answers as handler says, over TLS.
+// mockStore returns a store whose TLS server is implemented by handler.
 func liar(t *testing.T, handler http.HandlerFunc) *Store {
 	t.Helper()
 	srv := httptest.NewTLSServer(handler)
@@ -105,7 +105,7 @@ func TestAnswersHaveKinds(t *testing.T) {
 	}
 }
 
-// TestWritesWhileFoldersGo plays MinIO where a put or a copy loses the race with the removal of its prefix.
+// This simulates MinIO when a put or copy races with the removal of its prefix.
 func TestWritesWhileFoldersGo(t *testing.T) {
 	data := []byte("all of it")
 	for _, c := range []struct {
@@ -259,7 +259,7 @@ func TestStalledAndSilentServersAreUnavailable(t *testing.T) {
 			_, _ = w.Write(make([]byte, 10))
 			_ = http.NewResponseController(w).Flush()
 		case http.MethodPut:
-			_, _ = io.ReadFull(r.Body, make([]byte, 10)) // and no more
+			_, _ = io.ReadFull(r.Body, make([]byte, 10)) // then stop reading
 		}
 		<-release
 	})
@@ -336,12 +336,12 @@ func TestPutLetsGoOfTheBuffer(t *testing.T) {
 	if err := s.Put(ctx, "k", data); !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v, want canceled", err)
 	}
-	for i := range data { // the race detector sees anybody who still reads
+	for i := range data { // the race detector reports any remaining reader
 		data[i] = 1
 	}
 }
 
-// TestPutLetsGoOfTheBufferAfterAnEarlyAnswer plays a service that answers and takes no more, while the body is on its way.
+// The service responds and stops reading while the body is still being sent.
 func TestPutLetsGoOfTheBufferAfterAnEarlyAnswer(t *testing.T) {
 	release := make(chan struct{})
 	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
@@ -360,12 +360,12 @@ func TestPutLetsGoOfTheBufferAfterAnEarlyAnswer(t *testing.T) {
 	if err := s.Put(t.Context(), "k", data); !errors.Is(err, blobstore.ErrForbidden) {
 		t.Fatalf("got %v, want forbidden", err)
 	}
-	for i := range data { // the race detector sees anybody who still reads
+	for i := range data { // the race detector reports any remaining reader
 		data[i] = 1
 	}
 }
 
-// A service that closes a connection after every answer costs one full handshake, not one for each request.
+// If a service closes the connection after every response, only the first connection needs a full handshake.
 func TestSessionsAreResumed(t *testing.T) {
 	var full, resumed atomic.Int64
 	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
@@ -387,7 +387,7 @@ func TestSessionsAreResumed(t *testing.T) {
 	}
 }
 
-// TestNotFoundOfAProxy: what stands before a service that begins anew answers 404 to everything, which says nothing of an object.
+// A proxy may return 404 for everything while the service restarts. That must not be reported as a missing object.
 func TestNotFoundOfAProxy(t *testing.T) {
 	for own, want := range map[bool]error{true: blobstore.ErrNotFound, false: blobstore.ErrUnavailable} {
 		s := liar(t, func(w http.ResponseWriter, r *http.Request) {

@@ -11,8 +11,8 @@ import (
 	"loggia/blobstore"
 )
 
-// Object is an object that others wrote, under any key, read at random. It stays the same: where the service gives another entity tag than at
-// the beginning, reading fails with blobstore.ErrDamaged. It ends with the context it was opened with.
+// Object provides random access to an object with an arbitrary key, written by other software. If its ETag changes,
+// reads fail with blobstore.ErrDamaged. Reads use the context passed to OpenObject.
 type Object struct {
 	ctx  context.Context
 	s    *Store
@@ -21,7 +21,7 @@ type Object struct {
 	size int64
 }
 
-// OpenObject opens the object under a key of the bucket, which need not be one of ours.
+// OpenObject opens an object in the bucket. The key need not be a valid blobstore key.
 func (s *Store) OpenObject(ctx context.Context, key string) (*Object, error) {
 	if key == "" || len(key) > 1024 {
 		return nil, fmt.Errorf("s3 open: %w: must be 1 to 1024 bytes", blobstore.ErrInvalidKey)
@@ -39,7 +39,7 @@ func (o *Object) Size() int64 { return o.size }
 // ETag is the entity tag that the object had when it was opened.
 func (o *Object) ETag() string { return o.etag }
 
-// Close ends nothing: the store is closed by who opened it.
+// Close does nothing. The store must be closed separately.
 func (o *Object) Close() error { return nil }
 
 // ReadAt implements io.ReaderAt by one ranged GET.

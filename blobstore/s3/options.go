@@ -23,34 +23,34 @@ import (
 // PathStyle is how the bucket is named in requests.
 type PathStyle string
 
-// The styles. Auto is virtual hosts for AWS and paths for everybody else.
+// The addressing styles. StyleAuto uses virtual hosts for AWS and paths for other services.
 const (
 	StyleAuto    PathStyle = "auto"
 	StylePath    PathStyle = "path"
 	StyleVirtual PathStyle = "virtual"
 )
 
-// Options describe one bucket. The zero values of the lower half mean the defaults beside them.
+// Options describes one bucket. Optional fields are commented with their defaults.
 type Options struct {
 	Endpoint    string // https://host[:port]; http:// only with Insecure
 	Bucket      string
 	Credentials Credentials
 
-	Prefix    string    // before all our keys, without slashes at its ends; may be empty
-	Region    string    // us-east-1; for AWS it is asked for
-	PathStyle PathStyle // auto
+	Prefix    string    // prepended to all keys; optional, with no leading or trailing slash
+	Region    string    // default us-east-1; detected on AWS
+	PathStyle PathStyle // default StyleAuto
 	CAFile    string    // PEM; the system's authorities when empty
-	Insecure  bool      // allows http://, where anybody on the way reads and changes everything
+	Insecure  bool      // allows http://, which is open to eavesdropping and tampering
 
 	// Checksum is the cheapest one that a probe found enforced. Empty means not known yet: then
 	// CRC-32C is sent (MD5 if rejected), and the size is compared after each Put, as for ChecksumNone.
 	Checksum blobstore.Checksum
 
-	MaxRetries     int           // attempts inside minio-go, 1: package retry repeats, by kind
-	ConnectTimeout time.Duration // for TCP and for TLS, 10 s each
-	StallTimeout   time.Duration // without a byte moving in a body, 30 s
-	AnswerTimeout  time.Duration // from the last byte sent to the answer's header, 60 s
-	MaxIdleConns   int           // kept warm, 64
+	MaxRetries     int           // attempts inside minio-go; default 1, because package retry handles retries
+	ConnectTimeout time.Duration // for TCP and for TLS; default 10 s each
+	StallTimeout   time.Duration // without progress in a body; default 30 s
+	AnswerTimeout  time.Duration // from the last byte sent to the response header; default 60 s
+	MaxIdleConns   int           // default 64
 
 	// Quota is the number of bytes that the store may hold; 0 means unknown. Used returns the bytes in use.
 	// If it is nil, the store counts them by listing its objects.
@@ -95,10 +95,10 @@ func isAmazon(host string) bool {
 	return strings.HasSuffix(host, ".amazonaws.com") || strings.HasSuffix(host, ".amazonaws.com.cn")
 }
 
-// bucketName is the rule of S3 for new buckets, without dots: they break TLS with virtual hosts.
+// bucketName matches valid S3 bucket names.
 var bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$`)
 
-// Validate reports everything that is wrong at once. It reads no file.
+// Validate reports all invalid options at once. It reads no files.
 func (o Options) Validate() error {
 	o = o.withDefaults()
 	var errs []error
@@ -168,9 +168,11 @@ func (o Options) lookup() minio.BucketLookupType {
 	return minio.BucketLookupAuto
 }
 
-// transport is HTTP/1.1 only: one slow stream of an HTTP/2 connection holds up the others, and
-// no S3 service is faster with it. Bodies pass its buffers by: an upload writes itself to the connection, and whoever reads more than
-// the read buffer holds (a record of TLS is 16 KiB) has it directly. ca is what vouches for the service, in PEM; nil is the system's.
+// transport returns the HTTP transport and the trusted CAs in PEM (nil for the system roots).
+//
+// It uses HTTP/1.1 only: in HTTP/2 one slow stream delays the others, and no S3 service is faster with it. Bodies
+// bypass the transport's buffers. Uploads write directly to the connection, and reads larger than the read buffer (a
+// TLS record is 16 KiB) go directly to the caller.
 func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 	roots, ca, err := o.roots()
 	if err != nil {
@@ -179,7 +181,7 @@ func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	dial := (&net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 15 * time.Second}).DialContext
-	// Some services close a connection after every answer: the next one resumes its session.
+	// Some services close the connection after every response, so TLS sessions are cached.
 	conf := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true, ClientSessionCache: tls.NewLRUClientSessionCache(o.MaxIdleConns)}
 	return &http.Transport{
 		Proxy:                 o.Proxy,
@@ -198,7 +200,7 @@ func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 	}, ca, nil
 }
 
-// roots returns the authorities of the CA file, as a pool and in PEM; nil are the system's.
+// roots returns the CAs in CAFile, as a pool and in PEM. Both are nil if the system roots are used.
 func (o Options) roots() (*x509.CertPool, []byte, error) {
 	if o.CAFile == "" {
 		return nil, nil, nil

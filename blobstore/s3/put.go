@@ -63,10 +63,10 @@ func rejected(err error) bool {
 	return (status == http.StatusBadRequest || status == http.StatusNotImplemented) && !known && code(err) != "RequestTimeout"
 }
 
-// errTaken is how a condition that failed comes out of put.
+// errKeyExists is returned by put if the If-None-Match condition fails.
 var errTaken = errors.New("key already exists")
 
-// put sends one request, or a few where folders come and go. sum is asked for only when the call is allowed at all.
+// put sends one PUT, with the retries of retryFolderRace. sum is called only after the arguments are validated.
 func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobstore.Checksum, sum func() []byte, o minio.PutObjectOptions) error {
 	if err := blobstore.CheckPut(key, len(data)); err != nil {
 		return fmt.Errorf("s3 %s: %w", op, err)
@@ -78,7 +78,7 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 	o.DisableContentSha256 = true // no streaming signature: it costs a SHA-256 on both sides
 	md5Base64, sha256Hex := addChecksum(&o, kind, sum())
 	if !s.secure() && sha256Hex == "" {
-		// Without TLS the payload must be signed, or anybody on the way could replace it.
+		// Without TLS the payload must be signed, or it could be replaced in transit.
 		sha256Hex = hex.EncodeToString(blobstore.ChecksumSHA256.Sum(data))
 	}
 	var info minio.UploadInfo
@@ -95,7 +95,7 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 		return fmt.Errorf("s3 %s %s: %w", op, key, errTaken)
 	case c == "NotImplemented" && o.Header().Get("If-None-Match") != "":
 		return fmt.Errorf("s3 %s %s: %w: %v", op, key, errors.ErrUnsupported, err)
-	case c == "NoSuchKey": // a put has no key that could be missing
+	case c == "NoSuchKey": // makes no sense for a put
 		return wrap(ctx, op, key, fmt.Errorf("%w: %v", blobstore.ErrUnavailable, err))
 	case rejected(err):
 		return fmt.Errorf("%w: %w", errRejected, wrap(ctx, op, key, err))
@@ -109,10 +109,9 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 	return nil
 }
 
-// whileFoldersGo repeats a request that writes where the service says that access is denied or that
-// the key is not there. MinIO keeps a prefix as a folder and removes it with its last object; a write
-// that makes the folder in the same moment may lose the race and is told one of the two
-// (minio/minio#15157, #12914). A denial that is meant is said again: it costs two requests more.
+// retryFolderRace retries a write that fails with "access denied" or "no such key". MinIO stores a prefix as a folder
+// and removes it with its last object. A write that races with that removal gets one of these errors
+// (minio/minio#15157, #12914). A real denial costs two extra requests.
 func whileFoldersGo(write func() error) error {
 	for again := 2; ; again-- {
 		err := write()
@@ -125,7 +124,7 @@ func whileFoldersGo(write func() error) error {
 
 const crc32cHeader = "X-Amz-Checksum-Crc32c"
 
-// addChecksum puts sum where its kind belongs: a header, or two arguments of minio-go.
+// addChecksum sets the header for sum or returns it as an argument for minio-go, depending on its kind.
 func addChecksum(o *minio.PutObjectOptions, kind blobstore.Checksum, sum []byte) (md5Base64, sha256Hex string) {
 	switch kind {
 	case blobstore.ChecksumCRC32C:
@@ -152,7 +151,7 @@ func (s *Store) compareSize(ctx context.Context, op, key string, want int64) err
 	return nil
 }
 
-// Copy implements blobstore.Copier by a copy inside the service.
+// Copy implements blobstore.Copier with a server-side copy.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
 	if err := blobstore.CheckKey(to); err != nil {
 		return fmt.Errorf("s3 copy: %w", err)

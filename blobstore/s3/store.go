@@ -21,7 +21,7 @@ type Store struct {
 	o         Options
 	core      minio.Core
 	transport *http.Transport
-	ca        []byte // certificates in PEM that vouch for the service; nil: the system's
+	ca        []byte // PEM certificates to trust for the service; nil means the system roots
 	prefix    string // before every key: empty, or ending in a slash
 
 	keys             replaceableProvider
@@ -30,8 +30,8 @@ type Store struct {
 	headBucketDenied atomic.Bool // the policy allows listing only under the prefix
 }
 
-// Open checks the options and reads the files they name. It sends nothing: whether the bucket is
-// there, Capacity and the probe say.
+// Open validates the options and reads the files that they name. It sends no request, so a missing bucket is only
+// detected by Capacity or the probe.
 func Open(o Options) (*Store, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (s *Store) Close() error {
 
 func (s *Store) secure() bool { return strings.HasPrefix(s.o.Endpoint, "https://") }
 
-// begin checks what every call checks first.
+// begin validates the key and checks ctx.
 func begin(ctx context.Context, op, key string) error {
 	if err := blobstore.CheckKey(key); err != nil {
 		return fmt.Errorf("s3 %s: %w", op, err)
@@ -95,8 +95,8 @@ func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 	return blobstore.Info{Key: key, Size: o.Size, Modified: o.LastModified}, nil
 }
 
-// notFound makes sure that a 404 without a body (the answer to HEAD) means the object and not
-// the bucket: a bucket that is gone must not look like a store that lost an object.
+// notFound checks whether a 404 response to HEAD, which has no body, refers to the object or the bucket. A missing
+// bucket must not look like a lost object.
 func (s *Store) notFound(ctx context.Context, err error) error {
 	if !errors.Is(classify(err), blobstore.ErrNotFound) {
 		return err
@@ -107,7 +107,7 @@ func (s *Store) notFound(ctx context.Context, err error) error {
 	return err
 }
 
-// reachable says whether the bucket answers.
+// reachable returns an error unless the bucket responds.
 func (s *Store) reachable(ctx context.Context) error {
 	var headErr error
 	if !s.headBucketDenied.Load() {
@@ -147,11 +147,10 @@ func (s *Store) deniedOrMissing(ctx context.Context, key string, err error) erro
 	return err
 }
 
-// List implements blobstore.Store. An order that is not the contract's is an error, as the
-// collector relies on it.
+// List implements blobstore.Store. Keys out of order are an error, because garbage collection relies on the order.
 func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
 	if !blobstore.PossiblePrefix(prefix) {
-		return wrap(ctx, "list", prefix, ctx.Err()) // nothing can be there
+		return wrap(ctx, "list", prefix, ctx.Err()) // no valid key has this prefix
 	}
 	noOwner := false
 	o := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, FetchOwner: &noOwner}
@@ -166,7 +165,7 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 		}
 		key, ours := strings.CutPrefix(object.Key, s.prefix)
 		if !ours || blobstore.CheckKey(key) != nil {
-			continue // foreign
+			continue // not written by this store
 		}
 		if o.StartAfter == "" && key <= after {
 			continue
@@ -182,7 +181,7 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 			return err
 		}
 	}
-	return wrap(ctx, "list", prefix, ctx.Err()) // the iterator just stops
+	return wrap(ctx, "list", prefix, ctx.Err()) // the iterator ends silently on cancellation
 }
 
 // Delete implements blobstore.Store.
@@ -198,8 +197,8 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 	return wrap(ctx, "delete", key, err)
 }
 
-// Capacity implements blobstore.Store. S3 has no word for it: Known is true only with a quota in
-// the options. It asks whether the bucket answers, so it fails when the service does not.
+// Capacity implements blobstore.Store. S3 does not report capacity, so Known is true only if a quota is configured. It
+// also serves as a health check, and fails if the bucket is unreachable.
 func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 	if err := s.reachable(ctx); err != nil {
 		return blobstore.Capacity{}, wrap(ctx, "capacity", "", err)
@@ -221,7 +220,7 @@ func (s *Store) used(ctx context.Context) (int64, error) {
 	return s.usage.bytes(ctx, s, time.Now)
 }
 
-// Time implements blobstore.Clock by the Date of any answer, a refusal too.
+// Time implements blobstore.Clock with the Date header of a response, which may be an error response.
 func (s *Store) Time(ctx context.Context) (time.Time, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodHead, s.o.Endpoint, nil)
 	if err != nil {

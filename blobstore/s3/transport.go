@@ -9,12 +9,11 @@ import (
 	"net/http"
 )
 
-// checked turns answers that say 200 and hold an error document into errors. S3 does that for
-// copies and lists that fail after the header went out, and minio-go would take the first for a
-// copy and the second for an empty bucket.
+// checked turns a 200 response that contains an error document into an error. S3 sends those if a copy or listing fails
+// after the header was sent. minio-go would report a successful copy or an empty bucket.
 type checked struct{ next http.RoundTripper }
 
-// maxDocument bounds an answer to a list (1,000 keys of 1 KiB, escaped, with their tags) or a copy.
+// maxDocument limits the response to a copy or a listing (1,000 escaped keys of 1 KiB, with their XML tags).
 const maxDocument = 16 << 20
 
 // RoundTrip implements http.RoundTripper.
@@ -56,8 +55,8 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 
 var errEmptyNotFound = errors.New("404 response without an S3 error document")
 
-// absent passes an answer of 404 on if it is the service's own, which says in XML what is not there. A proxy in front of one that begins anew says it in its own words,
-// and of everything.
+// checkNotFound accepts a 404 response only if it has an S3 error document. A proxy may return 404 for everything while
+// the service behind it restarts.
 func absent(resp *http.Response) (*http.Response, error) {
 	doc, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	if cerr := resp.Body.Close(); err == nil {
@@ -77,7 +76,7 @@ func absent(resp *http.Response) (*http.Response, error) {
 	return resp, nil
 }
 
-// document names the root of a good answer to req where that is XML: lists, and copies.
+// document returns the root element expected in the response to a listing or copy, and "" for other requests.
 func document(req *http.Request) string {
 	switch {
 	case req.Method == http.MethodGet && req.URL.Query().Has("list-type"):

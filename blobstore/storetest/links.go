@@ -15,7 +15,7 @@ import (
 	"loggia/internal/ranged"
 )
 
-// testLinks: a link opens one range of one object for a while, and nothing else.
+// testLinks checks that a presigned URL grants only one range of one object, until it expires.
 func testLinks(t *testing.T, s blobstore.Store) {
 	l, ok := blobstore.LinkerOf(s)
 	if !ok {
@@ -70,7 +70,7 @@ func linkedRange(t *testing.T, l blobstore.Linker, data []byte) {
 	}
 }
 
-// nothingElse changes one thing after the other of a good request.
+// nothingElse checks that each modification of a valid request is rejected.
 func nothingElse(t *testing.T, l blobstore.Linker) {
 	made := link(t, l, "a/linked", 100, 50, time.Minute)
 	for name, change := range map[string]func(*http.Request){
@@ -107,7 +107,7 @@ func nothingElse(t *testing.T, l blobstore.Linker) {
 	}
 }
 
-// follow sends the right request of nothingElse, changed.
+// follow sends the valid request for a presigned URL, after modifying it with change.
 func follow(t *testing.T, l blobstore.Link, change func(*http.Request)) *http.Response {
 	t.Helper()
 	roots := x509.NewCertPool()

@@ -10,8 +10,8 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// treacherous is in byte order, which is not the order in which folders are walked: '-' and '.'
-// sort before '/', digits and letters after it.
+// trickyKeys is in byte order, which differs from directory traversal order: '-' and '.' sort before '/', and digits
+// and letters after it.
 var treacherous = []string{
 	"a-b", "a-b-c", "a.b", "a/a", "a/b-c", "a/b.c", "a/b/c", "a/b/d", "a/b0", "a0", "aa", "b/0/x", "b/00/x", "b/1/x",
 }
@@ -108,13 +108,13 @@ func (d Deviations) testListStops(t *testing.T, s blobstore.Store) {
 		}
 		return nil
 	})
-	if err != stop { // as it is: callers compare
+	if err != stop { // callers compare the error, so it must not be wrapped
 		t.Errorf("got error %v, want the function's own", err)
 	}
 	if !slices.Equal(seen, d.listKeys()[:5]) {
 		t.Errorf("saw %q, want %q", seen, d.listKeys()[:5])
 	}
-	// Deleting what is listed, while it is listed, is what the collector does.
+	// Garbage collection deletes objects while it lists them.
 	err = s.List(within(t), "", "", func(i blobstore.Info) error { return s.Delete(within(t), i.Key) })
 	if err != nil {
 		t.Errorf("deleting while listing: %v", err)

@@ -58,7 +58,7 @@ func testRanges(t *testing.T, s blobstore.Store) {
 	t.Run("CloseEarly", func(t *testing.T) { closeEarly(t, s, data) })
 }
 
-// closeEarly leaves bodies half read: that is no error, and the store goes on.
+// closeEarly checks that closing a partly read body succeeds and leaves the store usable.
 func closeEarly(t *testing.T, s blobstore.Store, data []byte) {
 	for range 5 {
 		r, err := s.Get(within(t), "r", 10, -1)
@@ -155,7 +155,7 @@ func testStat(t *testing.T, s blobstore.Store) {
 	if err != nil || info.Key != "a/b" || info.Size != 1234 {
 		t.Fatalf("stat: got %+v, %v", info, err)
 	}
-	// The store's clock is this machine's or near it; S3 tells whole seconds.
+	// The store's clock is close to the local one. S3 reports whole seconds.
 	if age := time.Since(info.Modified); age < -time.Minute || age > 2*patience {
 		t.Errorf("modified %v is %v ago", info.Modified, age)
 	}
@@ -186,7 +186,7 @@ func testDelete(t *testing.T, s blobstore.Store) {
 	_, err := s.Stat(within(t), "d/one")
 	wantError(t, "stat after delete", err, blobstore.ErrNotFound)
 	wantContent(t, s, "d/two", content("2", 10))
-	put(t, s, "d/one", content("3", 20)) // the store itself does not mind; the caller never does this
+	put(t, s, "d/one", content("3", 20)) // stores allow new content for a deleted key, although Loggia never does this
 	wantContent(t, s, "d/one", content("3", 20))
 }
 

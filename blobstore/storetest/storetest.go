@@ -14,8 +14,8 @@ import (
 	"loggia/blobstore"
 )
 
-// Run holds the store that open returns to the contract. open is called once per part and gives
-// an empty store each time; it registers its own clean-up.
+// Run tests a store against the blobstore.Store contract. It calls open once per subtest. open must return an empty
+// store and register its own cleanup.
 func Run(t *testing.T, open func(t *testing.T) blobstore.Store) { Deviations{}.Run(t, open) }
 
 // Deviations are known differences of a server that Loggia tolerates.
@@ -77,7 +77,7 @@ func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
 	}
 }
 
-// patience bounds one call on a loaded machine.
+// callTimeout limits one call, allowing for a loaded machine.
 const patience = 2 * time.Minute
 
 func within(t *testing.T) context.Context {
@@ -87,7 +87,7 @@ func within(t *testing.T) context.Context {
 	return ctx
 }
 
-// content makes n bytes that differ by name and place.
+// content returns n pseudorandom bytes, seeded by name.
 func content(name string, n int) []byte {
 	seed := [32]byte{}
 	copy(seed[:], name)

@@ -29,7 +29,7 @@ func parallel(t *testing.T, width, n int, fn func(int) error) {
 	}
 }
 
-// testPutIfAbsent has many put under one name: one of them succeeds, and knows it.
+// testPutIfAbsent runs concurrent conditional puts of one key. Exactly one must report success.
 func testPutIfAbsent(t *testing.T, s blobstore.Store, writers int) {
 	c, ok := s.(blobstore.ConditionalPutter)
 	if !ok {
@@ -53,7 +53,7 @@ func testPutIfAbsent(t *testing.T, s blobstore.Store, writers int) {
 	}
 }
 
-// testCanceled calls everything with an ended context: nothing happens.
+// testCanceled checks that calls with a canceled context have no effect.
 func testCanceled(t *testing.T, s blobstore.Store) {
 	put(t, s, "here", content("here", 100))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -73,7 +73,7 @@ func testCanceled(t *testing.T, s blobstore.Store) {
 	}
 }
 
-// testCanceledOnItsWay cancels puts and gets at random moments: what is there is whole.
+// testCanceledInFlight cancels puts and gets at random moments. Any stored object must be complete.
 func testCanceledOnItsWay(t *testing.T, s blobstore.Store) {
 	data := content("large", 8<<20)
 	rng := seeded.Rand(t)
@@ -143,8 +143,7 @@ func (d Deviations) testAtomic(t *testing.T, s blobstore.Store) {
 	wantContent(t, s, "a/b", data)
 }
 
-// patient calls f again, a few times, where the store says that it is unavailable: under load a bare
-// store may say so, and its users repeat the call. A store that says so for good still fails.
+// retryUnavailable retries f a few times on ErrUnavailable, which an undecorated store may return under load.
 func patient(f func() error) error {
 	var err error
 	for range 10 {
@@ -155,7 +154,7 @@ func patient(f func() error) error {
 	return err
 }
 
-// testConcurrent mixes all calls in shared folders, which come and go.
+// testConcurrent runs all operations concurrently, in shared folders that are repeatedly created and removed.
 func testConcurrent(t *testing.T, s blobstore.Store) {
 	parallel(t, 8, 80, func(i int) error {
 		key := keyf("c/%d/%d", i%4, i)

@@ -14,7 +14,7 @@ func (s *stream) Accept() (net.Conn, error) {
 	return s.accepted.keep(c), nil
 }
 
-// accepted are the connections that others have made.
+// accepted tracks inbound connections, so that they can be closed on shutdown.
 type accepted struct {
 	mu    sync.Mutex
 	conns map[*acceptedConn]bool
@@ -51,7 +51,7 @@ func (a *accepted) close() {
 	defer a.mu.Unlock()
 	a.over = true
 	for k := range a.conns {
-		_ = k.Conn.Close() // raft may have closed it: nobody waits for what it would say
+		_ = k.Conn.Close() // Raft may have closed it already
 	}
 	clear(a.conns)
 }

@@ -17,8 +17,7 @@ import (
 	"loggia/testing/harness/simnet"
 )
 
-// alone opens the only voter of a group on disk, and waits until it takes writes. What ends it goes
-// to end.
+// alone starts a single-voter cluster on disk and waits until it accepts writes. Fatal errors are collected in end.
 func alone(t *testing.T, log *slog.Logger, end *fatals) *Node {
 	t.Helper()
 	host := simnet.New(1, rtt).Host("a")
@@ -49,13 +48,12 @@ func alone(t *testing.T, log *slog.Logger, end *fatals) *Node {
 	return n
 }
 
-// TestOutcomeOfAFailedWriteIsUnknown holds that nobody is told that nothing happened: what a disk kept
-// of a write that failed is committed when the node starts again.
+// A failed write must not be reported as having had no effect. If it reached the disk, it is committed on restart.
 func TestOutcomeOfAFailedWriteIsUnknown(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var end fatals
 		n := alone(t, discard, &end)
-		if err := n.stores.close(); err != nil { // the disk goes away
+		if err := n.stores.close(); err != nil { // simulates a disk failure
 			t.Fatal(err)
 		}
 		if _, _, err := n.Propose(t.Context(), []byte("x")); !errors.Is(err, ErrUnknownOutcome) {
@@ -69,7 +67,7 @@ func TestOutcomeOfAFailedWriteIsUnknown(t *testing.T) {
 	})
 }
 
-// TestDutiesThatAreDoneAreNotBegunAnew holds that a term has one scope, whatever else wakes a leader.
+// Leader tasks that have returned must not restart in the same term when another event wakes the leader.
 func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var end fatals
@@ -79,7 +77,7 @@ func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
 		var work sync.WaitGroup
 		work.Go(func() { _ = n.Lead(ctx, d.run("a", func(context.Context) error { return nil })) })
 		synctest.Wait()
-		n.note(raft.LeaderObservation{LeaderID: "a"}) // raft tells of the leader apart from leading
+		n.note(raft.LeaderObservation{LeaderID: "a"}) // Raft reports this separately from gaining leadership
 		synctest.Wait()
 		if _, begun := d.look(); len(begun) != 1 {
 			t.Errorf("duties were begun %d times in one term", len(begun))
@@ -90,7 +88,7 @@ func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
 	})
 }
 
-// TestChangesOfLeaderAreNews holds that an operator sees them, other than raft's own talk.
+// Leader changes must be logged at a level that operators see, unlike the Raft library's own messages.
 func TestChangesOfLeaderAreNews(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var end fatals

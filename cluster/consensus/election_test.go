@@ -37,7 +37,7 @@ func TestWritesGoOnAfterTheLeaderIsLost(t *testing.T) {
 	}
 }
 
-// lose cuts the leader off and returns how long the others could not write.
+// lose partitions the leader and returns how long the other nodes could not write.
 func lose(t *testing.T, seed uint64, voters int) time.Duration {
 	l := newLab(t, seed, voters)
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -74,7 +74,7 @@ func TestPlannedStopHandsLeadershipOver(t *testing.T) {
 	}
 }
 
-// TestLeadershipGoesToWhoeverAnswers holds that a voter that is cut off does not stop a planned stop.
+// A partitioned voter must not block a planned stop.
 func TestLeadershipGoesToWhoeverAnswers(t *testing.T) {
 	for i := range 2 {
 		bubble.Test(t, func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestLeadershipGoesToWhoeverAnswers(t *testing.T) {
 				t.Fatal(err)
 			}
 			l.write("after", old)
-			if took := time.Since(start); took > 2*plannedGoal { // nobody knew yet that it is silent
+			if took := time.Since(start); took > 2*plannedGoal { // the leader did not know yet that the voter is unreachable
 				t.Errorf("writes failed for %v", took)
 			}
 			l.net.HealAll()
@@ -101,7 +101,7 @@ func TestLeadershipGoesToWhoeverAnswers(t *testing.T) {
 	}
 }
 
-// TestLeadershipDoesNotGoToWhoIsKnownToBeSilent holds that such a voter costs a planned stop nothing.
+// A voter that is known to be unreachable must not delay a planned stop.
 func TestLeadershipDoesNotGoToWhoIsKnownToBeSilent(t *testing.T) {
 	for i := range 2 {
 		bubble.Test(t, func(t *testing.T) {
@@ -156,7 +156,7 @@ func TestStandbyGetsTheLogAndHasNoVote(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.equal()
-		l.net.Isolate(s.id) // a vote would be missed
+		l.net.Isolate(s.id) // this would break the quorum if it were a voter
 		l.write("alone")
 		l.net.HealAll()
 		l.equal()

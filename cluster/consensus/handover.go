@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TransferLeadership makes another voter lead: the one whose log is most complete or, where that does
-// not answer, any other. While raft tries one it takes no writes.
+// TransferLeadership transfers leadership to the voter with the most complete log or, if that voter does not respond,
+// to any other. Raft accepts no writes during each attempt.
 func (n *Node) TransferLeadership(ctx context.Context) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -36,7 +36,7 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 	return err
 }
 
-// heirs returns the other voters: those that answer heartbeats, as far as is known, and those that don't.
+// transferCandidates returns the other voters, split by whether they respond to heartbeats.
 func (n *Node) heirs() (answering, silent []raft.Server, err error) {
 	f := n.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
@@ -59,14 +59,14 @@ func (n *Node) heirs() (answering, silent []raft.Server, err error) {
 	return answering, silent, nil
 }
 
-// ErrNoHeir is returned where there is no other voter to lead.
+// ErrNoHeir means that there is no other voter to transfer leadership to.
 var ErrNoHeir = errors.New("no other voter")
 
-// TimeoutNow implements raft.Transport. raft waits for it with its transfer under way, and takes no
-// writes meanwhile: a node that does not answer soon must not hold that up for as long as an append.
+// TimeoutNow implements raft.Transport. Raft accepts no writes while it waits for this call, so the call has a shorter
+// timeout than an append.
 func (t *streamTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
 	done := make(chan error, 1)
-	go func() { // ends with the transport's own deadline; its answer may come too late for raft
+	go func() { // ends at the transport's deadline, possibly after this function has returned
 		done <- t.NetworkTransport.TimeoutNow(id, target, args, &raft.TimeoutNowResponse{})
 	}()
 	patience := time.NewTimer(t.patience)
@@ -81,6 +81,6 @@ func (t *streamTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress
 
 var errSilent = errors.New("no response")
 
-// patience is how long a node may take to accept leadership: a round trip, and two more where it
-// takes a new connection.
+// acceptTimeout is how long a node may take to accept leadership. That needs one round trip, or three with a new
+// connection.
 func patience(rtt time.Duration) time.Duration { return max(250*time.Millisecond, 4*rtt) }

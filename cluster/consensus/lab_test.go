@@ -23,7 +23,7 @@ import (
 	"loggia/testing/harness/simnet"
 )
 
-// ledger is a machine that remembers what was applied where.
+// ledger is a state machine that records the command applied at each index.
 type ledger struct {
 	mu      sync.Mutex
 	entries map[uint64]string
@@ -80,7 +80,7 @@ func (m *ledger) Restore(r io.Reader) error {
 	return nil
 }
 
-// member is one node on the simulated network, with a door where others ask for its term.
+// member is one node on the simulated network, with a listener that reports its term.
 type member struct {
 	*Node
 	id    string
@@ -141,7 +141,7 @@ func (l *lab) add(id, dir string) *member {
 	return m
 }
 
-// start starts a node with what its directory holds, and an empty machine.
+// start starts a node from its directory, with an empty state machine.
 func (l *lab) start(m *member) {
 	l.t.Helper()
 	m.m = newLedger()
@@ -158,10 +158,10 @@ func (l *lab) start(m *member) {
 	m.conns.Go(func() { m.serveTerms(door) })
 }
 
-// end ends a node.
+// end stops a node.
 func (m *member) end(t *testing.T) {
 	t.Helper()
-	if m.Node != nil { // else it did not start
+	if m.Node != nil { // nil if it failed to start
 		if err := m.Close(context.Background()); err != nil {
 			t.Errorf("close %s: %v", m.id, err)
 		}
@@ -198,7 +198,7 @@ func (m *member) serveTerms(l net.Listener) {
 	}
 }
 
-// ask asks another node for its term.
+// ask requests another node's term.
 func (m *member) ask(ctx context.Context, id string) (term uint64, err error) {
 	c, err := m.host.Dial(ctx, id+":term")
 	if err != nil {
@@ -213,7 +213,7 @@ func (m *member) ask(ctx context.Context, id string) (term uint64, err error) {
 	return term, err
 }
 
-// close ends all nodes at once, as a test that is over does.
+// close stops all nodes concurrently.
 func (l *lab) close() {
 	l.net.HealAll()
 	var work sync.WaitGroup
@@ -246,8 +246,8 @@ func (l *lab) until(what string, ok func() bool) {
 	}
 }
 
-// write writes through whoever leads, but for those that are left out, until it succeeds. The
-// command may be applied more than once.
+// write proposes a command on the current leader, ignoring the nodes in but, and retries until it succeeds. The command
+// may be applied more than once.
 func (l *lab) write(data string, but ...*member) (index uint64) {
 	l.t.Helper()
 	l.until("a write", func() bool {
@@ -264,7 +264,7 @@ func (l *lab) write(data string, but ...*member) (index uint64) {
 	return index
 }
 
-// settle waits until all nodes have applied the same, and have spare connections as in a node.
+// settle waits until all nodes have applied the same entries and have opened their spare connections.
 func (l *lab) settle() {
 	l.t.Helper()
 	i := l.write("settle")
@@ -287,7 +287,7 @@ func (l *lab) settle() {
 	work.Wait()
 }
 
-// equal holds all machines against each other.
+// equal asserts that all state machines have the same content.
 func (l *lab) equal() {
 	l.t.Helper()
 	l.settle()
@@ -300,7 +300,7 @@ func (l *lab) equal() {
 	}
 }
 
-// seeds returns the seeds of a test: what LOGGIA_SEED says, or new ones, which are printed.
+// seeds returns the seed in LOGGIA_SEED, or else n random seeds, which it logs.
 func seeds(t *testing.T, n int) []uint64 {
 	t.Helper()
 	if s := os.Getenv("LOGGIA_SEED"); s != "" {
@@ -323,5 +323,5 @@ var errTest = errors.New("test")
 
 var discard = slog.New(slog.DiscardHandler)
 
-// nowhere is a transport that does not come to be.
+// failingTransport is a Transport that always fails with errTest.
 func nowhere(Options) (raft.Transport, io.Closer, error) { return nil, nil, errTest }

@@ -6,19 +6,17 @@ import (
 	"time"
 )
 
-// The pace of leading: how long the term's first barrier may take, and the rest after duties that
-// failed.
+// barrierTimeout limits the term's first barrier. restartDelay is the pause before failed leader tasks are restarted.
 const (
 	barrierTime = 10 * time.Second
 	restTime    = time.Second
 )
 
-// Lead runs duties while this node leads, until ctx ends: each time it becomes leader, after the
-// term's first barrier, under a context that ends when leadership is lost. The next scope begins
-// only when the last has fully ended. Duties that fail while this node leads make it hand leadership
-// over; where nobody takes it, they are begun anew.
+// Lead runs tasks whenever this node is the leader, until ctx ends. They start after the term's first barrier, and
+// their context is canceled when leadership is lost. A run starts only after the previous one has returned. If tasks
+// fails, the node transfers leadership. If no other node takes over, tasks is restarted.
 func (n *Node) Lead(ctx context.Context, duties func(context.Context) error) error {
-	ended := uint64(0) // word of the last scope: other news wakes a leader, too
+	ended := uint64(0) // epoch of the last finished run, so that other events do not restart it
 	for {
 		n.mu.Lock()
 		now := n.lead
@@ -45,8 +43,7 @@ func (n *Node) Lead(ctx context.Context, duties func(context.Context) error) err
 	}
 }
 
-// scope is one time of leading. It says whether duties failed and are to be begun anew if this
-// node still leads.
+// runTasks runs the leader tasks once. It reports whether they should be restarted if this node is still the leader.
 func (n *Node) scope(ctx context.Context, since leadership, duties func(context.Context) error) (again bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watch sync.WaitGroup
@@ -67,7 +64,7 @@ func (n *Node) scope(ctx context.Context, since leadership, duties func(context.
 	return n.rest(ctx)
 }
 
-// rest waits a moment and says whether the scope is still this node's to begin anew.
+// waitToRestart waits for restartDelay. It returns false if ctx ends first.
 func (n *Node) rest(ctx context.Context) bool {
 	t := time.NewTimer(restTime)
 	defer t.Stop()
@@ -79,7 +76,7 @@ func (n *Node) rest(ctx context.Context) bool {
 	}
 }
 
-// endWith calls cancel when leadership since then is lost, and returns when ctx has ended.
+// cancelOnLoss calls cancel when the given leadership is lost or the node closes. It returns once ctx has ended.
 func (n *Node) endWith(ctx context.Context, since leadership, cancel func()) {
 	for {
 		n.mu.Lock()

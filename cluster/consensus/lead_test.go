@@ -11,7 +11,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// duty notes when it runs, on all nodes together.
+// taskRecorder records the runs of the leader tasks on all nodes.
 type duty struct {
 	mu      sync.Mutex
 	running []string
@@ -43,7 +43,7 @@ func untilEnd(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// lead runs duties on all nodes until the test ends.
+// lead runs the leader tasks on all nodes until the test ends.
 func (l *lab) lead(d *duty, body func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var work sync.WaitGroup
@@ -97,7 +97,7 @@ func TestDutiesOfALoneNodeAreBegunAnew(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		var d duty
-		times := 0 // one at a time: the next scope begins when the last has ended
+		times := 0 // needs no lock, because runs do not overlap
 		l.lead(&d, func(ctx context.Context) error {
 			if times++; times < 3 {
 				return errTest
@@ -157,7 +157,7 @@ func TestLeaseMustCoverTheDistance(t *testing.T) {
 	}
 }
 
-// TestBegin holds that what is to be done before a node leads is done once in its term, beside the barrier, and before all else.
+// Options.Begin must run once per term, concurrently with the barrier, and finish before the leader does anything else.
 func TestBegin(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)

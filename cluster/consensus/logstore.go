@@ -11,25 +11,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The reasons for not trusting what a log store gives.
+// Fatal errors of the log store.
 var (
 	ErrDamaged = errors.New("corrupt Raft log entry")
 	ErrGap     = errors.New("gap in the Raft log")
 	ErrHung    = errors.New("disk I/O timed out")
 )
 
-// hangTime is how long a write may take before the node ends itself, so that another can lead (C3).
+// writeTimeout is how long a write may take before the node stops itself, so that another node can lead (C3).
 const hangTime = 10 * time.Second
 
-// checked is a log and stable store that trusts its disk as little as it must: every entry carries
-// a CRC-32C, indexes have no gaps, and a write that fails or hangs ends the node (C1, C3): nothing is
-// written after it, since what a disk says after a failed fsync means nothing.
+// checked wraps a log store and a stable store to detect disk faults. It adds a CRC-32C to every entry and rejects gaps
+// between indexes. A write that fails or hangs stops the node (C1, C3). Nothing is written afterwards, because a disk
+// cannot be trusted after a failed fsync.
 type checked struct {
 	logs   raft.LogStore
 	stable raft.StableStore
 	fatal  func(error)
 	hang   time.Duration
-	failed atomic.Pointer[error] // set: the node is ending
+	failed atomic.Pointer[error] // the first fatal error, if any
 }
 
 // sumSize is the length of the checksum at the end of an entry's extensions.
@@ -37,7 +37,7 @@ const sumSize = 4
 
 var table = crc32.MakeTable(crc32.Castagnoli)
 
-// sum covers all that makes the entry what it is.
+// sum returns the checksum of an entry's index, term, type and data.
 func sum(l *raft.Log) uint32 {
 	var head [17]byte
 	binary.BigEndian.PutUint64(head[:], l.Index)
@@ -67,7 +67,7 @@ func (c *checked) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// unwrap checks what is kept under an index and takes the checksum off.
+// unwrap verifies the entry that was read at index and removes its checksum.
 func unwrap(index uint64, l *raft.Log) error {
 	n := len(l.Extensions) - sumSize
 	if n < 0 || l.Index != index || binary.BigEndian.Uint32(l.Extensions[n:]) != sum(l) {
@@ -104,7 +104,7 @@ func (c *checked) DeleteRange(from, to uint64) error {
 	return c.write("truncate the Raft log", func() error { return c.logs.DeleteRange(from, to) })
 }
 
-// Set implements raft.StableStore, as do all that follow.
+// Set implements raft.StableStore, as do the next three methods.
 func (c *checked) Set(key, val []byte) error {
 	return c.write("write Raft state", func() error { return c.stable.Set(key, val) })
 }
@@ -116,7 +116,7 @@ func (c *checked) SetUint64(key []byte, val uint64) error {
 func (c *checked) Get(key []byte) ([]byte, error)       { return c.stable.Get(key) }
 func (c *checked) GetUint64(key []byte) (uint64, error) { return c.stable.GetUint64(key) }
 
-// write calls fn under the watchdog.
+// write calls fn, and stops the node if fn fails or hangs.
 func (c *checked) write(what string, fn func() error) error {
 	if err := c.failed.Load(); err != nil {
 		return *err
@@ -129,7 +129,7 @@ func (c *checked) write(what string, fn func() error) error {
 	return nil
 }
 
-// stop ends the node for the first reason there is.
+// stop stops the node and returns err. Only the first error is passed to the fatal callback.
 func (c *checked) stop(err error) error {
 	if c.failed.CompareAndSwap(nil, &err) {
 		c.fatal(err)

@@ -13,7 +13,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// faulty is a store whose writes fail or hang by rule.
+// faulty is a store whose writes can be made to fail or hang.
 type faulty struct {
 	*raft.InmemStore
 	err   error
@@ -46,7 +46,7 @@ func (f *faulty) DeleteRange(from, to uint64) error {
 	return f.InmemStore.DeleteRange(from, to)
 }
 
-// fatals collects what a node would end with.
+// fatals collects the errors passed to OnFatal.
 type fatals struct {
 	mu   sync.Mutex
 	errs []error
@@ -110,7 +110,7 @@ func TestLogRoundTrip(t *testing.T) {
 	if err := c.GetLog(9, &l); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("an entry that is not there: %v", err)
 	}
-	// A follower's conflicting end is cut off and written anew.
+	// A follower's conflicting suffix is truncated and rewritten.
 	if err := c.DeleteRange(3, 4); err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestDamagedEntryIsFatal(t *testing.T) {
 			t.Fatal(err)
 		}
 		l2 := l
-		if name == "index" { // an entry under another's key
+		if name == "index" { // an entry stored under the wrong key
 			c.logs = moved{f, &l2}
 		} else if err := f.InmemStore.StoreLog(&l2); err != nil {
 			t.Fatal(err)
@@ -154,7 +154,7 @@ func TestDamagedEntryIsFatal(t *testing.T) {
 	}
 }
 
-// moved gives one entry whatever it is asked for.
+// moved returns the same entry for every index.
 type moved struct {
 	raft.LogStore
 	l *raft.Log
@@ -182,7 +182,7 @@ func TestGapIsFatal(t *testing.T) {
 	}
 }
 
-// TestFailedWriteIsFatal holds C1: the node ends, and nothing is written after the failure.
+// A failed write stops the node, and nothing is written after it (C1).
 func TestFailedWriteIsFatal(t *testing.T) {
 	for name, write := range map[string]func(*checked) error{
 		"entries": func(c *checked) error { return c.StoreLogs(entries(1, 1)) },
@@ -203,8 +203,8 @@ func TestFailedWriteIsFatal(t *testing.T) {
 	}
 }
 
-// TestChecksumIsGolden holds C7: the next release reads the log of this one. The checksum is
-// CRC-32C of index, term (big endian), type and data.
+// The next release must be able to read this release's log (C7). The checksum is the CRC-32C of index, term
+// (big-endian), type and data.
 func TestChecksumIsGolden(t *testing.T) {
 	c, f, end := newChecked()
 	if err := c.StoreLogs(entries(1, 1)); err != nil {
@@ -220,7 +220,7 @@ func TestChecksumIsGolden(t *testing.T) {
 	end.none(t)
 }
 
-// TestHungWriteIsFatal holds C3.
+// A write that hangs stops the node (C3).
 func TestHungWriteIsFatal(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c, f, end := newChecked()

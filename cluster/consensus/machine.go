@@ -9,12 +9,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// fsm fits a Machine to raft. Once an entry could not be applied, or a snapshot not be taken in,
-// nothing more is (M4, M7): raft would go on with the next.
+// fsm adapts a Machine to raft.FSM. After a failure to apply an entry or restore a snapshot, it rejects everything (M4,
+// M7). Raft itself would continue with the next entry.
 type fsm struct {
 	m      Machine
 	fatal  func(error)
-	failed error // raft calls all that touches it from one goroutine
+	failed error // needs no lock: Raft calls the FSM from one goroutine
 }
 
 // Apply implements raft.FSM.
@@ -44,7 +44,7 @@ func (f *fsm) stop(err error) stopped {
 // stopped is the result of an entry that was not applied.
 type stopped struct{ error }
 
-// Fatal marks it.
+// Fatal reports that this result stops the node.
 func (stopped) Fatal() bool { return true }
 
 func isFatal(v any) bool {
@@ -64,8 +64,8 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	return snapshot{s}, nil
 }
 
-// Restore implements raft.FSM. After a snapshot that the machine refuses raft would try an older one
-// and then miss entries.
+// Restore implements raft.FSM. A rejected snapshot is fatal, because Raft would fall back to an older one and then miss
+// entries.
 func (f *fsm) Restore(r io.ReadCloser) error {
 	defer r.Close()
 	if f.failed != nil {

@@ -6,30 +6,31 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// news tells followers that an entry is committed as soon as it is. Raft says so with the next entry, or once its commit timeout is
-// over; meanwhile whoever wrote through a follower waits there to read what they wrote.
+// notifier tells followers immediately that an entry is committed. Raft alone would tell them with the next entry or
+// after its commit timeout, which delays clients that read their own write on a follower.
 //
-// A message is an append without entries, such as raft sends itself, over a connection of its own: to whoever gets it, it is one
-// more word of the leader of that term, whenever it comes.
+// A notification is an ordinary append without entries, sent over a separate connection. It carries the leader's term
+// like any other append, so it is safe for it to arrive late or out of order.
 type news struct {
 	say  func(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error
-	work func(func()) bool // runs aside; false: the node is closing
+	work func(func()) bool // starts a goroutine; returns false if the node is closing
 
 	mu        sync.Mutex
-	term      uint64 // the latest in which this node knew of a commit
-	committed uint64 // the latest entry of which this node knows that it is
+	term      uint64 // latest term in which this node saw a commit
+	committed uint64 // highest index known to be committed
 	followers map[raft.ServerID]*follower
 }
 
-// follower is a node that takes this leader's entries.
+// follower is the notification state of one follower.
 type follower struct {
 	at      raft.ServerAddress
-	last    raft.AppendEntriesRequest // behind the last entry that it took, without entries
-	knows   uint64                    // up to where it has heard that entries are committed
+	last    raft.AppendEntriesRequest // an empty append that follows the last entry it acknowledged
+	knows   uint64                    // highest commit index that it has received
 	telling bool
 }
 
-// commit notes that all up to that index was committed in that term or before, and tells who has it.
+// commit records that all entries up to index were committed in term or earlier, and notifies the followers that have
+// them.
 func (n *news) commit(term, index uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -39,7 +40,7 @@ func (n *news) commit(term, index uint64) {
 	}
 }
 
-// taken notes that a follower has taken what args holds.
+// acknowledged records that a follower has accepted the append in args.
 func (n *news) taken(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -57,8 +58,9 @@ func (n *news) taken(id raft.ServerID, at raft.ServerAddress, args *raft.AppendE
 	n.tellLocked(id, f)
 }
 
-// tellLocked tells a follower what is new to it. Of entries that it has not taken it hears nothing: others may lie there. And so it is with those that it took from
-// this node in an earlier term: another leader may have replaced them, here and in the majority, since.
+// notifyLocked sends a follower the commit index if it has advanced. The index is capped at the last entry that the
+// follower acknowledged in this term. Beyond that, its log may hold conflicting entries. Acknowledgments from earlier
+// terms do not count, because another leader may have replaced those entries since.
 func (n *news) tellLocked(id raft.ServerID, f *follower) {
 	if f.last.Term < n.term {
 		return
@@ -75,7 +77,7 @@ func (n *news) tellLocked(id raft.ServerID, f *follower) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		f.telling = false
-		if err == nil && resp.Success { // or else raft tells it in its time
+		if err == nil && resp.Success { // on failure, Raft's next append carries the commit index
 			f.knows = max(f.knows, args.LeaderCommitIndex)
 			n.tellLocked(id, f)
 		}

@@ -11,9 +11,8 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// TestFollowersHearOfACommitAtOnce writes into a cluster in which nothing else is said: when the writer has its answer, the others
-// are a message behind, and not a message and raft's commit timeout. Some have the entry later, since raft had just asked them whether they
-// are well.
+// In an idle cluster, followers must learn of a commit one message delay after the writer, without waiting for Raft's
+// commit timeout. A few get the entry late, because Raft had just sent them an empty append.
 func TestFollowersHearOfACommitAtOnce(t *testing.T) {
 	heard, late := 0, 0
 	for _, seed := range seeds(t, 10) {
@@ -22,7 +21,7 @@ func TestFollowersHearOfACommitAtOnce(t *testing.T) {
 			for range 10 {
 				pause(time.Second)
 				i := l.write("news")
-				pause(rtt * 3 / 4) // the slower one may have taken it a fifth of a round trip later
+				pause(rtt * 3 / 4) // the slower follower may receive the entry 0.2 RTT later
 				for _, m := range l.all {
 					if at, _ := m.m.Applied(); at < i {
 						late++
@@ -38,7 +37,8 @@ func TestFollowersHearOfACommitAtOnce(t *testing.T) {
 	}
 }
 
-// TestNoNewsOfWhatAFollowerLacks: where a follower has not taken an entry yet another one may lie, which it must not take for committed.
+// A follower may hold a conflicting entry at an index that it has not acknowledged. It must not be told that this index
+// is committed.
 func TestNoNewsOfWhatAFollowerLacks(t *testing.T) {
 	var told []uint64
 	n := &news{followers: map[raft.ServerID]*follower{}, work: func(f func()) bool { go f(); return true }}
@@ -56,11 +56,11 @@ func TestNoNewsOfWhatAFollowerLacks(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		for _, step := range []func(){
 			func() { take(3, 0) },
-			func() { n.commit(3, 5) }, // it has 3
-			func() { take(5, 3) },     // now it has all
-			func() { take(7, 5) },     // nothing is new
-			func() { n.commit(3, 6) }, // it has that
-			func() { take(8, 8) },     // which says all there is
+			func() { n.commit(3, 5) }, // the follower has entries up to 3
+			func() { take(5, 3) },     // the follower has all entries
+			func() { take(7, 5) },     // the commit index is unchanged
+			func() { n.commit(3, 6) }, // the follower has entry 6
+			func() { take(8, 8) },     // the append carries the commit index itself
 			func() { n.commit(3, 8) },
 		} {
 			step()
@@ -72,7 +72,8 @@ func TestNoNewsOfWhatAFollowerLacks(t *testing.T) {
 	}
 }
 
-// TestNoNewsOfAnEarlierTerm: what a follower took from this node when it led before may have been replaced since, and the index of a commit says nothing of it.
+// Entries that a follower acknowledged in an earlier term may have been replaced, so the commit index does not apply to
+// them.
 func TestNoNewsOfAnEarlierTerm(t *testing.T) {
 	var told []uint64
 	n := &news{followers: map[raft.ServerID]*follower{}, work: func(f func()) bool { go f(); return true }}
@@ -88,7 +89,7 @@ func TestNoNewsOfAnEarlierTerm(t *testing.T) {
 		n.taken("b", "", &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: upTo, Term: term}}})
 	}
 	bubble.Test(t, func(t *testing.T) {
-		take(2, 10) // which nobody else took
+		take(2, 10) // no other follower has this entry
 		n.commit(4, 12)
 		synctest.Wait()
 		if len(told) > 0 {

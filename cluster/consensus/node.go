@@ -13,7 +13,7 @@ import (
 	"loggia/internal/logbridge"
 )
 
-// Node is one member of the consensus group. It is safe for use by many goroutines.
+// Node is one member of the Raft cluster. It is safe for concurrent use.
 type Node struct {
 	o         Options
 	raft      *raft.Raft
@@ -27,30 +27,29 @@ type Node struct {
 	work sync.WaitGroup
 
 	mu      sync.Mutex
-	closing bool // no work is begun any more
+	closing bool // no new goroutines may start
 	lead    leadership
 	failing map[string]bool // voters that don't answer this leader's heartbeats
-	changed chan struct{}   // closed and replaced when who leads changes
+	changed chan struct{}   // closed and replaced when the leader changes
 	rounds  rounds
 }
 
-// leadership is the latest word of raft on whether this node leads. Each word counts: leader
-// after leader is leadership lost and regained.
+// leadership is Raft's latest notification of whether this node leads. Every notification increments epoch, because two
+// consecutive "leader" notifications mean that leadership was lost and regained.
 type leadership struct {
 	leading bool
 	word    uint64
 }
 
-// The measures of log and snapshots.
+// Log and snapshot settings.
 const (
-	maxAppend         = 256 // entries of one message
+	maxAppend         = 256 // entries per append request
 	snapshotEvery     = 2 * time.Minute
 	snapshotThreshold = 8192
 	trailing          = 10240
 )
 
-// Open starts the node with what its directory holds. A node without state waits for a leader to
-// add it, or for Bootstrap.
+// Open starts the node from its directory. A node without state waits for Bootstrap, or for a leader to add it.
 func Open(_ context.Context, o Options) (*Node, error) {
 	conf := raft.DefaultConfig()
 	if err := timings(o.RTT, conf); err != nil {
@@ -105,7 +104,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// listen drains raft's notifications, which raft waits for, and only notes them.
+// listen records Raft's leadership notifications. It does nothing slow, because Raft blocks until they are received.
 func (n *Node) listen(notify <-chan bool) {
 	for {
 		select {
@@ -125,7 +124,7 @@ func (n *Node) wakeLocked() {
 	n.changed = make(chan struct{})
 }
 
-// observe wakes those who wait for another node to lead, and notes who does not answer.
+// observe starts a goroutine that signals leader changes and tracks failing heartbeats.
 func (n *Node) observe() {
 	ch := make(chan raft.Observation, 64)
 	n.observer = raft.NewObserver(ch, false, func(o *raft.Observation) bool {
@@ -164,7 +163,7 @@ func (n *Node) note(what any) {
 	}
 }
 
-// tell logs a change of leader: of all that raft has to say this is an operator's news.
+// logLeader logs a change of leader for operators.
 func (n *Node) tell(leader string) {
 	if leader == "" {
 		n.o.Logger.Info("no leader is known", "term", n.raft.CurrentTerm())
@@ -173,7 +172,7 @@ func (n *Node) tell(leader string) {
 	n.o.Logger.Info("leader elected", "leader", leader, "term", n.raft.CurrentTerm())
 }
 
-// begin runs f, for whose end Close waits; false: the node is closing.
+// spawn runs f in a goroutine that Close waits for. If the node is closing, it returns false without running f.
 func (n *Node) begin(f func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -187,19 +186,19 @@ func (n *Node) beginLocked(f func()) bool {
 	return !n.closing
 }
 
-// Changed returns a channel that closes when who leads changes.
+// Changed returns a channel that is closed when the leader changes.
 func (n *Node) Changed() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.changed
 }
 
-// HasState says whether the node has been part of a group before.
+// HasState reports whether the node has been a member of a cluster before.
 func (n *Node) HasState() (bool, error) {
 	return raft.HasExistingState(n.stores, n.stores, n.stores.snapshots)
 }
 
-// Bootstrap makes this node the only voter of a new group. Once, and only on the first node.
+// Bootstrap makes this node the only voter of a new cluster. Call it once, on the first node only.
 func (n *Node) Bootstrap() error {
 	err := n.raft.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{
 		Suffrage: raft.Voter, ID: raft.ServerID(n.o.NodeID), Address: join(n.o.NodeID, n.o.Address)}}}).Error()
@@ -209,13 +208,13 @@ func (n *Node) Bootstrap() error {
 	return nil
 }
 
-// Leader returns who leads, as far as this node knows.
+// Leader returns the leader, as far as this node knows.
 func (n *Node) Leader() (id, addr string, ok bool) {
 	a, s := n.raft.LeaderWithID()
 	return string(s), hostPort(a), s != ""
 }
 
-// IsLeader says whether this node leads.
+// IsLeader reports whether this node is the leader.
 func (n *Node) IsLeader() bool { return n.raft.State() == raft.Leader }
 
 // WaitLeader blocks until a leader is known, or ctx ends.
@@ -225,7 +224,7 @@ func (n *Node) WaitLeader(ctx context.Context) (string, error) {
 		if id, _, ok := n.Leader(); ok {
 			return id, nil
 		}
-		// raft tells of a leader just before it can be asked for; the timer covers the moment.
+		// Raft signals a new leader slightly before Leader returns it. The timer covers that gap.
 		t := time.NewTimer(50 * time.Millisecond)
 		select {
 		case <-changed:
@@ -238,11 +237,11 @@ func (n *Node) WaitLeader(ctx context.Context) (string, error) {
 	}
 }
 
-// transferTime bounds the wait for another leader in a planned stop.
+// transferTimeout limits the leadership transfer in a planned stop.
 const transferTime = 3 * time.Second
 
-// Close ends the node, once. A leader hands leadership over first. Where ctx ends before the disk has
-// taken what is being written, the files stay open.
+// Close stops the node and must be called only once. A leader first transfers leadership. If ctx ends before pending
+// disk writes finish, Close returns while the files are still open.
 func (n *Node) Close(ctx context.Context) error {
 	if n.IsLeader() {
 		bounded, cancel := context.WithTimeout(ctx, transferTime)

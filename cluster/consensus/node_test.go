@@ -87,7 +87,7 @@ func TestBootstrapIsDoneOnce(t *testing.T) {
 	})
 }
 
-// broken is a machine that cannot go on.
+// broken is a state machine that fails.
 type broken struct {
 	ledger
 	apply   func() any
@@ -102,7 +102,7 @@ type fatalResult struct{ error }
 
 func (fatalResult) Fatal() bool { return true }
 
-// TestMachineThatCannotApplyStopsTheNode holds M4: the next entry is not applied either.
+// After a fatal result, the next entry must not be applied either (M4).
 func TestMachineThatCannotApplyStopsTheNode(t *testing.T) {
 	for name, apply := range map[string]func() any{
 		"a fatal result": func() any { return fatalResult{errTest} },
@@ -125,7 +125,7 @@ func TestMachineThatCannotApplyStopsTheNode(t *testing.T) {
 	}
 }
 
-// TestRefusedSnapshotIsFatal holds M7: no older one is tried in its place.
+// Raft must not fall back to an older snapshot (M7).
 func TestRefusedSnapshotIsFatal(t *testing.T) {
 	var end fatals
 	m := &broken{restore: errTest}

@@ -12,12 +12,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Machine is what the log is applied to.
+// Machine is the state machine that the log is applied to.
 type Machine interface {
-	// Apply is called for each command in the log's order, one at a time. A result with a
-	// method Fatal() bool that is true stops the node (Options.OnFatal).
+	// Apply is called for one command at a time, in log order. If the result has a method Fatal() bool that returns
+	// true, the node stops (see Options.OnFatal).
 	Apply(index, term uint64, data []byte) any
-	// Snapshot takes the state as it is now, in constant time: it is written out aside.
+	// Snapshot captures the current state in constant time. The result is written in the background.
 	Snapshot() (Snapshot, error)
 	Restore(r io.Reader) error
 	// Applied returns index and term of the last command applied.
@@ -30,35 +30,39 @@ type Snapshot interface {
 	Release()
 }
 
-// Options is what a Node needs.
+// Options configures a Node.
 type Options struct {
 	NodeID  string // UUID
 	Address string // host:port where other nodes reach this one
-	Dir     string // of log and snapshots; empty: in memory, for tests
+	Dir     string // holds the log and snapshots; if empty, they are kept in memory (for tests)
 	// Transport carries raft's messages: StreamTransport, or raft's own in-memory one in tests.
 	Transport Transport
 	Machine   Machine
 	RTT       time.Duration // worst round trip between voters
 	Logger    *slog.Logger
-	OnFatal   func(error) // the process must end (C1, C3, M4)
-	// Addresses finds a node that has moved; nil or false: where the configuration says.
+	OnFatal   func(error) // must terminate the process (C1, C3, M4)
+	// Addresses returns the current address of a node that may have moved. If it is nil or returns false, the address
+	// in the Raft configuration is used.
 	Addresses func(nodeID string) (addr string, ok bool)
-	// Began says that this node has had a log: where there is none now Open fails with ErrState. A voter that has forgotten what it promised could vote twice.
+	// Began means that this node has had a log before. If the log is missing, Open then fails with ErrState, because a
+	// voter that has lost its state could vote twice in one term.
 	Began bool
-	// Begin runs beside the first barrier of each term in which this node leads, with the ids of the other voters; nil: nothing does. Until it has
-	// returned, Settle waits and Lead's duties do not begin. Its context ends where the barrier fails.
+	// Begin, if set, is called with the IDs of the other voters once per term in which this node leads. It runs
+	// concurrently with the term's first barrier, and its context is canceled if the barrier fails. Settle and the
+	// tasks of Lead wait until it returns.
 	Begin func(ctx context.Context, voters []string)
-	// RollbackPossible reports whether the cluster version 9 release could run with the machine's state; nil: it could.
-	// Open then checks whether that release wrote to the log, since it does not record the applied index.
+	// RollbackPossible reports whether the cluster version 9 release could run with the machine's state. A nil function
+	// counts as true. If it could, Open checks whether that release wrote to the log, since it does not record the
+	// applied index.
 	RollbackPossible func() bool
 
-	news     *news // of the node, for its transport
+	news     *news // set by Open, for the transport
 	batching *batching
 	// follows reports whether the node is a follower in the term. Open sets it.
 	follows func(term uint64) bool
 }
 
-// The reasons why a proposal or a read did not succeed.
+// Errors of proposals and reads.
 var (
 	ErrNotLeader      = errors.New("not the leader")
 	ErrUnknownOutcome = errors.New("outcome unknown")
@@ -66,23 +70,24 @@ var (
 	ErrClosed         = errors.New("the Raft log is closed")
 )
 
-// MaxCommand bounds a command, in bytes: appends are limited by count, not by bytes, and must
-// cross the slowest link within their deadline (M8).
+// MaxCommand is the maximum size of a command, in bytes. Raft limits an append by entry count only, and a full append
+// must cross the slowest link before its deadline (M8).
 const MaxCommand = 32 << 10
 
-// Dialer connects to the node with that id, proven by its certificate.
+// Dialer connects to a node and verifies that its certificate names nodeID.
 type Dialer func(ctx context.Context, addr, nodeID string) (net.Conn, error)
 
 // Transport makes raft's transport once the node's options are known.
 type Transport func(o Options) (raft.Transport, io.Closer, error)
 
-// timings follow the distance: heartbeat and election max(1 s, 10 RTT), the lease 0.4 of it.
+// timings derives Raft's timeouts from the round-trip time. The heartbeat and election timeouts are max(1 s, 10 RTT),
+// and the leader lease is 40% of that.
 func timings(rtt time.Duration, c *raft.Config) error {
 	beat := max(time.Second, 10*rtt)
 	c.HeartbeatTimeout, c.ElectionTimeout = beat, beat
 	c.LeaderLeaseTimeout = beat * 2 / 5
-	// Followers have news of commits. What raft says after this time, where no entry came meanwhile, is for those that missed them; an
-	// entry that comes while it is said waits for a round trip.
+	// The notifier announces commits, so Raft's periodic empty append only serves followers that missed a notification.
+	// It should be rare, because it delays any new entry by a round trip while it is in flight.
 	c.CommitTimeout = beat / 2
 	if least := rtt + beat/5 + 100*time.Millisecond; c.LeaderLeaseTimeout < least {
 		return fmt.Errorf("rtt: %v: the leader's lease of %v would be below %v", rtt, c.LeaderLeaseTimeout, least)

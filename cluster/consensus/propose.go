@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// enqueueTime bounds the wait for a place in raft's queue.
+// enqueueTimeout limits the wait for space in Raft's queue.
 const enqueueTime = 5 * time.Second
 
-// Propose puts a command into the log and returns what applying it on this node gave. Errors:
-// ErrNotLeader and ErrTooLarge (nothing was done), ErrUnknownOutcome (it may take effect yet).
+// Propose appends a command to the log and returns the result of applying it on this node. ErrNotLeader and ErrTooLarge
+// mean that nothing was done. ErrUnknownOutcome means that the command may still take effect.
 func (n *Node) Propose(ctx context.Context, data []byte) (result any, index uint64, err error) {
 	if len(data) > MaxCommand {
 		return nil, 0, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, len(data), MaxCommand)
@@ -23,7 +23,7 @@ func (n *Node) Propose(ctx context.Context, data []byte) (result any, index uint
 	}
 	patience := enqueueTime
 	if end, ok := ctx.Deadline(); ok {
-		patience = min(patience, max(time.Until(end), time.Millisecond)) // to raft 0 means for ever
+		patience = min(patience, max(time.Until(end), time.Millisecond)) // Raft treats 0 as no timeout
 	}
 	f := n.raft.ApplyLog(raft.Log{Data: data}, patience)
 	if err := n.wait(ctx, f); err != nil {
@@ -35,8 +35,8 @@ func (n *Node) Propose(ctx context.Context, data []byte) (result any, index uint
 	return f.Response(), f.Index(), nil
 }
 
-// outcome says of a write that failed what became of it. Where this node's own disk refused it, the
-// disk may hold it all the same, and then it is committed when the node starts again.
+// outcome classifies a failed write as ErrNotLeader or ErrUnknownOutcome. After a local disk error the outcome is
+// unknown: the entry may be on disk, and is then committed when the node restarts.
 func outcome(err error) error {
 	if errors.Is(err, ErrNotLeader) || errors.Is(err, ErrUnknownOutcome) {
 		return err
@@ -44,17 +44,17 @@ func outcome(err error) error {
 	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 }
 
-// wait waits for a future with the caller's deadline, and has the other nodes hear of what it committed.
+// wait waits for a future until ctx ends. If the future succeeds, followers are notified of the commit.
 func (n *Node) wait(ctx context.Context, f raft.Future) error {
 	done := make(chan error, 1)
 	if !n.begin(func() {
 		err := f.Error()
 		if err == nil {
-			index := n.raft.CommitIndex() // before the term: so it is known to be committed in that one, or an earlier one
+			index := n.raft.CommitIndex() // read before the term, so it was committed in that term or earlier
 			n.o.news.commit(n.raft.CurrentTerm(), index)
 		}
 		done <- err
-	}) { // ends with leadership at the latest
+	}) { // the future resolves when leadership is lost, at the latest
 		return fmt.Errorf("%w: %w", ErrUnknownOutcome, ErrClosed)
 	}
 	select {

@@ -9,22 +9,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// rounds shares one confirmation of leadership between all readers that wait for it to begin.
-// It is guarded by Node.mu.
+// rounds lets concurrent reads share one leadership confirmation. It is guarded by Node.mu.
 type rounds struct {
-	next    *round // not begun: who asks now may join it
+	next    *round // not started yet, so new reads may join it
 	running bool
-	first   *first // barrier of the latest term in which anybody asked; nil: of none
+	first   *first // of the latest term that needed one, or nil
 }
 
-// first is a term's first barrier, which all share who come before it has returned.
+// termBarrier is the first barrier of a term. All callers in that term share it.
 type first struct {
 	term uint64
 	done chan struct{}
 	err  error // valid after done
 }
 
-// failed says whether the barrier has returned in vain.
+// failed reports whether the barrier has finished with an error.
 func (f *first) failed() bool {
 	select {
 	case <-f.done:
@@ -40,18 +39,18 @@ type round struct {
 	err   error
 }
 
-// roundTime bounds one confirmation.
+// roundTimeout limits one leadership confirmation.
 const roundTime = 5 * time.Second
 
-// Ask asks a voter for its current term.
+// Ask requests a voter's current term.
 type Ask func(ctx context.Context, nodeID string) (term uint64, err error)
 
-// ReadIndex returns the index of a command such that whoever has applied it has seen every write that was
-// acknowledged before the call. Error: ErrNotLeader.
+// ReadIndex returns the index of a command. A node that has applied that index has seen every write acknowledged before
+// the call. It fails with ErrNotLeader if leadership cannot be confirmed.
 //
-// raft's own VerifyLeader counts answers to questions that were sent before the call, which is a
-// lease. Here, after the term's first barrier, the leader takes its term and commit index and then asks a
-// majority for their term: while that is the same, nobody else can have committed anything.
+// After the term's first barrier, the leader records its term and commit index, then requests the voters' terms. If a
+// quorum reports the same term, no other leader can have committed anything. Raft's VerifyLeader is not used, because
+// it counts responses to requests sent before the call, which amounts to a lease.
 func (n *Node) ReadIndex(ctx context.Context, ask Ask) (uint64, error) {
 	n.mu.Lock()
 	if n.rounds.next == nil {
@@ -111,8 +110,8 @@ func (n *Node) confirm(ctx context.Context, ask Ask) (uint64, error) {
 	return n.lastCommand(commit), nil
 }
 
-// Settle waits until this node, which leads, has applied everything that was acknowledged before its
-// term, and Options.Begin has returned: until then what its machine does not hold proves nothing. Error: ErrNotLeader.
+// Settle waits until this leader has applied all entries of earlier terms and Options.Begin has returned. Until then,
+// its state machine may lack acknowledged writes. It fails with ErrNotLeader.
 func (n *Node) Settle(ctx context.Context) error {
 	_, err := n.settled(ctx)
 	return err
@@ -143,8 +142,7 @@ func (n *Node) settled(ctx context.Context) (uint64, error) {
 	return term, nil
 }
 
-// barrier returns the term's first barrier, which it begins where nobody has. Not ok: the node is
-// closing.
+// barrier returns the term's first barrier, and starts it if necessary. ok is false if the node is closing.
 func (n *Node) barrier(term uint64) (f *first, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -162,7 +160,7 @@ func (n *Node) barrier(term uint64) (f *first, ok bool) {
 	return f, ok
 }
 
-// open waits for a barrier, and for what the node's owner does meanwhile.
+// beginTerm runs a barrier and Options.Begin concurrently, and waits for both.
 func (n *Node) open() error {
 	ctx, cancel := context.WithCancel(n.ctx)
 	var beside sync.WaitGroup
@@ -182,7 +180,7 @@ func (n *Node) open() error {
 	return nil
 }
 
-// others returns the ids of the voters but this node.
+// others returns the IDs of the other voters.
 func (n *Node) others(servers []Server) []string {
 	var out []string
 	for _, s := range servers {
@@ -193,13 +191,12 @@ func (n *Node) others(servers []Server) []string {
 	return out
 }
 
-// leads says whether this node leads in that very term.
+// leads reports whether this node is the leader in the given term.
 func (n *Node) leads(term uint64) bool {
 	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 }
 
-// majority asks all voters at once and returns when enough of them, this node among them, are of
-// the term.
+// majority queries all voters concurrently. It returns once a quorum, including this node, has confirmed the term.
 func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask Ask) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -214,7 +211,7 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 			yes++
 			continue
 		}
-		n.begin(func() { // a node that is closing has ended ctx
+		n.begin(func() { // does not run if the node is closing, but then ctx is canceled
 			t, err := ask(ctx, s.ID)
 			answers <- err == nil && t == term
 		})
@@ -242,13 +239,13 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 	return nil
 }
 
-// lastCommand returns the last index up to i that is a command: a machine never sees raft's own
-// entries, so nobody could wait for those.
+// lastCommand returns the index of the last command at or before i. The state machine never sees Raft's internal
+// entries, so a caller could not wait for one of those.
 func (n *Node) lastCommand(i uint64) uint64 {
 	for ; i > 0; i-- {
 		var l raft.Log
 		if err := n.stores.GetLog(i, &l); err != nil {
-			break // compacted: what lies there is in the machine
+			break // compacted, so already applied
 		}
 		if l.Type == raft.LogCommand {
 			return i

@@ -43,9 +43,8 @@ func (h *history) read(ok bool) {
 	}
 }
 
-// TestReadsAreNeverStale lets every node write and read for a minute while links are cut and healed
-// at random: whatever a node believes of itself, a read that succeeds has seen all writes that were
-// acknowledged before it began (M1).
+// Every node writes and reads for a minute while links are partitioned and healed at random. A successful read must see
+// all writes that were acknowledged before it began (M1).
 func TestReadsAreNeverStale(t *testing.T) {
 	var all history
 	for _, seed := range seeds(t, 15) {
@@ -104,8 +103,8 @@ func (l *lab) readFor(ctx context.Context, m *member, h *history, r *rand.Rand) 
 	}
 }
 
-// disturb cuts one thing at a time. The worst case for reads is a leader that is cut off while it hands
-// over: the next one is elected before its lease has run out.
+// disturb injects one partition at a time. The worst case for reads is a leader that is partitioned during a leadership
+// transfer, because its successor is elected before its lease expires.
 func (l *lab) disturb(ctx context.Context, r *rand.Rand) {
 	for ctx.Err() == nil {
 		pause(time.Duration(r.Int64N(int64(4 * time.Second))))
@@ -124,7 +123,7 @@ func (l *lab) disturb(ctx context.Context, r *rand.Rand) {
 		case 3:
 			if m != nil {
 				bounded, cancel := context.WithTimeout(ctx, time.Duration(r.Int64N(int64(2*rtt))))
-				_ = m.TransferLeadership(bounded) // goes on after we have stopped waiting
+				_ = m.TransferLeadership(bounded) // continues after the timeout
 				cancel()
 				l.net.Isolate(m.id)
 			}
@@ -158,7 +157,7 @@ func TestReadOnALeaderThatIsCutOffFailsSoon(t *testing.T) {
 	})
 }
 
-// TestVotersOfAnotherTermConfirmNothing: they have elected somebody else, whose writes this leader has not seen, even while it does not know of that yet.
+// Voters in a later term may have elected another leader, whose writes this node has not seen.
 func TestVotersOfAnotherTermConfirmNothing(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
@@ -200,12 +199,12 @@ func TestReadersShareARound(t *testing.T) {
 	})
 }
 
-// TestReadIndexIsACommand holds that whoever waits for the index waits for something a machine sees.
+// The read index must be that of a command, because the state machine never sees other entries.
 func TestReadIndexIsACommand(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		want := l.write("last")
-		if err := l.leader().TransferLeadership(t.Context()); err != nil { // more entries of raft's own
+		if err := l.leader().TransferLeadership(t.Context()); err != nil { // adds more internal Raft entries
 			t.Fatal(err)
 		}
 		var got uint64

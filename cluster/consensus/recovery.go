@@ -8,12 +8,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// after is where a log goes on after a recovery: at a place that no other log of this cluster ever comes to. What the lost voters agreed on without this node lies below it,
-// and what came after an earlier recovery from the same state. So no index is given twice: it names claims, and keys in stores. And nodes that stay take the log that goes on here for
-// newer than theirs, and its snapshots for newer than their own, of which raft keeps those of the highest term.
+// after returns the position at which a log continues after a recovery. No other log of this cluster reaches it: it is
+// above whatever the lost voters committed without this node, and above whatever followed an earlier recovery from the
+// same state. That has two purposes:
+//   - No index is used twice. Indexes identify leases and appear in store keys.
+//   - Surviving nodes see the recovered log and its snapshots as newer than their own. Raft keeps the snapshots with
+//     the highest term.
 //
-// That is the time, in units of which a log has less than one for each entry or election: 1,024 in a millisecond. JSON's readers keep it exactly until 2304. Where the machine's clock is
-// behind the log, it is a leap ahead.
+// The position is the current time in units of 1/1024 ms, which advances faster than any index or term. It fits in a
+// JSON number until the year 2304. If the clock is behind the log, the position is p plus leap.
 func after(p Position, now time.Time) Position {
 	at := uint64(max(0, now.Sub(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)).Milliseconds())) << 10
 	if at <= p.Index || at <= p.Term {
@@ -22,11 +25,11 @@ func after(p Position, now time.Time) Position {
 	return Position{at, at}
 }
 
-// leap is some twelve days.
+// leap is about 12 days in the units of after.
 const leap = 1 << 40
 
-// Recovery is the log of a node that is not running, from which the node may go on alone: most voters were lost, or all, and the rest can commit nothing. It is for
-// one goroutine.
+// Recovery turns the log of a stopped node into that of a single-voter cluster, after the quorum was lost. It is not
+// safe for concurrent use.
 type Recovery struct {
 	o       Options
 	stores  *stores
@@ -36,13 +39,15 @@ type Recovery struct {
 	servers raft.Configuration
 }
 
-// Position is that of an entry in the log.
+// Position identifies a log entry.
 type Position struct{ Index, Term uint64 }
 
-// Recover opens the log in o.Dir and applies all of it to o.Machine, which is new: also what was never committed, since nobody is left who knows better. It
-// writes nothing but what every start does; Close lets the log go. ErrState: it is not whole, or there is none. Of the options NodeID, Dir, Machine and Logger are used.
+// Recover opens the log in o.Dir and applies all of it to o.Machine, which must be empty. That includes uncommitted
+// entries, since no quorum is left to decide on them. It writes no more than a normal start does. It fails with
+// ErrState if the log is missing or incomplete. Only the options NodeID, Dir, Machine and Logger are used. The caller
+// must call Close.
 func Recover(o Options) (*Recovery, error) {
-	o.OnFatal = func(error) {} // whoever meets it returns it as well
+	o.OnFatal = func(error) {} // fatal errors are also returned to the caller
 	st, err := openStores(o)
 	if err != nil {
 		return nil, err
@@ -54,7 +59,7 @@ func Recover(o Options) (*Recovery, error) {
 	return r, nil
 }
 
-// Refound is Recover for a node that has no log yet: it goes on with the state that o.Machine has from somewhere else.
+// Refound is like Recover, for a node that has no log. It starts from the state that o.Machine already holds.
 func Refound(o Options) (*Recovery, error) {
 	o.OnFatal = func(error) {}
 	st, err := openStores(o)
@@ -70,7 +75,7 @@ func Refound(o Options) (*Recovery, error) {
 	return r, nil
 }
 
-// replay brings the machine to the end of the log.
+// replay applies the newest snapshot and the whole log.
 func (r *Recovery) replay() error {
 	meta, err := r.fsm.restoreNewest(r.stores.snapshots)
 	if err != nil {
@@ -117,13 +122,14 @@ func (r *Recovery) apply(l *raft.Log) error {
 // End is the position of the last entry that the node has.
 func (r *Recovery) End() Position { return r.end }
 
-// Next is the position of the next command. No other recovery of the cluster has given or will give it.
+// Next returns the position of the next command. No other recovery of the cluster uses that position.
 func (r *Recovery) Next() Position { return r.next }
 
 // Servers is the newest configuration that the node has.
 func (r *Recovery) Servers() []Server { return servers(r.servers) }
 
-// Apply adds a command to what the node goes on with. Its error is that of a machine that can't go on; what the command gave is the machine's business.
+// Apply applies a command to the recovered state and returns the machine's result. It returns an error only if the
+// machine has failed fatally.
 func (r *Recovery) Apply(data []byte) (any, error) {
 	v := r.fsm.Apply(&raft.Log{Index: r.next.Index, Term: r.next.Term, Type: raft.LogCommand, Data: data})
 	if isFatal(v) {
@@ -133,10 +139,10 @@ func (r *Recovery) Apply(data []byte) (any, error) {
 	return v, nil
 }
 
-// Commit makes the node, which can be reached at address, the only voter of a log that begins with the machine's state as it is now. It is the last call but for Close. Where it fails the node has its
-// old log, or the new one: never a part of either.
+// Commit starts a new log from the machine's current state, with this node at address as the only voter. Only Close may
+// be called afterwards. It is atomic: after a failure, the node has either its old log or the new one.
 func (r *Recovery) Commit(address string) error {
-	// The term first: a vote in it must not be asked for by the old log's rules once the new one is there.
+	// Store the term first, so that the node never starts an election with the old term and the new log.
 	if err := r.stores.SetUint64([]byte("CurrentTerm"), r.next.Term); err != nil {
 		return err
 	}
@@ -166,5 +172,5 @@ func (r *Recovery) Commit(address string) error {
 	return r.stores.DeleteRange(first, r.end.Index)
 }
 
-// Close lets the log go.
+// Close closes the log.
 func (r *Recovery) Close() error { return r.stores.close() }

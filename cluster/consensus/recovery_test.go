@@ -12,7 +12,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// recovered lets a node of the lab that has ended go on alone, with one more command, and starts it.
+// recovered recovers a stopped node as the only voter, with one extra command, and starts it.
 func (l *lab) recovered(m *member, commit bool) {
 	l.t.Helper()
 	r, err := Recover(Options{NodeID: m.id, Dir: m.dir, Machine: newLedger(), Logger: discard})
@@ -42,8 +42,8 @@ func has(m *member, entry string) bool {
 	return false
 }
 
-// TestGoingOnWithoutTheMajority loses three of five voters. Of the two that are left the one goes on that has less, and is of an older term; the other one follows it, also after
-// a restart, for which raft takes the snapshot of the highest term.
+// Three of five voters are lost. The survivor with the shorter log and older term is recovered. The other survivor must
+// follow it, also after a restart, when Raft loads the snapshot with the highest term.
 func TestGoingOnWithoutTheMajority(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 5)
@@ -84,7 +84,7 @@ func TestGoingOnWithoutTheMajority(t *testing.T) {
 		l.start(more)
 		l.equal()
 
-		// One of the lost comes back all the same, with the configuration of before.
+		// One of the lost voters comes back with the old configuration.
 		term := less.CurrentTerm()
 		l.start(lost[0])
 		l.all = append(l.all, lost[0])
@@ -95,7 +95,7 @@ func TestGoingOnWithoutTheMajority(t *testing.T) {
 	})
 }
 
-// TestRecoveryThatIsNotCommitted changes nothing, whenever it ends.
+// A recovery that is not committed must change nothing.
 func TestRecoveryThatIsNotCommitted(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
@@ -119,7 +119,7 @@ func TestRecoveryThatIsNotCommitted(t *testing.T) {
 	})
 }
 
-// TestRecoverKnows what the node has: entries behind its snapshot, and the servers.
+// Recover must find the entries after the snapshot, and the configuration.
 func TestRecoverKnows(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
@@ -175,7 +175,7 @@ func TestRecoverRefuses(t *testing.T) {
 	}
 }
 
-// TestCrashBeforeTheOldLogIsDropped leaves the new snapshot beside the old log: the node goes on with the snapshot.
+// A crash can leave the new snapshot next to the old log. The node must start from the snapshot.
 func TestCrashBeforeTheOldLogIsDropped(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
@@ -206,7 +206,7 @@ func TestCrashBeforeTheOldLogIsDropped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(s.SetUint64([]byte("CurrentTerm"), term), s.close()); err != nil { // it had been written first
+		if err := errors.Join(s.SetUint64([]byte("CurrentTerm"), term), s.close()); err != nil { // Commit writes the term first
 			t.Fatal(err)
 		}
 		l.start(m)
@@ -217,7 +217,7 @@ func TestCrashBeforeTheOldLogIsDropped(t *testing.T) {
 	})
 }
 
-// TestRecoveriesOfOneState: each goes on at a place of its own, beyond all that was there, whatever the clock says.
+// Each recovery from the same state must continue at a unique position beyond the old log, even with a wrong clock.
 func TestRecoveriesOfOneState(t *testing.T) {
 	first := time.Date(2026, 12, 23, 0, 0, 0, 0, time.UTC)
 	for name, old := range map[string]Position{

@@ -29,12 +29,12 @@ func servers(c raft.Configuration) []Server {
 	return out
 }
 
-// AddVoter gives a node a vote, whether it is in the configuration or not.
+// AddVoter adds a node as a voter, or promotes a non-voter.
 func (n *Node) AddVoter(ctx context.Context, id, addr string) error {
 	return n.wait(ctx, n.raft.AddVoter(raft.ServerID(id), join(id, addr), 0, enqueueTime))
 }
 
-// AddStandby adds a node that gets the log and has no vote.
+// AddStandby adds a node as a non-voter.
 func (n *Node) AddStandby(ctx context.Context, id, addr string) error {
 	return n.wait(ctx, n.raft.AddNonvoter(raft.ServerID(id), join(id, addr), 0, enqueueTime))
 }

@@ -12,19 +12,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// perNode is how many spare connections are kept to a node: a new leader asks for a vote, beats and
-// appends, each over a connection of its own.
+// perNode is the number of spare connections per node. A new leader needs one each for votes, heartbeats and appends.
 const perNode = 3
 
-// spares keeps connections ready to each node that was asked for. Raft opens connections when it
-// needs them: that is in the middle of an election, where each costs two round trips.
+// spares holds idle connections to other nodes. Raft dials on demand, so without them each connection would add two
+// round trips to an election.
 type spares struct {
 	mu    sync.Mutex
 	conns map[raft.ServerAddress][]net.Conn
 	over  bool
 }
 
-// take returns a spare connection to a node that is still good, or nil.
+// take returns a live spare connection to a node, or nil.
 func (s *spares) take(a raft.ServerAddress) net.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -37,7 +36,7 @@ func (s *spares) take(a raft.ServerAddress) net.Conn {
 	return list[0]
 }
 
-// lack is how many spare connections to a node are missing.
+// missing returns how many more spare connections to a node are needed.
 func (s *spares) lack(a raft.ServerAddress) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,7 +44,7 @@ func (s *spares) lack(a raft.ServerAddress) int {
 	return perNode - len(s.conns[a])
 }
 
-// weedLocked closes those that the other side has closed.
+// pruneLocked drops the connections that the peer has closed.
 func (s *spares) weedLocked(a raft.ServerAddress) {
 	s.conns[a] = slices.DeleteFunc(s.conns[a], func(c net.Conn) bool {
 		if alive(c) {
@@ -73,15 +72,14 @@ func (s *spares) close() {
 	s.over = true
 	for _, list := range s.conns {
 		for _, c := range list {
-			_ = c.Close() // nothing was said over it
+			_ = c.Close() // it was never used
 		}
 	}
 	clear(s.conns)
 }
 
-// alive looks into an idle connection's socket without taking anything out of it. There must be
-// nothing: no end, no error, and no word of the other side, which before it is asked can only be
-// that it closes.
+// alive reports whether an idle connection is still usable, by peeking at its socket. There must be nothing to read,
+// because the only thing that a peer sends before a request is a close notification.
 func alive(c net.Conn) bool {
 	t, ok := c.(*tls.Conn)
 	if !ok {
@@ -100,7 +98,7 @@ func alive(c net.Conn) bool {
 	return err == nil && good
 }
 
-// warmTime bounds the making of one spare connection.
+// warmTimeout limits one call of Warm.
 const warmTime = 5 * time.Second
 
 // warmer is a transport that keeps spare connections.
@@ -108,8 +106,8 @@ type warmer interface {
 	warm(ctx context.Context, id string) error
 }
 
-// Warm makes sure that a spare connection to every other voter is at hand. It returns when all
-// have been tried. A non-voter never dials, so it keeps none.
+// Warm opens the missing spare connections to all other voters, and returns when every voter has been tried. It does
+// nothing on a non-voter, which never dials.
 func (n *Node) Warm(ctx context.Context) error {
 	w, ok := n.transport.(warmer)
 	if !ok {

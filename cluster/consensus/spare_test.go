@@ -13,7 +13,7 @@ import (
 	"loggia/cluster/port"
 )
 
-// openPort is a real port on loopback of a node of one cluster.
+// openPort opens a node's TLS port on loopback.
 func openPort(t *testing.T, ca *pki.CA, id string) *port.Port {
 	t.Helper()
 	key, csr, err := pki.NewKey()
@@ -60,8 +60,7 @@ func openReal(t *testing.T, p *port.Port, id string) *Node {
 	return n
 }
 
-// TestOverRealPorts is the whole of it over TLS: two nodes, and a spare connection that is of no
-// use once the other side has closed it.
+// TestOverRealPorts runs two nodes over real TLS connections.
 func TestOverRealPorts(t *testing.T) {
 	ca, err := pki.NewCA("c1", time.Now())
 	if err != nil {

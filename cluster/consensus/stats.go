@@ -8,11 +8,10 @@ func (n *Node) CurrentTerm() uint64 { return n.raft.CurrentTerm() }
 // CommitIndex is the last index that this node knows to be committed. It counts raft's own entries, too.
 func (n *Node) CommitIndex() uint64 { return n.raft.CommitIndex() }
 
-// AppliedIndex is the last index that is applied or, being raft's own, passed over. What the machine
-// has seen last is Machine.Applied.
+// AppliedIndex is the last applied index, including Raft's internal entries. Machine.Applied returns the last command.
 func (n *Node) AppliedIndex() uint64 { return n.raft.AppliedIndex() }
 
-// Stats is what a status page says of a node. The values are taken one after the other.
+// Stats describes a node for status pages. The values are not read atomically.
 type Stats struct {
 	State       string // Follower, Candidate, Leader or Shutdown
 	Term        uint64
@@ -22,7 +21,7 @@ type Stats struct {
 	LastContact time.Time // with the leader; zero: none yet, or this node leads
 }
 
-// Stats returns how the node stands.
+// Stats returns the node's current Raft status.
 func (n *Node) Stats() Stats {
 	s := Stats{State: n.raft.State().String(), Term: n.CurrentTerm(),
 		Applied: n.AppliedIndex(), Commit: n.CommitIndex(), Last: n.raft.LastIndex()}

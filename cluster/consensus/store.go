@@ -16,7 +16,7 @@ import (
 	"loggia/internal/logbridge"
 )
 
-// stores are what raft keeps on disk.
+// stores holds Raft's persistent state.
 type stores struct {
 	*checked
 	snapshots raft.SnapshotStore
@@ -45,13 +45,13 @@ func (s *stores) StoreLogs(logs []*raft.Log) error {
 	return s.checked.StoreLogs(logs)
 }
 
-// snapshotsKept is how many snapshots stay: the newest and one to fall back on by hand.
+// snapshotsKept is the number of snapshots retained: the newest, and one for manual recovery.
 const snapshotsKept = 2
 
-// lockTime bounds the wait for another process to let go of the log.
+// lockTimeout limits the wait for another process to release the log file.
 const lockTime = 5 * time.Second
 
-// openStores opens the directory, or stores in memory where there is none.
+// openStores opens the stores in o.Dir, or in memory if o.Dir is empty.
 func openStores(o Options) (*stores, error) {
 	c := &checked{fatal: o.OnFatal, hang: hangTime}
 	if o.Dir == "" {
@@ -86,21 +86,21 @@ func openStores(o Options) (*stores, error) {
 	return &stores{checked: c, snapshots: snaps, applied: applied, close: closeAll, dir: o.Dir}, nil
 }
 
-// private makes a directory for its owner only. Raft's snapshots in it are readable by all but for that.
+// mkdirPrivate creates a directory that only its owner can access. Raft writes world-readable snapshots into it.
 func private(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return os.Chmod(dir, 0o700) // it may have been there
+	return os.Chmod(dir, 0o700) // it may have existed already
 }
 
-// ErrState is returned by Open where log and snapshots don't make a whole state.
+// ErrState is returned by Open if the log and snapshots do not form a complete state.
 var ErrState = errors.New("this node's Raft log and snapshots are unusable: remove the node " +
 	"with `loggia members remove`, then join it again with an empty data directory. If it is the only voter, " +
 	"run `loggia operator recover` to continue from what is left, or `loggia operator restore` if that fails")
 
-// examine holds log and snapshots against each other. raft passes a damaged snapshot over in silence and
-// panics where an entry is missing or damaged; here both are errors that say what to do.
+// verifyStores checks that the log and snapshots are intact and consistent. Raft silently skips a damaged snapshot and
+// panics on a missing or damaged entry. This function returns errors with recovery instructions instead.
 func examine(c *checked, s raft.SnapshotStore) error {
 	snapshot, err := newest(s)
 	if err != nil {
@@ -118,8 +118,8 @@ func examine(c *checked, s raft.SnapshotStore) error {
 	case last == 0:
 		return nil
 	case last < snapshot:
-		// The process ended after it had taken a snapshot in from the leader and before the log,
-		// which the snapshot replaces, was dropped. The next entry would leave a gap.
+		// The process crashed after installing a snapshot from the leader, before it dropped the old log. Drop it, or
+		// the next entry would leave a gap.
 		return c.DeleteRange(first, last)
 	case first > snapshot+1:
 		return fmt.Errorf("%w: %w: it begins at %d and the newest snapshot ends at %d", ErrState, ErrGap, first, snapshot)
@@ -141,7 +141,7 @@ func examine(c *checked, s raft.SnapshotStore) error {
 	return nil
 }
 
-// newest returns the index of the newest snapshot after comparing its checksum, or 0.
+// newest verifies the checksum of the newest snapshot and returns its index, or 0 if there is none.
 func newest(s raft.SnapshotStore) (uint64, error) {
 	list, err := s.List()
 	if err != nil || len(list) == 0 {

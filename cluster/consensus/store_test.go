@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// fill makes a directory with a log and, where at is not 0, a snapshot that ends there.
+// fill creates a directory with a log and, unless at is 0, a snapshot at that index.
 func fill(t *testing.T, from, to, at uint64) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "raft")
@@ -45,7 +45,7 @@ func fill(t *testing.T, from, to, at uint64) string {
 	return dir
 }
 
-// edit changes the log's file behind everyone's back.
+// edit modifies the log's database directly.
 func edit(t *testing.T, dir string, change func(*bbolt.Bucket) error) {
 	t.Helper()
 	db, err := bbolt.Open(filepath.Join(dir, "log.db"), 0o600, nil)
@@ -135,7 +135,7 @@ func TestOpenExaminesWhatIsThere(t *testing.T) {
 	}
 }
 
-// TestLogThatASnapshotReplacedIsDropped is the crash between taking a snapshot in and dropping the log.
+// This simulates a crash between installing a snapshot and dropping the log.
 func TestLogThatASnapshotReplacedIsDropped(t *testing.T) {
 	dir := fill(t, 1, 20, 50)
 	s, err := openStores(Options{Dir: dir, OnFatal: func(err error) { t.Error(err) }, Logger: discard})
@@ -172,10 +172,10 @@ func TestFilesAreForTheOwnerOnly(t *testing.T) {
 	}
 }
 
-// TestALogThatIsGone: a node that had a log does not begin anew under its name: it has forgotten whom it gave its vote.
+// A node that has lost its log must not start under the same ID, because it has forgotten its vote.
 func TestALogThatIsGone(t *testing.T) {
 	o := Options{NodeID: "a", Dir: t.TempDir(), RTT: rtt, Transport: nowhere, Machine: newLedger(), Logger: discard}
-	if _, err := Open(t.Context(), o); !errors.Is(err, errTest) { // nowhere says so: it got that far
+	if _, err := Open(t.Context(), o); !errors.Is(err, errTest) { // errTest comes from the transport, so the earlier checks passed
 		t.Errorf("a new node: %v", err)
 	}
 	o.Began = true

@@ -13,12 +13,12 @@ import (
 	"loggia/internal/logbridge"
 )
 
-// A raft address names the node, too: "id@host:port". Raft dials by address alone, and the
-// connection must be to that very node (S7).
+// join returns the Raft address "id@host:port". It includes the ID because Raft dials by address alone, and the dialer
+// must verify the peer's identity (S7).
 
 func join(id, addr string) raft.ServerAddress { return raft.ServerAddress(id + "@" + addr) }
 
-// hostPort is an address without the node.
+// hostPort strips the node ID from a Raft address.
 func hostPort(a raft.ServerAddress) string {
 	if _, addr, ok := strings.Cut(string(a), "@"); ok {
 		return addr
@@ -26,15 +26,14 @@ func hostPort(a raft.ServerAddress) string {
 	return string(a)
 }
 
-// The measures of the transport. More than one append on its way can stop replication to a
-// follower for ever (hashicorp/raft#612).
+// Transport settings. More than one append in flight can stall replication to a follower forever (hashicorp/raft#612).
 const (
 	appendTime  = 10 * time.Second
-	connections = 3 // kept to each node
+	connections = 3 // pool size per node
 	oneInFlight = 1
 )
 
-// StreamTransport speaks over connections that l hands out and dial makes.
+// StreamTransport returns a Transport that accepts connections from l and opens them with dial.
 func StreamTransport(l net.Listener, dial Dialer) Transport {
 	return func(o Options) (raft.Transport, io.Closer, error) {
 		s := &stream{Listener: l, dial: dial, self: address(join(o.NodeID, o.Address)), spares: spares{conns: map[raft.ServerAddress][]net.Conn{}},
@@ -52,7 +51,7 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 	}
 }
 
-// Without this pre-votes are off with no more than a warning.
+// If the transport lacked this interface, Raft would disable pre-votes with only a warning.
 var _ raft.WithPreVote = (*streamTransport)(nil)
 
 // streamTransport is raft's transport and the stream below it.
@@ -84,7 +83,7 @@ func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddr
 	return err
 }
 
-// Close ends all connections, too, which raft leaves to the other side.
+// Close also closes all connections, which Raft would leave open until the peer closes them.
 func (t *streamTransport) Close() error {
 	err := t.NetworkTransport.Close()
 	t.inbox.close()
@@ -153,7 +152,7 @@ func (s *stream) connect(ctx context.Context, a raft.ServerAddress) (net.Conn, e
 	return s.dial(ctx, addr, id)
 }
 
-// Addr is what raft tells others of this node.
+// Addr returns the address that Raft advertises for this node.
 func (s *stream) Addr() net.Addr { return s.self }
 
 type address string

@@ -1,4 +1,4 @@
-// Package gossip spreads where nodes are and whether they seem alive: a hint, on which nothing is decided (C6).
+// Package gossip spreads node addresses and liveness. Both are only hints: no decision depends on them (C6).
 package gossip
 
 import (
@@ -16,25 +16,25 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Meta is what a node tells of itself. Encoded it has at most 512 bytes.
+// Meta is what a node advertises about itself. Its encoding is limited to 512 bytes.
 type Meta struct {
 	Region  string `json:"r"`
 	Zone    string `json:"z,omitempty"`
 	Address string `json:"a"` // host:port of the node's TLS port
 
-	HoldVersion uint32 `json:"h,omitempty"` // cluster version that the node holds the cluster at; 0: none
+	HoldVersion uint32 `json:"h,omitempty"` // the node blocks upgrades beyond this cluster version; 0: no limit
 }
 
-// Options is what gossip needs.
+// Options configures Start.
 type Options struct {
 	Node      string // UUID: the member's name
-	Cluster   string // UUID: packets of others are dropped
+	Cluster   string // UUID; packets from other clusters are dropped
 	Bind      string // host:port
 	Advertise string // host:port
 	Key       []byte // 16, 24 or 32 bytes
 	Meta      Meta
 	Output    io.Writer   // memberlist's log
-	OnFatal   func(error) // another node has this one's name: the process must end
+	OnFatal   func(error) // called if another process has this node's ID; must terminate the process
 	Transport Transport   // nil: UDP and TCP
 
 	// NameByAddress adds the address to the member name. Otherwise a node that was killed and moved appears dead
@@ -45,10 +45,10 @@ type Options struct {
 // Transport carries packets and streams.
 type Transport = memberlist.Transport
 
-// Alive is what gossip has heard of a node.
+// Alive is a node's liveness according to gossip.
 type Alive string
 
-// The rumours. memberlist tells nobody whom it merely suspects.
+// The liveness states. There is none for suspected nodes, because memberlist does not report them.
 const (
 	IsAlive   Alive = "alive"
 	IsDead    Alive = "dead"
@@ -62,18 +62,17 @@ type Member struct {
 	State Alive
 }
 
-// Gossip is a member of the cluster's gossip. It is safe for use by many goroutines.
+// Gossip is this node's participant in the gossip protocol. It is safe for concurrent use.
 type Gossip struct {
 	list    *memberlist.Memberlist
 	keyring *memberlist.Keyring
 	meta    []byte
-	stop    func() error // once: memberlist panics when it is told twice
+	stop    func() error // runs once, because memberlist panics on a second call
 	self    instance
 	fatal   func(error)
 	created chan struct{} // closed once list is set
 
-	// What the delegate was told. memberlist must not be called from its own callbacks, so
-	// they only write here.
+	// The delegate callbacks record members here, because they must not call memberlist.
 	mu   sync.Mutex
 	seen map[string][]namedMember // by node ID: its live names, newest last, or else the last one that died
 }
@@ -83,7 +82,7 @@ type namedMember struct {
 	name string
 }
 
-// Start begins to gossip.
+// Start starts gossiping.
 func Start(o Options) (*Gossip, error) {
 	meta, err := json.Marshal(o.Meta)
 	if err != nil {
@@ -126,19 +125,19 @@ func Start(o Options) (*Gossip, error) {
 	}
 	g.keyring = conf.Keyring
 	g.stop = sync.OnceValue(func() error {
-		_ = g.list.Leave(leaveTime) // a courtesy: who does not hear of it finds out
+		_ = g.list.Leave(leaveTime) // best effort: the others also detect the absence
 		return g.list.Shutdown()
 	})
 	return g, nil
 }
 
-// leaveTime is how long a leave may take to spread.
+// leaveTimeout limits the wait for a leave message to spread.
 const leaveTime = 2 * time.Second
 
 // resolve looks up a host name, preferring IPv4. memberlist binds and advertises IP addresses only.
 func resolve(address string) (*net.TCPAddr, error) { return net.ResolveTCPAddr("tcp", address) }
 
-// Join contacts members at the addresses; one that answers is enough.
+// Join contacts the members at addrs. It succeeds if at least one responds.
 func (g *Gossip) Join(ctx context.Context, addrs []string) error {
 	done := make(chan error, 1)
 	go func() {
@@ -156,7 +155,7 @@ func (g *Gossip) Join(ctx context.Context, addrs []string) error {
 	}
 }
 
-// Members returns who was heard of, ordered by id.
+// Members returns all known members, sorted by ID.
 func (g *Gossip) Members() []Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -168,7 +167,7 @@ func (g *Gossip) Members() []Member {
 	return out
 }
 
-// State says what was heard of a node.
+// State returns a node's liveness.
 func (g *Gossip) State(node string) Alive { return g.Member(node).State }
 
 // Member returns what gossip knows about a node. Its state is IsUnknown if that is nothing.
@@ -181,12 +180,12 @@ func (g *Gossip) Member(node string) Member {
 	return Member{ID: node, State: IsUnknown}
 }
 
-// Stop tells the others and ends.
+// Stop announces that this node is leaving and stops gossiping.
 func (g *Gossip) Stop() error { return g.stop() }
 
 func (g *Gossip) note(n *memberlist.Node, s Alive) {
 	var meta Meta
-	_ = json.Unmarshal(n.Meta, &meta) // a node of another release may say more, or less
+	_ = json.Unmarshal(n.Meta, &meta) // other releases may send different fields
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	id := nodeID(n.Name)

@@ -28,7 +28,7 @@ func start(t *testing.T, name string, key byte, fatal func(error)) (*Gossip, str
 	return g, addr
 }
 
-// eventually waits for a condition, bounded by the test's own time.
+// eventually waits for a condition until the test times out.
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	deadline := time.NewTimer(20 * time.Second)
@@ -87,7 +87,7 @@ func TestSecondNodeOfANameIsFatal(t *testing.T) {
 	}
 	a, _ := start(t, "a", 1, fatal)
 	_, addr := start(t, "a", 1, fatal)
-	_ = a.Join(t.Context(), []string{addr}) // it may succeed: that is the trap
+	_ = a.Join(t.Context(), []string{addr}) // the join itself may succeed despite the duplicate name
 	select {
 	case <-told:
 	case <-time.After(20 * time.Second):

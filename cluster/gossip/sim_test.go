@@ -43,7 +43,7 @@ func within(t *testing.T, d time.Duration, what string, ok func() bool) {
 	t.Logf("%s came after %v", what, time.Since(start).Round(50*time.Millisecond))
 }
 
-// TestRumourFollowsThePartition lets a region be cut off from two others, with one packet in twenty lost.
+// One of three regions is partitioned, on a network with 5% packet loss.
 func TestRumourFollowsThePartition(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Minute) }) // probes that are under way outlive memberlist
@@ -76,7 +76,7 @@ func TestRumourFollowsThePartition(t *testing.T) {
 		within(t, 2*time.Minute, "c's death at a", sees("a", IsDead, "c"))
 		within(t, 2*time.Minute, "the others' death at c", sees("c", IsDead, "a", "b"))
 		n.HealAll()
-		join() // as a node does for those that it misses
+		join() // nodes periodically rejoin missing members
 		within(t, time.Minute, "c's return at b", sees("b", IsAlive, "c"))
 		within(t, time.Minute, "the others' return at c", sees("c", IsAlive, "a", "b"))
 	})

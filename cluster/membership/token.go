@@ -1,4 +1,4 @@
-// Package membership is how a node comes to its cluster: the token it joins with, and whom it trusts with it.
+// Package membership implements join tokens, and the TLS trust that a joining node derives from one.
 package membership
 
 import (
@@ -13,7 +13,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// Token is what a new node is given: whom to trust, and what to show.
+// Token is a join token. It identifies the cluster's CA and holds the secret that authorizes a new node.
 type Token struct {
 	CA     digest.Digest // of the cluster's CA certificate
 	ID     string        // UUID of the token's row
@@ -27,13 +27,13 @@ const (
 	size    = digest.Size + idSize + 32 + sumSize
 )
 
-// ErrToken is returned for text that is no join token.
+// ErrToken means that a string is not a valid join token.
 var ErrToken = errors.New("join token")
 
 var encoding = base64.RawURLEncoding.Strict()
 
-// Format writes the token: prefix, then in base64url the CA's hash, id, secret and the first four
-// bytes of their SHA-256, which catches a token that was cut or mistyped.
+// Format encodes the token as a prefix followed by base64url of the CA hash, the ID, the secret and a checksum. The
+// checksum is the first 4 bytes of their SHA-256, and detects truncation and typos.
 func (t Token) Format() (string, error) {
 	id, err := hex.DecodeString(strings.ReplaceAll(t.ID, "-", ""))
 	if err != nil || len(id) != idSize {
@@ -44,7 +44,7 @@ func (t Token) Format() (string, error) {
 	return prefix + encoding.EncodeToString(append(b, sum[:sumSize]...)), nil
 }
 
-// Parse reads what Format writes.
+// Parse decodes the result of Format.
 func Parse(s string) (Token, error) {
 	rest, ok := strings.CutPrefix(s, prefix)
 	if !ok {
@@ -54,7 +54,7 @@ func Parse(s string) (Token, error) {
 		return Token{}, fmt.Errorf("%w: has %d characters, expected %d; copy the whole token", ErrToken, len(s), len(prefix)+encoding.EncodedLen(size))
 	}
 	b, err := encoding.DecodeString(rest)
-	if err != nil || len(b) != size { // the decoder passes over line ends
+	if err != nil || len(b) != size { // the decoder skips line breaks
 		return Token{}, fmt.Errorf("%w: is not valid base64url", ErrToken)
 	}
 	body, sum := b[:size-sumSize], sha256.Sum256(b[:size-sumSize])
@@ -67,5 +67,5 @@ func Parse(s string) (Token, error) {
 	return t, nil
 }
 
-// Hash is what the log keeps of the secret.
+// Hash returns the hash of the secret, which is all that the cluster state stores of it.
 func (t Token) Hash() digest.Digest { return digest.Of(t.Secret[:]) }

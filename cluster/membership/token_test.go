@@ -57,7 +57,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// The text of a token is a format of ours: it stays what it is.
+// The token format must not change.
 const golden = "loggia1.aVkJcAHRBQGsfVTAvbjbYUIPZY8pIswm5G1TYRmjESZvHn0MAABAAIAAAAAAAAABAAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh9bHMNX"
 
 func TestTokenText(t *testing.T) {
@@ -83,7 +83,7 @@ func TestTextThatIsNoToken(t *testing.T) {
 		"a space":       s + " ",
 		"padding":       s + "=",
 		"other base64":  prefix + strings.Repeat("+", len(s)-len(prefix)),
-		"line ends":     s[:len(s)-2] + "\r\n", // which a base64 decoder passes over
+		"line ends":     s[:len(s)-2] + "\r\n", // a base64 decoder skips these
 		"mistyped once": s[:len(s)-9] + "x" + s[len(s)-8:],
 	} {
 		if _, err := Parse(in); !errors.Is(err, ErrToken) {

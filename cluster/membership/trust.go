@@ -12,7 +12,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// ErrUntrusted is returned where the other side is not of the token's cluster.
+// ErrUntrusted means that the server does not belong to the token's cluster.
 var ErrUntrusted = errors.New("the server does not belong to the join token's cluster")
 
 // pinPrefix starts an ALPN entry that is never negotiated. It tells the server which CA the join token pins,
@@ -31,13 +31,13 @@ func PinnedCA(hello *tls.ClientHelloInfo) (digest.Digest, bool) {
 	return digest.Digest{}, false
 }
 
-// Trust returns a TLS configuration that accepts only a server whose chain ends in the CA with
-// that hash: the server shows its CA beside its own certificate.
+// Trust returns a TLS configuration that accepts only a server whose chain ends in the CA with the given hash. The
+// server must send that CA along with its own certificate.
 func Trust(ca digest.Digest, now func() time.Time) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		NextProtos:         []string{"http/1.1", pinPrefix + hex.EncodeToString(ca[:])},
-		InsecureSkipVerify: true, // what follows verifies instead: the CA is known by its hash only
+		InsecureSkipVerify: true, // VerifyConnection verifies instead, because only the CA's hash is known
 		VerifyConnection: func(s tls.ConnectionState) error {
 			roots := x509.NewCertPool()
 			found := false

@@ -12,7 +12,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// shows is what a server shows: its own certificate and those that follow.
+// serverChain returns a server certificate from issuer, followed by the given CAs.
 func shows(t *testing.T, issuer *pki.CA, follow ...*pki.CA) tls.Certificate {
 	t.Helper()
 	key, csr, err := pki.NewKey()
@@ -33,7 +33,7 @@ func shows(t *testing.T, issuer *pki.CA, follow ...*pki.CA) tls.Certificate {
 	return pair
 }
 
-// call does a handshake and returns how it ended for the caller.
+// call performs a handshake and returns the client's error.
 func call(t *testing.T, server tls.Certificate, conf *tls.Config) error {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{server}})
@@ -44,7 +44,7 @@ func call(t *testing.T, server tls.Certificate, conf *tls.Config) error {
 	go func() {
 		defer close(done)
 		if c, err := l.Accept(); err == nil {
-			_ = c.(*tls.Conn).HandshakeContext(t.Context()) // the caller's word counts
+			_ = c.(*tls.Conn).HandshakeContext(t.Context()) // only the client's result is checked
 			c.Close()
 		}
 	}()

@@ -17,7 +17,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// The lives of certificates. A node renews its own when two thirds have passed.
+// Certificate lifetimes. A node renews its certificate after two thirds of its lifetime.
 const (
 	CALife   = 20 * 365 * 24 * time.Hour
 	NodeLife = 90 * 24 * time.Hour
@@ -25,7 +25,7 @@ const (
 	skew = 10 * time.Minute
 )
 
-// CA issues the certificates of one cluster. It is safe for use by many goroutines.
+// CA issues the certificates of one cluster. It is safe for concurrent use.
 type CA struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -64,10 +64,10 @@ func serial() *big.Int {
 // CertPEM is the authority's certificate.
 func (c *CA) CertPEM() []byte { return encode("CERTIFICATE", c.cert.Raw) }
 
-// Hash names the authority: the SHA-256 of its certificate's DER. A join token carries it.
+// Hash returns the SHA-256 of the CA's DER certificate. Join tokens identify the CA by it.
 func (c *CA) Hash() digest.Digest { return digest.Of(c.cert.Raw) }
 
-// HashPEM is Hash of a certificate in PEM.
+// HashPEM is like CA.Hash, for a PEM certificate.
 func HashPEM(b []byte) (digest.Digest, error) {
 	cert, err := ParseCert(b)
 	if err != nil {
@@ -76,7 +76,7 @@ func HashPEM(b []byte) (digest.Digest, error) {
 	return digest.Of(cert.Raw), nil
 }
 
-// Node is who a certificate speaks for.
+// Node is the identity in a node certificate.
 type Node struct {
 	Cluster string // UUID
 	ID      string // UUID
@@ -117,7 +117,7 @@ func NewKey() (keyPEM, csrPEM []byte, err error) {
 	return request(key)
 }
 
-// Request makes a new request for a key that a node has.
+// Request creates a certificate request for an existing key.
 func Request(keyPEM []byte) ([]byte, error) {
 	key, err := parseKey(keyPEM)
 	if err != nil {

@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// FuzzIssue holds that whatever a stranger sends as a request gives an error or a certificate of
-// exactly the node that was meant.
+// Any request must produce either an error or a certificate for exactly the intended node.
 func FuzzIssue(f *testing.F) {
 	now := time.Now()
 	ca, err := NewCA("c1", now)
@@ -37,7 +36,7 @@ func FuzzIssue(f *testing.F) {
 	})
 }
 
-// FuzzUnseal holds that what does not open gives a typed error.
+// Input that cannot be decrypted must produce a typed error.
 func FuzzUnseal(f *testing.F) {
 	ca, err := NewCA("c1", time.Now())
 	if err != nil {

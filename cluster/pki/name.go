@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// ErrPeer is returned for a certificate that does not speak for the node that is expected.
+// ErrPeer means that a certificate does not identify the expected node.
 var ErrPeer = errors.New("peer certificate")
 
 const scheme = "loggia"
@@ -22,7 +22,7 @@ func nodeURI(n Node) *url.URL {
 	return &url.URL{Scheme: scheme, Host: n.Cluster, Path: "/node/" + n.ID}
 }
 
-// NodeOf returns who a node's certificate speaks for. It verifies nothing.
+// NodeOf returns the identity in a node certificate, without verifying the certificate.
 func NodeOf(cert *x509.Certificate) (Node, error) {
 	for _, u := range cert.URIs {
 		if id, ok := strings.CutPrefix(u.Path, "/node/"); ok && u.Scheme == scheme && id != "" {
@@ -32,8 +32,8 @@ func NodeOf(cert *x509.Certificate) (Node, error) {
 	return Node{}, fmt.Errorf("%w: has no node id", ErrPeer)
 }
 
-// Verify holds a chain (leaf first) against the authority and returns the node it speaks for.
-// usage is for a server or a client.
+// Verify verifies a chain (leaf first) against the CA and returns the node that it identifies. usage is server or
+// client authentication.
 func Verify(chain []*x509.Certificate, ca *x509.Certificate, cluster string, usage x509.ExtKeyUsage, now time.Time) (Node, error) {
 	return VerifyAny(chain, []*x509.Certificate{ca}, cluster, usage, now)
 }
@@ -59,7 +59,7 @@ func VerifyAny(chain, authorities []*x509.Certificate, cluster string, usage x50
 	return n, err
 }
 
-// RenewAt is when a certificate's owner asks for a new one.
+// RenewAt returns the time at which a certificate should be renewed.
 func RenewAt(cert *x509.Certificate) time.Time {
 	return cert.NotBefore.Add(cert.NotAfter.Sub(cert.NotBefore) * 2 / 3)
 }

@@ -14,10 +14,10 @@ import (
 // SecretSize is the length of a cluster's secret, in bytes.
 const SecretSize = 32
 
-// ErrSeal is returned for a sealed key that this secret does not open.
+// ErrSeal means that a sealed value cannot be decrypted with the given secret.
 var ErrSeal = errors.New("sealed key")
 
-// What is sealed: each purpose has a key of its own, so that nothing opens in the place of another thing.
+// Each purpose derives its own key, so that one kind of sealed value cannot be substituted for another.
 const (
 	purposeCA         = "loggia CA key 1"
 	purposeSigning    = "loggia signing key 1"
@@ -76,18 +76,18 @@ func open(secret []byte, purpose string, sealed, bound []byte) ([]byte, error) {
 	return plain, nil
 }
 
-// SealSigningKey encrypts a private key (PKCS #8) that signs access tokens under the cluster's secret. It opens only
-// under the id that it was sealed with.
+// SealSigningKey encrypts an access-token signing key (PKCS #8) with the cluster secret. Decrypting it requires the
+// same id.
 func SealSigningKey(id string, der, secret []byte) ([]byte, error) {
 	return seal(secret, purposeSigning, der, []byte(id))
 }
 
-// OpenSigningKey opens what SealSigningKey wrote.
+// OpenSigningKey decrypts the result of SealSigningKey.
 func OpenSigningKey(id string, sealed, secret []byte) ([]byte, error) {
 	return open(secret, purposeSigning, sealed, []byte(id))
 }
 
-// Unseal opens what Seal wrote; the certificate must be the one it was sealed with.
+// Unseal decrypts the result of Seal. certPEM must be the same CA's certificate.
 func Unseal(certPEM, sealed, secret []byte) (*CA, error) {
 	cert, err := ParseCert(certPEM)
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"net/http"
 )
 
-// ConfigureHTTP prepares a server for the connections of Clients and Peers, whose handshake is done:
-// it speaks what was negotiated, h2 too.
+// ConfigureHTTP configures a server for the listeners Clients and Peers. Their connections have completed the TLS
+// handshake, and the server must speak the negotiated protocol, including HTTP/2.
 func ConfigureHTTP(s *http.Server) {
 	s.Protocols = new(http.Protocols)
 	s.Protocols.SetHTTP1(true)

@@ -8,14 +8,14 @@ import (
 	"loggia/cluster/pki"
 )
 
-// PeerConn is a connection of a verified node. It hides that it is TLS: net/http would look for a server of
-// the protocol that was negotiated, and close it.
+// PeerConn is a connection from a verified node. It hides the *tls.Conn, which net/http would close because it has no
+// handler for the negotiated protocol.
 type PeerConn struct {
 	net.Conn
 	Node string // UUID, from the certificate
 }
 
-// peerListener names the nodes.
+// peerListener wraps each connection in a PeerConn with the node's ID.
 type peerListener struct{ *queue }
 
 // Accept implements net.Listener.

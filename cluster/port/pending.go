@@ -6,15 +6,15 @@ import (
 	"sync"
 )
 
-// pending bounds the connections that are not told apart or not accepted yet. Where there are too
-// many the oldest is closed: who is silent gives way to who speaks, and nobody waits for them.
+// pending limits the number of connections that are in the handshake or waiting to be accepted. At the limit it closes
+// the oldest, so idle clients cannot block new ones.
 type pending struct {
 	max   int
 	mu    sync.Mutex
 	conns list.List
 }
 
-// add takes a connection in; done takes it out again.
+// add tracks a connection until done is called.
 func (p *pending) add(c net.Conn) (done func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -25,6 +25,6 @@ func (p *pending) add(c net.Conn) (done func()) {
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.conns.Remove(e) // does nothing where it has made way
+		p.conns.Remove(e) // a no-op if it was evicted
 	}
 }

@@ -1,4 +1,4 @@
-// Package port is a node's one TLS port: clients, raft and peers come through it and are told apart by ALPN.
+// Package port implements a node's single TLS port. It separates client, Raft and peer connections by ALPN.
 package port
 
 import (
@@ -23,25 +23,25 @@ const (
 	protoH2   = "h2"
 )
 
-// The bounds of connections that are not told apart yet.
+// Limits for connections that have not completed the handshake.
 const (
 	handshakeTime = 10 * time.Second
 	maxPending    = 256
 )
 
-// Credentials are what a node shows and whom it trusts. They may change while the port is open.
+// Credentials are a node's certificate and trusted CAs. They may change while the port is open.
 type Credentials struct {
-	Cert    tls.Certificate // the node's, with the CA behind it
+	Cert    tls.Certificate // the node's certificate, followed by the CA
 	CA      *x509.Certificate
 	Cluster string
 	// OtherCAs are trusted in addition to CA during a rotation.
 	OtherCAs []*x509.Certificate
 }
 
-// Options is what a Port needs.
+// Options configures a Port.
 type Options struct {
 	Credentials func() Credentials
-	Expelled    func(node string) bool // nodes that are none any more, whatever their certificates say; nil: none
+	Expelled    func(node string) bool // if set, reports removed nodes, which are rejected despite a valid certificate
 	Now         func() time.Time
 	Log         *slog.Logger
 	Network     Network
@@ -53,13 +53,13 @@ type Options struct {
 	TrustedProxy func(peer net.Addr) bool
 }
 
-// Network makes streams. The zero value is the machine's.
+// Network opens connections. The zero value uses the operating system's TCP.
 type Network struct {
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
 	Dial   func(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// keepAlive finds out within half a minute that the other machine is gone.
+// keepAlive detects a dead peer in about 35 seconds.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 4}
 
 func (n Network) listen(ctx context.Context, addr string) (net.Listener, error) {
@@ -76,7 +76,7 @@ func (n Network) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext(ctx, "tcp", addr)
 }
 
-// Port is an open port. It is safe for use by many goroutines.
+// Port is an open port. It is safe for concurrent use.
 type Port struct {
 	o       Options
 	ln      net.Listener
@@ -104,16 +104,16 @@ func Listen(ctx context.Context, addr string, o Options) (*Port, error) {
 // Addr is where the port listens.
 func (p *Port) Addr() net.Addr { return p.ln.Addr() }
 
-// Clients hands out connections of people and programs: *tls.Conn with the handshake done, h2 or http/1.1.
+// Clients returns the listener for API clients. It yields *tls.Conn values that have negotiated h2 or http/1.1.
 func (p *Port) Clients() net.Listener { return p.clients }
 
-// Raft hands out consensus connections of verified nodes.
+// Raft returns the listener for Raft connections from verified nodes.
 func (p *Port) Raft() net.Listener { return p.raft }
 
-// Peers hands out connections of verified nodes, each a *PeerConn.
+// Peers returns the listener for peer connections from verified nodes. It yields *PeerConn values.
 func (p *Port) Peers() net.Listener { return peerListener{p.peers} }
 
-// Close stops listening and ends handshakes under way. Connections that were handed out stay.
+// Close stops listening and aborts pending handshakes. Accepted connections stay open.
 func (p *Port) Close() error {
 	p.stop()
 	err := p.ln.Close()
@@ -131,7 +131,7 @@ func (p *Port) accept(ctx context.Context) {
 			}
 			p.o.Log.Warn("accept failed", "error", err)
 			select {
-			case <-time.After(50 * time.Millisecond): // out of files: others must go first
+			case <-time.After(50 * time.Millisecond): // probably out of file descriptors
 			case <-ctx.Done():
 				return
 			}
@@ -145,7 +145,7 @@ func (p *Port) accept(ctx context.Context) {
 	}
 }
 
-// welcome does the handshake and hands the connection to whom it is for.
+// dispatch performs the handshake and passes the connection to the listener for its protocol.
 func (p *Port) welcome(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
@@ -167,7 +167,7 @@ func (p *Port) welcome(ctx context.Context, c net.Conn) {
 	}
 }
 
-// serverConfig decides by what the client offers: nodes must show a certificate, clients show none.
+// serverConfig requires a client certificate if the client offers a node protocol, and none otherwise.
 func (p *Port) serverConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
@@ -181,7 +181,7 @@ func (p *Port) serverConfig() *tls.Config {
 					}
 					conf.NextProtos = []string{proto}
 					conf.MinVersion = tls.VersionTLS13
-					conf.SessionTicketsDisabled = true // nothing comes over a new connection unasked
+					conf.SessionTicketsDisabled = true // a ticket would be unsolicited data on an idle spare connection
 					conf.ClientAuth = tls.RequireAnyClientCert
 					conf.VerifyConnection = p.verify(cr, x509.ExtKeyUsageClientAuth, "")
 					return conf, nil
@@ -197,7 +197,7 @@ func (p *Port) serverConfig() *tls.Config {
 	}
 }
 
-// verify accepts nodes of the cluster; want "" accepts any of them.
+// verify returns a check that accepts only the node want, or any node of the cluster if want is empty.
 func (p *Port) verify(cr Credentials, usage x509.ExtKeyUsage, want string) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
 		authorities := append([]*x509.Certificate{cr.CA}, cr.OtherCAs...)
@@ -212,8 +212,7 @@ func (p *Port) verify(cr Credentials, usage x509.ExtKeyUsage, want string) func(
 	}
 }
 
-// Dial connects to a node's port for one of the node protocols, and makes sure that it is that
-// node (S7). The connection is a *tls.Conn.
+// Dial connects to a node with one of the node protocols and verifies its identity (S7). It returns a *tls.Conn.
 func (p *Port) Dial(ctx context.Context, proto, addr, node string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
@@ -224,7 +223,7 @@ func (p *Port) Dial(ctx context.Context, proto, addr, node string) (net.Conn, er
 	cr := p.o.Credentials()
 	t := tls.Client(c, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{proto}, Certificates: []tls.Certificate{cr.Cert},
-		InsecureSkipVerify: true, // the name that counts is the node's id, which VerifyConnection checks
+		InsecureSkipVerify: true, // VerifyConnection checks the node ID instead of the host name
 		VerifyConnection:   p.verify(cr, x509.ExtKeyUsageServerAuth, node),
 	})
 	if err := t.HandshakeContext(ctx); err != nil {

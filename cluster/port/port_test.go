@@ -62,7 +62,7 @@ func open(t *testing.T, n node) *Port {
 	return p
 }
 
-// echo answers who it thinks called.
+// echo responds to each connection with the caller's identity.
 func echo(t *testing.T, l net.Listener) {
 	go func() {
 		for {
@@ -114,7 +114,7 @@ func TestStrangersAreRefused(t *testing.T) {
 			return err
 		}
 		defer c.Close()
-		// TLS 1.3 tells a refused client certificate with the first read.
+		// In TLS 1.3, a rejected client certificate is reported on the first read.
 		_, err = io.ReadAll(c)
 		return err
 	}
@@ -129,7 +129,7 @@ func TestStrangersAreRefused(t *testing.T) {
 	}
 }
 
-// TestRemovedNodesAreRefused: a certificate is good for months after its node was removed.
+// A removed node's certificate stays valid for months, so it must be rejected by ID.
 func TestRemovedNodesAreRefused(t *testing.T) {
 	ca := newCA(t, "c1")
 	a, b := newNode(t, ca, "c1", "a"), newNode(t, ca, "c1", "b")
@@ -145,7 +145,7 @@ func TestRemovedNodesAreRefused(t *testing.T) {
 	for _, out := range []bool{false, true} {
 		removed.Store(out)
 		c, err := pb.Dial(t.Context(), ProtoPeer, pa.Addr().String(), "a")
-		if err == nil { // TLS 1.3 tells a refused client certificate with the first read
+		if err == nil { // in TLS 1.3, a rejected client certificate is reported on the first read
 			_, err = io.ReadAll(c)
 			c.Close()
 		}
@@ -206,7 +206,7 @@ func TestSilentClientsDoNotBlockOthers(t *testing.T) {
 	c.Close()
 }
 
-// TestCertificateChangesWhileThePortIsOpen holds that a renewed certificate needs no restart.
+// A renewed certificate must take effect without a restart.
 func TestCertificateChangesWhileThePortIsOpen(t *testing.T) {
 	ca := newCA(t, "c1")
 	a, b := newNode(t, ca, "c1", "a"), newNode(t, ca, "c1", "b")
@@ -261,7 +261,7 @@ func TestClosedPortLetsNobodyIn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	if err := p.Close(); err != nil { // waits for nobody
+	if err := p.Close(); err != nil { // must not wait for pending handshakes
 		t.Fatal(err)
 	}
 	for name, l := range map[string]net.Listener{"clients": p.Clients(), "raft": p.Raft(), "peers": p.Peers()} {

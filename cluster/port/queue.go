@@ -18,7 +18,7 @@ func newQueue(ctx context.Context, addr net.Addr) *queue {
 	return &queue{ctx: ctx, addr: addr, conns: make(chan net.Conn), over: cancel}
 }
 
-// give waits until somebody accepts the connection.
+// enqueue blocks until the connection is accepted. It returns false if ctx ends or the queue is closed first.
 func (q *queue) give(ctx context.Context, c net.Conn) bool {
 	select {
 	case q.conns <- c:
