@@ -2,8 +2,8 @@ package diskformat
 
 import "fmt"
 
-// Blob is the bytes of r as they are, of any length and whatever they look like: a package or a configuration, no disk.
-// Close of the Disk leaves r open.
+// Blob returns the bytes of r unchanged, for content that is not a disk, such as an application package. It accepts any
+// length and detects no format. Closing the Disk leaves r open.
 func Blob(r Source) (Disk, error) {
 	if r.Size() <= 0 {
 		return nil, ErrEmpty

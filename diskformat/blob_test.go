@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestBlob: a blob is taken as it is, also where it has an odd length or looks like a disk image.
+// A blob is read unchanged, even if it has an odd length or looks like a disk image.
 func TestBlob(t *testing.T) {
 	for name, want := range map[string][]byte{"one byte": {7}, "a qcow2's signature": []byte("QFI\xfb and more"), "odd": bytes.Repeat([]byte("abc"), 12345)} {
 		path := filepath.Join(t.TempDir(), "blob")

@@ -20,9 +20,9 @@ func (b image) put(off int, s string) image { copy(b[off:], s); return b }
 func (b image) source() *bytes.Reader       { return bytes.NewReader(b) }
 func (b image) extend(n int) image          { return append(b, make([]byte, n)...) }
 
-// The smallest useful qcow2: 512-byte clusters, one L2 table. By cluster of the file: header, L1
-// table, L2 table, refcount table, a data cluster, a compressed one. The disk has 8 clusters:
-// 0 data, 1 compressed, 2 zeros, the others nothing.
+// Layout of tinyQCOW2, which has 512-byte clusters and one L2 table. The file's clusters are the header, L1 table, L2
+// table, refcount table, a data cluster and a compressed cluster. The disk has 8 clusters: 0 is data, 1 is compressed,
+// 2 is zeros, and the rest are unallocated.
 const (
 	tinyL1, tinyL2, tinyRef, tinyData, tinyPacked = 0x200, 0x400, 0x600, 0x800, 0xa00
 	tinyDisk                                      = 8 * 512
@@ -90,8 +90,8 @@ func extendedQCOW2() image {
 	return b
 }
 
-// Places in tinyVHD, a dynamic disk of three blocks of 4 KiB of which the first has data, in sectors
-// 0 and 2, and the last is cut short by the end of the disk.
+// Offsets in tinyVHD, a dynamic disk with three 4 KiB blocks. The first has data in sectors 0 and 2. The disk ends in
+// the middle of the last.
 const (
 	tinyHeader, tinyTable, tinyBlock = 512, 1536, 2048
 	tinyLast                         = tinyBlock + 512 + vhdMinBlock

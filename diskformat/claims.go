@@ -1,19 +1,19 @@
 package diskformat
 
-// maxClaims bounds the bits with which a file's stretches are claimed: 64 MiB of memory.
+// maxClaims limits the bitmap of claims to 64 MiB.
 const maxClaims = 1 << 29
 
-// claims is the book of which stretches of a file have an owner, so that a small file cannot be a
-// large disk by pointing everywhere at one place. It is exact where stretches lie on borders of its
-// unit; of others the parts within units are watched, and their lengths' sum.
+// claims tracks which ranges of a file are in use. It rejects overlaps, so that a small file cannot pose as a large
+// disk by mapping many blocks to the same range. It is exact for ranges aligned to unit. For other ranges it checks the
+// whole units that they cover, and the sum of their lengths.
 type claims struct {
 	fileSize int64
-	unit     int64 // bytes that a bit stands for
+	unit     int64 // bytes per bit
 	owned    []uint64
 	total    int64 // bytes claimed, <= fileSize
 }
 
-// newClaims makes a book with the smallest unit, at least least, that its bound allows.
+// newClaims chooses the smallest unit that is no less than least and keeps the bitmap within maxClaims.
 func newClaims(fileSize, least int64) *claims {
 	unit := least
 	for fileSize/unit >= maxClaims {
@@ -22,7 +22,8 @@ func newClaims(fileSize, least int64) *claims {
 	return &claims{fileSize: fileSize, unit: unit, owned: make([]uint64, fileSize/unit/64+1)}
 }
 
-// claim takes n bytes at off, of which the first visible ones must be in the file. Both are at least 0.
+// claim marks n bytes at off as used. The first visible of them must lie within the file. Neither count may be
+// negative.
 func (c *claims) claim(off, n, visible int64) error {
 	if off > c.fileSize || visible > c.fileSize-off {
 		return refuse(ErrTruncated, "offset %d: %d bytes end beyond the file's %d", uint64(off), visible, c.fileSize)

@@ -6,16 +6,15 @@ import (
 	"strings"
 )
 
-// signature is what a format writes at a fixed place of the file.
+// signature is a format's magic bytes at a fixed offset.
 type signature struct {
 	format Format
-	offset int64 // from the begin of the file; below zero from its end
+	offset int64 // negative: relative to the end of the file
 	magic  string
 }
 
-// signatures lists the containers whose files are not the guest's bytes: those that are read here,
-// and those that are only recognised so that nobody takes one for a raw disk. LUKS, file systems
-// and archives are missing on purpose: they are what a guest may well have at the begin of a disk.
+// signatures lists the container formats. Unsupported ones are included so that they are not mistaken for raw disks.
+// LUKS, file systems and archives are deliberately absent, because a raw disk may start with them.
 func signatures() []signature {
 	return []signature{
 		{QCOW2, 0, "QFI\xfb"},
@@ -32,7 +31,7 @@ func signatures() []signature {
 	}
 }
 
-// detect finds the format by signature and holds it against the declared one.
+// detect identifies the format by its signature and checks it against the declared format.
 func detect(r Source, declared Format) (Format, error) {
 	if declared != Auto && !declared.Readable() {
 		return "", fmt.Errorf("%w: declared %q: must be %s", ErrFormat, string(declared), formatNames)

@@ -8,23 +8,22 @@ import (
 // SectorSize is the unit every disk's size is a multiple of, in bytes.
 const SectorSize = 512
 
-// Disk is the guest bytes of one virtual disk. ReadAt never reads beyond Size and is safe for use
-// by many goroutines. What the image does not hold reads as zeros.
+// Disk is the guest bytes of one virtual disk. ReadAt never reads beyond Size and is safe for concurrent use.
+// Unallocated ranges read as zeros.
 type Disk interface {
 	io.ReaderAt
 	// Size is the length of the guest's disk in bytes, a multiple of SectorSize.
 	Size() int64
-	// NextData returns the first run of bytes at or after off that may hold data: everything
-	// between off and start reads as zeros and need not be read. At the end it returns
-	// start = end = Size. It is a hint that saves reading: data may be zeros, zeros are never data
-	// missed. A long run may be returned in parts, so that each call does bounded work.
+	// NextData returns the first range at or after off that may contain data. Everything between off and start reads as
+	// zeros, so callers can skip it. The returned range may contain zeros too. At the end of the disk, start and end
+	// equal Size. A long range may be returned in parts, to limit the work per call.
 	NextData(off int64) (start, end int64, err error)
-	// Format says how the image is written down.
+	// Format returns the image's file format.
 	Format() Format
 	io.Closer
 }
 
-// Format names a way to write a disk down.
+// Format is a disk image file format.
 type Format string
 
 // The formats. Auto asks Open to detect one.
@@ -43,7 +42,7 @@ var (
 	ErrEmpty        = errors.New("image is empty")
 	ErrNotRegular   = errors.New("image is not a regular file or block device")
 	ErrUnaligned    = errors.New("disk size is not a multiple of 512 bytes")
-	ErrFormat       = errors.New("image format")                  // declared and detected format differ, or unknown
+	ErrFormat       = errors.New("image format")                  // unknown, or different from the declared format
 	ErrTruncated    = errors.New("image is truncated")            // bytes that the image points to are missing
 	ErrInconsistent = errors.New("image is inconsistent")         // header or table fields that contradict each other
 	ErrExternal     = errors.New("image depends on another file") // backing file, data file, parent

@@ -15,7 +15,7 @@ type file struct {
 	size int64
 }
 
-// OpenSource opens an image file as its bytes, whatever they are: see Open for what it takes.
+// OpenSource opens a regular file or block device as a Source, without interpreting its content.
 func OpenSource(path string) (interface {
 	Source
 	io.Closer
@@ -23,8 +23,8 @@ func OpenSource(path string) (interface {
 	return openFile(path)
 }
 
-// openFile opens a regular file or a block device. The path is looked at first because opening
-// other kinds can block or have effects, and the open file again because the path may have changed.
+// openFile opens a regular file or a block device. It checks the file type before opening, because opening other types
+// can block or have side effects. It checks again afterwards, in case the path has changed.
 func openFile(path string) (*file, error) {
 	fi, err := os.Stat(path)
 	if err != nil {
@@ -63,7 +63,7 @@ func newFile(f *os.File) (*file, error) {
 	return &file{f: f, size: size}, nil
 }
 
-// checkKind takes regular files and block devices.
+// checkKind accepts only regular files and block devices.
 func checkKind(fi os.FileInfo) error {
 	m := fi.Mode()
 	if m.IsRegular() || m&os.ModeDevice != 0 && m&os.ModeCharDevice == 0 {

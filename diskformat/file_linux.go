@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// nextData asks the file system for the first run of data at or after off. The file's offset,
-// which SEEK_DATA moves, is used by nobody.
+// nextData asks the file system for the first range of data at or after off. SEEK_DATA moves the file offset, which
+// nothing else uses.
 func (f *file) nextData(off int64) (start, end int64, err error) {
 	conn, err := f.f.SyscallConn()
 	if err != nil {
@@ -28,7 +28,7 @@ func (f *file) nextData(off int64) (start, end int64, err error) {
 	case errors.Is(err, unix.ENXIO): // no data up to the end
 		return f.size, f.size, nil
 	case err == nil, errors.Is(err, unix.EINVAL), errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.ENOSYS):
-		return off, f.size, nil // this file system does not know its holes
+		return off, f.size, nil // the file system does not report holes
 	}
 	return 0, 0, err
 }

@@ -2,5 +2,5 @@
 
 package diskformat
 
-// nextData takes everything for data: holes are asked for on Linux only.
+// nextData reports everything as data. Holes are detected only on Linux.
 func (f *file) nextData(off int64) (start, end int64, err error) { return off, f.size, nil }

@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// fuzzDisk bounds the disks that fuzzing reads as a whole.
+// fuzzDisk is the size limit for disks that the fuzzers read completely.
 const fuzzDisk = 4 << 20
 
-// exercise opens an image and reads all of it twice, straight and by NextData. Whatever the image
-// says, that ends, and what can be read is the same both ways.
+// exercise opens an image and reads it twice: sequentially and with NextData. For any input, both must terminate and
+// return the same bytes.
 func exercise(t *testing.T, b []byte, o Options) {
 	d, err := New(bytes.NewReader(b), o)
 	if err != nil {
@@ -57,7 +57,7 @@ func FuzzQCOW2(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) { exercise(t, b, o) })
 }
 
-// FuzzVHD sets the checksums right first, else nothing gets past them.
+// FuzzVHD repairs the checksums first, or nearly every input would fail on them.
 func FuzzVHD(f *testing.F) {
 	f.Add([]byte(tinyVHD()))
 	f.Add([]byte(fixedVHD()))

@@ -8,28 +8,25 @@ import (
 	"loggia/internal/hostfs"
 )
 
-// Guard says whether a file is still as it was when Watch looked at it. Begin to watch before the
-// image is opened, check from time to time and once after the last byte: a copy of a file that
-// changes meanwhile is of no moment in its life. It is safe for many goroutines.
+// Guard detects changes to a file, which would make a copy of it inconsistent. Call Watch before opening the image,
+// then call Check periodically and after the last read. It is safe for concurrent use.
 type Guard struct {
 	path  string
 	stamp Stamp
 }
 
-// Stamp identifies the state of a file. Two equal stamps, also of different processes, mean that
-// nobody wrote it in between, as far as the file system records it: neither writes to a block
-// device nor a second write within one tick of the kernel's clock (a few milliseconds) show. A
-// change of mode, owner or links counts as a change.
+// Stamp identifies the state of a file. Equal stamps, even from different processes, mean that the file system recorded
+// no write in between. It does not record writes to a block device, or a second write within one kernel clock tick (a
+// few milliseconds). A change of mode, owner or link count changes the stamp.
 type Stamp struct {
 	Device   uint64
 	Inode    uint64
 	Size     int64     // in bytes; 0 for a block device
-	Modified time.Time // of the bytes, in UTC
-	Changed  time.Time // of the bytes or of what else Stat returns, in UTC; zero if the file system does not record it
+	Modified time.Time // mtime, in UTC
+	Changed  time.Time // ctime, in UTC; zero if the file system does not record it
 }
 
-// Watch takes the stamp of the image at path; what Open would not take for its kind is
-// ErrNotRegular here too.
+// Watch records the stamp of the image at path. Like Open, it returns ErrNotRegular for unsupported file types.
 func Watch(path string) (*Guard, error) {
 	s, err := stampAt(path)
 	if err != nil {
@@ -38,11 +35,10 @@ func Watch(path string) (*Guard, error) {
 	return &Guard{path: path, stamp: s}, nil
 }
 
-// Stamp returns what Watch saw.
+// Stamp returns the stamp that Watch recorded.
 func (g *Guard) Stamp() Stamp { return g.stamp }
 
-// Check returns ErrChanged if path is another file by now, or the same one with another size or
-// another time.
+// Check returns ErrChanged if the file at path was replaced, or its size or times have changed.
 func (g *Guard) Check() error {
 	now, err := stampAt(g.path)
 	if err == nil {

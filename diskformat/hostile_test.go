@@ -20,7 +20,7 @@ func readAll(t testing.TB, b image, o Options) error {
 	return err
 }
 
-// hostile is an image that must be refused with an error of one kind that names the field.
+// hostile is a malformed image, with the expected kind of error and the field that the error must name.
 type hostile struct {
 	name  string
 	make  func(b image) image
@@ -52,7 +52,7 @@ func TestTinyImages(t *testing.T) {
 		name string
 		b    image
 		want []byte
-		data int64 // bytes that NextData calls data
+		data int64 // bytes that NextData reports as data
 	}{
 		{"deflate", tinyQCOW2(t, compressedDeflate), tinyWant(), 1024},
 		{"zstd", tinyQCOW2(t, compressedZstd), tinyWant(), 1024},
@@ -183,8 +183,7 @@ func TestQCOW2Extended(t *testing.T) {
 	}
 }
 
-// TestQCOW2Amplified: a table whose compressed clusters are all the same bytes is a small file that
-// pretends to be a large disk.
+// A small file must not pose as a large disk by pointing all compressed clusters at the same bytes.
 func TestQCOW2Amplified(t *testing.T) {
 	b := tinyQCOW2(t, compressedDeflate).u64(24, 64*512)
 	stored := uint64(1) // one more sector, so that each claims 513 bytes for itself

@@ -6,39 +6,39 @@ import (
 	"time"
 )
 
-// Layout says where a disk's bytes lie in a file of another format that is written while they arrive.
-// It follows from the disk's size and from where its data is, so whoever begins again finds the same
-// places. Add is called by one goroutine at a time; Place also by others meanwhile.
+// Layout maps guest offsets to file offsets, so that an image can be written while its data arrives. It depends only on
+// the disk's size and data ranges, so a resumed download computes the same offsets. Calls of Add must not overlap, but
+// Place may be called concurrently with them.
 type Layout interface {
-	// Name tells files of different layouts apart.
+	// Name identifies the layout.
 	Name() string
-	// Unit is the length of what is set aside at once, in bytes; a power of two.
+	// Unit is the allocation unit in bytes, a power of two.
 	Unit() int64
-	// Add says that there is data in the n guest bytes at an offset. The offsets ascend; saying all of
-	// it again changes nothing.
+	// Add declares that the n guest bytes at offset at contain data. Offsets must be ascending. Repeating the whole
+	// sequence of calls has no effect.
 	Add(at, n int64) error
-	// Place returns the offset in the file of a guest offset, and how many guest bytes follow there in
-	// a row. ok is false where nothing was added: those n bytes read as zeros.
+	// Place returns the file offset for a guest offset, and the number of contiguous guest bytes from there. If ok is
+	// false, those n bytes were not added and read as zeros.
 	Place(at int64) (off, n int64, ok bool)
-	// Finish writes what is no guest bytes, once all has been added, and returns the file's length.
+	// Finish writes the metadata and returns the file's length. Call it after the last Add.
 	Finish(w io.WriterAt) (int64, error)
 }
 
-// Output names a way in which a disk is written out.
+// Output is a format in which a disk can be written.
 type Output string
 
 // The outputs.
 const (
 	OutputRaw        Output = "raw"
 	OutputQCOW2      Output = "qcow2"
-	OutputVHD        Output = "vhd" // fixed, as Azure takes it
+	OutputVHD        Output = "vhd" // fixed, as Azure requires
 	OutputVHDDynamic Output = "vhd-dynamic"
 	OutputVHDX       Output = "vhdx"
 	OutputVMDK       Output = "vmdk" // stream-optimized; written by PackVMDK, it has no Layout
 )
 
-// NewLayout makes the layout of a disk of size bytes; nil is the layout of a raw disk. id and made are
-// what a VHD says of itself.
+// NewLayout returns the layout for a disk of size bytes, or nil for a raw disk. id and made are the ID and creation
+// time recorded in the image.
 func NewLayout(o Output, size int64, id [16]byte, made time.Time) (Layout, error) {
 	switch o {
 	case OutputRaw:
@@ -55,7 +55,7 @@ func NewLayout(o Output, size int64, id [16]byte, made time.Time) (Layout, error
 	return nil, fmt.Errorf("%w: output %q: must be raw, qcow2, vhd, vhd-dynamic or vhdx", ErrFormat, string(o))
 }
 
-// fixedLayout is a raw disk with a footer behind it.
+// fixedLayout is a raw disk followed by a footer.
 type fixedLayout struct {
 	size   int64
 	footer []byte

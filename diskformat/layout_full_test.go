@@ -12,7 +12,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestLayouts holds what is written against qemu-img and against our own readers.
+// TestLayouts verifies written images with qemu-img and with this package's readers.
 func TestLayouts(t *testing.T) {
 	rnd, dir := seeded.Rand(t), t.TempDir()
 	for _, o := range []Output{OutputQCOW2, OutputVHD, OutputVHDDynamic, OutputVHDX} {
@@ -36,7 +36,7 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
-// TestLargeLayouts: what is far apart on a large disk lies together in the file, and all of it is found.
+// Data that is far apart on a large disk must be stored compactly and read back correctly.
 func TestLargeLayouts(t *testing.T) {
 	rnd, dir := seeded.Rand(t), t.TempDir()
 	for _, test := range []struct {

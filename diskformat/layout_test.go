@@ -12,7 +12,7 @@ import (
 
 var layoutMade = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 
-// layOut writes a disk through a layout: the pieces in random order, each where Place says.
+// layOut writes a disk through a layout, with its pieces in random order.
 func layOut(t testing.TB, rnd *rand.Rand, path string, o Output, disk []byte, data [][2]int64) {
 	t.Helper()
 	l, err := NewLayout(o, int64(len(disk)), [16]byte{1, 2, 3}, layoutMade)
@@ -69,7 +69,7 @@ func sparseDisk(rnd *rand.Rand, size int64) (disk []byte, data [][2]int64) {
 	return disk, data
 }
 
-// checkWritten holds an image against the raw disk with qemu-img.
+// checkWritten compares an image with the raw disk, using qemu-img.
 func checkWritten(t testing.TB, o Output, raw, image string) {
 	t.Helper()
 	format := "vpc"

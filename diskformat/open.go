@@ -7,17 +7,16 @@ import (
 	"os"
 )
 
-// DefaultMaxSize is the largest disk that Open takes when Options name no other: 32 TiB, the
-// largest managed disk (32,767 GiB) rounded up.
+// DefaultMaxSize is the default of Options.MaxSize: 32 TiB, which is the largest managed disk (32,767 GiB) rounded up.
 const DefaultMaxSize = 32 << 40
 
-// Options say what the caller expects of an image.
+// Options specifies what the caller expects of an image.
 type Options struct {
-	// Format that the image must have. Auto takes the one that is detected.
+	// Format is the required format. Auto accepts any supported format.
 	Format Format
 	// MaxSize of the guest's disk in bytes; 0 means DefaultMaxSize.
 	MaxSize int64
-	// Zstd unpacks qcow2 clusters of that compression type. Without one such images are refused.
+	// Zstd decompresses zstd clusters in qcow2 images. If it is nil, such images are rejected.
 	Zstd Decompressor
 }
 
@@ -28,23 +27,22 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Decompressor unpacks one whole compressed frame at a time, for many goroutines at once.
+// Decompressor decompresses one complete frame per call. It must be safe for concurrent use.
 type Decompressor interface {
-	// Decompress appends the plain bytes of src to dst within dst's spare capacity and returns
-	// the longer slice. A frame that holds more than the spare capacity is an error.
+	// Decompress appends the decompressed src to dst and returns the result. It fails if the output exceeds the spare
+	// capacity of dst.
 	Decompress(dst, src []byte) ([]byte, error)
 }
 
-// Source is the bytes of an image file. Its methods are called by many goroutines.
+// Source is the bytes of an image file. It must be safe for concurrent use.
 type Source interface {
 	io.ReaderAt
 	// Size is the length of the file in bytes.
 	Size() int64
 }
 
-// Open opens the image at path, a regular file or a block device, and checks everything that its
-// headers and tables say before the first guest byte is read. It writes nothing and opens no other
-// file. Whoever must know that the file did not change meanwhile calls Watch first.
+// Open opens the image at path, which must be a regular file or a block device, and validates all its headers and
+// tables. It writes nothing and opens no other file. To detect concurrent changes, call Watch first.
 func Open(path string, o Options) (Disk, error) {
 	f, err := openFile(path)
 	if err != nil {
@@ -58,7 +56,7 @@ func Open(path string, o Options) (Disk, error) {
 	return &fileDisk{Disk: d, file: f}, nil
 }
 
-// FromFile is Open for a file that is open already. The Disk owns it, also when there is an error.
+// FromFile is like Open, for an open file. It takes ownership of f, even on error.
 func FromFile(f *os.File, o Options) (Disk, error) {
 	opened, err := newFile(f)
 	if err != nil {
@@ -71,7 +69,7 @@ func FromFile(f *os.File, o Options) (Disk, error) {
 	return &fileDisk{Disk: d, file: opened}, nil
 }
 
-// New is Open for bytes that are no file. Close of the Disk leaves r open.
+// New is like Open, for any Source. Closing the Disk leaves r open.
 func New(r Source, o Options) (Disk, error) {
 	o = o.withDefaults()
 	if r.Size() <= 0 {
@@ -97,7 +95,7 @@ func New(r Source, o Options) (Disk, error) {
 	}
 }
 
-// checkSize holds the rules for the length of a guest's disk; what names the field that gave it.
+// checkSize validates the size of a guest disk. what names the header field that it came from.
 func checkSize(what string, size int64, o Options) error {
 	switch {
 	case size == 0:
@@ -110,13 +108,12 @@ func checkSize(what string, size int64, o Options) error {
 	return nil
 }
 
-// refuse makes an error that names the field and the rule, and is of one kind.
+// refuse returns an error that wraps kind. The message should name the field and the rule.
 func refuse(kind error, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), kind)
 }
 
-// readFull fills p from the bytes of the image file at off. Bytes that are not there make
-// ErrTruncated.
+// readFull fills p from offset off of the image file. It returns ErrTruncated if the file is too short.
 func readFull(src Source, p []byte, off int64) error {
 	n, err := src.ReadAt(p, off)
 	switch {

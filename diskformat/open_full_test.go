@@ -11,7 +11,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestEmptyGiants: opening and scanning a disk takes time for what it holds, not for its size.
+// The time to open and scan a disk must depend on its data, not its size.
 func TestEmptyGiants(t *testing.T) {
 	for _, options := range []string{"cluster_size=64k", "cluster_size=2M", "extended_l2=on"} {
 		path := filepath.Join(t.TempDir(), "image")

@@ -51,7 +51,7 @@ func TestDeclaredFormat(t *testing.T) {
 		name     string
 		b        image
 		declared Format
-		want     Format // or none, for ErrFormat
+		want     Format // empty: ErrFormat is expected
 	}{
 		{"raw", raw(0, ""), Raw, Raw},
 		{"raw found", raw(0, ""), Auto, Raw},
@@ -100,7 +100,7 @@ func TestMaxSize(t *testing.T) {
 	}
 }
 
-// TestReadBounds reads before, across and behind the ends of a disk of each kind.
+// TestReadBounds reads before, across and beyond the ends of a disk in each format.
 func TestReadBounds(t *testing.T) {
 	for _, b := range []image{make(image, 4096), tinyQCOW2(t, compressedDeflate), tinyVHD(), fixedVHD(), tinyVHDX(), tinyVMDK()} {
 		d, err := New(b.source(), Options{})
@@ -132,7 +132,7 @@ func TestReadBounds(t *testing.T) {
 	}
 }
 
-// TestNextDataIsBounded: tables full of clusters of zeros end a search after maxScan of them.
+// NextData must return after scanning maxScan zero clusters.
 func TestNextDataIsBounded(t *testing.T) {
 	const clusters = 3 * maxScan
 	tables := clusters / 64
@@ -221,8 +221,7 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// setBack writes to a file until its change time moves (the kernel's clock has ticks), then sets
-// its modification time back.
+// setBack writes to a file until its ctime advances, then restores its mtime.
 func setBack(path string, modified time.Time) error {
 	before, err := stampAt(path)
 	for err == nil {

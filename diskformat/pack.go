@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// packBatch is how many guest bytes are read and packed as one piece of work.
+// packBatch is the number of guest bytes that a worker compresses at a time.
 const packBatch = 16 * writeCluster
 
 // compressFunc returns what to store for a cluster, and whether that is compressed.
@@ -40,16 +40,16 @@ func packClusters(ctx context.Context, disk Disk, workers int, compress compress
 	return g.Wait()
 }
 
-// packedBatch is some guest bytes of a disk on their way into a file.
+// packedBatch is a range of guest bytes that is being compressed.
 type packedBatch struct {
 	at, n    int64
 	clusters [][]byte // nil for zeros
-	packed   []bool   // by cluster; else it is as it is
+	packed   []bool   // whether each cluster is compressed
 	err      error
-	done     chan struct{} // closed when the above is there
+	done     chan struct{} // closed when the fields above are set
 }
 
-// readBatches cuts what may hold data into batches, in the disk's order, to workers and to the writer.
+// readBatches splits the disk's data into batches and sends each, in disk order, to the workers and to the writer.
 func readBatches(ctx context.Context, disk Disk, work, ordered chan<- *packedBatch) error {
 	for at := int64(0); at < disk.Size(); {
 		start, end, err := disk.NextData(at)

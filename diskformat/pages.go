@@ -1,19 +1,19 @@
 package diskformat
 
-// Tables are kept as tableCache pages of at most tablePage bytes, whatever their length.
+// At most tableCache pages of up to tablePage bytes are cached, regardless of the size of the tables.
 const (
 	tablePage  = 64 << 10
 	tableCache = 64
 )
 
-// pages reads tables of an image a page at a time, for many goroutines.
+// pages reads an image's tables one page at a time. It is safe for concurrent use.
 type pages struct {
 	src   Source
-	size  int64 // of a page: a power of two; no entry crosses its border
+	size  int64 // page size, a power of two; no entry spans two pages
 	cache *cache[int64, []byte]
 }
 
-// newPages is for tables whose entries are aligned to their length, in pages of size bytes.
+// newPages returns a reader with pages of size bytes. Table entries must be aligned to their length.
 func newPages(src Source, size int64) *pages {
 	return &pages{src: src, size: size, cache: newCache[int64, []byte](tableCache)}
 }
@@ -28,7 +28,7 @@ func (p *pages) read(base int64) ([]byte, error) {
 	return page, readFull(p.src, page, base)
 }
 
-// pageView holds on to the page that one goroutine used last.
+// pageView caches the page that one goroutine used last.
 type pageView struct {
 	base int64 // file offset
 	page []byte

@@ -6,8 +6,7 @@ import (
 	"sync"
 )
 
-// Memory of one open image beside its tables' pages, whatever its size: unpacked clusters of
-// clusterCache bytes in all, though at least minClusters.
+// Each open image caches up to clusterCache bytes of decompressed clusters, but at least minClusters of them.
 const (
 	clusterCache = 8 << 20
 	minClusters  = 2
@@ -20,10 +19,10 @@ type qcow2 struct {
 	src  Source
 	zstd Decompressor
 
-	tables   *pages                   // no longer than a cluster, so that no table begins within one
-	clusters *cache[[2]int64, []byte] // unpacked clusters by place and length of the compressed bytes
+	tables   *pages                   // a page is at most a cluster, so every table starts on a page boundary
+	clusters *cache[[2]int64, []byte] // decompressed clusters, by compressed offset and length
 
-	inputs  sync.Pool // of *[]byte, each as long as compressed bytes may be
+	inputs  sync.Pool // of *[]byte, each of the maximum compressed size
 	inflate sync.Pool // of io.ReadCloser and flate.Resetter
 }
 
@@ -58,15 +57,14 @@ func (q *qcow2) NextData(off int64) (start, end int64, err error) {
 	return nextRun(&qcow2Cursor{q: q}, q.src, off, q.size)
 }
 
-// qcow2Cursor is the mapper of one call. It holds on to the page of the L1 table and the page of
-// an L2 table that it used last.
+// qcow2Cursor is the mapper for one call. It caches the last used L1 and L2 pages.
 type qcow2Cursor struct {
 	q  *qcow2
 	l1 pageView
 	l2 pageView
 }
 
-// l2Table returns the place of the i-th L2 table, 0 for none.
+// l2Table returns the file offset of the i-th L2 table, or 0 if there is none.
 func (c *qcow2Cursor) l2Table(i int64) (int64, error) {
 	b, err := c.l1.at(c.q.tables, c.q.l1Offset+i*8, 8)
 	if err != nil {

@@ -5,13 +5,12 @@ import (
 	"math/bits"
 )
 
-// check walks all tables once, so that an image that lies is refused before its first byte is
-// used. Snapshot tables are ignored. In the active tables every cluster has one owner; a second one is an
-// inconsistency, and what makes a small file of a large disk (all entries of a table point to the
-// same place). Its reads are bounded by the file, for no table is walked twice.
+// check validates all active tables, so that a malformed image is rejected before any data is read. Snapshot tables are
+// ignored. No cluster may be referenced twice, which also keeps a small file from posing as a large disk. No table is
+// read twice, so the work is bounded by the file's size.
 func (q *qcow2) check() error {
 	c := &qcow2Claims{q: q, owned: make([]uint64, (q.src.Size()>>q.clusterBits+64)/64)}
-	c.claim(0, q.clusterSize()) // the header's; nothing is owned yet
+	c.claim(0, q.clusterSize()) // the header; the first claim cannot conflict
 	if err := c.claim(q.l1Offset, q.l1Entries*8); err != nil {
 		return inQCOW2("header: l1_table_offset", err)
 	}
@@ -37,11 +36,11 @@ func (q *qcow2) check() error {
 	return nil
 }
 
-// qcow2Claims is the book of who owns which cluster of the file.
+// qcow2Claims tracks which clusters of the file are in use.
 type qcow2Claims struct {
 	q      *qcow2
 	owned  []uint64 // a bit per cluster of the file
-	packed int64    // bytes that compressed clusters have for themselves, at least
+	packed int64    // lower bound of the bytes used by compressed clusters
 }
 
 // claimTable claims an L2 table, which is one whole cluster.
@@ -52,7 +51,7 @@ func (c *qcow2Claims) claimTable(off int64) error {
 	return c.claim(off, c.q.clusterSize())
 }
 
-// claim takes the clusters of n bytes at off, which begin within the file.
+// claim marks the clusters that hold n bytes at off as used. off must be within the file.
 func (c *qcow2Claims) claim(off, n int64) error {
 	first := off >> c.q.clusterBits
 	for i := first; i <= (off+n-1)>>c.q.clusterBits && i>>6 < int64(len(c.owned)); i++ {
@@ -64,7 +63,7 @@ func (c *qcow2Claims) claim(off, n int64) error {
 	return nil
 }
 
-// checkL2 checks an L2 table's entries for guest cluster first and those after it on the disk.
+// checkL2 checks the entries of the L2 table that starts at guest cluster first.
 func (c *qcow2Claims) checkL2(cur *qcow2Cursor, table, first int64) error {
 	q := c.q
 	last := min(first+1<<q.l2Bits(), (q.size+q.clusterSize()-1)>>q.clusterBits)
@@ -83,8 +82,8 @@ func (c *qcow2Claims) checkL2(cur *qcow2Cursor, table, first int64) error {
 	return nil
 }
 
-// checkCluster checks that a cluster of which the guest sees the first visible bytes is in the
-// file and nobody else's.
+// checkCluster checks that a cluster is used only once, and that its guest-visible part (visible bytes) is within the
+// file.
 func (c *qcow2Claims) checkCluster(cl cluster, visible int64) error {
 	size, clusterSize := c.q.src.Size(), c.q.clusterSize()
 	switch cl.kind {
@@ -100,16 +99,16 @@ func (c *qcow2Claims) checkCluster(cl cluster, visible int64) error {
 			return refuse(ErrTruncated, "offset %d: %d bytes end beyond the file's %d", cl.host, need, size)
 		}
 	case zeros:
-		if cl.host >= size { // set aside and never written: harmless
+		if cl.host >= size { // preallocated but never written, which is harmless
 			return nil
 		}
 	}
 	return c.claim(cl.host, clusterSize)
 }
 
-// checkPacked checks the place of compressed bytes. Compressed clusters share sectors, and clusters
-// of the file, but each has at least the bytes between its first sector's begin and its last one's
-// for itself; together they are not more than the file.
+// checkPacked checks the location of a compressed cluster. Compressed clusters may share sectors and host clusters, so
+// overlaps cannot be checked exactly. But each uses at least the distance from the start of its first sector to the
+// start of its last, and the sum of these must not exceed the file's size.
 func (c *qcow2Claims) checkPacked(cl cluster) error {
 	size := c.q.src.Size()
 	end := cl.host + cl.stored

@@ -10,20 +10,20 @@ const (
 	l2Reserved      = 0x3f00_0000_0000_01fe
 )
 
-// allSubclusters is the bitmap of a cluster all of whose subclusters are alike.
+// allSubclusters is the bitmap with all 32 subclusters set.
 const allSubclusters = 1<<32 - 1
 
-// cluster is what an L2 entry says of one guest cluster.
+// cluster is the decoded L2 entry of one guest cluster.
 type cluster struct {
 	kind kind
-	// host is the file offset: of the cluster, or of the compressed bytes. A cluster of zeros may
-	// have one too, set aside for later; else it is 0.
+	// host is the file offset of the cluster or its compressed data. For a zero cluster it is 0, unless it is
+	// preallocated.
 	host   int64
 	stored int64  // packed: length up to the end of the last sector
 	data   uint32 // plain: the subclusters that hold data; the others are zeros
 }
 
-// l2Offset decodes an L1 entry: the place of an L2 table, 0 for none.
+// l2Offset decodes an L1 entry into the offset of an L2 table, or 0 if there is none.
 func (h *qcow2Header) l2Offset(entry uint64) (int64, error) {
 	off := int64(entry & entryOffset)
 	switch {

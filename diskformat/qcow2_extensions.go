@@ -13,9 +13,8 @@ const (
 // A feature name table has entries of featureEntry bytes: kind, bit, name.
 const featureEntry = 48
 
-// qcow2Extensions walks the header extensions, which begin at off of the first cluster, refuses
-// those that no reader of a single plain file can serve, and returns the names that the image
-// gives to the bits of its incompatible features.
+// qcow2Extensions parses the header extensions at offset off of the first cluster. It rejects those that need another
+// file or encryption, and returns the image's names for its incompatible feature bits.
 func qcow2Extensions(first []byte, off int) (map[int]string, error) {
 	names := make(map[int]string)
 	for len(first)-off >= 8 {

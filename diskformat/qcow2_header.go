@@ -6,7 +6,7 @@ import (
 	"math/bits"
 )
 
-// Limits of the reader; those that the format does not set are qemu's.
+// Limits of the reader. Where the format sets none, they are QEMU's.
 const (
 	qcow2MinClusterBits = 9
 	qcow2MaxClusterBits = 21
@@ -14,8 +14,8 @@ const (
 	qcow2MaxRefcount    = 8 << 20 // bytes of the refcount table
 	qcow2V2Length       = 72
 	qcow2V3Length       = 104
-	// qcow2MaxClusters bounds the clusters of a file, and so the 64 MiB of memory in which the
-	// tables are checked: 32 TiB of 64 KiB clusters.
+	// qcow2MaxClusters limits a file's clusters, and thus the validation bitmap to 64 MiB. That allows 32 TiB of 64 KiB
+	// clusters.
 	qcow2MaxClusters = 1 << 29
 )
 
@@ -30,7 +30,7 @@ const (
 
 const qcow2RawDataFile = 1 << 1 // an autoclear feature
 
-// compression is the way the packed clusters of an image are compressed.
+// compression is the algorithm of an image's compressed clusters.
 type compression uint8
 
 const (
@@ -152,8 +152,7 @@ func (h *qcow2Header) readFeatures(first []byte, o Options) error {
 	return h.readCompression(features, first[:length], o)
 }
 
-// checkIncompatible refuses the incompatible features that keep the image from being read; names
-// are what the image itself calls features.
+// checkIncompatible rejects unsupported incompatible features. names holds the image's own names for them.
 func checkIncompatible(features uint64, names map[int]string) error {
 	switch {
 	case features&qcow2DataFile != 0:
@@ -211,7 +210,7 @@ func checkForeign(b []byte) error {
 	return nil
 }
 
-// checkTables holds the places of the L1 and the refcount table against the file and each other.
+// checkTables checks that the L1 and refcount tables lie within the file and do not overlap.
 func (h *qcow2Header) checkTables(fileSize int64) error {
 	if err := h.checkPlace("l1_table_offset", h.l1Offset, h.l1Entries*8, fileSize, func() error {
 		if h.l1Entries*8 > qcow2MaxL1Bytes {
@@ -232,7 +231,7 @@ func (h *qcow2Header) checkTables(fileSize int64) error {
 	})
 }
 
-// checkPlace checks a table's length by limit, then its place.
+// checkPlace checks a table's length by calling limit, and then its offset.
 func (h *qcow2Header) checkPlace(field string, off, length, fileSize int64, limit func() error) error {
 	if err := limit(); err != nil {
 		return err
@@ -249,5 +248,5 @@ func (h *qcow2Header) checkPlace(field string, off, length, fileSize int64, limi
 func be32(b []byte, off int) uint32 { return binary.BigEndian.Uint32(b[off:]) }
 func be64(b []byte, off int) uint64 { return binary.BigEndian.Uint64(b[off:]) }
 
-// inQCOW2 says in which part of a qcow2 image err was found.
+// inQCOW2 prefixes err with the part of the image that caused it.
 func inQCOW2(part string, err error) error { return fmt.Errorf("qcow2 %s: %w", part, err) }

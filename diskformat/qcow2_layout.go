@@ -8,23 +8,23 @@ import (
 	"sync"
 )
 
-// What is written: version 3, clusters of 64 KiB, reference counts of 16 bits.
+// Written images use version 3, 64 KiB clusters and 16-bit reference counts.
 const (
 	writeBits    = 16
 	writeCluster = 1 << writeBits
 	writeL2      = writeCluster / 8              // entries of an L2 table
 	writeCovered = writeL2 * int64(writeCluster) // guest bytes of an L2 table: 512 MiB
 	writeCounts  = writeCluster / 2              // clusters that one refcount block counts
-	writeHeader  = qcow2V3Length + 8             // and the end of extensions
+	writeHeader  = qcow2V3Length + 8             // including the end-of-extensions marker
 )
 
-// qcow2Layout is a qcow2 without compression. The file is header, L1 table, then in the disk's order
-// each L2 table with its clusters behind it, then reference counts.
+// qcow2Layout is an uncompressed qcow2. The file has the header, the L1 table, each L2 table followed by its clusters
+// (in disk order), and finally the reference counts.
 type qcow2Layout struct {
 	size int64
 
 	mu     sync.RWMutex
-	groups map[int64]*qcow2Group // by L2 table; a KiB for each 512 MiB that hold data
+	groups map[int64]*qcow2Group // by L2 table; uses 1 KiB per 512 MiB with data
 	order  []int64               // the groups' numbers, ascending
 	next   int64                 // file offset
 	last   int64                 // the highest guest cluster that was added, -1 for none
@@ -95,7 +95,7 @@ func (l *qcow2Layout) Place(at int64) (off, n int64, ok bool) {
 	return g.place(bit) + at%writeCluster, n, true
 }
 
-// place is where the cluster of a bit that is set lies: clusters lie in order behind the table.
+// place returns the file offset of the cluster for a set bit. Clusters follow their table in order.
 func (g *qcow2Group) place(bit int64) int64 {
 	before := 0
 	for _, w := range g.used[:bit/64] {
@@ -129,7 +129,7 @@ func (l *qcow2Layout) Finish(w io.WriterAt) (int64, error) {
 	return l.writeCounts(w)
 }
 
-// writeCounts writes reference counts behind everything, each 1, and the header, which says where.
+// writeCounts appends the reference counts, which are all 1, and writes the header that points to them.
 func (l *qcow2Layout) writeCounts(w io.WriterAt) (int64, error) {
 	used := l.next / writeCluster
 	var blocks, tables int64

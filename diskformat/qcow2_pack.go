@@ -7,17 +7,16 @@ import (
 	"io"
 )
 
-// Compressor packs bytes for many goroutines at once.
+// Compressor compresses clusters. It must be safe for concurrent use.
 type Compressor interface {
-	// Compress appends one zstd frame that holds src to dst and returns true, or returns dst as it was
-	// and false where src is better stored as it is.
+	// Compress appends src to dst as one zstd frame and returns true. If src is better stored uncompressed, it returns
+	// dst unchanged and false.
 	Compress(dst, src []byte) ([]byte, bool)
 }
 
-// PackQCOW2 writes a disk as a qcow2 with zstd clusters (compression type 1, which QEMU reads since
-// 5.1) into an empty file and returns its length. Clusters of zeros are left out, and those that do not
-// shrink are stored as they are. So many workers compress; memory is about 4 MiB for each. It ends soon
-// after ctx. The same disk gives the same bytes with the same Compressor.
+// PackQCOW2 writes a disk to an empty file as a zstd-compressed qcow2, which needs QEMU 5.1 or later, and returns the
+// file's length. Zero clusters are omitted, and incompressible ones are stored uncompressed. Each worker uses about 4
+// MiB. It stops soon after ctx ends. The output is deterministic for a given Compressor.
 func PackQCOW2(ctx context.Context, w io.WriterAt, disk Disk, c Compressor, workers int) (int64, error) {
 	if err := checkSize("qcow2: size", disk.Size(), Options{MaxSize: DefaultMaxSize}); err != nil {
 		return 0, err
@@ -38,15 +37,14 @@ func PackQCOW2(ctx context.Context, w io.WriterAt, disk Disk, c Compressor, work
 	return p.finish()
 }
 
-// qcow2Packer writes clusters in the disk's order. The file only grows, in regions of 2 GiB, each of
-// which begins with the reference counts of its own clusters; so one page of counts and one L2 table
-// are in memory.
+// qcow2Packer appends clusters in disk order. The file consists of 2 GiB regions, each starting with the reference
+// counts of its own clusters. Only one refcount block and one L2 table are therefore kept in memory.
 type qcow2Packer struct {
 	w    io.WriterAt
 	size int64
 	next int64 // file offset of the next free cluster
-	room int64 // file offset in a cluster that packed clusters share
-	end  int64 // where the clusters end that they share, room <= end
+	room int64 // next free offset in the host clusters that hold compressed data
+	end  int64 // end of those clusters; room <= end
 
 	l1      []byte
 	table   []byte // the L2 table at tableAt, 0 for none yet
@@ -57,12 +55,12 @@ type qcow2Packer struct {
 	regions []int64 // file offsets of the regions' counts
 }
 
-// writeRegion is the bytes of the file that one block of reference counts counts.
+// writeRegion is the number of file bytes that one refcount block covers.
 const writeRegion = writeCounts * int64(writeCluster)
 
 func newQCOW2Packer(w io.WriterAt, size int64) (*qcow2Packer, error) {
 	p := &qcow2Packer{w: w, size: size, l1: make([]byte, roundUp(l1Entries(size)*8, writeCluster)), table: make([]byte, writeCluster), counts: make([]byte, writeCluster)}
-	p.next = writeCluster + int64(len(p.l1)) // at most 577 KiB, of the first region
+	p.next = writeCluster + int64(len(p.l1)) // at most 577 KiB, so within the first region
 	p.regions = []int64{p.next}
 	p.next += writeCluster
 	for at := int64(0); at < p.next; at += writeCluster {
@@ -71,13 +69,13 @@ func newQCOW2Packer(w io.WriterAt, size int64) (*qcow2Packer, error) {
 	return p, nil
 }
 
-// count counts one more owner of the cluster at an offset, which lies in the last region.
+// count increments the reference count of the cluster at an offset in the last region.
 func (p *qcow2Packer) count(at int64) {
 	i := at % writeRegion / writeCluster * 2
 	binary.BigEndian.PutUint16(p.counts[i:], binary.BigEndian.Uint16(p.counts[i:])+1)
 }
 
-// alloc gives n clusters in a row that are not counted yet. They never lie in two regions.
+// alloc allocates n contiguous clusters within one region, without counting references to them.
 func (p *qcow2Packer) alloc(n int64) (int64, error) {
 	if region := roundUp(p.next, writeRegion); p.next == region || p.next+n*writeCluster > region {
 		if _, err := p.w.WriteAt(p.counts, p.regions[len(p.regions)-1]); err != nil {
@@ -93,7 +91,7 @@ func (p *qcow2Packer) alloc(n int64) (int64, error) {
 	return at, nil
 }
 
-// owned gives one cluster that has one owner.
+// owned allocates one cluster with a reference count of 1.
 func (p *qcow2Packer) owned() (int64, error) {
 	at, err := p.alloc(1)
 	if err == nil {
@@ -102,7 +100,7 @@ func (p *qcow2Packer) owned() (int64, error) {
 	return at, err
 }
 
-// add writes a guest cluster; the numbers ascend.
+// add writes guest cluster i. Clusters must be added in ascending order.
 func (p *qcow2Packer) add(i int64, b []byte, packed bool) error {
 	if p.tableAt == 0 || i/writeL2 != p.group {
 		if err := p.startTable(i / writeL2); err != nil {
@@ -124,7 +122,7 @@ func (p *qcow2Packer) add(i int64, b []byte, packed bool) error {
 	return err
 }
 
-// addPacked writes compressed bytes behind others, with which they share clusters, and returns their entry.
+// addPacked appends compressed data, sharing host clusters with earlier data, and returns its L2 entry.
 func (p *qcow2Packer) addPacked(b []byte) (uint64, error) {
 	n := int64(len(b))
 	if n > p.end-p.room {
@@ -148,7 +146,7 @@ func (p *qcow2Packer) addPacked(b []byte) (uint64, error) {
 	return entryCompressed | more<<offsetBits | uint64(at), err
 }
 
-// startTable ends the L2 table before and begins the next.
+// startTable finishes the current L2 table and starts the next.
 func (p *qcow2Packer) startTable(group int64) error {
 	if err := p.endTable(); err != nil {
 		return err

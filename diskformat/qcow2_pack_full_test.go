@@ -12,7 +12,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestPackQCOW2 holds what is written against qemu-img and against our own reader.
+// TestPackQCOW2 verifies written images with qemu-img and with this package's reader.
 func TestPackQCOW2(t *testing.T) {
 	rnd, dir, c := seeded.Rand(t), t.TempDir(), newEncoder(t)
 	for _, size := range []int64{512, 64 << 10, 9<<20 + 5*512, 70 << 20} {
@@ -70,7 +70,7 @@ func TestPackLarge(t *testing.T) {
 	}
 }
 
-// TestPackRegions: clusters are counted right across the borders of regions.
+// Reference counts must be correct across region boundaries.
 func TestPackRegions(t *testing.T) {
 	image := filepath.Join(t.TempDir(), "image")
 	f, err := os.Create(image)

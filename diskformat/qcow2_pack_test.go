@@ -31,7 +31,7 @@ func newEncoder(t testing.TB) Compressor {
 	return zstdEncoder{enc}
 }
 
-// far is a disk of single sectors of data, each 64 MiB from the next, and of a text in between where it begins.
+// far is a sparse disk with one sector of data every 64 MiB.
 type far struct{ size int64 }
 
 func (f far) Size() int64    { return f.size }
@@ -53,7 +53,7 @@ func (f far) ReadAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// sparseFile is a file in memory that keeps only what is no zeros, for files of several regions.
+// sparseFile is an in-memory file that stores only non-zero data, so that it can span several regions.
 type sparseFile map[int64][]byte
 
 func (s sparseFile) WriteAt(p []byte, off int64) (int, error) {

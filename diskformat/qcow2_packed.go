@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// unpack fills dst with bytes of a compressed cluster. A read of a whole cluster is unpacked where
-// it is wanted; others share the unpacked cluster through the cache.
+// unpack fills dst from a compressed cluster. A whole cluster is decompressed directly into dst. Partial reads go
+// through the cache.
 func (c *qcow2Cursor) unpack(dst []byte, r run) error {
 	q := c.q
 	if int64(len(dst)) == q.clusterSize() {
@@ -24,11 +24,11 @@ func (c *qcow2Cursor) unpack(dst []byte, r run) error {
 	return err
 }
 
-// unpackCluster unpacks a whole cluster into dst.
+// unpackCluster decompresses a whole cluster into dst.
 func (q *qcow2) unpackCluster(dst []byte, host, stored int64) error {
 	buf, _ := q.inputs.Get().(*[]byte)
 	if buf == nil {
-		b := make([]byte, 2*q.clusterSize()) // what the field for sectors can say, at most
+		b := make([]byte, 2*q.clusterSize()) // the largest size that an L2 entry can express
 		buf = &b
 	}
 	defer q.inputs.Put(buf)
@@ -47,8 +47,7 @@ func (q *qcow2) unpackCluster(dst []byte, host, stored int64) error {
 	return nil
 }
 
-// unpackDeflate fills dst from the begin of a deflate stream without header; what follows in the
-// last sector belongs to others.
+// unpackDeflate fills dst from a raw deflate stream. Trailing bytes in the last sector belong to other clusters.
 func (q *qcow2) unpackDeflate(dst, in []byte) error {
 	r, _ := q.inflate.Get().(io.ReadCloser)
 	if r == nil {
@@ -64,8 +63,8 @@ func (q *qcow2) unpackDeflate(dst, in []byte) error {
 	return nil
 }
 
-// unpackZstd fills dst from zstd frames at the begin of in. A cluster may be several frames; what
-// follows in the last sector belongs to others.
+// unpackZstd fills dst from one or more zstd frames at the start of in. Trailing bytes in the last sector belong to
+// other clusters.
 func unpackZstd(z Decompressor, dst, in []byte) error {
 	for done := 0; done < len(dst); {
 		n, skippable, err := zstdFrame(in)
@@ -81,7 +80,7 @@ func unpackZstd(z Decompressor, dst, in []byte) error {
 			if len(out) > len(room) {
 				return refuse(ErrInconsistent, "zstd: more than %d bytes", len(dst))
 			}
-			done += copy(room, out) // onto itself, unless the decompressor took memory of its own
+			done += copy(room, out) // a no-op unless the decompressor allocated its own buffer
 		}
 		in = in[n:]
 	}

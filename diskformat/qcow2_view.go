@@ -77,7 +77,7 @@ func (v *QCOW2View) Locate(off int64) (guest, n int64) {
 	if off-within == group.at {
 		return -1, writeCluster - within
 	}
-	// An unused cluster has the place of the next used one, so the last match is the used one.
+	// An unused cluster has the offset of the next used one, so the last match is the used one.
 	bit := sort.Search(writeL2, func(bit int) bool { return group.place(int64(bit)) > off }) - 1
 	if guest = number*writeCovered + int64(bit)*writeCluster + within; guest >= l.size {
 		return -1, writeCluster - within

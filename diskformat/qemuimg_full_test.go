@@ -15,7 +15,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestEveryOptionIsTried: what another qemu-img knows beside it joins the list, or what TestQemuImgRefused refuses.
+// Every option that the installed qemu-img offers must be tested, either as supported or in TestQemuImgRefused.
 func TestEveryOptionIsTried(t *testing.T) {
 	refused := regexp.MustCompile(`^(backing_|data_file|encrypt)`)
 	for _, format := range []string{"qcow2", "vpc", "vhdx", "vmdk"} {
@@ -44,7 +44,7 @@ func TestEveryOptionIsTried(t *testing.T) {
 func TestQemuImg(t *testing.T) {
 	dir, rnd := t.TempDir(), seeded.Rand(t)
 	raw := filepath.Join(dir, "disk.raw")
-	// No multiple of any cluster size: the last cluster is cut short.
+	// The size is not a multiple of any cluster size, so the last cluster is partial.
 	want := writeRaw(t, rnd, raw, 9<<20+5*SectorSize)
 	z := newZstd(t)
 	for i, test := range written {
@@ -107,7 +107,7 @@ func TestQemuIO(t *testing.T) {
 	}
 }
 
-// TestQCOW2Bitmap: dirty bitmaps say nothing of the disk's bytes.
+// Dirty bitmaps must not affect the disk's content.
 func TestQCOW2Bitmap(t *testing.T) {
 	dir, rnd := t.TempDir(), seeded.Rand(t)
 	raw, image := filepath.Join(dir, "disk.raw"), filepath.Join(dir, "image")
@@ -122,7 +122,7 @@ func TestQCOW2Bitmap(t *testing.T) {
 	compareDisk(t, rnd, d, want)
 }
 
-// TestLargeImages: a disk of many tables has its data in the same places in every format, and nothing between them.
+// A disk with many tables must have its data at the same offsets in every format, with holes in between.
 func TestLargeImages(t *testing.T) {
 	const size, block = 5<<30 + 3*SectorSize, 4 << 10
 	dir := t.TempDir()

@@ -28,7 +28,7 @@ func newZstd(t testing.TB) Decompressor {
 	return zstdDecoder{dec}
 }
 
-// qemuImg runs the oracle.
+// qemuImg runs qemu-img, the reference implementation.
 func qemuImg(t testing.TB, args ...string) []byte {
 	t.Helper()
 	path, err := exec.LookPath("qemu-img")
@@ -88,7 +88,7 @@ func fillText(rnd *rand.Rand, b []byte) {
 	}
 }
 
-// compareDisk holds a disk against its bytes: read as a whole, in random pieces, and by NextData.
+// compareDisk compares a disk with want by reading it sequentially, in random pieces, and with NextData.
 func compareDisk(t testing.TB, rnd *rand.Rand, d Disk, want []byte) {
 	t.Helper()
 	if d.Size() < int64(len(want)) {
@@ -148,7 +148,7 @@ func sameBytes(t testing.TB, off int64, got, want []byte) {
 	}
 }
 
-// written are qemu-img's formats and options, and behind a space its flags.
+// written lists the qemu-img formats and options to test. Extra flags follow a space.
 var written = []struct{ format, options string }{
 	{"raw", ""},
 	{"qcow2", "compat=0.10"},
@@ -235,7 +235,7 @@ func change(rnd *rand.Rand, b []byte, off int64) string {
 	}
 }
 
-// writePlaces writes blocks, each full of its own number, at both sides of the borders of tables and far from them, and returns where.
+// writePlaces writes numbered blocks on both sides of table boundaries and far from them, and returns their offsets.
 func writePlaces(t *testing.T, path string, size, block int64) []int64 {
 	t.Helper()
 	f, err := os.Create(path)
@@ -261,7 +261,7 @@ func writePlaces(t *testing.T, path string, size, block int64) []int64 {
 
 func placed(i int, block int64) []byte { return bytes.Repeat([]byte{byte(i + 1), 1}, int(block/2)) }
 
-// comparePlaces holds a disk against its places: their bytes, zeros around them, and that most of it is a hole.
+// comparePlaces checks that a disk has the blocks of writePlaces, surrounded by zeros, and is mostly holes.
 func comparePlaces(t *testing.T, d Disk, places []int64, block int64) {
 	t.Helper()
 	next, data := 0, int64(0)

@@ -10,8 +10,8 @@ type sparse interface {
 	nextData(off int64) (start, end int64, err error)
 }
 
-// raw is a disk whose guest bytes are the first size bytes of the file, in order. A fixed VHD is
-// one too, with its footer behind them.
+// raw is a disk whose guest bytes are the first size bytes of the file. That includes a fixed VHD, which only adds a
+// footer.
 type raw struct {
 	src    Source
 	size   int64
@@ -68,7 +68,7 @@ func clip(p []byte, off, size int64) (n int, eof bool, err error) {
 	return int(left), true, nil
 }
 
-// orEOF is io.EOF where a read without another error met the end of the disk.
+// orEOF returns err, or io.EOF if err is nil and the read reached the end of the disk.
 func orEOF(err error, eof bool) error {
 	if err == nil && eof {
 		return io.EOF

@@ -14,7 +14,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestQemuImgRefused: what qemu-img writes and no plain disk is refused by its kind.
+// Images from qemu-img that are not self-contained, unencrypted disks must be rejected with the right kind of error.
 func TestQemuImgRefused(t *testing.T) {
 	dir := t.TempDir()
 	base, image := filepath.Join(dir, "base"), filepath.Join(dir, "image")
@@ -54,8 +54,8 @@ func TestQemuImgRefused(t *testing.T) {
 	}
 }
 
-// makeImage runs qemu-img until it succeeds, a few times: for LUKS it measures its own CPU time, and gives
-// up where the kernel's clock did not move meanwhile ("Unable to get accurate CPU usage").
+// makeImage runs qemu-img, with a few retries. For LUKS it measures its own CPU time, and fails with "Unable to get
+// accurate CPU usage" if the kernel's clock did not advance.
 func makeImage(t *testing.T, args []string) {
 	t.Helper()
 	var out []byte
@@ -68,8 +68,7 @@ func makeImage(t *testing.T, args []string) {
 	t.Fatalf("qemu-img %s: %v\n%s", strings.Join(args, " "), err, out)
 }
 
-// TestCutImages: an image that lost its end is refused, or holds all that the guest sees. It never
-// gives other bytes.
+// A truncated image must either be rejected or still yield exactly the original disk.
 func TestCutImages(t *testing.T) {
 	dir, rnd := t.TempDir(), seeded.Rand(t)
 	raw, image := filepath.Join(dir, "disk.raw"), filepath.Join(dir, "image")

@@ -6,13 +6,12 @@ import "fmt"
 type kind uint8
 
 const (
-	zeros  kind = iota // nowhere: they are zeros
-	plain              // from the file, as they are
+	zeros  kind = iota // not stored
+	plain              // stored uncompressed
 	packed             // from a compressed cluster
 )
 
-// run is a stretch of guest bytes, n > 0 of them, that the image stores in one way. It may reach
-// beyond the end of the disk.
+// run is a range of n > 0 guest bytes that are all stored the same way. It may extend beyond the end of the disk.
 type run struct {
 	kind kind
 	n    int64
@@ -22,27 +21,26 @@ type run struct {
 	skip   int64 // bytes of the cluster before the run
 }
 
-// mapper knows where guest bytes are. One value serves one goroutine and one call.
+// mapper translates guest offsets to runs. Each read uses its own mapper, on one goroutine.
 type mapper interface {
 	// run returns the run that begins at guest offset off, which lies in the disk.
 	run(off int64) (run, error)
-	// unpack fills dst with the begin of a packed run.
+	// unpack fills dst from the start of a compressed run.
 	unpack(dst []byte, r run) error
 }
 
-// Bounds of the work of one NextData.
+// Limits on the work of one NextData call.
 const (
-	// maxScan is how many runs of zeros are passed before the next is called data though it isn't:
-	// 4 GiB of 64 KiB clusters. Without it a call for each span of an empty disk would walk all
-	// tables each time.
+	// maxScan is the number of zero runs after which NextData reports the next one as data (4 GiB of 64 KiB clusters).
+	// Without it, every call on an empty disk would scan all tables.
 	maxScan = 1 << 16
-	// pretended is how much of that run is called data.
+	// falseDataLength is how much of that zero run is reported as data.
 	pretended = 64 << 10
-	// maxRun is how many bytes of data end a search for the end of data: the length of a span.
+	// maxRun limits the length of a data range. It equals the length of a span.
 	maxRun = 64 << 20
 )
 
-// readRuns is ReadAt of a mapped disk.
+// readRuns implements ReadAt for a mapper.
 func readRuns(m mapper, src Source, p []byte, off, size int64) (int, error) {
 	n, eof, err := clip(p, off, size)
 	if err != nil {
@@ -58,8 +56,8 @@ func readRuns(m mapper, src Source, p []byte, off, size int64) (int, error) {
 	return n, orEOF(nil, eof)
 }
 
-// readRun fills p from the run at off and the ones that continue it in the file, and returns how
-// many bytes that gave.
+// readRun fills p from the run at off and any runs that directly follow it in the file. It returns the number of bytes
+// read.
 func readRun(m mapper, src Source, p []byte, off int64) (int, error) {
 	r, err := m.run(off)
 	if err != nil {
@@ -90,7 +88,7 @@ func readRun(m mapper, src Source, p []byte, off int64) (int, error) {
 	return int(n), nil
 }
 
-// nextRun is NextData of a mapped disk.
+// nextRun implements NextData for a mapper.
 func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error) {
 	if off < 0 {
 		return 0, 0, errNegative(off)
@@ -132,10 +130,10 @@ func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error
 	return start, min(end, size), nil
 }
 
-// hollowRun is the length from which on a run is worth a question to the file system.
+// minHoleCheck is the minimum length of a run that is checked for holes in the file.
 const hollowRun = 1 << 20
 
-// hollow shortens a long plain run to what begins it in the file itself: a hole, or data. Large blocks
+// splitAtHole shortens a long uncompressed run to the hole or data range with which it starts in the file. Large blocks
 // of a sparse file are mostly holes.
 func hollow(src Source, r run) (run, error) {
 	s, ok := src.(sparse)

@@ -7,8 +7,7 @@ import (
 	"slices"
 )
 
-// vhdBitmaps is how many blocks' bitmaps are kept: of 512 bytes with the usual block size, of
-// 64 KiB at most.
+// vhdBitmaps is the number of cached block bitmaps. Each is usually 512 bytes, and at most 64 KiB.
 const vhdBitmaps = 64
 
 // openVHD opens a fixed or dynamic VHD by the footer at its end.
@@ -75,7 +74,7 @@ func openDynamicVHD(src Source, f vhdFooter, o Options) (Disk, error) {
 	return d, d.check(f.dataOffset)
 }
 
-// checkVHDCopy holds the copy of the footer at the file's begin against the footer.
+// checkVHDCopy compares the footer with its copy at the start of the file.
 func checkVHDCopy(src Source, f vhdFooter, o Options) error {
 	first := make([]byte, SectorSize)
 	if err := readFull(src, first, 0); err != nil {
@@ -95,11 +94,11 @@ func checkVHDCopy(src Source, f vhdFooter, o Options) error {
 	return nil
 }
 
-// extent is a stretch of the file that has one owner.
+// extent is a byte range of the file.
 type extent struct{ begin, end int64 }
 
-// check holds every block's place against the file and against all others, so that a small file
-// cannot pretend to be a large disk.
+// check verifies that all blocks lie within the file and do not overlap, so that a small file cannot pose as a large
+// disk.
 func (d *vhd) check(headerOffset int64) error {
 	extents := []extent{
 		{0, SectorSize},
@@ -142,7 +141,7 @@ func (d *vhd) NextData(off int64) (start, end int64, err error) {
 	return nextRun(d, d.src, off, d.size)
 }
 
-// run implements mapper. A sector whose bit is 0 is zeros, whatever lies there.
+// run implements mapper. A sector whose bitmap bit is 0 reads as zeros, regardless of the stored bytes.
 func (d *vhd) run(off int64) (run, error) {
 	block, in := off/d.blockSize, off%d.blockSize
 	if d.table[block] == vhdUnused {
@@ -164,7 +163,7 @@ func (d *vhd) run(off int64) (run, error) {
 	return run{kind: plain, n: end - in, host: place + d.bitmapSize() + in}, nil
 }
 
-// unpack implements mapper: a VHD has no packed runs.
+// unpack implements mapper: a VHD has no compressed runs.
 func (d *vhd) unpack([]byte, run) error { return ErrUnsupported }
 
 func (d *vhd) errBlock(i int64, err error) error {

@@ -10,8 +10,8 @@ const (
 	vhdHeaderCookie = "cxsparse"
 	vhdHeaderLength = 1024
 	vhdUnused       = 0xffff_ffff // a BAT entry without a block
-	// Bounds of the reader. Hyper-V makes blocks of 512 KiB and 2 MiB; with the smaller ones a
-	// table of vhdMaxBlocks, 16 MiB, covers the 2 TiB that the format can address.
+	// Limits of the reader. Hyper-V uses blocks of 512 KiB or 2 MiB. With the smaller size, vhdMaxBlocks entries (16
+	// MiB) cover the format's maximum of 2 TiB.
 	vhdMinBlock  = 4 << 10
 	vhdMaxBlock  = 256 << 20
 	vhdMaxBlocks = 4 << 20
@@ -24,8 +24,8 @@ const (
 	vhdDifferencing = 4
 )
 
-// vhdFooter is the part of a footer that reading needs. The size is the current one; the geometry
-// is rounded and says nothing of the bytes.
+// vhdFooter holds the footer fields needed for reading. The size comes from the "current size" field, because the
+// geometry is rounded.
 type vhdFooter struct {
 	dataOffset int64
 	size       int64
@@ -98,7 +98,7 @@ func (h *vhdHeader) bitmapSize() int64 {
 	return (sectors/8 + SectorSize - 1) / SectorSize * SectorSize
 }
 
-// checkVHDParent refuses a dynamic disk that names a parent all the same.
+// checkVHDParent rejects a dynamic disk whose header names a parent.
 func checkVHDParent(b []byte) error {
 	const parentID, locators, locatorSize = 40, 576, 24
 	if [16]byte(b[parentID:]) != [16]byte{} {
@@ -149,5 +149,5 @@ func readVHDTable(src Source, h vhdHeader, blocks int64) ([]uint32, error) {
 	return table, nil
 }
 
-// inVHD says in which part of a VHD err was found.
+// inVHD prefixes err with the part of the image that caused it.
 func inVHD(part string, err error) error { return fmt.Errorf("vhd %s: %w", part, err) }

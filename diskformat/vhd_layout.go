@@ -11,12 +11,11 @@ const (
 	// vhdWriteMax is the largest VHD that Hyper-V and Azure take: 2,040 GiB.
 	vhdWriteMax   = 2040 << 30
 	vhdWriteBlock = 2 << 20
-	// vhdAlign is where blocks' data begins, so that it lies on the file system's blocks; the bitmap is
-	// the sector before.
+	// vhdAlign aligns block data with file system blocks. A block's bitmap is in the preceding sector.
 	vhdAlign = 4 << 10
 )
 
-// vhdLayout is a dynamic VHD. Blocks lie in the order of the disk, all sectors of a block are data.
+// vhdLayout is a dynamic VHD. Blocks are stored in disk order, with all their sectors marked as data.
 type vhdLayout struct {
 	size   int64
 	footer []byte
@@ -43,7 +42,7 @@ func newVHDLayout(size int64, id [16]byte, made time.Time) (Layout, error) {
 	return l, nil
 }
 
-// vhdTableAt is where the table lies: behind the footer's copy and the header.
+// vhdTableAt is the offset of the table, which follows the footer's copy and the header.
 const vhdTableAt = SectorSize + vhdHeaderLength
 
 func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// FixedVHD shows the guest bytes of a disk as a fixed VHD: as they are, and a footer behind them ("Virtual Hard Disk Image Format
-// Specification", version 1.0, 2006). The same arguments give the same bytes.
+// FixedVHD presents a disk as a fixed VHD: its guest bytes followed by a footer ("Virtual Hard Disk Image Format
+// Specification", version 1.0, 2006). The output is deterministic.
 type FixedVHD struct {
 	disk   io.ReaderAt
 	size   int64
 	footer [SectorSize]byte
 }
 
-// vhdEpoch is when a VHD's time begins.
+// vhdEpoch is the origin of VHD timestamps.
 var vhdEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// NewFixedVHD shows size guest bytes of disk, a multiple of SectorSize.
+// NewFixedVHD presents the first size bytes of disk as a VHD. size must be a multiple of SectorSize.
 func NewFixedVHD(disk io.ReaderAt, size int64, id [16]byte, made time.Time) (*FixedVHD, error) {
 	if err := checkSize("vhd: size", size, Options{MaxSize: DefaultMaxSize}); err != nil {
 		return nil, err
@@ -27,7 +27,7 @@ func NewFixedVHD(disk io.ReaderAt, size int64, id [16]byte, made time.Time) (*Fi
 	return v, nil
 }
 
-// newVHDFooter is the footer of a fixed disk that will be a file.
+// newVHDFooter returns the footer for a fixed VHD file.
 func newVHDFooter(size int64, id [16]byte, made time.Time) ([]byte, error) {
 	if err := checkSize("vhd: size", size, Options{MaxSize: vhdWriteMax}); err != nil {
 		return nil, err
@@ -37,16 +37,16 @@ func newVHDFooter(size int64, id [16]byte, made time.Time) ([]byte, error) {
 	return b, nil
 }
 
-// fillVHDFooter writes the footer of a fixed disk over zeros.
+// fillVHDFooter writes the footer of a fixed disk into b, which must be zeroed.
 func fillVHDFooter(b []byte, size int64, id [16]byte, made time.Time) {
 	copy(b, vhdCookie)
 	binary.BigEndian.PutUint32(b[8:], 2)            // features: reserved, always set
 	binary.BigEndian.PutUint32(b[12:], 0x0001_0000) // file format version
 	binary.BigEndian.PutUint64(b[16:], 1<<64-1)     // data offset: none
 	binary.BigEndian.PutUint32(b[24:], uint32(max(0, made.Sub(vhdEpoch)/time.Second)))
-	copy(b[28:], "win ")                            // creator: with another one some readers round the size to the geometry
+	copy(b[28:], "win ")                            // creator: with other values, some readers round the size to the geometry
 	binary.BigEndian.PutUint32(b[32:], 0x0001_0000) // creator version
-	copy(b[36:], "Wi2k")                            // creator's host: readers take the size from the geometry for some others
+	copy(b[36:], "Wi2k")                            // creator host OS: with some other values, readers use the geometry's size
 	binary.BigEndian.PutUint64(b[40:], uint64(size))
 	binary.BigEndian.PutUint64(b[48:], uint64(size))
 	cylinders, heads, sectors := vhdGeometry(size / SectorSize)
@@ -57,7 +57,8 @@ func fillVHDFooter(b []byte, size int64, id [16]byte, made time.Time) {
 	binary.BigEndian.PutUint32(b[64:], vhdSum(b, 64))
 }
 
-// vhdGeometry is the specification's rounding of a size to cylinders, heads and sectors; the size beside it is exact.
+// vhdGeometry rounds a size to cylinders, heads and sectors, as the specification prescribes. The footer also has the
+// exact size.
 func vhdGeometry(total int64) (cylinders uint16, heads, sectors byte) {
 	total = min(total, 65535*16*255)
 	var rest int64

@@ -15,7 +15,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestFixedVHD: qemu-img and our own reader find the same bytes in what we show as a VHD.
+// qemu-img and this package's reader must both read the original bytes from a FixedVHD.
 func TestFixedVHD(t *testing.T) {
 	rnd := seeded.Rand(t)
 	for _, size := range []int64{512, 1 << 20, 4<<20 + 512, 136 << 20} {
@@ -59,7 +59,7 @@ func TestFixedVHD(t *testing.T) {
 	}
 }
 
-// TestFixedVHDLarge: beyond what cylinders, heads and sectors can say, readers still see the exact size.
+// Readers must see the exact size even if it exceeds what the geometry can express.
 func TestFixedVHDLarge(t *testing.T) {
 	for _, size := range []int64{65535*16*63*SectorSize - SectorSize, 65535 * 16 * 63 * SectorSize, 127 << 30, 65535*16*255*SectorSize + SectorSize, 2040 << 30} {
 		name := filepath.Join(t.TempDir(), "image.vhd")

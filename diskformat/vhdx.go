@@ -55,11 +55,11 @@ func openVHDX(src Source, o Options) (Disk, error) {
 // blocks is the number of payload blocks.
 func (d *vhdx) blocks() int64 { return (d.size + d.blockSize - 1) / d.blockSize }
 
-// entries is the number of the table's entries: one of a sector bitmap follows each chunkRatio
-// entries of payload blocks, but not the last ones.
+// entries returns the number of table entries. A sector bitmap entry follows every chunkRatio payload entries, except
+// at the end.
 func (d *vhdx) entries() int64 { return d.blocks() + (d.blocks()-1)/d.chunkRatio() }
 
-// check walks the table once, and holds every block's place against the file and all others.
+// check verifies that all blocks lie within the file and do not overlap.
 func (d *vhdx) check(c *claims) error {
 	cur := &vhdxCursor{d: d}
 	for i := range d.blocks() {
@@ -110,7 +110,7 @@ func (c *vhdxCursor) entry(i int64) (uint64, error) {
 	return le64(b, 0), nil
 }
 
-// block returns the place of a payload block, 0 for one that reads as zeros.
+// block returns the file offset of a payload block, or 0 if it reads as zeros.
 func (c *vhdxCursor) block(i int64) (int64, error) {
 	entry, err := c.entry(i + i/c.d.chunkRatio())
 	if err != nil {
@@ -153,12 +153,12 @@ func (c *vhdxCursor) run(off int64) (run, error) {
 	return run{kind: plain, n: c.d.blockSize - in, host: place + in}, nil
 }
 
-// unpack implements mapper: a VHDX has no packed runs.
+// unpack implements mapper: a VHDX has no compressed runs.
 func (c *vhdxCursor) unpack([]byte, run) error { return ErrUnsupported }
 
 func (d *vhdx) errBlock(i int64, err error) error {
 	return inVHDX(fmt.Sprintf("block allocation table, block %d", i), err)
 }
 
-// inVHDX says in which part of a VHDX err was found.
+// inVHDX prefixes err with the part of the image that caused it.
 func inVHDX(part string, err error) error { return fmt.Errorf("vhdx %s: %w", part, err) }

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// TestVHDXBitmaps: with blocks of 1 MiB the 4,097th entry of the table is a bitmap's, which only disks with a parent have.
+// With 1 MiB blocks, table entry 4,097 is for a sector bitmap, which only differencing disks use.
 func TestVHDXBitmaps(t *testing.T) {
 	dir, image := t.TempDir(), ""
 	image = filepath.Join(dir, "image")

@@ -8,16 +8,16 @@ import (
 
 const vhdxMiB = 1 << 20
 
-// Places and lengths that the format fixes, in bytes.
+// Offsets and lengths defined by the format, in bytes.
 const (
 	vhdxFileMagic    = "vhdxfile"
 	vhdxHeaderMagic  = "head"
 	vhdxHeaderLength = 4 << 10
 	vhdxLogSector    = 4 << 10
-	vhdxMaxLog       = 256 << 20 // of ours, for a log that is read: Hyper-V makes logs of 1 MiB
+	vhdxMaxLog       = 256 << 20 // this reader's limit; Hyper-V creates logs of 1 MiB
 )
 
-// vhdxHeaders are the places of the two copies of the header, of which the newer valid one counts.
+// vhdxHeaders are the offsets of the two header copies. The newer valid one is used.
 var vhdxHeaders = [2]int64{64 << 10, 128 << 10}
 
 // castagnoli is the polynomial of all of the format's checksums.
@@ -42,8 +42,8 @@ func readVHDXHeader(src Source) (vhdxHeader, error) {
 	return h, nil
 }
 
-// currentVHDXHeader is the valid header with the higher sequence number. One copy may be damaged: it
-// is being written when the power fails.
+// currentVHDXHeader returns the valid header with the higher sequence number. A power failure during a write may have
+// damaged one copy.
 func currentVHDXHeader(src Source) (vhdxHeader, error) {
 	var raw [2][]byte
 	var failed [2]error
@@ -83,8 +83,8 @@ func decodeVHDXHeader(b []byte) (vhdxHeader, error) {
 	return h, h.log.check("log")
 }
 
-// checkLog refuses a log with entries that must be written to their places before the disk is read. A
-// log with a name and without entries, or with entries that change nothing, is as good as empty.
+// checkLog rejects a log that would have to be replayed. It accepts a log that has an ID but no entries, or only
+// entries that change nothing.
 func (h vhdxHeader) checkLog(src Source) error {
 	if h.logID == [16]byte{} {
 		return nil

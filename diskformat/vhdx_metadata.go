@@ -93,7 +93,7 @@ func decodeVHDXParameters(items map[vhdxGUID][]byte, o Options) (vhdxParameters,
 	}
 	switch n := le32(items[vhdxLogicalSector], 0); n {
 	case SectorSize:
-	case 4096: // the bytes could be read, but on a disk of 512-byte sectors no guest would find its partitions
+	case 4096: // readable, but a guest with 512-byte sectors would not find its partitions
 		return p, refuse(ErrUnsupported, "logical_sector_size 4096: must be %d: "+
 			"copy the partitions to a disk with 512-byte sectors", SectorSize)
 	default:

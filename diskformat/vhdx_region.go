@@ -11,15 +11,15 @@ const (
 	vhdxMaxEntries   = 2047 // of a region table, and of the metadata's
 )
 
-// vhdxRegionTables are the places of the two copies of the region table.
+// vhdxRegionTables are the offsets of the two copies of the region table.
 var vhdxRegionTables = [2]int64{192 << 10, 256 << 10}
 
-// vhdxGUID is an identifier as it lies in the file: its first three parts little-endian.
+// vhdxGUID is a GUID in its on-disk form, with the first three parts little-endian.
 type vhdxGUID [16]byte
 
-// vhdxID makes one from the bytes in the file's order.
+// vhdxID decodes a GUID from the hex of its on-disk bytes.
 func vhdxID(text string) vhdxGUID {
-	b, _ := hex.DecodeString(text) // of constants
+	b, _ := hex.DecodeString(text) // only called with constants
 	return vhdxGUID(b)
 }
 
@@ -28,10 +28,10 @@ var (
 	vhdxMetadata = vhdxID("06a27c8b90479a4bb8fe575f050f886e")
 )
 
-// vhdxRegion is a stretch of the file, on borders of MiBs.
+// vhdxRegion is a range of the file, aligned to 1 MiB.
 type vhdxRegion struct{ offset, length int64 }
 
-// check holds the rules for the place of a region.
+// check validates a region's offset and length.
 func (r vhdxRegion) check(what string) error {
 	switch {
 	case r.offset < vhdxMiB || r.offset%vhdxMiB != 0:
@@ -45,7 +45,7 @@ func (r vhdxRegion) check(what string) error {
 // vhdxRegions is the region table.
 type vhdxRegions struct {
 	bat, metadata vhdxRegion
-	others        []vhdxRegion // known to somebody else, who says that they may be ignored
+	others        []vhdxRegion // unknown regions that are marked as optional
 }
 
 // readVHDXRegions reads the table from a valid copy. Two valid ones must be equal.
@@ -105,7 +105,7 @@ func decodeVHDXRegions(b []byte) (vhdxRegions, error) {
 	return out, nil
 }
 
-// claim takes the header section, the log and all regions.
+// claim marks the header section, the log and all regions as used.
 func (r vhdxRegions) claim(c *claims, h vhdxHeader) error {
 	all := append([]vhdxRegion{{0, vhdxMiB}, h.log, r.bat, r.metadata}, r.others...)
 	for _, x := range all {

@@ -12,7 +12,7 @@ func (b image) l16(off int, v uint16) image { binary.LittleEndian.PutUint16(b[of
 func (b image) l32(off int, v uint32) image { binary.LittleEndian.PutUint32(b[off:], v); return b }
 func (b image) l64(off int, v uint64) image { binary.LittleEndian.PutUint64(b[off:], v); return b }
 
-// Places in tinyVHDX: after the log, metadata, table and one block of 1 MiB lies a block of one sector.
+// Offsets in tinyVHDX. It has a log, metadata, a table, a 1 MiB block and finally a block of one sector.
 const (
 	tinyHead1, tinyHead2, tinyRegions1, tinyRegions2 = 64 << 10, 128 << 10, 192 << 10, 256 << 10
 	tinyLog, tinyMetadata, tinyBAT, tinyPayload      = 1 << 20, 2 << 20, 3 << 20, 4 << 20
@@ -20,7 +20,7 @@ const (
 	tinyVHDXDisk                                     = 2<<20 + 512
 )
 
-// tinyVHDX is a dynamic disk of three blocks: data, nothing, and one sector that the disk's end cuts short.
+// tinyVHDX is a dynamic disk of three blocks: data, a hole, and a partial block of one sector.
 func tinyVHDX() image {
 	b := make(image, tinyPayload+1<<20+512)
 	b.put(0, vhdxFileMagic)
@@ -98,7 +98,7 @@ func TestVHDXHeader(t *testing.T) {
 	})
 }
 
-// TestVHDXHeaders: the valid header with the higher number counts, and a log without entries of its name is empty.
+// The valid header with the higher sequence number is used. A log is empty if no entry has its ID.
 func TestVHDXHeaders(t *testing.T) {
 	rnd := seeded.Rand(t)
 	for name, b := range map[string]image{
@@ -126,7 +126,7 @@ func TestVHDXHeaders(t *testing.T) {
 	}
 }
 
-// other adds a region of a kind that nobody knows, behind all else.
+// other appends a region of an unknown type.
 func (b image) other(required bool) image {
 	at := len(b)&^(1<<20-1) + 1<<20
 	b = b.extend(at + 1<<20 - len(b))
@@ -191,8 +191,8 @@ func TestVHDXTables(t *testing.T) {
 	})
 }
 
-// FuzzVHDX spreads its input over the places where a VHDX has tables, and sets the checksums right:
-// whole files would be too long to get anywhere.
+// FuzzVHDX distributes its input over the tables of a VHDX and repairs the checksums. Whole files would be too large to
+// fuzz effectively.
 func FuzzVHDX(f *testing.F) {
 	places := []struct{ at, n int }{{tinyHead1, 96}, {tinyRegions1, 128}, {tinyMetadata, 256}, {tinyItems, 48}, {tinyBAT, 128}, {tinyLog, 64}}
 	var seed []byte

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// vmdkGrains is how many bytes of unpacked grains are kept.
+// vmdkGrains is the size of the cache of decompressed grains, in bytes.
 const vmdkGrains = 8 << 20
 
 // vmdk is a disk in one self-contained VMDK file: monolithicSparse, or streamOptimized with packed
@@ -16,7 +16,7 @@ type vmdk struct {
 	src       Source
 	directory []uint32 // sector of the file by grain table, 0 for none
 	tables    *pages
-	grains    *cache[int64, []byte] // unpacked grains by number
+	grains    *cache[int64, []byte] // decompressed grains by number
 
 	inputs  sync.Pool // of *[]byte, each vmdkPackedLimit long
 	inflate sync.Pool // of io.ReadCloser and zlib.Resetter
@@ -60,7 +60,7 @@ type vmdkCursor struct {
 	view pageView
 }
 
-// grain returns the place of a grain, 0 for one of zeros.
+// grain returns the file offset of a grain, or 0 if it reads as zeros.
 func (c *vmdkCursor) grain(i int64) (int64, error) {
 	table := c.d.directory[i/vmdkTableEntries]
 	if table == 0 {
@@ -87,7 +87,7 @@ func (c *vmdkCursor) entry(table, i int64) (int64, error) {
 func (c *vmdkCursor) run(off int64) (run, error) {
 	i, in := off/c.d.grainSize, off%c.d.grainSize
 	left := c.d.grainSize - in
-	if c.d.directory[i/vmdkTableEntries] == 0 { // no table: none of its grains
+	if c.d.directory[i/vmdkTableEntries] == 0 { // no grain table, so all its grains are zeros
 		covered := c.d.grainSize * vmdkTableEntries
 		return run{kind: zeros, n: covered - off%covered}, nil
 	}
@@ -104,10 +104,9 @@ func (c *vmdkCursor) run(off int64) (run, error) {
 	}
 }
 
-// unpack implements mapper. The run's stored is the grain's number: how long the grain is, is known
-// from its marker.
+// unpack implements mapper. r.stored holds the grain's number. Its compressed length comes from its marker.
 func (c *vmdkCursor) unpack(dst []byte, r run) error {
-	whole := min(c.d.grainSize, c.d.size-r.stored*c.d.grainSize) // the last grain may hold just what the disk has
+	whole := min(c.d.grainSize, c.d.size-r.stored*c.d.grainSize) // the last grain may be partial
 	if int64(len(dst)) == whole {
 		return c.d.unpackGrain(dst, r)
 	}
@@ -145,5 +144,5 @@ func (h *vmdkHeader) readDirectory(src Source, at int64) ([]uint32, error) {
 	return out, nil
 }
 
-// inVMDK says in which part of a VMDK err was found.
+// inVMDK prefixes err with the part of the image that caused it.
 func inVMDK(part string, err error) error { return fmt.Errorf("vmdk %s: %w", part, err) }

@@ -8,8 +8,8 @@ import (
 // vmdkTableLength is the length of a grain table in bytes.
 const vmdkTableLength = vmdkTableEntries * vmdkEntrySize
 
-// check walks all tables once: each lies in the file and has one owner, and so has each grain. Of a
-// packed grain the first sector is claimed here; whose it is says its marker, which is read with it.
+// check verifies that all tables and grains lie within the file and do not overlap. For a compressed grain it claims
+// only the first sector. That grain's marker is verified when it is read.
 func (d *vmdk) check() error {
 	c := newClaims(d.src.Size(), SectorSize)
 	if err := d.claimHeader(c); err != nil {
@@ -33,7 +33,7 @@ func (d *vmdk) check() error {
 	return nil
 }
 
-// claimHeader takes what every file has: header, descriptor, directory, and footer.
+// claimHeader marks the header, descriptor, directory and footer as used.
 func (d *vmdk) claimHeader(c *claims) error {
 	whole := func(n int64) int64 { return (n + SectorSize - 1) / SectorSize * SectorSize }
 	places := []extent{{0, SectorSize}, {d.descriptorAt, d.descriptorAt + d.descriptor},
@@ -74,7 +74,7 @@ func (d *vmdk) checkTable(cur *vmdkCursor, c *claims, t, at int64) error {
 	return nil
 }
 
-// checkRedundant checks that the second directory leads to tables of its own that say the same.
+// checkRedundant checks that the redundant directory has its own tables, with the same content.
 func (d *vmdk) checkRedundant(c *claims) error {
 	second, err := d.readDirectory(d.src, d.redundantAt)
 	if err != nil {

@@ -15,7 +15,7 @@ const (
 
 var errLoneExtent = refuse(ErrExternal, "this is one extent of a split disk: use its descriptor, the small .vmdk file")
 
-// readDescriptor reads the text in the file that says what kind of disk it is. Nothing that it names is opened.
+// readDescriptor reads the embedded descriptor. It never opens the files that the descriptor names.
 func (h *vmdkHeader) readDescriptor(src Source) error {
 	switch {
 	case h.descriptorAt == 0 || h.descriptor == 0:
@@ -42,7 +42,7 @@ func (h *vmdkHeader) readDescriptor(src Source) error {
 	return nil
 }
 
-// checkVMDKText says why a file that is a descriptor alone is refused.
+// checkVMDKText returns the error for a file that contains only a descriptor.
 func checkVMDKText(src Source) error {
 	b := make([]byte, min(vmdkMaxDescriptor, src.Size()))
 	if err := readFull(src, b, 0); err != nil {
@@ -55,7 +55,7 @@ func checkVMDKText(src Source) error {
 	return inVMDK("descriptor", refuse(ErrExternal, "createType %q: the data is in separate extent files: put them in one archive with this descriptor, or convert the disk with qemu-img", text.fields["createtype"]))
 }
 
-// vmdkText is the part of a descriptor that says where the disk is.
+// vmdkText is a parsed descriptor.
 type vmdkText struct {
 	fields  map[string]string // by name in lower case
 	extents []string
@@ -88,7 +88,7 @@ func parseVMDKText(b []byte) (vmdkText, error) {
 	return t, nil
 }
 
-// isVMDKExtent says whether a line begins as extents do.
+// isVMDKExtent reports whether a descriptor line describes an extent.
 func isVMDKExtent(line string) bool {
 	access, _, _ := strings.Cut(line, " ")
 	return access == "RW" || access == "RDONLY" || access == "NOACCESS"
@@ -125,7 +125,7 @@ func (t vmdkText) check(h *vmdkHeader) error {
 	return checkVMDKExtent(t.extents[0], h)
 }
 
-// checkVMDKExtent checks the one extent: access, sectors, kind, and a name that leads nowhere else.
+// checkVMDKExtent checks the single extent's access mode, size and type, and that its name does not refer elsewhere.
 func checkVMDKExtent(line string, h *vmdkHeader) error {
 	head, rest, _ := strings.Cut(line, `"`)
 	name, tail, ok := strings.Cut(rest, `"`)

@@ -10,7 +10,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestVMDKFooter: qemu-img, which writes no footers, reads the same of such a disk as we do.
+// qemu-img cannot write a VMDK with a footer, but it must read the same bytes from one as this package.
 func TestVMDKFooter(t *testing.T) {
 	rnd, dir := seeded.Rand(t), t.TempDir()
 	raw, image := filepath.Join(dir, "raw"), filepath.Join(dir, "stream.vmdk")

@@ -8,15 +8,14 @@ import (
 )
 
 const (
-	vmdkMarker = 12 // bytes before a packed grain: its first sector on the disk, and its length
+	vmdkMarker = 12 // bytes before a compressed grain: its first sector on the disk, and its length
 	vmdkSlack  = 4 << 10
 )
 
-// vmdkPackedLimit is the most bytes that a packed grain may have: deflate lengthens what it cannot shorten,
-// by a small part.
+// vmdkPackedLimit returns the maximum size of a compressed grain. Deflate slightly expands incompressible data.
 func vmdkPackedLimit(grainSize int64) int64 { return grainSize + grainSize/8 + vmdkSlack }
 
-// unpackGrain fills dst with the begin of the grain of a packed run.
+// unpackGrain fills dst from the start of a compressed run's grain.
 func (d *vmdk) unpackGrain(dst []byte, r run) error {
 	if err := d.inflateGrain(dst, r.stored, r.host); err != nil {
 		return inVMDK(fmt.Sprintf("grain %d at %d", r.stored, r.host), err)
@@ -49,8 +48,7 @@ func (d *vmdk) inflateGrain(dst []byte, i, place int64) error {
 	return d.inflateFrom(dst, in)
 }
 
-// inflateFrom fills dst from a zlib stream; of a last grain that is cut short by the disk's end, more
-// bytes may follow.
+// inflateFrom fills dst from a zlib stream. For the disk's partial last grain, the stream may be longer than dst.
 func (d *vmdk) inflateFrom(dst, in []byte) error {
 	r, _ := d.inflate.Get().(io.ReadCloser)
 	var err error
@@ -69,7 +67,7 @@ func (d *vmdk) inflateFrom(dst, in []byte) error {
 	return d.inflateRest(r, int64(len(dst)))
 }
 
-// inflateRest reads to the stream's end, where its checksum is, and refuses more than a grain.
+// inflateRest reads the rest of the stream to verify its checksum. It fails if the total exceeds one grain.
 func (d *vmdk) inflateRest(r io.Reader, had int64) error {
 	n, err := io.CopyN(io.Discard, r, d.grainSize-had+1)
 	switch {

@@ -5,10 +5,10 @@ const (
 	vmdkESXMagic     = "COWD"
 	vmdkTableEntries = 512 // of a grain table, always
 	vmdkEntrySize    = 4
-	vmdkZeroGrain    = 1         // an entry that says zeros, with that flag
-	vmdkAtEnd        = 1<<64 - 1 // a directory offset that is in the footer
-	// Bounds of the reader. All that is known writes grains of 64 KiB; with those a directory of
-	// vmdkMaxTables, 16 MiB, covers more than the largest disk.
+	vmdkZeroGrain    = 1         // marks a zero grain, if the header's flag allows it
+	vmdkAtEnd        = 1<<64 - 1 // as directory offset: the real offset is in the footer
+	// Limits of the reader. All known writers use 64 KiB grains. With those, vmdkMaxTables directory entries (16 MiB)
+	// cover more than the largest disk.
 	vmdkMinGrain  = 4 << 10
 	vmdkMaxGrain  = 1 << 20
 	vmdkMaxTables = 4 << 20
@@ -31,7 +31,7 @@ type vmdkHeader struct {
 	descriptor   int64 // bytes
 	directoryAt  int64
 	redundantAt  int64 // 0: there is no second directory
-	footer       bool  // the header lies at the end, too
+	footer       bool  // a copy of the header is at the end of the file
 	zeroGrains   bool
 	packed       bool
 }
@@ -52,7 +52,7 @@ func readVMDKHeader(src Source, o Options) (*vmdkHeader, error) {
 	case string(b[:4]) == vmdkESXMagic:
 		return nil, inVMDK("header", refuse(ErrExternal, "magic %q (extent of an ESX host's sparse disk): must be %q: "+
 			"clone the disk with vmkfstools -i", vmdkESXMagic, vmdkMagic))
-	case string(b[:4]) != vmdkMagic: // a text
+	case string(b[:4]) != vmdkMagic: // a text descriptor
 		return nil, checkVMDKText(src)
 	case len(b) < SectorSize:
 		return nil, inVMDK("header", refuse(ErrTruncated, "length %d: must be at least %d", len(b), SectorSize))
@@ -134,8 +134,8 @@ func (h *vmdkHeader) decodePlaces(b []byte, flags uint32, o Options) error {
 	return nil
 }
 
-// readFooter reads the header's copy at the file's end, which says where the directory is: the last
-// sectors are the footer's marker, the footer, and the marker of the end.
+// readFooter reads the copy of the header at the end of the file, which has the directory's offset. The last three
+// sectors are the footer marker, the footer and the end-of-stream marker.
 func (h *vmdkHeader) readFooter(src Source, o Options) (*vmdkHeader, error) {
 	const length = 3 * SectorSize
 	if src.Size() < 4*SectorSize {

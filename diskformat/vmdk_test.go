@@ -10,8 +10,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// Places in tinyVMDK, whose grains are of 4 KiB: the first is data, the second zeros that are written
-// down, and the disk's end cuts the third short.
+// Offsets in tinyVMDK, which has 4 KiB grains: data, explicit zeros, and a partial last grain.
 const (
 	tinyVMDKText, tinyGD, tinyGT, tinyRGD, tinyRGT = 512, 1024, 1536, 3584, 4096
 	tinyGrain, tinyTail                            = 6144, 10240
@@ -37,7 +36,7 @@ func tinyVMDKWant() []byte {
 	return want
 }
 
-// vmdkHeader writes a header of grains of 4 KiB with a descriptor of one sector behind it.
+// vmdkHeader writes a header for 4 KiB grains, followed by a one-sector descriptor.
 func (b image) vmdkHeader(at int, version, flags uint32, sectors uint64) image {
 	b.put(at, vmdkMagic).l32(at+4, version).l32(at+8, flags).l64(at+12, sectors).l64(at+20, 8)
 	b.l64(at+28, 1).l64(at+36, 1).l32(at+44, 512).l64(at+64, 2).put(at+73, "\n \r\n")
@@ -51,14 +50,14 @@ func vmdkText1(kind string, sectors int, name string) string {
 	return fmt.Sprintf("%s\nversion=1\nCID=fffffffe\nparentCID=ffffffff\ncreateType=%q\n\n# Extent description\nRW %d SPARSE %q\n\n#DDB\nddb.adapterType = \"ide\"\n", vmdkDescriptorMagic, kind, sectors, name)
 }
 
-// streamVMDK writes a stream-optimised disk as exporters do: grains in order, tables behind them, and
-// the directory's place in a footer.
+// streamVMDK writes a stream-optimized disk as exporters do: grains in order, then tables, then a footer with the
+// directory's offset.
 func streamVMDK(t testing.TB, disk []byte) image {
 	t.Helper()
 	return streamVMDKOf(t, disk, 4096)
 }
 
-// streamVMDKOf is streamVMDK with a last grain of at least so many bytes.
+// streamVMDKOf is like streamVMDK, but pads the last grain to at least last bytes.
 func streamVMDKOf(t testing.TB, disk []byte, last int) image {
 	t.Helper()
 	const flags = vmdkNewlines | vmdkPacked | vmdkMarkers
@@ -192,7 +191,7 @@ func TestVMDKStream(t *testing.T) {
 	}
 }
 
-// TestVMDKLastGrain: a last grain of a stream may hold more than the disk, or just what the disk has.
+// The last grain of a stream may end with the disk or be padded beyond it.
 func TestVMDKLastGrain(t *testing.T) {
 	rnd := seeded.Rand(t)
 	for _, last := range []int{0, 1024, 4096} {

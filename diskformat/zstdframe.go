@@ -7,11 +7,11 @@ import (
 
 var errZstdFrame = errors.New("not a whole zstd frame")
 
-// zstdFrame returns the length of the zstd frame at the begin of b (RFC 8878, section 3.1), which
-// a decompressor that takes exactly one frame needs to know. It looks at headers only.
+// zstdFrame returns the length of the zstd frame at the start of b (RFC 8878, section 3.1), because a Decompressor
+// takes exactly one frame. It parses only headers.
 func zstdFrame(b []byte) (length int, skippable bool, err error) {
 	const frameMagic, skippableMagic = 0xfd2fb528, 0x184d2a50
-	if len(b) < 8 { // the least of both kinds
+	if len(b) < 8 { // the minimum for both regular and skippable frames
 		return 0, false, errZstdFrame
 	}
 	switch magic := binary.LittleEndian.Uint32(b); {

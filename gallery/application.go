@@ -2,7 +2,7 @@ package gallery
 
 import "fmt"
 
-// ArtifactKind says what kind of artifact a definition in a gallery and its versions are.
+// ArtifactKind distinguishes images from applications.
 type ArtifactKind string
 
 // The kinds of artifacts.
@@ -11,7 +11,7 @@ const (
 	ArtifactApplication ArtifactKind = "application"
 )
 
-// Valid says whether k is a kind of artifact.
+// Valid reports whether k is a kind of artifact.
 func (k ArtifactKind) Valid() bool { return k == ArtifactImage || k == ArtifactApplication }
 
 // The LUNs of an application version's blobs.
@@ -20,13 +20,13 @@ const (
 	LUNConfig  = 1
 )
 
-// The behaviours of an application's script after a reboot.
+// The values for what an application's script does after a reboot.
 const (
 	AfterRebootNone  = "None"
 	AfterRebootRerun = "Rerun"
 )
 
-// Bounds of an application version.
+// Limits of an application version.
 const (
 	MaxAppScript   = 4096 // bytes of each manage action
 	MaxAppFileName = 4096 // bytes
@@ -35,7 +35,7 @@ const (
 	MaxAppConfig   = 1 << 30
 )
 
-// AppVersion is what an application version has beside its blobs. All of it but EnableHealthCheck is immutable.
+// AppVersion holds an application version's settings. All except EnableHealthCheck are immutable.
 type AppVersion struct {
 	PackageFile       string `cbor:"1,keyasint,omitempty"` // packageFileName
 	ConfigFile        string `cbor:"2,keyasint,omitempty"` // configFileName
@@ -62,7 +62,7 @@ func (f *faults) app(a *AppVersion) {
 	f.oneOf(at+"settings.scriptBehaviorAfterReboot", a.AfterReboot, "", AfterRebootNone, AfterRebootRerun)
 }
 
-// sameApp compares what may not change of an application version.
+// sameApp checks that the immutable settings of an application version are unchanged.
 func sameApp(f *faults, a, b *AppVersion) {
 	const at = "properties.publishingProfile."
 	if a == nil || b == nil {
@@ -80,7 +80,7 @@ func orNone(s string) string {
 	return s
 }
 
-// blobs checks the blobs of an application version: a package, and perhaps a configuration.
+// blobs checks an application version's blobs: a package and an optional configuration.
 func (f *faults) blobs(v *ImageVersion) {
 	n := map[int]int{}
 	for i, d := range v.Disks {
@@ -117,7 +117,7 @@ func (r ImageRef) DiskField(lun int) string {
 	return fmt.Sprintf("properties.storageProfile.dataDiskImages[lun=%d].source", lun)
 }
 
-// Content returns what the disks of a version of the definition hold.
+// Content returns the kind of content in the disks of the definition's versions.
 func (r ImageRef) Content() ContentKind {
 	if r.Kind == ArtifactApplication {
 		return ContentBlob

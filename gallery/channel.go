@@ -63,7 +63,7 @@ type ChannelStack struct {
 	Entries []ChannelEntry `cbor:"2,keyasint,omitempty"`
 }
 
-// ChannelAction says what a ChannelMove did with its version.
+// ChannelAction specifies what a ChannelMove did with its version.
 type ChannelAction string
 
 // The actions in a channel's history.
@@ -91,7 +91,7 @@ func (c *Channel) Stack(region RegionName) []ChannelEntry {
 	return c.Default
 }
 
-// String writes gallery/image/channel.
+// String returns gallery/image/channel.
 func (c *Channel) String() string { return c.Image.String() + "/" + string(c.Name) }
 
 // Selector is the last part of gallery/image/SELECTOR: a version number, a channel, or "latest" (the zero value).
@@ -114,7 +114,7 @@ func ParseSelector(s string) (Selector, error) {
 	return Selector{}, invalid("version", ruleVersion+"; or latest, or the name of a channel")
 }
 
-// String writes what ParseSelector reads.
+// String returns what ParseSelector reads.
 func (s Selector) String() string {
 	switch {
 	case s.Number != nil:

@@ -6,23 +6,25 @@ import (
 	"loggia/internal/digest"
 )
 
-// Cluster is the one row that says what cluster this is.
+// Cluster is the single row that identifies the cluster.
 type Cluster struct {
 	ID           ClusterID      `cbor:"1,keyasint"`
 	Tenant       TenantID       `cbor:"2,keyasint"` // the default tenant
 	Subscription SubscriptionID `cbor:"3,keyasint"` // the default subscription
 	CACert       []byte         `cbor:"4,keyasint"` // PEM
-	CAKey        []byte         `cbor:"5,keyasint"` // sealed; never the plain key
-	Generation   uint64         `cbor:"6,keyasint"` // grows with every recovery (C8)
-	Version      uint32         `cbor:"7,keyasint"` // what every member understands (M4); only grows
+	CAKey        []byte         `cbor:"5,keyasint"` // encrypted with the cluster secret
+	Generation   uint64         `cbor:"6,keyasint"` // incremented by every recovery (C8)
+	Version      uint32         `cbor:"7,keyasint"` // supported by every member (M4); never decreases
 	Created      time.Time      `cbor:"8,keyasint,omitzero"`
-	Bootstrapped time.Time      `cbor:"9,keyasint,omitzero" since:"2"` // when its first owner was made; zero: not yet
-	// CollectionOff says that no garbage is collected until an operator turns it on, as after a recovery (C8).
+	Bootstrapped time.Time      `cbor:"9,keyasint,omitzero" since:"2"` // when the first owner was created, or zero
+	// CollectionOff disables garbage collection until an operator enables it. A recovery sets it (C8).
 	CollectionOff bool `cbor:"10,keyasint,omitempty" since:"3"`
-	// Removed are the nodes that were members last, at most MaxRemoved: whatever their certificates say, nobody lets them in. That keeps out who was forgotten,
-	// and not who is hostile: every node has the secret with which the cluster's CA signs.
+	// Removed lists the most recently removed nodes, up to MaxRemoved. They are rejected despite valid certificates.
+	// This stops a node that was left running, but not a hostile one: every node has the secret that unlocks the CA
+	// key.
 	Removed []NodeID `cbor:"11,keyasint,omitempty" since:"8"`
-	// Recovered is when the log went on from an earlier state last (C8). A copy that was finished by then may lack what was deleted since.
+	// Recovered is the time of the last recovery from an earlier state (C8). Replicas completed before it may lack
+	// objects that were deleted after that state.
 	Recovered time.Time `cbor:"12,keyasint,omitzero" since:"9"`
 	// ExpiryHold is nil unless expiry is held. Read it through state.View.ExpiryHold.
 	ExpiryHold *ExpiryHold `cbor:"13,keyasint,omitempty" since:"11"`
@@ -32,20 +34,20 @@ type Cluster struct {
 	Keys *ClusterKeys `cbor:"20,keyasint,omitempty" since:"10"`
 }
 
-// MaxRemoved bounds Cluster.Removed.
+// MaxRemoved limits Cluster.Removed.
 const MaxRemoved = 1024
 
-// Seat is a node's part in the raft group.
+// Seat is a node's Raft role.
 type Seat string
 
-// The seats.
+// The Raft roles.
 const (
 	SeatVoter   Seat = "voter"
 	SeatStandby Seat = "standby"
 	SeatWitness Seat = "witness" // a voter without a store
 )
 
-// Valid says whether s is a seat.
+// Valid reports whether s is a known role.
 func (s Seat) Valid() bool { return s == SeatVoter || s == SeatStandby || s == SeatWitness }
 
 // Node is one daemon of a region.
@@ -65,7 +67,7 @@ type Node struct {
 	Health NodeHealth `cbor:"10,keyasint,omitzero" json:"-" since:"11"`
 }
 
-// AccessToken lets its bearer in. Only the hash of its secret is kept.
+// AccessToken is a static bearer token. Only the hash of its secret is stored.
 type AccessToken struct {
 	ID        TokenID       `cbor:"1,keyasint"`
 	Hash      digest.Digest `cbor:"2,keyasint,omitzero"` // SHA-256 of the secret
@@ -73,11 +75,12 @@ type AccessToken struct {
 	Principal string        `cbor:"4,keyasint,omitempty"`
 	Created   time.Time     `cbor:"5,keyasint,omitzero"`
 	Expires   time.Time     `cbor:"6,keyasint,omitzero"` // zero: never
-	// Owner is the principal whose rights the bearer has; empty: the operator, who is Owner of everything.
+	// Owner is the principal that the token acts as. If it is empty, the token acts as the operator, who has all
+	// rights.
 	Owner PrincipalID `cbor:"7,keyasint,omitempty" since:"2"`
 }
 
-// Expired says whether the token is no longer good at now.
+// Expired reports whether the token has expired at now.
 func (t *AccessToken) Expired(now time.Time) bool {
 	return !t.Expires.IsZero() && !now.Before(t.Expires)
 }

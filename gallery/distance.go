@@ -2,7 +2,7 @@ package gallery
 
 import "time"
 
-// RegionPair is two regions, whichever way one looks: the lesser name is A.
+// RegionPair is an unordered pair of regions. A is the name that sorts first.
 type RegionPair struct {
 	A RegionName `cbor:"1,keyasint"`
 	B RegionName `cbor:"2,keyasint"`
@@ -11,10 +11,10 @@ type RegionPair struct {
 // PairOf returns the pair of two regions.
 func PairOf(a, b RegionName) RegionPair { return RegionPair{min(a, b), max(a, b)} }
 
-// String writes east-west.
+// String returns east-west.
 func (p RegionPair) String() string { return string(p.A) + "-" + string(p.B) }
 
-// Validate says whether these are two regions, in order, by names in their canonical form.
+// Validate checks that the names are canonical, distinct and in order.
 func (p RegionPair) Validate() error {
 	for _, x := range []struct {
 		field string
@@ -30,7 +30,8 @@ func (p RegionPair) Validate() error {
 	return nil
 }
 
-// Distance says how far two regions are from each other, in a measure of the operator's: milliseconds, money, hops. Only which of two is less counts.
+// Distance is the link cost between two regions. The operator chooses the unit, such as milliseconds, money or hops.
+// Only the relative order of costs matters.
 type Distance struct {
 	Pair     RegionPair `cbor:"1,keyasint"`
 	Distance uint32     `cbor:"2,keyasint"` // 1 to MaxDistance
@@ -38,13 +39,13 @@ type Distance struct {
 	By       string     `cbor:"4,keyasint,omitempty"`
 }
 
-// The bounds of distances: of one, and of how many a cluster has.
+// Limits on the value of a distance and on the number of distances in a cluster.
 const (
 	MaxDistance  = 1_000_000
 	MaxDistances = 1000
 )
 
-// Validate checks what a person asks for.
+// Validate checks the fields that a user sets.
 func (d *Distance) Validate() error {
 	if d.Distance < 1 || d.Distance > MaxDistance {
 		return invalid("distance", "must be from 1 to %d", MaxDistance)

@@ -1,6 +1,5 @@
-// Package gallery holds the words and rules of the domain: names, versions, regions, replicas, `latest`.
+// Package gallery defines the domain types and their rules: names, versions, regions, replicas and `latest`.
 //
-// Everything here is pure: values in, values and errors out, with no clock, store or network. The
-// integer keys in the cbor tags are part of the format of the log and of snapshots: a key never
-// changes its meaning, new fields take new keys and are omitted while empty.
+// It is pure: it uses no clock, store or network. The integer keys in cbor tags are part of the log and snapshot
+// formats. A key must never change its meaning, and new fields must use new keys and be omitted when empty.
 package gallery

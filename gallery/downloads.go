@@ -7,5 +7,5 @@ type Downloads struct {
 	Version VersionRef `cbor:"1,keyasint"`
 	Count   int64      `cbor:"2,keyasint,omitempty"`
 	Last    time.Time  `cbor:"3,keyasint"`           // of any read, also one that continues a download
-	Batch   uint64     `cbor:"4,keyasint,omitempty"` // the last report, so that its repetition is not counted
+	Batch   uint64     `cbor:"4,keyasint,omitempty"` // ID of the last report, to ignore duplicates
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Kind is a kind of failure. Each kind is itself an error, so that errors.Is(err, ErrNotFound)
-// asks an *Error for its kind, on whichever side of the wire. Kinds only grow.
+// Kind classifies a failure. A Kind is itself an error, so errors.Is(err, ErrNotFound) tests the kind of an *Error on
+// both server and client. Kinds may only be added.
 type Kind string
 
 // The kinds.
@@ -17,7 +17,7 @@ const (
 	ErrInvalid         Kind = "InvalidParameter"
 	ErrConflict        Kind = "Conflict"
 	ErrImmutable       Kind = "PropertyChangeNotAllowed"
-	ErrPrecondition    Kind = "PreconditionFailed" // an etag that moved
+	ErrPrecondition    Kind = "PreconditionFailed" // the ETag does not match
 	ErrNotAllowed      Kind = "OperationNotAllowed"
 	ErrUnauthenticated Kind = "Unauthenticated"
 	ErrForbidden       Kind = "Forbidden"
@@ -29,24 +29,24 @@ const (
 	ErrElsewhere       Kind = "UploadElsewhere" // another node holds the upload
 	ErrInternal        Kind = "Internal"
 
-	// These are conflicts too: errors.Is(err, ErrConflict) is true of them.
+	// The following are kinds of ErrConflict, and match it in errors.Is.
 	ErrInUse           Kind = "CannotDeleteResource" // it has children or users
-	ErrStaleClaim      Kind = "StaleClaim"           // the reporter's claim epoch is not the live one (D5)
-	ErrStaleRepository Kind = "StaleRepository"      // the repository's epoch or segments moved; look again
-	ErrClaimed         Kind = "Claimed"              // another node holds a live claim
-	// ErrAssignmentExists says that the principal has the role at the scope already, under another id.
+	ErrStaleClaim      Kind = "StaleClaim"           // the lease epoch is no longer current (D5)
+	ErrStaleRepository Kind = "StaleRepository"      // the repository's epoch or segments changed; reload it
+	ErrClaimed         Kind = "Claimed"              // another node holds the lease
+	// ErrAssignmentExists means that the principal already has the role at that scope, under another ID.
 	ErrAssignmentExists Kind = "RoleAssignmentExists"
-	ErrDeleting         Kind = "ResourceGroupBeingDeleted" // nothing new comes into the group
+	ErrDeleting         Kind = "ResourceGroupBeingDeleted" // the resource group is being deleted
 
 	// ErrBlockedBeforeEOL is a kind of ErrNotAllowed: the safety profile guards the version until its end of life.
 	ErrBlockedBeforeEOL Kind = "DeleteGalleryImageVersionBlockedBeforeEndOfLife"
 	// ErrLocked is a kind of ErrConflict: a management lock forbids the operation.
 	ErrLocked Kind = "ScopeLocked"
-	// ErrExpired is a kind of ErrUnauthenticated: the token was good once.
+	// ErrExpired is a kind of ErrUnauthenticated: the token has expired.
 	ErrExpired Kind = "TokenExpired"
-	// ErrNoGroup is a kind of ErrNotFound: the resource group is not there.
+	// ErrNoGroup is a kind of ErrNotFound: the resource group does not exist.
 	ErrNoGroup Kind = "ResourceGroupNotFound"
-	// ErrQuota is a kind of ErrNotAllowed: the subscription or the definition holds as many as it may.
+	// ErrQuota is a kind of ErrNotAllowed: the subscription or definition has reached a limit.
 	ErrQuota Kind = "QuotaExceeded"
 	// ErrKeyUnavailable means that a region cannot use the key of an encryption set. The stored data is intact.
 	ErrKeyUnavailable Kind = "EncryptionKeyUnavailable"
@@ -72,17 +72,17 @@ func (k Kind) Parent() Kind {
 	return k
 }
 
-// Error is a failure of the domain: what was wrong, with what, while doing what.
+// Error is a domain error. It names the operation, the resource and the cause.
 type Error struct {
 	Kind     Kind   `cbor:"1,keyasint"`
-	Op       string `cbor:"2,keyasint,omitempty"` // what was being done: "put version"
+	Op       string `cbor:"2,keyasint,omitempty"` // the operation, such as "put version"
 	Resource string `cbor:"3,keyasint,omitempty"` // "g/i/1.0.0"
 	Field    string `cbor:"4,keyasint,omitempty"` // JSON path of the field at fault
-	Message  string `cbor:"5,keyasint,omitempty"` // the rule, or what stands against it
-	Err      error  `cbor:"-"`                    // the cause; only its text survives the wire
+	Message  string `cbor:"5,keyasint,omitempty"` // the violated rule or other explanation
+	Err      error  `cbor:"-"`                    // the cause; only its text is serialized
 }
 
-// Error writes op resource: field: message: cause.
+// Error returns "op resource: field: message: cause".
 func (e *Error) Error() string {
 	var parts []string
 	if head := strings.TrimSpace(e.Op + " " + e.Resource); head != "" {
@@ -105,14 +105,14 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Is says whether target is the error's kind or the wider kind that it belongs to.
+// Is reports whether target is the error's kind or the wider kind that it belongs to.
 func (e *Error) Is(target error) bool {
 	k, ok := target.(Kind)
 	return ok && (k == e.Kind || k == e.Kind.Parent())
 }
 
-// KindOf returns the kind of the first *Error or Kind in err's chain; ErrInternal where there is
-// none, and the empty Kind for nil.
+// KindOf returns the kind of the first *Error or Kind in err's chain. It returns ErrInternal if there is none, and ""
+// for nil.
 func KindOf(err error) Kind {
 	if err == nil {
 		return ""

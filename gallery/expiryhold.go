@@ -2,7 +2,7 @@ package gallery
 
 import "time"
 
-// HoldReason says why expiry is held.
+// HoldReason specifies why expiry is held.
 type HoldReason string
 
 // The reasons for an ExpiryHold.

@@ -5,28 +5,28 @@ import (
 	"strings"
 )
 
-// faults collects what breaks a rule, so that one error names all of it.
+// faults collects validation failures, so that one error can report all of them.
 type faults struct {
 	kind   Kind
 	fields []string
 	rules  []string
 }
 
-// add notes that field (a JSON path) breaks a rule.
+// add records that field (a JSON path) violates a rule.
 func (f *faults) add(field, rule string, args ...any) {
 	f.fields = append(f.fields, field)
 	f.rules = append(f.rules, fmt.Sprintf(rule, args...))
 }
 
-// unless notes the fault when ok is false.
+// unless records a violation if ok is false.
 func (f *faults) unless(ok bool, field, rule string, args ...any) {
 	if !ok {
 		f.add(field, rule, args...)
 	}
 }
 
-// err returns nil or one *Error of the kind (default ErrInvalid). With one fault the message is its rule; with more it
-// lists them all as "field: rule", and Field is the first.
+// err returns nil, or one *Error of f.kind (ErrInvalid by default). Its Field is that of the first violation. Its
+// message is the rule, or a list of "field: rule" if there are several.
 func (f *faults) err() error {
 	if len(f.fields) == 0 {
 		return nil

@@ -30,7 +30,7 @@ type FederatedCredential struct {
 	CreatedBy string      `cbor:"9,keyasint,omitempty"`
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (c *FederatedCredential) Validate() error {
 	var f faults
 	f.id("principal", string(c.Principal))

@@ -54,7 +54,7 @@ func CheckFeedName(name string) error {
 	return nil
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (f *Feed) Validate() error {
 	if err := CheckFeedName(f.Name); err != nil {
 		return err

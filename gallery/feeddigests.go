@@ -51,7 +51,7 @@ func (d *FeedDigests) Describes(v *ImageVersion) bool {
 		})
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (d *FeedDigests) Validate() error {
 	var f faults
 	f.unless(len(d.Files) > 0 && d.Files[0].LUN == LUNOS, "files", "must begin with the OS disk")

@@ -1,7 +1,7 @@
 package gallery
 
-// The identities. Each is a UUID (RFC 9562) in canonical lower-case text, given once and never
-// used again: a thing that is added anew gets a new one.
+// The ID types. Each is a UUID (RFC 9562) in canonical lowercase form. IDs are never reused: a recreated object gets a
+// new one.
 type (
 	ClusterID      string
 	TenantID       string
@@ -27,7 +27,7 @@ type Domain string
 // DomainOf returns the domain of a tenant's disks.
 func DomainOf(t TenantID) Domain { return Domain(t) }
 
-// ValidID says whether s is a UUID in canonical lower-case text.
+// ValidID reports whether s is a UUID in canonical lower-case text.
 func ValidID(s string) bool {
 	if len(s) != 36 {
 		return false

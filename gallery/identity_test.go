@@ -31,7 +31,7 @@ func testAppVersion() ImageVersion {
 		Disks: []VersionDisk{{LUN: LUNPackage, Disk: testID}}, App: &AppVersion{Install: "i", Remove: "r"}}
 }
 
-// change returns a copy that f has changed.
+// change returns a copy of row, modified by f.
 func change[T any](row T, f func(*T)) *T {
 	f(&row)
 	return &row
@@ -42,7 +42,7 @@ func TestIdentityRules(t *testing.T) {
 	for _, x := range []struct {
 		name  string
 		row   valid
-		field string // empty: it is right
+		field string // empty: valid
 	}{
 		{"principal", change(testPrincipal(), func(*Principal) {}), ""},
 		{"principal without app id", change(testPrincipal(), func(p *Principal) { p.AppID = "" }), "appId"},
@@ -109,7 +109,7 @@ func TestApplicationRefs(t *testing.T) {
 	}
 }
 
-// TestImporting holds that a version with disks to come is nowhere, and says so.
+// A version whose disks are still being imported must not be reported as present in any region.
 func TestImporting(t *testing.T) {
 	v := testAppVersion()
 	v.Disks, v.Imports = nil, []DiskImport{{LUN: LUNPackage, Import: Import{ID: testID, URI: "https://x/y"}}}

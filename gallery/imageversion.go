@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// StorageClass says how the copies of a version lie in a region.
+// StorageClass determines which stores of a region hold a version's replicas.
 type StorageClass string
 
 // The storage classes.
 const (
-	StandardLRS StorageClass = "Standard_LRS" // each copy in one standard store
-	StandardZRS StorageClass = "Standard_ZRS" // each copy in standard stores of three zones
-	PremiumLRS  StorageClass = "Premium_LRS"  // each copy in one premium store
+	StandardLRS StorageClass = "Standard_LRS" // each replica is in one standard store
+	StandardZRS StorageClass = "Standard_ZRS" // each replica is in standard stores of three zones
+	PremiumLRS  StorageClass = "Premium_LRS"  // each replica is in one premium store
 )
 
 // The replication modes.
 const (
 	ReplicationFull    = "Full"
-	ReplicationShallow = "Shallow" // one replica, in the version's own region; for trying things out
+	ReplicationShallow = "Shallow" // one replica in the home region, for testing
 )
 
 // The host caching modes.
@@ -31,7 +31,7 @@ const (
 // LUNOS is the LUN of the operating system's disk.
 const LUNOS = -1
 
-// Bounds of a version.
+// Limits of a version.
 const (
 	MaxLUN           = 63
 	MaxReplicas      = 100 // per region
@@ -46,13 +46,13 @@ type VersionDisk struct {
 	SizeBytes   int64  `cbor:"4,keyasint"` // guest bytes; taken from the disk
 }
 
-// TargetRegion is a region where a version is wanted. The order of a version's target regions is kept.
+// TargetRegion is a region that a version is replicated to. The order of a version's target regions is preserved.
 type TargetRegion struct {
 	Region            RegionName   `cbor:"1,keyasint"`
-	ReplicaCount      int          `cbor:"2,keyasint,omitempty"`           // 0: the profile's
-	StorageClass      StorageClass `cbor:"3,keyasint,omitempty"`           // empty: the profile's
-	ExcludeFromLatest *bool        `cbor:"4,keyasint,omitempty"`           // set: wins over the profile's flag
-	Priority          Priority     `cbor:"5,keyasint,omitempty" since:"3"` // empty: the profile's
+	ReplicaCount      int          `cbor:"2,keyasint,omitempty"`           // 0: use the profile's value
+	StorageClass      StorageClass `cbor:"3,keyasint,omitempty"`           // empty: use the profile's value
+	ExcludeFromLatest *bool        `cbor:"4,keyasint,omitempty"`           // if set, overrides the profile's flag
+	Priority          Priority     `cbor:"5,keyasint,omitempty" since:"3"` // empty: use the profile's value
 
 	Additional ReplicaCounts `cbor:"20,keyasint,omitzero" since:"10"` // Azure's additionalReplicaSets
 }
@@ -60,21 +60,21 @@ type TargetRegion struct {
 // PublishingProfile says where and how a version is published.
 type PublishingProfile struct {
 	TargetRegions     []TargetRegion `cbor:"1,keyasint,omitempty"`
-	ReplicaCount      int            `cbor:"2,keyasint,omitempty"` // where a region has none; 0: 1
-	StorageClass      StorageClass   `cbor:"3,keyasint,omitempty"` // where a region has none; empty: Standard_LRS
+	ReplicaCount      int            `cbor:"2,keyasint,omitempty"` // default for the regions; 0 means 1
+	StorageClass      StorageClass   `cbor:"3,keyasint,omitempty"` // default for the regions; empty means Standard_LRS
 	ReplicationMode   string         `cbor:"4,keyasint,omitempty"` // empty: Full
 	ExcludeFromLatest bool           `cbor:"5,keyasint,omitempty"`
 	EndOfLife         time.Time      `cbor:"6,keyasint,omitzero"`            // zero: none
-	Priority          Priority       `cbor:"7,keyasint,omitempty" since:"3"` // of its copies; empty: normal
+	Priority          Priority       `cbor:"7,keyasint,omitempty" since:"3"` // of replication; empty means normal
 }
 
-// SafetyProfile guards a version against hasty writes.
+// SafetyProfile protects a version against accidental changes.
 type SafetyProfile struct {
 	AllowDeletionOfReplicatedLocations bool `cbor:"1,keyasint,omitempty"` // an update may drop finished replicas
 	BlockDeletionBeforeEndOfLife       bool `cbor:"2,keyasint,omitempty"`
 }
 
-// ImageVersion is a version of an image: its disks, and where they are wanted.
+// ImageVersion is a version of an image: its disks and their target regions.
 type ImageVersion struct {
 	Ref           VersionRef        `cbor:"1,keyasint"`
 	ResourceGroup string            `cbor:"2,keyasint"`
@@ -83,33 +83,33 @@ type ImageVersion struct {
 	Publishing    PublishingProfile `cbor:"5,keyasint,omitzero"`
 	Safety        SafetyProfile     `cbor:"6,keyasint,omitzero"`
 	Tags          map[string]string `cbor:"7,keyasint,omitempty"`
-	ETag          uint64            `cbor:"8,keyasint"`          // moved by writes, never by status
+	ETag          uint64            `cbor:"8,keyasint"`          // changed by user writes, not by status updates
 	Created       time.Time         `cbor:"9,keyasint,omitzero"` // the published date
 	Updated       time.Time         `cbor:"10,keyasint,omitzero"`
 	CreatedBy     string            `cbor:"11,keyasint,omitempty"`
 	UpdatedBy     string            `cbor:"12,keyasint,omitempty"`
 	Operation     OperationID       `cbor:"13,keyasint,omitempty" since:"2"` // the last one
-	Sources       []byte            `cbor:"14,keyasint,omitempty" since:"2"` // JSON of the sources as written, echoed
-	Wire          []byte            `cbor:"15,keyasint,omitempty" since:"2"` // JSON that only clients understand
+	Sources       []byte            `cbor:"14,keyasint,omitempty" since:"2"` // JSON of the sources, returned as submitted
+	Wire          []byte            `cbor:"15,keyasint,omitempty" since:"2"` // opaque JSON, stored for clients
 	App           *AppVersion       `cbor:"16,keyasint,omitempty" since:"2"` // of an application version
-	Imports       []DiskImport      `cbor:"17,keyasint,omitempty" since:"2"` // disks that are not here yet; none is replicated before
+	Imports       []DiskImport      `cbor:"17,keyasint,omitempty" since:"2"` // pending disks; replication waits for all of them
 
 	Encryption []DiskEncryption `cbor:"40,keyasint,omitempty" since:"10"`
 }
 
-// DiskImport is a disk of a version that has yet to be made. It is in Disks afterwards.
+// DiskImport is a version's disk that is still to be imported. It moves to Disks when the import completes.
 type DiskImport struct {
 	LUN         int    `cbor:"1,keyasint"`
 	HostCaching string `cbor:"2,keyasint,omitempty"`
 	Import
 }
 
-// Importing says whether a node is to make a disk of the version.
+// Importing reports whether a disk import of the version is pending.
 func (v *ImageVersion) Importing() bool {
 	return slices.ContainsFunc(v.Imports, func(i DiskImport) bool { return !i.Failed() })
 }
 
-// ImportFailed says whether the making of a disk was given up.
+// ImportFailed reports whether a disk import has failed permanently.
 func (v *ImageVersion) ImportFailed() bool {
 	return slices.ContainsFunc(v.Imports, func(i DiskImport) bool { return i.Failed() })
 }
@@ -144,8 +144,8 @@ func (p *PublishingProfile) Target(r RegionName) (TargetRegion, bool) {
 	return TargetRegion{}, false
 }
 
-// ExcludedFromLatest says whether `latest` passes the version over in region r: the region's flag
-// if it is set, else the global one. A regional false re-includes a globally excluded version.
+// ExcludedFromLatest reports whether `latest` skips the version in region r. The region's flag, if set, overrides the
+// global one in either direction.
 func (p *PublishingProfile) ExcludedFromLatest(r RegionName) bool {
 	for _, t := range p.TargetRegions {
 		if t.Region == r && t.ExcludeFromLatest != nil {

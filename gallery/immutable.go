@@ -8,10 +8,10 @@ import (
 
 const ruleImmutable = "cannot be changed after creation"
 
-// same notes a member that may not change and did.
+// same records a violation if an immutable field has changed.
 func (f *faults) same(ok bool, field string) { f.unless(ok, field, ruleImmutable) }
 
-// CheckUpdate says what of g may not follow old: an *Error of kind ErrImmutable, or nil.
+// CheckUpdate returns ErrImmutable if g changes an immutable field of old.
 func (g *Gallery) CheckUpdate(old *Gallery) error {
 	f := faults{kind: ErrImmutable}
 	f.same(g.Tenant == old.Tenant, "tenant")
@@ -20,7 +20,7 @@ func (g *Gallery) CheckUpdate(old *Gallery) error {
 	return f.err()
 }
 
-// CheckUpdate says what of i may not follow old: an *Error of kind ErrImmutable, or nil.
+// CheckUpdate returns ErrImmutable if i changes an immutable field of old.
 func (i *Image) CheckUpdate(old *Image) error {
 	f := faults{kind: ErrImmutable}
 	f.same(strings.EqualFold(i.ResourceGroup, old.ResourceGroup), "resourceGroup")
@@ -41,8 +41,9 @@ func (i *Image) CheckUpdate(old *Image) error {
 	return f.err()
 }
 
-// CheckUpdate says what of v may not follow old: an *Error of kind ErrImmutable, or nil. Target regions, counts,
-// excludeFromLatest, endOfLifeDate, tags and the safety profile may change, and the storage class of a region that is added.
+// CheckUpdate returns ErrImmutable if v changes an immutable field of old. The mutable fields are the target regions,
+// replica counts, excludeFromLatest, endOfLifeDate, tags and the safety profile. A newly added region may have any
+// storage class.
 func (v *ImageVersion) CheckUpdate(old *ImageVersion) error {
 	f := faults{kind: ErrImmutable}
 	f.same(strings.EqualFold(v.ResourceGroup, old.ResourceGroup), "resourceGroup")
@@ -59,7 +60,7 @@ func (v *ImageVersion) CheckUpdate(old *ImageVersion) error {
 	return f.err()
 }
 
-// sameDisks compares the disks by their luns; one that was imported meanwhile is the same.
+// sameDisks compares disks by LUN. A disk whose import has completed in the meantime counts as unchanged.
 func sameDisks(v, old *ImageVersion) bool {
 	ready := slices.EqualFunc(v.Disks, old.Disks, func(x, y VersionDisk) bool {
 		return x.LUN == y.LUN && x.Disk == y.Disk && x.HostCaching == y.HostCaching

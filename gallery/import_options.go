@@ -2,7 +2,7 @@ package gallery
 
 import "loggia/internal/checksum"
 
-// ImportOptions say how the file of an import is read. A retry of a failed import may change them.
+// ImportOptions specifies how the file of an import is read. A retry of a failed import may change them.
 type ImportOptions struct {
 	Checksum string `cbor:"1,keyasint,omitempty"` // sha256:HEX or sha512:HEX of the file as downloaded
 	Member   string `cbor:"2,keyasint,omitempty"` // the disk's name in an archive

@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// Issuer is an outside party (OpenID Connect) that vouches for users and groups of a tenant.
+// Issuer is an external OIDC provider that authenticates users and groups of a tenant.
 type Issuer struct {
 	ID          IssuerID  `cbor:"1,keyasint"`
 	Tenant      TenantID  `cbor:"2,keyasint"` // immutable
-	Name        string    `cbor:"3,keyasint"` // unique in the cluster; case does not count
-	URL         string    `cbor:"4,keyasint"` // exactly its tokens' issuer; unique with the client id
+	Name        string    `cbor:"3,keyasint"` // unique in the cluster, ignoring case
+	URL         string    `cbor:"4,keyasint"` // must equal the tokens' issuer; (URL, ClientID) is unique
 	ClientID    string    `cbor:"5,keyasint"` // the audience of its tokens
 	CACert      []byte    `cbor:"6,keyasint,omitempty"`
 	UserClaim   string    `cbor:"7,keyasint,omitempty"` // empty: sub
 	NameClaim   string    `cbor:"8,keyasint,omitempty"`
 	GroupClaim  string    `cbor:"9,keyasint,omitempty"`
 	GroupPrefix string    `cbor:"10,keyasint,omitempty"`
-	AutoCreate  bool      `cbor:"11,keyasint,omitempty"` // the first login makes the user
+	AutoCreate  bool      `cbor:"11,keyasint,omitempty"` // create users at their first login
 	ETag        uint64    `cbor:"12,keyasint"`
 	Created     time.Time `cbor:"13,keyasint,omitzero"`
 	Updated     time.Time `cbor:"14,keyasint,omitzero"`
@@ -26,7 +26,7 @@ type Issuer struct {
 	ClientSecret string `cbor:"15,keyasint,omitempty" since:"10"`
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (i *Issuer) Validate() error {
 	var f faults
 	f.id("id", string(i.ID))
@@ -45,7 +45,7 @@ func (i *Issuer) Validate() error {
 	return f.err()
 }
 
-// validIssuerURL looks at the shape alone: who asks the issuer parses it for good.
+// validIssuerURL checks only the basic form. The code that contacts the issuer parses the URL fully.
 func validIssuerURL(s string) bool {
 	rest, ok := strings.CutPrefix(s, "https://")
 	if !ok {
@@ -62,7 +62,7 @@ func validIssuerURL(s string) bool {
 	return true
 }
 
-// CheckUpdate says what of i may not follow old: an *Error of kind ErrImmutable, or nil.
+// CheckUpdate returns ErrImmutable if i changes an immutable field of old.
 func (i *Issuer) CheckUpdate(old *Issuer) error {
 	f := faults{kind: ErrImmutable}
 	f.same(i.Tenant == old.Tenant, "tenant")

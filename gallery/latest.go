@@ -1,14 +1,14 @@
 package gallery
 
-// Candidate is a version as `latest` sees it.
+// Candidate is a version that `latest` may resolve to, with its regional status.
 type Candidate struct {
 	Version *ImageVersion
-	Regions []RegionStatus // of Version.Status
+	Regions []RegionStatus // the result of Version.Status
 }
 
-// InLatest says whether `latest` may resolve to v in region r: r is a target, holds a whole copy of
-// every disk and does not exclude it. Azure also asks for provisioningState Succeeded; here a region counts by what it
-// holds, so that neither a region that failed elsewhere nor a replica being added takes a version away.
+// InLatest reports whether `latest` may resolve to v in region r. The region must be a target, have a complete replica
+// of every disk, and not exclude the version. Unlike Azure, it does not require provisioningState Succeeded, so neither
+// a failure in another region nor adding a replica changes `latest`.
 func InLatest(v *ImageVersion, regions []RegionStatus, r RegionName) bool {
 	if v.Publishing.ExcludedFromLatest(r) {
 		return false
@@ -32,7 +32,7 @@ func Latest(r RegionName, of []Candidate) *ImageVersion {
 	return best
 }
 
-// NoLatest is the error where nothing is eligible.
+// NoLatest returns the error for an image with no eligible version in region r.
 func NoLatest(image ImageRef, r RegionName) *Error {
 	return &Error{Kind: ErrNotFound, Op: "resolve latest", Resource: image.String(),
 		Message: "no latest version exists for the image definition in region " + string(r)}

@@ -9,7 +9,7 @@ func replica(d DiskID, r RegionName, slot int, s ReplicaState) Replica {
 }
 
 func TestStatus(t *testing.T) {
-	v := goodVersion() // two disks, a once and b twice
+	v := goodVersion() // two disks; 1 replica in region a, 2 in region b
 	all := func(s ReplicaState) []Replica {
 		var out []Replica
 		for _, d := range []DiskID{testID, testID2} {

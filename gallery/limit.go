@@ -2,8 +2,8 @@ package gallery
 
 import "time"
 
-// LimitKey says what a limit is for: the traffic between regions that leaves a place, arrives at one, or both. Exactly one of these is set:
-// From and To (a pair of regions), From, To, FromNode, ToNode.
+// LimitKey selects the inter-region traffic that a bandwidth limit applies to. It must have exactly one of these set:
+// both From and To, From alone, To alone, FromNode, or ToNode.
 type LimitKey struct {
 	From     RegionName `cbor:"1,keyasint,omitempty"`
 	To       RegionName `cbor:"2,keyasint,omitempty"`
@@ -11,7 +11,7 @@ type LimitKey struct {
 	ToNode   NodeID     `cbor:"4,keyasint,omitempty"`
 }
 
-// String writes west->east, west->*, *->east, or the same with "node " and an id.
+// String returns west->east, west->*, *->east, or the same with "node " and an id.
 func (k LimitKey) String() string {
 	side := func(r RegionName, n NodeID) string {
 		switch {
@@ -25,7 +25,7 @@ func (k LimitKey) String() string {
 	return side(k.From, k.FromNode) + "->" + side(k.To, k.ToNode)
 }
 
-// Validate says whether exactly one thing is limited, by names in their canonical form.
+// Validate checks that the key has one of the allowed forms and that its names are canonical.
 func (k LimitKey) Validate() error {
 	for _, x := range []struct {
 		field  string
@@ -51,7 +51,7 @@ func (k LimitKey) Validate() error {
 	return nil
 }
 
-// Limit bounds the traffic between regions at one place.
+// Limit is a bandwidth limit on inter-region traffic.
 type Limit struct {
 	Key     LimitKey  `cbor:"1,keyasint"`
 	Rate    Rate      `cbor:"2,keyasint"`
@@ -59,7 +59,7 @@ type Limit struct {
 	By      string    `cbor:"4,keyasint,omitempty"`
 }
 
-// Validate checks what a person asks for.
+// Validate checks the fields that a user sets.
 func (l *Limit) Validate() error {
 	if err := l.Key.Validate(); err != nil {
 		return err
@@ -67,5 +67,5 @@ func (l *Limit) Validate() error {
 	return l.Rate.Validate()
 }
 
-// MaxLimits bounds the limits of a cluster.
+// MaxLimits is the maximum number of bandwidth limits in a cluster.
 const MaxLimits = 1000

@@ -1,22 +1,22 @@
 package gallery
 
-// What a subscription holds at most in one region: Azure's bounds.
+// Limits per subscription and region, as in Azure.
 const (
 	MaxGalleries   = 100
 	MaxDefinitions = 1000
 	MaxVersions    = 10000
 )
 
-// Bounds of a subscription, a definition or a version wherever they lie.
+// Limits that apply across all regions.
 const (
-	MaxAppVersions     = 300 // of one application definition; Azure's bound
-	MaxVersionReplicas = 100 // of one version, over all regions, before cluster version 10; now see MaxReplicas
-	MaxResourceGroups  = 980 // of one subscription; Azure's bound
+	MaxAppVersions     = 300 // of one application definition; Azure's limit
+	MaxVersionReplicas = 100 // per version, over all regions; replaced by MaxReplicas in cluster version 10
+	MaxResourceGroups  = 980 // of one subscription; Azure's limit
 	MaxSnapshots       = 50000
-	MaxAssignments     = 4000 // in one subscription; Azure's bound
+	MaxAssignments     = 4000 // in one subscription; Azure's limit
 )
 
-// Bounds of a tenant or the cluster.
+// Limits of a tenant or the cluster.
 const (
 	MaxRoles   = 5000
 	MaxIssuers = 32

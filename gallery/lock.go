@@ -2,7 +2,7 @@ package gallery
 
 import "time"
 
-// LockLevel says what a management lock forbids.
+// LockLevel specifies what a management lock forbids.
 type LockLevel string
 
 // The lock levels.

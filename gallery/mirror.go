@@ -28,7 +28,7 @@ type Mirror struct {
 	// Keyring has armored PGP public keys. If it is set, one of them must have signed the list or the file.
 	Keyring string `cbor:"13,keyasint,omitempty" since:"12"`
 
-	// Versions are added with the current rights of this principal, the groups that its login vouched for, and its token.
+	// Versions are added with the current rights of this principal, the groups asserted at its login, and its token.
 	Principal PrincipalID   `cbor:"7,keyasint,omitempty"`
 	Groups    []PrincipalID `cbor:"8,keyasint,omitempty"`
 	Token     TokenID       `cbor:"9,keyasint,omitempty"`
@@ -82,7 +82,7 @@ type MirrorImport struct {
 	Source digest.Digest `cbor:"6,keyasint,omitzero" since:"12"` // see Mirror.SourceKey
 }
 
-// Validate checks what needs no other row, except the form of the URLs, since URL parsing can differ between releases.
+// Validate checks the rules that do not depend on other rows, except the form of the URLs, since URL parsing can differ between releases.
 func (m *Mirror) Validate() error {
 	var f faults
 	f.unless(m.Image.Kind == ArtifactImage, "image", "only images can be mirrored, not applications")

@@ -42,5 +42,5 @@ type Moderation struct {
 	RevocationUndone uint64 `cbor:"6,keyasint,omitempty" since:"12"`
 }
 
-// Reported says whether the version has open reports or is quarantined.
+// Reported reports whether the version has open reports or is quarantined.
 func (m *Moderation) Reported() bool { return len(m.Reports) > 0 || m.Quarantine != nil }

@@ -2,39 +2,39 @@ package gallery
 
 import "strings"
 
-// GalleryName is the name of a gallery, as first written. It is unique in its subscription; case does not count.
+// GalleryName is a gallery's name in its original case. It is unique in its subscription, ignoring case.
 type GalleryName string
 
-// ImageName is the name of an image definition, as first written. It is unique in its gallery; case does not count.
+// ImageName is an image definition's name in its original case. It is unique in its gallery, ignoring case.
 type ImageName string
 
-// RegionName is the normalised name of a region: lower case, no blanks.
+// RegionName is a normalized region name: lowercase, without spaces.
 type RegionName string
 
-// Bounds of names, in bytes.
+// Limits of names, in bytes.
 const (
 	MaxName       = 80 // galleries and image definitions
 	MaxRegionName = 40
-	MaxGroupName  = 90 // resource groups, Azure's bound
+	MaxGroupName  = 90 // resource groups, Azure's limit
 	MaxAppName    = 117
 )
 
-// DefaultGroup is the resource group of whatever names none.
+// DefaultGroup is the resource group that is used if none is specified.
 const DefaultGroup = "default"
 
 const (
 	ruleGallery = "must be 1 to 80 letters, digits, '.' and '_' (no dash), starting and ending with a letter or digit"
 	ruleImage   = "must be 1 to 80 letters, digits, '.', '_' and '-', starting and ending with a letter or digit"
-	// ruleApplication is Azure's; its bound is that of its documents, wider than that of some clients.
+	// ruleApplication follows Azure's documentation. Some Azure clients enforce a lower length limit.
 	ruleApplication = "must be 1 to 117 letters, digits, '.', '_' and '-', starting with a letter or digit and not ending with '.'"
 	ruleRegion      = "must be 1 to 40 lower-case letters, digits and '-', starting with a letter"
 	ruleGroup       = "must be 1 to 90 letters, digits, '.', '_', '-', '(' and ')', not ending with '.'"
 )
 
-// Fold returns the name as keys and comparisons use it.
+// Fold returns the name in lowercase, for keys and comparisons.
 func (n GalleryName) Fold() GalleryName { return GalleryName(strings.ToLower(string(n))) }
 
-// Fold returns the name as keys and comparisons use it.
+// Fold returns the name in lowercase, for keys and comparisons.
 func (n ImageName) Fold() ImageName { return ImageName(strings.ToLower(string(n))) }
 
 // ParseGalleryName checks a gallery's name and keeps its case.
@@ -65,7 +65,7 @@ func validApplication(s string) bool {
 	return madeOf(s, MaxAppName, "._-") && isAlnum(s[0]) && s[len(s)-1] != '.'
 }
 
-// NormalizeRegion lowers the case of a region's name and removes its blanks: "West US" is "westus".
+// NormalizeRegion converts a region name to lowercase and removes its spaces: "West US" becomes "westus".
 func NormalizeRegion(s string) RegionName {
 	return RegionName(strings.ToLower(strings.Join(strings.Fields(s), "")))
 }
@@ -82,7 +82,7 @@ func ParseRegionName(s string) (RegionName, error) {
 	return n, nil
 }
 
-// valid says whether n is normalised and keeps the rule.
+// valid reports whether n is a valid, normalized name.
 func (n RegionName) valid() bool {
 	if n == "" || len(n) > MaxRegionName || n[0] < 'a' || n[0] > 'z' {
 		return false
@@ -99,7 +99,7 @@ func validGroup(s string) bool {
 	return madeOf(s, MaxGroupName, "._-()") && s[len(s)-1] != '.'
 }
 
-// madeOf says whether s has 1 to limit bytes, each a letter, a digit or one of extra.
+// madeOf reports whether s has 1 to limit bytes, each a letter, a digit or one of extra.
 func madeOf(s string, limit int, extra string) bool {
 	if s == "" || len(s) > limit {
 		return false

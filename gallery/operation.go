@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// OperationStatus says how an operation stands.
+// OperationStatus is the state of an operation.
 type OperationStatus string
 
 // The states of an operation.
@@ -15,7 +15,7 @@ const (
 	OperationFailed     OperationStatus = "Failed"
 )
 
-// OperationKind says what an operation does to its resource.
+// OperationKind specifies what an operation does to its resource.
 type OperationKind string
 
 // The kinds of operations.
@@ -25,7 +25,7 @@ const (
 	OperationDelete OperationKind = "delete"
 	OperationImport OperationKind = "import"
 	OperationShare  OperationKind = "share"
-	OperationAccess OperationKind = "access" // a link to bytes is given or taken back
+	OperationAccess OperationKind = "access" // grants or revokes a SAS URL
 )
 
 // The codes of operations that failed.
@@ -36,19 +36,19 @@ const (
 	CodeImportFailed    = "ImportFailed"
 )
 
-// The times of operations.
+// Time limits of operations.
 const (
-	OperationLife    = 24 * time.Hour // an open one fails when it is over
-	OperationHistory = 25 * time.Hour // an ended one is forgotten when it is over
+	OperationLife    = 24 * time.Hour // an operation fails if it runs longer than this
+	OperationHistory = 25 * time.Hour // how long a finished operation is kept
 )
 
-// Bounds of an operation.
+// Limits of an operation.
 const (
 	MaxOperationDetails = MaxTargetRegions
 	maxOperationText    = 1024
 )
 
-// OperationStart asks for an operation to be kept beside a write. It is part of the write's header.
+// OperationStart, in a command's header, requests that an Operation be created to track the write.
 type OperationStart struct {
 	ID           OperationID    `cbor:"1,keyasint"`
 	Subscription SubscriptionID `cbor:"2,keyasint,omitempty"`
@@ -66,7 +66,7 @@ type OperationDetail struct {
 	Target  string `cbor:"3,keyasint,omitempty"` // a region
 }
 
-// Operation is what people see of a write that takes its time, until OperationHistory after its end.
+// Operation tracks a long-running write for clients. It is kept for OperationHistory after it ends.
 type Operation struct {
 	ID           OperationID       `cbor:"1,keyasint"`
 	Subscription SubscriptionID    `cbor:"2,keyasint,omitempty"`
@@ -74,7 +74,7 @@ type Operation struct {
 	Location     RegionName        `cbor:"4,keyasint"`
 	Kind         OperationKind     `cbor:"5,keyasint"`
 	Resource     string            `cbor:"6,keyasint"`           // canonical id
-	Version      *VersionRef       `cbor:"7,keyasint,omitempty"` // that it waits for
+	Version      *VersionRef       `cbor:"7,keyasint,omitempty"` // the version that it waits for
 	Snapshot     *SnapshotRef      `cbor:"8,keyasint,omitempty"`
 	Group        *GroupRef         `cbor:"9,keyasint,omitempty"`
 	Targets      []RegionName      `cbor:"10,keyasint,omitempty"` // regions of the request
@@ -84,7 +84,7 @@ type Operation struct {
 	Details      []OperationDetail `cbor:"14,keyasint,omitempty"`
 	Started      time.Time         `cbor:"15,keyasint,omitzero"`
 	Ended        time.Time         `cbor:"16,keyasint,omitzero"`
-	Deadline     time.Time         `cbor:"17,keyasint,omitzero"` // of an open one
+	Deadline     time.Time         `cbor:"17,keyasint,omitzero"` // set while it is in progress
 	Principal    string            `cbor:"18,keyasint,omitempty"`
 	Warning      string            `cbor:"30,keyasint,omitempty" since:"10"` // shown with any status
 	Sharing      *SharingUpdate    `cbor:"31,keyasint,omitempty" since:"10"` // the result of a share
@@ -92,10 +92,10 @@ type Operation struct {
 	Event *Event `cbor:"32,keyasint,omitempty" since:"10"` // logged again, with the outcome, when the operation ends
 }
 
-// Open says whether the operation has not ended.
+// Open reports whether the operation has not ended.
 func (o *Operation) Open() bool { return o.Status == OperationInProgress }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (s *OperationStart) Validate() error {
 	var f faults
 	f.id("operation.id", string(s.ID))
@@ -112,7 +112,7 @@ func (s *OperationStart) Validate() error {
 	return f.err()
 }
 
-// ProvisioningState is what people see of a resource's last write.
+// ProvisioningState is the status of a resource's last write.
 type ProvisioningState string
 
 // The provisioning states.
@@ -124,8 +124,8 @@ const (
 	ProvisioningSucceeded ProvisioningState = "Succeeded"
 )
 
-// Provisioning says how the last write of v stands. regions are v's, last is the operation that v.Operation names, nil
-// where it is forgotten or there was none.
+// Provisioning returns the status of the last write to v. regions is the result of v.Status. last is the operation
+// named by v.Operation, or nil if there is none or it has expired.
 func (v *ImageVersion) Provisioning(regions []RegionStatus, last *Operation) ProvisioningState {
 	whole := v.Aggregated(regions)
 	switch {
@@ -138,12 +138,12 @@ func (v *ImageVersion) Provisioning(regions []RegionStatus, last *Operation) Pro
 	case v.ImportFailed() || last != nil && last.Status == OperationFailed || whole == AggregatedFailed:
 		return ProvisioningFailed
 	case last != nil:
-		return ProvisioningSucceeded // its copies were lost later: the replication status says so
+		return ProvisioningSucceeded // replicas lost later show only in the replication status
 	}
 	return ProvisioningCreating
 }
 
-// Curable says whether waiting may cure what a replica failed with; an operation waits on for it.
+// Curable reports whether a replica's failure may resolve by itself. An operation keeps waiting in that case.
 func (r Reason) Curable() bool {
 	switch r {
 	case ReasonNoSource, ReasonNoStore, ReasonStoreFull, ReasonStoreForbidden, ReasonDamaged, ReasonVerification, ReasonLost,
@@ -153,7 +153,7 @@ func (r Reason) Curable() bool {
 	return true
 }
 
-// cut shortens a text for people to limit bytes of UTF-8.
+// cut truncates a message to at most limit bytes of valid UTF-8.
 func cut(s string, limit int) string {
 	if len(s) <= limit {
 		return s
@@ -161,7 +161,7 @@ func cut(s string, limit int) string {
 	return strings.ToValidUTF8(s[:limit], "")
 }
 
-// Fail ends the operation at now without success.
+// Fail marks the operation as failed at now.
 func (o *Operation) Fail(now time.Time, code, message string, details ...OperationDetail) {
 	o.Status, o.Ended, o.Deadline = OperationFailed, now, time.Time{}
 	o.Code, o.Message = code, cut(message, maxOperationText)

@@ -10,7 +10,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// PrincipalKind says what a principal is.
+// PrincipalKind distinguishes users, groups and service principals.
 type PrincipalKind string
 
 // The kinds of principals.
@@ -20,15 +20,15 @@ const (
 	KindServicePrincipal PrincipalKind = "ServicePrincipal"
 )
 
-// Valid says whether k is a kind of principal.
+// Valid reports whether k is a kind of principal.
 func (k PrincipalKind) Valid() bool {
 	return k == KindUser || k == KindGroup || k == KindServicePrincipal
 }
 
-// ExternalIdentity is who an outside issuer says that somebody is.
+// ExternalIdentity identifies a user or group at an external OIDC provider.
 type ExternalIdentity struct {
 	Issuer  IssuerID `cbor:"1,keyasint"`
-	Subject string   `cbor:"2,keyasint"` // of a user; of a group its value in the group claim
+	Subject string   `cbor:"2,keyasint"` // a user's subject, or a group's value in the groups claim
 }
 
 // Secret is a service principal's password. Only its hash is kept.
@@ -41,7 +41,7 @@ type Secret struct {
 	Expires time.Time     `cbor:"6,keyasint,omitzero"` // zero: never
 }
 
-// Expired says whether the secret is no longer good at now.
+// Expired reports whether the secret has expired at now.
 func (s *Secret) Expired(now time.Time) bool { return !s.Expires.IsZero() && !now.Before(s.Expires) }
 
 // PublicKey checks a service principal's client assertions.
@@ -50,7 +50,7 @@ type PublicKey struct {
 	JWK []byte `cbor:"2,keyasint"` // JSON (RFC 7517), public members only
 }
 
-// Bounds of a principal.
+// Limits of a principal.
 const (
 	MaxSecrets        = 16
 	MaxSecretHint     = 3
@@ -61,7 +61,7 @@ const (
 	MaxGroupClosure   = 1000 // memberships, direct or not
 	maxKeyID          = 128
 	maxUserName       = 254 // a mail address
-	maxSubject        = 255 // OpenID Connect's bound
+	maxSubject        = 255 // OpenID Connect's limit
 	maxExternalText   = 1024
 	maxIssuerCA       = 8 << 10
 	maxClaimName      = 64
@@ -75,9 +75,9 @@ type Principal struct {
 	Kind     PrincipalKind     `cbor:"3,keyasint"`           // immutable
 	AppID    AppID             `cbor:"4,keyasint,omitempty"` // of a service principal: its client id, unique and immutable
 	Name     string            `cbor:"5,keyasint"`
-	UserName string            `cbor:"6,keyasint,omitempty"` // of a user: unique in the tenant; case does not count
+	UserName string            `cbor:"6,keyasint,omitempty"` // of a user: unique in the tenant, ignoring case
 	External *ExternalIdentity `cbor:"7,keyasint,omitempty"` // unique
-	Groups   []PrincipalID     `cbor:"8,keyasint,omitempty"` // that it is a direct member of
+	Groups   []PrincipalID     `cbor:"8,keyasint,omitempty"` // direct memberships
 	Secrets  []Secret          `cbor:"9,keyasint,omitempty"`
 	Keys     []PublicKey       `cbor:"10,keyasint,omitempty"`
 	Disabled bool              `cbor:"11,keyasint,omitempty"` // it has no rights and gets no tokens
@@ -94,7 +94,8 @@ func (p *Principal) Secret(id string) *Secret {
 	return nil
 }
 
-// SecretByHash returns the secret with a hash that has not expired, or nil. All are looked at, whichever fits (S6).
+// SecretByHash returns the unexpired secret with the given hash, or nil. It always compares all secrets, to take
+// constant time (S6).
 func (p *Principal) SecretByHash(hash digest.Digest, now time.Time) *Secret {
 	var found *Secret
 	for i := range p.Secrets {
@@ -105,7 +106,7 @@ func (p *Principal) SecretByHash(hash digest.Digest, now time.Time) *Secret {
 	return found
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (p *Principal) Validate() error {
 	var f faults
 	f.id("id", string(p.ID))
@@ -154,7 +155,7 @@ func (f *faults) groups(p *Principal) {
 	}
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (s *Secret) Validate() error {
 	var f faults
 	f.secret("secret", s)
@@ -179,7 +180,7 @@ func (f *faults) keys(keys []PublicKey) {
 	}
 }
 
-// CheckUpdate says what of p may not follow old: an *Error of kind ErrImmutable, or nil.
+// CheckUpdate returns ErrImmutable if p changes an immutable field of old.
 func (p *Principal) CheckUpdate(old *Principal) error {
 	f := faults{kind: ErrImmutable}
 	f.same(p.Tenant == old.Tenant, "tenant")

@@ -2,7 +2,7 @@ package gallery
 
 import "time"
 
-// Priority says how urgent copies are: those of a deployment that waits before those of the night.
+// Priority determines the order in which replications run.
 type Priority string
 
 // The priorities.
@@ -12,7 +12,7 @@ const (
 	PriorityHigh   Priority = "high"
 )
 
-// Rank orders priorities, the most urgent highest; empty is normal.
+// Rank returns a number that is higher for more urgent priorities. An empty priority counts as normal.
 func (p Priority) Rank() int {
 	switch p {
 	case PriorityLow:
@@ -23,7 +23,7 @@ func (p Priority) Rank() int {
 	return 1
 }
 
-// Pause says since when, and by whom, a copy rests.
+// Pause records when and by whom a replication was paused.
 type Pause struct {
 	Since time.Time `cbor:"1,keyasint"`
 	By    string    `cbor:"2,keyasint,omitempty"`

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// Rate is a number of bytes per second, as an interface counts them.
+// Rate is a network rate in bytes per second.
 type Rate int64
 
-// The bounds of a limit. Below the smallest a frame would take longer than a source may be silent.
+// The range of a bandwidth limit. Below MinRate, sending one frame would take longer than the receiver's stall timeout.
 const (
 	MinRate Rate = 64 << 10
 	MaxRate Rate = 1 << 40
@@ -26,8 +26,9 @@ var rateUnits = []struct {
 
 const rateForm = "a number with one of the units kbit/s, Mbit/s, Gbit/s, kB/s, MB/s, GB/s, KiB/s, MiB/s, GiB/s, such as 100Mbit/s"
 
-// ParseRate reads a rate such as 100Mbit/s, 12.5MB/s or 10MiB/s: digits, with at most six after a point, and a unit, as it is written here, right
-// after them. A fraction of a byte is dropped. Whether the rate may be a limit is Validate's to say. Errors are ErrInvalid for field "rate".
+// ParseRate parses a rate such as 100Mbit/s, 12.5MB/s or 10MiB/s: a number with at most six decimals, directly followed
+// by a case-sensitive unit. It rounds down to whole bytes per second. Use Validate to check the range. Errors are
+// ErrInvalid for the field "rate".
 func ParseRate(s string) (Rate, error) {
 	for _, u := range rateUnits {
 		number, ok := strings.CutSuffix(s, u.text)
@@ -38,7 +39,7 @@ func ParseRate(s string) (Rate, error) {
 		if !ok {
 			break
 		}
-		// The whole part and the rest are multiplied apart, so that nothing overflows.
+		// Multiply the integer and fractional parts separately to avoid overflow.
 		whole, rest := millionths/1e6, millionths%1e6
 		if whole > int64(MaxRate)*u.den/u.num {
 			return 0, rateBounds()
@@ -51,7 +52,7 @@ func ParseRate(s string) (Rate, error) {
 	return 0, invalid("rate", "%q: must be %s", s, rateForm)
 }
 
-// parseMillionths reads at most twelve digits, and at most six after a point: below 10^18.
+// parseMillionths parses a decimal with at most 12 integer and 6 fractional digits, so the result is below 10^18.
 func parseMillionths(s string) (int64, bool) {
 	whole, fraction, point := strings.Cut(s, ".")
 	if whole == "" || len(whole) > 12 || point && fraction == "" || len(fraction) > 6 {
@@ -67,7 +68,7 @@ func parseMillionths(s string) (int64, bool) {
 	return n, true
 }
 
-// Validate says whether a limit may have this rate. Zero has no meaning here: its error says what to do instead.
+// Validate checks that the rate is valid for a limit. Zero is rejected, with an error that names the alternative.
 func (r Rate) Validate() error {
 	switch {
 	case r == 0:
@@ -82,7 +83,7 @@ func rateBounds() error {
 	return invalid("rate", "must be at least %s (%d bytes/s) and at most %s", MinRate, int64(MinRate), MaxRate)
 }
 
-// String writes the rate in decimal bytes, or in binary ones where that is exact: 12.5 MB/s, 10 MiB/s.
+// String returns the rate in decimal bytes, or in binary ones where that is exact: 12.5 MB/s, 10 MiB/s.
 func (r Rate) String() string {
 	for _, u := range []struct {
 		unit int64

@@ -52,7 +52,7 @@ func TestLimitKeys(t *testing.T) {
 	}
 }
 
-// FuzzParseRate holds that what is read is a rate that is written again as one, or is refused.
+// ParseRate must return either a non-negative rate or ErrInvalid.
 func FuzzParseRate(f *testing.F) {
 	for _, s := range []string{"100Mbit/s", "12.5MB/s", "0", "999999999999GB/s", "7bit/s"} {
 		f.Add(s)

@@ -15,7 +15,7 @@ type GalleryRef struct {
 type ImageRef struct {
 	GalleryRef
 	Image ImageName    `cbor:"3,keyasint"`
-	Kind  ArtifactKind `cbor:"5,keyasint,omitempty" since:"2"` // 4 is VersionRef's
+	Kind  ArtifactKind `cbor:"5,keyasint,omitempty" since:"2"` // key 4 is used by VersionRef
 }
 
 // VersionRef names an image version. Compare refs only after Fold.
@@ -24,22 +24,22 @@ type VersionRef struct {
 	Version Version `cbor:"4,keyasint"`
 }
 
-// Fold returns the ref as keys and comparisons use it.
+// Fold returns the ref in lowercase, for keys and comparisons.
 func (r GalleryRef) Fold() GalleryRef { return GalleryRef{r.Subscription, r.Gallery.Fold()} }
 
-// Fold returns the ref as keys and comparisons use it.
+// Fold returns the ref in lowercase, for keys and comparisons.
 func (r ImageRef) Fold() ImageRef { return ImageRef{r.GalleryRef.Fold(), r.Image.Fold(), r.Kind} }
 
-// Fold returns the ref as keys and comparisons use it.
+// Fold returns the ref in lowercase, for keys and comparisons.
 func (r VersionRef) Fold() VersionRef { return VersionRef{r.ImageRef.Fold(), r.Version} }
 
-// String writes the gallery's name.
+// String returns the gallery's name.
 func (r GalleryRef) String() string { return string(r.Gallery) }
 
-// applicationMark stands before the names of applications, so that they never meet those of images.
+// applicationMark prefixes application names, so that they cannot collide with image names.
 const applicationMark = "@"
 
-// String writes gallery/image, or gallery/@application.
+// String returns gallery/image, or gallery/@application.
 func (r ImageRef) String() string {
 	if r.Kind == ArtifactApplication {
 		return string(r.Gallery) + "/" + applicationMark + string(r.Image)
@@ -47,7 +47,7 @@ func (r ImageRef) String() string {
 	return string(r.Gallery) + "/" + string(r.Image)
 }
 
-// String writes gallery/image/version.
+// String returns gallery/image/version.
 func (r VersionRef) String() string { return r.ImageRef.String() + "/" + r.Version.String() }
 
 // ParseImageRef reads gallery/image, or gallery/@application, in one subscription.
@@ -71,8 +71,7 @@ func ParseImageRef(sub SubscriptionID, s string) (ImageRef, error) {
 	return ImageRef{GalleryRef{sub, gn}, in, kind}, nil
 }
 
-// ParseVersionRef reads gallery/image/version in one subscription. The version `latest` is not
-// resolved here; callers look for it before.
+// ParseVersionRef parses gallery/image/version in one subscription. Callers must handle `latest` themselves.
 func ParseVersionRef(sub SubscriptionID, s string) (VersionRef, error) {
 	i := strings.LastIndexByte(s, '/')
 	if i < 0 {

@@ -2,7 +2,7 @@ package gallery
 
 import "time"
 
-// Region is a place with its own nodes and stores.
+// Region is a site with its own nodes and stores.
 type Region struct {
 	Name    RegionName `cbor:"1,keyasint"`
 	Display string     `cbor:"2,keyasint,omitempty"` // as the operator wrote it
@@ -29,7 +29,7 @@ const (
 	KindS3         StoreKind = "s3"
 )
 
-// StoreState says whether a store can be used (D12).
+// StoreState reports whether a store can be used (D12).
 type StoreState string
 
 // The states of a store.
@@ -40,7 +40,7 @@ const (
 	StoreForbidden   StoreState = "forbidden"
 )
 
-// Capacity is the room of a store, in bytes; zero where the store cannot tell.
+// Capacity is a store's total and free space, in bytes. It is zero if unknown.
 type Capacity struct {
 	Total int64 `cbor:"1,keyasint,omitempty"`
 	Free  int64 `cbor:"2,keyasint,omitempty"`
@@ -54,23 +54,23 @@ type Store struct {
 	Zone      string     `cbor:"4,keyasint,omitempty"` // failure domain inside the region
 	Class     StoreClass `cbor:"5,keyasint"`
 	Kind      StoreKind  `cbor:"6,keyasint"`
-	Location  string     `cbor:"7,keyasint,omitempty"` // for people: a path or URL without secrets
+	Location  string     `cbor:"7,keyasint,omitempty"` // for display: a path or URL without secrets
 	State     StoreState `cbor:"8,keyasint"`
 	Reason    string     `cbor:"9,keyasint,omitempty"`
 	Capacity  Capacity   `cbor:"10,keyasint,omitzero"`
-	Abilities []byte     `cbor:"11,keyasint,omitempty"` // JSON of the probe's answers, opaque here
+	Abilities []byte     `cbor:"11,keyasint,omitempty"` // opaque JSON of the probe results
 	Created   time.Time  `cbor:"12,keyasint,omitzero"`
-	Checked   time.Time  `cbor:"13,keyasint,omitzero"` // when State and Capacity were last told
+	Checked   time.Time  `cbor:"13,keyasint,omitzero"` // when State and Capacity were last reported
 
 	Nodes    []NodeID `cbor:"14,keyasint,omitempty" since:"10"` // that serve it, sorted
 	Unserved string   `cbor:"15,keyasint,omitempty" since:"10"` // set, with the cause, while no node serves it
 	Draining bool     `cbor:"16,keyasint,omitempty" since:"10"` // its replicas move to other stores
 }
 
-// Readable says whether the store gave what it holds when it was asked last. One that is full does.
+// Readable reports whether the store could be read at its last check. A full store is readable.
 func (s *Store) Readable() bool {
 	return s.Unserved == "" && (s.State == StoreOK || s.State == StoreFull)
 }
 
-// MaxAbilities bounds Store.Abilities, in bytes.
+// MaxAbilities limits Store.Abilities, in bytes.
 const MaxAbilities = 4 << 10

@@ -21,7 +21,7 @@ type RegionAccess struct {
 	Updated      time.Time         `cbor:"5,keyasint,omitzero"`
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (a *RegionAccess) Validate() error {
 	var f faults
 	f.region("region", a.Region)

@@ -8,24 +8,24 @@ import (
 	"loggia/internal/digest"
 )
 
-// ReplicaState says how a replica stands.
+// ReplicaState is the state of a replica.
 type ReplicaState string
 
-// The states of a replica. Completed is left only through repair, delete or a lost object (D6).
+// The states of a replica. A replica leaves Completed only through a repair, a delete or a lost object (D6).
 const (
-	ReplicaUnknown     ReplicaState = "Unknown" // wanted, not begun or put back
+	ReplicaUnknown     ReplicaState = "Unknown" // requested, but not started or queued again
 	ReplicaReplicating ReplicaState = "Replicating"
 	ReplicaCompleted   ReplicaState = "Completed"
 	ReplicaFailed      ReplicaState = "Failed"
-	ReplicaRetiring    ReplicaState = "Retiring" // whole, unwanted, a source until another is Completed (D11)
+	ReplicaRetiring    ReplicaState = "Retiring" // complete but no longer needed; kept as a source until another is Completed (D11)
 )
 
-// Reason says why a replica is not there, so that an operator can act on it.
+// Reason explains to an operator why a replica is missing.
 type Reason string
 
-// The reasons. They only grow.
+// The reasons. Values may only be added.
 const (
-	ReasonNoSource         Reason = "NoSource" // no region holds a whole copy any more
+	ReasonNoSource         Reason = "NoSource" // no region has a complete replica
 	ReasonNoStore          Reason = "NoStore"  // the region has no store of the class
 	ReasonStoreFull        Reason = "StoreFull"
 	ReasonStoreForbidden   Reason = "StoreForbidden"
@@ -37,70 +37,70 @@ const (
 	ReasonLost             Reason = "Lost"
 	ReasonKeyUnavailable   Reason = "EncryptionKeyUnavailable"
 	ReasonInternal         Reason = "Internal"
-	ReasonSourceForbidden  Reason = "SourceForbidden" // of an import: the operator's rules, or the source itself
+	ReasonSourceForbidden  Reason = "SourceForbidden" // an import was denied by policy or by its source
 	ReasonSourceMissing    Reason = "SourceMissing"
-	ReasonSourceInvalid    Reason = "SourceInvalid" // no disk image that can be read, or too large
+	ReasonSourceInvalid    Reason = "SourceInvalid" // not a readable disk image, or too large
 )
 
-// Progress counts the bytes of one copy. Within a claim's epoch it never goes backwards (D6).
+// Progress counts the bytes of one replication. It never decreases within one lease epoch (D6).
 type Progress struct {
-	Total int64 `cbor:"1,keyasint,omitempty"` // stored bytes of the whole copy
-	Have  int64 `cbor:"2,keyasint,omitempty"` // that were there before
+	Total int64 `cbor:"1,keyasint,omitempty"` // stored size of the complete replica
+	Have  int64 `cbor:"2,keyasint,omitempty"` // already present at the destination
 	Sent  int64 `cbor:"3,keyasint,omitempty"`
 	Left  int64 `cbor:"4,keyasint,omitempty"`
 }
 
-// ReplicaKey names a replica: one whole copy of a disk in one slot of a region.
+// ReplicaKey identifies a replica by disk, region and slot.
 type ReplicaKey struct {
 	Disk   DiskID     `cbor:"1,keyasint"`
 	Region RegionName `cbor:"2,keyasint"`
 	Slot   int        `cbor:"3,keyasint"`
 }
 
-// String writes disk@region/slot.
+// String returns disk@region/slot.
 func (k ReplicaKey) String() string { return fmt.Sprintf("%s@%s/%d", k.Disk, k.Region, k.Slot) }
 
-// Replica is the wanted or present copy of a disk in one slot of a region.
+// Replica is a requested or existing copy of a disk in one slot of a region.
 type Replica struct {
 	Key       ReplicaKey    `cbor:"1,keyasint"`
 	Domain    Domain        `cbor:"2,keyasint"`
 	Store     StoreID       `cbor:"3,keyasint,omitempty"` // empty: no store fits (ReasonNoStore)
 	State     ReplicaState  `cbor:"4,keyasint"`
 	Claim     *Claim        `cbor:"5,keyasint,omitempty"`
-	Tried     []uint64      `cbor:"6,keyasint,omitempty"` // epochs of ended claims, oldest first: packs to adopt
+	Tried     []uint64      `cbor:"6,keyasint,omitempty"` // epochs of ended leases, oldest first; their packs can be reused
 	Progress  Progress      `cbor:"7,keyasint,omitzero"`
-	Source    string        `cbor:"8,keyasint,omitempty"` // where the bytes come from, for people
+	Source    string        `cbor:"8,keyasint,omitempty"` // the replication source, for display
 	Reason    Reason        `cbor:"9,keyasint,omitempty"`
 	LastError string        `cbor:"10,keyasint,omitempty"`
-	Attempts  int           `cbor:"11,keyasint,omitempty"` // claims since it was wanted, or lost
+	Attempts  int           `cbor:"11,keyasint,omitempty"` // leases granted since it was requested or lost
 	NextRetry time.Time     `cbor:"12,keyasint,omitzero"`
-	Started   time.Time     `cbor:"13,keyasint,omitzero"`            // of the first of them
+	Started   time.Time     `cbor:"13,keyasint,omitzero"`            // start of the first attempt
 	Finished  time.Time     `cbor:"14,keyasint,omitzero"`            // when it became Completed
-	Table     digest.Digest `cbor:"15,keyasint,omitzero"`            // frame table of this copy, once Completed; kept where that was lost: something of it may be left
-	Stored    int64         `cbor:"16,keyasint,omitempty"`           // bytes that this copy added to its repository
-	Wanted    time.Time     `cbor:"17,keyasint,omitzero"`            // since when a version wants it
-	Priority  Priority      `cbor:"18,keyasint,omitempty" since:"3"` // the highest of the versions that want it; empty: normal
-	Paused    *Pause        `cbor:"19,keyasint,omitempty" since:"3"` // no claim is granted; what is there is kept
+	Table     digest.Digest `cbor:"15,keyasint,omitzero"`            // frame table, once Completed; kept if the replica is lost, since parts may remain
+	Stored    int64         `cbor:"16,keyasint,omitempty"`           // bytes that this replica added to its repository
+	Wanted    time.Time     `cbor:"17,keyasint,omitzero"`            // when a version first requested it
+	Priority  Priority      `cbor:"18,keyasint,omitempty" since:"3"` // highest among the versions that need it; empty means normal
+	Paused    *Pause        `cbor:"19,keyasint,omitempty" since:"3"` // if set, no lease is granted; transferred data is kept
 
 	CopiedLocally int64 `cbor:"50,keyasint,omitempty" since:"10"` // the part of Progress.Sent that came from the same region
 }
 
-// Whole says whether the copy can be read.
+// Whole reports whether the replica is complete and can be read.
 func (r *Replica) Whole() bool { return r.State == ReplicaCompleted || r.State == ReplicaRetiring }
 
-// Remains says whether the copy was whole once and is not, so that something of it may be left.
+// Remains reports whether the replica was complete once but no longer is, so that parts of it may still be stored.
 func (r *Replica) Remains() bool { return !r.Whole() && r.Store != "" && !r.Table.IsZero() }
 
-// Repository returns the repository that holds the copy.
+// Repository returns the repository that holds the replica.
 func (r *Replica) Repository() RepositoryKey {
 	return RepositoryKey{r.Store, r.Key.Final().Slot, r.Domain}
 }
 
-// MaxLastError bounds Replica.LastError, in bytes.
+// MaxLastError limits Replica.LastError, in bytes.
 const MaxLastError = 512
 
-// ErrorText makes what the log takes of an error's text, at most MaxLastError bytes of UTF-8: the text may hold bytes that came from outside,
-// and its end may be lost.
+// ErrorText prepares an error message for the Raft log. It replaces invalid UTF-8, which may come from external input,
+// and truncates the result to MaxLastError bytes.
 func ErrorText(s string) string {
 	if s = strings.ToValidUTF8(s, "?"); len(s) <= MaxLastError {
 		return s

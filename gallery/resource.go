@@ -18,17 +18,18 @@ type Gallery struct {
 	Updated       time.Time         `cbor:"9,keyasint,omitzero"`
 	CreatedBy     string            `cbor:"10,keyasint,omitempty"`
 	UpdatedBy     string            `cbor:"11,keyasint,omitempty"`
-	Wire          []byte            `cbor:"12,keyasint,omitempty" since:"2"` // JSON that only clients understand
-	MaxStale      time.Duration     `cbor:"13,keyasint,omitempty" since:"6"` // how old a state reads of the gallery may be answered from; 0: any
+	Wire          []byte            `cbor:"12,keyasint,omitempty" since:"2"` // opaque JSON, stored for clients
+	MaxStale      time.Duration     `cbor:"13,keyasint,omitempty" since:"6"` // maximum staleness of reads; 0 means no limit
 	Sharing       Sharing           `cbor:"31,keyasint,omitzero" since:"10"`
 
 	SoftDelete *SoftDeletePolicy `cbor:"30,keyasint,omitempty" since:"10"` // read it with SoftDeletePolicy
 }
 
-// MinMaxStale is the least that a gallery can ask for: a read waits for a leader for a part of it.
+// MinMaxStale is the minimum of Gallery.MaxStale. A read may spend part of that time waiting for a leader.
 const MinMaxStale = 10 * time.Second
 
-// Fresh refuses to read the gallery from a state that is older than it allows. Of a gallery that is not there any state may tell.
+// Fresh returns an error if age, the staleness of the local state, exceeds the gallery's MaxStale. A nil gallery has no
+// limit.
 func (g *Gallery) Fresh(age time.Duration) error {
 	if g == nil || g.MaxStale == 0 || age <= g.MaxStale {
 		return nil
@@ -37,13 +38,13 @@ func (g *Gallery) Fresh(age time.Duration) error {
 		"this region has had no leader contact for %s, longer than the gallery's staleness limit of %s", age.Round(time.Second), g.MaxStale)}
 }
 
-// Group returns the resource group that the gallery lies in.
+// Group returns the resource group that contains the gallery.
 func (g *Gallery) Group() GroupRef { return GroupRef{g.Ref.Subscription, GroupName(g.ResourceGroup)} }
 
-// Domain returns the domain of deduplication of the gallery's disks.
+// Domain returns the deduplication domain of the gallery's disks.
 func (g *Gallery) Domain() Domain { return DomainOf(g.Tenant) }
 
-// Identifier is unique in one gallery; case does not count.
+// Identifier is an image definition's publisher, offer and SKU. It is unique in a gallery, ignoring case.
 type Identifier struct {
 	Publisher string `cbor:"1,keyasint"`
 	Offer     string `cbor:"2,keyasint"`
@@ -63,7 +64,7 @@ type Bounds struct {
 	Max *int32 `cbor:"2,keyasint,omitempty"`
 }
 
-// Recommended says on what machines an image is meant to run.
+// Recommended describes the machines that an image is meant to run on.
 type Recommended struct {
 	VCPUs  Bounds `cbor:"1,keyasint,omitzero"`
 	Memory Bounds `cbor:"2,keyasint,omitzero"` // GiB
@@ -88,8 +89,8 @@ const (
 	ArchArm64        = "Arm64"
 )
 
-// Image is an image definition or, by its Ref's Kind, an application definition, which has no OSState, Identifier, HyperVGeneration,
-// Architecture, features, sizes and plan.
+// Image is an image definition or, depending on Ref.Kind, an application definition. An application has no OSState,
+// Identifier, HyperVGeneration, Architecture, features, recommended sizes or plan.
 type Image struct {
 	Ref              ImageRef          `cbor:"1,keyasint"`
 	ResourceGroup    string            `cbor:"2,keyasint"`
@@ -115,7 +116,7 @@ type Image struct {
 	Updated          time.Time         `cbor:"22,keyasint,omitzero"`
 	CreatedBy        string            `cbor:"23,keyasint,omitempty"`
 	UpdatedBy        string            `cbor:"24,keyasint,omitempty"`
-	Wire             []byte            `cbor:"25,keyasint,omitempty" since:"2"` // JSON that only clients understand
+	Wire             []byte            `cbor:"25,keyasint,omitempty" since:"2"` // opaque JSON, stored for clients
 
 	Retention RetentionPolicy `cbor:"50,keyasint,omitzero" since:"10"`
 

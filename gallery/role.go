@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Bounds of roles and their assignments.
+// Limits of roles and their assignments.
 const (
 	MaxScope            = 2048 // bytes of an id of Azure's Resource Manager
 	MaxPermissions      = 16   // of one role
@@ -21,10 +21,10 @@ const (
 // RootScope covers everything.
 const RootScope = "/"
 
-// FoldScope returns a scope as keys and comparisons use it. Only ASCII folds: names hold nothing else.
+// FoldScope returns a scope in lowercase, for keys and comparisons. Valid scopes contain only ASCII.
 func FoldScope(s string) string { return strings.ToLower(s) }
 
-// Permission is what a role gives: actions minus notActions, on resources and on the data in them.
+// Permission grants actions minus notActions, on resources and on their data.
 type Permission struct {
 	Actions        []string `cbor:"1,keyasint,omitempty"`
 	NotActions     []string `cbor:"2,keyasint,omitempty"`
@@ -36,7 +36,7 @@ type Permission struct {
 type RoleDefinition struct {
 	ID               RoleID       `cbor:"1,keyasint"`
 	Tenant           TenantID     `cbor:"2,keyasint"`
-	Name             string       `cbor:"3,keyasint"` // unique in the tenant; case does not count
+	Name             string       `cbor:"3,keyasint"` // unique in the tenant, ignoring case
 	Description      string       `cbor:"4,keyasint,omitempty"`
 	Permissions      []Permission `cbor:"5,keyasint"`
 	AssignableScopes []string     `cbor:"6,keyasint"`
@@ -68,7 +68,7 @@ type RoleAssignment struct {
 
 const ruleScope = "must be '/' or a resource id of at most 2048 printable ASCII characters"
 
-// ValidScope says whether s has the shape of a scope.
+// ValidScope reports whether s has the shape of a scope.
 func ValidScope(s string) bool {
 	if s == RootScope {
 		return true
@@ -86,7 +86,7 @@ func ValidScope(s string) bool {
 
 func (f *faults) scope(field, s string) { f.unless(ValidScope(s), field, ruleScope) }
 
-// Validate checks what needs no other row. The patterns of the actions are for gallery/rbac to judge.
+// Validate checks the rules that do not depend on other rows. Package gallery/rbac validates the action patterns.
 func (r *RoleDefinition) Validate() error {
 	var f faults
 	f.id("id", string(r.ID))
@@ -119,8 +119,8 @@ func (f *faults) actions(at string, list []string) {
 	}
 }
 
-// Validate checks what needs no other row. Conditions are refused: none is evaluated, so one that stood here would promise
-// what is not kept.
+// Validate checks the rules that do not depend on other rows. It rejects conditions, because Loggia would not enforce
+// them.
 func (a *RoleAssignment) Validate() error {
 	var f faults
 	f.id("name", string(a.ID))
@@ -135,7 +135,7 @@ func (a *RoleAssignment) Validate() error {
 	return f.err()
 }
 
-// CheckUpdate says what of a may not follow old: an *Error of kind ErrImmutable, or nil.
+// CheckUpdate returns ErrImmutable if a changes an immutable field of old.
 func (a *RoleAssignment) CheckUpdate(old *RoleAssignment) error {
 	f := faults{kind: ErrImmutable}
 	f.same(a.Tenant == old.Tenant, "tenant")

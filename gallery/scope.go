@@ -1,6 +1,6 @@
 package gallery
 
-// The ids of Azure's Resource Manager, in canonical spelling. Role assignments and operations name things by them.
+// The Scope methods return canonical ARM ids, which role assignments and operations use to name resources.
 
 // Scope returns the id of a subscription.
 func (s SubscriptionID) Scope() string { return "/subscriptions/" + string(s) }

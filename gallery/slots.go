@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Slot is the place of one replica: a number in the region and the store that holds it.
+// Slot is the placement of one replica: its slot number in the region and its store.
 type Slot struct {
 	Number int
 	Store  StoreID
 }
 
-// Slot numbers of the storage classes are disjoint, so that a disk wanted in two classes in one
-// region has copies in both. Replica r (from 1) of a class has the number
+// The storage classes use disjoint slot numbers, so a region can hold a disk in several classes. Replica r (from 1) has
+// these numbers:
 //
 //	Standard_LRS  r               1..100
 //	Premium_LRS   100 + r         101..200
@@ -26,7 +26,7 @@ const (
 	MaxSlot = zonalSlots + ZonesPerReplica*MaxReplicas
 )
 
-// ClassOfSlot returns the storage class that a slot number belongs to; empty if it is none.
+// ClassOfSlot returns the storage class of a slot number, or "" if the number is invalid.
 func ClassOfSlot(n int) StorageClass {
 	switch {
 	case n < 1 || n > MaxSlot:
@@ -63,11 +63,10 @@ func SlotNumbers(c StorageClass, count int) []int {
 	return out
 }
 
-// Slots gives each replica that t (with its defaults filled in) wants a place in its region,
-// ascending by number. Of stores only those of t's region and class count. A slot found in kept stays
-// where it is while its store is among them. New slots go to the zone, then the store, that
-// holds the fewest, ties broken by name; the zones of a zone-redundant replica differ.
-// The error is an *Error of kind ErrInvalid that says what the region lacks.
+// Slots assigns a store to each replica of t and returns the slots in ascending order. t must have its defaults filled
+// in. Only stores of t's region and class are eligible. A slot in kept stays on its store while that store is eligible.
+// A new slot goes to the zone with the fewest slots, then to the store with the fewest, with ties broken by name. The
+// slots of a zone-redundant replica go to different zones. If the region lacks the stores, Slots returns ErrInvalid.
 func Slots(t TargetRegion, stores []Store, kept ...Slot) ([]Slot, error) {
 	if t.ReplicaCount < 1 || t.ReplicaCount > MaxReplicas {
 		return nil, invalid("regionalReplicaCount", "must be 1 to %d", MaxReplicas)
@@ -120,7 +119,7 @@ func newPlacement(t TargetRegion, stores []Store) (*placement, error) {
 	return p, nil
 }
 
-// keep places those of the numbers that have a place already and may stay there.
+// keep retains the existing placements that are still valid.
 func (p *placement) keep(numbers []int, kept []Slot) {
 	for _, k := range kept {
 		i := slices.IndexFunc(p.stores, func(s Store) bool { return s.ID == k.Store })
@@ -136,7 +135,7 @@ func (p *placement) put(n, i int) {
 	p.zone[p.stores[i].Zone]++
 }
 
-// taken says whether another slot of the same zone-redundant replica lies in zone.
+// taken reports whether another slot of the same zone-redundant replica lies in zone.
 func (p *placement) taken(n int, zone string) bool {
 	if !p.zonal {
 		return false

@@ -19,7 +19,7 @@ func TestSlots(t *testing.T) {
 		count  int
 		stores []Store
 		kept   []Slot
-		want   string // empty: refused
+		want   string // empty: an error is expected
 	}{
 		"one store holds all":         {StandardLRS, 3, stores("s1"), nil, "[{1 s0} {2 s0} {3 s0}]"},
 		"round robin by zone":         {StandardLRS, 4, stores("s1", "s1", "s2"), nil, "[{1 s0} {2 s2} {3 s1} {4 s2}]"},

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// SnapshotName is the name of a snapshot, as first written. It is unique in its resource group; case does not count.
+// SnapshotName is a snapshot's name in its original case. It is unique in its resource group, ignoring case.
 type SnapshotName string
 
 const ruleSnapshot = "must be 1 to 80 letters, digits, '.', '_' and '-', starting with a letter or digit and not ending with '.' or '-'"
 
-// Fold returns the name as keys and comparisons use it.
+// Fold returns the name in lowercase, for keys and comparisons.
 func (n SnapshotName) Fold() SnapshotName { return SnapshotName(strings.ToLower(string(n))) }
 
 // ParseSnapshotName checks a snapshot's name and keeps its case.
@@ -33,13 +33,13 @@ type SnapshotRef struct {
 	Kind SnapshotKind `cbor:"4,keyasint,omitempty" since:"10"`
 }
 
-// Fold returns the ref as keys and comparisons use it.
+// Fold returns the ref in lowercase, for keys and comparisons.
 func (r SnapshotRef) Fold() SnapshotRef { return SnapshotRef{r.GroupRef.Fold(), r.Name.Fold(), r.Kind} }
 
-// String writes group/snapshot.
+// String returns group/snapshot.
 func (r SnapshotRef) String() string { return string(r.Group) + "/" + string(r.Name) }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (r SnapshotRef) Validate() error {
 	var f faults
 	f.group(r.GroupRef)
@@ -47,31 +47,31 @@ func (r SnapshotRef) Validate() error {
 	return f.err()
 }
 
-// Import says where a disk that is not here yet comes from: from a URI, or from a disk of another domain. A node of the
-// region makes an upload of it.
+// Import is the source of a pending disk: a URI, or a disk in another deduplication domain. A node of the region
+// fetches it and stores it as an upload.
 type Import struct {
-	ID       ImportID `cbor:"11,keyasint"` // fences late reports; a new one for each attempt that a person asks for
+	ID       ImportID `cbor:"11,keyasint"` // new for each user-requested attempt, so that late reports are rejected
 	URI      string   `cbor:"12,keyasint,omitempty"`
 	Account  string   `cbor:"13,keyasint,omitempty"` // id or name of the storage account that the URI belongs to
-	Source   DiskID   `cbor:"14,keyasint,omitempty"` // of another domain
-	Resource string   `cbor:"15,keyasint,omitempty"` // id of what holds Source, as written
-	// Reason is set when the import has failed for good: nobody tries any more until a person asks again. It and Message are the
-	// machine's.
+	Source   DiskID   `cbor:"14,keyasint,omitempty"` // a disk in another domain
+	Resource string   `cbor:"15,keyasint,omitempty"` // id of the resource that holds Source, as submitted
+	// Reason is set if the import has failed permanently. It is retried only at a user's request. The state machine
+	// sets Reason and Message.
 	Reason  Reason `cbor:"16,keyasint,omitempty"`
 	Message string `cbor:"17,keyasint,omitempty"`
 
 	Options ImportOptions `cbor:"18,keyasint,omitzero" since:"10"`
 }
 
-// Failed says whether the import was given up.
+// Failed reports whether the import has failed permanently.
 func (i *Import) Failed() bool { return i.Reason != "" }
 
-// Same says whether o asks for the same bytes.
+// Same reports whether o has the same source.
 func (i *Import) Same(o *Import) bool {
 	return i.URI == o.URI && i.Account == o.Account && i.Source == o.Source && i.Resource == o.Resource
 }
 
-// SnapshotState says how the making of a snapshot stands.
+// SnapshotState is the creation state of a snapshot.
 type SnapshotState string
 
 // The states of a snapshot.
@@ -81,22 +81,22 @@ const (
 	SnapshotFailed    SnapshotState = "Failed"
 )
 
-// Access is a link to a snapshot's bytes that was given to somebody.
+// Access is a SAS URL that was granted for a snapshot.
 type Access struct {
 	ID      AccessID  `cbor:"1,keyasint"`
 	Expires time.Time `cbor:"2,keyasint,omitzero"`
 }
 
-// Bounds of a snapshot.
+// Limits of a snapshot.
 const (
-	MaxAccess     = 16             // live links to one snapshot
-	MaxAccessLife = 24 * time.Hour // of a link
+	MaxAccess     = 16             // unexpired SAS URLs per snapshot
+	MaxAccessLife = 24 * time.Hour // maximum lifetime of a SAS URL
 	MaxWire       = 16 << 10       // bytes of a row's Wire
 	MaxSources    = 8 << 10        // bytes of a version's Sources
 	maxSKU        = 64
 )
 
-// Snapshot is a disk under a name of its own, in one region. By its Ref's Kind it can also be a managed disk or image.
+// Snapshot is a named disk in one region. Depending on Ref.Kind, it can also be a managed disk or a managed image.
 type Snapshot struct {
 	Ref              SnapshotRef       `cbor:"1,keyasint"`
 	Tenant           TenantID          `cbor:"2,keyasint"`
@@ -106,15 +106,15 @@ type Snapshot struct {
 	OSType           string            `cbor:"6,keyasint,omitempty"`
 	HyperVGeneration string            `cbor:"7,keyasint,omitempty"`
 	Architecture     string            `cbor:"8,keyasint,omitempty"`
-	Incremental      bool              `cbor:"9,keyasint,omitempty"`  // as asked for, for people: all snapshots share what is equal
-	Disk             DiskID            `cbor:"10,keyasint,omitempty"` // empty while it is to be imported
+	Incremental      bool              `cbor:"9,keyasint,omitempty"`  // informational: all snapshots are deduplicated
+	Disk             DiskID            `cbor:"10,keyasint,omitempty"` // empty until the import completes
 	Size             int64             `cbor:"11,keyasint,omitempty"` // guest bytes; taken from the disk
-	State            SnapshotState     `cbor:"12,keyasint"`           // the machine's
-	Import           *Import           `cbor:"13,keyasint,omitempty"` // where the disk comes from, until it is here
-	Access           []Access          `cbor:"14,keyasint,omitempty"` // the machine's
-	Wire             []byte            `cbor:"15,keyasint,omitempty"` // JSON that only clients understand, such as creationData as written
+	State            SnapshotState     `cbor:"12,keyasint"`           // set by the state machine
+	Import           *Import           `cbor:"13,keyasint,omitempty"` // the disk's source, until the import completes
+	Access           []Access          `cbor:"14,keyasint,omitempty"` // set by the state machine
+	Wire             []byte            `cbor:"15,keyasint,omitempty"` // opaque JSON, stored for clients, such as the submitted creationData
 	Operation        OperationID       `cbor:"16,keyasint,omitempty"` // the last one
-	UniqueID         string            `cbor:"17,keyasint,omitempty"` // a UUID, given by who creates it
+	UniqueID         string            `cbor:"17,keyasint,omitempty"` // a UUID, chosen by the creator
 	ETag             uint64            `cbor:"18,keyasint"`
 	Created          time.Time         `cbor:"19,keyasint,omitzero"`
 	Updated          time.Time         `cbor:"20,keyasint,omitzero"`
@@ -126,25 +126,25 @@ type Snapshot struct {
 	Pending   []PendingDisk `cbor:"52,keyasint,omitempty" since:"11"` // by LUN; once Disk is set, Import replaces the first
 }
 
-// Domain returns the domain of deduplication of the snapshot's disk.
+// Domain returns the deduplication domain of the snapshot's disk.
 func (s *Snapshot) Domain() Domain { return DomainOf(s.Tenant) }
 
-// Importing says whether a node is to make the snapshot's disk.
+// Importing reports whether the import of the snapshot's disk is pending.
 func (s *Snapshot) Importing() bool {
 	return s.State == SnapshotCreating && s.Import != nil && !s.Import.Failed()
 }
 
-// Granted says whether a link is live at now.
+// Granted reports whether the SAS URL with the given ID is valid at now.
 func (s *Snapshot) Granted(id AccessID, now time.Time) bool {
 	return slices.ContainsFunc(s.Access, func(a Access) bool { return a.ID == id && now.Before(a.Expires) })
 }
 
-// Target returns where the snapshot's disk is wanted: one copy in its region.
+// Target returns the snapshot's replication target: one replica in its region.
 func (s *Snapshot) Target() TargetRegion {
 	return TargetRegion{Region: s.Location, ReplicaCount: 1, StorageClass: StandardLRS}
 }
 
-// Validate checks what needs no other row. Enumerations must be in canonical case. Disk and Import may be absent on an update.
+// Validate checks the rules that do not depend on other rows. Enumerations must be in canonical case. Disk and Import may be absent on an update.
 func (s *Snapshot) Validate() error {
 	var f faults
 	f.group(s.Ref.GroupRef)
@@ -186,7 +186,7 @@ func (f *faults) importOf(at string, i *Import) {
 	f.text(at, i.Message, MaxLastError)
 }
 
-// CheckUpdate says what of s may not follow old: an *Error of kind ErrImmutable, or nil.
+// CheckUpdate returns ErrImmutable if s changes an immutable field of old.
 func (s *Snapshot) CheckUpdate(old *Snapshot) error {
 	f := faults{kind: ErrImmutable}
 	f.same(s.Tenant == old.Tenant, "tenant")

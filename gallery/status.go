@@ -2,19 +2,19 @@ package gallery
 
 import "slices"
 
-// RegionStatus sums up a version in one of its target regions.
+// RegionStatus summarizes a version's replicas in one target region.
 type RegionStatus struct {
 	Region   RegionName
 	State    ReplicaState // Unknown, Replicating, Completed, Failed
 	Progress int          // percent; 100 only when Completed
-	// Present says whether the region holds a whole copy of every disk: it can be pulled and
-	// booted there, also while further replicas are being made.
+	// Present means that the region has a complete replica of every disk. The version can be pulled and booted there,
+	// even while more replicas are being created.
 	Present  bool
 	Reason   Reason // of a replica that failed
 	Replicas []Replica
 }
 
-// AggregatedState sums up a version over its target regions.
+// AggregatedState summarizes a version over all its target regions.
 type AggregatedState string
 
 // The aggregated states.
@@ -25,9 +25,8 @@ const (
 	AggregatedFailed     AggregatedState = "Failed"
 )
 
-// Status sums up v in each target region, in the order of its targets. replicas are the
-// rows of v's disks, of any region; rows that v does not want (another version shares the disk)
-// are passed over.
+// Status summarizes v in each target region, in target order. replicas are the rows for v's disks in all regions. Rows
+// that belong only to other versions with the same disk are ignored.
 func (v *ImageVersion) Status(replicas []Replica) []RegionStatus {
 	targets := v.Publishing.Targets()
 	out := make([]RegionStatus, 0, len(targets))
@@ -72,7 +71,8 @@ func (v *ImageVersion) regionStatus(t TargetRegion, replicas []*Replica) RegionS
 	return s
 }
 
-// Aggregated sums up v over its regions. While a disk is being imported it is InProgress, though no region knows of it.
+// Aggregated summarizes v over all regions. It is InProgress while a disk is being imported, although no replica exists
+// yet.
 func (v *ImageVersion) Aggregated(regions []RegionStatus) AggregatedState {
 	switch {
 	case v.ImportFailed():
@@ -83,7 +83,7 @@ func (v *ImageVersion) Aggregated(regions []RegionStatus) AggregatedState {
 	return Aggregate(regions)
 }
 
-// sum sets State, Progress and Reason from the rows, of which there should be want.
+// sum sets State, Progress and Reason from the replicas. want is the expected number of replicas.
 func (s *RegionStatus) sum(want int) {
 	var done, moving, failed, percent int
 	for _, r := range s.Replicas {
@@ -118,7 +118,7 @@ func (s *RegionStatus) sum(want int) {
 	}
 }
 
-// Percent returns how much of the copy is there, 0 to 99: only a state says that it is whole.
+// Percent returns the progress from 0 to 99. Completion is reported only by the replica's state.
 func (p Progress) Percent() int {
 	have := min(max(p.Have, 0), 1<<56) + min(max(p.Sent, 0), 1<<56)
 	if p.Total <= 0 || have <= 0 {
@@ -148,8 +148,8 @@ func (v *ImageVersion) diskCount() int {
 	return n
 }
 
-// Aggregate sums up the regions: anything under way or not begun gives InProgress, else anything
-// failed gives Failed, else Completed; no regions, or nothing known of any, gives Unknown.
+// Aggregate combines the states of the regions. The result is Unknown if there are no regions or all are Unknown.
+// Otherwise it is InProgress if any region is running or not started, Failed if any has failed, and else Completed.
 func Aggregate(regions []RegionStatus) AggregatedState {
 	var unknown, failed, done int
 	for _, r := range regions {

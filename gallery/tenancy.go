@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Tenant is an organisation: the border of identities and of deduplication.
+// Tenant is an organization. It is the boundary for identities and deduplication.
 type Tenant struct {
 	ID      TenantID  `cbor:"1,keyasint"`
 	Name    string    `cbor:"2,keyasint,omitempty"`
@@ -13,7 +13,7 @@ type Tenant struct {
 	ETag    uint64    `cbor:"4,keyasint"`
 }
 
-// Subscription holds the resource groups of one tenant, to which it belongs for ever.
+// Subscription contains resource groups. It belongs to one tenant, which cannot change.
 type Subscription struct {
 	ID      SubscriptionID `cbor:"1,keyasint"`
 	Tenant  TenantID       `cbor:"2,keyasint"`
@@ -22,10 +22,10 @@ type Subscription struct {
 	ETag    uint64         `cbor:"5,keyasint"`
 }
 
-// GroupName is the name of a resource group, as first written. It is unique in its subscription; case does not count.
+// GroupName is a resource group's name in its original case. It is unique in its subscription, ignoring case.
 type GroupName string
 
-// Fold returns the name as keys and comparisons use it.
+// Fold returns the name in lowercase, for keys and comparisons.
 func (n GroupName) Fold() GroupName { return GroupName(strings.ToLower(string(n))) }
 
 // ParseGroupName checks a resource group's name and keeps its case.
@@ -42,22 +42,22 @@ type GroupRef struct {
 	Group        GroupName      `cbor:"2,keyasint"`
 }
 
-// Fold returns the ref as keys and comparisons use it.
+// Fold returns the ref in lowercase, for keys and comparisons.
 func (r GroupRef) Fold() GroupRef { return GroupRef{r.Subscription, r.Group.Fold()} }
 
-// String writes the group's name.
+// String returns the group's name.
 func (r GroupRef) String() string { return string(r.Group) }
 
-// IsDefault says whether it is the group of whatever names none: it is made when something first needs it.
+// IsDefault reports whether r is the default group, which is created on first use.
 func (r GroupRef) IsDefault() bool { return r.Group.Fold() == DefaultGroup }
 
-// ResourceGroup holds galleries and snapshots that live and go together.
+// ResourceGroup contains galleries and snapshots, which are deleted along with it.
 type ResourceGroup struct {
 	Ref       GroupRef          `cbor:"1,keyasint"`
 	Location  RegionName        `cbor:"2,keyasint"` // immutable
 	Tags      map[string]string `cbor:"3,keyasint,omitempty"`
 	ManagedBy string            `cbor:"4,keyasint,omitempty"`
-	Deleting  bool              `cbor:"5,keyasint,omitempty"` // nothing new comes in; what is inside goes, then the group
+	Deleting  bool              `cbor:"5,keyasint,omitempty"` // no resources can be added; its contents are deleted, then the group
 	Operation OperationID       `cbor:"6,keyasint,omitempty"` // of the deletion
 	ETag      uint64            `cbor:"7,keyasint"`
 	Created   time.Time         `cbor:"8,keyasint,omitzero"`
@@ -68,7 +68,7 @@ type ResourceGroup struct {
 
 const maxDisplay = 256
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (t *Tenant) Validate() error {
 	var f faults
 	f.id("id", string(t.ID))
@@ -76,7 +76,7 @@ func (t *Tenant) Validate() error {
 	return f.err()
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (s *Subscription) Validate() error {
 	var f faults
 	f.id("id", string(s.ID))
@@ -90,14 +90,14 @@ func (f *faults) group(r GroupRef) {
 	f.unless(validGroup(string(r.Group)), "resourceGroup", ruleGroup)
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (r GroupRef) Validate() error {
 	var f faults
 	f.group(r)
 	return f.err()
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (g *ResourceGroup) Validate() error {
 	var f faults
 	f.group(g.Ref)
@@ -107,7 +107,7 @@ func (g *ResourceGroup) Validate() error {
 	return f.err()
 }
 
-// CheckUpdate says what of g may not follow old: an *Error of kind ErrImmutable, or nil.
+// CheckUpdate returns ErrImmutable if g changes an immutable field of old.
 func (g *ResourceGroup) CheckUpdate(old *ResourceGroup) error {
 	f := faults{kind: ErrImmutable}
 	f.same(g.Location == old.Location, "location")

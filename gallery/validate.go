@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of free text and of lists, in bytes or elements.
+// Limits of free text and of lists, in bytes or elements.
 const (
 	MaxText       = 4096 // descriptions, URIs
 	MaxTags       = 50
@@ -25,7 +25,7 @@ const (
 	maxPlanMember = 128
 )
 
-// text notes a text that is too long or no UTF-8.
+// text checks that s is valid UTF-8 of at most limit bytes.
 func (f *faults) text(field, s string, limit int) {
 	f.unless(len(s) <= limit && utf8.ValidString(s), field, "at most %d bytes of UTF-8", limit)
 }
@@ -59,13 +59,13 @@ func (f *faults) tags(tags map[string]string) {
 	f.unless(!bad, "tags", "names must have 1 to %d bytes and values at most %d", MaxTagKey, MaxTagValue)
 }
 
-// wire notes what is no JSON that a row may keep for clients.
+// wire checks that b is empty or valid JSON of at most MaxWire bytes.
 func (f *faults) wire(b []byte) {
 	f.unless(len(b) <= MaxWire && (len(b) == 0 || json.Valid(b)), "properties",
 		"additional properties must be JSON of at most %d bytes", MaxWire)
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (c *Cluster) Validate() error {
 	var f faults
 	f.id("id", string(c.ID))
@@ -76,7 +76,7 @@ func (c *Cluster) Validate() error {
 	return f.err()
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (r *Region) Validate() error {
 	var f faults
 	f.region("name", r.Name)
@@ -84,12 +84,12 @@ func (r *Region) Validate() error {
 	return f.err()
 }
 
-// Valid says whether s is a state of a store.
+// Valid reports whether s is a state of a store.
 func (s StoreState) Valid() bool {
 	return s == StoreOK || s == StoreFull || s == StoreUnavailable || s == StoreForbidden
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (s *Store) Validate() error {
 	var f faults
 	f.id("id", string(s.ID))
@@ -107,7 +107,7 @@ func (s *Store) Validate() error {
 	return f.err()
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (n *Node) Validate() error {
 	var f faults
 	f.id("id", string(n.ID))
@@ -121,7 +121,7 @@ func (n *Node) Validate() error {
 	return f.err()
 }
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (t *AccessToken) Validate() error {
 	var f faults
 	f.id("id", string(t.ID))
@@ -135,10 +135,10 @@ func (t *AccessToken) Validate() error {
 	return f.err()
 }
 
-// MaxJoinUses bounds how many nodes one join token admits.
+// MaxJoinUses limits how many nodes one join token admits.
 const MaxJoinUses = 1000
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (t *JoinToken) Validate() error {
 	var f faults
 	f.id("id", string(t.ID))

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Validate checks what needs no other row.
+// Validate checks the rules that do not depend on other rows.
 func (g *Gallery) Validate() error {
 	var f faults
 	f.id("subscription", string(g.Ref.Subscription))
@@ -24,7 +24,7 @@ func (g *Gallery) Validate() error {
 	return f.err()
 }
 
-// Fold returns the identifier as comparisons use it.
+// Fold returns the identifier in lowercase, for keys and comparisons.
 func (i Identifier) Fold() Identifier {
 	return Identifier{strings.ToLower(i.Publisher), strings.ToLower(i.Offer), strings.ToLower(i.SKU)}
 }
@@ -35,7 +35,7 @@ func (f *faults) identifier(field, s string, limit int) {
 	f.unless(madeOf(s, limit, "._-") && s[len(s)-1] != '.', "properties.identifier."+field, ruleIdentifier, limit)
 }
 
-// artifact notes what a ref may not be.
+// artifact validates a reference to an image or application.
 func (f *faults) artifact(r ImageRef, field string) {
 	f.id("subscription", string(r.Subscription))
 	_, err := ParseGalleryName(string(r.Gallery))
@@ -49,7 +49,7 @@ func (f *faults) artifact(r ImageRef, field string) {
 	f.unless(err == nil, field, ruleImage)
 }
 
-// Validate checks what needs no other row. Enumerations must be in canonical case.
+// Validate checks the rules that do not depend on other rows. Enumerations must be in canonical case.
 func (i *Image) Validate() error {
 	var f faults
 	f.artifact(i.Ref, "name")
@@ -80,7 +80,7 @@ func (f *faults) image(i *Image) {
 	f.bounds("properties.recommended.memory", i.Recommended.Memory)
 }
 
-// noImage notes what an application definition does not have.
+// noImage checks that an application definition has no image-only fields.
 func (f *faults) noImage(i *Image) {
 	f.unless(i.OSState == "", "properties.osState", "not allowed for applications")
 	f.unless(i.Identifier == Identifier{}, "properties.identifier", "not allowed for applications")
@@ -128,7 +128,7 @@ func (f *faults) bounds(field string, b Bounds) {
 	f.unless(b.Min == nil || b.Max == nil || *b.Min <= *b.Max, field, "min must not exceed max")
 }
 
-// Validate checks what needs no other row. Disks may be absent: on an update they are kept.
+// Validate checks the rules that do not depend on other rows. Disks may be absent: on an update they are kept.
 func (v *ImageVersion) Validate() error {
 	var f faults
 	f.artifact(v.Ref.ImageRef, "image")
@@ -153,7 +153,7 @@ func (v *ImageVersion) Validate() error {
 	return f.err()
 }
 
-// disks checks the disks that are here and those that are to be imported, together.
+// disks validates the stored and the pending disks together.
 func (f *faults) disks(disks []VersionDisk, imports []DiskImport) {
 	if len(disks)+len(imports) == 0 {
 		return
@@ -182,7 +182,7 @@ func (f *faults) disks(disks []VersionDisk, imports []DiskImport) {
 	f.unless(luns[LUNOS] == 1, "properties.storageProfile.osDiskImage", "must have exactly one OS disk (LUN -1)")
 }
 
-// lun checks the lun of a disk of an image and returns the field that it is.
+// lun validates the LUN of an image's disk and returns the disk's JSON path.
 func (f *faults) lun(n int) string {
 	if n == LUNOS {
 		return "properties.storageProfile.osDiskImage"
@@ -211,7 +211,7 @@ func (f *faults) profile(p *PublishingProfile, replicas int) {
 	}
 }
 
-// single says whether a profile asks for no more than one replica in one region, which is the version's own.
+// single reports whether a profile requests at most one replica, in the home region.
 func (p *PublishingProfile) single() bool {
 	return len(p.TargetRegions) <= 1 && p.ReplicaCount <= 1 && (len(p.TargetRegions) == 0 || p.TargetRegions[0].ReplicaCount <= 1)
 }

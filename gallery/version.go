@@ -55,7 +55,7 @@ func parseVersionPart(s string) (uint32, bool) {
 	return uint32(n), err == nil && n <= MaxVersionPart
 }
 
-// String writes what ParseVersion reads.
+// String returns what ParseVersion reads.
 func (v Version) String() string {
 	b := make([]byte, 0, 33)
 	for i, part := range [...]uint32{v.Major, v.Minor, v.Patch} {
@@ -72,7 +72,7 @@ func (v Version) Compare(o Version) int {
 	return cmp.Or(cmp.Compare(v.Major, o.Major), cmp.Compare(v.Minor, o.Minor), cmp.Compare(v.Patch, o.Patch))
 }
 
-// Valid says whether every part is within its bound.
+// Valid reports whether every part is within its bound.
 func (v Version) Valid() bool {
 	parsed, err := ParseVersion(v.String())
 	return err == nil && parsed == v

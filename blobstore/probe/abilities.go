@@ -40,7 +40,7 @@ type Abilities struct {
 	ProbedAt time.Time `json:"probedAt"`
 }
 
-// Bounds of the clock's skew. S3 services refuse requests beyond 15 minutes.
+// Limits of the clock's skew. S3 services refuse requests beyond 15 minutes.
 const (
 	SkewAlarm  = time.Minute
 	SkewRefuse = 15 * time.Minute

@@ -1,6 +1,6 @@
 package rbac
 
-// The ids of the built-in roles: Azure's own, so that scripts which name them need no change.
+// The IDs of the built-in roles. They match Azure's, so that existing scripts work unchanged.
 const (
 	Owner                   = "8e3af657-a8ff-443c-a75c-2fe8c4bcb635"
 	Contributor             = "b24988ac-6180-42a0-ab88-20f7382dd24c"
@@ -11,8 +11,8 @@ const (
 	GalleryImageReader      = "cf7c76d2-98a3-4358-a134-615aa78bf44d"
 )
 
-// builtIns are the roles that exist without having been made. The operator is Owner at the root. Actions of services
-// that Loggia has not are kept: people compare roles with the documentation of Azure.
+// builtIns are the predefined roles. The operator is Owner at the root scope. The roles include actions of services
+// that Loggia lacks, so that they match Azure's documentation.
 var builtIns = []Role{
 	{
 		ID: Owner, Name: "Owner",
@@ -36,7 +36,7 @@ var builtIns = []Role{
 				"Microsoft.Resources/deploymentStacks/manageDenySetting/action",
 				"Microsoft.Subscription/cancel/action",
 				"Microsoft.Subscription/enable/action",
-				// Ours: who could make secrets, tokens or nodes could be anybody.
+				// Added by Loggia: creating secrets, tokens or nodes would allow impersonating anyone.
 				"Loggia.Identity/*/write",
 				"Loggia.Identity/*/delete",
 				"Loggia.Identity/*/action",
@@ -91,10 +91,10 @@ var builtIns = []Role{
 	imagePublisher,
 }
 
-// atRoot is where every built-in role may be assigned: anywhere.
+// atRoot makes a role assignable at every scope.
 var atRoot = []string{Root}
 
-// BuiltIns returns the built-in roles, always in the same order. What they hold is shared and is not to be changed.
+// BuiltIns returns the built-in roles in a fixed order. Their slices are shared and must not be modified.
 func BuiltIns() []Role {
 	all := make([]Role, len(builtIns))
 	for i, r := range builtIns {
@@ -104,12 +104,12 @@ func BuiltIns() []Role {
 	return all
 }
 
-// BuiltInByID returns the built-in role of an id. What it holds is shared and is not to be changed.
+// BuiltInByID returns the built-in role with the given ID. Its slices are shared and must not be modified.
 func BuiltInByID(id string) (Role, bool) {
 	return builtIn(func(r *Role) bool { return equalFold(r.ID, id) })
 }
 
-// BuiltInByName returns the built-in role of a name. What it holds is shared and is not to be changed.
+// BuiltInByName returns the built-in role with the given name. Its slices are shared and must not be modified.
 func BuiltInByName(name string) (Role, bool) {
 	return builtIn(func(r *Role) bool { return equalFold(r.Name, name) })
 }

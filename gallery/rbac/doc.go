@@ -1,10 +1,10 @@
-// Package rbac decides by roles who may do what, and says why.
+// Package rbac evaluates role-based access control and explains its decisions.
 //
-// It has Azure's semantics: an assignment gives a principal the permissions of a role at a scope and at everything
-// below it; a permission is actions minus notActions; rights of several assignments add up, and nothing that one
-// takes away is missing from what another gives. Everything is pure: the caller gathers the assignments of a principal
-// and of its groups, and puts each role's permissions beside them.
+// It follows Azure's semantics. An assignment gives a principal a role's permissions at a scope and everything below
+// it. A permission is its actions minus its notActions. Assignments are additive: the notActions of one never restrict
+// another. The package is pure, so the caller collects the assignments of a principal and its groups, along with each
+// role's permissions.
 //
-// Scopes, resources and actions compare without regard to the case of ASCII letters. Scopes and resources are ids of
-// Azure's Resource Manager in canonical form (api/azure/armid); what is malformed is covered by nothing.
+// Scopes, resources and actions are compared ignoring ASCII case. Scopes and resources are canonical ARM ids (see
+// api/azure/armid). No scope covers a malformed id.
 package rbac

@@ -5,36 +5,36 @@ import (
 	"slices"
 )
 
-// Permission is what a role gives: actions minus notActions on resources, dataActions minus notDataActions on the data
-// in them. Its strings are patterns (Match).
+// Permission grants actions minus notActions on resources, and dataActions minus notDataActions on their data. Its
+// strings are patterns for Match.
 type Permission struct {
 	Actions, NotActions, DataActions, NotDataActions []string
 }
 
-// Assignment gives the permissions of a role at a scope to the principal that is asked about, be it directly or through a group.
+// Assignment grants a role's permissions at a scope to the principal being checked, directly or through a group.
 type Assignment struct {
-	ID          string // of the assignment, for the reason
-	Role        string // name or id of the role, for the reason
+	ID          string // used only in Decision.Reason
+	Role        string // name or ID; used only in Decision.Reason
 	Scope       string
 	Permissions []Permission
 }
 
-// Decision is the answer to one question, with its reason.
+// Decision is the result of an access check, with its reason.
 type Decision struct {
 	Allowed  bool
 	Action   string
 	Resource string
-	// By is the assignment that grants the action. Of a refusal it is the first whose notActions take away what its
-	// actions would give, or nil.
+	// By is the assignment that grants the action. For a denial, it is the first assignment whose notActions exclude an
+	// action that it would otherwise grant, or nil.
 	By *Assignment
-	// Pattern is the action of By that grants, or the notAction that takes away.
+	// Pattern is the action or notAction of By that decided the result.
 	Pattern string
-	// Reaching counts the assignments at the resource or above it that were looked at.
+	// Reaching counts the evaluated assignments whose scope covers the resource.
 	Reaching int
 }
 
-// Evaluate says whether the assignments of one principal allow an action on a resource; data asks for the data in it.
-// The default is no.
+// Evaluate decides whether a principal's assignments allow an action on a resource. data selects data actions. Access
+// is denied by default.
 func Evaluate(assignments []Assignment, action string, data bool, resource string) Decision {
 	d := Decision{Action: action, Resource: resource}
 	if action == "" || !wellFormed(resource) {
@@ -58,8 +58,8 @@ func Evaluate(assignments []Assignment, action string, data bool, resource strin
 	return d
 }
 
-// grants says whether one of the permissions gives the action, and by which pattern; of a refusal the pattern is the
-// notAction that took it away, if one did.
+// grants reports whether one of the permissions grants the action, and by which pattern. For a denial, the pattern is
+// the notAction that excluded it, if any.
 func (a *Assignment) grants(action string, data bool) (bool, string) {
 	excluded := ""
 	for i := range a.Permissions {
@@ -86,8 +86,8 @@ func (a *Assignment) grants(action string, data bool) (bool, string) {
 	return false, excluded
 }
 
-// Reason says in one sentence why, for logs and for `who may` questions. It names roles and scopes of the
-// principal that was asked about, so it is for the operator and not for the one who was refused.
+// Reason explains the decision in one sentence, for logs and access checks. It reveals roles and scopes, so show it to
+// operators and not to the denied caller.
 func (d Decision) Reason() string {
 	switch {
 	case d.Allowed:
@@ -102,11 +102,11 @@ func (d Decision) Reason() string {
 	return fmt.Sprintf("no assignment at %s or above", d.Resource)
 }
 
-// Reach is where one principal may do one thing: the scopes of the assignments that grant it. It answers for the many
-// resources of a list what Evaluate answers for one.
+// Reach is the set of scopes at which a principal may perform one action. It filters a list of resources with the same
+// result as calling Evaluate for each.
 type Reach []string
 
-// Where returns the reach of an action.
+// Where returns the scopes at which the assignments grant an action.
 func Where(assignments []Assignment, action string, data bool) Reach {
 	var r Reach
 	if action == "" {
@@ -120,7 +120,7 @@ func Where(assignments []Assignment, action string, data bool) Reach {
 	return r
 }
 
-// Covers says whether the resource is within reach.
+// Covers reports whether one of the scopes covers the resource.
 func (r Reach) Covers(resource string) bool {
 	if !wellFormed(resource) {
 		return false
@@ -133,7 +133,7 @@ func (r Reach) Covers(resource string) bool {
 	return false
 }
 
-// Permissions returns what the assignments give at a resource, one element for each permission, in their order.
+// Permissions returns the permissions of all assignments that cover a resource, in order.
 func Permissions(assignments []Assignment, resource string) []Permission {
 	if !wellFormed(resource) {
 		return nil

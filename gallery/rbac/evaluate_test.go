@@ -108,7 +108,7 @@ func TestEvaluate(t *testing.T) {
 		resource    string
 		want        bool
 		by          string // id of the assignment in the reason
-		reason      string // a part of it
+		reason      string // substring of the reason
 	}{
 		{"nobody", nil, galleryRead, false, testGallery, false, "", "no assignment at " + testGallery + " or above"},
 		{"reader of a definition: its versions", []Assignment{at(t, GalleryImageReader, testImage)}, versionRead, false, testVersion, true, "cf7c76d2", "by " + versionRead},
@@ -163,7 +163,7 @@ func TestPermissions(t *testing.T) {
 	}
 }
 
-// world makes random questions over few words, so that many are answered with yes.
+// world generates random checks from a small vocabulary, so that many are allowed.
 type world struct{ *rand.Rand }
 
 func (w world) one(of ...string) string { return of[w.IntN(len(of))] }
@@ -219,7 +219,7 @@ func (w world) assignment(id int) Assignment {
 	return a
 }
 
-// slowAllowed is Evaluate as the documentation words it: what is given by any, less what the same one takes away.
+// slowAllowed is a reference implementation of Evaluate, written directly from the documentation.
 func slowAllowed(all []Assignment, action string, data bool, resource string) bool {
 	for _, a := range all {
 		for _, p := range a.Permissions {
@@ -262,7 +262,7 @@ func TestEvaluateAgainstModel(t *testing.T) {
 		}
 		if d.Allowed {
 			yes++
-			more := append(all, w.assignment(9)) // nothing that one takes away is missing from what another gives
+			more := append(all, w.assignment(9)) // adding an assignment never removes access
 			if !Evaluate(more, action, data, resource).Allowed {
 				t.Fatalf("%s (data %v) on %s: one assignment more takes it away: %+v", action, data, resource, more)
 			}
@@ -273,7 +273,7 @@ func TestEvaluateAgainstModel(t *testing.T) {
 	}
 }
 
-// BenchmarkEvaluate asks what the last of 1000 assignments answers, or none.
+// BenchmarkEvaluate measures checks that only the last of 1,000 assignments grants, or none.
 func BenchmarkEvaluate(b *testing.B) {
 	var all []Assignment
 	for i := range 999 {

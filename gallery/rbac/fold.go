@@ -1,7 +1,7 @@
 package rbac
 
-// Only ASCII letters fold: names and actions are made of ASCII, and what folds by Unicode's tables (the Kelvin sign to
-// k) would make two names of one key.
+// lower folds only ASCII letters. Unicode folding, which maps the Kelvin sign to k, would let two different names
+// collide.
 func lower(c byte) byte {
 	if 'A' <= c && c <= 'Z' {
 		return c | 0x20

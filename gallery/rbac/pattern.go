@@ -2,14 +2,14 @@ package rbac
 
 import "strings"
 
-// MaxAction bounds an action that is asked about, in bytes. The longest that exist have about 150.
+// MaxAction is the maximum length of a checked action, in bytes. The longest real actions have about 150.
 const MaxAction = 256
 
-// Match says whether a pattern of a permission names an action. An asterisk stands for any bytes, slashes too, and for
-// none; all else stands for itself, without regard to case.
+// Match reports whether a pattern matches an action, ignoring case. An asterisk matches any sequence of bytes,
+// including slashes and the empty sequence.
 //
-// The pieces between asterisks are found from left to right, each as early as possible, and never looked for again, so
-// the work is bounded by the product of the action's length and the longest piece's, whatever the pattern.
+// The parts between asterisks are matched from left to right at their earliest position, without backtracking. The cost
+// is therefore at most the action's length times the length of the longest part.
 func Match(pattern, action string) bool {
 	if len(action) > MaxAction {
 		return false
@@ -35,7 +35,7 @@ func Match(pattern, action string) bool {
 	}
 }
 
-// firstMatch returns the first of the patterns that names the action.
+// firstMatch returns the first pattern that matches the action.
 func firstMatch(patterns []string, action string) (string, bool) {
 	for _, p := range patterns {
 		if Match(p, action) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// slowMatch is Match written the dumb way: a table of which prefix of the pattern matches which prefix of the action.
+// slowMatch is a reference implementation of Match that uses dynamic programming.
 func slowMatch(pattern, action string) bool {
 	pattern, action = slowLower(pattern), slowLower(action)
 	row := make([]bool, len(action)+1)
@@ -67,7 +67,7 @@ func TestMatch(t *testing.T) {
 		{"ab*ba", "aba", false},
 		{"ab*ba", "abba", true},
 		{"*aab", "aaab", true},
-		{"\u212a*", "k/read", false}, // the Kelvin sign is no k
+		{"\u212a*", "k/read", false}, // the Kelvin sign must not match k
 		{"*", strings.Repeat("a", MaxAction+1), false},
 		{"*", strings.Repeat("a", MaxAction), true},
 	} {
@@ -97,7 +97,7 @@ func FuzzMatch(f *testing.F) {
 	})
 }
 
-// BenchmarkMatchWorst holds the patterns that a matcher which goes back would choke on.
+// BenchmarkMatchWorst uses patterns that would be slow for a backtracking matcher.
 func BenchmarkMatchWorst(b *testing.B) {
 	action := strings.Repeat("a", MaxAction-1) + "b"
 	for name, pattern := range map[string]string{

@@ -17,7 +17,7 @@ type Role struct {
 	AssignableScopes []string
 }
 
-// Bounds of a custom role. Together they keep it within one command of the log.
+// Limits of a custom role. Together they ensure that it fits in one Raft command.
 const (
 	MaxRoleName         = 512      // bytes
 	MaxRoleText         = 2048     // bytes of the description, and of each pattern
@@ -27,7 +27,7 @@ const (
 	MaxRoleBytes        = 16 << 10 // of all its strings together
 )
 
-// AssignableAt says whether the role may be assigned at scope: at or below one of its assignable scopes.
+// AssignableAt reports whether the role may be assigned at scope: at or below one of its assignable scopes.
 func (r *Role) AssignableAt(scope string) bool {
 	for _, s := range r.AssignableScopes {
 		if Covers(s, scope) {
@@ -37,7 +37,8 @@ func (r *Role) AssignableAt(scope string) bool {
 	return false
 }
 
-// ValidateCustom checks a custom role: what needs no other row. The first broken rule is an ErrInvalid that names the field.
+// ValidateCustom checks the rules for a custom role that do not depend on other rows. It returns ErrInvalid, with the
+// field, for the first violation.
 func (r *Role) ValidateCustom() error {
 	if !gallery.ValidID(r.ID) {
 		return invalid("id", "must be a lowercase UUID, such as 3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f")

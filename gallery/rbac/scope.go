@@ -9,7 +9,7 @@ import (
 // Root is the scope above every subscription of every tenant.
 const Root = "/"
 
-// Bounds of a scope.
+// Limits of a scope.
 const (
 	MaxScope    = 2048 // bytes
 	maxSegments = 64
@@ -17,14 +17,14 @@ const (
 
 const ruleScope = "must be /, a subscription, a resource group or a resource (management groups are not supported)"
 
-// Covers says whether scope is resource or stands above it: rights on a gallery reach its definitions and their
-// versions, rights on a definition reach its versions and not the gallery. Borders are those of segments.
+// Covers reports whether scope is the resource or one of its ancestors, comparing whole path segments. For example, a
+// gallery covers its definitions and their versions, but a definition does not cover its gallery.
 func Covers(scope, resource string) bool {
 	return wellFormed(resource) && covers(scope, resource)
 }
 
-// covers is Covers for a resource that is known to be well formed. A scope that is not covers nothing then: it would
-// have to be a prefix that ends at a segment's border.
+// covers is like Covers, for a resource that is known to be well formed. The scope needs no check, because a malformed
+// scope cannot be a whole-segment prefix of such a resource.
 func covers(scope, resource string) bool {
 	if scope == Root {
 		return true
@@ -35,7 +35,7 @@ func covers(scope, resource string) bool {
 	return len(resource) == len(scope) || resource[len(scope)] == '/'
 }
 
-// wellFormed says whether s is an absolute path of names in canonical form: no empty, "." or ".." segment, no slash at
+// wellFormed reports whether s is an absolute path of names in canonical form: no empty, "." or ".." segment, no slash at
 // the end, nothing encoded, no control characters, no wildcards.
 func wellFormed(s string) bool {
 	if s == Root {
@@ -80,7 +80,7 @@ func ValidateScope(scope string) error {
 	return nil
 }
 
-// scopeShape says whether a well-formed path is /subscriptions/{uuid}[/resourceGroups/{name}] followed by any number of
+// scopeShape reports whether a well-formed path is /subscriptions/{uuid}[/resourceGroups/{name}] followed by any number of
 // /providers/{namespace} with one or more /{type}/{name}; or the root.
 func scopeShape(scope string) bool {
 	if scope == Root {

@@ -60,7 +60,7 @@ func TestCovers(t *testing.T) {
 	}
 }
 
-// slowCovers is Covers of well-formed ids written the dumb way: the scope's segments begin the resource's.
+// slowCovers is a reference implementation of Covers for well-formed ids. It compares lists of segments.
 func slowCovers(scope, resource string) bool {
 	segments := func(s string) []string {
 		return strings.FieldsFunc(slowLower(s), func(c rune) bool { return c == '/' })

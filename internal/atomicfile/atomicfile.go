@@ -13,14 +13,15 @@ import (
 	"loggia/internal/hostfs"
 )
 
-// Write replaces the file at path by data with the given mode (whatever the umask says). When it
-// returns nil the file and its name are on disk; when it fails the old file is as it was, and no
-// temporary file stays. The folder must exist. Concurrent writers of one path do not mix.
+// Write atomically replaces the file at path with data. The mode is set exactly, ignoring the umask. On success, the
+// file and its directory entry are durable. On failure, the old file is unchanged and no temporary file remains. The
+// directory must exist. Concurrent writes to one path are never interleaved.
 func Write(path string, data []byte, mode fs.FileMode) error {
 	return WriteFunc(path, mode, content(data))
 }
 
-// WriteCache is Write for what can be had anew: it does not wait for the disk, so a power cut may leave the old content, the new or a damaged file. A reader has to notice that.
+// WriteCache is like Write, but does not sync. A power failure may leave a corrupt file, so use it only for data that
+// readers verify and can recreate.
 func WriteCache(path string, data []byte, mode fs.FileMode) error {
 	return replace(path, mode, content(data), (*os.File).Close)
 }
@@ -32,8 +33,7 @@ func content(data []byte) func(io.Writer) error {
 	}
 }
 
-// WriteFunc is Write for content that write produces piece by piece. An error of write is
-// returned as it is, wrapped.
+// WriteFunc is like Write, with content produced by write. An error from write is wrapped and returned.
 func WriteFunc(path string, mode fs.FileMode, write func(io.Writer) error) error {
 	if err := replace(path, mode, write, syncAndClose); err != nil {
 		return err
@@ -41,7 +41,7 @@ func WriteFunc(path string, mode fs.FileMode, write func(io.Writer) error) error
 	return SyncDir(filepath.Dir(path))
 }
 
-// replace gives a new file the name path once end has closed it without an error.
+// replace writes a temporary file, closes it with end, and renames it to path if both succeed.
 func replace(path string, mode fs.FileMode, write func(io.Writer) error, end func(*os.File) error) error {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".tmp-*")
 	if err != nil {
@@ -66,10 +66,10 @@ func fill(f *os.File, mode fs.FileMode, write func(io.Writer) error) error {
 
 func syncAndClose(f *os.File) error { return errors.Join(f.Sync(), f.Close()) }
 
-// SyncDir makes the names in a folder durable.
+// SyncDir makes a directory's entries durable.
 func SyncDir(dir string) error {
 	if runtime.GOOS == "windows" {
-		return nil // it cannot flush a directory
+		return nil // Windows cannot sync a directory
 	}
 	f, err := os.Open(dir)
 	if err != nil {

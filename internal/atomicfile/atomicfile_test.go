@@ -29,7 +29,7 @@ func TestWriteReplacesWithMode(t *testing.T) {
 	onlyFile(t, path)
 }
 
-// TestWriteCache: it replaces a file like Write.
+// WriteCache must replace a file as Write does.
 func TestWriteCache(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
 	for _, want := range []string{"first", "second"} {

@@ -5,11 +5,11 @@ import (
 	"net"
 )
 
-// readAhead is how many bytes a connection takes from the kernel at once. TLS asks for a record at a time, and some services send
-// records of 4 KiB: most of what reading them costs is to be asked so often. More than 64 KiB gained nothing.
+// readAhead is the size of a connection's read buffer. TLS reads one record at a time, and some services send 4 KiB
+// records, so system calls would dominate. Buffers above 64 KiB were no faster.
 const readAhead = 64 << 10
 
-// ahead is a connection that is read in larger parts than it is asked for.
+// bufferedConn is a connection with a read buffer.
 type ahead struct {
 	net.Conn
 	buffered *bufio.Reader

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// counted counts how often it is read, and gives at most so many bytes each time.
+// counted counts its reads and limits the bytes that each returns.
 type counted struct {
 	net.Conn
 	r     io.Reader
@@ -24,10 +24,10 @@ func TestAhead(t *testing.T) {
 	data := bytes.Repeat([]byte("some bytes "), 100_000)
 	for _, tc := range []struct {
 		name  string
-		most  int // that the kernel has each time
+		most  int // bytes available per read
 		reads int
 	}{
-		{"much is there", len(data), len(data)/readAhead + 2}, // the last of them is the end
+		{"much is there", len(data), len(data)/readAhead + 2}, // the last read returns EOF
 		{"little is there", 1000, len(data)/1000 + 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestAhead(t *testing.T) {
 	}
 }
 
-// TestAheadWaitsForNothing reads what came of a longer answer: the rest may never come.
+// A read must return the available bytes without waiting to fill the buffer.
 func TestAheadWaitsForNothing(t *testing.T) {
 	here, there := net.Pipe()
 	defer here.Close()

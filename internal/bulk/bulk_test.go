@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// echo is a server that answers the body, and a client of it that dials with TLS.
+// echo starts a server that echoes the request body, and returns its URL and a client that dials with TLS.
 func echo(t *testing.T) (string, *http.Client) {
 	t.Helper()
 	srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -30,7 +30,7 @@ func echo(t *testing.T) (string, *http.Client) {
 	return srv.URL, &http.Client{Transport: tr}
 }
 
-// lying lies in memory, and remembers whether it was asked to write itself.
+// memoryBody is an in-memory body that records whether its WriteTo was called.
 type lying struct {
 	*bytes.Reader
 	wrote bool
@@ -55,7 +55,7 @@ func TestBodies(t *testing.T) {
 	}{
 		{"that lies in memory", int64(len(data)), func(b *lying) io.Reader { return b }, false, true},
 		{"that is read", int64(len(data)), func(b *lying) io.Reader { return struct{ io.Reader }{b.Reader} }, false, false},
-		{"of unknown length", -1, func(b *lying) io.Reader { return b }, false, true}, // net/http asks it itself
+		{"of unknown length", -1, func(b *lying) io.Reader { return b }, false, true}, // net/http calls WriteTo itself
 		{"that is longer than was said", int64(len(data)) - 1, func(b *lying) io.Reader { return b }, true, true},
 		{"that is shorter than was said", int64(len(data)) + 1, func(b *lying) io.Reader { return b }, true, true},
 	} {

@@ -8,12 +8,12 @@ import (
 
 var errLonger = errors.New("body exceeds its declared length")
 
-// conn is a TLS connection. To net/http it is none, so that it is asked to read bodies.
+// conn wraps a TLS connection to add ReadFrom, which net/http uses to send request bodies.
 type conn struct{ *tls.Conn }
 
-// ReadFrom implements io.ReaderFrom. net/http gives a body to the connection by it, limited to the length that was said, once
-// the header is out. A body that can write itself is asked to: what lies in memory is then encrypted from where it lies,
-// where net/http would carry it through 32 KiB at a time.
+// ReadFrom implements io.ReaderFrom. net/http calls it after the header, with the body limited to its Content-Length.
+// If the body implements io.WriterTo, it is encrypted directly from its memory instead of being copied through a 32 KiB
+// buffer.
 func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	if l, ok := r.(*io.LimitedReader); ok {
 		if body, ok := l.R.(io.WriterTo); ok {
@@ -26,7 +26,7 @@ func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	return io.Copy(c.Conn, r)
 }
 
-// limited takes no more than left bytes.
+// limited is a writer that accepts at most left bytes.
 type limited struct {
 	w    io.Writer
 	left int64

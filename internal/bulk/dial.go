@@ -1,4 +1,5 @@
-// Package bulk dials TLS for HTTP clients of large bodies: those of requests lie in memory, and answers are read in large parts.
+// Package bulk dials TLS connections that are tuned for large HTTP bodies. It avoids copying request bodies, and
+// buffers reads of responses.
 package bulk
 
 import (
@@ -12,8 +13,8 @@ import (
 // Dial connects without TLS, as http.Transport.DialContext.
 type Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// TLS returns an http.Transport.DialTLSContext for HTTP/1.1: dial connects, and the handshake with conf may take timeout. The
-// server's name is the address's host where conf has none.
+// TLS returns an http.Transport.DialTLSContext for HTTP/1.1. It connects with dial and limits the handshake to timeout.
+// The server name defaults to the address's host.
 func TLS(dial Dial, conf *tls.Config, timeout time.Duration) Dial {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(addr)
@@ -38,7 +39,8 @@ func TLS(dial Dial, conf *tls.Config, timeout time.Duration) Dial {
 	}
 }
 
-// shake does the handshake. A deadline of ctx would look like the caller's own.
+// handshake performs the TLS handshake. Its timeout is not a context deadline, which callers would mistake for their
+// own.
 func shake(ctx context.Context, t *tls.Conn, timeout time.Duration) error {
 	if err := t.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return fmt.Errorf("TLS handshake: %w", err)

@@ -1,5 +1,5 @@
-// Package clientsecret is the text of a service principal's secret. Both ends make one: the client where a request
-// that is sent again must carry the same, the node where the client left it out.
+// Package clientsecret generates and validates the secrets of service principals. Clients generate the secret so that a
+// retried request carries the same one. The server generates it if the request has none.
 package clientsecret
 
 import (
@@ -13,8 +13,8 @@ const size = 32
 
 var encoding = base64.RawURLEncoding.Strict()
 
-// New makes a secret of 256 random bits in base64url. It never begins with "-": "az login -p SECRET", and most other
-// command lines, would take that for a flag.
+// New returns 256 random bits in base64url. The result never starts with "-", which commands such as "az login -p
+// SECRET" would parse as a flag.
 func New() string {
 	var raw [size]byte
 	_, _ = rand.Read(raw[:]) // never fails since Go 1.24
@@ -31,8 +31,8 @@ func From(raw [size]byte) string {
 	}
 }
 
-// Valid says whether text has the form of a secret: 32 bytes in base64url without padding and without the line ends
-// that a decoder passes over. A word that people think of has not.
+// Valid reports whether text is 32 bytes in base64url, without padding or line breaks. That rules out ordinary
+// passwords.
 func Valid(text string) bool {
 	raw, err := encoding.DecodeString(text)
 	return err == nil && len(raw) == size && len(text) == encoding.EncodedLen(size)

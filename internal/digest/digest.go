@@ -12,16 +12,16 @@ import (
 // Size is the length of a Digest in bytes.
 const Size = sha256.Size
 
-// Digest is the SHA-256 (FIPS 180-4) of some bytes. The zero value names nothing.
+// Digest is a SHA-256 hash (FIPS 180-4). The zero value means "no digest".
 type Digest [Size]byte
 
-// ErrInvalid is returned for text or bytes that are no digest.
+// ErrInvalid means that the input is not a valid digest.
 var ErrInvalid = errors.New("invalid digest")
 
 // Of returns the digest of b.
 func Of(b []byte) Digest { return sha256.Sum256(b) }
 
-// Parse reads the 64 lower-case hex digits that String writes.
+// Parse reads the 64 lower-case hex digits that String returns.
 func Parse(s string) (Digest, error) {
 	var d Digest
 	if len(s) != 2*Size {
@@ -49,10 +49,10 @@ func FromBytes(b []byte) (Digest, error) {
 // String returns 64 lower-case hex digits.
 func (d Digest) String() string { return hex.EncodeToString(d[:]) }
 
-// Short returns the first twelve hex digits, for people.
+// Short returns the first 12 hex digits, for display.
 func (d Digest) Short() string { return hex.EncodeToString(d[:6]) }
 
-// IsZero says whether d names nothing.
+// IsZero reports whether d is the zero value.
 func (d Digest) IsZero() bool { return d == Digest{} }
 
 // Compare orders digests by their bytes.

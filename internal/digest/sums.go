@@ -39,7 +39,8 @@ func Sums(out []Digest, messages [][]byte) {
 	}
 }
 
-// blockSize is what SHA-256 takes at a time, in bytes; atOnce is how many blocks go by before a goroutine can be stopped: 0.1 ms.
+// blockSize is the SHA-256 block size in bytes. atOnce limits the blocks per assembly call, which cannot be preempted,
+// to about 0.1 ms of work.
 const (
 	blockSize = 64
 	atOnce    = 4096
@@ -48,26 +49,27 @@ const (
 // state is the eight words of SHA-256 as the instructions take them: F E B A, H G D C.
 type state [8]uint32
 
-// places are those of the words A to H in a state.
+// wordOrder holds the positions of the words A to H in a state.
 var places = [8]int{3, 2, 7, 6, 1, 0, 5, 4}
 
 // initial is the state before the first block (FIPS 180-4, 5.3.3).
 var initial = state{0x9b05688c, 0x510e527f, 0xbb67ae85, 0x6a09e667, 0x5be0cd19, 0x1f83d9ab, 0xa54ff53a, 0x3c6ef372}
 
-// lane is a message on its way: its whole blocks, then the last one or two, which hold its rest, padding and its length.
+// lane is a message that is being hashed. Its full blocks come first, then a tail of one or two blocks with the
+// remaining bytes, the padding and the length.
 type lane struct {
 	state  state
 	number int // of the message
 	data   []byte
-	left   int // blocks of data to be done, or of tail
+	left   int // remaining blocks of data or tail
 	tail   [2 * blockSize]byte
-	ends   int  // blocks of tail to be done after data
-	last   bool // left counts blocks of tail
-	done   int  // bytes of data, or of tail
+	ends   int  // number of blocks in tail
+	last   bool // the lane has reached its tail
+	done   int  // offset in data or tail
 	busy   bool
 }
 
-// begin takes a message.
+// begin starts hashing a message.
 func (l *lane) begin(number int, message []byte) {
 	l.state, l.number, l.busy, l.last, l.done = initial, number, true, false, 0
 	l.left = len(message) / blockSize
@@ -82,7 +84,8 @@ func (l *lane) begin(number int, message []byte) {
 	binary.BigEndian.PutUint64(l.tail[l.ends*blockSize-8:], uint64(len(message))*8)
 }
 
-// proceed goes from data that is done to the tail, and from a tail to the end. It says whether the lane is free.
+// proceed advances from the finished data to the tail, or from the finished tail to the result. It reports whether the
+// lane is free.
 func (l *lane) proceed(out []Digest) bool {
 	if !l.busy {
 		return true
@@ -98,7 +101,7 @@ func (l *lane) proceed(out []Digest) bool {
 	return true
 }
 
-// at is the next block of what is left.
+// at returns the next block.
 func (l *lane) at() *byte {
 	if l.last {
 		return &l.tail[l.done]
@@ -106,10 +109,10 @@ func (l *lane) at() *byte {
 	return &l.data[l.done]
 }
 
-// pass goes on by n blocks.
+// pass advances by n blocks.
 func (l *lane) pass(n int) { l.done, l.left = l.done+n*blockSize, l.left-n }
 
-// alone makes what is left, with itself as the other message.
+// alone hashes the remaining blocks without a second message, by pairing the lane with itself.
 func (l *lane) alone() {
 	var same state
 	n := min(l.left, atOnce)

@@ -2,30 +2,30 @@
 
 #include "textflag.h"
 
-// SHA-256 of two messages side by side, by the SHA extensions (Intel, "New Instructions Supporting the Secure Hash Algorithm on
-// Intel Architecture Processors", 2013). The rounds of one message wait for each other: SHA256RNDS2 takes four cycles on Zen 4, and
-// another can begin after two. So a second message costs nothing. X1 and X2 are the state of one and X3 to X6 sixteen words of it, X7, X8
-// and X9 to X12 those of the other.
+// SHA-256 of two messages at once, using the SHA extensions (Intel, "New Instructions Supporting the Secure Hash
+// Algorithm on Intel Architecture Processors", 2013). Each round of a message depends on the previous one. On Zen 4,
+// SHA256RNDS2 has a latency of four cycles but can start every two, so a second message is nearly free.
+// The first message has its state in X1 and X2, and sixteen words in X3 to X6. The second uses X7, X8 and X9 to X12.
 
 // LOAD reads sixteen bytes of a message as big-endian words.
 #define LOAD(off, p, m) \
 	VMOVDQU off(p), m; \
 	VPSHUFB bigEndian<>(SB), m, m
 
-// ROUNDS makes four rounds of a message, with its words m and constants k bytes into the table.
+// ROUNDS runs four rounds of one message, with the words in m and the constants at byte offset k of the table.
 #define ROUNDS(k, m, abef, cdgh) \
 	VPADDD k(AX), m, X0; \
 	SHA256RNDS2 X0, abef, cdgh; \
 	PSHUFD $0x0e, X0, X0; \
 	SHA256RNDS2 X0, cdgh, abef
 
-// WORDS ends the words that follow those of last, which follow those of before.
+// WORDS completes the next four words of the message schedule, from the previous eight in before and last.
 #define WORDS(before, last, next) \
 	VPALIGNR $4, before, last, X13; \
 	PADDD X13, next; \
 	SHA256MSG2 last, next
 
-// BOTH makes four rounds of both messages.
+// BOTH runs four rounds of both messages.
 #define BOTH(k, ma, mb) \
 	ROUNDS(k, ma, X1, X2); \
 	ROUNDS(k, mb, X7, X8)

@@ -2,7 +2,7 @@
 
 package digest
 
-// paired: blocks is for processors of one kind only. crypto/sha256 uses what others have.
+// paired is false because blocks exists only for amd64. Other CPUs use crypto/sha256.
 const paired = false
 
 func blocks(_, _ *state, _, _ *byte, _ int) { panic("digest: no blocks for this processor") }

@@ -43,7 +43,7 @@ func TestSumsOfEveryLength(t *testing.T) {
 		checkSums(t, [][]byte{b[:n]})
 		checkSums(t, [][]byte{b[1 : 1+n], b[:len(b)-1-n]}) // at odd addresses
 	}
-	for n := range 2 * blockSize { // of as many lengths at once
+	for n := range 2 * blockSize { // all these lengths in one call
 		many := make([][]byte, n)
 		for i := range many {
 			many[i] = b[i : i+i*n%len(b[i:])]
@@ -102,7 +102,7 @@ func FuzzSums(f *testing.F) {
 	})
 }
 
-// BenchmarkSums hashes chunks of a frame; one by one is what crypto/sha256 does.
+// BenchmarkSums hashes the chunks of a frame, in pairs and one by one with crypto/sha256.
 func BenchmarkSums(b *testing.B) {
 	data := make([]byte, 512<<10)
 	var chunks [][]byte

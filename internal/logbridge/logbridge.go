@@ -1,4 +1,4 @@
-// Package logbridge turns what libraries log into log/slog.
+// Package logbridge forwards the log output of libraries to log/slog.
 package logbridge
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// Writer takes lines such as "2026/01/02 03:04:05 [WARN] memberlist: text" and logs them. What a library calls
-// info is debug here: its news is not an operator's.
+// Writer returns a writer that logs lines such as "2026/01/02 03:04:05 [WARN] memberlist: text". Info messages are
+// logged at debug level, because operators do not need them.
 func Writer(l *slog.Logger) io.Writer { return lines{l, newRepeats()} }
 
 type lines struct {
@@ -41,7 +41,7 @@ func (w lines) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// split takes the first mark of a line, and what stands before it, off.
+// split removes a line's first level marker and everything before it, and returns the rest with the level.
 func split(line string) (text string, level slog.Level) {
 	text, level = line, slog.LevelDebug
 	first := len(line)
@@ -68,7 +68,7 @@ var levels = map[hclog.Level]slog.Level{
 	hclog.Warn: slog.LevelWarn, hclog.Error: slog.LevelError,
 }
 
-// Log implements hclog.Logger, as do all that follow.
+// Log implements hclog.Logger, as do the following methods.
 func (h *hc) Log(level hclog.Level, msg string, args ...any) {
 	to, ok := levels[level]
 	if !ok || !h.l.Enabled(context.Background(), to) {
@@ -77,7 +77,7 @@ func (h *hc) Log(level hclog.Level, msg string, args ...any) {
 	h.repeats.log(h.l, severity(to, fmt.Sprint(msg, args)), msg, clean(args)...)
 }
 
-// clean makes slog attributes of hclog's pairs.
+// clean converts hclog's key-value pairs to slog attributes.
 func clean(args []any) []any {
 	out := make([]any, 0, len(args))
 	for i := 0; i+1 < len(args); i += 2 {

@@ -13,16 +13,16 @@ import (
 	"loggia/internal/hostfs"
 )
 
-// The cache of a file that is read by ranges.
+// Settings for reading a file by ranges.
 const (
 	blockSize = 4 << 20
 	maxBlocks = 6
-	maxTries  = 4 // for one block, where what went wrong may pass
-	scattered = 2 // times the file's size were fetched: it is read out of order, and a copy is cheaper
+	maxTries  = 4 // per block, for transient errors
+	scattered = 2 // after fetching this multiple of the file's size, download the whole file instead
 )
 
-// Blocks reads a remote file at random by blocks of 4 MiB, of which it keeps the last ones. What is read so much out of order that blocks come again and
-// again is copied to disk. It is safe for use by many goroutines.
+// Blocks provides random access to a remote file, through a cache of 4 MiB blocks. If the access pattern makes it fetch
+// blocks repeatedly, it downloads the whole file to disk. It is safe for concurrent use.
 type Blocks struct {
 	ctx   context.Context
 	size  int64
@@ -35,8 +35,8 @@ type Blocks struct {
 	fetched int64    // guarded by mu; bytes
 
 	copying sync.Once
-	spool   *os.File // written by copying
-	failed  error    // of copying
+	spool   *os.File // set by the download to disk
+	failed  error    // error of the download to disk
 }
 
 type block struct {
@@ -46,8 +46,9 @@ type block struct {
 	err  error
 }
 
-// NewBlocks reads a file of that size until ctx ends. fetch fills b with the bytes from off on, all of one state of the file, or fails, with a Final error for
-// good. dir is where a copy goes if one is needed, and told hears how many bytes of that there are; it may be nil.
+// NewBlocks returns a reader for a file of the given size, usable until ctx ends. fetch must fill b from offset off,
+// always from the same version of the file. It marks permanent errors with Final. If the file must be downloaded, it is
+// stored in dir, and progress (if non-nil) receives the byte count.
 func NewBlocks(ctx context.Context, size int64, dir string, told func(done int64), fetch func(b []byte, off int64) error) *Blocks {
 	if told == nil {
 		told = func(int64) {}
@@ -58,7 +59,7 @@ func NewBlocks(ctx context.Context, size int64, dir string, told func(done int64
 // Size is the length in bytes.
 func (f *Blocks) Size() int64 { return f.size }
 
-// Close removes the copy, if there is one. Nobody reads any more.
+// Close removes the downloaded file, if any. No reads may be in progress.
 func (f *Blocks) Close() error {
 	f.copying.Do(func() { f.failed = os.ErrClosed })
 	if f.spool == nil {
@@ -100,7 +101,7 @@ func (f *Blocks) outOfOrder() bool {
 	return f.fetched > scattered*f.size+maxBlocks*blockSize
 }
 
-// copy takes the whole file to disk.
+// copy downloads the whole file to disk.
 func (f *Blocks) copy() {
 	room, err := Room(f.dir)
 	if err == nil && f.size > room {
@@ -120,10 +121,10 @@ func (f *Blocks) copy() {
 	f.failed = err
 }
 
-// spoolIn makes a file without a name: it goes with the process.
+// spoolIn creates an unlinked temporary file, which disappears when the process ends.
 func spoolIn(dir string) (*os.File, error) { return hostfs.CreateUnlinked(dir, "import-") }
 
-// block returns one block; it is fetched once, whoever asks, and again after a failure.
+// block returns block n. Concurrent callers share one fetch. Failures are not cached.
 func (f *Blocks) block(n int64) ([]byte, error) {
 	b := f.cached(n)
 	b.once.Do(func() {
@@ -138,7 +139,7 @@ func (f *Blocks) block(n int64) ([]byte, error) {
 	return b.data, b.err
 }
 
-// patiently fetches bytes, some times where what goes wrong may pass.
+// fetchWithRetry fills b from offset off, retrying transient errors.
 func (f *Blocks) patiently(b []byte, off int64) error {
 	f.mu.Lock()
 	f.fetched += int64(len(b))
@@ -152,16 +153,16 @@ func (f *Blocks) patiently(b []byte, off int64) error {
 	}
 }
 
-// Final marks an error of fetching after which the same request cannot succeed.
+// Final marks a fetch error as permanent.
 type Final struct{ Err error }
 
-// Error says what it was.
+// Error returns the message of the wrapped error.
 func (f Final) Error() string { return f.Err.Error() }
 
 // Unwrap returns the error that was marked.
 func (f Final) Unwrap() error { return f.Err }
 
-// passing says whether the same request may succeed soon.
+// transient reports whether a retry may succeed.
 func passing(err error) bool {
 	for _, final := range []error{ErrForbidden, ErrInvalid, ErrMissing, ErrRefused, ErrChanged, ErrTooLarge, ErrContent} {
 		if errors.Is(err, final) {

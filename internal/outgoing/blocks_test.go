@@ -17,7 +17,7 @@ func noise(n int) []byte {
 	return b
 }
 
-// TestBlocksOutOfOrder: a file whose pieces are read back and forth is not fetched again and again.
+// Reading a file out of order must not fetch it many times over.
 func TestBlocksOutOfOrder(t *testing.T) {
 	want := noise(20*blockSize + 77)
 	var fetched atomic.Int64
@@ -45,7 +45,7 @@ func TestBlocksOutOfOrder(t *testing.T) {
 	}
 }
 
-// TestBlocksAreTriedAgain: a connection that breaks costs one range, and what cannot be cured is not tried again.
+// A broken connection must repeat only one range, and permanent errors must not be retried.
 func TestBlocksAreTriedAgain(t *testing.T) {
 	for _, x := range []struct {
 		err   error

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The bounds of a request.
+// Limits of a request.
 const (
 	maxRedirects  = 5
 	dialTimeout   = 10 * time.Second
@@ -21,7 +21,7 @@ const (
 	maxHeader     = 64 << 10
 )
 
-// Options is what a Client needs.
+// Options configures a Client.
 type Options struct {
 	Policy   Policy
 	CA       *x509.CertPool // nil: the system's
@@ -31,7 +31,7 @@ type Options struct {
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
 
-// Client fetches what its policy allows. It is safe for use by many goroutines.
+// Client fetches the URLs that its policy allows. It is safe for concurrent use.
 type Client struct {
 	rules    *rules
 	http     *http.Client
@@ -53,7 +53,7 @@ func New(o Options) (*Client, error) {
 // Close ends idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Check says whether URLs may be fetched, as far as their text tells. Its error names every setting that is missing.
+// Check checks URLs against the policy, without resolving them. Its error names every missing setting.
 func (c *Client) Check(texts ...string) error {
 	var urls []*url.URL
 	for _, text := range texts {
@@ -86,7 +86,7 @@ func (c *Client) redirect(req *http.Request, via []*http.Request) error {
 	return c.checkTarget(req.URL.String())
 }
 
-// get asks for a range, or for everything where from is negative.
+// get requests a range, or the whole file if from is negative.
 func (c *Client) get(ctx context.Context, text string, from, to int64, match string) (*http.Response, error) {
 	return c.request(ctx, http.MethodGet, text, from, to, match)
 }
@@ -144,7 +144,7 @@ func status(resp *http.Response) error {
 	case code == http.StatusRequestedRangeNotSatisfiable:
 		return fmt.Errorf("%w: it is empty", ErrContent)
 	case code == http.StatusRequestTimeout || code == http.StatusTooEarly || code == http.StatusTooManyRequests:
-		return fmt.Errorf("%w %d", errStatus, code) // later it may be another
+		return fmt.Errorf("%w %d", errStatus, code) // possibly transient
 	case code/100 == 4:
 		return fmt.Errorf("%w: HTTP status %d", ErrRefused, code)
 	default:

@@ -18,24 +18,25 @@ import (
 	"loggia/internal/hostfs"
 )
 
-// File is a remote file, read at random: by ranges where the server has them, else from a copy on disk.
-// It ends with the context it was opened with, and is safe for use by many goroutines.
+// File provides random access to a remote file. It uses range requests if the server supports them, and otherwise
+// downloads the file to disk. Reads use the context passed to Open. It is safe for concurrent use.
 type File struct {
 	ctx  context.Context
 	c    *Client
 	url  string
-	at   atomic.Pointer[string] // where url led last: a server that chooses among others might choose another one for each range
+	at   atomic.Pointer[string] // the last redirect target; reused so that all ranges come from one mirror
 	etag string                 // strong, or ""
 	size int64
-	sum  string // of the copy
+	sum  string // SHA-256 of the downloaded file
 
 	validators []string
 
-	spool  *os.File // the copy; nil: by ranges
+	spool  *os.File // the downloaded file; nil if ranges are used
 	blocks *Blocks
 }
 
-// Open opens the file at a URL. max bounds its size; dir is where a copy goes if one is needed, and told hears how many bytes of that there are; it may be nil.
+// Open opens the file at url, which may have at most max bytes. If the file must be downloaded, it is stored in dir,
+// and progress (if non-nil) receives the byte count.
 func (c *Client) Open(ctx context.Context, url string, max int64, dir string, told func(done int64)) (*File, error) {
 	if err := c.Check(url); err != nil {
 		return nil, err
@@ -75,7 +76,8 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, to
 	return f, err
 }
 
-// Identity is the same for the same bytes at the same URL only: the server's strong entity tag, or else the SHA-256 of the copy.
+// Identity identifies the content at this URL. It is the server's strong ETag, or else the SHA-256 of the downloaded
+// file.
 func (f *File) Identity() string {
 	if f.spool != nil {
 		return f.sum
@@ -83,7 +85,7 @@ func (f *File) Identity() string {
 	return f.etag + " " + strconv.FormatInt(f.size, 10)
 }
 
-// total reads the whole length from an answer to a range.
+// total returns the file's full length from the response to a range request.
 func total(resp *http.Response) (int64, bool) {
 	if resp.StatusCode != http.StatusPartialContent {
 		return 0, false
@@ -100,7 +102,7 @@ func tooLarge(n, max int64) error {
 	return nil
 }
 
-// copy takes the whole body to disk.
+// copy downloads the whole body to disk.
 func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)) (err error) {
 	if err := tooLarge(resp.ContentLength, max); err != nil {
 		return err
@@ -141,7 +143,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)
 	return tooLarge(f.size, max)
 }
 
-// Room is how much a copy may take in a folder: half of what is free, since others live there, too.
+// Room returns the bytes that a download may use in dir: half of the free space, because the directory is shared.
 func Room(dir string) (int64, error) {
 	space, err := hostfs.SpaceOf(dir)
 	if err != nil {
@@ -150,15 +152,16 @@ func Room(dir string) (int64, error) {
 	return space.Free / 2, nil
 }
 
-// slowest is how long a server may take for each blockSize of a body: who is slower holds a place that others wait for.
+// maxBlockTime is how long a server may take per blockSize bytes. A slower one would keep other imports waiting for a
+// slot.
 const slowest = 10 * time.Minute
 
 var errSlow = fmt.Errorf("download stalled: less than %d MiB received in %v", blockSize>>20, slowest)
 
-// alive ends a body in which nothing moves for too long, or next to nothing.
+// watchedBody aborts a body that stalls or is too slow.
 type alive struct {
 	r    io.ReadCloser
-	told func(done int64) // nil: nobody
+	told func(done int64) // may be nil
 
 	done, mark int64
 	since      time.Time // of mark
@@ -187,7 +190,7 @@ func (a *alive) Read(p []byte) (int, error) {
 // Size is the length in bytes.
 func (f *File) Size() int64 { return f.size }
 
-// Close removes the copy.
+// Close removes the downloaded file, if any.
 func (f *File) Close() error {
 	if f.spool == nil {
 		return f.blocks.Close()
@@ -203,13 +206,13 @@ func (f *File) ReadAt(p []byte, off int64) (int, error) {
 	return f.blocks.ReadAt(p, off)
 }
 
-// follow remembers where an answer came from.
+// follow records the URL that a response came from, after redirects.
 func (f *File) follow(resp *http.Response) {
 	at := resp.Request.URL.String()
 	f.at.Store(&at)
 }
 
-// ask asks for a range where the last answer came from. That place may be gone: then it is looked up again.
+// requestRange requests a range from the last redirect target. If that fails, it starts again from the original URL.
 func (f *File) ask(from, to int64) (*http.Response, error) {
 	at := *f.at.Load()
 	resp, err := f.c.get(f.ctx, at, from, to, f.etag)

@@ -17,7 +17,7 @@ import (
 	"loggia/testing/harness/ports"
 )
 
-// TestSecretsStayOut: what signs a URL is never in an error, whatever goes wrong: errors go to logs and to rows that others read.
+// Errors must never contain a URL's signature, because they are logged and stored in rows that other users can read.
 func TestSecretsStayOut(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "http://elsewhere.test/?sig=SECRET", http.StatusFound)
@@ -45,7 +45,7 @@ func TestSecretsStayOut(t *testing.T) {
 	}
 }
 
-// TestNoWayDown: https does not become http on the way, not even after it began as http.
+// A redirect must never lead from HTTPS to HTTP, even if the first URL was HTTP.
 func TestNoWayDown(t *testing.T) {
 	c := client(t, Policy{Allow: []string{"http://a.test", "https://a.test"}})
 	var via []*http.Request
@@ -61,7 +61,7 @@ func TestNoWayDown(t *testing.T) {
 	}
 }
 
-// TestContent: bytes that are not those that were asked for are never taken for them.
+// A response with other bytes than those requested must be rejected.
 func TestContent(t *testing.T) {
 	body := make([]byte, 2*blockSize)
 	var answer func(w http.ResponseWriter, r *http.Request)
@@ -123,7 +123,7 @@ func TestContent(t *testing.T) {
 	}
 }
 
-// TestRebinding: a name that leads to an allowed address at first and to a forbidden one later is refused when it is dialled again.
+// A name that first resolves to an allowed address and later to a forbidden one must be rejected on the next dial.
 func TestRebinding(t *testing.T) {
 	var forbidden atomic.Bool
 	address, err := ports.Address()
@@ -168,7 +168,7 @@ func TestRebinding(t *testing.T) {
 		t.Fatalf("while the name leads to an allowed address: %v", err)
 	}
 	answer.Store(&[4]byte{127, 0, 0, 1})
-	c.Close() // connections that are open still lead to where they were checked
+	c.Close() // forces a new dial; open connections still lead to the checked address
 	if _, err := f.ReadAt(make([]byte, 9), 0); !errors.Is(err, ErrForbidden) {
 		t.Errorf("got %v, want %v", err, ErrForbidden)
 	}
@@ -190,7 +190,7 @@ func resolver(answer *atomic.Pointer[[4]byte]) *net.Resolver {
 	}}
 }
 
-// answerOne speaks DNS as over TCP (RFC 1035, 4.2.2): A has the address, everything else has no answer.
+// answerOne serves one DNS query over TCP (RFC 1035, 4.2.2). It returns ip for type A, and no records otherwise.
 func answerOne(conn net.Conn, ip *[4]byte) error {
 	var n [2]byte
 	if _, err := io.ReadFull(conn, n[:]); err != nil {

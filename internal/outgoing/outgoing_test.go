@@ -80,7 +80,7 @@ func TestDials(t *testing.T) {
 	}
 }
 
-// TestDialled: what counts is the address that is dialled, however the URL writes it.
+// The policy must apply to the dialed address, however the URL spells it.
 func TestDialled(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { t.Error("a forbidden address was reached") }))
 	defer srv.Close()
@@ -222,7 +222,7 @@ func FuzzCheck(f *testing.F) {
 	})
 }
 
-// TestNoRoom: a source that says that it is larger than half of what is free is not begun, and may be tried again.
+// A source larger than half of the free space must fail before the download, with a transient error.
 func TestNoRoom(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", strconv.FormatInt(1<<60, 10))

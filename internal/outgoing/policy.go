@@ -1,5 +1,5 @@
-// Package outgoing fetches what users name by URL, and only from where the operator allows it: the address is checked when it is
-// dialled, and each redirect again.
+// Package outgoing fetches user-supplied URLs, subject to the operator's policy. It checks each dialed address and each
+// redirect.
 package outgoing
 
 import (
@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// The reasons for not fetching. Errors wrap one of these, or a network error that may pass.
+// Fetch errors wrap one of these, or a possibly transient network error.
 var (
 	ErrForbidden = errors.New("the address is not allowed")             // by the operator's rules
 	ErrInvalid   = errors.New("the URL is malformed")                   //
@@ -20,11 +20,11 @@ var (
 	ErrRefused   = errors.New("the source denied access")               // 401, 403
 	ErrChanged   = errors.New("the source changed during the download") //
 	ErrTooLarge  = errors.New("the source is too large")                //
-	ErrNoRoom    = errors.New("not enough space for a temporary file")  // may pass
+	ErrNoRoom    = errors.New("not enough space for a temporary file")  // transient
 	ErrContent   = errors.New("the source cannot be used")              // empty, or in an unsupported encoding
 )
 
-// Permanent says whether trying again cannot help before somebody changes something.
+// Permanent reports whether retrying is pointless.
 func Permanent(err error) bool {
 	for _, e := range []error{ErrForbidden, ErrInvalid, ErrMissing, ErrRefused, ErrTooLarge, ErrContent} {
 		if errors.Is(err, e) {
@@ -36,21 +36,22 @@ func Permanent(err error) bool {
 
 // Policy says what may be fetched. The zero value allows nothing.
 type Policy struct {
-	// Allow lists origins: "https://host[:port]", with "*." before a domain for all below it. Only what is listed as http may be http.
+	// Allow lists origins as "https://host[:port]". The host "*.domain" matches all subdomains. HTTP is allowed only
+	// for origins listed with "http://".
 	Allow []string
-	// Networks are private or otherwise special addresses that may be dialled all the same.
+	// Networks lists the private or otherwise reserved networks that may be dialed.
 	Networks []string
 	// PublicRedirects lets an allowed origin redirect to any HTTPS host with a public address. Networks does not apply there.
 	PublicRedirects bool
 }
 
-// Validate says what of the policy cannot be read.
+// Validate checks the policy's syntax.
 func (p Policy) Validate() error {
 	_, err := p.rules()
 	return err
 }
 
-// rules is a policy that was read.
+// rules is a parsed Policy.
 type rules struct {
 	origins  []origin
 	networks []netip.Prefix
@@ -61,7 +62,7 @@ type rules struct {
 
 type origin struct {
 	scheme, host, port string
-	below              bool // any host below
+	below              bool // matches all subdomains
 }
 
 // Limits on URLs, in bytes. Redirects often lead to presigned URLs with long session tokens.
@@ -124,7 +125,7 @@ func parse(text string, limit int) (*url.URL, error) {
 	return u, nil
 }
 
-// lists says whether the operator allows the origin of u.
+// lists reports whether the operator allows the origin of u.
 func (r *rules) lists(u *url.URL) bool {
 	host, port := strings.ToLower(strings.TrimSuffix(u.Hostname(), ".")), portOf(u)
 	for _, o := range r.origins {
@@ -138,8 +139,8 @@ func (r *rules) lists(u *url.URL) bool {
 	return false
 }
 
-// allows names all that the policy lacks for the URLs. It resolves no names, since that would let any user probe the
-// operator's DNS.
+// allows returns an error that names every setting that the URLs would need. It resolves no names, since that would let
+// any user probe the operator's DNS.
 func (r *rules) allows(urls ...*url.URL) error {
 	var origins, networks, missing []string
 	unresolved := false
@@ -168,7 +169,7 @@ func (r *rules) allows(urls ...*url.URL) error {
 	return fmt.Errorf("%w: an operator must add %s, and reload the nodes", ErrForbidden, strings.Join(missing, ", and "))
 }
 
-// allowsRedirect says whether a redirect from an allowed origin may lead to u.
+// allowsRedirect checks that a redirect from an allowed origin may lead to u.
 func (r *rules) allowsRedirect(u *url.URL) error {
 	switch {
 	case r.lists(u) || r.publicRedirects && u.Scheme == "https":
@@ -179,7 +180,7 @@ func (r *rules) allowsRedirect(u *url.URL) error {
 	return fmt.Errorf("redirected to %s: %w", u.Host, r.allows(u))
 }
 
-// special are networks that are not the open internet, beside those that netip knows of.
+// special lists the non-public networks that netip does not classify as such.
 var special = func() []netip.Prefix {
 	var out []netip.Prefix
 	for _, s := range []string{"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "240.0.0.0/4",
@@ -189,7 +190,7 @@ var special = func() []netip.Prefix {
 	return out
 }()
 
-// dials says whether an address may be dialled: the open internet, or a network that the operator lists.
+// dials checks that an address is public or in a network that the operator allows.
 func (r *rules) dials(address string) error {
 	ap, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -215,7 +216,7 @@ func (r *rules) dials(address string) error {
 	return nil
 }
 
-// refusal takes the URL out of an error: it was given by a user, and what signs it is a secret.
+// refusal removes the URL from an error, because it may contain a secret signature.
 func refusal(err error) error {
 	var u *url.Error
 	for errors.As(err, &u) {

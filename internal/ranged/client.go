@@ -18,24 +18,24 @@ import (
 	"loggia/internal/bulk"
 )
 
-// Options say from where links are followed.
+// Options configures a Client for one origin.
 type Options struct {
 	Origin   string // https://host[:port]; http:// only with Insecure
-	CA       []byte // certificates in PEM that vouch for it; empty: the system's
-	Insecure bool   // allows http://: what is read is for everybody on the way, and to be checked by who reads
+	CA       []byte // PEM certificates to trust; empty means the system roots
+	Insecure bool   // allows http://; the data is then exposed, and the caller must verify it
 	Agent    string // User-Agent
 
-	Stall   time.Duration // without a byte, or without an answer; 0 means 20 s
-	Connect time.Duration // until a connection stands; 0 means 5 s. A store that cannot be reached is found out soon: there is another way
+	Stall   time.Duration // timeout for a response or its next byte; 0 means 20 s
+	Connect time.Duration // 0 means 5 s; short, because the caller can fall back to reading through a node
 }
 
-// The reasons for refusing an origin or an answer. Errors of a Client never repeat a link.
+// Errors of a Client. They never contain a presigned URL.
 var (
-	// ErrOrigin: links of that origin are not followed.
+	// ErrOrigin means that presigned URLs with this origin are not allowed.
 	ErrOrigin = errors.New("presigned URL origin is not allowed")
-	// ErrRefused: the store answers something else than the range.
+	// ErrRefused means that the store did not respond with a range.
 	ErrRefused = errors.New("the store rejected the presigned URL")
-	// ErrAnswer: the answer is not the bytes asked for: too few, too many, others.
+	// ErrAnswer means that the response has a different range or length than requested.
 	ErrAnswer = errors.New("the store returned the wrong range")
 )
 
@@ -45,7 +45,7 @@ const (
 	maxCA   = 256 << 10
 )
 
-// Client follows links of one origin. It is safe for use by many goroutines.
+// Client reads presigned URLs of one origin. It is safe for concurrent use.
 type Client struct {
 	origin *url.URL
 	agent  string
@@ -75,7 +75,7 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// Origin is what the client was made for.
+// Origin returns the client's origin.
 func (c *Client) Origin() string { return c.origin.String() }
 
 // Close ends idle connections.
@@ -105,13 +105,13 @@ func transport(conf *tls.Config, stall, connect time.Duration) *http.Transport {
 		MaxResponseHeaderBytes: 64 << 10,
 		MaxIdleConnsPerHost:    16,
 		IdleConnTimeout:        90 * time.Second,
-		ReadBufferSize:         32 << 10, // larger reads pass it by
+		ReadBufferSize:         32 << 10, // larger reads bypass the buffer
 		DisableCompression:     true,
 	}
 }
 
-// allowed looks at the address that is really dialled: links lead to stores, never to the services of this machine's own
-// cloud (metadata, credentials), whoever names them.
+// allowed checks the address being dialed. A presigned URL must never reach the cloud metadata or credential services
+// of this machine.
 func allowed(_, address string, _ syscall.RawConn) error {
 	a, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -131,7 +131,7 @@ func (c *Client) request(ctx context.Context, path string, off, n int64) (*http.
 	}
 	rest, err := url.ParseRequestURI(path)
 	if err != nil || rest.Host != "" || rest.Scheme != "" {
-		return nil, fmt.Errorf("%w: invalid URL path", ErrOrigin) // without the link, which err repeats
+		return nil, fmt.Errorf("%w: invalid URL path", ErrOrigin) // err is omitted because it contains the URL
 	}
 	rest.Scheme, rest.Host = c.origin.Scheme, c.origin.Host
 	req := (&http.Request{Method: http.MethodGet, URL: rest, Host: c.origin.Host, Header: http.Header{}}).WithContext(ctx)
@@ -140,5 +140,6 @@ func (c *Client) request(ctx context.Context, path string, off, n int64) (*http.
 	return req, nil
 }
 
-// MaxPath bounds a link's path and query, in bytes: a key of 1,024, escaped, and a signature with a session's token.
+// MaxPath limits a presigned URL's path and query, in bytes. It fits an escaped 1,024-byte key, a signature and a
+// session token.
 const MaxPath = 8 << 10

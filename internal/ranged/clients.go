@@ -5,17 +5,17 @@ import (
 	"sync"
 )
 
-// Clients keeps a Client for each origin that answers name, with its warm connections. It is safe for use by many goroutines.
+// Clients keeps one Client per origin, so that connections are reused. It is safe for concurrent use.
 type Clients struct {
-	Options     // of each, but for its origin, and what vouches for that
-	Max     int // origins
+	Options     // shared by all clients, except for the origin and CA
+	Max     int // maximum number of origins
 
 	mu sync.Mutex
 	of map[string]*Client
 }
 
-// Of returns the Client for an origin, made the first time.
-// Errors: ErrOrigin, also for one more than Max.
+// Of returns the Client for an origin, creating it on first use. It returns ErrOrigin if the origin is not allowed or
+// would exceed Max.
 func (c *Clients) Of(origin, ca string, insecure bool) (*Client, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

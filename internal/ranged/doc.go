@@ -1,2 +1,3 @@
-// Package ranged reads a range of an object by a link, and nothing else from nobody else.
+// Package ranged reads ranges of objects through presigned URLs. It connects only to the given origin and follows no
+// redirects.
 package ranged

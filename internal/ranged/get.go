@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// Get opens the n bytes from offset off of what path, with its query, leads to. The reader gives exactly these bytes, or fails
-// with ErrAnswer; whether they are the right ones the caller checks. The caller closes it.
-// Errors: ErrOrigin for a path that is none, ErrRefused, ErrAnswer, those of the connection, or of ctx.
+// Get opens n bytes at offset off of the object at path, which includes the query. The reader returns exactly n bytes
+// or fails with ErrAnswer. The caller must verify the content and close the reader. Errors: ErrOrigin for an invalid
+// path, ErrRefused, ErrAnswer, and network or context errors.
 func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadCloser, error) {
 	if off < 0 || n < 1 || off+n < off {
 		return nil, fmt.Errorf("%w: %d bytes at %d", ErrAnswer, n, off)
@@ -40,7 +40,7 @@ func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadClo
 	return b, nil
 }
 
-// nameless takes the link out of an error.
+// withoutURL removes the presigned URL from an error.
 func nameless(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
@@ -49,7 +49,7 @@ func nameless(err error) error {
 	return err
 }
 
-// answered checks the head of an answer.
+// checkResponse checks that a response has the requested range.
 func answered(resp *http.Response, off, n int64) error {
 	if resp.StatusCode != http.StatusPartialContent {
 		return fmt.Errorf("%w: status %d", ErrRefused, resp.StatusCode)
@@ -65,15 +65,15 @@ func answered(resp *http.Response, off, n int64) error {
 	return nil
 }
 
-// errStalled ends a body of which no byte comes.
+// errStalled aborts a body that makes no progress.
 var errStalled = errors.New("transfer stalled and timed out")
 
-// body counts what is due and watches that it comes. It is for one goroutine.
+// body enforces the expected length and the stall timeout. It is not safe for concurrent use.
 type body struct {
 	r      io.ReadCloser
 	left   int64
 	stall  time.Duration
-	timer  *time.Timer // nil until the head was good
+	timer  *time.Timer // nil until the response header is accepted
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 }
@@ -98,13 +98,13 @@ func (b *body) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close ends the answer. One that was read to its end leaves the connection for the next.
+// Close closes the body. If it was read completely, the connection can be reused.
 func (b *body) Close() error {
 	if b.timer != nil {
 		b.timer.Stop()
 	}
 	if b.left == 0 {
-		_, _ = b.r.Read(make([]byte, 1)) // its end, so that the connection is free
+		_, _ = b.r.Read(make([]byte, 1)) // read the EOF, so that the connection can be reused
 	}
 	err := b.r.Close()
 	b.cancel(nil)

@@ -17,7 +17,7 @@ import (
 
 const secret = "X-Amz-Signature=0123456789"
 
-// store answers with TLS and returns a client that trusts it.
+// store starts a TLS server and returns a client that trusts it.
 func store(t *testing.T, h http.HandlerFunc) *Client {
 	t.Helper()
 	srv := httptest.NewTLSServer(h)
@@ -125,7 +125,7 @@ func TestBadAnswers(t *testing.T) {
 	}
 }
 
-// TestNobodyElse: what is asked for is asked of the origin, and redirects are not followed.
+// Requests must go only to the origin, and redirects must not be followed.
 func TestNobodyElse(t *testing.T) {
 	var asked atomic.Int64
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Add(1) }))
@@ -166,7 +166,7 @@ func TestOrigins(t *testing.T) {
 	}
 }
 
-// TestCertificate: nobody is believed whom the CA does not vouch for.
+// A server whose certificate is not signed by the CA must be rejected.
 func TestCertificate(t *testing.T) {
 	srv := httptest.NewTLSServer(http.HandlerFunc(honest))
 	defer srv.Close()
@@ -180,7 +180,7 @@ func TestCertificate(t *testing.T) {
 	}
 }
 
-// TestAddresses: links lead to no address that only this machine's surroundings answer at.
+// Presigned URLs must not reach link-local or metadata addresses.
 func TestAddresses(t *testing.T) {
 	for _, host := range []string{"169.254.169.254", "[fe80::1]", "[::ffff:169.254.169.254]", "0.0.0.0", "224.0.0.1"} {
 		if err := allowed("tcp", host+":80", nil); !errors.Is(err, ErrOrigin) { // nothing is dialed

@@ -8,24 +8,30 @@ import (
 )
 
 const (
-	// Apart is how far apart clocks may be that say the same: well above a round trip and the second to which they are told, and a quarter of a lease.
+	// Apart is the largest difference at which two clocks still agree. It is well above a round trip plus the 1 s
+	// resolution of the reported times, and is a quarter of a lease.
 	Apart = 30 * time.Second
-	// patience bounds the question for the others' time. It is only used up where clocks differ, or where most do not answer.
+	// compareTimeout limits the wait for the other machines' times. It is reached only if clocks differ or most
+	// machines do not respond.
 	patience = 2 * time.Second
 )
 
-// Verdict is what a comparison with other machines gave.
+// Verdict is the result of comparing the local clock with those of other machines.
 type Verdict struct {
-	Right bool            // most machines say what this one says
-	Ahead []time.Duration // how far this one is ahead of each that answered
+	Right bool            // a majority agrees with the local clock
+	Ahead []time.Duration // the local clock's lead over each machine that responded
 }
 
-// Ask returns the time of another machine as of now.
+// Ask returns the current time of another machine.
 type Ask func(ctx context.Context, other string) (time.Time, error)
 
-// Agree holds the machine's time against that of others before the clock counts for them, and has the clock begin by it. Where most machines, this one among them,
-// say the same, that is right, and nobody else is waited for. Else the lower median of those that answered counts: time that is behind ends nothing early. Where
-// nobody answers the clock resumes. A machine without others is right. Where ctx ends first, nothing changes.
+// Agree compares the local time with that of the other machines and sets the clock from the result. Call it before
+// others rely on the clock.
+//   - If a majority, including this machine, agrees, the local time is used without waiting for the rest. That is
+//     always the case if there are no others.
+//   - Otherwise the lower median of the responses is used, because a slow clock expires nothing early.
+//   - If no machine responds, it calls Resume.
+//   - If ctx ends first, nothing changes.
 func (c *Clock) Agree(ctx context.Context, others []string, ask Ask) Verdict {
 	if len(others) == 0 {
 		return Verdict{Right: true}
@@ -40,7 +46,7 @@ func (c *Clock) Agree(ctx context.Context, others []string, ask Ask) Verdict {
 	default:
 		all := append([]time.Duration{0}, v.Ahead...)
 		slices.Sort(all)
-		c.Correct(c.wall().Round(0).Add(-all[len(all)/2])) // the upper one by how far this machine is ahead
+		c.Correct(c.wall().Round(0).Add(-all[len(all)/2])) // the upper median of the leads is the lower median of the times
 	}
 	return v
 }

@@ -13,10 +13,10 @@ import (
 
 const day = 24 * time.Hour
 
-// others are members, whose clocks are wrong by so much, or that do not answer.
+// others simulates members whose clocks have given offsets, or that do not respond.
 type others struct {
 	m     *machine
-	wrong []any // time.Duration; error: a refusal; nil: silence
+	wrong []any // per member: a time.Duration offset, an error to return, or nil to hang
 }
 
 func (o *others) names() (all []string) {
@@ -44,7 +44,7 @@ func (o *others) ask(ctx context.Context, name string) (time.Time, error) {
 	return time.Time{}, ctx.Err()
 }
 
-// TestAgree has a process whose machine's clock is wrong begin to lead. It heard the last entry an hour ago.
+// A process with a wrong system clock becomes the leader, an hour after it received the last entry.
 func TestAgree(t *testing.T) {
 	refused := errors.New("refused")
 	const right = time.Duration(0)
@@ -52,8 +52,8 @@ func TestAgree(t *testing.T) {
 		name   string
 		own    time.Duration
 		others []any
-		want   time.Duration // what the clock is wrong by, then
-		right  bool          // whether the machine's time is said to be right
+		want   time.Duration // expected error of the clock afterwards
+		right  bool          // expected Verdict.Right
 		took   time.Duration
 	}{
 		{"alone", 8 * day, nil, 8 * day, true, 0},
@@ -99,7 +99,7 @@ func TestAgree(t *testing.T) {
 	}
 }
 
-// TestMachineIsPutRight holds that the machine's time counts again when somebody has set it.
+// The clock must follow the system time again after that has been corrected.
 func TestMachineIsPutRight(t *testing.T) {
 	m := &machine{set: 8 * day}
 	c := m.clock()
@@ -113,7 +113,7 @@ func TestMachineIsPutRight(t *testing.T) {
 	}
 }
 
-// TestAgreeEnds holds that a node which leads no more changes nothing.
+// Agree must change nothing if the node loses leadership meanwhile.
 func TestAgreeEnds(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		m := &machine{set: day, floor: start}

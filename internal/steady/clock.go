@@ -1,4 +1,5 @@
-// Package steady is a clock that does not jump when the machine's does, and that others can put right before it counts for them.
+// Package steady provides a clock that does not follow jumps of the system clock. It can be corrected against other
+// machines before they rely on it.
 package steady
 
 import (
@@ -6,33 +7,34 @@ import (
 	"time"
 )
 
-// catchUp is how fast the clock goes towards the machine's, as a part of the time that passes: it never goes slower than three quarters, nor faster than
-// five, and is right again four hours after the machine's clock was set by one. Leases and grace times are a fifth shorter meanwhile.
+// catchUp sets the slew rate towards the system clock: 1/catchUp of the elapsed time. The clock thus runs at 75% to
+// 125% of real speed, and absorbs a one-hour jump in four hours. Leases and grace periods are up to 20% shorter during
+// that time.
 const catchUp = 4
 
-// Clock begins with the machine's time and then counts what passes. It is safe for use by many goroutines.
+// Clock starts at the system time and then advances with a monotonic counter. It is safe for concurrent use.
 type Clock struct {
 	wall  func() time.Time
 	count func() time.Duration
 	floor func() time.Time
 
 	mu     sync.Mutex
-	last   time.Duration // of count, when at was computed
+	last   time.Duration // value of count when at was computed
 	at     time.Time
-	astray bool          // others have said that the machine's time is wrong: the clock does not go towards it until it is near
+	astray bool          // other machines found the system time wrong; it is ignored until it is close again
 	heard  time.Time     // the floor when it last rose
-	since  time.Duration // of count, when that was seen
-	// confirmed is the latest time that the floor or other machines vouch for, plus what has passed since.
+	since  time.Duration // value of count when heard was set
+	// confirmed is the latest time confirmed by the floor or by other machines, plus the time elapsed since.
 	confirmed time.Time
 }
 
-// New returns a clock. wall is the machine's time, which may jump, and count what passed since some moment, which does not. The clock is never behind floor:
-// the largest time that those it is compared with have seen.
+// New returns a clock. wall returns the system time, which may jump. count is a monotonic counter. floor returns the
+// latest time that the cluster has seen, and the clock is never behind it.
 func New(wall func() time.Time, count func() time.Duration, floor func() time.Time) *Clock {
 	return &Clock{wall: wall, count: count, floor: floor, last: count(), at: wall().Round(0)}
 }
 
-// Now returns the time; it never goes backwards, but where the methods below put it back, or the floor is lowered.
+// Now returns the time. It goes backwards only if Confirm, Correct or Resume sets it back, or the floor is lowered.
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -64,9 +66,8 @@ func (c *Clock) Now() time.Time {
 	return c.at
 }
 
-// Unconfirmed returns the latest time that is vouched for, and the time that the clock has or is moving towards.
-// They are far apart after the machine's clock has jumped forward, or the process was down, with no other machine
-// to confirm it.
+// Unconfirmed returns the latest confirmed time, and the time that the clock has or is moving towards. They are far
+// apart if the system clock jumped forward or the process was down, and no other machine has confirmed the new time.
 func (c *Clock) Unconfirmed() (from, to time.Time) {
 	to = c.Now()
 	c.mu.Lock()
@@ -85,14 +86,15 @@ func (c *Clock) Disputed() bool {
 	return c.astray
 }
 
-// Confirm tells the clock that the machine's time is right, before it counts for others: only then may it jump. It goes back where it is ahead, as when the machine
-// was put right since the clock began. It never begins behind what it knows to be reached.
+// Confirm declares the system time correct and steps the clock to it, forwards or backwards. Call it only before others
+// rely on the clock. The clock is never set behind a time that is known to have passed.
 func (c *Clock) Confirm() { c.begin(c.wall().Round(0), false) }
 
-// Correct tells the clock the right time where the machine's is wrong, or may be: the clock does not go towards that. Else it is as Confirm.
+// Correct is like Confirm, but sets the clock to right and stops it from following the system time, which may be wrong.
 func (c *Clock) Correct(right time.Time) { c.begin(right, true) }
 
-// Resume has the clock begin at what it knows to be reached, as nobody can say whether the machine's time is right. Else it is as Confirm.
+// Resume is like Confirm, but sets the clock to the latest time that is known to have passed. Use it if the system time
+// cannot be verified.
 func (c *Clock) Resume() { c.begin(time.Time{}, false) }
 
 func (c *Clock) begin(right time.Time, astray bool) {

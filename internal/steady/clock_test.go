@@ -7,9 +7,9 @@ import (
 
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// machine is a machine's clock, which can be set, and what really passes.
+// machine simulates a settable system clock and a monotonic counter.
 type machine struct {
-	set    time.Duration // by how much
+	set    time.Duration // offset of the system clock
 	passed time.Duration
 	floor  time.Time
 }
@@ -18,7 +18,7 @@ func (m *machine) clock() *Clock {
 	return New(func() time.Time { return start.Add(m.passed + m.set) }, func() time.Duration { return m.passed }, func() time.Time { return m.floor })
 }
 
-// TestJumps sets the machine's clock by an hour: time goes on at about its pace, and is right again in the end.
+// After the system clock jumps by an hour, the clock must keep roughly its speed and eventually converge.
 func TestJumps(t *testing.T) {
 	for _, jump := range []time.Duration{time.Hour, -time.Hour} {
 		m := &machine{}

@@ -4,7 +4,7 @@ package steady
 
 import "time"
 
-// Count returns what passed since the process's start.
+// Count returns the time since the process started.
 func Count() time.Duration { return time.Since(began) }
 
 var began = time.Now()
