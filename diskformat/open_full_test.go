@@ -12,7 +12,7 @@ import (
 )
 
 // The time to open and scan a disk must depend on its data, not its size.
-func TestEmptyGiants(t *testing.T) {
+func TestHugeEmptyDisksOpenQuickly(t *testing.T) {
 	for _, options := range []string{"cluster_size=64k", "cluster_size=2M", "extended_l2=on"} {
 		path := filepath.Join(t.TempDir(), "image")
 		qemuImg(t, "create", "-f", "qcow2", "-o", options, path, "32T")
@@ -22,7 +22,7 @@ func TestEmptyGiants(t *testing.T) {
 		}
 		for off, calls := int64(0), 0; off < d.Size(); calls++ {
 			start, end, err := d.NextData(off)
-			if err != nil || calls > 3 || end-start > pretended {
+			if err != nil || calls > 3 || end-start > falseDataLength {
 				t.Fatalf("%s: NextData(%d) = %d, %d, %v, after %d calls", options, off, start, end, err, calls)
 			}
 			off = end

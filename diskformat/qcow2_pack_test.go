@@ -67,7 +67,7 @@ func (s sparseFile) WriteAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-func TestPackEnds(t *testing.T) {
+func TestPackStopsOnErrorOrCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := PackQCOW2(ctx, sparseFile{}, far{1 << 30}, newEncoder(t), 2); !errors.Is(err, context.Canceled) {

@@ -34,7 +34,7 @@ func TestEveryOptionIsTried(t *testing.T) {
 		}
 		for _, m := range known {
 			if name := string(m[1]); !tried[name] && !refused.MatchString(name) {
-				t.Errorf("%s: nobody tries %s", format, name)
+				t.Errorf("%s: option %s is not tested", format, name)
 			}
 		}
 	}

@@ -69,7 +69,7 @@ func makeImage(t *testing.T, args []string) {
 }
 
 // A truncated image must either be rejected or still yield exactly the original disk.
-func TestCutImages(t *testing.T) {
+func TestTruncatedImages(t *testing.T) {
 	dir, rnd := t.TempDir(), seeded.Rand(t)
 	raw, image := filepath.Join(dir, "disk.raw"), filepath.Join(dir, "image")
 	want := writeRaw(t, rnd, raw, 4<<20)

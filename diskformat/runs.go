@@ -35,7 +35,7 @@ const (
 	// Without it, every call on an empty disk would scan all tables.
 	maxScan = 1 << 16
 	// falseDataLength is how much of that zero run is reported as data.
-	pretended = 64 << 10
+	falseDataLength = 64 << 10
 	// maxRun limits the length of a data range. It equals the length of a span.
 	maxRun = 64 << 20
 )
@@ -97,7 +97,7 @@ func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error
 	for scanned := 0; start < size; scanned++ {
 		r, err := m.run(start)
 		if err == nil {
-			r, err = hollow(src, r)
+			r, err = splitAtHole(src, r)
 		}
 		if err != nil {
 			return 0, 0, err
@@ -107,7 +107,7 @@ func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error
 			break
 		}
 		if scanned == maxScan {
-			return start, min(start+min(r.n, pretended), size), nil
+			return start, min(start+min(r.n, falseDataLength), size), nil
 		}
 		start += r.n
 	}
@@ -117,7 +117,7 @@ func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error
 	for end < size && end-start < maxRun {
 		r, err := m.run(end)
 		if err == nil {
-			r, err = hollow(src, r)
+			r, err = splitAtHole(src, r)
 		}
 		if err != nil {
 			return 0, 0, err
@@ -131,13 +131,13 @@ func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error
 }
 
 // minHoleCheck is the minimum length of a run that is checked for holes in the file.
-const hollowRun = 1 << 20
+const minHoleCheck = 1 << 20
 
 // splitAtHole shortens a long uncompressed run to the hole or data range with which it starts in the file. Large blocks
 // of a sparse file are mostly holes.
-func hollow(src Source, r run) (run, error) {
+func splitAtHole(src Source, r run) (run, error) {
 	s, ok := src.(sparse)
-	if !ok || r.kind != plain || r.n < hollowRun {
+	if !ok || r.kind != plain || r.n < minHoleCheck {
 		return r, nil
 	}
 	start, end, err := s.nextData(r.host)

@@ -31,13 +31,13 @@ func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (bool,
 		return false, fmt.Errorf("put if absent: %w", err)
 	}
 	err := s.write(ctx, key, fill(ctx, data), link)
-	if errors.Is(err, errTaken) {
+	if errors.Is(err, errKeyExists) {
 		return false, nil
 	}
 	return err == nil, named("put if absent", key, err)
 }
 
-var errTaken = errors.New("key already exists")
+var errKeyExists = errors.New("key already exists")
 
 // link is like os.Rename, but fails if path exists.
 func link(tmp, path string) error {
@@ -47,7 +47,7 @@ func link(tmp, path string) error {
 		_ = os.Remove(tmp) // on failure, the next Open deletes it
 		return nil
 	case errors.Is(err, fs.ErrExist):
-		return errTaken
+		return errKeyExists
 	case errors.Is(err, syscall.EPERM), errors.Is(err, errors.ErrUnsupported):
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	}

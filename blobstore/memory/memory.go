@@ -56,7 +56,7 @@ func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (bool,
 	if _, taken := s.objects[key]; taken {
 		return false, nil
 	}
-	return true, s.hold("put", key, bytes.Clone(data))
+	return true, s.setLocked("put", key, bytes.Clone(data))
 }
 
 func check(ctx context.Context, op, key string, data []byte) error {
@@ -72,11 +72,11 @@ func check(ctx context.Context, op, key string, data []byte) error {
 func (s *Store) set(op, key string, data []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.hold(op, key, data)
+	return s.setLocked(op, key, data)
 }
 
 // setLocked is like set, for callers that hold the lock.
-func (s *Store) hold(op, key string, data []byte) error {
+func (s *Store) setLocked(op, key string, data []byte) error {
 	used := s.used + int64(len(data)) - int64(len(s.objects[key].data))
 	if s.total > 0 && used > s.total {
 		return fmt.Errorf("%s %s: %w", op, key, blobstore.ErrFull)

@@ -9,7 +9,7 @@ import (
 )
 
 // inconclusive reports whether err means that the request failed for a reason unrelated to the capability under test.
-func passing(ctx context.Context, err error) bool {
+func inconclusive(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, blobstore.ErrThrottled) || errors.Is(err, blobstore.ErrForbidden) || errors.Is(err, blobstore.ErrFull)
 }
 
@@ -36,7 +36,7 @@ func (p *prober) conditionalPut(ctx context.Context) error {
 
 // unable returns err if it is inconclusive. Other errors just mean that the capability is missing.
 func (p *prober) unable(ctx context.Context, err error) error {
-	if passing(ctx, err) {
+	if inconclusive(ctx, err) {
 		return err
 	}
 	return nil

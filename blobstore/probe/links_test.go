@@ -13,12 +13,12 @@ import (
 )
 
 // presigningStore presigns URLs for a mock service.
-type lender struct {
+type presigningStore struct {
 	*memory.Store
 	url string
 }
 
-func (l lender) Link(_ context.Context, key string, _, _ int64, _ time.Duration) (blobstore.Link, error) {
+func (l presigningStore) Link(_ context.Context, key string, _, _ int64, _ time.Duration) (blobstore.Link, error) {
 	return blobstore.Link{Origin: l.url, Path: "/" + key}, nil
 }
 
@@ -35,7 +35,7 @@ func TestLaxLinks(t *testing.T) {
 		"no link":     {func(string) bool { return false }, false},
 		"other range": {func(asked string) bool { return asked != signed }, false},
 	} {
-		s := lender{Store: memory.New(nil, 0)}
+		s := presigningStore{Store: memory.New(nil, 0)}
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if !c.answers(r.Header.Get("Range")) {
 				http.Error(w, "SignatureDoesNotMatch", http.StatusForbidden)

@@ -24,7 +24,7 @@ type Options struct {
 }
 
 // cleanupTimeout limits the deletion of the probe's objects.
-const cleanUp = 30 * time.Second
+const cleanupTimeout = 30 * time.Second
 
 // Probe tests s with temporary objects, which it deletes afterwards. s must not be decorated. If the error wraps
 // ErrUnfit, the returned abilities are still valid. Other errors mean that the probe could not be completed.
@@ -94,7 +94,7 @@ func (p *prober) data() []byte { return bytes.Repeat([]byte(p.prefix), 100) }
 
 // clean deletes the test objects, even if ctx is canceled.
 func (p *prober) clean(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUp)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	var errs []error
 	for _, key := range p.keys {

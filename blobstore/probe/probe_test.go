@@ -64,7 +64,7 @@ func (s *sloppy) PutChecksum(ctx context.Context, key string, data []byte, kind 
 
 func (s *sloppy) Time(context.Context) (time.Time, error) { return s.time, nil }
 
-func TestClaimsAreNotBelieved(t *testing.T) {
+func TestUnenforcedFeaturesAreDetected(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 600, time.UTC)
 	for _, c := range []struct {
 		enforce blobstore.Checksum

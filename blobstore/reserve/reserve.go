@@ -59,7 +59,7 @@ type State struct {
 type Store struct {
 	next    blobstore.Store
 	o       Options
-	looking chan struct{} // semaphore: one Capacity request at a time
+	polling chan struct{} // semaphore: one Capacity request at a time
 
 	mu       sync.Mutex
 	capacity blobstore.Capacity // as of checked
@@ -84,7 +84,7 @@ func New(next blobstore.Store, o Options) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	return &Store{next: next, o: o, looking: make(chan struct{}, 1), status: Unknown}
+	return &Store{next: next, o: o, polling: make(chan struct{}, 1), status: Unknown}
 }
 
 // Run polls immediately and then once per interval, until ctx ends.
@@ -106,7 +106,7 @@ func (s *Store) Check(ctx context.Context) State {
 	began, before := s.o.Now(), s.writtenSoFar()
 	bounded, cancel := context.WithTimeout(ctx, s.o.Interval)
 	defer cancel()
-	c, err := s.look(bounded)
+	c, err := s.poll(bounded)
 	if ctx.Err() != nil || errors.Is(err, blobstore.ErrThrottled) {
 		return s.State() // cancellation and throttling say nothing about the store's health
 	}
@@ -123,10 +123,10 @@ func (s *Store) Check(ctx context.Context) State {
 
 // poll requests the capacity. It returns when ctx ends even if the request hangs, as it can on a network file system
 // whose server is down. At most one request is in flight.
-func (s *Store) look(ctx context.Context) (blobstore.Capacity, error) {
+func (s *Store) poll(ctx context.Context) (blobstore.Capacity, error) {
 	silent := fmt.Errorf("%w: no response within %v", blobstore.ErrUnavailable, s.o.Interval)
 	select {
-	case s.looking <- struct{}{}:
+	case s.polling <- struct{}{}:
 	case <-ctx.Done():
 		return blobstore.Capacity{}, silent
 	}
@@ -137,7 +137,7 @@ func (s *Store) look(ctx context.Context) (blobstore.Capacity, error) {
 	came := make(chan answer, 1)
 	go func() {
 		c, err := s.next.Capacity(ctx)
-		<-s.looking
+		<-s.polling
 		came <- answer{c, err}
 	}()
 	select {

@@ -119,7 +119,7 @@ func TestManyPutsKeepTheFloor(t *testing.T) {
 	}
 }
 
-func TestStoreThatSaysFullItself(t *testing.T) {
+func TestStoreReportsFull(t *testing.T) {
 	below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Put, Count: 1, Err: blobstore.ErrFull})
 	s := New(below, Options{})
 	s.Check(t.Context())
@@ -180,19 +180,19 @@ func TestRunFollowsTheStore(t *testing.T) {
 }
 
 // stubCapacity is a store whose Capacity method is supplied by the test.
-type asked struct {
+type stubCapacity struct {
 	blobstore.Store
 	answer func(ctx context.Context) (blobstore.Capacity, error)
 }
 
-func (a asked) Capacity(ctx context.Context) (blobstore.Capacity, error) { return a.answer(ctx) }
+func (a stubCapacity) Capacity(ctx context.Context) (blobstore.Capacity, error) { return a.answer(ctx) }
 
 // A network file system can hang and ignore the context. The state must show the outage, and recover afterwards.
-func TestAStoreThatDoesNotAnswer(t *testing.T) {
+func TestHangingStoreIsUnavailable(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		back := make(chan struct{})
 		var questions atomic.Int64
-		s := New(asked{answer: func(context.Context) (blobstore.Capacity, error) {
+		s := New(stubCapacity{answer: func(context.Context) (blobstore.Capacity, error) {
 			questions.Add(1)
 			<-back
 			return blobstore.Capacity{Known: true, Total: 1 << 40, Free: 1 << 40}, nil
@@ -212,9 +212,9 @@ func TestAStoreThatDoesNotAnswer(t *testing.T) {
 }
 
 // A store that throttles requests must not be marked unavailable.
-func TestABusyStoreIsNotAway(t *testing.T) {
+func TestThrottledStoreStaysAvailable(t *testing.T) {
 	var says error
-	s := New(asked{answer: func(context.Context) (blobstore.Capacity, error) { return blobstore.Capacity{}, says }}, Options{})
+	s := New(stubCapacity{answer: func(context.Context) (blobstore.Capacity, error) { return blobstore.Capacity{}, says }}, Options{})
 	s.Check(t.Context())
 	want(t, s, OK)
 	says = blobstore.ErrThrottled

@@ -88,7 +88,7 @@ func (f *flaky) List(ctx context.Context, prefix, after string, fn func(blobstor
 	})
 }
 
-func TestKindsAreRepeatedByTheirPolicy(t *testing.T) {
+func TestEachKindUsesItsRetryPolicy(t *testing.T) {
 	for _, c := range []struct {
 		err   error
 		calls int
@@ -136,7 +136,7 @@ func TestWaitEndsWithTheContext(t *testing.T) {
 	})
 }
 
-func TestBrokenBodiesGoOn(t *testing.T) {
+func TestBrokenBodiesResume(t *testing.T) {
 	data := make([]byte, 100_000)
 	for i := range data {
 		data[i] = byte(i * 7 >> 3)
@@ -179,7 +179,7 @@ func TestBrokenBodiesGoOn(t *testing.T) {
 	}
 }
 
-func TestBodyThatBreaksForEverEnds(t *testing.T) {
+func TestBodyRetriesAreLimited(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Get, Short: true, Keep: 1, Err: blobstore.ErrUnavailable})
 		s := New(below, Default())
@@ -197,7 +197,7 @@ func TestBodyThatBreaksForEverEnds(t *testing.T) {
 	})
 }
 
-func TestTooLongIsNotRepeated(t *testing.T) {
+func TestTooLongIsNotRetried(t *testing.T) {
 	below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Get, Short: true, Keep: 10})
 	s := New(below, Default())
 	if err := s.Put(t.Context(), "k", make([]byte, 10)); err != nil {
@@ -212,7 +212,7 @@ func TestTooLongIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestListGoesOnWhereItBroke(t *testing.T) {
+func TestListResumesAfterFailure(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := New(faults.New(memory.New(nil, 0), faults.Rule{Op: faults.List, Count: 3, After: 2, Err: blobstore.ErrUnavailable}), Default())
 		var want, got []string

@@ -33,7 +33,7 @@ func BenchmarkObjects(b *testing.B) {
 				b.SetBytes(size)
 				b.SetParallelism(atOnce)
 				var n atomic.Int64
-				before := spent(b)
+				before := cpuSeconds(b)
 				b.RunParallel(func(pb *testing.PB) {
 					for pb.Next() {
 						if err := fn(fmt.Sprintf("pack-%d", n.Add(1)%16)); err != nil {
@@ -42,7 +42,7 @@ func BenchmarkObjects(b *testing.B) {
 						}
 					}
 				})
-				b.ReportMetric((spent(b)-before)/(float64(b.N)*size/1e9), "cpu-s/GB")
+				b.ReportMetric((cpuSeconds(b)-before)/(float64(b.N)*size/1e9), "cpu-s/GB")
 			})
 		}
 		run("put", func(key string) error { return s.Put(b.Context(), key, data) })
@@ -64,7 +64,7 @@ func BenchmarkObjects(b *testing.B) {
 }
 
 // cpuSeconds returns the CPU time of this process.
-func spent(b *testing.B) float64 {
+func cpuSeconds(b *testing.B) float64 {
 	b.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -21,7 +21,7 @@ type upload struct {
 }
 
 // writeSize is the number of bytes per write to the connection. Each write must finish within the stall timeout.
-const passed = 128 << 10
+const writeSize = 128 << 10
 
 var errReleased = errors.New("upload was aborted")
 
@@ -32,7 +32,7 @@ func (u *upload) Read(p []byte) (int, error) {
 // WriteTo implements io.WriterTo, so that connections of package bulk can send the body without copying it.
 func (u *upload) WriteTo(w io.Writer) (n int64, err error) {
 	for {
-		m, err := u.pass(passed, w.Write)
+		m, err := u.pass(writeSize, w.Write)
 		n += int64(m)
 		if err == io.EOF {
 			return n, nil
@@ -67,7 +67,7 @@ type uploadKey struct{}
 
 // unwrapBody replaces a request's body with the upload in its context, which minio-go has wrapped in its own readers.
 // Empty bodies are left alone, because net/http would treat them as having unknown length.
-func bare(req *http.Request) *http.Request {
+func unwrapBody(req *http.Request) *http.Request {
 	u, ok := req.Context().Value(uploadKey{}).(*upload)
 	if !ok || req.Method != http.MethodPut || req.ContentLength == 0 || req.ContentLength != int64(u.left()) {
 		return req

@@ -51,7 +51,7 @@ func TestReleasedUploadReadsNoMore(t *testing.T) {
 func TestReleaseWaitsForAWrite(t *testing.T) {
 	_, w := newWatch(t.Context(), time.Minute)
 	defer w.end()
-	data := make([]byte, 1000*passed) // large enough that release interrupts the write
+	data := make([]byte, 1000*writeSize) // large enough that release interrupts the write
 	u := &upload{watch: w, rest: data}
 	begun, ended := make(chan struct{}), make(chan error)
 	var once sync.Once
@@ -81,13 +81,13 @@ type writer func([]byte) (int, error)
 func (w writer) Write(b []byte) (int, error) { return w(b) }
 
 // The transport must get the upload itself, without minio-go's wrappers.
-func TestUploadsAreBare(t *testing.T) {
+func TestUploadBodiesAreUnwrapped(t *testing.T) {
 	_, w := newWatch(t.Context(), time.Minute)
 	defer w.end()
 	for _, tc := range []struct {
-		method    string
-		has, said int64
-		bare      bool
+		method     string
+		has, said  int64
+		unwrapBody bool
 	}{{http.MethodPut, 3, 3, true}, {http.MethodPut, 3, 200, false}, {http.MethodPut, 0, 0, false}, {http.MethodPost, 3, 3, false}, {http.MethodGet, 3, 0, false}} {
 		u := &upload{watch: w, rest: make([]byte, tc.has)}
 		ctx := context.WithValue(t.Context(), uploadKey{}, u)
@@ -96,8 +96,8 @@ func TestUploadsAreBare(t *testing.T) {
 			t.Fatal(err)
 		}
 		req.ContentLength = tc.said
-		if got := bare(req).Body == io.ReadCloser(u); got != tc.bare {
-			t.Errorf("%s of %d bytes: bare %t, want %t", tc.method, tc.said, got, tc.bare)
+		if got := unwrapBody(req).Body == io.ReadCloser(u); got != tc.unwrapBody {
+			t.Errorf("%s of %d bytes: bare %t, want %t", tc.method, tc.said, got, tc.unwrapBody)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 // mockBucket returns a store with the prefix "ours" on a mock server.
 func mockBucket(t *testing.T, handler http.HandlerFunc) *Store {
 	t.Helper()
-	o := liar(t, handler).o
+	o := mockStore(t, handler).o
 	o.Prefix, o.StallTimeout, o.AnswerTimeout = "ours", 0, 0
 	return open(t, o)
 }

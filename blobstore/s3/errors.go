@@ -45,7 +45,7 @@ func wrap(ctx context.Context, op, key string, err error) error {
 func classify(err error) error {
 	var answer minio.ErrorResponse
 	if errors.As(err, &answer) {
-		return classifyAnswer(answer)
+		return classifyResponse(answer)
 	}
 	var (
 		unknown  x509.UnknownAuthorityError
@@ -67,7 +67,7 @@ func classify(err error) error {
 }
 
 // classifyResponse classifies by the S3 error code, or by the HTTP status if the code is unknown.
-func classifyAnswer(a minio.ErrorResponse) error {
+func classifyResponse(a minio.ErrorResponse) error {
 	text := fmt.Sprintf("%s (%s, status %d)", a.Error(), a.Code, a.StatusCode)
 	if a.RequestID != "" && a.RequestID != "minio" {
 		text += ", request " + a.RequestID

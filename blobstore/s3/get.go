@@ -24,17 +24,17 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 		return nil, fmt.Errorf("s3 get %s: %w: %d bytes at %d", key, blobstore.ErrRange, n, off)
 	}
 	if n == 0 {
-		return s.nothing(ctx, key, off)
+		return s.emptyBody(ctx, key, off)
 	}
 	r, err := s.get(ctx, key, off, n)
 	if n < 0 && off > 0 && errors.Is(err, blobstore.ErrRange) {
-		return s.nothing(ctx, key, off) // an empty range at the end of the object is valid
+		return s.emptyBody(ctx, key, off) // an empty range at the end of the object is valid
 	}
 	return r, err
 }
 
 // emptyBody returns an empty body, after checking that off is within the object.
-func (s *Store) nothing(ctx context.Context, key string, off int64) (io.ReadCloser, error) {
+func (s *Store) emptyBody(ctx context.Context, key string, off int64) (io.ReadCloser, error) {
 	info, err := s.Stat(ctx, key)
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (s *Store) get(ctx context.Context, key string, off, n int64) (io.ReadClose
 		return nil, wrap(ctx, "get", key, s.deniedOrMissing(ctx, key, stalled(wctx, err)))
 	}
 	d := &download{parent: ctx, ctx: wctx, watch: watch, key: key, body: body}
-	length, err := answered(header, ranged, off, n)
+	length, err := checkResponseRange(header, ranged, off, n)
 	if err != nil {
 		_ = d.Close() // the response is rejected anyway
 		return nil, wrap(ctx, "get", key, err)
@@ -71,7 +71,7 @@ func (s *Store) get(ctx context.Context, key string, off, n int64) (io.ReadClose
 }
 
 // checkResponseRange checks that a response has the requested range, and returns its length.
-func answered(h http.Header, ranged bool, off, n int64) (int64, error) {
+func checkResponseRange(h http.Header, ranged bool, off, n int64) (int64, error) {
 	length, err := strconv.ParseInt(h.Get("Content-Length"), 10, 64)
 	if err != nil || length < 0 {
 		return 0, fmt.Errorf("%w: response has no Content-Length", blobstore.ErrDamaged)

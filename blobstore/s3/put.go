@@ -48,7 +48,7 @@ func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (bool,
 	o.SetMatchETagExcept("*")
 	err := s.put(ctx, "put if absent", key, data, blobstore.ChecksumSHA256,
 		func() []byte { return blobstore.ChecksumSHA256.Sum(data) }, o)
-	if errors.Is(err, errTaken) {
+	if errors.Is(err, errKeyExists) {
 		return false, nil
 	}
 	return err == nil, err
@@ -64,7 +64,7 @@ func rejected(err error) bool {
 }
 
 // errKeyExists is returned by put if the If-None-Match condition fails.
-var errTaken = errors.New("key already exists")
+var errKeyExists = errors.New("key already exists")
 
 // put sends one PUT, with the retries of retryFolderRace. sum is called only after the arguments are validated.
 func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobstore.Checksum, sum func() []byte, o minio.PutObjectOptions) error {
@@ -82,7 +82,7 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 		sha256Hex = hex.EncodeToString(blobstore.ChecksumSHA256.Sum(data))
 	}
 	var info minio.UploadInfo
-	err := whileFoldersGo(func() (err error) {
+	err := retryFolderRace(func() (err error) {
 		wctx, watch := newWatch(ctx, s.o.StallTimeout)
 		body := &upload{watch: watch, rest: data}
 		defer body.release()
@@ -92,7 +92,7 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 	})
 	switch c := code(err); {
 	case c == "PreconditionFailed" || c == "ConditionalRequestConflict":
-		return fmt.Errorf("s3 %s %s: %w", op, key, errTaken)
+		return fmt.Errorf("s3 %s %s: %w", op, key, errKeyExists)
 	case c == "NotImplemented" && o.Header().Get("If-None-Match") != "":
 		return fmt.Errorf("s3 %s %s: %w: %v", op, key, errors.ErrUnsupported, err)
 	case c == "NoSuchKey": // makes no sense for a put
@@ -112,7 +112,7 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 // retryFolderRace retries a write that fails with "access denied" or "no such key". MinIO stores a prefix as a folder
 // and removes it with its last object. A write that races with that removal gets one of these errors
 // (minio/minio#15157, #12914). A real denial costs two extra requests.
-func whileFoldersGo(write func() error) error {
+func retryFolderRace(write func() error) error {
 	for again := 2; ; again-- {
 		err := write()
 		c := code(err)
@@ -161,7 +161,7 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 		return err
 	}
 	var info minio.ObjectInfo
-	err = whileFoldersGo(func() (err error) {
+	err = retryFolderRace(func() (err error) {
 		info, err = s.core.CopyObject(ctx, s.o.Bucket, s.prefix+from, s.o.Bucket, s.prefix+to, nil, minio.CopySrcOptions{}, minio.PutObjectOptions{})
 		return err
 	})

@@ -18,9 +18,9 @@ const maxDocument = 16 << 20
 
 // RoundTrip implements http.RoundTripper.
 func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
-	resp, err := c.next.RoundTrip(bare(req))
+	resp, err := c.next.RoundTrip(unwrapBody(req))
 	if err == nil && resp.StatusCode == http.StatusNotFound && req.Method == http.MethodGet {
-		return absent(resp)
+		return checkNotFound(resp)
 	}
 	want := document(req)
 	lifecycle, _ := req.Context().Value(rawLifecycleKey{}).(*[]byte)
@@ -57,7 +57,7 @@ var errEmptyNotFound = errors.New("404 response without an S3 error document")
 
 // checkNotFound accepts a 404 response only if it has an S3 error document. A proxy may return 404 for everything while
 // the service behind it restarts.
-func absent(resp *http.Response) (*http.Response, error) {
+func checkNotFound(resp *http.Response) (*http.Response, error) {
 	doc, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	if cerr := resp.Body.Close(); err == nil {
 		err = cerr

@@ -26,7 +26,7 @@ func testLinks(t *testing.T, s blobstore.Store) {
 	put(t, s, "a/other", data)
 	t.Run("Range", func(t *testing.T) { linkedRange(t, l, data) })
 	t.Run("NothingElse", func(t *testing.T) { nothingElse(t, l) })
-	t.Run("RunsOut", func(t *testing.T) { runsOut(t, l) })
+	t.Run("RunsOut", func(t *testing.T) { linkExpires(t, l) })
 	t.Run("Refused", func(t *testing.T) { refusedLinks(t, l) })
 	if got := list(t, s, "", ""); len(got) != 2 {
 		t.Errorf("list shows %q after what links must not do", got)
@@ -128,9 +128,9 @@ func follow(t *testing.T, l blobstore.Link, change func(*http.Request)) *http.Re
 	return resp
 }
 
-func runsOut(t *testing.T, l blobstore.Linker) {
+func linkExpires(t *testing.T, l blobstore.Linker) {
 	made := link(t, l, "a/linked", 100, 50, time.Second)
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(callTimeout)
 	for follow(t, made, func(*http.Request) {}).StatusCode == http.StatusPartialContent {
 		if time.Now().After(deadline) {
 			t.Fatal("a link of one second does not run out")

@@ -12,12 +12,12 @@ import (
 
 // trickyKeys is in byte order, which differs from directory traversal order: '-' and '.' sort before '/', and digits
 // and letters after it.
-var treacherous = []string{
+var trickyKeys = []string{
 	"a-b", "a-b-c", "a.b", "a/a", "a/b-c", "a/b.c", "a/b/c", "a/b/d", "a/b0", "a0", "aa", "b/0/x", "b/00/x", "b/1/x",
 }
 
 func (d Deviations) listKeys() []string {
-	return slices.DeleteFunc(slices.Clone(treacherous), func(key string) bool {
+	return slices.DeleteFunc(slices.Clone(trickyKeys), func(key string) bool {
 		return d.RealFolders && strings.ContainsAny(key, "-.")
 	})
 }

@@ -156,7 +156,7 @@ func testStat(t *testing.T, s blobstore.Store) {
 		t.Fatalf("stat: got %+v, %v", info, err)
 	}
 	// The store's clock is close to the local one. S3 reports whole seconds.
-	if age := time.Since(info.Modified); age < -time.Minute || age > 2*patience {
+	if age := time.Since(info.Modified); age < -time.Minute || age > 2*callTimeout {
 		t.Errorf("modified %v is %v ago", info.Modified, age)
 	}
 	err = s.List(within(t), "", "", func(i blobstore.Info) error {

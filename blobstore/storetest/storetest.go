@@ -68,7 +68,7 @@ func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
 		{"Copy", testCopy},
 		{"Links", testLinks},
 		{"Canceled", testCanceled},
-		{"CanceledOnItsWay", testCanceledOnItsWay},
+		{"CanceledOnItsWay", testCanceledInFlight},
 		{"Atomic", d.testAtomic},
 		{"Concurrent", testConcurrent},
 		{"Capacity", testCapacity},
@@ -78,11 +78,11 @@ func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
 }
 
 // callTimeout limits one call, allowing for a loaded machine.
-const patience = 2 * time.Minute
+const callTimeout = 2 * time.Minute
 
 func within(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), callTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -74,7 +74,7 @@ func testCanceled(t *testing.T, s blobstore.Store) {
 }
 
 // testCanceledInFlight cancels puts and gets at random moments. Any stored object must be complete.
-func testCanceledOnItsWay(t *testing.T, s blobstore.Store) {
+func testCanceledInFlight(t *testing.T, s blobstore.Store) {
 	data := content("large", 8<<20)
 	rng := seeded.Rand(t)
 	for i := range 12 {
@@ -144,7 +144,7 @@ func (d Deviations) testAtomic(t *testing.T, s blobstore.Store) {
 }
 
 // retryUnavailable retries f a few times on ErrUnavailable, which an undecorated store may return under load.
-func patient(f func() error) error {
+func retryUnavailable(f func() error) error {
 	var err error
 	for range 10 {
 		if err = f(); !errors.Is(err, blobstore.ErrUnavailable) {
@@ -160,17 +160,17 @@ func testConcurrent(t *testing.T, s blobstore.Store) {
 		key := keyf("c/%d/%d", i%4, i)
 		data := content(key, 10_000+i)
 		for range 2 {
-			if err := patient(func() error { return s.Put(within(t), key, data) }); err != nil {
+			if err := retryUnavailable(func() error { return s.Put(within(t), key, data) }); err != nil {
 				return err
 			}
 			var got []byte
-			if err := patient(func() (err error) { got, err = read(within(t), s, key, 0, -1); return err }); err != nil {
+			if err := retryUnavailable(func() (err error) { got, err = read(within(t), s, key, 0, -1); return err }); err != nil {
 				return err
 			}
 			if !bytes.Equal(got, data) {
 				return errors.New(key + ": other bytes")
 			}
-			if err := patient(func() error { return s.Delete(within(t), key) }); err != nil {
+			if err := retryUnavailable(func() error { return s.Delete(within(t), key) }); err != nil {
 				return err
 			}
 		}

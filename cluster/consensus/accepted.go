@@ -16,21 +16,21 @@ func (s *stream) Accept() (net.Conn, error) {
 
 // accepted tracks inbound connections, so that they can be closed on shutdown.
 type accepted struct {
-	mu    sync.Mutex
-	conns map[*acceptedConn]bool
-	over  bool
+	mu     sync.Mutex
+	conns  map[*acceptedConn]bool
+	closed bool
 }
 
 type acceptedConn struct {
 	net.Conn
-	of *accepted
+	owner *accepted
 }
 
 func (a *accepted) keep(c net.Conn) net.Conn {
 	k := &acceptedConn{c, a}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.over {
+	if a.closed {
 		c.Close()
 		return k
 	}
@@ -40,16 +40,16 @@ func (a *accepted) keep(c net.Conn) net.Conn {
 
 // Close implements net.Conn.
 func (c *acceptedConn) Close() error {
-	c.of.mu.Lock()
-	delete(c.of.conns, c)
-	c.of.mu.Unlock()
+	c.owner.mu.Lock()
+	delete(c.owner.conns, c)
+	c.owner.mu.Unlock()
 	return c.Conn.Close()
 }
 
 func (a *accepted) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.over = true
+	a.closed = true
 	for k := range a.conns {
 		_ = k.Conn.Close() // Raft may have closed it already
 	}

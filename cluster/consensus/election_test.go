@@ -16,7 +16,7 @@ const (
 	plannedGoal = time.Second
 )
 
-func TestWritesGoOnAfterTheLeaderIsLost(t *testing.T) {
+func TestWritesResumeAfterLeaderLoss(t *testing.T) {
 	for _, voters := range []int{3, 5} {
 		var took []time.Duration
 		for _, seed := range seeds(t, 100) {
@@ -56,7 +56,7 @@ func lose(t *testing.T, seed uint64, voters int) time.Duration {
 	return took
 }
 
-func TestPlannedStopHandsLeadershipOver(t *testing.T) {
+func TestPlannedStopTransfersLeadership(t *testing.T) {
 	for _, seed := range seeds(t, 10) {
 		bubble.Test(t, func(t *testing.T) {
 			l := newLab(t, seed, 3)
@@ -75,7 +75,7 @@ func TestPlannedStopHandsLeadershipOver(t *testing.T) {
 }
 
 // A partitioned voter must not block a planned stop.
-func TestLeadershipGoesToWhoeverAnswers(t *testing.T) {
+func TestTransferFallsBackToReachableVoter(t *testing.T) {
 	for i := range 2 {
 		bubble.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, 3)
@@ -102,14 +102,14 @@ func TestLeadershipGoesToWhoeverAnswers(t *testing.T) {
 }
 
 // A voter that is known to be unreachable must not delay a planned stop.
-func TestLeadershipDoesNotGoToWhoIsKnownToBeSilent(t *testing.T) {
+func TestTransferSkipsKnownUnreachableVoter(t *testing.T) {
 	for i := range 2 {
 		bubble.Test(t, func(t *testing.T) {
 			l := newLab(t, 1, 3)
 			old := l.leader()
 			silent := l.all[(slices.Index(l.all, old)+1+i)%3]
 			l.net.Isolate(silent.id)
-			pause(2 * appendTime)
+			pause(2 * appendTimeout)
 			start := time.Now()
 			if err := old.TransferLeadership(t.Context()); err != nil {
 				t.Fatal(err)
@@ -124,7 +124,7 @@ func TestLeadershipDoesNotGoToWhoIsKnownToBeSilent(t *testing.T) {
 	}
 }
 
-func TestMinorityTakesNoWrites(t *testing.T) {
+func TestMinorityRejectsWrites(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
@@ -132,10 +132,10 @@ func TestMinorityTakesNoWrites(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		if _, _, err := old.Propose(ctx, []byte("lost")); err == nil {
-			t.Fatal("a leader that is cut off took a write")
+			t.Fatal("a partitioned leader took a write")
 		}
 		if ctx.Err() != nil {
-			t.Fatal("a leader that is cut off did not step down")
+			t.Fatal("a partitioned leader did not step down")
 		}
 		l.write("kept", old)
 		l.net.HealAll()
@@ -148,7 +148,7 @@ func TestMinorityTakesNoWrites(t *testing.T) {
 	})
 }
 
-func TestStandbyGetsTheLogAndHasNoVote(t *testing.T) {
+func TestNonVoterReplicatesWithoutVoting(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
 		s := l.add("s", "")

@@ -21,7 +21,7 @@ func TestHeartbeatsReachRaftOnlyThroughItsMainLoop(t *testing.T) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 	}
 	transport, closer, err := StreamTransport(listener, dial)(Options{NodeID: "a", Address: address,
-		Logger: slog.New(slog.DiscardHandler), news: &news{followers: map[raft.ServerID]*follower{}},
+		Logger: slog.New(slog.DiscardHandler), notifier: &notifier{followers: map[raft.ServerID]*follower{}},
 		batching: &batching{wakeUp: map[raft.ServerID]chan struct{}{}, servers: func() []raft.Server { return nil }},
 		follows:  func(term uint64) bool { return term == 5 }})
 	if err != nil {

@@ -50,7 +50,7 @@ func inspect(path string, loadFreelist bool, check func(*bbolt.Tx) error) (err e
 			err = fmt.Errorf("%v", p)
 		}
 	}()
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, PreLoadFreelist: loadFreelist, Timeout: lockTime})
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, PreLoadFreelist: loadFreelist, Timeout: lockTimeout})
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func copyDir(t *testing.T, from string) string {
 func tryOpen(t *testing.T, dir string) (map[uint64]string, error) {
 	machine := newLedger()
 	_, err := Open(t.Context(), Options{NodeID: "a", Dir: dir, RTT: rtt, Machine: machine, Logger: discard, Began: true,
-		Transport: nowhere, OnFatal: func(error) {}})
+		Transport: failingTransport, OnFatal: func(error) {}})
 	if errors.Is(err, errTest) {
 		return machine.all(), nil
 	}

@@ -241,7 +241,7 @@ func (l *lab) until(what string, ok func() bool) {
 	l.t.Helper()
 	for end := time.Now().Add(time.Minute); !ok(); pause(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			l.t.Fatalf("seed %d: %s did not come", l.seed, what)
+			l.t.Fatalf("seed %d: timed out waiting for %s", l.seed, what)
 		}
 	}
 }
@@ -324,4 +324,4 @@ var errTest = errors.New("test")
 var discard = slog.New(slog.DiscardHandler)
 
 // failingTransport is a Transport that always fails with errTest.
-func nowhere(Options) (raft.Transport, io.Closer, error) { return nil, nil, errTest }
+func failingTransport(Options) (raft.Transport, io.Closer, error) { return nil, nil, errTest }

@@ -8,24 +8,24 @@ import (
 
 // barrierTimeout limits the term's first barrier. restartDelay is the pause before failed leader tasks are restarted.
 const (
-	barrierTime = 10 * time.Second
-	restTime    = time.Second
+	barrierTimeout = 10 * time.Second
+	restartDelay   = time.Second
 )
 
 // Lead runs tasks whenever this node is the leader, until ctx ends. They start after the term's first barrier, and
 // their context is canceled when leadership is lost. A run starts only after the previous one has returned. If tasks
 // fails, the node transfers leadership. If no other node takes over, tasks is restarted.
-func (n *Node) Lead(ctx context.Context, duties func(context.Context) error) error {
+func (n *Node) Lead(ctx context.Context, tasks func(context.Context) error) error {
 	ended := uint64(0) // epoch of the last finished run, so that other events do not restart it
 	for {
 		n.mu.Lock()
 		now := n.lead
 		n.mu.Unlock()
-		if now.leading && now.word != ended {
-			if n.scope(ctx, now, duties) {
+		if now.leading && now.epoch != ended {
+			if n.runTasks(ctx, now, tasks) {
 				continue
 			}
-			ended = now.word
+			ended = now.epoch
 		}
 		n.mu.Lock()
 		same, changed := n.lead == now, n.changed
@@ -44,16 +44,16 @@ func (n *Node) Lead(ctx context.Context, duties func(context.Context) error) err
 }
 
 // runTasks runs the leader tasks once. It reports whether they should be restarted if this node is still the leader.
-func (n *Node) scope(ctx context.Context, since leadership, duties func(context.Context) error) (again bool) {
+func (n *Node) runTasks(ctx context.Context, since leadership, tasks func(context.Context) error) (again bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watch sync.WaitGroup
-	watch.Go(func() { n.endWith(ctx, since, cancel) })
+	watch.Go(func() { n.cancelOnLoss(ctx, since, cancel) })
 	defer watch.Wait()
 	defer cancel()
 	if _, err := n.settled(ctx); err != nil { // shared with the first requests of the term
-		return n.rest(ctx)
+		return n.waitToRestart(ctx)
 	}
-	err := duties(ctx)
+	err := tasks(ctx)
 	if err == nil || ctx.Err() != nil || !n.IsLeader() {
 		return false
 	}
@@ -61,12 +61,12 @@ func (n *Node) scope(ctx context.Context, since leadership, duties func(context.
 	if err := n.TransferLeadership(ctx); err != nil {
 		n.o.Logger.Warn("leadership transfer failed", "error", err)
 	}
-	return n.rest(ctx)
+	return n.waitToRestart(ctx)
 }
 
 // waitToRestart waits for restartDelay. It returns false if ctx ends first.
-func (n *Node) rest(ctx context.Context) bool {
-	t := time.NewTimer(restTime)
+func (n *Node) waitToRestart(ctx context.Context) bool {
+	t := time.NewTimer(restartDelay)
 	defer t.Stop()
 	select {
 	case <-t.C:
@@ -77,10 +77,10 @@ func (n *Node) rest(ctx context.Context) bool {
 }
 
 // cancelOnLoss calls cancel when the given leadership is lost or the node closes. It returns once ctx has ended.
-func (n *Node) endWith(ctx context.Context, since leadership, cancel func()) {
+func (n *Node) cancelOnLoss(ctx context.Context, since leadership, cancel func()) {
 	for {
 		n.mu.Lock()
-		lost, changed := n.lead.word != since.word, n.changed
+		lost, changed := n.lead.epoch != since.epoch, n.changed
 		n.mu.Unlock()
 		if lost {
 			cancel()

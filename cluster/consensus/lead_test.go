@@ -12,13 +12,13 @@ import (
 )
 
 // taskRecorder records the runs of the leader tasks on all nodes.
-type duty struct {
+type taskRecorder struct {
 	mu      sync.Mutex
 	running []string
 	begun   []string
 }
 
-func (d *duty) run(id string, body func(context.Context) error) func(context.Context) error {
+func (d *taskRecorder) run(id string, body func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		d.mu.Lock()
 		d.running, d.begun = append(d.running, id), append(d.begun, id)
@@ -32,7 +32,7 @@ func (d *duty) run(id string, body func(context.Context) error) func(context.Con
 	}
 }
 
-func (d *duty) look() (running, begun []string) {
+func (d *taskRecorder) snapshot() (running, begun []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.running), slices.Clone(d.begun)
@@ -44,7 +44,7 @@ func untilEnd(ctx context.Context) error {
 }
 
 // lead runs the leader tasks on all nodes until the test ends.
-func (l *lab) lead(d *duty, body func(context.Context) error) {
+func (l *lab) lead(d *taskRecorder, body func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var work sync.WaitGroup
 	for _, m := range l.all {
@@ -57,30 +57,30 @@ func (l *lab) lead(d *duty, body func(context.Context) error) {
 	l.t.Cleanup(func() { cancel(); work.Wait() })
 }
 
-func TestLeadingIsAScope(t *testing.T) {
+func TestLeaderTasksFollowLeadership(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
-		var d duty
+		var d taskRecorder
 		l.lead(&d, untilEnd)
 		old := l.leader()
-		l.until("duties", func() bool { r, _ := d.look(); return slices.Equal(r, []string{old.id}) })
+		l.until("leader tasks", func() bool { r, _ := d.snapshot(); return slices.Equal(r, []string{old.id}) })
 		l.net.Isolate(old.id)
 		l.write("after", old)
 		next := l.leader(old)
-		l.until("duties of the next leader", func() bool { r, _ := d.look(); return slices.Equal(r, []string{next.id}) })
+		l.until("tasks of the next leader", func() bool { r, _ := d.snapshot(); return slices.Equal(r, []string{next.id}) })
 		l.net.HealAll()
 		l.settle()
-		if r, b := d.look(); !slices.Equal(r, []string{next.id}) || !slices.Equal(b, []string{old.id, next.id}) {
-			t.Errorf("duties run on %v, begun on %v", r, b)
+		if r, b := d.snapshot(); !slices.Equal(r, []string{next.id}) || !slices.Equal(b, []string{old.id, next.id}) {
+			t.Errorf("leader tasks are running on %v, were started on %v", r, b)
 		}
 	})
 }
 
-func TestDutiesThatFailHandLeadershipOver(t *testing.T) {
+func TestFailedLeaderTasksTransferLeadership(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()
-		var d duty
+		var d taskRecorder
 		var once sync.Once
 		l.lead(&d, func(ctx context.Context) (err error) {
 			once.Do(func() { err = errTest })
@@ -89,14 +89,14 @@ func TestDutiesThatFailHandLeadershipOver(t *testing.T) {
 			}
 			return err
 		})
-		l.until("another leader's duties", func() bool { r, _ := d.look(); return len(r) == 1 && r[0] != old.id })
+		l.until("another leader's tasks", func() bool { r, _ := d.snapshot(); return len(r) == 1 && r[0] != old.id })
 	})
 }
 
-func TestDutiesOfALoneNodeAreBegunAnew(t *testing.T) {
+func TestFailedLeaderTasksRestartOnSingleNode(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 1)
-		var d duty
+		var d taskRecorder
 		times := 0 // needs no lock, because runs do not overlap
 		l.lead(&d, func(ctx context.Context) error {
 			if times++; times < 3 {
@@ -104,11 +104,11 @@ func TestDutiesOfALoneNodeAreBegunAnew(t *testing.T) {
 			}
 			return untilEnd(ctx)
 		})
-		l.until("the third time", func() bool { r, b := d.look(); return len(r) == 1 && len(b) == 3 })
+		l.until("the third time", func() bool { r, b := d.snapshot(); return len(r) == 1 && len(b) == 3 })
 	})
 }
 
-func TestProposeSaysWhatBecameOfIt(t *testing.T) {
+func TestProposeReportsOutcome(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		m := l.leader()
@@ -131,10 +131,10 @@ func TestProposeSaysWhatBecameOfIt(t *testing.T) {
 				}
 			}
 		}
-		over, cancel := context.WithCancel(t.Context())
+		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, _, err := m.Propose(over, []byte("x")); !errors.Is(err, context.Canceled) {
-			t.Errorf("with a context that is over: %v", err)
+		if _, _, err := m.Propose(canceled, []byte("x")); !errors.Is(err, context.Canceled) {
+			t.Errorf("with a canceled context: %v", err)
 		}
 		l.net.Isolate(m.id)
 		short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -148,9 +148,9 @@ func TestProposeSaysWhatBecameOfIt(t *testing.T) {
 	})
 }
 
-func TestLeaseMustCoverTheDistance(t *testing.T) {
+func TestLeaseMustCoverRoundTrip(t *testing.T) {
 	for _, d := range []time.Duration{0, time.Millisecond, 100 * time.Millisecond, 300 * time.Millisecond} {
-		_, err := Open(t.Context(), Options{NodeID: "a", RTT: d, Transport: nowhere, Machine: newLedger(), Logger: discard})
+		_, err := Open(t.Context(), Options{NodeID: "a", RTT: d, Transport: failingTransport, Machine: newLedger(), Logger: discard})
 		if !errors.Is(err, errTest) { // the timings were accepted
 			t.Errorf("rtt %v: %v", d, err)
 		}
@@ -180,7 +180,7 @@ func TestBegin(t *testing.T) {
 		for range 3 {
 			work.Go(func() {
 				if err := next.Settle(t.Context()); err != nil || done.IsZero() {
-					t.Errorf("settled before it had begun: %v", err)
+					t.Errorf("Settle returned before Begin finished: %v", err)
 				}
 			})
 		}

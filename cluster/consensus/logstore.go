@@ -19,7 +19,7 @@ var (
 )
 
 // writeTimeout is how long a write may take before the node stops itself, so that another node can lead (C3).
-const hangTime = 10 * time.Second
+const writeTimeout = 10 * time.Second
 
 // checked wraps a log store and a stable store to detect disk faults. It adds a CRC-32C to every entry and rejects gaps
 // between indexes. A write that fails or hangs stops the node (C1, C3). Nothing is written afterwards, because a disk
@@ -121,8 +121,8 @@ func (c *checked) write(what string, fn func() error) error {
 	if err := c.failed.Load(); err != nil {
 		return *err
 	}
-	dog := time.AfterFunc(c.hang, func() { _ = c.stop(fmt.Errorf("%s: %w for %v", what, ErrHung, c.hang)) })
-	defer dog.Stop()
+	watchdog := time.AfterFunc(c.hang, func() { _ = c.stop(fmt.Errorf("%s: %w for %v", what, ErrHung, c.hang)) })
+	defer watchdog.Stop()
 	if err := fn(); err != nil {
 		return c.stop(fmt.Errorf("%s: %w", what, err))
 	}

@@ -79,7 +79,7 @@ func (f *fatals) none(t *testing.T) {
 
 func newChecked() (*checked, *faulty, *fatals) {
 	f, end := &faulty{InmemStore: raft.NewInmemStore()}, &fatals{}
-	return &checked{logs: f, stable: f, fatal: end.add, hang: hangTime}, f, end
+	return &checked{logs: f, stable: f, fatal: end.add, hang: writeTimeout}, f, end
 }
 
 func entry(i uint64) *raft.Log {
@@ -227,7 +227,7 @@ func TestHungWriteIsFatal(t *testing.T) {
 		f.hang = make(chan struct{})
 		done := make(chan error)
 		go func() { done <- c.StoreLogs(entries(1, 1)) }()
-		time.Sleep(hangTime - time.Millisecond)
+		time.Sleep(writeTimeout - time.Millisecond)
 		synctest.Wait()
 		end.none(t)
 		time.Sleep(time.Millisecond)

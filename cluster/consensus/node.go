@@ -38,7 +38,7 @@ type Node struct {
 // consecutive "leader" notifications mean that leadership was lost and regained.
 type leadership struct {
 	leading bool
-	word    uint64
+	epoch   uint64
 }
 
 // Log and snapshot settings.
@@ -76,7 +76,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	}
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
 	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, changed: make(chan struct{})}
-	n.o.news = &news{work: n.begin, followers: map[raft.ServerID]*follower{}}
+	n.o.notifier = &notifier{spawn: n.spawn, followers: map[raft.ServerID]*follower{}}
 	n.o.batching = &batching{wakeUp: map[raft.ServerID]chan struct{}{}, servers: func() []raft.Server {
 		if r := st.raft.Load(); r != nil {
 			return r.GetConfiguration().Configuration().Servers
@@ -110,7 +110,7 @@ func (n *Node) listen(notify <-chan bool) {
 		select {
 		case leading := <-notify:
 			n.mu.Lock()
-			n.lead, n.failing = leadership{leading, n.lead.word + 1}, map[string]bool{}
+			n.lead, n.failing = leadership{leading, n.lead.epoch + 1}, map[string]bool{}
 			n.wakeLocked()
 			n.mu.Unlock()
 		case <-n.ctx.Done():
@@ -149,7 +149,7 @@ func (n *Node) observe() {
 
 func (n *Node) note(what any) {
 	if o, ok := what.(raft.LeaderObservation); ok {
-		n.tell(string(o.LeaderID))
+		n.logLeader(string(o.LeaderID))
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -164,7 +164,7 @@ func (n *Node) note(what any) {
 }
 
 // logLeader logs a change of leader for operators.
-func (n *Node) tell(leader string) {
+func (n *Node) logLeader(leader string) {
 	if leader == "" {
 		n.o.Logger.Info("no leader is known", "term", n.raft.CurrentTerm())
 		return
@@ -173,13 +173,13 @@ func (n *Node) tell(leader string) {
 }
 
 // spawn runs f in a goroutine that Close waits for. If the node is closing, it returns false without running f.
-func (n *Node) begin(f func()) bool {
+func (n *Node) spawn(f func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.beginLocked(f)
+	return n.spawnLocked(f)
 }
 
-func (n *Node) beginLocked(f func()) bool {
+func (n *Node) spawnLocked(f func()) bool {
 	if !n.closing {
 		n.work.Go(f)
 	}
@@ -238,13 +238,13 @@ func (n *Node) WaitLeader(ctx context.Context) (string, error) {
 }
 
 // transferTimeout limits the leadership transfer in a planned stop.
-const transferTime = 3 * time.Second
+const transferTimeout = 3 * time.Second
 
 // Close stops the node and must be called only once. A leader first transfers leadership. If ctx ends before pending
 // disk writes finish, Close returns while the files are still open.
 func (n *Node) Close(ctx context.Context) error {
 	if n.IsLeader() {
-		bounded, cancel := context.WithTimeout(ctx, transferTime)
+		bounded, cancel := context.WithTimeout(ctx, transferTimeout)
 		if err := n.TransferLeadership(bounded); err != nil {
 			n.o.Logger.Info("leadership transfer failed", "error", err)
 		}

@@ -11,7 +11,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-func TestNodesComeBackWithWhatTheyHad(t *testing.T) {
+func TestRestartedNodesKeepTheirState(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		for i := range 20 {
@@ -117,7 +117,7 @@ func TestMachineThatCannotApplyStopsTheNode(t *testing.T) {
 			}
 		}
 		if m.calls != 1 || len(end.errs) != 1 {
-			t.Errorf("%s: the machine was called %d times, the node told %v", name, m.calls, end.errs)
+			t.Errorf("%s: the machine was called %d times, fatal errors: %v", name, m.calls, end.errs)
 		}
 		if _, err := f.Snapshot(); err == nil {
 			t.Errorf("%s: a snapshot was taken", name)

@@ -56,7 +56,7 @@ type Options struct {
 	// applied index.
 	RollbackPossible func() bool
 
-	news     *news // set by Open, for the transport
+	notifier *notifier // set by Open, for the transport
 	batching *batching
 	// follows reports whether the node is a follower in the term. Open sets it.
 	follows func(term uint64) bool

@@ -10,7 +10,7 @@ import (
 )
 
 // enqueueTimeout limits the wait for space in Raft's queue.
-const enqueueTime = 5 * time.Second
+const enqueueTimeout = 5 * time.Second
 
 // Propose appends a command to the log and returns the result of applying it on this node. ErrNotLeader and ErrTooLarge
 // mean that nothing was done. ErrUnknownOutcome means that the command may still take effect.
@@ -21,11 +21,11 @@ func (n *Node) Propose(ctx context.Context, data []byte) (result any, index uint
 	if err := ctx.Err(); err != nil {
 		return nil, 0, err
 	}
-	patience := enqueueTime
+	timeout := enqueueTimeout
 	if end, ok := ctx.Deadline(); ok {
-		patience = min(patience, max(time.Until(end), time.Millisecond)) // Raft treats 0 as no timeout
+		timeout = min(timeout, max(time.Until(end), time.Millisecond)) // Raft treats 0 as no timeout
 	}
-	f := n.raft.ApplyLog(raft.Log{Data: data}, patience)
+	f := n.raft.ApplyLog(raft.Log{Data: data}, timeout)
 	if err := n.wait(ctx, f); err != nil {
 		return nil, 0, outcome(err)
 	}
@@ -47,11 +47,11 @@ func outcome(err error) error {
 // wait waits for a future until ctx ends. If the future succeeds, followers are notified of the commit.
 func (n *Node) wait(ctx context.Context, f raft.Future) error {
 	done := make(chan error, 1)
-	if !n.begin(func() {
+	if !n.spawn(func() {
 		err := f.Error()
 		if err == nil {
 			index := n.raft.CommitIndex() // read before the term, so it was committed in that term or earlier
-			n.o.news.commit(n.raft.CurrentTerm(), index)
+			n.o.notifier.commit(n.raft.CurrentTerm(), index)
 		}
 		done <- err
 	}) { // the future resolves when leadership is lost, at the latest
@@ -59,13 +59,13 @@ func (n *Node) wait(ctx context.Context, f raft.Future) error {
 	}
 	select {
 	case err := <-done:
-		return kind(err)
+		return translateError(err)
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrUnknownOutcome, ctx.Err())
 	}
 }
 
-func kind(err error) error {
+func translateError(err error) error {
 	switch {
 	case err == nil:
 		return nil

@@ -13,18 +13,18 @@ import (
 type rounds struct {
 	next    *round // not started yet, so new reads may join it
 	running bool
-	first   *first // of the latest term that needed one, or nil
+	first   *termBarrier // of the latest term that needed one, or nil
 }
 
 // termBarrier is the first barrier of a term. All callers in that term share it.
-type first struct {
+type termBarrier struct {
 	term uint64
 	done chan struct{}
 	err  error // valid after done
 }
 
 // failed reports whether the barrier has finished with an error.
-func (f *first) failed() bool {
+func (f *termBarrier) failed() bool {
 	select {
 	case <-f.done:
 		return f.err != nil
@@ -40,7 +40,7 @@ type round struct {
 }
 
 // roundTimeout limits one leadership confirmation.
-const roundTime = 5 * time.Second
+const roundTimeout = 5 * time.Second
 
 // Ask requests a voter's current term.
 type Ask func(ctx context.Context, nodeID string) (term uint64, err error)
@@ -58,7 +58,7 @@ func (n *Node) ReadIndex(ctx context.Context, ask Ask) (uint64, error) {
 	}
 	r := n.rounds.next
 	if !n.rounds.running {
-		n.rounds.running = n.beginLocked(func() { n.runRounds(ask) })
+		n.rounds.running = n.spawnLocked(func() { n.runRounds(ask) })
 	}
 	running := n.rounds.running
 	n.mu.Unlock()
@@ -84,7 +84,7 @@ func (n *Node) runRounds(ask Ask) {
 			return
 		}
 		n.mu.Unlock()
-		ctx, cancel := context.WithTimeout(n.ctx, roundTime)
+		ctx, cancel := context.WithTimeout(n.ctx, roundTimeout)
 		r.index, r.err = n.confirm(ctx, ask)
 		cancel()
 		close(r.done)
@@ -143,16 +143,16 @@ func (n *Node) settled(ctx context.Context) (uint64, error) {
 }
 
 // barrier returns the term's first barrier, and starts it if necessary. ok is false if the node is closing.
-func (n *Node) barrier(term uint64) (f *first, ok bool) {
+func (n *Node) barrier(term uint64) (f *termBarrier, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f := n.rounds.first; f != nil && f.term == term && !f.failed() {
 		return f, true
 	}
-	f = &first{term: term, done: make(chan struct{})}
-	ok = n.beginLocked(func() {
+	f = &termBarrier{term: term, done: make(chan struct{})}
+	ok = n.spawnLocked(func() {
 		defer close(f.done)
-		f.err = n.open()
+		f.err = n.beginTerm()
 	})
 	if ok {
 		n.rounds.first = f
@@ -161,22 +161,22 @@ func (n *Node) barrier(term uint64) (f *first, ok bool) {
 }
 
 // beginTerm runs a barrier and Options.Begin concurrently, and waits for both.
-func (n *Node) open() error {
+func (n *Node) beginTerm() error {
 	ctx, cancel := context.WithCancel(n.ctx)
-	var beside sync.WaitGroup
-	defer beside.Wait()
+	var background sync.WaitGroup
+	defer background.Wait()
 	defer cancel()
 	if n.o.Begin != nil {
 		servers, err := n.Servers()
 		if err != nil {
 			return err
 		}
-		beside.Go(func() { n.o.Begin(ctx, n.others(servers)) })
+		background.Go(func() { n.o.Begin(ctx, n.others(servers)) })
 	}
-	if err := n.wait(n.ctx, n.raft.Barrier(barrierTime)); err != nil {
+	if err := n.wait(n.ctx, n.raft.Barrier(barrierTimeout)); err != nil {
 		return err
 	}
-	beside.Wait()
+	background.Wait()
 	return nil
 }
 
@@ -211,7 +211,7 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 			yes++
 			continue
 		}
-		n.begin(func() { // does not run if the node is closing, but then ctx is canceled
+		n.spawn(func() { // does not run if the node is closing, but then ctx is canceled
 			t, err := ask(ctx, s.ID)
 			answers <- err == nil && t == term
 		})

@@ -55,7 +55,7 @@ func TestReadsAreNeverStale(t *testing.T) {
 	}
 	t.Logf("%d writes, %d reads, %d reads refused", all.writes, all.reads, all.failed)
 	if all.writes == 0 || all.reads == 0 || all.failed == 0 {
-		t.Error("the test has not tried what it is for")
+		t.Error("the scenario under test did not occur")
 	}
 }
 
@@ -131,7 +131,7 @@ func (l *lab) disturb(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-func TestReadOnALeaderThatIsCutOffFailsSoon(t *testing.T) {
+func TestReadOnPartitionedLeaderFailsFast(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)
 		old := l.leader()

@@ -59,8 +59,13 @@ func Recover(o Options) (*Recovery, error) {
 	return r, nil
 }
 
-// Refound is like Recover, for a node that has no log. It starts from the state that o.Machine already holds.
-func Refound(o Options) (*Recovery, error) {
+// Refound is the former name of RecoverFromState.
+//
+// Deprecated: Use RecoverFromState.
+func Refound(o Options) (*Recovery, error) { return RecoverFromState(o) }
+
+// RecoverFromState is like Recover, for a node that has no log. It starts from the state that o.Machine already holds.
+func RecoverFromState(o Options) (*Recovery, error) {
 	o.OnFatal = func(error) {}
 	st, err := openStores(o)
 	if err != nil {
@@ -153,8 +158,8 @@ func (r *Recovery) Commit(address string) error {
 	defer state.Release()
 	id := raft.ServerID(r.o.NodeID)
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: id, Address: join(r.o.NodeID, address)}}}
-	_, nowhere := raft.NewInmemTransport("") // only encodes an address, for versions of raft before 1.0
-	sink, err := r.stores.snapshots.Create(raft.SnapshotVersionMax, r.next.Index, r.next.Term, alone, r.next.Index, nowhere)
+	_, encoder := raft.NewInmemTransport("") // only encodes an address, for versions of raft before 1.0
+	sink, err := r.stores.snapshots.Create(raft.SnapshotVersionMax, r.next.Index, r.next.Term, alone, r.next.Index, encoder)
 	if err != nil {
 		return fmt.Errorf("create a snapshot: %w", err)
 	}

@@ -44,7 +44,7 @@ func has(m *member, entry string) bool {
 
 // Three of five voters are lost. The survivor with the shorter log and older term is recovered. The other survivor must
 // follow it, also after a restart, when Raft loads the snapshot with the highest term.
-func TestGoingOnWithoutTheMajority(t *testing.T) {
+func TestRecoveryWithoutQuorum(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 5)
 		l.write("together")
@@ -71,7 +71,7 @@ func TestGoingOnWithoutTheMajority(t *testing.T) {
 		l.all = []*member{less, more}
 		l.recovered(less, true)
 		if i := l.write("alone"); i <= last {
-			t.Errorf("index %d was given before: the lost nodes had %d", i, last)
+			t.Errorf("index %d is reused: the lost nodes had %d", i, last)
 		}
 		if err := less.AddStandby(t.Context(), more.id, more.id+":raft"); err != nil {
 			t.Fatal(err)
@@ -90,7 +90,7 @@ func TestGoingOnWithoutTheMajority(t *testing.T) {
 		l.all = append(l.all, lost[0])
 		pause(60 * rtt)
 		if l.leader() != less || less.CurrentTerm() != term {
-			t.Errorf("a node that was lost has disturbed the one that leads: term %d, then %d", term, less.CurrentTerm())
+			t.Errorf("a lost voter disrupted the leader: term %d, then %d", term, less.CurrentTerm())
 		}
 	})
 }
@@ -111,7 +111,7 @@ func TestRecoveryThatIsNotCommitted(t *testing.T) {
 		l.write("and it goes on")
 		l.equal()
 		if has(l.all[0], "recovered") {
-			t.Error("what was not committed is there")
+			t.Error("an uncommitted recovery took effect")
 		}
 		if all, err := l.all[0].Servers(); err != nil || len(all) != 3 {
 			t.Errorf("servers %v, %v", all, err)
@@ -120,7 +120,7 @@ func TestRecoveryThatIsNotCommitted(t *testing.T) {
 }
 
 // Recover must find the entries after the snapshot, and the configuration.
-func TestRecoverKnows(t *testing.T) {
+func TestRecoverFindsEntriesAndServers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLabIn(t, t.TempDir(), 1, 3)
 		l.write("before the snapshot")
@@ -171,7 +171,7 @@ func TestRecoverRefuses(t *testing.T) {
 	}
 	halted := &broken{apply: func() any { return fatalResult{errTest} }}
 	if err := recover(fill(t, 1, 3, 0), halted); !errors.Is(err, ErrState) {
-		t.Errorf("a machine that cannot go on: %v", err)
+		t.Errorf("failed state machine: %v", err)
 	}
 }
 
@@ -218,7 +218,7 @@ func TestCrashBeforeTheOldLogIsDropped(t *testing.T) {
 }
 
 // Each recovery from the same state must continue at a unique position beyond the old log, even with a wrong clock.
-func TestRecoveriesOfOneState(t *testing.T) {
+func TestRecoveriesGetUniquePositions(t *testing.T) {
 	first := time.Date(2026, 12, 23, 0, 0, 0, 0, time.UTC)
 	for name, old := range map[string]Position{
 		"the first":              {5000, 7},
@@ -230,7 +230,7 @@ func TestRecoveriesOfOneState(t *testing.T) {
 			t.Errorf("%s: after %v comes %v", name, old, a)
 		}
 		if behind := old.Index == 1<<51; behind != (a == b) {
-			t.Errorf("%s: two recoveries go on at %v and %v", name, a, b)
+			t.Errorf("%s: two recoveries continue at %v and %v", name, a, b)
 		}
 		if c := after(old, time.Time{}); c.Index <= old.Index || c.Term <= old.Term {
 			t.Errorf("%s: after %v comes %v where the clock has no time", name, old, c)

@@ -16,7 +16,7 @@ type Server struct {
 func (n *Node) Servers() ([]Server, error) {
 	f := n.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
-		return nil, kind(err)
+		return nil, translateError(err)
 	}
 	return servers(f.Configuration()), nil
 }
@@ -31,15 +31,15 @@ func servers(c raft.Configuration) []Server {
 
 // AddVoter adds a node as a voter, or promotes a non-voter.
 func (n *Node) AddVoter(ctx context.Context, id, addr string) error {
-	return n.wait(ctx, n.raft.AddVoter(raft.ServerID(id), join(id, addr), 0, enqueueTime))
+	return n.wait(ctx, n.raft.AddVoter(raft.ServerID(id), join(id, addr), 0, enqueueTimeout))
 }
 
 // AddStandby adds a node as a non-voter.
 func (n *Node) AddStandby(ctx context.Context, id, addr string) error {
-	return n.wait(ctx, n.raft.AddNonvoter(raft.ServerID(id), join(id, addr), 0, enqueueTime))
+	return n.wait(ctx, n.raft.AddNonvoter(raft.ServerID(id), join(id, addr), 0, enqueueTimeout))
 }
 
 // Remove takes a node out of the configuration.
 func (n *Node) Remove(ctx context.Context, id string) error {
-	return n.wait(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTime))
+	return n.wait(ctx, n.raft.RemoveServer(raft.ServerID(id), 0, enqueueTimeout))
 }

@@ -18,16 +18,16 @@ const perNode = 3
 // spares holds idle connections to other nodes. Raft dials on demand, so without them each connection would add two
 // round trips to an election.
 type spares struct {
-	mu    sync.Mutex
-	conns map[raft.ServerAddress][]net.Conn
-	over  bool
+	mu     sync.Mutex
+	conns  map[raft.ServerAddress][]net.Conn
+	closed bool
 }
 
 // take returns a live spare connection to a node, or nil.
 func (s *spares) take(a raft.ServerAddress) net.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.weedLocked(a)
+	s.pruneLocked(a)
 	list := s.conns[a]
 	if len(list) == 0 {
 		return nil
@@ -37,15 +37,15 @@ func (s *spares) take(a raft.ServerAddress) net.Conn {
 }
 
 // missing returns how many more spare connections to a node are needed.
-func (s *spares) lack(a raft.ServerAddress) int {
+func (s *spares) missing(a raft.ServerAddress) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.weedLocked(a)
+	s.pruneLocked(a)
 	return perNode - len(s.conns[a])
 }
 
 // pruneLocked drops the connections that the peer has closed.
-func (s *spares) weedLocked(a raft.ServerAddress) {
+func (s *spares) pruneLocked(a raft.ServerAddress) {
 	s.conns[a] = slices.DeleteFunc(s.conns[a], func(c net.Conn) bool {
 		if alive(c) {
 			return false
@@ -59,7 +59,7 @@ func (s *spares) weedLocked(a raft.ServerAddress) {
 func (s *spares) put(a raft.ServerAddress, c net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.over || len(s.conns[a]) >= perNode {
+	if s.closed || len(s.conns[a]) >= perNode {
 		c.Close()
 		return
 	}
@@ -69,7 +69,7 @@ func (s *spares) put(a raft.ServerAddress, c net.Conn) {
 func (s *spares) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.over = true
+	s.closed = true
 	for _, list := range s.conns {
 		for _, c := range list {
 			_ = c.Close() // it was never used
@@ -99,7 +99,7 @@ func alive(c net.Conn) bool {
 }
 
 // warmTimeout limits one call of Warm.
-const warmTime = 5 * time.Second
+const warmTimeout = 5 * time.Second
 
 // warmer is a transport that keeps spare connections.
 type warmer interface {
@@ -120,7 +120,7 @@ func (n *Node) Warm(ctx context.Context) error {
 	if !slices.ContainsFunc(servers, func(s Server) bool { return s.ID == n.o.NodeID && s.Voter }) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, warmTime)
+	ctx, cancel := context.WithTimeout(ctx, warmTimeout)
 	defer cancel()
 	errs := make([]error, len(servers))
 	var work sync.WaitGroup

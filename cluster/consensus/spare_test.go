@@ -97,7 +97,7 @@ func TestOverRealPorts(t *testing.T) {
 	}
 }
 
-func TestSpareThatTheOtherSideClosedIsNotUsed(t *testing.T) {
+func TestClosedSpareIsNotUsed(t *testing.T) {
 	ca, err := pki.NewCA("c1", time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -120,13 +120,13 @@ func TestSpareThatTheOtherSideClosedIsNotUsed(t *testing.T) {
 		defer other.Close()
 		theirs = append(theirs, other)
 	}
-	if n := s.lack(at); n != 0 {
+	if n := s.missing(at); n != 0 {
 		t.Fatalf("%d are missing", n)
 	}
 	theirs[0].Close()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for s.lack(at) != 1 {
+	for s.missing(at) != 1 {
 		select {
 		case <-tick.C:
 		case <-t.Context().Done():
@@ -134,11 +134,11 @@ func TestSpareThatTheOtherSideClosedIsNotUsed(t *testing.T) {
 		}
 	}
 	c := s.take(at)
-	if c == nil || s.lack(at) != 2 {
-		t.Fatalf("took %v, then %d are missing", c, s.lack(at))
+	if c == nil || s.missing(at) != 2 {
+		t.Fatalf("took %v, then %d are missing", c, s.missing(at))
 	}
 	c.Close()
 	if c := s.take(join("x", "127.0.0.1:1")); c != nil {
-		t.Error("a connection to a node that there is none to")
+		t.Error("got a spare connection for an unknown node")
 	}
 }

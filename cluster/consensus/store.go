@@ -49,31 +49,31 @@ func (s *stores) StoreLogs(logs []*raft.Log) error {
 const snapshotsKept = 2
 
 // lockTimeout limits the wait for another process to release the log file.
-const lockTime = 5 * time.Second
+const lockTimeout = 5 * time.Second
 
 // openStores opens the stores in o.Dir, or in memory if o.Dir is empty.
 func openStores(o Options) (*stores, error) {
-	c := &checked{fatal: o.OnFatal, hang: hangTime}
+	c := &checked{fatal: o.OnFatal, hang: writeTimeout}
 	if o.Dir == "" {
 		m := raft.NewInmemStore()
 		c.logs, c.stable = m, m
 		return &stores{checked: c, snapshots: raft.NewInmemSnapshotStore(), close: func() error { return nil }}, nil
 	}
-	if err := private(o.Dir); err != nil {
+	if err := mkdirPrivate(o.Dir); err != nil {
 		return nil, fmt.Errorf("create the Raft directory: %w", err)
 	}
 	path := filepath.Join(o.Dir, "log.db")
 	if err := verifyDatabase(path); err != nil {
 		return nil, err
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockTime}})
+	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockTimeout}})
 	if err != nil {
 		return nil, fmt.Errorf("open Raft log (is another process using it?): %w", err)
 	}
 	c.logs, c.stable = bolt, bolt
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, logbridge.HC(o.Logger))
 	if err == nil {
-		err = examine(c, snaps)
+		err = verifyStores(c, snaps)
 	}
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
@@ -87,7 +87,7 @@ func openStores(o Options) (*stores, error) {
 }
 
 // mkdirPrivate creates a directory that only its owner can access. Raft writes world-readable snapshots into it.
-func private(dir string) error {
+func mkdirPrivate(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ var ErrState = errors.New("this node's Raft log and snapshots are unusable: remo
 
 // verifyStores checks that the log and snapshots are intact and consistent. Raft silently skips a damaged snapshot and
 // panics on a missing or damaged entry. This function returns errors with recovery instructions instead.
-func examine(c *checked, s raft.SnapshotStore) error {
+func verifyStores(c *checked, s raft.SnapshotStore) error {
 	snapshot, err := newest(s)
 	if err != nil {
 		return err

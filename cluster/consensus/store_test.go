@@ -87,7 +87,7 @@ func damageSnapshot(t *testing.T, dir string) {
 	}
 }
 
-func TestOpenExaminesWhatIsThere(t *testing.T) {
+func TestOpenVerifiesLogAndSnapshots(t *testing.T) {
 	for _, tc := range []struct {
 		name         string
 		from, to, at uint64
@@ -173,8 +173,8 @@ func TestFilesAreForTheOwnerOnly(t *testing.T) {
 }
 
 // A node that has lost its log must not start under the same ID, because it has forgotten its vote.
-func TestALogThatIsGone(t *testing.T) {
-	o := Options{NodeID: "a", Dir: t.TempDir(), RTT: rtt, Transport: nowhere, Machine: newLedger(), Logger: discard}
+func TestOpenRejectsMissingLog(t *testing.T) {
+	o := Options{NodeID: "a", Dir: t.TempDir(), RTT: rtt, Transport: failingTransport, Machine: newLedger(), Logger: discard}
 	if _, err := Open(t.Context(), o); !errors.Is(err, errTest) { // errTest comes from the transport, so the earlier checks passed
 		t.Errorf("a new node: %v", err)
 	}

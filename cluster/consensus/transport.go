@@ -28,9 +28,9 @@ func hostPort(a raft.ServerAddress) string {
 
 // Transport settings. More than one append in flight can stall replication to a follower forever (hashicorp/raft#612).
 const (
-	appendTime  = 10 * time.Second
-	connections = 3 // pool size per node
-	oneInFlight = 1
+	appendTimeout = 10 * time.Second
+	connections   = 3 // pool size per node
+	oneInFlight   = 1
 )
 
 // StreamTransport returns a Transport that accepts connections from l and opens them with dial.
@@ -42,10 +42,10 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 		find := provider{o.Addresses}
 		t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, MaxPool: connections, MaxRPCsInFlight: oneInFlight,
-			Timeout: appendTime, Logger: logbridge.HC(o.Logger), ServerAddressProvider: find,
+			Timeout: appendTimeout, Logger: logbridge.HC(o.Logger), ServerAddressProvider: find,
 		})
-		o.news.say = t.AppendEntries
-		st := &streamTransport{NetworkTransport: t, stream: s, find: find, patience: patience(o.RTT), news: o.news,
+		o.notifier.send = t.AppendEntries
+		st := &streamTransport{NetworkTransport: t, stream: s, find: find, acceptTimeout: acceptTimeout(o.RTT), notifier: o.notifier,
 			batching: o.batching, inbox: newInbox(t.Consumer(), o.follows)}
 		return st, st, nil
 	}
@@ -57,12 +57,12 @@ var _ raft.WithPreVote = (*streamTransport)(nil)
 // streamTransport is raft's transport and the stream below it.
 type streamTransport struct {
 	*raft.NetworkTransport
-	stream   *stream
-	find     provider
-	patience time.Duration
-	news     *news
-	batching *batching
-	inbox    *inbox
+	stream        *stream
+	find          provider
+	acceptTimeout time.Duration
+	notifier      *notifier
+	batching      *batching
+	inbox         *inbox
 }
 
 // Consumer implements raft.Transport.
@@ -77,7 +77,7 @@ func (t *streamTransport) SetHeartbeatHandler(func(raft.RPC)) {
 func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success {
-		t.news.taken(id, target, args)
+		t.notifier.acknowledged(id, target, args)
 		t.batching.pause(t.stream.running, id, args)
 	}
 	return err
@@ -99,7 +99,7 @@ func (t *streamTransport) warm(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	for range t.stream.spares.lack(a) {
+	for range t.stream.spares.missing(a) {
 		c, err := t.stream.connect(ctx, a)
 		if err != nil {
 			return err

@@ -125,14 +125,14 @@ func Start(o Options) (*Gossip, error) {
 	}
 	g.keyring = conf.Keyring
 	g.stop = sync.OnceValue(func() error {
-		_ = g.list.Leave(leaveTime) // best effort: the others also detect the absence
+		_ = g.list.Leave(leaveTimeout) // best effort: the others also detect the absence
 		return g.list.Shutdown()
 	})
 	return g, nil
 }
 
 // leaveTimeout limits the wait for a leave message to spread.
-const leaveTime = 2 * time.Second
+const leaveTimeout = 2 * time.Second
 
 // resolve looks up a host name, preferring IPv4. memberlist binds and advertises IP addresses only.
 func resolve(address string) (*net.TCPAddr, error) { return net.ResolveTCPAddr("tcp", address) }

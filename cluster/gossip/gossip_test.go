@@ -39,7 +39,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline.C:
-			t.Fatalf("%s did not come", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
@@ -77,11 +77,11 @@ func TestWrongKeyIsRefused(t *testing.T) {
 	}
 }
 
-func TestSecondNodeOfANameIsFatal(t *testing.T) {
-	told := make(chan error, 16)
+func TestDuplicateNodeNameIsFatal(t *testing.T) {
+	fatalErrs := make(chan error, 16)
 	fatal := func(err error) {
 		select {
-		case told <- err:
+		case fatalErrs <- err:
 		default:
 		}
 	}
@@ -89,8 +89,8 @@ func TestSecondNodeOfANameIsFatal(t *testing.T) {
 	_, addr := start(t, "a", 1, fatal)
 	_ = a.Join(t.Context(), []string{addr}) // the join itself may succeed despite the duplicate name
 	select {
-	case <-told:
+	case <-fatalErrs:
 	case <-time.After(20 * time.Second):
-		t.Fatal("nobody noticed")
+		t.Fatal("the duplicate name was not detected")
 	}
 }

@@ -36,7 +36,7 @@ func within(t *testing.T, d time.Duration, what string, ok func() bool) {
 	start := time.Now()
 	for !ok() {
 		if time.Since(start) > d {
-			t.Fatalf("%s did not come within %v", what, d)
+			t.Fatalf("%s did not happen within %v", what, d)
 		}
 		<-time.After(50 * time.Millisecond)
 	}
@@ -44,7 +44,7 @@ func within(t *testing.T, d time.Duration, what string, ok func() bool) {
 }
 
 // One of three regions is partitioned, on a network with 5% packet loss.
-func TestRumourFollowsThePartition(t *testing.T) {
+func TestLivenessFollowsPartition(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { <-time.After(time.Minute) }) // probes that are under way outlive memberlist
 		n := simnet.New(1, 100*time.Millisecond)

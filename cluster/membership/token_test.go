@@ -73,7 +73,7 @@ func TestTokenText(t *testing.T) {
 	}
 }
 
-func TestTextThatIsNoToken(t *testing.T) {
+func TestParseRejectsInvalidTokens(t *testing.T) {
 	s, _ := sample().Format()
 	for name, in := range map[string]string{
 		"nothing":       "",

@@ -13,7 +13,7 @@ import (
 )
 
 // serverChain returns a server certificate from issuer, followed by the given CAs.
-func shows(t *testing.T, issuer *pki.CA, follow ...*pki.CA) tls.Certificate {
+func serverChain(t *testing.T, issuer *pki.CA, follow ...*pki.CA) tls.Certificate {
 	t.Helper()
 	key, csr, err := pki.NewKey()
 	if err != nil {
@@ -66,7 +66,7 @@ func TestTrustIsForTheTokensClusterOnly(t *testing.T) {
 	}
 	ca, other := newCA(), newCA()
 	later := func() time.Time { return time.Now().Add(pki.NodeLife + time.Hour) }
-	leaf := shows(t, ca)
+	leaf := serverChain(t, ca)
 	alone, err := x509.ParseCertificate(leaf.Certificate[0])
 	if err != nil {
 		t.Fatal(err)
@@ -78,12 +78,12 @@ func TestTrustIsForTheTokensClusterOnly(t *testing.T) {
 		now   func() time.Time
 		ok    bool
 	}{
-		{"the cluster", shows(t, ca, ca), ca.Hash(), time.Now, true},
-		{"another cluster", shows(t, other, other), ca.Hash(), time.Now, false},
+		{"the cluster", serverChain(t, ca, ca), ca.Hash(), time.Now, true},
+		{"another cluster", serverChain(t, other, other), ca.Hash(), time.Now, false},
 		{"no CA is shown", leaf, ca.Hash(), time.Now, false},
-		{"another cluster that shows our CA", shows(t, other, other, ca), ca.Hash(), time.Now, false},
+		{"another cluster that shows our CA", serverChain(t, other, other, ca), ca.Hash(), time.Now, false},
 		{"a node instead of a CA", leaf, digest.Of(alone.Raw), time.Now, false},
-		{"expired", shows(t, ca, ca), ca.Hash(), later, false},
+		{"expired", serverChain(t, ca, ca), ca.Hash(), later, false},
 	} {
 		err := call(t, tc.shown, Trust(tc.hash, tc.now))
 		if (err == nil) != tc.ok || !tc.ok && !errors.Is(err, ErrUntrusted) {

@@ -57,7 +57,7 @@ func FuzzUnseal(f *testing.F) {
 	})
 }
 
-func TestRequestForAKeyThatANodeHas(t *testing.T) {
+func TestRequestForExistingKey(t *testing.T) {
 	key, _, err := NewKey()
 	if err != nil {
 		t.Fatal(err)

@@ -25,8 +25,8 @@ const (
 
 // Limits for connections that have not completed the handshake.
 const (
-	handshakeTime = 10 * time.Second
-	maxPending    = 256
+	handshakeTimeout = 10 * time.Second
+	maxPending       = 256
 )
 
 // Credentials are a node's certificate and trusted CAs. They may change while the port is open.
@@ -140,14 +140,14 @@ func (p *Port) accept(ctx context.Context) {
 		done := waiting.add(c)
 		p.work.Go(func() {
 			defer done()
-			p.welcome(ctx, c)
+			p.dispatch(ctx, c)
 		})
 	}
 }
 
 // dispatch performs the handshake and passes the connection to the listener for its protocol.
-func (p *Port) welcome(ctx context.Context, c net.Conn) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+func (p *Port) dispatch(ctx context.Context, c net.Conn) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	t := tls.Server(p.withProxyHeader(c), p.serverConfig())
 	if err := t.HandshakeContext(ctx); err != nil {
@@ -162,7 +162,7 @@ func (p *Port) welcome(ctx context.Context, c net.Conn) {
 	case ProtoPeer:
 		q = p.peers
 	}
-	if !q.give(ctx, t) {
+	if !q.enqueue(ctx, t) {
 		t.Close()
 	}
 }
@@ -214,7 +214,7 @@ func (p *Port) verify(cr Credentials, usage x509.ExtKeyUsage, want string) func(
 
 // Dial connects to a node with one of the node protocols and verifies its identity (S7). It returns a *tls.Conn.
 func (p *Port) Dial(ctx context.Context, proto, addr, node string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	c, err := p.o.Network.dial(ctx, addr)
 	if err != nil {

@@ -76,7 +76,7 @@ func echo(t *testing.T, l net.Listener) {
 	}()
 }
 
-func TestNodesAreToldApartByProtocol(t *testing.T) {
+func TestConnectionsAreDispatchedByProtocol(t *testing.T) {
 	ca := newCA(t, "c1")
 	a, b := newNode(t, ca, "c1", "a"), newNode(t, ca, "c1", "b")
 	pa, pb := open(t, a), open(t, b)
@@ -103,7 +103,7 @@ func TestNodesAreToldApartByProtocol(t *testing.T) {
 	}
 }
 
-func TestStrangersAreRefused(t *testing.T) {
+func TestUntrustedPeersAreRejected(t *testing.T) {
 	ca := newCA(t, "c1")
 	p := open(t, newNode(t, ca, "c1", "a"))
 	echo(t, p.Peers())
@@ -253,7 +253,7 @@ func TestExpiredCertificateIsRefused(t *testing.T) {
 	}
 }
 
-func TestClosedPortLetsNobodyIn(t *testing.T) {
+func TestClosedPortRejectsConnections(t *testing.T) {
 	ca := newCA(t, "c1")
 	p := open(t, newNode(t, ca, "c1", "a"))
 	silent, err := net.Dial("tcp", p.Addr().String())

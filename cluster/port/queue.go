@@ -10,16 +10,16 @@ type queue struct {
 	ctx   context.Context
 	addr  net.Addr
 	conns chan net.Conn
-	over  context.CancelFunc
+	stop  context.CancelFunc
 }
 
 func newQueue(ctx context.Context, addr net.Addr) *queue {
 	ctx, cancel := context.WithCancel(ctx)
-	return &queue{ctx: ctx, addr: addr, conns: make(chan net.Conn), over: cancel}
+	return &queue{ctx: ctx, addr: addr, conns: make(chan net.Conn), stop: cancel}
 }
 
 // enqueue blocks until the connection is accepted. It returns false if ctx ends or the queue is closed first.
-func (q *queue) give(ctx context.Context, c net.Conn) bool {
+func (q *queue) enqueue(ctx context.Context, c net.Conn) bool {
 	select {
 	case q.conns <- c:
 		return true
@@ -41,7 +41,7 @@ func (q *queue) Accept() (net.Conn, error) {
 
 // Close implements net.Listener.
 func (q *queue) Close() error {
-	q.over()
+	q.stop()
 	return nil
 }
 

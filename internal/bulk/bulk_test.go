@@ -31,17 +31,17 @@ func echo(t *testing.T) (string, *http.Client) {
 }
 
 // memoryBody is an in-memory body that records whether its WriteTo was called.
-type lying struct {
+type memoryBody struct {
 	*bytes.Reader
 	wrote bool
 }
 
-func (l *lying) WriteTo(w io.Writer) (int64, error) {
+func (l *memoryBody) WriteTo(w io.Writer) (int64, error) {
 	l.wrote = true
 	return l.Reader.WriteTo(w)
 }
 
-func (*lying) Close() error { return nil }
+func (*memoryBody) Close() error { return nil }
 
 func TestBodies(t *testing.T) {
 	url, client := echo(t)
@@ -49,18 +49,18 @@ func TestBodies(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
 		length int64
-		body   func(b *lying) io.Reader
+		body   func(b *memoryBody) io.Reader
 		fails  bool
 		direct bool
 	}{
-		{"that lies in memory", int64(len(data)), func(b *lying) io.Reader { return b }, false, true},
-		{"that is read", int64(len(data)), func(b *lying) io.Reader { return struct{ io.Reader }{b.Reader} }, false, false},
-		{"of unknown length", -1, func(b *lying) io.Reader { return b }, false, true}, // net/http calls WriteTo itself
-		{"that is longer than was said", int64(len(data)) - 1, func(b *lying) io.Reader { return b }, true, true},
-		{"that is shorter than was said", int64(len(data)) + 1, func(b *lying) io.Reader { return b }, true, true},
+		{"that lies in memory", int64(len(data)), func(b *memoryBody) io.Reader { return b }, false, true},
+		{"that is read", int64(len(data)), func(b *memoryBody) io.Reader { return struct{ io.Reader }{b.Reader} }, false, false},
+		{"of unknown length", -1, func(b *memoryBody) io.Reader { return b }, false, true}, // net/http calls WriteTo itself
+		{"that is longer than was said", int64(len(data)) - 1, func(b *memoryBody) io.Reader { return b }, true, true},
+		{"that is shorter than was said", int64(len(data)) + 1, func(b *memoryBody) io.Reader { return b }, true, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			b := &lying{Reader: bytes.NewReader(data)}
+			b := &memoryBody{Reader: bytes.NewReader(data)}
 			req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, url, tc.body(b))
 			if err != nil {
 				t.Fatal(err)

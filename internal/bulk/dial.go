@@ -30,8 +30,8 @@ func TLS(dial Dial, conf *tls.Config, timeout time.Duration) Dial {
 		if own.ServerName == "" {
 			own.ServerName = host
 		}
-		t := tls.Client(newAhead(c), own)
-		if err := shake(ctx, t, timeout); err != nil {
+		t := tls.Client(newBufferedConn(c), own)
+		if err := handshake(ctx, t, timeout); err != nil {
 			c.Close()
 			return nil, err
 		}
@@ -41,7 +41,7 @@ func TLS(dial Dial, conf *tls.Config, timeout time.Duration) Dial {
 
 // handshake performs the TLS handshake. Its timeout is not a context deadline, which callers would mistake for their
 // own.
-func shake(ctx context.Context, t *tls.Conn, timeout time.Duration) error {
+func handshake(ctx context.Context, t *tls.Conn, timeout time.Duration) error {
 	if err := t.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return fmt.Errorf("TLS handshake: %w", err)
 	}

@@ -50,7 +50,7 @@ const (
 type state [8]uint32
 
 // wordOrder holds the positions of the words A to H in a state.
-var places = [8]int{3, 2, 7, 6, 1, 0, 5, 4}
+var wordOrder = [8]int{3, 2, 7, 6, 1, 0, 5, 4}
 
 // initial is the state before the first block (FIPS 180-4, 5.3.3).
 var initial = state{0x9b05688c, 0x510e527f, 0xbb67ae85, 0x6a09e667, 0x5be0cd19, 0x1f83d9ab, 0xa54ff53a, 0x3c6ef372}
@@ -94,7 +94,7 @@ func (l *lane) proceed(out []Digest) bool {
 		l.last, l.done, l.left, l.ends = true, 0, l.ends, 0
 		return false
 	}
-	for i, place := range places {
+	for i, place := range wordOrder {
 		binary.BigEndian.PutUint32(out[l.number][4*i:], l.state[place])
 	}
 	l.busy = false

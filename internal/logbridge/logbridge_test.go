@@ -69,7 +69,7 @@ func TestHCKeepsLevelsAndPairs(t *testing.T) {
 	}
 }
 
-func TestHCSaysWhatIsLogged(t *testing.T) {
+func TestHCReportsEnabledLevels(t *testing.T) {
 	for level, want := range map[slog.Level]hclog.Level{
 		slog.LevelDebug - 8: hclog.Trace, slog.LevelDebug - 4: hclog.Debug, slog.LevelDebug: hclog.Info,
 		slog.LevelInfo: hclog.Warn, slog.LevelWarn: hclog.Warn, slog.LevelError: hclog.Error,

@@ -24,11 +24,11 @@ const (
 // Blocks provides random access to a remote file, through a cache of 4 MiB blocks. If the access pattern makes it fetch
 // blocks repeatedly, it downloads the whole file to disk. It is safe for concurrent use.
 type Blocks struct {
-	ctx   context.Context
-	size  int64
-	dir   string
-	told  func(done int64)
-	fetch func(b []byte, off int64) error
+	ctx      context.Context
+	size     int64
+	dir      string
+	progress func(done int64)
+	fetch    func(b []byte, off int64) error
 
 	mu      sync.Mutex
 	blocks  []*block // guarded by mu; most recently used last
@@ -49,11 +49,11 @@ type block struct {
 // NewBlocks returns a reader for a file of the given size, usable until ctx ends. fetch must fill b from offset off,
 // always from the same version of the file. It marks permanent errors with Final. If the file must be downloaded, it is
 // stored in dir, and progress (if non-nil) receives the byte count.
-func NewBlocks(ctx context.Context, size int64, dir string, told func(done int64), fetch func(b []byte, off int64) error) *Blocks {
-	if told == nil {
-		told = func(int64) {}
+func NewBlocks(ctx context.Context, size int64, dir string, progress func(done int64), fetch func(b []byte, off int64) error) *Blocks {
+	if progress == nil {
+		progress = func(int64) {}
 	}
-	return &Blocks{ctx: ctx, size: size, dir: dir, told: told, fetch: fetch}
+	return &Blocks{ctx: ctx, size: size, dir: dir, progress: progress, fetch: fetch}
 }
 
 // Size is the length in bytes.
@@ -113,9 +113,9 @@ func (f *Blocks) copy() {
 	buf := make([]byte, min(blockSize, f.size))
 	for at := int64(0); err == nil && at < f.size; at += blockSize {
 		b := buf[:min(blockSize, f.size-at)]
-		if err = f.patiently(b, at); err == nil {
+		if err = f.fetchWithRetry(b, at); err == nil {
 			_, err = f.spool.WriteAt(b, at)
-			f.told(at + int64(len(b)))
+			f.progress(at + int64(len(b)))
 		}
 	}
 	f.failed = err
@@ -129,7 +129,7 @@ func (f *Blocks) block(n int64) ([]byte, error) {
 	b := f.cached(n)
 	b.once.Do(func() {
 		data := make([]byte, min(blockSize, f.size-n*blockSize))
-		if b.err = f.patiently(data, n*blockSize); b.err == nil {
+		if b.err = f.fetchWithRetry(data, n*blockSize); b.err == nil {
 			b.data = data
 		}
 	})
@@ -140,14 +140,14 @@ func (f *Blocks) block(n int64) ([]byte, error) {
 }
 
 // fetchWithRetry fills b from offset off, retrying transient errors.
-func (f *Blocks) patiently(b []byte, off int64) error {
+func (f *Blocks) fetchWithRetry(b []byte, off int64) error {
 	f.mu.Lock()
 	f.fetched += int64(len(b))
 	f.mu.Unlock()
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 10 * time.Second}, nil)
 	for try := 1; ; try++ {
 		err := f.fetch(b, off)
-		if err == nil || try == maxTries || !passing(err) || backoff.Sleep(f.ctx, waits.Next()) != nil {
+		if err == nil || try == maxTries || !transient(err) || backoff.Sleep(f.ctx, waits.Next()) != nil {
 			return err
 		}
 	}
@@ -163,7 +163,7 @@ func (f Final) Error() string { return f.Err.Error() }
 func (f Final) Unwrap() error { return f.Err }
 
 // transient reports whether a retry may succeed.
-func passing(err error) bool {
+func transient(err error) bool {
 	for _, final := range []error{ErrForbidden, ErrInvalid, ErrMissing, ErrRefused, ErrChanged, ErrTooLarge, ErrContent} {
 		if errors.Is(err, final) {
 			return false

@@ -46,7 +46,7 @@ func TestBlocksOutOfOrder(t *testing.T) {
 }
 
 // A broken connection must repeat only one range, and permanent errors must not be retried.
-func TestBlocksAreTriedAgain(t *testing.T) {
+func TestBlocksAreRetried(t *testing.T) {
 	for _, x := range []struct {
 		err   error
 		fails int

@@ -37,7 +37,7 @@ type File struct {
 
 // Open opens the file at url, which may have at most max bytes. If the file must be downloaded, it is stored in dir,
 // and progress (if non-nil) receives the byte count.
-func (c *Client) Open(ctx context.Context, url string, max int64, dir string, told func(done int64)) (*File, error) {
+func (c *Client) Open(ctx context.Context, url string, max int64, dir string, progress func(done int64)) (*File, error) {
 	if err := c.Check(url); err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, to
 	if total, ok := total(resp); ok && f.etag != "" && contentCoding(resp) == "" && !c.unstable.contains(url) {
 		f.size, f.validators = total, validators(resp)
 		f.follow(resp)
-		f.blocks = NewBlocks(ctx, total, dir, told, func(b []byte, from int64) error {
+		f.blocks = NewBlocks(ctx, total, dir, progress, func(b []byte, from int64) error {
 			err := f.fetch(b, from)
 			if errors.Is(err, ErrChanged) {
 				c.unstable.add(url)
@@ -69,7 +69,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, to
 		}
 		defer resp.Body.Close()
 	}
-	err = f.copy(resp, max, dir, told)
+	err = f.copy(resp, max, dir, progress)
 	if errors.Is(err, ErrNoRoom) {
 		c.unstable.remove(url) // ranges need no disk space, and work if the file was only replaced
 	}
@@ -103,7 +103,7 @@ func tooLarge(n, max int64) error {
 }
 
 // copy downloads the whole body to disk.
-func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)) (err error) {
+func (f *File) copy(resp *http.Response, max int64, dir string, progress func(int64)) (err error) {
 	if err := tooLarge(resp.ContentLength, max); err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, told func(int64)
 	}()
 	sum := sha256.New()
 	f.validators = validators(resp)
-	body := bufio.NewReaderSize(&alive{r: resp.Body, told: told}, peekSize)
+	body := bufio.NewReaderSize(&watchedBody{r: resp.Body, progress: progress}, peekSize)
 	coding := contentCoding(resp)
 	if coding == "gzip" && isMislabeledGzip(body, f.url, resp.Request.URL.String()) {
 		coding = ""
@@ -154,20 +154,20 @@ func Room(dir string) (int64, error) {
 
 // maxBlockTime is how long a server may take per blockSize bytes. A slower one would keep other imports waiting for a
 // slot.
-const slowest = 10 * time.Minute
+const maxBlockTime = 10 * time.Minute
 
-var errSlow = fmt.Errorf("download stalled: less than %d MiB received in %v", blockSize>>20, slowest)
+var errSlow = fmt.Errorf("download stalled: less than %d MiB received in %v", blockSize>>20, maxBlockTime)
 
 // watchedBody aborts a body that stalls or is too slow.
-type alive struct {
-	r    io.ReadCloser
-	told func(done int64) // may be nil
+type watchedBody struct {
+	r        io.ReadCloser
+	progress func(done int64) // may be nil
 
 	done, mark int64
 	since      time.Time // of mark
 }
 
-func (a *alive) Read(p []byte) (int, error) {
+func (a *watchedBody) Read(p []byte) (int, error) {
 	if a.since.IsZero() {
 		a.since = time.Now()
 	}
@@ -175,13 +175,13 @@ func (a *alive) Read(p []byte) (int, error) {
 	defer t.Stop()
 	n, err := a.r.Read(p)
 	a.done += int64(n)
-	if a.told != nil && n > 0 {
-		a.told(a.done)
+	if a.progress != nil && n > 0 {
+		a.progress(a.done)
 	}
 	switch now := time.Now(); {
 	case a.done-a.mark >= blockSize:
 		a.mark, a.since = a.done, now
-	case err == nil && now.Sub(a.since) > slowest:
+	case err == nil && now.Sub(a.since) > maxBlockTime:
 		err = errSlow
 	}
 	return n, err
@@ -213,7 +213,7 @@ func (f *File) follow(resp *http.Response) {
 }
 
 // requestRange requests a range from the last redirect target. If that fails, it starts again from the original URL.
-func (f *File) ask(from, to int64) (*http.Response, error) {
+func (f *File) requestRange(from, to int64) (*http.Response, error) {
 	at := *f.at.Load()
 	resp, err := f.c.get(f.ctx, at, from, to, f.etag)
 	if err != nil && at != f.url && !errors.Is(err, ErrChanged) && f.ctx.Err() == nil {
@@ -227,7 +227,7 @@ func (f *File) ask(from, to int64) (*http.Response, error) {
 
 func (f *File) fetch(b []byte, from int64) error {
 	to := from + int64(len(b)) - 1
-	resp, err := f.ask(from, to)
+	resp, err := f.requestRange(from, to)
 	if err != nil {
 		return err
 	}
@@ -236,7 +236,7 @@ func (f *File) fetch(b []byte, from int64) error {
 		resp.Header.Get("Content-Range") != fmt.Sprintf("bytes %d-%d/%d", from, to, f.size) {
 		return fmt.Errorf("read from %s: %w: the server returned the wrong range", resp.Request.URL.Host, ErrChanged)
 	}
-	if _, err := io.ReadFull(&alive{r: resp.Body}, b); err != nil {
+	if _, err := io.ReadFull(&watchedBody{r: resp.Body}, b); err != nil {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, refusal(err))
 	}
 	return nil

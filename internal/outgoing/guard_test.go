@@ -18,7 +18,7 @@ import (
 )
 
 // Errors must never contain a URL's signature, because they are logged and stored in rows that other users can read.
-func TestSecretsStayOut(t *testing.T) {
+func TestErrorsOmitURLSecrets(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "http://elsewhere.test/?sig=SECRET", http.StatusFound)
 	}))
@@ -46,7 +46,7 @@ func TestSecretsStayOut(t *testing.T) {
 }
 
 // A redirect must never lead from HTTPS to HTTP, even if the first URL was HTTP.
-func TestNoWayDown(t *testing.T) {
+func TestNoRedirectFromHTTPSToHTTP(t *testing.T) {
 	c := client(t, Policy{Allow: []string{"http://a.test", "https://a.test"}})
 	var via []*http.Request
 	for _, u := range []string{"http://a.test/1", "https://a.test/2"} {
@@ -196,17 +196,17 @@ func answerOne(conn net.Conn, ip *[4]byte) error {
 	if _, err := io.ReadFull(conn, n[:]); err != nil {
 		return err
 	}
-	ask := make([]byte, binary.BigEndian.Uint16(n[:]))
-	if _, err := io.ReadFull(conn, ask); err != nil {
+	requestRange := make([]byte, binary.BigEndian.Uint16(n[:]))
+	if _, err := io.ReadFull(conn, requestRange); err != nil {
 		return err
 	}
 	end := 12
-	for ask[end] != 0 {
-		end += int(ask[end]) + 1
+	for requestRange[end] != 0 {
+		end += int(requestRange[end]) + 1
 	}
 	end += 5
-	out := append([]byte{ask[0], ask[1], 0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, ask[12:end]...)
-	if binary.BigEndian.Uint16(ask[end-4:]) == 1 {
+	out := append([]byte{requestRange[0], requestRange[1], 0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, requestRange[12:end]...)
+	if binary.BigEndian.Uint16(requestRange[end-4:]) == 1 {
 		out[7] = 1
 		out = append(out, 0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, ip[0], ip[1], ip[2], ip[3])
 	}

@@ -80,7 +80,7 @@ func (c *Client) ReadAll(ctx context.Context, url string, limit int64) ([]byte, 
 	}
 	defer resp.Body.Close()
 	var out bytes.Buffer
-	n, err := copyDecoded(&out, &alive{r: resp.Body}, contentCoding(resp), limit+1)
+	n, err := copyDecoded(&out, &watchedBody{r: resp.Body}, contentCoding(resp), limit+1)
 	if err != nil {
 		return nil, fmt.Errorf("read from %s: %w", resp.Request.URL.Host, refusal(err))
 	}

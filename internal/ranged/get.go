@@ -28,10 +28,10 @@ func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadClo
 	resp, err := c.http.Do(req)
 	if err != nil {
 		cancel(nil)
-		return nil, nameless(err)
+		return nil, withoutURL(err)
 	}
 	b := &body{r: resp.Body, left: n, stall: c.stall, cancel: cancel}
-	if err := answered(resp, off, n); err != nil {
+	if err := checkResponse(resp, off, n); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
 	b.timer = time.AfterFunc(c.stall, func() { cancel(errStalled) })
@@ -41,7 +41,7 @@ func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadClo
 }
 
 // withoutURL removes the presigned URL from an error.
-func nameless(err error) error {
+func withoutURL(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
 		return fmt.Errorf("fetch presigned URL: %w", u.Err)
@@ -50,7 +50,7 @@ func nameless(err error) error {
 }
 
 // checkResponse checks that a response has the requested range.
-func answered(resp *http.Response, off, n int64) error {
+func checkResponse(resp *http.Response, off, n int64) error {
 	if resp.StatusCode != http.StatusPartialContent {
 		return fmt.Errorf("%w: status %d", ErrRefused, resp.StatusCode)
 	}

@@ -61,7 +61,7 @@ func TestGet(t *testing.T) {
 	}
 }
 
-func TestBadAnswers(t *testing.T) {
+func TestBadResponses(t *testing.T) {
 	head := func(w http.ResponseWriter, status int, span string, n int) {
 		w.Header().Set("Content-Range", span)
 		w.Header().Set("Content-Length", fmt.Sprint(n))
@@ -126,7 +126,7 @@ func TestBadAnswers(t *testing.T) {
 }
 
 // Requests must go only to the origin, and redirects must not be followed.
-func TestNobodyElse(t *testing.T) {
+func TestRequestsStayOnOrigin(t *testing.T) {
 	var asked atomic.Int64
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked.Add(1) }))
 	defer other.Close()

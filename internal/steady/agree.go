@@ -13,7 +13,7 @@ const (
 	Apart = 30 * time.Second
 	// compareTimeout limits the wait for the other machines' times. It is reached only if clocks differ or most
 	// machines do not respond.
-	patience = 2 * time.Second
+	compareTimeout = 2 * time.Second
 )
 
 // Verdict is the result of comparing the local clock with those of other machines.
@@ -52,25 +52,25 @@ func (c *Clock) Agree(ctx context.Context, others []string, ask Ask) Verdict {
 }
 
 func (c *Clock) compare(ctx context.Context, others []string, ask Ask) (v Verdict) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()
-	told := make(chan *time.Duration, len(others)) // nil: no answer
+	results := make(chan *time.Duration, len(others)) // nil: no answer
 	for _, o := range others {
 		asking.Go(func() {
 			t, err := ask(ctx, o)
 			if err != nil {
-				told <- nil
+				results <- nil
 				return
 			}
 			d := c.wall().Round(0).Sub(t)
-			told <- &d
+			results <- &d
 		})
 	}
 	same := 1
 	for range others {
-		d := <-told
+		d := <-results
 		if d == nil {
 			continue
 		}

@@ -61,13 +61,13 @@ func TestAgree(t *testing.T) {
 		{"the former leader is gone", right, []any{nil, right}, right, true, trip},
 		{"the clocks of five differ by little", 20 * time.Second, []any{right, nil, -5 * time.Second, nil}, 20 * time.Second, true, trip},
 		{"ahead", 8 * day, []any{right, right}, right, false, trip},
-		{"ahead, and the former leader is gone", 8 * day, []any{nil, right}, right, false, patience},
+		{"ahead, and the former leader is gone", 8 * day, []any{nil, right}, right, false, compareTimeout},
 		{"behind", -8 * day, []any{right, right}, right, false, trip},
 		{"behind, and the former leader is gone", -8 * day, []any{refused, right}, right, false, trip},
-		{"another one is ahead", right, []any{nil, 8 * day}, right, false, patience},
+		{"another one is ahead", right, []any{nil, 8 * day}, right, false, compareTimeout},
 		{"another one is behind", right, []any{right, -8 * day}, right, true, trip},
-		{"the only one that answers is behind", right, []any{nil, -8 * day}, right, false, patience},
-		{"nobody answers", 8 * day, []any{nil, nil}, right, false, patience},
+		{"the only one that answers is behind", right, []any{nil, -8 * day}, right, false, compareTimeout},
+		{"nobody answers", 8 * day, []any{nil, nil}, right, false, compareTimeout},
 		{"nobody answers, and it was right", right, []any{refused, refused}, right, false, trip},
 	} {
 		t.Run(x.name, func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestAgree(t *testing.T) {
 }
 
 // The clock must follow the system time again after that has been corrected.
-func TestMachineIsPutRight(t *testing.T) {
+func TestFollowsCorrectedSystemTime(t *testing.T) {
 	m := &machine{set: 8 * day}
 	c := m.clock()
 	c.Correct(start)
@@ -114,7 +114,7 @@ func TestMachineIsPutRight(t *testing.T) {
 }
 
 // Agree must change nothing if the node loses leadership meanwhile.
-func TestAgreeEnds(t *testing.T) {
+func TestCanceledAgreeChangesNothing(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		m := &machine{set: day, floor: start}
 		c := m.clock()

@@ -18,12 +18,12 @@ type Clock struct {
 	count func() time.Duration
 	floor func() time.Time
 
-	mu     sync.Mutex
-	last   time.Duration // value of count when at was computed
-	at     time.Time
-	astray bool          // other machines found the system time wrong; it is ignored until it is close again
-	heard  time.Time     // the floor when it last rose
-	since  time.Duration // value of count when heard was set
+	mu       sync.Mutex
+	last     time.Duration // value of count when at was computed
+	at       time.Time
+	disputed bool          // other machines found the system time wrong; it is ignored until it is close again
+	heard    time.Time     // the floor when it last rose
+	since    time.Duration // value of count when heard was set
 	// confirmed is the latest time confirmed by the floor or by other machines, plus the time elapsed since.
 	confirmed time.Time
 }
@@ -56,8 +56,8 @@ func (c *Clock) Now() time.Time {
 		c.confirmed = floor
 	}
 	off := wall.Sub(c.at)
-	c.astray = c.astray && off.Abs() > Apart
-	if !c.astray {
+	c.disputed = c.disputed && off.Abs() > Apart
+	if !c.disputed {
 		c.at = c.at.Add(min(max(off, -passed/catchUp), passed/catchUp))
 	}
 	if c.at.Before(floor) {
@@ -72,7 +72,7 @@ func (c *Clock) Unconfirmed() (from, to time.Time) {
 	to = c.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if wall := c.wall().Round(0); !c.astray && wall.After(to) {
+	if wall := c.wall().Round(0); !c.disputed && wall.After(to) {
 		to = wall
 	}
 	return c.confirmed, to
@@ -83,7 +83,7 @@ func (c *Clock) Disputed() bool {
 	c.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.astray
+	return c.disputed
 }
 
 // Confirm declares the system time correct and steps the clock to it, forwards or backwards. Call it only before others
@@ -97,11 +97,11 @@ func (c *Clock) Correct(right time.Time) { c.begin(right, true) }
 // cannot be verified.
 func (c *Clock) Resume() { c.begin(time.Time{}, false) }
 
-func (c *Clock) begin(right time.Time, astray bool) {
+func (c *Clock) begin(right time.Time, disputed bool) {
 	c.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.astray = astray; astray || c.at.Sub(right) > Apart {
+	if c.disputed = disputed; disputed || c.at.Sub(right) > Apart {
 		c.at = right
 	}
 	if c.confirmed.Before(right) {

@@ -11,9 +11,9 @@ import (
 //
 // A notification is an ordinary append without entries, sent over a separate connection. It carries the leader's term
 // like any other append, so it is safe for it to arrive late or out of order.
-type news struct {
-	say  func(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error
-	work func(func()) bool // starts a goroutine; returns false if the node is closing
+type notifier struct {
+	send  func(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error
+	spawn func(func()) bool // starts a goroutine; returns false if the node is closing
 
 	mu        sync.Mutex
 	term      uint64 // latest term in which this node saw a commit
@@ -23,25 +23,25 @@ type news struct {
 
 // follower is the notification state of one follower.
 type follower struct {
-	at      raft.ServerAddress
-	last    raft.AppendEntriesRequest // an empty append that follows the last entry it acknowledged
-	knows   uint64                    // highest commit index that it has received
-	telling bool
+	at          raft.ServerAddress
+	last        raft.AppendEntriesRequest // an empty append that follows the last entry it acknowledged
+	knownCommit uint64                    // highest commit index that it has received
+	notifying   bool
 }
 
 // commit records that all entries up to index were committed in term or earlier, and notifies the followers that have
 // them.
-func (n *news) commit(term, index uint64) {
+func (n *notifier) commit(term, index uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.term, n.committed = max(n.term, term), max(n.committed, index)
 	for id, f := range n.followers {
-		n.tellLocked(id, f)
+		n.notifyLocked(id, f)
 	}
 }
 
 // acknowledged records that a follower has accepted the append in args.
-func (n *news) taken(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest) {
+func (n *notifier) acknowledged(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f := n.followers[id]
@@ -49,37 +49,37 @@ func (n *news) taken(id raft.ServerID, at raft.ServerAddress, args *raft.AppendE
 		f = &follower{}
 		n.followers[id] = f
 	}
-	f.at, f.knows = at, max(f.knows, args.LeaderCommitIndex)
+	f.at, f.knownCommit = at, max(f.knownCommit, args.LeaderCommitIndex)
 	if len(args.Entries) == 0 {
 		return
 	}
 	end := args.Entries[len(args.Entries)-1]
 	f.last = raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term, PrevLogEntry: end.Index, PrevLogTerm: end.Term}
-	n.tellLocked(id, f)
+	n.notifyLocked(id, f)
 }
 
 // notifyLocked sends a follower the commit index if it has advanced. The index is capped at the last entry that the
 // follower acknowledged in this term. Beyond that, its log may hold conflicting entries. Acknowledgments from earlier
 // terms do not count, because another leader may have replaced those entries since.
-func (n *news) tellLocked(id raft.ServerID, f *follower) {
+func (n *notifier) notifyLocked(id raft.ServerID, f *follower) {
 	if f.last.Term < n.term {
 		return
 	}
 	args := f.last
 	args.LeaderCommitIndex = min(n.committed, args.PrevLogEntry)
-	if f.telling || args.LeaderCommitIndex <= f.knows {
+	if f.notifying || args.LeaderCommitIndex <= f.knownCommit {
 		return
 	}
 	at := f.at
-	f.telling = n.work(func() {
+	f.notifying = n.spawn(func() {
 		var resp raft.AppendEntriesResponse
-		err := n.say(id, at, &args, &resp)
+		err := n.send(id, at, &args, &resp)
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		f.telling = false
+		f.notifying = false
 		if err == nil && resp.Success { // on failure, Raft's next append carries the commit index
-			f.knows = max(f.knows, args.LeaderCommitIndex)
-			n.tellLocked(id, f)
+			f.knownCommit = max(f.knownCommit, args.LeaderCommitIndex)
+			n.notifyLocked(id, f)
 		}
 	})
 }

@@ -10,12 +10,14 @@ import (
 const readAhead = 64 << 10
 
 // bufferedConn is a connection with a read buffer.
-type ahead struct {
+type bufferedConn struct {
 	net.Conn
 	buffered *bufio.Reader
 }
 
-func newAhead(c net.Conn) *ahead { return &ahead{c, bufio.NewReaderSize(c, readAhead)} }
+func newBufferedConn(c net.Conn) *bufferedConn {
+	return &bufferedConn{c, bufio.NewReaderSize(c, readAhead)}
+}
 
 // Read implements net.Conn.
-func (a *ahead) Read(b []byte) (int, error) { return a.buffered.Read(b) }
+func (a *bufferedConn) Read(b []byte) (int, error) { return a.buffered.Read(b) }

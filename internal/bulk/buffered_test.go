@@ -20,7 +20,7 @@ func (c *counted) Read(b []byte) (int, error) {
 	return c.r.Read(b[:min(len(b), c.most)])
 }
 
-func TestAhead(t *testing.T) {
+func TestBufferedConn(t *testing.T) {
 	data := bytes.Repeat([]byte("some bytes "), 100_000)
 	for _, tc := range []struct {
 		name  string
@@ -32,7 +32,7 @@ func TestAhead(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c := &counted{r: bytes.NewReader(data), most: tc.most}
-			got, a := []byte{}, newAhead(c)
+			got, a := []byte{}, newBufferedConn(c)
 			for b := make([]byte, 4096); ; {
 				n, err := a.Read(b) // as TLS reads
 				got = append(got, b[:n]...)
@@ -57,13 +57,13 @@ func TestAhead(t *testing.T) {
 }
 
 // A read must return the available bytes without waiting to fill the buffer.
-func TestAheadWaitsForNothing(t *testing.T) {
+func TestBufferedConnReturnsPartialReads(t *testing.T) {
 	here, there := net.Pipe()
 	defer here.Close()
 	defer there.Close()
 	go func() { _, _ = there.Write([]byte("first")) }()
 	b := make([]byte, 4096)
-	if n, err := newAhead(here).Read(b); err != nil || string(b[:n]) != "first" {
+	if n, err := newBufferedConn(here).Read(b); err != nil || string(b[:n]) != "first" {
 		t.Errorf("got %q, %v", b[:n], err)
 	}
 }

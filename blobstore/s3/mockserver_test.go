@@ -49,7 +49,7 @@ func selfSigned(t *testing.T, until time.Time) ([]byte, tls.Certificate) {
 }
 
 // mockStore returns a store whose TLS server is implemented by handler.
-func liar(t *testing.T, handler http.HandlerFunc) *Store {
+func mockStore(t *testing.T, handler http.HandlerFunc) *Store {
 	t.Helper()
 	srv := httptest.NewTLSServer(handler)
 	t.Cleanup(srv.Close)
@@ -69,7 +69,7 @@ func answer(w http.ResponseWriter, status int, code string) {
 	_, _ = fmt.Fprintf(w, `<?xml version="1.0" encoding="UTF-8"?><Error><Code>%s</Code><Message>as the test wants</Message></Error>`, code)
 }
 
-func TestAnswersHaveKinds(t *testing.T) {
+func TestErrorResponsesAreClassified(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		code   string
@@ -87,7 +87,7 @@ func TestAnswersHaveKinds(t *testing.T) {
 		{400, "BadDigest", blobstore.ErrDamaged}, {413, "EntityTooLarge", blobstore.ErrTooLarge},
 		{301, "PermanentRedirect", blobstore.ErrUnavailable}, {501, "NotImplemented", blobstore.ErrUnavailable},
 	} {
-		s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+		s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			answer(w, c.status, c.code)
 		})
@@ -99,14 +99,14 @@ func TestAnswersHaveKinds(t *testing.T) {
 			t.Errorf("%d %s: %v has no kind", c.status, c.code, err)
 		}
 	}
-	s := liar(t, func(w http.ResponseWriter, r *http.Request) { answer(w, 404, "NoSuchKey") })
+	s := mockStore(t, func(w http.ResponseWriter, r *http.Request) { answer(w, 404, "NoSuchKey") })
 	if _, err := readAll(s, 0, -1); !errors.Is(err, blobstore.ErrNotFound) {
 		t.Errorf("404 NoSuchKey: got %v, want not found", err)
 	}
 }
 
 // This simulates MinIO when a put or copy races with the removal of its prefix.
-func TestWritesWhileFoldersGo(t *testing.T) {
+func TestWritesRetryFolderRace(t *testing.T) {
 	data := []byte("all of it")
 	for _, c := range []struct {
 		status int
@@ -120,7 +120,7 @@ func TestWritesWhileFoldersGo(t *testing.T) {
 		{403, "SignatureDoesNotMatch", 9, blobstore.ErrForbidden, 1},
 	} {
 		var writes atomic.Int32
-		s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+		s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodHead {
 				object(w, len(data))
 				return
@@ -164,7 +164,7 @@ func readAll(s *Store, off, n int64) ([]byte, error) {
 }
 
 func TestShortBodiesAreDamaged(t *testing.T) {
-	cut := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	cut := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		object(w, 1000)
 		_, _ = w.Write(make([]byte, 500)) // the server then cuts the connection
 	})
@@ -174,7 +174,7 @@ func TestShortBodiesAreDamaged(t *testing.T) {
 	for name, header := range map[string]string{
 		"shorter": "bytes 100-149/1000", "shifted": "bytes 0-99/1000", "longer": "bytes 100-299/1000", "nonsense": "bytes */*",
 	} {
-		s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+		s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Range", header)
 			object(w, 100)
 			w.WriteHeader(http.StatusPartialContent)
@@ -184,7 +184,7 @@ func TestShortBodiesAreDamaged(t *testing.T) {
 			t.Errorf("%s: got %d bytes, %v; want ErrDamaged", name, len(b), err)
 		}
 	}
-	whole := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	whole := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		object(w, 1000)
 		_, _ = w.Write(make([]byte, 1000))
 	})
@@ -194,7 +194,7 @@ func TestShortBodiesAreDamaged(t *testing.T) {
 }
 
 func TestErrorDocumentsWithStatus200(t *testing.T) {
-	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodHead {
 			object(w, 5)
 			return
@@ -230,7 +230,7 @@ func TestListOutOfOrderOrCutIsAnError(t *testing.T) {
 		{"cut", list("a", "b")[:120], blobstore.ErrUnavailable}, {"empty", "", blobstore.ErrUnavailable},
 		{"html", "<html>proxy</html>", blobstore.ErrUnavailable}, {"good", list("a", "b"), nil},
 	} {
-		s := liar(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, c.doc) })
+		s := mockStore(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, c.doc) })
 		err := s.List(t.Context(), "", "", func(blobstore.Info) error { return nil })
 		if !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
 			t.Errorf("%s: got %v, want %v", c.name, err, c.want)
@@ -239,7 +239,7 @@ func TestListOutOfOrderOrCutIsAnError(t *testing.T) {
 }
 
 func TestSizeIsComparedUntilAChecksumIsKnown(t *testing.T) {
-	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		if r.Method == http.MethodHead {
 			object(w, 3)
@@ -252,7 +252,7 @@ func TestSizeIsComparedUntilAChecksumIsKnown(t *testing.T) {
 
 func TestStalledAndSilentServersAreUnavailable(t *testing.T) {
 	release := make(chan struct{})
-	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.Method {
 		case http.MethodGet:
 			object(w, 1000)
@@ -280,7 +280,7 @@ func TestStalledAndSilentServersAreUnavailable(t *testing.T) {
 	}
 }
 
-func TestNobodyListens(t *testing.T) {
+func TestConnectionRefused(t *testing.T) {
 	srv := httptest.NewTLSServer(http.NotFoundHandler())
 	o := Options{Endpoint: srv.URL, Bucket: "bucket", Credentials: Credentials{AccessKey: "a", SecretKey: "s"}}
 	srv.Close()
@@ -310,7 +310,7 @@ func TestExpiredCertificate(t *testing.T) {
 
 func TestCertificateForAnotherName(t *testing.T) {
 	// httptest's certificate is made for example.com and loopback; localhost is not in it.
-	s := liar(t, func(http.ResponseWriter, *http.Request) {})
+	s := mockStore(t, func(http.ResponseWriter, *http.Request) {})
 	o := s.o
 	o.Endpoint = strings.Replace(o.Endpoint, "127.0.0.1", "localhost", 1)
 	err := open(t, o).Put(t.Context(), "k", nil)
@@ -319,9 +319,9 @@ func TestCertificateForAnotherName(t *testing.T) {
 	}
 }
 
-func TestPutLetsGoOfTheBuffer(t *testing.T) {
+func TestPutReleasesBuffer(t *testing.T) {
 	started, release := make(chan struct{}, 1), make(chan struct{})
-	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.ReadFull(r.Body, make([]byte, 10))
 		started <- struct{}{}
 		<-release
@@ -342,9 +342,9 @@ func TestPutLetsGoOfTheBuffer(t *testing.T) {
 }
 
 // The service responds and stops reading while the body is still being sent.
-func TestPutLetsGoOfTheBufferAfterAnEarlyAnswer(t *testing.T) {
+func TestPutReleasesBufferAfterEarlyResponse(t *testing.T) {
 	release := make(chan struct{})
-	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		c, out, err := w.(http.Hijacker).Hijack()
 		if err != nil {
 			t.Error(err)
@@ -368,7 +368,7 @@ func TestPutLetsGoOfTheBufferAfterAnEarlyAnswer(t *testing.T) {
 // If a service closes the connection after every response, only the first connection needs a full handshake.
 func TestSessionsAreResumed(t *testing.T) {
 	var full, resumed atomic.Int64
-	s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+	s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS.DidResume {
 			resumed.Add(1)
 		} else {
@@ -390,7 +390,7 @@ func TestSessionsAreResumed(t *testing.T) {
 // A proxy may return 404 for everything while the service restarts. That must not be reported as a missing object.
 func TestNotFoundOfAProxy(t *testing.T) {
 	for own, want := range map[bool]error{true: blobstore.ErrNotFound, false: blobstore.ErrUnavailable} {
-		s := liar(t, func(w http.ResponseWriter, r *http.Request) {
+		s := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 			if own {
 				answer(w, http.StatusNotFound, "NoSuchKey")
 				return

@@ -13,7 +13,7 @@ import (
 
 // In an idle cluster, followers must learn of a commit one message delay after the writer, without waiting for Raft's
 // commit timeout. A few get the entry late, because Raft had just sent them an empty append.
-func TestFollowersHearOfACommitAtOnce(t *testing.T) {
+func TestFollowersAreNotifiedOfCommits(t *testing.T) {
 	heard, late := 0, 0
 	for _, seed := range seeds(t, 10) {
 		bubble.Test(t, func(t *testing.T) {
@@ -33,25 +33,25 @@ func TestFollowersHearOfACommitAtOnce(t *testing.T) {
 		})
 	}
 	if late > heard/4 {
-		t.Errorf("after three quarters of a round trip %d had heard of a commit, and %d not", heard, late)
+		t.Errorf("after 0.75 RTT, %d followers knew of the commit and %d did not", heard, late)
 	}
 }
 
 // A follower may hold a conflicting entry at an index that it has not acknowledged. It must not be told that this index
 // is committed.
-func TestNoNewsOfWhatAFollowerLacks(t *testing.T) {
-	var told []uint64
-	n := &news{followers: map[raft.ServerID]*follower{}, work: func(f func()) bool { go f(); return true }}
-	n.say = func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func TestNotificationStopsAtAcknowledgedEntry(t *testing.T) {
+	var notified []uint64
+	n := &notifier{followers: map[raft.ServerID]*follower{}, spawn: func(f func()) bool { go f(); return true }}
+	n.send = func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 		if args.LeaderCommitIndex > args.PrevLogEntry || args.PrevLogTerm != 2 || args.Term != 3 || len(args.Entries) > 0 {
-			t.Errorf("it was told %+v", args)
+			t.Errorf("unexpected notification %+v", args)
 		}
-		told = append(told, args.LeaderCommitIndex)
+		notified = append(notified, args.LeaderCommitIndex)
 		resp.Success = true
 		return nil
 	}
 	take := func(upTo, committed uint64) {
-		n.taken("b", "", &raft.AppendEntriesRequest{Term: 3, LeaderCommitIndex: committed, Entries: []*raft.Log{{Index: upTo, Term: 2}}})
+		n.acknowledged("b", "", &raft.AppendEntriesRequest{Term: 3, LeaderCommitIndex: committed, Entries: []*raft.Log{{Index: upTo, Term: 2}}})
 	}
 	bubble.Test(t, func(t *testing.T) {
 		for _, step := range []func(){
@@ -67,38 +67,38 @@ func TestNoNewsOfWhatAFollowerLacks(t *testing.T) {
 			synctest.Wait()
 		}
 	})
-	if want := []uint64{3, 5, 6}; !slices.Equal(told, want) {
-		t.Errorf("it was told of %v, want %v", told, want)
+	if want := []uint64{3, 5, 6}; !slices.Equal(notified, want) {
+		t.Errorf("notified of %v, want %v", notified, want)
 	}
 }
 
 // Entries that a follower acknowledged in an earlier term may have been replaced, so the commit index does not apply to
 // them.
-func TestNoNewsOfAnEarlierTerm(t *testing.T) {
-	var told []uint64
-	n := &news{followers: map[raft.ServerID]*follower{}, work: func(f func()) bool { go f(); return true }}
-	n.say = func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func TestNoNotificationForEarlierTerm(t *testing.T) {
+	var notified []uint64
+	n := &notifier{followers: map[raft.ServerID]*follower{}, spawn: func(f func()) bool { go f(); return true }}
+	n.send = func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 		if args.Term != 4 {
-			t.Errorf("it was told %+v", args)
+			t.Errorf("unexpected notification %+v", args)
 		}
-		told = append(told, args.LeaderCommitIndex)
+		notified = append(notified, args.LeaderCommitIndex)
 		resp.Success = true
 		return nil
 	}
 	take := func(term, upTo uint64) {
-		n.taken("b", "", &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: upTo, Term: term}}})
+		n.acknowledged("b", "", &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: upTo, Term: term}}})
 	}
 	bubble.Test(t, func(t *testing.T) {
 		take(2, 10) // no other follower has this entry
 		n.commit(4, 12)
 		synctest.Wait()
-		if len(told) > 0 {
-			t.Errorf("of an entry of an earlier term it was told %v", told)
+		if len(notified) > 0 {
+			t.Errorf("notification for an entry of an earlier term: %v", notified)
 		}
 		take(4, 12)
 		synctest.Wait()
 	})
-	if !slices.Equal(told, []uint64{12}) {
-		t.Errorf("it was told of %v, want 12", told)
+	if !slices.Equal(notified, []uint64{12}) {
+		t.Errorf("notified of %v, want 12", notified)
 	}
 }

@@ -68,10 +68,10 @@ func TestOutcomeOfAFailedWriteIsUnknown(t *testing.T) {
 }
 
 // Leader tasks that have returned must not restart in the same term when another event wakes the leader.
-func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
+func TestFinishedLeaderTasksAreNotRestarted(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var end fatals
-		var d duty
+		var d taskRecorder
 		n := alone(t, discard, &end)
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
@@ -79,8 +79,8 @@ func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
 		synctest.Wait()
 		n.note(raft.LeaderObservation{LeaderID: "a"}) // Raft reports this separately from gaining leadership
 		synctest.Wait()
-		if _, begun := d.look(); len(begun) != 1 {
-			t.Errorf("duties were begun %d times in one term", len(begun))
+		if _, begun := d.snapshot(); len(begun) != 1 {
+			t.Errorf("leader tasks started %d times in one term", len(begun))
 		}
 		cancel()
 		work.Wait()
@@ -89,14 +89,14 @@ func TestDutiesThatAreDoneAreNotBegunAnew(t *testing.T) {
 }
 
 // Leader changes must be logged at a level that operators see, unlike the Raft library's own messages.
-func TestChangesOfLeaderAreNews(t *testing.T) {
+func TestLeaderChangesAreLogged(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var end fatals
 		var out bytes.Buffer // the handler writes one record at a time
 		alone(t, slog.New(slog.NewTextHandler(&out, nil)), &end)
 		synctest.Wait()
 		if got := strings.Count(out.String(), "level=INFO"); got != 1 || !strings.Contains(out.String(), "leader=a") {
-			t.Errorf("log: %s\nwant one line of news, with leader=a", &out)
+			t.Errorf("log: %s\nwant one line with leader=a", &out)
 		}
 	})
 }

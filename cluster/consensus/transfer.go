@@ -14,7 +14,7 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
 	}
-	answering, silent, err := n.heirs()
+	answering, silent, err := n.transferCandidates()
 	if err != nil {
 		return err
 	}
@@ -37,10 +37,10 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 }
 
 // transferCandidates returns the other voters, split by whether they respond to heartbeats.
-func (n *Node) heirs() (answering, silent []raft.Server, err error) {
+func (n *Node) transferCandidates() (answering, silent []raft.Server, err error) {
 	f := n.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
-		return nil, nil, kind(err)
+		return nil, nil, translateError(err)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -54,13 +54,18 @@ func (n *Node) heirs() (answering, silent []raft.Server, err error) {
 		}
 	}
 	if len(answering)+len(silent) == 0 {
-		return nil, nil, ErrNoHeir
+		return nil, nil, ErrNoOtherVoter
 	}
 	return answering, silent, nil
 }
 
-// ErrNoHeir means that there is no other voter to transfer leadership to.
-var ErrNoHeir = errors.New("no other voter")
+// ErrNoOtherVoter means that there is no other voter to transfer leadership to.
+var ErrNoOtherVoter = errors.New("no other voter")
+
+// ErrNoHeir is the former name of ErrNoOtherVoter.
+//
+// Deprecated: Use ErrNoOtherVoter.
+var ErrNoHeir = ErrNoOtherVoter
 
 // TimeoutNow implements raft.Transport. Raft accepts no writes while it waits for this call, so the call has a shorter
 // timeout than an append.
@@ -69,12 +74,12 @@ func (t *streamTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress
 	go func() { // ends at the transport's deadline, possibly after this function has returned
 		done <- t.NetworkTransport.TimeoutNow(id, target, args, &raft.TimeoutNowResponse{})
 	}()
-	patience := time.NewTimer(t.patience)
-	defer patience.Stop()
+	timer := time.NewTimer(t.acceptTimeout)
+	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
-	case <-patience.C:
+	case <-timer.C:
 		return errSilent
 	}
 }
@@ -83,4 +88,4 @@ var errSilent = errors.New("no response")
 
 // acceptTimeout is how long a node may take to accept leadership. That needs one round trip, or three with a new
 // connection.
-func patience(rtt time.Duration) time.Duration { return max(250*time.Millisecond, 4*rtt) }
+func acceptTimeout(rtt time.Duration) time.Duration { return max(250*time.Millisecond, 4*rtt) }
