@@ -131,7 +131,7 @@ func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 
 // refound writes the new node's log, in which it takes the place of all others, and returns the cluster's generation.
 func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, last []command.Command) (uint64, error) {
-	log, err := consensus.Refound(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
+	log, err := consensus.RecoverFromState(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
 	if err != nil {
 		return 0, err
 	}
