@@ -59,7 +59,7 @@ func TestRequestsInFlight(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := s.Stat(ctx, "k"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("with three open bodies: got %v, want to wait in vain", err)
+			t.Errorf("with three open bodies: got %v, want a timeout", err)
 		}
 		if _, err := io.ReadAll(bodies[0]); err != nil { // the end gives the slot back, and Close not once more
 			t.Error(err)

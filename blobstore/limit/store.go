@@ -21,8 +21,8 @@ func NewStore(next blobstore.Store, l *Limiter) *Store { return &Store{next: nex
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
-// within calls while holding a slot of a window.
-func within(ctx context.Context, w *window, op, key string, call func() error) error {
+// withSlot calls while holding a slot of a window.
+func withSlot(ctx context.Context, w *window, op, key string, call func() error) error {
 	slot, err := w.acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", op, key, err)
@@ -30,7 +30,7 @@ func within(ctx context.Context, w *window, op, key string, call func() error) e
 	defer slot.release()
 	err = call()
 	if err != nil { // what asks for no bytes tells nothing of the time that others take
-		slot.answered(0, err)
+		slot.observe(0, err)
 	}
 	return err
 }
@@ -50,7 +50,7 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	}
 	defer slot.release()
 	err = s.next.Put(ctx, key, data)
-	slot.answered(len(data), err)
+	slot.observe(len(data), err)
 	return err
 }
 
@@ -61,7 +61,7 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 		return nil, fmt.Errorf("get %s: %w", key, err)
 	}
 	body, err := s.next.Get(ctx, key, off, n)
-	slot.answered(0, err) // the body comes as fast as the caller reads it: that tells nothing of the store
+	slot.observe(0, err) // the body comes as fast as the caller reads it: that tells nothing of the store
 	if err != nil {
 		slot.release()
 		return nil, err
@@ -104,7 +104,7 @@ func (r *reader) Close() error {
 
 // Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (info blobstore.Info, err error) {
-	err = within(ctx, s.l.reads, "stat", key, func() error {
+	err = withSlot(ctx, s.l.reads, "stat", key, func() error {
 		info, err = s.next.Stat(ctx, key)
 		return err
 	})
@@ -118,12 +118,12 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 
 // Delete implements blobstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	return within(ctx, s.l.writes, "delete", key, func() error { return s.next.Delete(ctx, key) })
+	return withSlot(ctx, s.l.writes, "delete", key, func() error { return s.next.Delete(ctx, key) })
 }
 
 // Copy implements blobstore.Copier. Its bytes stay inside the store and are not counted.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
-	return within(ctx, s.l.writes, "copy", to, func() error { return blobstore.Copy(ctx, s.next, from, to) })
+	return withSlot(ctx, s.l.writes, "copy", to, func() error { return blobstore.Copy(ctx, s.next, from, to) })
 }
 
 // Capacity implements blobstore.Store. It needs no slot, so that a busy store can be watched.

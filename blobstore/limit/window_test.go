@@ -62,7 +62,7 @@ func load(t *testing.T, l *Limiter, s blobstore.Store, workers int, d time.Durat
 	return ok.Load()
 }
 
-func TestWindowFillsALongWay(t *testing.T) {
+func TestWindowGrowsWithLatency(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		load(t, l, newService(200*time.Millisecond, time.Millisecond, 64, 0), 80, time.Minute)
@@ -72,7 +72,7 @@ func TestWindowFillsALongWay(t *testing.T) {
 	})
 }
 
-func TestWindowIsNoLongerThanTheStoreNeeds(t *testing.T) {
+func TestWindowMatchesStoreCapacity(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		const servers = 4
@@ -113,15 +113,15 @@ func (c *counting) Put(ctx context.Context, key string, data []byte) error {
 	return c.Store.Put(ctx, key, data)
 }
 
-func TestWindowAfterTheWayGrewLonger(t *testing.T) {
+func TestWindowRecoversAfterLatencyIncrease(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
 		s := newService(10*time.Millisecond, time.Millisecond, 64, 0)
 		load(t, l, s, 80, 10*time.Second)
 		s.distance = 200 * time.Millisecond
-		load(t, l, s, 80, 3*keepBest)
+		load(t, l, s, 80, 3*bestTimeTTL)
 		if _, n := l.Windows(); n != defaultRequests {
-			t.Errorf("window of %d requests, want %d: the distance is no queue", n, defaultRequests)
+			t.Errorf("window of %d requests, want %d: latency must not count as queueing", n, defaultRequests)
 		}
 	})
 }
@@ -137,7 +137,7 @@ func TestWindowIgnoresShortWaits(t *testing.T) {
 	})
 }
 
-func TestWhoGivesUpLosesNoSlot(t *testing.T) {
+func TestCanceledWaitLeaksNoSlot(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWindow(1)
 		held, err := w.acquire(t.Context())
@@ -149,7 +149,7 @@ func TestWhoGivesUpLosesNoSlot(t *testing.T) {
 		for range 3 {
 			wg.Go(func() {
 				if _, err := w.acquire(ctx); err == nil {
-					t.Error("two slots of one")
+					t.Error("acquired a second slot in a window of 1")
 				}
 			})
 		}

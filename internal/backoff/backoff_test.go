@@ -57,7 +57,7 @@ func TestWaitEndsWithTheContext(t *testing.T) {
 			t.Fatalf("waited %v, want 1s", d)
 		}
 		if err := Sleep(ctx, 0); err == nil {
-			t.Fatal("a wait of nothing ignores the ended context")
+			t.Fatal("Sleep(0) ignores a canceled context")
 		}
 		start = time.Now()
 		if err := b.Wait(t.Context()); err != nil || time.Since(start) < 59*time.Minute {
@@ -77,7 +77,7 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-func TestPatienceIsWithWhatGetsOn(t *testing.T) {
+func TestProgressTimeout(t *testing.T) {
 	now := time.Now()
 	p := Patience{Limit: time.Minute}
 	for i, step := range []struct {

@@ -56,7 +56,7 @@ type assignment struct {
 	candidates  []candidate
 	purge       bool   // all candidates are to be compacted
 	written     uint64 // packs up to this number are the writer's
-	mostDead    int
+	deadLimit   int
 	livePacks   int
 	unexplained int
 	bytes       int64 // of packs that are live
@@ -67,7 +67,7 @@ func (a *assignment) close() error { return a.packs.Close() }
 
 // bounded says whether there may be more that is dead than one run may condemn.
 func (a *assignment) bounded() bool {
-	return len(a.dead) >= a.mostDead || len(a.rewrite) >= maxSegments
+	return len(a.dead) >= a.deadLimit || len(a.rewrite) >= maxSegments
 }
 
 // keepTrees leaves the trees of deleted disks to the last run: they say why their chunks are garbage.
@@ -80,18 +80,18 @@ func (a *assignment) keepTrees() {
 // assigner goes through packs.
 type assigner struct {
 	*assignment
-	m      *marks
-	spared func(epoch uint64) bool
-	pass   uint64
-	number uint64
-	found  int64 // required chunks that have a pack
+	m         *marks
+	protected func(epoch uint64) bool
+	pass      uint64
+	number    uint64
+	found     int64 // required chunks that have a pack
 }
 
 // assign deals the live chunks out to packs: those of the writer first, then the view's, newest first. Every chunk goes to the first pack
 // that lists it. pass is another number each time.
-func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repository.View, spared func(uint64) bool) (*assignment, error) {
-	a := &assigner{m: m, spared: spared, pass: pass, assignment: &assignment{packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
-		purge: o.Purge, mostDead: o.MostDead}}
+func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repository.View, protected func(uint64) bool) (*assignment, error) {
+	a := &assigner{m: m, protected: protected, pass: pass, assignment: &assignment{packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
+		purge: o.Purge, deadLimit: o.MostDead}}
 	err := o.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
 	a.written = a.number
 	if err == nil {
@@ -113,16 +113,16 @@ func joined(err, more error) error {
 	return err
 }
 
-// placeOf is the key of a pack in a set: the same content may lie in two places.
-func placeOf(p index.Pack) chunk.ID {
+// packKey is the key of a pack in a set: the same content may lie in two places.
+func packKey(p index.Pack) chunk.ID {
 	b := append([]byte{byte(p.Kind)}, p.ID[:]...)
 	return digest.Of(binary.BigEndian.AppendUint64(b, p.Epoch))
 }
 
 func (a *assigner) pack(segment int, p index.Pack, d *pack.Directory) error {
-	place := placeOf(p)
-	if _, known, err := a.packs.Get(place); known || err != nil {
-		a.again(place, segment)
+	packID := packKey(p)
+	if _, known, err := a.packs.Get(packID); known || err != nil {
+		a.revisit(packID, segment)
 		return err
 	}
 	a.number++
@@ -131,21 +131,21 @@ func (a *assigner) pack(segment int, p index.Pack, d *pack.Directory) error {
 		return err
 	}
 	flags := uint64(p.Size) << packShift
-	if c.live > 0 || segment < 0 || a.spared(p.Epoch) || !a.condemn(segment, place, p, c) {
+	if c.live > 0 || segment < 0 || a.protected(p.Epoch) || !a.condemn(segment, packID, p, c) {
 		flags |= packLive
 		a.livePacks++
 		a.bytes += p.Size
 		a.live += c.live
-		if segment >= 0 && c.live > 0 && a.worth(c, d) && len(a.candidates) < maxCandidates && !a.spared(p.Epoch) {
+		if segment >= 0 && c.live > 0 && a.shouldCompact(c, d) && len(a.candidates) < maxCandidates && !a.protected(p.Epoch) {
 			a.candidates = append(a.candidates, candidate{p, a.number, c.live})
 		}
 	}
-	return a.packs.Add(place, flags)
+	return a.packs.Add(packID, flags)
 }
 
-// again meets a pack that an earlier segment listed: a dead one goes only if this segment can be rewritten, too.
-func (a *assigner) again(place chunk.ID, segment int) {
-	if d := a.dead[place]; d != nil && !a.replace(segment) {
+// revisit meets a pack that an earlier segment listed: a dead one goes only if this segment can be rewritten, too.
+func (a *assigner) revisit(packID chunk.ID, segment int) {
+	if d := a.dead[packID]; d != nil && !a.replace(segment) {
 		d.kept = true
 	}
 }
@@ -158,20 +158,20 @@ func (a *assigner) replace(segment int) bool {
 	return true
 }
 
-func (a *assigner) condemn(segment int, place chunk.ID, p index.Pack, c content) bool {
-	if len(a.dead) >= a.mostDead || !a.replace(segment) {
+func (a *assigner) condemn(segment int, packID chunk.ID, p index.Pack, c content) bool {
+	if len(a.dead) >= a.deadLimit || !a.replace(segment) {
 		return false
 	}
 	if !c.explained {
 		a.unexplained++
 	}
-	a.dead[place] = &dead{Pack: p, segment: segment, shared: c.shared}
+	a.dead[packID] = &dead{Pack: p, segment: segment, shared: c.shared}
 	return true
 }
 
-// worth says whether a pack may be compacted.
-func (a *assigner) worth(c content, d *pack.Directory) bool {
-	return a.purge && c.dead || float64(c.live) < worthwhile*float64(stored(d))
+// shouldCompact says whether a pack may be compacted.
+func (a *assigner) shouldCompact(c content, d *pack.Directory) bool {
+	return a.purge && c.dead || float64(c.live) < maxLiveShare*float64(stored(d))
 }
 
 // content says what the chunks of a pack are.
@@ -196,7 +196,7 @@ func (a *assigner) claim(d *pack.Directory) (c content, err error) {
 			case !known:
 				c.dead = true
 				if !c.explained {
-					_, c.explained, err = a.m.gone.Get(ref.ID)
+					_, c.explained, err = a.m.deleted.Get(ref.ID)
 				}
 			case a.owned(v):
 				if v&packMask == a.number {
@@ -235,8 +235,8 @@ func (a *assigner) own(id chunk.ID, v uint64) error {
 
 // The measures of compaction, as shares of bytes.
 const (
-	worthwhile = 0.80 // a pack of whose frames a greater share is live is compacted only to purge
-	waste      = 0.10 // dead bytes in live packs that are put up with, but by a purge
+	maxLiveShare = 0.80 // a pack of whose frames a greater share is live is compacted only to purge
+	maxDeadShare = 0.10 // dead bytes in live packs that are put up with, but by a purge
 )
 
 // worst chooses the packs to compact: those with the least live share, until the rest wastes little enough; to purge, all.
@@ -248,10 +248,10 @@ func (a *assignment) worst() map[chunk.ID]candidate {
 	out := make(map[chunk.ID]candidate)
 	bytes := a.bytes
 	for _, c := range all {
-		if !a.purge && float64(bytes-a.live) <= waste*float64(bytes) {
+		if !a.purge && float64(bytes-a.live) <= maxDeadShare*float64(bytes) {
 			break
 		}
-		out[placeOf(c.Pack)] = c
+		out[packKey(c.Pack)] = c
 		bytes -= c.Size - c.live
 	}
 	return out

@@ -9,7 +9,7 @@ import (
 )
 
 func TestNightly(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+	g := newHarness(t, servetest.Memory())
 	const retention, nights = 4, 16
 	d := servetest.NewDisk(g.rnd, 16<<20)
 	g.publish(version(0), d)

@@ -17,7 +17,7 @@ import (
 )
 
 // series publishes n versions, each a change of the one before.
-func (g *rig) series(n, size int) {
+func (g *harness) series(n, size int) {
 	d := servetest.NewDisk(g.rnd, size)
 	g.publish(version(1), d)
 	for i := 2; i <= n; i++ {
@@ -26,20 +26,20 @@ func (g *rig) series(n, size int) {
 	}
 }
 
-func TestDeletesWhatNobodyNeeds(t *testing.T) {
+func TestDeletesUnreferencedData(t *testing.T) {
 	for name, store := range map[string]blobstore.Store{"memory": servetest.Memory(), "folder": servetest.Folder(t)} {
-		t.Run(name, func(t *testing.T) { deletesWhatNobodyNeeds(t, store) })
+		t.Run(name, func(t *testing.T) { deletesUnreferencedData(t, store) })
 	}
 }
 
 // TestDirectoriesAreNoWaste holds that a pack of which little is left but its directory is not written anew in each run: this seed makes one.
-func TestDirectoriesAreNoWaste(t *testing.T) {
+func TestDirectoryDoesNotCountAsDeadData(t *testing.T) {
 	t.Setenv("LOGGIA_SEED", "10351267699474633204")
-	deletesWhatNobodyNeeds(t, servetest.Memory())
+	deletesUnreferencedData(t, servetest.Memory())
 }
 
-func deletesWhatNobodyNeeds(t *testing.T, s blobstore.Store) {
-	g := newRig(t, s)
+func deletesUnreferencedData(t *testing.T, s blobstore.Store) {
+	g := newHarness(t, s)
 	g.series(4, 12<<20)
 	_, before := g.keys()
 	first := g.mustCollect() // nothing is dead but what publishing leaves
@@ -64,12 +64,12 @@ func deletesWhatNobodyNeeds(t *testing.T, s blobstore.Store) {
 	g.mustCollect()
 	g.mustCollect()
 	if keys, _ := g.keys(); len(keys) > 2 {
-		t.Errorf("of nothing %d keys are left: %v", len(keys), keys[:3])
+		t.Errorf("%d keys are left in an empty repository: %v", len(keys), keys[:3])
 	}
 }
 
-func TestSparesOpenClaims(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+func TestKeepsPacksOfOpenLeases(t *testing.T) {
+	g := newHarness(t, servetest.Memory())
 	g.series(1, 4<<20)
 	w := g.Writer(g.View())
 	content := []byte(strings.Repeat("what an open upload has brought", 100))
@@ -85,29 +85,29 @@ func TestSparesOpenClaims(t *testing.T) {
 	g.open = []uint64{epoch}
 	g.mustCollect()
 	if !has() {
-		t.Fatal("the pack of an open claim is gone")
+		t.Fatal("the pack of an open lease was deleted")
 	}
 	g.open = nil
 	g.mustCollect()
 	if has() {
-		t.Fatal("the pack of an ended claim is still there")
+		t.Fatal("the pack of an ended lease was kept")
 	}
 	g.check()
 }
 
 func TestStopsWithoutADelete(t *testing.T) {
-	pick := func(g *rig, kind string) string {
+	pick := func(g *harness, kind string) string {
 		keys, _ := g.keys()
 		i := slices.IndexFunc(keys, func(k string) bool { return strings.HasPrefix(k, g.Repo.Keys.Prefix()+kind) })
 		return keys[i]
 	}
 	for name, tc := range map[string]struct {
-		plant func(g *rig, f *faults.Store)
+		plant func(g *harness, f *faults.Store)
 		want  error
 	}{
-		"a pack is gone":  {func(g *rig, _ *faults.Store) { g.must(g.Store.Delete(t.Context(), pick(g, "p/"))) }, collect.ErrLost},
-		"a pack is short": {func(g *rig, _ *faults.Store) { g.must(g.Store.Put(t.Context(), pick(g, "p/"), []byte("short"))) }, collect.ErrLost},
-		"the trees are gone": {func(g *rig, _ *faults.Store) {
+		"a pack is gone":  {func(g *harness, _ *faults.Store) { g.must(g.Store.Delete(t.Context(), pick(g, "p/"))) }, collect.ErrLost},
+		"a pack is short": {func(g *harness, _ *faults.Store) { g.must(g.Store.Put(t.Context(), pick(g, "p/"), []byte("short"))) }, collect.ErrLost},
+		"the trees are gone": {func(g *harness, _ *faults.Store) {
 			keys, _ := g.keys()
 			for _, k := range keys {
 				if strings.HasPrefix(k, g.Repo.Keys.Prefix()+"m/") {
@@ -115,19 +115,19 @@ func TestStopsWithoutADelete(t *testing.T) {
 				}
 			}
 		}, collect.ErrUnreadable},
-		"the segments lack a disk": {func(g *rig, _ *faults.Store) { g.Live = g.Live[1:] }, collect.ErrUnreadable},
-		"the listing fails half-way": {func(_ *rig, f *faults.Store) {
+		"the segments lack a disk": {func(g *harness, _ *faults.Store) { g.Live = g.Live[1:] }, collect.ErrUnreadable},
+		"the listing fails half-way": {func(_ *harness, f *faults.Store) {
 			f.Add(faults.Rule{Op: faults.List, Err: blobstore.ErrUnavailable, After: 3})
 		}, collect.ErrListing},
-		"the store is unavailable": {func(_ *rig, f *faults.Store) { f.Add(faults.Rule{Op: faults.Get, Err: blobstore.ErrUnavailable}) }, blobstore.ErrUnavailable},
-		"the state is older than the store": {func(g *rig, _ *faults.Store) {
+		"the store is unavailable": {func(_ *harness, f *faults.Store) { f.Add(faults.Rule{Op: faults.Get, Err: blobstore.ErrUnavailable}) }, blobstore.ErrUnavailable},
+		"the state is older than the store": {func(g *harness, _ *faults.Store) {
 			g.must(g.Store.Put(t.Context(), g.Repo.Keys.Pack(pack.Data, g.Epoch+100, digest.Of(nil)), []byte("x")))
 		}, collect.ErrForeign},
-		"a disk vanished without a delete": {func(g *rig, _ *faults.Store) { delete(g.disks, version(1)); delete(g.disks, version(2)) }, collect.ErrUnaccounted},
+		"a disk vanished without a delete": {func(g *harness, _ *faults.Store) { delete(g.disks, version(1)); delete(g.disks, version(2)) }, collect.ErrUnaccounted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := faults.New(servetest.Memory())
-			g := newRig(t, f)
+			g := newHarness(t, f)
 			g.publish("other", servetest.NewDisk(g.rnd, 3<<20))
 			g.series(2, 10<<20)
 			tc.plant(g, f)
@@ -145,9 +145,9 @@ func TestStopsWithoutADelete(t *testing.T) {
 }
 
 // TestAListingThatLags holds that a missing entry proves nothing.
-func TestAListingThatLags(t *testing.T) {
+func TestLaggingListing(t *testing.T) {
 	lag := &lagging{Store: servetest.Memory()}
-	g := newRig(t, lag)
+	g := newHarness(t, lag)
 	g.series(2, 6<<20)
 	keys, _ := g.keys()
 	lag.hide = keys[slices.IndexFunc(keys, func(k string) bool { return strings.HasPrefix(k, g.Repo.Keys.Prefix()+"p/") })]
@@ -171,7 +171,7 @@ func (l *lagging) List(ctx context.Context, prefix, after string, fn func(blobst
 }
 
 func TestOperatorAccepts(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+	g := newHarness(t, servetest.Memory())
 	g.series(2, 10<<20)
 	delete(g.disks, version(1))
 	delete(g.disks, version(2))
@@ -186,7 +186,7 @@ func TestOperatorAccepts(t *testing.T) {
 
 // TestTwoCollectors holds that two that both believe in themselves compute the same set, and that deleting it twice is harmless.
 func TestTwoCollectors(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+	g := newHarness(t, servetest.Memory())
 	g.compact = false
 	g.series(3, 8<<20)
 	g.remove(version(1))
@@ -208,10 +208,10 @@ func TestTwoCollectors(t *testing.T) {
 	if lists[0] != lists[1] {
 		t.Errorf("lists %v", lists)
 	}
-	held := g.condemned
+	testDisk := g.condemned
 	g.must(g.sweep())
-	g.condemned = held
-	_, err := collect.Sweep(t.Context(), collect.SweepOptions{Repository: g.Repo, Claim: held.claim, List: held.List, Segments: g.Live})
+	g.condemned = testDisk
+	_, err := collect.Sweep(t.Context(), collect.SweepOptions{Repository: g.Repo, Claim: testDisk.claim, List: testDisk.List, Segments: g.Live})
 	wantStop(t, err, collect.ErrList) // the list went with the sweep
 	g.check()
 }
@@ -224,7 +224,7 @@ func TestCompletedAfterTheMark(t *testing.T) {
 }
 
 func completedAfterTheMark(t *testing.T, s blobstore.Store, compact bool) {
-	g := newRig(t, s)
+	g := newHarness(t, s)
 	g.compact = compact
 	g.series(3, 8<<20)
 	old := g.disks[version(1)]
@@ -246,8 +246,8 @@ func completedAfterTheMark(t *testing.T, s blobstore.Store, compact bool) {
 }
 
 // TestWantedCopiesStay holds that what is left of a lost copy is not garbage: it may be the last there is.
-func TestWantedCopiesStay(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+func TestKeepsIncompleteReplicas(t *testing.T) {
+	g := newHarness(t, servetest.Memory())
 	g.series(1, 8<<20)
 	lost := g.disks[version(1)]
 	keys, _ := g.keys()
@@ -266,7 +266,7 @@ func TestWantedCopiesStay(t *testing.T) {
 }
 
 func TestSweepRefuses(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+	g := newHarness(t, servetest.Memory())
 	g.series(2, 6<<20)
 	keys, _ := g.keys()
 	w := g.Writer(nil)
@@ -286,8 +286,8 @@ func TestSweepRefuses(t *testing.T) {
 }
 
 // TestMoreThanOneRunCanTake: what a run leaves behind because it may condemn no more is explained to the next one, which goes on without an operator.
-func TestMoreThanOneRunCanTake(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+func TestGarbageBeyondOneRun(t *testing.T) {
+	g := newHarness(t, servetest.Memory())
 	g.compact, g.most = false, 3
 	g.publish(version(1), servetest.NewDisk(g.rnd, 4<<20))
 	g.publish(version(2), g.noise(96<<20))
@@ -305,7 +305,7 @@ func TestMoreThanOneRunCanTake(t *testing.T) {
 			break
 		}
 		if runs > len(before) {
-			t.Fatal("it does not end")
+			t.Fatal("the collection does not converge")
 		}
 	}
 	if _, bytes := g.keys(); float64(bytes) > 1.3*float64(g.fresh()) {
@@ -314,13 +314,13 @@ func TestMoreThanOneRunCanTake(t *testing.T) {
 	g.check()
 }
 
-// holding is a store that never deletes some keys.
-type holding struct {
+// undeletableStore is a store that never deletes some keys.
+type undeletableStore struct {
 	blobstore.Store
 	has string
 }
 
-func (h holding) Delete(ctx context.Context, key string) error {
+func (h undeletableStore) Delete(ctx context.Context, key string) error {
 	if strings.Contains(key, h.has) {
 		return blobstore.ErrForbidden
 	}
@@ -328,8 +328,8 @@ func (h holding) Delete(ctx context.Context, key string) error {
 }
 
 // TestObjectsThatStay: an object that cannot be deleted holds no other one up, and the collection ends.
-func TestObjectsThatStay(t *testing.T) {
-	g := newRig(t, holding{servetest.Memory(), "/m/"})
+func TestUndeletableObjects(t *testing.T) {
+	g := newHarness(t, undeletableStore{servetest.Memory(), "/m/"})
 	g.series(2, 8<<20)
 	g.remove(version(1))
 	g.remove(version(2))
@@ -384,7 +384,7 @@ func crashAfter(t *testing.T, below blobstore.Store, n int64) bool {
 	const forever = 1 << 40
 	s := &crashing{Store: below}
 	s.left.Store(forever)
-	g := newRig(t, s)
+	g := newHarness(t, s)
 	g.series(2, 1<<20)
 	g.remove(version(1))
 	s.left.Store(n)
@@ -407,15 +407,15 @@ func crashAfter(t *testing.T, below blobstore.Store, n int64) bool {
 
 // TestALostListHoldsNothingUp holds that a collection whose list is gone or damaged deletes nothing, and that the next one frees what it named,
 // without an operator: though the deletes that explained it are forgotten by then.
-func TestALostListHoldsNothingUp(t *testing.T) {
-	for name, lose := range map[string]func(g *rig, key string) error{
-		"gone": func(g *rig, key string) error { return g.Store.Delete(t.Context(), key) },
-		"damaged": func(g *rig, key string) error {
+func TestLostListDoesNotBlockCollection(t *testing.T) {
+	for name, lose := range map[string]func(g *harness, key string) error{
+		"gone": func(g *harness, key string) error { return g.Store.Delete(t.Context(), key) },
+		"damaged": func(g *harness, key string) error {
 			return g.Store.Put(t.Context(), key, []byte("loggia condemned keys 1\n"))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newRig(t, servetest.Memory())
+			g := newHarness(t, servetest.Memory())
 			g.series(2, 10<<20)
 			g.publish("other", g.noise(1<<20))
 			g.remove(version(1))
@@ -445,9 +445,9 @@ func TestALostListHoldsNothingUp(t *testing.T) {
 }
 
 // TestAListThatCannotBeReadWaits holds that a store that fails for a while does not end a collection.
-func TestAListThatCannotBeReadWaits(t *testing.T) {
+func TestUnavailableListIsRetried(t *testing.T) {
 	f := faults.New(servetest.Memory())
-	g := newRig(t, f)
+	g := newHarness(t, f)
 	g.series(2, 4<<20)
 	g.remove(version(1))
 	r, w := g.begin()

@@ -25,14 +25,14 @@ func (r *Run) compact(ctx context.Context) error {
 	}
 	c := &compactor{Run: r, ctx: ctx}
 	err := r.view.Packs(func(_ int, p index.Pack, d *pack.Directory) error {
-		from, chosen := worst[placeOf(p)]
+		from, chosen := worst[packKey(p)]
 		if !chosen {
 			return nil
 		}
-		delete(worst, placeOf(p)) // another segment may list it, too
+		delete(worst, packKey(p)) // another segment may list it, too
 		err := c.pack(from, d)
 		if ctx.Err() == nil && errors.Is(err, repository.ErrDamaged) { // it stays as it is; what was moved before lies twice then
-			r.blame(p)
+			r.reportDamaged(p)
 			return nil
 		}
 		r.report.Compacted += p.Size
@@ -75,12 +75,12 @@ func (c *compactor) pack(from candidate, d *pack.Directory) error {
 	var locs []index.Location
 	for i := range d.Frames {
 		f := &d.Frames[i]
-		mine, some, err := c.mine(from, f)
+		owned, some, err := c.owned(from, f)
 		if err != nil {
 			return err
 		}
 		if some {
-			live[f.ID] = mine
+			live[f.ID] = owned
 			locs = append(locs, index.Location{Kind: from.Kind, Epoch: from.Epoch, Pack: from.ID, PackSize: from.Size,
 				FrameID: f.ID, FrameOffset: f.Offset, FrameStored: f.Stored, FramePlain: f.Plain})
 		}
@@ -94,9 +94,9 @@ func (c *compactor) pack(from candidate, d *pack.Directory) error {
 	})
 }
 
-// mine says which chunks of a frame belong to the pack; one that is in it twice counts once.
-func (c *compactor) mine(from candidate, f *pack.Frame) (mine []bool, some bool, err error) {
-	mine = make([]bool, len(f.Chunks))
+// owned says which chunks of a frame belong to the pack; one that is in it twice counts once.
+func (c *compactor) owned(from candidate, f *pack.Frame) (owned []bool, some bool, err error) {
+	owned = make([]bool, len(f.Chunks))
 	for i, ref := range f.Chunks {
 		v, known, err := c.marks.live.Get(ref.ID)
 		if err != nil {
@@ -105,18 +105,18 @@ func (c *compactor) mine(from candidate, f *pack.Frame) (mine []bool, some bool,
 		if !known || v&^wantedOnly != c.pass<<passShift|from.number {
 			continue
 		}
-		mine[i], some = true, true
+		owned[i], some = true, true
 		if err := c.marks.live.Add(ref.ID, v&wantedOnly); err != nil { // moved: nobody's until the next pass
 			return nil, false, err
 		}
 	}
-	return mine, some, nil
+	return owned, some, nil
 }
 
-func (c *compactor) frame(f *pack.Frame, mine []bool, stored []byte) error {
+func (c *compactor) frame(f *pack.Frame, owned []bool, stored []byte) error {
 	var live int64
 	for i, ref := range f.Chunks {
-		if mine[i] {
+		if owned[i] {
 			live += int64(ref.Length)
 			c.report.CompactedChunks++
 		}
@@ -128,11 +128,11 @@ func (c *compactor) frame(f *pack.Frame, mine []bool, stored []byte) error {
 	if float64(live) >= share*float64(f.Plain) {
 		return c.Writer.Add(c.ctx, c.kind, 0, stored, f.ID, f.Plain, f.Chunks)
 	}
-	return c.take(f, mine, stored)
+	return c.reframe(f, owned, stored)
 }
 
-// take adds the live chunks of a frame, each checked, to the frame that is being made.
-func (c *compactor) take(f *pack.Frame, mine []bool, stored []byte) error {
+// reframe adds the live chunks of a frame, each checked, to the frame that is being made.
+func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
 	dec, err := c.Repository.DecoderFor(c.ctx, stored)
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (c *compactor) take(f *pack.Frame, mine []bool, stored []byte) error {
 	for i, ref := range f.Chunks {
 		b := plain[at : at+int(ref.Length)] // the lengths of a frame's chunks add up to its plain length
 		at += int(ref.Length)
-		if !mine[i] {
+		if !owned[i] {
 			continue
 		}
 		if digest.Of(b) != ref.ID {

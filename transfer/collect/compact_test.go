@@ -17,8 +17,8 @@ import (
 )
 
 // scattered publishes two versions of which the second changes much, and deletes the first, so that most packs hold little that is live.
-func scattered(t *testing.T, s blobstore.Store) *rig {
-	g := newRig(t, s)
+func scattered(t *testing.T, s blobstore.Store) *harness {
+	g := newHarness(t, s)
 	d := servetest.Solid(g.rnd, 24<<20)
 	g.publish(version(1), d)
 	for at := 0; at+3<<20 < len(d); at += 6 << 20 { // the half of each pack
@@ -31,7 +31,7 @@ func scattered(t *testing.T, s blobstore.Store) *rig {
 
 // TestCompactedServes holds that after compaction, when no frame table vouches for what was framed anew, a disk is read, copied to another
 // region, and found whole by a check.
-func TestCompactedServes(t *testing.T) { compactedServes(t, servetest.Memory()) }
+func TestCompactedDiskIsUsable(t *testing.T) { compactedServes(t, servetest.Memory()) }
 
 func compactedServes(t *testing.T, s blobstore.Store) {
 	g := scattered(t, s)
@@ -59,7 +59,7 @@ func compactedServes(t *testing.T, s blobstore.Store) {
 }
 
 // clean holds that a check finds nothing.
-func (g *rig) clean() {
+func (g *harness) clean() {
 	g.t.Helper()
 	var bad []scrub.Finding
 	g.must(scrub.Run(context.Background(), scrub.Options{Repository: g.Repo, State: g.state(), TempDir: g.t.TempDir(), Found: func(f scrub.Finding) error {
@@ -72,7 +72,7 @@ func (g *rig) clean() {
 }
 
 // noise does not compress, and has no holes: its packs are full.
-func (g *rig) noise(n int) servetest.Disk {
+func (g *harness) noise(n int) servetest.Disk {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], g.rnd.Uint64())
 	d := make(servetest.Disk, n)
@@ -82,8 +82,8 @@ func (g *rig) noise(n int) servetest.Disk {
 
 // TestCompactedLeavesNothing holds that a collection which keeps some packs of a segment and compacts others leaves no segment behind that
 // nothing names.
-func TestCompactedLeavesNothing(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+func TestCompactionLeavesNoOrphanSegment(t *testing.T) {
+	g := newHarness(t, servetest.Memory())
 	d := g.noise(48 << 20)
 	g.publish(version(1), d)
 	d = bytes.Clone(d)
@@ -100,7 +100,7 @@ func TestCompactedLeavesNothing(t *testing.T) {
 }
 
 // TestCompactedPublishes holds that a publish whose base was compacted takes what it shares from it, and that its own table is whole.
-func TestCompactedPublishes(t *testing.T) {
+func TestPublishOnCompactedBase(t *testing.T) {
 	g := scattered(t, servetest.Memory())
 	g.mustCollect()
 	next := servetest.Change(g.rnd, g.disks[version(2)].bytes, 3)
@@ -137,7 +137,7 @@ func TestLostWhileCompacting(t *testing.T) {
 	live := slices.Clone(keys)
 	r := g.mustCollect()
 	if len(r.Damaged) == 0 {
-		t.Error("no damaged pack is named")
+		t.Error("no damaged pack was reported")
 	}
 	after, _ := g.keys()
 	for _, p := range r.Damaged {
@@ -149,7 +149,7 @@ func TestLostWhileCompacting(t *testing.T) {
 
 // TestSomeDamagedPacks: the others are compacted.
 func TestSomeDamagedPacks(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+	g := newHarness(t, servetest.Memory())
 	d := g.noise(64 << 20)
 	g.publish(version(1), d)
 	first, _ := g.keys()

@@ -23,14 +23,14 @@ func TestTheLongestListCanBeRead(t *testing.T) {
 		}
 		return out
 	}
-	dead, superseded, forgotten := objects('p', maxDead), objects('i', maxSegments+3), objects('v', 10)
-	l, err := DecodeList(NewList(r.keys(dead, superseded, forgotten)).Encode(), k)
+	dead, superseded, orphans := objects('p', maxDead), objects('i', maxSegments+3), objects('v', 10)
+	l, err := DecodeList(NewList(r.keys(dead, superseded, orphans)).Encode(), k)
 	if err != nil || l.Len() != MaxKeys {
 		t.Fatalf("%d keys, %v", l.Len(), err)
 	}
 	for _, o := range append(dead, superseded[:maxSegments]...) {
 		if !l.Contains(r.relative(o)) {
-			t.Fatalf("%+v has left the segments, and is not in the list", o)
+			t.Fatalf("%+v was removed from the segments but is not in the list", o)
 		}
 	}
 }

@@ -14,9 +14,9 @@ import (
 // listing goes through the store.
 type listing struct {
 	*Run
-	segments map[repository.Object]bool // live ones
-	seen     int                        // live packs
-	youngest uint64                     // epoch of all keys
+	segments    map[repository.Object]bool // live ones
+	seen        int                        // live packs
+	newestEpoch uint64                     // epoch of all keys
 }
 
 // A listing lacks too much where it has less than this share of the live packs, and a few are missing; up to there each one is asked for.
@@ -38,15 +38,15 @@ func (r *Run) list(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the Raft index: %w", err)
 	}
-	if l.youngest > reached {
-		return stop(ErrForeign, "the store has keys of epoch %d, but the Raft log is only at %d", l.youngest, reached)
+	if l.newestEpoch > reached {
+		return stop(ErrForeign, "the store has keys of epoch %d, but the Raft log is only at %d", l.newestEpoch, reached)
 	}
 	missing := r.now.livePacks - l.seen
 	if missing > fewMissing && float64(l.seen) < listedShare*float64(r.now.livePacks) {
 		return stop(ErrListing, "%d of %d referenced packs are missing", missing, r.now.livePacks)
 	}
 	if missing > 0 {
-		return l.ask(ctx)
+		return l.statUnlisted(ctx)
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func (l *listing) object(i blobstore.Info) error {
 		l.report.Foreign++
 		return nil
 	}
-	l.youngest = max(l.youngest, o.Epoch)
+	l.newestEpoch = max(l.newestEpoch, o.Epoch)
 	switch o.Kind {
 	case byte(pack.Data), byte(pack.Nodes):
 		return l.pack(o, i)
@@ -72,19 +72,19 @@ func (l *listing) object(i blobstore.Info) error {
 			return nil
 		}
 	}
-	l.forget(o, i)
+	l.addOrphan(o, i)
 	return nil
 }
 
 // pack looks at a listed pack. One that no segment lists is garbage of an ended claim, unless it is spared.
 func (l *listing) pack(o repository.Object, i blobstore.Info) error {
-	place := placeOf(index.Pack{Kind: pack.Kind(o.Kind), Epoch: o.Epoch, ID: o.ID})
-	v, known, err := l.now.packs.Get(place)
+	packID := packKey(index.Pack{Kind: pack.Kind(o.Kind), Epoch: o.Epoch, ID: o.ID})
+	v, known, err := l.now.packs.Get(packID)
 	switch {
 	case err != nil:
 		return err
 	case !known:
-		if l.forget(o, i) {
+		if l.addOrphan(o, i) {
 			l.report.Packs++
 		}
 		return nil
@@ -94,29 +94,29 @@ func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 		return stop(ErrLost, "%s has %d bytes, its segment says %d", i.Key, i.Size, v>>packShift)
 	}
 	l.seen++
-	return l.now.packs.Add(place, v|packSeen)
+	return l.now.packs.Add(packID, v|packSeen)
 }
 
-// forget notes an object that nothing names. It says whether it did.
-func (l *listing) forget(o repository.Object, i blobstore.Info) bool {
-	if l.spared(o.Epoch) {
+// addOrphan notes an object that nothing names. It says whether it did.
+func (l *listing) addOrphan(o repository.Object, i blobstore.Info) bool {
+	if l.protected(o.Epoch) {
 		return false
 	}
-	if len(l.forgotten) == MaxKeys {
+	if len(l.orphans) == MaxKeys {
 		l.report.More = true
 		return false
 	}
-	l.forgotten = append(l.forgotten, o)
+	l.orphans = append(l.orphans, o)
 	l.report.Garbage++
 	l.report.GarbageBytes += i.Size
 	return true
 }
 
-// ask looks for the live packs that the listing lacks: one missing entry proves nothing.
-func (l *listing) ask(ctx context.Context) error {
+// statUnlisted looks for the live packs that the listing lacks: one missing entry proves nothing.
+func (l *listing) statUnlisted(ctx context.Context) error {
 	one := func(p index.Pack, _ *pack.Directory) error {
-		place := placeOf(p)
-		v, _, err := l.now.packs.Get(place)
+		packID := packKey(p)
+		v, _, err := l.now.packs.Get(packID)
 		if err != nil || v&packLive == 0 || v&packSeen != 0 {
 			return err
 		}
@@ -130,7 +130,7 @@ func (l *listing) ask(ctx context.Context) error {
 		case info.Size != p.Size:
 			return stop(ErrLost, "%s has %d bytes, its segment says %d", key, info.Size, p.Size)
 		}
-		return l.now.packs.Add(place, v|packSeen)
+		return l.now.packs.Add(packID, v|packSeen)
 	}
 	if err := l.Writer.Packs(ctx, one); err != nil {
 		return err

@@ -37,22 +37,22 @@ const (
 
 // marks is what is live.
 type marks struct {
-	live     *idset.Set        // chunks and nodes
-	seen     *idset.Set        // nodes of whole copies that were gone through
-	loose    *idset.Set        // nodes of wanted copies
-	gone     *idset.Set        // chunks and nodes of deleted copies that are in neither
-	roots    map[chunk.ID]bool // of whole and wanted copies
-	done     map[Disk]bool     // whole copies that were marked
-	required int64             // chunks that must have a pack
+	live       *idset.Set        // chunks and nodes
+	seen       *idset.Set        // nodes of whole copies that were gone through
+	seenWanted *idset.Set        // nodes of wanted copies
+	deleted    *idset.Set        // chunks and nodes of deleted copies that are in neither
+	roots      map[chunk.ID]bool // of whole and wanted copies
+	done       map[Disk]bool     // whole copies that were marked
+	required   int64             // chunks that must have a pack
 }
 
 func newMarks(dir string) *marks {
-	return &marks{live: idset.New(dir, 0), seen: idset.New(dir, 1<<16), loose: idset.New(dir, 1<<14), gone: idset.New(dir, 1<<16),
+	return &marks{live: idset.New(dir, 0), seen: idset.New(dir, 1<<16), seenWanted: idset.New(dir, 1<<14), deleted: idset.New(dir, 1<<16),
 		roots: make(map[chunk.ID]bool), done: make(map[Disk]bool)}
 }
 
 func (m *marks) close() error {
-	return errors.Join(m.live.Close(), m.seen.Close(), m.loose.Close(), m.gone.Close())
+	return errors.Join(m.live.Close(), m.seen.Close(), m.seenWanted.Close(), m.deleted.Close())
 }
 
 // mark adds what a state needs. What was marked before stays: within a run marks only grow.
@@ -62,7 +62,7 @@ func (m *marks) mark(ctx context.Context, v *repository.View, s State) error {
 		if m.done[d] {
 			continue
 		}
-		if err := walk(ctx, v, d, m.enterWhole, m.require, nil); err != nil {
+		if err := walk(ctx, v, d, m.enterComplete, m.require, nil); err != nil {
 			if ctx.Err() != nil || !repository.Unreadable(err) {
 				return fmt.Errorf("mark %s: %w", d.Name, err)
 			}
@@ -73,14 +73,14 @@ func (m *marks) mark(ctx context.Context, v *repository.View, s State) error {
 	for _, d := range s.Wanted {
 		m.roots[d.Root] = true
 	}
-	if err := partly(ctx, v, s.Wanted, m.enterWanted, m.want); err != nil {
+	if err := walkReadable(ctx, v, s.Wanted, m.enterWanted, m.want); err != nil {
 		return err
 	}
-	return partly(ctx, v, s.Deleted, m.enterGone, m.forget)
+	return walkReadable(ctx, v, s.Deleted, m.enterDeleted, m.markDeleted)
 }
 
-// partly goes through disks as far as they can be read.
-func partly(ctx context.Context, v *repository.View, disks []Disk, enter func(chunk.ID) (bool, error), each func(chunk.ID) error) error {
+// walkReadable goes through disks as far as they can be read.
+func walkReadable(ctx context.Context, v *repository.View, disks []Disk, enter func(chunk.ID) (bool, error), each func(chunk.ID) error) error {
 	fault := func(err error) error {
 		if ctx.Err() == nil && repository.Unreadable(err) {
 			return nil
@@ -117,7 +117,7 @@ func walk(ctx context.Context, v *repository.View, d Disk, enter func(chunk.ID) 
 	return manifest.ReachTable(ctx, v, root, d.Table, visit)
 }
 
-func (m *marks) enterWhole(id chunk.ID) (bool, error) {
+func (m *marks) enterComplete(id chunk.ID) (bool, error) {
 	fresh, err := m.seen.AddNew(id, 0)
 	if err != nil || !fresh {
 		return false, err
@@ -129,7 +129,7 @@ func (m *marks) enterWanted(id chunk.ID) (bool, error) {
 	if _, known, err := m.seen.Get(id); known || err != nil {
 		return false, err
 	}
-	fresh, err := m.loose.AddNew(id, 0)
+	fresh, err := m.seenWanted.AddNew(id, 0)
 	if err != nil || !fresh {
 		return false, err
 	}
@@ -142,17 +142,17 @@ func (m *marks) want(id chunk.ID) error {
 	return err
 }
 
-// forget notes a chunk of a deleted copy.
-func (m *marks) forget(id chunk.ID) error {
-	_, err := m.gone.AddNew(id, 0)
+// markDeleted notes a chunk of a deleted copy.
+func (m *marks) markDeleted(id chunk.ID) error {
+	_, err := m.deleted.AddNew(id, 0)
 	return err
 }
 
-func (m *marks) enterGone(id chunk.ID) (bool, error) {
+func (m *marks) enterDeleted(id chunk.ID) (bool, error) {
 	if _, known, err := m.seen.Get(id); known || err != nil {
 		return false, err
 	}
-	return m.gone.AddNew(id, 0)
+	return m.deleted.AddNew(id, 0)
 }
 
 // require marks a chunk that must be there.

@@ -33,7 +33,7 @@ func TestPace(t *testing.T) {
 }
 
 // TestPaceWeighs holds that what is slowed down takes its multiple, from the moment that it is.
-func TestPaceWeighs(t *testing.T) {
+func TestPaceWeight(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		weight := int64(1)
 		below := memory.New(time.Now, 0)
@@ -58,7 +58,7 @@ func TestPaceWeighs(t *testing.T) {
 		}
 		weight = 8
 		if took := read(); took < 15*time.Second || took > 20*time.Second {
-			t.Errorf("at an eighth it took %v", took)
+			t.Errorf("with weight 8 it took %v", took)
 		}
 	})
 }

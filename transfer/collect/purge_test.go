@@ -11,7 +11,7 @@ import (
 )
 
 // ids are the chunks and nodes of a disk, its table's included.
-func (g *rig) ids(d held) map[chunk.ID]bool {
+func (g *harness) ids(d testDisk) map[chunk.ID]bool {
 	g.t.Helper()
 	ids, v := map[chunk.ID]bool{}, g.View()
 	visit := manifest.Visitor{Enter: func(id chunk.ID) (bool, error) { ids[id] = true; return true, nil }, Leaf: func(l *manifest.Leaf) error {
@@ -31,7 +31,7 @@ func (g *rig) ids(d held) map[chunk.ID]bool {
 // TestPurge holds D7: after a purge no stored pack holds a chunk that only deleted versions had, however small its share, and the next one finds nothing
 // to do.
 func TestPurge(t *testing.T) {
-	g := newRig(t, servetest.Memory())
+	g := newHarness(t, servetest.Memory())
 	d := servetest.NewDisk(g.rnd, 24<<20)
 	g.publish(version(1), d)
 	g.publish(version(2), servetest.Change(g.rnd, d, 5), version(1))

@@ -62,12 +62,12 @@ type Condemned struct {
 // leaves garbage for the next one.
 type Run struct {
 	Options
-	marks  *marks
-	report Report
-	listed Report            // as it was before the packs of an assignment were counted
-	sound  *idset.Set        // frames that were read for the sake of dead packs
-	broken map[chunk.ID]bool // packs of which such a frame is damaged or gone, by place
-	pass   uint64
+	marks    *marks
+	report   Report
+	listed   Report            // as it was before the packs of an assignment were counted
+	verified *idset.Set        // frames that were read for the sake of dead packs
+	broken   map[chunk.ID]bool // packs of which such a frame is damaged or gone, by place
+	pass     uint64
 
 	first State // what the run began with: its open claims are spared
 	last  State
@@ -75,7 +75,7 @@ type Run struct {
 	view  *repository.View // of last
 	now   *assignment      // of last
 
-	forgotten []repository.Object // listed, and named by nothing
+	orphans []repository.Object // listed, and named by nothing
 }
 
 // New makes a Run, which is to be closed.
@@ -86,12 +86,12 @@ func New(o Options) (*Run, error) {
 	if o.MostDead <= 0 {
 		o.MostDead = maxDead
 	}
-	return &Run{Options: o, marks: newMarks(o.TempDir), sound: idset.New(o.TempDir, 1<<16), broken: map[chunk.ID]bool{}}, nil
+	return &Run{Options: o, marks: newMarks(o.TempDir), verified: idset.New(o.TempDir, 1<<16), broken: map[chunk.ID]bool{}}, nil
 }
 
 // Close frees memory and files.
 func (r *Run) Close() error {
-	errs := []error{r.marks.close(), r.sound.Close()}
+	errs := []error{r.marks.close(), r.verified.Close()}
 	if r.view != nil {
 		errs = append(errs, r.view.Close())
 	}
@@ -150,7 +150,7 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 
 func (r *Run) assign(ctx context.Context) error {
 	r.pass++
-	now, err := r.marks.assign(ctx, r.Options, r.pass, r.view, r.spared)
+	now, err := r.marks.assign(ctx, r.Options, r.pass, r.view, r.protected)
 	if err != nil {
 		return err
 	}
@@ -161,8 +161,8 @@ func (r *Run) assign(ctx context.Context) error {
 	return err
 }
 
-// spared says whether the objects of an epoch are left alone: its claim is open, or younger than the state that the run began with, or the run's own.
-func (r *Run) spared(epoch uint64) bool {
+// protected says whether the objects of an epoch are left alone: its claim is open, or younger than the state that the run began with, or the run's own.
+func (r *Run) protected(epoch uint64) bool {
 	return epoch > r.first.Index || r.open[epoch] || epoch == r.Writer.Epoch()
 }
 
@@ -198,7 +198,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	if err := r.account(); err != nil {
 		return out, err
 	}
-	if err := r.twins(ctx); err != nil {
+	if err := r.duplicates(ctx); err != nil {
 		return out, fmt.Errorf("verify chunks duplicated in unreferenced packs: %w", err)
 	}
 	if r.now.bounded() {
@@ -211,7 +211,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 		return out, err
 	}
 	dead := r.dead()
-	if len(dead)+len(r.forgotten)+len(own) == 0 && len(r.now.rewrite) < maxSegments { // as many are merged, so that the next run comes further
+	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.now.rewrite) < maxSegments { // as many are merged, so that the next run comes further
 		return out, nil
 	}
 	var which []int
@@ -233,7 +233,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 			}
 		}
 	}
-	keys := r.keys(dead, superseded, r.forgotten)
+	keys := r.keys(dead, superseded, r.orphans)
 	if out.List, err = r.Writer.PutCondemned(ctx, NewList(keys).Encode()); err != nil {
 		return out, fmt.Errorf("write deletion list: %w", err)
 	}
@@ -241,7 +241,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 }
 
 func (r *Run) keeps(p index.Pack) bool {
-	d := r.now.dead[placeOf(p)]
+	d := r.now.dead[packKey(p)]
 	return d == nil || d.kept
 }
 

@@ -17,14 +17,14 @@ func TestRealServers(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			t.Parallel()
 			srv := s3servers.Start(t, kind)
-			for name, story := range map[string]func(*testing.T, func() blobstore.Store){
-				"deletes what nobody needs":   func(t *testing.T, s func() blobstore.Store) { deletesWhatNobodyNeeds(t, s()) },
-				"what was compacted serves":   func(t *testing.T, s func() blobstore.Store) { compactedServes(t, s()) },
+			for name, scenario := range map[string]func(*testing.T, func() blobstore.Store){
+				"deletes unreferenced data":   func(t *testing.T, s func() blobstore.Store) { deletesUnreferencedData(t, s()) },
+				"a compacted disk is usable":  func(t *testing.T, s func() blobstore.Store) { compactedServes(t, s()) },
 				"completed after the mark":    func(t *testing.T, s func() blobstore.Store) { completedAfterTheMark(t, s(), true) },
 				"more than a page of garbage": func(t *testing.T, s func() blobstore.Store) { pages(t, s()) },
 				"a crash in between":          crashes,
 			} {
-				t.Run(name, func(t *testing.T) { story(t, func() blobstore.Store { return openServer(t, srv) }) })
+				t.Run(name, func(t *testing.T) { scenario(t, func() blobstore.Store { return openServer(t, srv) }) })
 			}
 		})
 	}

@@ -22,7 +22,7 @@ const perPage = 1000
 // pages holds that all garbage is found and deleted, and nothing else, where the listing has several pages: garbage before, between and after
 // what is live.
 func pages(t *testing.T, s blobstore.Store) {
-	g := newRig(t, s)
+	g := newHarness(t, s)
 	g.series(2, 4<<20)
 	live, _ := g.keys()
 	const more = perPage + perPage/10

@@ -56,7 +56,7 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 				return nil
 			}
 			err = fmt.Errorf("delete %s: %w", key, err)
-			if passing(gctx, err) {
+			if transient(gctx, err) {
 				return err
 			}
 			kept.Add(1)
@@ -83,8 +83,8 @@ func (o SweepOptions) list(ctx context.Context) (List, error) {
 	return list, guard(ctx, o, list)
 }
 
-// passing says whether a delete that failed may succeed soon.
-func passing(ctx context.Context, err error) bool {
+// transient says whether a delete that failed may succeed soon.
+func transient(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrThrottled)
 }
 

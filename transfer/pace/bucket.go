@@ -74,16 +74,16 @@ func (b *bucket) fill(now time.Duration) {
 	b.at = now
 }
 
-// free returns when the bucket is out of debt. It is never later than what a whole piece costs.
-func (b *bucket) free(now time.Duration) time.Duration {
+// readyAt returns when the bucket is out of debt. It is never later than what a whole piece costs.
+func (b *bucket) readyAt(now time.Duration) time.Duration {
 	if b.level >= 0 {
 		return now
 	}
 	return now + time.Duration(-b.level/b.rate*float64(time.Second)) + time.Nanosecond
 }
 
-// higher says whether a class above c waits for the bucket.
-func (b *bucket) higher(c Class) bool {
+// higherWaiting says whether a class above c waits for the bucket.
+func (b *bucket) higherWaiting(c Class) bool {
 	for k := c + 1; k < classes; k++ {
 		if b.waiting[k] > 0 {
 			return true
@@ -96,7 +96,7 @@ func (b *bucket) higher(c Class) bool {
 func (b *bucket) take(n float64, c Class) {
 	b.level -= n
 	b.sum += n
-	if b.higher(c) {
+	if b.higherWaiting(c) {
 		b.credit[c] = max(0, b.credit[c]-n)
 	}
 	for k := range c {

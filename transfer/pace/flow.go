@@ -15,7 +15,7 @@ type Flow struct {
 	class Class
 	path  []Key
 	route atomic.Pointer[route]
-	gate  chan struct{} // has an entry for each place that is taken
+	slots chan struct{} // has an entry for each place that is taken
 
 	// Guarded by the pacer's lock.
 	users   int
@@ -48,7 +48,7 @@ func (p *Pacer) Flow(name string, class Class, path ...Key) *Flow {
 	defer p.mu.Unlock()
 	f := p.flows[id.String()]
 	if f == nil {
-		f = &Flow{p: p, id: id.String(), class: min(class, High), path: slices.Clone(path), gate: make(chan struct{}, atOnce),
+		f = &Flow{p: p, id: id.String(), class: min(class, High), path: slices.Clone(path), slots: make(chan struct{}, maxSlowStreams),
 			virtual: p.virtual[min(class, High)]}
 		p.flows[f.id] = f
 	}
@@ -65,8 +65,8 @@ func (f *Flow) Close() {
 	}
 }
 
-// along returns the buckets on the flow's path.
-func (f *Flow) along(t *table) []*bucket {
+// pathBuckets returns the buckets on the flow's path.
+func (f *Flow) pathBuckets(t *table) []*bucket {
 	if r := f.route.Load(); r != nil && r.of == t {
 		return r.buckets
 	}
@@ -90,7 +90,7 @@ const (
 
 // piece returns how many bytes to ask for at once; 0: all, there is no limit.
 func (f *Flow) piece() int {
-	buckets := f.along(f.p.table.Load())
+	buckets := f.pathBuckets(f.p.table.Load())
 	if len(buckets) == 0 {
 		return 0
 	}
@@ -105,7 +105,7 @@ func (f *Flow) piece() int {
 
 // Wait blocks until n bytes may go, at most maxPiece at once. Its error is that of ctx: then nothing is counted.
 func (f *Flow) Wait(ctx context.Context, n int) error {
-	if len(f.along(f.p.table.Load())) == 0 {
+	if len(f.pathBuckets(f.p.table.Load())) == 0 {
 		return nil
 	}
 	for n > 0 {
@@ -146,7 +146,7 @@ func (f *Flow) enqueue(w *waiter) (fresh bool) {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()
 	now := f.p.clock()
-	for _, b := range f.along(f.p.table.Load()) {
+	for _, b := range f.pathBuckets(f.p.table.Load()) {
 		fresh = fresh || now-b.used >= idle
 		b.used = now
 	}
@@ -168,8 +168,8 @@ func (f *Flow) drop(w *waiter) {
 // due says whether the flow goes before higher classes: it has credit in every bucket where one of them waits.
 func (f *Flow) due(t *table) bool {
 	behind := false
-	for _, b := range f.along(t) {
-		if !b.higher(f.class) {
+	for _, b := range f.pathBuckets(t) {
+		if !b.higherWaiting(f.class) {
 			continue
 		}
 		if b.credit[f.class] < cost(f.queue[0].n) {
@@ -189,11 +189,11 @@ func (f *Flow) before(o *Flow, due bool) bool {
 }
 
 // Limited says whether there is a limit on the flow's path.
-func (f *Flow) Limited() bool { return len(f.along(f.p.table.Load())) > 0 }
+func (f *Flow) Limited() bool { return len(f.pathBuckets(f.p.table.Load())) > 0 }
 
 // Rate returns the smallest limit on the flow's path, in bytes per second; 0: there is none.
 func (f *Flow) Rate() int64 {
-	buckets := f.along(f.p.table.Load())
+	buckets := f.pathBuckets(f.p.table.Load())
 	if len(buckets) == 0 {
 		return 0
 	}
@@ -208,19 +208,19 @@ func (f *Flow) Rate() int64 {
 
 // The bounds of what waits with memory for a limit: of a flow's streams, where the limit is so small that it holds them long.
 const (
-	atOnce = 2
-	slow   = 4 << 20 // bytes per second
+	maxSlowStreams = 2
+	slowRate       = 4 << 20 // bytes per second
 )
 
 // Enter waits for a place among the flow's streams, where its limit is small. Whoever opens a stream that holds memory calls it first, and leave at its end.
 // No flow waits for the places of another one: they would come in the order of arrival, whatever its class and however many streams each has.
 func (f *Flow) Enter(ctx context.Context) (leave func(), err error) {
-	if r := f.Rate(); r == 0 || r > slow {
+	if r := f.Rate(); r == 0 || r > slowRate {
 		return func() {}, nil
 	}
 	select {
-	case f.gate <- struct{}{}:
-		return func() { <-f.gate }, nil
+	case f.slots <- struct{}{}:
+		return func() { <-f.slots }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

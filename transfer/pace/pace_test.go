@@ -128,9 +128,9 @@ func TestChangeWhileRunning(t *testing.T) {
 func TestNestedLimits(t *testing.T) {
 	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"node": 10_000_000, "slow": 1_000_000})
-		slow, fast := begin("slow", High, 4, "node", "slow"), begin("fast", Low, 4, "node", "fast")
+		slowRate, fast := begin("slow", High, 4, "node", "slow"), begin("fast", Low, 4, "node", "fast")
 		time.Sleep(10 * time.Second)
-		within(t, "behind the narrow limit", slow.wire(), 10_000_000, 0.05)
+		within(t, "behind the narrow limit", slowRate.wire(), 10_000_000, 0.05)
 		within(t, "the rest", fast.wire(), 90_000_000, 0.05)
 	}))
 }
@@ -175,7 +175,7 @@ func TestPriorities(t *testing.T) {
 }
 
 // TestCreditIsOfTheSharedLimit holds that bytes of a higher class elsewhere give a lower one nothing here.
-func TestCreditIsOfTheSharedLimit(t *testing.T) {
+func TestCreditIsPerBucket(t *testing.T) {
 	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"a": 1_000_000, "b": 100_000_000})
 		begin("elsewhere", High, 4, "b")
@@ -207,13 +207,13 @@ func TestWaitEndsWithContext(t *testing.T) {
 			t.Fatal("a wait with an ended context:", err)
 		}
 		if len(p.waiting) != 0 {
-			t.Error("a piece that nobody waits for is in the queue")
+			t.Error("a canceled piece is still queued")
 		}
 		go func() { ended <- f.Wait(t.Context(), 1<<20) }()
 		synctest.Wait()
 		p.Set(nil)
 		if err := <-ended; err != nil {
-			t.Fatal("a limit that ends lets go what waits:", err)
+			t.Fatal("removing a limit must release its waiters:", err)
 		}
 	})
 }
@@ -290,13 +290,13 @@ func TestSameFlow(t *testing.T) {
 	}
 	a.Close()
 	if p.Flow("f", Normal, "k") != b {
-		t.Error("it ended while somebody used it")
+		t.Error("the flow was removed while in use")
 	}
 	for _, f := range []*Flow{b, b, c} {
 		f.Close()
 	}
 	if len(p.flows) != 0 {
-		t.Error("flows that nobody uses are kept")
+		t.Error("closed flows were kept")
 	}
 }
 

@@ -80,7 +80,7 @@ func (p *Pacer) Used() map[Key]Use {
 	out, now := map[Key]Use{}, p.clock()
 	waits := map[*bucket]bool{}
 	for _, f := range p.waiting {
-		for _, b := range f.along(p.table.Load()) {
+		for _, b := range f.pathBuckets(p.table.Load()) {
 			b.used, waits[b] = now, true
 		}
 	}
@@ -126,19 +126,19 @@ func (p *Pacer) next(now time.Duration) (best *Flow, at time.Duration) {
 		b.waiting = [classes]int{}
 	}
 	for _, f := range p.waiting {
-		for _, b := range f.along(t) {
+		for _, b := range f.pathBuckets(t) {
 			b.waiting[f.class]++
 		}
 	}
 	at = now + time.Hour
 	var due bool
 	for _, f := range p.waiting {
-		free := now
-		for _, b := range f.along(t) {
-			free = max(free, b.free(now))
+		readyAt := now
+		for _, b := range f.pathBuckets(t) {
+			readyAt = max(readyAt, b.readyAt(now))
 		}
-		if free > now {
-			at = min(at, free)
+		if readyAt > now {
+			at = min(at, readyAt)
 			continue
 		}
 		if d := f.due(t); best == nil || d && !due || d == due && f.before(best, d) {
@@ -152,7 +152,7 @@ func (p *Pacer) next(now time.Duration) (best *Flow, at time.Duration) {
 func (p *Pacer) grant(f *Flow, now time.Duration) {
 	w := f.queue[0]
 	n := cost(w.n)
-	for _, b := range f.along(p.table.Load()) {
+	for _, b := range f.pathBuckets(p.table.Load()) {
 		b.take(n, f.class)
 		b.used = now
 	}

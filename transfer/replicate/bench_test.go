@@ -16,7 +16,7 @@ func BenchmarkReplicate(b *testing.B) {
 	v1 := from.Publish(d1, chunk.DefaultParams())
 	v2 := from.Publish(d2, chunk.DefaultParams(), v1.Root)
 	run := func(b *testing.B, to *servetest.Region, d intake.Result, base Identity) Progress {
-		p, err := copyTo(b, to, d, base, nil, newHolder("a", from, to))
+		p, err := copyTo(b, to, d, base, nil, newRegionSource("a", from, to))
 		if err != nil {
 			b.Fatal(err)
 		}

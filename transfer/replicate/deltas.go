@@ -59,13 +59,13 @@ func newDeltas(o *DeltaOptions, m *meter) deltas {
 }
 
 // indexing reports whether a flight's source may still be indexing the base.
-func (f *flight) indexing(now time.Time) bool { return f.deltas && now.Sub(f.began) < deltaGrace }
+func (f *request) indexing(now time.Time) bool { return f.deltas && now.Sub(f.began) < deltaGrace }
 
 // fetchFunc is the signature of Source.Fetch.
 type fetchFunc func(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) ([]chunk.ID, error)
 
 // begin chooses the encoding of a flight. It returns the flight's context, how to fetch, and what to call at the end.
-func (d *deltas) begin(ctx context.Context, f *flight) (_ context.Context, fetch fetchFunc, end func()) {
+func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetch fetchFunc, end func()) {
 	source, ok := f.from.Source.(DeltaSource)
 	if d.policy == nil || !ok || !source.SendsDeltas() {
 		return ctx, f.from.Fetch, func() {}
@@ -110,7 +110,7 @@ func (d *deltas) begin(ctx context.Context, f *flight) (_ context.Context, fetch
 
 // receive passes a delta on as a frame, or adds its chunks to undecoded. A bad delta does not count against its
 // source, because the fault may lie with the target's copy of the base.
-func (d *deltas) receive(ctx context.Context, f *flight, a Arrived, undecoded map[chunk.ID]bool, fn func([]Arrived) error) (saved int, err error) {
+func (d *deltas) receive(ctx context.Context, f *request, a Arrived, undecoded map[chunk.ID]bool, fn func([]Arrived) error) (saved int, err error) {
 	stored, err := d.rebuild(ctx, a)
 	if ctx.Err() != nil {
 		return 0, ctx.Err()

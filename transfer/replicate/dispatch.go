@@ -10,8 +10,8 @@ import (
 const (
 	// maxOpen is how many pieces may be known and not fetched, some 200 bytes each: the survey waits then.
 	maxOpen = 4 << 10
-	// pulse is how often time alone changes what can be done.
-	pulse = 100 * time.Millisecond
+	// tickInterval is how often time alone changes what can be done.
+	tickInterval = 100 * time.Millisecond
 	// refreshEvery is how often the sources are asked for.
 	refreshEvery = time.Second
 )
@@ -21,28 +21,28 @@ type dispatcher struct {
 	r    *run
 	plan *plan
 
-	open    []*piece // not done, in the order of the disk
-	sealed  bool     // no more will come
-	flights map[*flight]bool
-	members []*member     // of good places
-	usual   time.Duration // that a flight takes
-	spared  int64         // stored bytes that whole holders sent beside our share
-	hasted  bool          // the target knows that little is left
+	open          []*piece // not done, in the order of the disk
+	planDone      bool     // no more will come
+	requests      map[*request]bool
+	peers         []*peer       // of good places
+	usualDuration time.Duration // that a flight takes
+	extraBytes    int64         // stored bytes that whole holders sent beside our share
+	hastened      bool          // the target knows that little is left
 
-	began  time.Time
-	looked time.Time // when the sources were last asked for
+	began     time.Time
+	refreshed time.Time // when the sources were last asked for
 
 	topology topology
 
-	landed chan landing
-	heard  chan hearing
-	work   sync.WaitGroup
+	ended       chan requestResult
+	pollResults chan pollResult
+	work        sync.WaitGroup
 }
 
 func newDispatcher(r *run, p *plan) *dispatcher {
-	return &dispatcher{r: r, plan: p, flights: map[*flight]bool{}, began: r.places.now(), looked: r.places.now(),
+	return &dispatcher{r: r, plan: p, requests: map[*request]bool{}, began: r.sourceSet.now(), refreshed: r.sourceSet.now(),
 		// Whatever is under way can end while the dispatcher does.
-		landed: make(chan landing, 2*maxFlights), heard: make(chan hearing)}
+		ended: make(chan requestResult, 2*maxRequests), pollResults: make(chan pollResult)}
 }
 
 // run fetches what comes through found until that is closed and everything is there. Every goroutine that
@@ -50,17 +50,17 @@ func newDispatcher(r *run, p *plan) *dispatcher {
 func (d *dispatcher) run(ctx context.Context, found <-chan []*piece) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer d.end(cancel)
-	tick := time.NewTicker(pulse)
+	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
 	for {
 		if err := d.launch(ctx); err != nil {
 			return err
 		}
-		if d.sealed && len(d.open) == 0 {
-			return d.settle()
+		if d.planDone && len(d.open) == 0 {
+			return d.drain()
 		}
 		d.hasten()
-		if err := d.stuck(); err != nil {
+		if err := d.checkStuck(); err != nil {
 			return err
 		}
 		in := found
@@ -70,19 +70,19 @@ func (d *dispatcher) run(ctx context.Context, found <-chan []*piece) error {
 		select {
 		case pieces, ok := <-in:
 			if !ok {
-				d.sealed, found = true, nil
+				d.planDone, found = true, nil
 			}
 			d.open = append(d.open, pieces...)
-		case l := <-d.landed:
-			if err := d.land(l); err != nil {
+		case l := <-d.ended:
+			if err := d.handleResult(l); err != nil {
 				return err
 			}
-		case h := <-d.heard:
-			d.hear(h)
+		case h := <-d.pollResults:
+			d.handlePoll(h)
 		case <-d.r.wants.completed:
-			d.came()
+			d.collectPieces()
 		case <-tick.C:
-			d.look()
+			d.refreshIfDue()
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -94,30 +94,30 @@ const nearEnd = 8 << 20
 
 // hasten tells the target once that little is left, and all of it on its way.
 func (d *dispatcher) hasten() {
-	if !d.sealed || d.hasted {
+	if !d.planDone || d.hastened {
 		return
 	}
 	var left int64
 	for _, p := range d.open {
-		if left += p.stored; p.flights == 0 || left > nearEnd {
+		if left += p.stored; p.requests == 0 || left > nearEnd {
 			return
 		}
 	}
-	d.hasted = true
+	d.hastened = true
 	d.r.target.Hasten()
 }
 
-// grace is how long a flight that has brought everything may take to say so, which leaves its connection usable.
-const grace = 250 * time.Millisecond
+// drainTimeout is how long a flight that has brought everything may take to say so, which leaves its connection usable.
+const drainTimeout = 250 * time.Millisecond
 
-// settle waits a moment for the flights that have nothing more to bring.
-func (d *dispatcher) settle() error {
-	t := time.NewTimer(grace)
+// drain waits a moment for the flights that have nothing more to bring.
+func (d *dispatcher) drain() error {
+	t := time.NewTimer(drainTimeout)
 	defer t.Stop()
-	for len(d.flights) > 0 {
+	for len(d.requests) > 0 {
 		select {
-		case l := <-d.landed:
-			if err := d.land(l); err != nil {
+		case l := <-d.ended:
+			if err := d.handleResult(l); err != nil {
 				return err
 			}
 		case <-t.C:
@@ -131,39 +131,39 @@ func (d *dispatcher) settle() error {
 func (d *dispatcher) end(cancel context.CancelFunc) {
 	cancel()
 	d.work.Wait()
-	for f := range d.flights {
+	for f := range d.requests {
 		d.r.asked(f.from, -1)
 	}
 }
 
-// look asks for the sources, now and then.
-func (d *dispatcher) look() {
-	if now := d.r.places.now(); d.r.o.Refresh != nil && (now.Sub(d.looked) >= refreshEvery || d.topology.forming) {
-		d.looked = now
+// refreshIfDue asks for the sources, now and then.
+func (d *dispatcher) refreshIfDue() {
+	if now := d.r.sourceSet.now(); d.r.o.Refresh != nil && (now.Sub(d.refreshed) >= refreshEvery || d.topology.forming) {
+		d.refreshed = now
 		d.refresh(d.r.o.Refresh())
 	}
 }
 
 func (d *dispatcher) refresh(sources []Source) {
-	d.r.places.refresh(d.selectSources(sources))
+	d.r.sourceSet.refresh(d.selectSources(sources))
 	d.markUpstream()
-	for f := range d.flights {
-		if d.r.places.away(f.from) {
+	for f := range d.requests {
+		if d.r.sourceSet.removed(f.from) {
 			f.cancel(errGone)
 		}
 	}
 }
 
-// attend listens to the current members, and finds those that do their share.
-func (d *dispatcher) attend(ctx context.Context) {
-	d.members = d.members[:0]
-	for _, s := range d.r.places.list() {
-		if s.member == nil {
+// updatePeers listens to the current members, and finds those that do their share.
+func (d *dispatcher) updatePeers(ctx context.Context) {
+	d.peers = d.peers[:0]
+	for _, s := range d.r.sourceSet.list() {
+		if s.peer == nil {
 			continue
 		}
 		d.updateListener(ctx, s)
-		if d.r.places.good(s) && d.fit(s.member) {
-			d.members = append(d.members, s.member)
+		if d.r.sourceSet.good(s) && d.healthy(s.peer) {
+			d.peers = append(d.peers, s.peer)
 		}
 	}
 	d.checkUpstream()
@@ -187,18 +187,18 @@ func (d *dispatcher) finish(pieces ...*piece) {
 	}
 	clear(d.open[len(kept):])
 	d.open = kept
-	for f := range d.flights {
-		if by := f.beaten(pieces); by != nil && by.from == f.from {
-			f.cancel(errTwice)
+	for f := range d.requests {
+		if by := f.lostRace(pieces); by != nil && by.from == f.from {
+			f.cancel(errDuplicate)
 		} else if by != nil {
 			f.cancel(errSlow)
 		}
 	}
 }
 
-// beaten returns the flight that has brought the last of what this one was for; nil: there is none, or it was this one. The pieces have
+// lostRace returns the flight that has brought the last of what this one was for; nil: there is none, or it was this one. The pieces have
 // just been done.
-func (f *flight) beaten(just []*piece) (by *flight) {
+func (f *request) lostRace(just []*piece) (by *request) {
 	for _, p := range f.pieces {
 		if !p.done {
 			return nil
@@ -213,30 +213,30 @@ func (f *flight) beaten(just []*piece) (by *flight) {
 	return by
 }
 
-// stuck fails where a piece waits that nobody can serve: at once where there are only whole holders, after a while
+// checkStuck fails where a piece waits that nobody can serve: at once where there are only whole holders, after a while
 // where a member may still come to have it.
-func (d *dispatcher) stuck() error {
-	whole, member := false, false
-	for _, s := range d.r.places.list() {
-		if d.r.places.good(s) {
-			whole = whole || s.member == nil && d.r.places.trusted(s)
-			member = member || s.member != nil && s.member.live()
+func (d *dispatcher) checkStuck() error {
+	complete, peer := false, false
+	for _, s := range d.r.sourceSet.list() {
+		if d.r.sourceSet.good(s) {
+			complete = complete || s.peer == nil && d.r.sourceSet.trusted(s)
+			peer = peer || s.peer != nil && s.peer.live()
 		}
 	}
-	if !whole && (!member || d.r.quiet() > 3*d.patience()) {
-		return d.r.places.none("all sources failed")
+	if !complete && (!peer || d.r.idleTime() > 3*d.peerTimeout()) {
+		return d.r.sourceSet.noSourceError("all sources failed")
 	}
-	now := d.r.places.now()
+	now := d.r.sourceSet.now()
 	for _, p := range d.open {
 		switch {
-		case p.flights > 0 || whole && len(p.not) == 0 || d.served(p):
-			p.lone = time.Time{}
+		case p.requests > 0 || complete && len(p.misses) == 0 || d.served(p):
+			p.unservedSince = time.Time{}
 			continue
-		case p.lone.IsZero():
-			p.lone = now
+		case p.unservedSince.IsZero():
+			p.unservedSince = now
 		}
-		if !member || now.Sub(p.lone) >= 3*d.patience() {
-			return d.r.places.none(p.String())
+		if !peer || now.Sub(p.unservedSince) >= 3*d.peerTimeout() {
+			return d.r.sourceSet.noSourceError(p.String())
 		}
 	}
 	return nil
@@ -244,8 +244,8 @@ func (d *dispatcher) stuck() error {
 
 // served says whether somebody good has a piece.
 func (d *dispatcher) served(p *piece) bool {
-	for _, s := range d.r.places.list() {
-		if d.r.places.good(s) && d.serves(s, p) {
+	for _, s := range d.r.sourceSet.list() {
+		if d.r.sourceSet.good(s) && d.serves(s, p) {
 			return true
 		}
 	}
@@ -254,16 +254,16 @@ func (d *dispatcher) served(p *piece) bool {
 
 // A member that turns out to lack what it announced is asked again for that after doubt, and maxDoubts times in all.
 const (
-	doubt     = 5 * time.Second
-	maxDoubts = 3
+	missRetryDelay = 5 * time.Second
+	maxMisses      = 3
 )
 
 // serves says whether a source can be asked for a piece, as far as we know.
-func (d *dispatcher) serves(s *place, p *piece) bool {
-	l := p.not[s]
-	if s.member == nil {
+func (d *dispatcher) serves(s *sourceState, p *piece) bool {
+	l := p.misses[s]
+	if s.peer == nil {
 		return l.times == 0
 	}
-	return s.member.live() && s.member.has(p.Piece) &&
-		(l.times == 0 || l.times < maxDoubts && d.r.places.now().Sub(l.since) > doubt)
+	return s.peer.live() && s.peer.has(p.Piece) &&
+		(l.times == 0 || l.times < maxMisses && d.r.sourceSet.now().Sub(l.since) > missRetryDelay)
 }

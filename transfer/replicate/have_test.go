@@ -48,11 +48,11 @@ func TestShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := NewShare(9)
 		if h := s.Since(t.Context(), Mark{}, time.Hour); !reflect.DeepEqual(h, Have{Mark: Mark{9, 0}}) {
-			t.Errorf("at first %+v", h) // at once: the asker learns the epoch
+			t.Errorf("first call returned %+v", h) // at once: the asker learns the epoch
 		}
 		began := time.Now()
 		if h := s.Since(t.Context(), Mark{9, 0}, time.Second); len(h.Spans) > 0 || time.Since(began) != time.Second {
-			t.Errorf("nothing came, and it took %s: %+v", time.Since(began), h)
+			t.Errorf("an empty poll took %s: %+v", time.Since(began), h)
 		}
 		s.add(5, 2)
 		s.add(1, 1)
@@ -70,7 +70,7 @@ func TestShare(t *testing.T) {
 		}
 		// An asker that says it has heard more than there was is not believed.
 		if h := s.Since(t.Context(), Mark{9, 99}, time.Millisecond); len(h.Spans) > 0 || h.Seq != 4 {
-			t.Errorf("from the future %+v", h)
+			t.Errorf("a cursor beyond the end returned %+v", h)
 		}
 	})
 }

@@ -32,20 +32,20 @@ type SourceProgress struct {
 
 // meter counts and reports; it is safe for use by many goroutines.
 type meter struct {
-	tell func(Progress)
-	now  func() time.Time
+	notify func(Progress)
+	now    func() time.Time
 
 	mu   sync.Mutex
-	p    Progress       // guarded by mu
-	last time.Time      // guarded by mu; when a frame was last kept
-	at   map[*place]int // guarded by mu; places in p.Sources
+	p    Progress             // guarded by mu
+	last time.Time            // guarded by mu; when a frame was last kept
+	at   map[*sourceState]int // guarded by mu; places in p.Sources
 }
 
 // begin says how much there is of the disk.
 func (m *meter) begin(total int64) { m.change(func(p *Progress) { p.Total = total }) }
 
-// there adds what needs not be fetched. Parts that were sent may have been counted for more than they were planned.
-func (m *meter) there(stored int64) {
+// present adds what needs not be fetched. Parts that were sent may have been counted for more than they were planned.
+func (m *meter) present(stored int64) {
 	m.change(func(p *Progress) { p.Have = min(p.Have+stored, p.Total-p.Sent) })
 }
 
@@ -58,7 +58,7 @@ func (m *meter) saved(stored int64) {
 }
 
 // kept adds a frame that arrived. Frames that were made anew may be larger in sum than planned.
-func (m *meter) kept(s *place, kind pack.Kind, stored int64) {
+func (m *meter) kept(s *sourceState, kind pack.Kind, stored int64) {
 	m.change(func(p *Progress) {
 		m.last = m.now()
 		m.source(s, func(e *SourceProgress) { e.Bytes += stored })
@@ -70,7 +70,7 @@ func (m *meter) kept(s *place, kind pack.Kind, stored int64) {
 }
 
 // wasted adds a frame that was not kept.
-func (m *meter) wasted(s *place, stored int64) {
+func (m *meter) wasted(s *sourceState, stored int64) {
 	m.change(func(p *Progress) {
 		p.Wire += stored
 		p.Wasted += stored
@@ -79,7 +79,7 @@ func (m *meter) wasted(s *place, stored int64) {
 }
 
 // asked counts a request that begins or ends.
-func (m *meter) asked(s *place, n int) {
+func (m *meter) asked(s *sourceState, n int) {
 	m.change(func(p *Progress) {
 		if n > 0 {
 			p.Source = s.Name()
@@ -88,8 +88,8 @@ func (m *meter) asked(s *place, n int) {
 	})
 }
 
-// again counts a request that is made again; fault says why its source is not asked any more.
-func (m *meter) again(s *place, fault string) {
+// retried counts a request that is made again; fault says why its source is not asked any more.
+func (m *meter) retried(s *sourceState, fault string) {
 	m.change(func(p *Progress) {
 		p.Retries++
 		m.source(s, func(e *SourceProgress) { e.Failed = fault })
@@ -103,8 +103,8 @@ func (m *meter) total() int64 {
 	return m.p.Total
 }
 
-// quiet says since when nothing was kept.
-func (m *meter) quiet() time.Duration {
+// idleTime says since when nothing was kept.
+func (m *meter) idleTime() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.now().Sub(m.last)
@@ -114,7 +114,7 @@ func (m *meter) quiet() time.Duration {
 func (m *meter) end() { m.change(func(p *Progress) { p.Have = p.Total - p.Sent }) }
 
 // source changes the entry of a source in a list of its own, since the old one was told. m.mu is held.
-func (m *meter) source(s *place, fn func(*SourceProgress)) {
+func (m *meter) source(s *sourceState, fn func(*SourceProgress)) {
 	list := slices.Clone(m.p.Sources)
 	i, ok := m.at[s]
 	if !ok {
@@ -131,7 +131,7 @@ func (m *meter) change(fn func(*Progress)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	fn(&m.p)
-	if m.tell != nil {
-		m.tell(m.p)
+	if m.notify != nil {
+		m.notify(m.p)
 	}
 }

@@ -80,7 +80,7 @@ func (n *nodes) prefetch(ctx context.Context, ids []chunk.ID) error {
 // fetch asks one source after the other, who answers soonest first, until everything has come. Equal spans have equal nodes: what is named twice is
 // asked for once.
 func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
-	left := make(gathered, len(ids))
+	left := make(missingNodes, len(ids))
 	var want []chunk.ID
 	for _, id := range ids {
 		if !left[id] {
@@ -91,27 +91,27 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	if err := n.fromUpstream(ctx, want, left); err != nil {
 		return err
 	}
-	lacks := map[*place]bool{}
+	lacks := map[*sourceState]bool{}
 	for len(left) > 0 {
 		var rest time.Duration // 0: nobody is left to ask
-		for _, s := range n.r.places.soonest(int64(len(left)) * usualNode) {
+		for _, s := range n.r.sourceSet.byResponseTime(int64(len(left)) * usualNode) {
 			if len(left) == 0 || lacks[s] {
 				continue
 			}
-			again, err := n.from(ctx, s, want, left)
+			retried, err := n.from(ctx, s, want, left)
 			if err != nil {
 				return err
 			}
-			lacks[s] = again == 0
-			if n.r.places.trusted(s) {
-				rest = max(rest, again)
+			lacks[s] = retried == 0
+			if n.r.sourceSet.trusted(s) {
+				rest = max(rest, retried)
 			}
 		}
 		if len(left) == 0 {
 			return nil
 		}
 		if rest == 0 {
-			return n.r.places.none(fmt.Sprintf("%d nodes", len(left)))
+			return n.r.sourceSet.noSourceError(fmt.Sprintf("%d nodes", len(left)))
 		}
 		if err := backoff.Sleep(ctx, rest); err != nil {
 			return err
@@ -122,7 +122,7 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 
 // from asks a source for what is left. It returns how long to wait before asking it again; 0: it
 // gave what it has, or is dropped.
-func (n *nodes) from(ctx context.Context, s *place, want []chunk.ID, left gathered) (time.Duration, error) {
+func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left missingNodes) (time.Duration, error) {
 	var ids []chunk.ID
 	for _, id := range want {
 		if left[id] {
@@ -130,52 +130,52 @@ func (n *nodes) from(ctx context.Context, s *place, want []chunk.ID, left gather
 		}
 	}
 	r := n.r
-	mark := r.places.mark(s)
+	mark := r.sourceSet.mark(s)
 	limit := (2*int64(len(ids)) + 1) * manifest.MaxNode
 	r.asked(s, 1)
 	defer r.asked(s, -1)
-	ctx, end := r.places.whileThere(ctx, s)
+	ctx, end := r.sourceSet.contextFor(ctx, s)
 	defer end()
-	d := delivery{kind: pack.Nodes, takes: arriving{r, s, left}, each: n.keep}
-	if s.member != nil {
-		d.stall = leastPatience // a complete source has them too
+	d := delivery{kind: pack.Nodes, sink: nodeSink{r, s, left}, each: n.keep}
+	if s.peer != nil {
+		d.stall = minPeerTimeout // a complete source has them too
 	}
-	failed, err := r.ask(ctx, s, ids, limit, d)
+	failed, err := r.fetchFrom(ctx, s, ids, limit, d)
 	if errors.Is(err, errGone) {
-		return restBase, nil // by then somebody else may be known
+		return backoffBase, nil // by then somebody else may be known
 	}
 	if err != nil {
 		return 0, err
 	}
 	if failed == nil {
-		r.places.well(s)
+		r.sourceSet.succeeded(s)
 		return 0, nil
 	}
-	rest := r.places.failed(s, mark, len(left) < len(ids), failed)
-	r.again(s, r.places.fault(s))
-	if !r.places.good(s) {
+	rest := r.sourceSet.failed(s, mark, len(left) < len(ids), failed)
+	r.retried(s, r.sourceSet.fault(s))
+	if !r.sourceSet.good(s) {
 		return 0, nil
 	}
 	return rest, nil
 }
 
-// gathered are the nodes that have not come, of one goroutine.
-type gathered map[chunk.ID]bool
+// missingNodes are the nodes that have not come, of one goroutine.
+type missingNodes map[chunk.ID]bool
 
-// arriving is a taker of nodes.
-type arriving struct {
+// nodeSink is a taker of nodes.
+type nodeSink struct {
 	r    *run
-	from *place
-	left gathered
+	from *sourceState
+	left missingNodes
 }
 
 // wants implements taker.
-func (a arriving) wants(refs []chunk.Ref) bool {
+func (a nodeSink) wants(refs []chunk.Ref) bool {
 	return slices.ContainsFunc(refs, func(ref chunk.Ref) bool { return a.left[ref.ID] })
 }
 
 // keep implements taker.
-func (a arriving) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
+func (a nodeSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
 	if err := add(0); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 
 // ranked is a source with what its rank goes by, read once: other goroutines measure it while the list is put in order.
 type ranked struct {
-	*place
+	*sourceState
 	rate  float64 // 0: not measured
 	far   uint32  // 0: nobody says
 	class int     // how often it is muchFaster slower than the fastest; 0: not measured
@@ -17,13 +17,13 @@ type ranked struct {
 
 // rank puts the best first. Of what is not measured the best is thought: so it is measured soon. Where distances are said the nearest come first, but
 // for those that are much slower than the fastest; else the fastest. Those that are alike keep their order.
-func rank(list []*place) {
+func rank(list []*sourceState) {
 	order := make([]ranked, len(list))
-	best, said := 0.0, false
+	best, hasDistance := 0.0, false
 	for i, s := range list {
 		rate, _ := s.speed.get()
-		order[i] = ranked{place: s, rate: rate, far: s.far.Load()}
-		best, said = max(best, rate), said || order[i].far != 0
+		order[i] = ranked{sourceState: s, rate: rate, far: s.far.Load()}
+		best, hasDistance = max(best, rate), hasDistance || order[i].far != 0
 	}
 	for i, r := range order {
 		if r.rate > 0 {
@@ -31,16 +31,16 @@ func rank(list []*place) {
 		}
 	}
 	compare := byRate
-	if said {
+	if hasDistance {
 		compare = byDistance
 	}
 	slices.SortStableFunc(order, compare)
 	for i, r := range order {
-		list[i] = r.place
+		list[i] = r.sourceState
 	}
 }
 
-// byRate compares what is measured and what is not as well: what is not is the best, and all of it alike.
+// byRate compares what is measured and what is not as healthy: what is not is the best, and all of it alike.
 func byRate(a, b ranked) int {
 	if a.rate == 0 || b.rate == 0 {
 		return cmp.Compare(a.rate, b.rate)
@@ -52,30 +52,30 @@ func byDistance(a, b ranked) int {
 	return cmp.Or(cmp.Compare(a.class, b.class), CompareDistance(a.far, b.far))
 }
 
-// soonest returns the good whole holders for a request whose answer is about so many bytes: who is done soonest comes first, by times in steps of
+// byResponseTime returns the good whole holders for a request whose answer is about so many bytes: who is done soonest comes first, by times in steps of
 // farPer, which noise hardly crosses. What is not measured keeps its place, and the others are put in order round it: chunks are asked of it, too, and
 // measure it. Who failed lately is the last resort, since one that is near and says nothing would hold up every tree of every copy.
-func (p *places) soonest(bytes int64) []*place {
+func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 	type measured struct {
-		*place
+		*sourceState
 		steps time.Duration
 	}
-	var well, ill []*place
+	var healthy, failedRecently []*sourceState
 	var known []measured
-	var at []int // of well
-	for _, s := range p.whole() {
-		if !p.ready(s) || s.speed.failedLately(p.now()) {
-			ill = append(ill, s)
+	var at []int // of healthy
+	for _, s := range p.complete() {
+		if !p.ready(s) || s.speed.hasRecentFailure(p.now()) {
+			failedRecently = append(failedRecently, s)
 			continue
 		}
-		if took := s.speed.answer(bytes); took > 0 {
-			known, at = append(known, measured{s, took / farPer}), append(at, len(well))
+		if took := s.speed.responseTime(bytes); took > 0 {
+			known, at = append(known, measured{s, took / rttStep}), append(at, len(healthy))
 		}
-		well = append(well, s)
+		healthy = append(healthy, s)
 	}
 	slices.SortStableFunc(known, func(a, b measured) int { return cmp.Compare(a.steps, b.steps) })
 	for i, s := range known {
-		well[at[i]] = s.place
+		healthy[at[i]] = s.sourceState
 	}
-	return append(well, ill...)
+	return append(healthy, failedRecently...)
 }

@@ -21,14 +21,14 @@ func TestRankWithoutDistances(t *testing.T) {
 		{[]float64{1, 3, 2}, []int{1, 2, 0}},
 		{[]float64{5, 0, 5, 0, 7}, []int{1, 3, 4, 0, 2}},
 	} {
-		var list []*place
+		var list []*sourceState
 		for i, rate := range tc.rates {
-			list = append(list, &place{key: fmt.Sprint(i), speed: &speed{rate: rate}})
+			list = append(list, &sourceState{key: fmt.Sprint(i), speed: &speed{rate: rate}})
 		}
 		rank(list)
 		for i, s := range list {
 			if s.key != fmt.Sprint(tc.want[i]) {
-				t.Errorf("of rates %v the place %d has %s, want %d", tc.rates, i, s.key, tc.want[i])
+				t.Errorf("rates %v: position %d has %s, want %d", tc.rates, i, s.key, tc.want[i])
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func TestRanksAreOrders(t *testing.T) {
 	}
 }
 
-func TestSoonest(t *testing.T) {
+func TestByResponseTime(t *testing.T) {
 	const ms = time.Millisecond
 	now := time.Unix(1e9, 0)
 	for name, tc := range map[string]struct {
@@ -66,37 +66,37 @@ func TestSoonest(t *testing.T) {
 		bytes int64
 		want  []int // places in known
 	}{
-		"nothing is known":         {known: []*speed{{}, {}, {}}, want: []int{0, 1, 2}},
-		"by round trip":            {known: []*speed{{least: 200 * ms}, {least: 30 * ms}, {least: ms}}, want: []int{2, 1, 0}},
-		"round what is not known":  {known: []*speed{{least: 200 * ms}, {}, {least: ms}}, want: []int{2, 1, 0}},
-		"the first is not known":   {known: []*speed{{}, {least: 200 * ms}, {least: ms}}, want: []int{0, 2, 1}},
-		"alike":                    {known: []*speed{{least: 6 * ms}, {least: 5 * ms}, {least: ms}}, want: []int{0, 1, 2}},
-		"a narrow line, few bytes": {known: []*speed{{least: ms, rate: 1e6}, {least: 30 * ms, rate: 50e6}}, bytes: 9e3, want: []int{0, 1}},
-		"a narrow line, many":      {known: []*speed{{least: ms, rate: 1e6}, {least: 30 * ms, rate: 50e6}}, bytes: 6e6, want: []int{1, 0}},
-		"the nearest failed":       {known: []*speed{{least: ms, fault: now.Add(-time.Minute)}, {least: 200 * ms}, {}}, want: []int{1, 2, 0}},
-		"it failed long ago":       {known: []*speed{{least: 200 * ms}, {least: ms, fault: now.Add(-time.Hour)}}, want: []int{1, 0}},
+		"nothing is known":              {known: []*speed{{}, {}, {}}, want: []int{0, 1, 2}},
+		"by round trip":                 {known: []*speed{{least: 200 * ms}, {least: 30 * ms}, {least: ms}}, want: []int{2, 1, 0}},
+		"unmeasured keeps its position": {known: []*speed{{least: 200 * ms}, {}, {least: ms}}, want: []int{2, 1, 0}},
+		"the first is not known":        {known: []*speed{{}, {least: 200 * ms}, {least: ms}}, want: []int{0, 2, 1}},
+		"alike":                         {known: []*speed{{least: 6 * ms}, {least: 5 * ms}, {least: ms}}, want: []int{0, 1, 2}},
+		"slow link, few bytes":          {known: []*speed{{least: ms, rate: 1e6}, {least: 30 * ms, rate: 50e6}}, bytes: 9e3, want: []int{0, 1}},
+		"slow link, many bytes":         {known: []*speed{{least: ms, rate: 1e6}, {least: 30 * ms, rate: 50e6}}, bytes: 6e6, want: []int{1, 0}},
+		"the nearest failed":            {known: []*speed{{least: ms, fault: now.Add(-time.Minute)}, {least: 200 * ms}, {}}, want: []int{1, 2, 0}},
+		"it failed long ago":            {known: []*speed{{least: 200 * ms}, {least: ms, fault: now.Add(-time.Hour)}}, want: []int{1, 0}},
 	} {
-		p := &places{now: func() time.Time { return now }}
+		p := &sourceSet{now: func() time.Time { return now }}
 		for i, s := range tc.known {
-			p.all = append(p.all, &place{key: fmt.Sprint(i), speed: s})
+			p.all = append(p.all, &sourceState{key: fmt.Sprint(i), speed: s})
 		}
-		for i, s := range p.soonest(tc.bytes) {
+		for i, s := range p.byResponseTime(tc.bytes) {
 			if s.key != fmt.Sprint(tc.want[i]) {
-				t.Errorf("%s: the place %d has %s, want %d", name, i, s.key, tc.want[i])
+				t.Errorf("%s: position %d has %s, want %d", name, i, s.key, tc.want[i])
 			}
 		}
 	}
 }
 
 // TestTreesComeFromWhoAnswersSoonest: a copy measures two sources, and the next one reads its trees from the nearer, which is named last.
-func TestTreesComeFromWhoAnswersSoonest(t *testing.T) {
+func TestTreesComeFromFastestResponder(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 16<<20)
+		w := newFixture(t, 16<<20)
 		w.to.Scratch = buffer.New(64 << 20) // each answer of these holders takes 5 MiB of it, and would wait
-		far, near := newHolder("far", w.from, w.to), newHolder("near", w.from, w.to)
+		far, near := newRegionSource("far", w.from, w.to), newRegionSource("near", w.from, w.to)
 		sources := []Source{at(far, 200*time.Millisecond), at(near, time.Millisecond)}
 		speeds := NewSpeeds()
-		if _, err := once(t, w, func(o *Options) { o.Speeds = speeds }, sources...); err != nil {
+		if _, err := runAndCheck(t, w, func(o *Options) { o.Speeds = speeds }, sources...); err != nil {
 			t.Fatal(err)
 		}
 		if far.asked.Load() == 0 || near.asked.Load() == 0 {
@@ -104,7 +104,7 @@ func TestTreesComeFromWhoAnswersSoonest(t *testing.T) {
 		}
 		far.asked.Store(0)
 		near.asked.Store(0)
-		o := optionsFor(t, w.to, w.v2, &meterOf{t: t}, sources...)
+		o := optionsFor(t, w.to, w.v2, &progressChecker{t: t}, sources...)
 		o.Speeds = speeds
 		if _, err := Peek(t.Context(), o); err != nil {
 			t.Fatal(err)

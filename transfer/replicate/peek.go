@@ -41,7 +41,7 @@ func Peek(ctx context.Context, o Options) (*Peeked, error) {
 		return p, err
 	}
 	defer end()
-	r.places.refresh(o.Sources)
+	r.sourceSet.refresh(o.Sources)
 	get := newNodes(r)
 	_, _, err = get.roots(ctx, o.Disk)
 	p.nodes = get.ahead

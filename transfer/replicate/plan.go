@@ -31,23 +31,23 @@ type piece struct {
 	stored int64 // bytes of the frames, about
 	chunks int   // missing
 
-	done    bool
-	tried   bool            // a flight was for it: some of its chunks may be there
-	flights int             // of which it is a part; one more where it is held
-	not     map[*place]lack // sources that lack a part of it
-	lone    time.Time       // since when nobody can serve it; zero: somebody can
+	done          bool
+	tried         bool                  // a flight was for it: some of its chunks may be there
+	requests      int                   // of which it is a part; one more where it is held
+	misses        map[*sourceState]miss // sources that lack a part of it
+	unservedSince time.Time             // since when nobody can serve it; zero: somebody can
 
 	// While it flies. Guarded by wants.mu but for want and known, which do not change then.
 	want    []chunk.Ref
-	known   vouched
+	known   trustedFrames
 	missing int
-	claimed int     // of missing: another frame brought them, which is being kept
-	held    bool    // no flight is for it, but some of it is claimed
-	by      *flight // that brought the last chunk
+	claimed int      // of missing: another frame brought them, which is being kept
+	held    bool     // no flight is for it, but some of it is claimed
+	by      *request // that brought the last chunk
 }
 
-// lack is what we know of a source that was asked for a piece in vain.
-type lack struct {
+// miss is what we know of a source that was asked for a piece in vain.
+type miss struct {
 	since time.Time // the last time
 	times int
 }
@@ -76,7 +76,7 @@ func (p *plan) close() { p.file.Close() }
 
 // add takes the jobs of a piece.
 func (p *plan) add(at Piece, jobs []job) (*piece, error) {
-	out := &piece{Piece: at, at: p.at, jobs: len(jobs), not: map[*place]lack{}}
+	out := &piece{Piece: at, at: p.at, jobs: len(jobs), misses: map[*sourceState]miss{}}
 	for _, j := range jobs {
 		out.length += j.size()
 		out.chunks += len(j.want)

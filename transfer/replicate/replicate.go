@@ -93,31 +93,31 @@ func begin(ctx context.Context, target Target, o Options) (r *run, end func(), e
 	if o.Speeds == nil {
 		o.Speeds = NewSpeeds()
 	}
-	mem, err := o.Pool.Get(ctx, unpackRoom)
+	mem, err := o.Pool.Get(ctx, decodeBufferSize)
 	if err != nil {
 		return nil, nil, fmt.Errorf("allocate decompression buffer: %w", err)
 	}
 	r = newRun(target, o)
-	r.unpacking <- mem.Bytes()
+	r.decodeBuffer <- mem.Bytes()
 	return r, mem.Release, nil
 }
 
 // run is one copy under way.
 type run struct {
-	target    Target
-	o         Options
-	places    *places
-	wants     *wants
-	unpacking chan []byte // holds the memory to unpack in, while nobody does
-	deltas    deltas
-	relayed   atomic.Bool // the data is to come from upstream regions
+	target       Target
+	o            Options
+	sourceSet    *sourceSet
+	wants        *wants
+	decodeBuffer chan []byte // holds the memory to unpack in, while nobody does
+	deltas       deltas
+	relayed      atomic.Bool // the data is to come from upstream regions
 
 	meter
 }
 
 func newRun(target Target, o Options) *run {
-	r := &run{target: target, o: o, places: &places{speeds: o.Speeds, now: time.Now}, wants: newWants(), unpacking: make(chan []byte, 1),
-		meter: meter{tell: o.Progress, now: time.Now, last: time.Now(), at: map[*place]int{}}}
+	r := &run{target: target, o: o, sourceSet: &sourceSet{speeds: o.Speeds, now: time.Now}, wants: newWants(), decodeBuffer: make(chan []byte, 1),
+		meter: meter{notify: o.Progress, now: time.Now, last: time.Now(), at: map[*sourceState]int{}}}
 	r.deltas = newDeltas(o.Deltas, &r.meter)
 	return r
 }
@@ -129,7 +129,7 @@ func (r *run) copy(ctx context.Context, p *plan) error {
 	d.refresh(r.o.Sources)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		if err := r.survey(ctx, p, found); err != nil {
+		if err := r.diff(ctx, p, found); err != nil {
 			return fmt.Errorf("compare manifests: %w", err)
 		}
 		close(found)

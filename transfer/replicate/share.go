@@ -48,8 +48,8 @@ func (s *Share) addSpans(first, spans int64) {
 	s.changed = make(chan struct{})
 }
 
-// gather is how long an announcement waits for more of them.
-const gather = 50 * time.Millisecond
+// announceDelay is how long an announcement waits for more of them.
+const announceDelay = 50 * time.Millisecond
 
 // Since returns what was announced after m. Where that is nothing yet it waits, for at most wait or until
 // ctx ends, and returns what there is then.
@@ -59,7 +59,7 @@ func (s *Share) Since(ctx context.Context, m Mark, wait time.Duration) Have {
 		return h
 	}
 	if pause(ctx, changed, wait) {
-		pause(ctx, nil, gather)
+		pause(ctx, nil, announceDelay)
 	}
 	h, _ = s.since(m)
 	return h

@@ -84,6 +84,11 @@ func (b *Busy) Error() string { return fmt.Sprintf("busy for %s", b.After) }
 var (
 	// ErrNoSource: no source holds a chunk that is needed.
 	ErrNoSource = errors.New("no source has the required data")
-	// ErrLied: a source sent bytes that are not what they claim to be.
-	ErrLied = errors.New("source sent corrupt data")
+	// ErrCorrupt: a source sent bytes that are not what they claim to be.
+	ErrCorrupt = errors.New("source sent corrupt data")
+
+	// ErrLied is the former name of ErrCorrupt.
+	//
+	// Deprecated: Use ErrCorrupt.
+	ErrLied = ErrCorrupt
 )

@@ -40,12 +40,12 @@ func everything(ctx context.Context, m Mark) (Have, error) {
 	return h, ctx.Err()
 }
 
-// once runs a copy in virtual time and checks what came of it.
-func once(t *testing.T, w *world, change func(*Options), sources ...Source) (Progress, error) {
+// runAndCheck runs a copy in virtual time and checks what came of it.
+func runAndCheck(t *testing.T, w *fixture, change func(*Options), sources ...Source) (Progress, error) {
 	t.Helper()
 	v := w.to.View()
 	out := w.to.Writer(v)
-	m := &meterOf{t: t}
+	m := &progressChecker{t: t}
 	o := optionsFor(t, w.to, w.v2, m, sources...)
 	o.Region = "here"
 	if change != nil {
@@ -91,15 +91,15 @@ func at(s Source, each time.Duration) *source {
 // A busy source has not failed: it is asked again when it said.
 func TestBusySourcesAreAskedLater(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 12<<20)
+		w := newFixture(t, 12<<20)
 		until := time.Now().Add(time.Minute)
-		busy := failing(newHolder("a", w.from, w.to), func(context.Context, int) error {
+		busy := failing(newRegionSource("a", w.from, w.to), func(context.Context, int) error {
 			if time.Now().Before(until) {
 				return &Busy{After: 2 * time.Second}
 			}
 			return nil
 		})
-		if _, err := once(t, w, nil, busy); err != nil {
+		if _, err := runAndCheck(t, w, nil, busy); err != nil {
 			t.Fatal(err)
 		}
 		if late := time.Since(until); late > 10*time.Second {
@@ -111,12 +111,12 @@ func TestBusySourcesAreAskedLater(t *testing.T) {
 // What a slow source holds up is asked of a faster one, which wins; the slow one is not asked for ever.
 func TestSlowSourcesAreOvertaken(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 32<<20)
+		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20) // each answer of these holders takes 5 MiB of it
-		fast := at(newHolder("fast", w.from, w.to), 20*time.Millisecond)
-		slow := at(newHolder("slow", w.from, w.to), 5*time.Minute)
+		fast := at(newRegionSource("fast", w.from, w.to), 20*time.Millisecond)
+		slow := at(newRegionSource("slow", w.from, w.to), 5*time.Minute)
 		began := time.Now()
-		p, err := once(t, w, func(o *Options) { o.Stall = func() time.Duration { return time.Hour } }, fast, slow)
+		p, err := runAndCheck(t, w, func(o *Options) { o.Stall = func() time.Duration { return time.Hour } }, fast, slow)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,16 +129,16 @@ func TestSlowSourcesAreOvertaken(t *testing.T) {
 }
 
 // A request whose connection stands still, though its source is well, is made again on another one: the only source is no reason to wait.
-func TestARequestThatLagsIsMadeAgain(t *testing.T) {
+func TestLaggingRequestIsRepeated(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 32<<20)
+		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
-		inner := at(newHolder("only", w.from, w.to), 5*time.Millisecond)
+		inner := at(newRegionSource("only", w.from, w.to), 5*time.Millisecond)
 		var requests atomic.Int64
-		var stuck atomic.Bool
+		var checkStuck atomic.Bool
 		last := lastChunk(t, w)
 		only := &source{Source: inner, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
-			if requests.Add(1); !slices.Contains(want, last) || !stuck.CompareAndSwap(false, true) {
+			if requests.Add(1); !slices.Contains(want, last) || !checkStuck.CompareAndSwap(false, true) {
 				return inner.Fetch(ctx, want, singly(fn))
 			}
 			frames := 0
@@ -153,24 +153,24 @@ func TestARequestThatLagsIsMadeAgain(t *testing.T) {
 			}))
 		}}
 		began := time.Now()
-		p, err := once(t, w, func(o *Options) { o.Streams = 3 }, only)
+		p, err := runAndCheck(t, w, func(o *Options) { o.Streams = 3 }, only)
 		if err != nil {
 			t.Fatal(err)
 		}
 		took := time.Since(began)
 		t.Logf("%s, %d requests, %d bytes over the wire, %d wasted, %d retries", took, requests.Load(), p.Wire, p.Wasted, p.Retries)
-		if !stuck.Load() || took > 10*time.Second || p.Wasted > 2*pieceStored || from(p, "only").Failed != "" {
-			t.Errorf("it stood still: %v; it took %s: %+v", stuck.Load(), took, p)
+		if !checkStuck.Load() || took > 10*time.Second || p.Wasted > 2*pieceStored || from(p, "only").Failed != "" {
+			t.Errorf("stalled: %v; took %s: %+v", checkStuck.Load(), took, p)
 		}
 	})
 }
 
 // A source that is slow all over, as one under a limit is, is not asked for things twice, but for what two requests share anyway.
-func TestALimitIsNoLag(t *testing.T) {
+func TestBandwidthLimitIsNotLag(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 32<<20)
+		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
-		p, err := once(t, w, nil, paced(newHolder("only", w.from, w.to), slow/8))
+		p, err := runAndCheck(t, w, nil, paced(newRegionSource("only", w.from, w.to), slow/8))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -181,34 +181,34 @@ func TestALimitIsNoLag(t *testing.T) {
 }
 
 // A member that announces what it has not, or sends what is wrong, costs requests, no more.
-func TestMembersThatLie(t *testing.T) {
-	for name, lie := range map[string]func(w *world) Source{
-		"has nothing": func(w *world) Source {
-			return &announcer{partial(newHolder("m", w.from, w.to), func(chunk.ID) bool { return true }), everything}
+func TestMisbehavingPeers(t *testing.T) {
+	for name, corrupt := range map[string]func(w *fixture) Source{
+		"has nothing": func(w *fixture) Source {
+			return &announcer{partial(newRegionSource("m", w.from, w.to), func(chunk.ID) bool { return true }), everything}
 		},
-		"wrong bytes": func(w *world) Source {
-			return &announcer{altered(newHolder("m", w.from, w.to), func(_ int, stored []byte, refs []chunk.Ref, p pass) error {
+		"wrong bytes": func(w *fixture) Source {
+			return &announcer{altered(newRegionSource("m", w.from, w.to), func(_ int, stored []byte, refs []chunk.Ref, p pass) error {
 				b := bytes.Clone(stored)
 				b[len(b)-1] ^= 1
 				return p(b, refs)
 			}), everything}
 		},
-		"announces nonsense": func(w *world) Source {
+		"announces nonsense": func(w *fixture) Source {
 			var n uint64
-			return &announcer{newHolder("m", w.from, w.to), func(ctx context.Context, m Mark) (Have, error) {
+			return &announcer{newRegionSource("m", w.from, w.to), func(ctx context.Context, m Mark) (Have, error) {
 				n++
 				pause(ctx, nil, 10*time.Millisecond)
 				return Have{Mark: Mark{Epoch: n}, Spans: []SpanPieces{{1<<62 - 1 + int64(n), 1 << 31}}}, nil
 			}}
 		},
-		"does not answer": func(w *world) Source {
-			return &announcer{newHolder("m", w.from, w.to), func(ctx context.Context, m Mark) (Have, error) {
+		"does not answer": func(w *fixture) Source {
+			return &announcer{newRegionSource("m", w.from, w.to), func(ctx context.Context, m Mark) (Have, error) {
 				<-ctx.Done()
 				return Have{}, ctx.Err()
 			}}
 		},
-		"announces nothing": func(w *world) Source {
-			return &announcer{newHolder("m", w.from, w.to), func(ctx context.Context, m Mark) (Have, error) {
+		"announces nothing": func(w *fixture) Source {
+			return &announcer{newRegionSource("m", w.from, w.to), func(ctx context.Context, m Mark) (Have, error) {
 				pause(ctx, nil, 3*time.Second)
 				return Have{Mark: m}, ctx.Err()
 			}}
@@ -216,14 +216,14 @@ func TestMembersThatLie(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				w := newWorld(t, 24<<20)
+				w := newFixture(t, 24<<20)
 				began := time.Now()
-				p, err := once(t, w, nil, at(newHolder("origin", w.from, w.to), 50*time.Millisecond), lie(w))
+				p, err := runAndCheck(t, w, nil, at(newRegionSource("origin", w.from, w.to), 50*time.Millisecond), corrupt(w))
 				if err != nil {
 					t.Fatal(err)
 				}
 				t.Logf("%s, %+v", time.Since(began), p)
-				if took := time.Since(began); took > 2*mostPatience {
+				if took := time.Since(began); took > 2*maxPeerTimeout {
 					t.Errorf("it took %s", took)
 				}
 			})
@@ -232,25 +232,25 @@ func TestMembersThatLie(t *testing.T) {
 }
 
 // A chunk that nobody has ends the copy with its reason in bounded time, also where a member might still come to have it.
-func TestAChunkThatNobodyHas(t *testing.T) {
-	for _, members := range []bool{false, true} {
+func TestChunkMissingFromAllSources(t *testing.T) {
+	for _, peers := range []bool{false, true} {
 		bubble.Test(t, func(t *testing.T) {
-			w := newWorld(t, 12<<20)
-			h := newHolder("origin", w.from, w.to)
+			w := newFixture(t, 12<<20)
+			h := newRegionSource("origin", w.from, w.to)
 			h.o.Whole = func([]chunk.Ref) bool { return false }
-			lost := lastChunk(t, w)
-			lacks := func(id chunk.ID) bool { return id == lost }
+			removedLocked := lastChunk(t, w)
+			lacks := func(id chunk.ID) bool { return id == removedLocked }
 			sources := []Source{partial(h, lacks)}
-			if members {
+			if peers {
 				sources = append(sources, &announcer{partial(h, lacks), everything})
 			}
 			began := time.Now()
-			_, err := once(t, w, nil, sources...)
+			_, err := runAndCheck(t, w, nil, sources...)
 			if !errors.Is(err, ErrNoSource) {
 				t.Errorf("got %v, want ErrNoSource", err)
 			}
 			t.Log(time.Since(began), err)
-			if took := time.Since(began); took > 5*time.Minute || !members && took > time.Second {
+			if took := time.Since(began); took > 5*time.Minute || !peers && took > time.Second {
 				t.Errorf("it took %s", took)
 			}
 		})
@@ -258,11 +258,11 @@ func TestAChunkThatNobodyHas(t *testing.T) {
 }
 
 // lastChunk is a chunk of the disk's data.
-func lastChunk(t *testing.T, w *world) chunk.ID {
+func lastChunk(t *testing.T, w *fixture) chunk.ID {
 	t.Helper()
 	var mu sync.Mutex
 	var last chunk.ID // guarded by mu; that of the last request, which is for data
-	h := newHolder("look", w.from, w.to)
+	h := newRegionSource("look", w.from, w.to)
 	v := w.to.View()
 	out := w.to.Writer(v)
 	defer out.Close()
@@ -272,7 +272,7 @@ func lastChunk(t *testing.T, w *world) chunk.ID {
 		last = slices.MaxFunc(want, func(a, b chunk.ID) int { return bytes.Compare(a[:], b[:]) })
 		return h.Fetch(ctx, want, singly(fn))
 	}}
-	o := optionsFor(t, w.to, w.v2, &meterOf{t: t}, seen)
+	o := optionsFor(t, w.to, w.v2, &progressChecker{t: t}, seen)
 	o.Streams = 1
 	if err := Run(t.Context(), NewTarget(v, out), o); err != nil {
 		t.Fatal(err)
@@ -289,10 +289,10 @@ func TestSourcesComeAndGo(t *testing.T) {
 // comeAndGo has a source fall silent some time before another one takes its place.
 func comeAndGo(t *testing.T, silent time.Duration) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 32<<20)
+		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		began := time.Now()
-		first := &source{Source: at(newHolder("first", w.from, w.to), 500*time.Millisecond)}
+		first := &source{Source: at(newRegionSource("first", w.from, w.to), 500*time.Millisecond)}
 		first.fetch = func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
 			if time.Since(began) >= silent { // silence: what is asked now never comes
 				<-ctx.Done()
@@ -300,8 +300,8 @@ func comeAndGo(t *testing.T, silent time.Duration) {
 			}
 			return first.Source.Fetch(ctx, want, singly(fn))
 		}
-		second := at(newHolder("second", w.from, w.to), 500*time.Millisecond)
-		p, err := once(t, w, func(o *Options) {
+		second := at(newRegionSource("second", w.from, w.to), 500*time.Millisecond)
+		p, err := runAndCheck(t, w, func(o *Options) {
 			o.Stall = func() time.Duration { return time.Hour }
 			o.Refresh = func() []Source {
 				if time.Since(began) < 5*time.Second {
@@ -322,13 +322,13 @@ func comeAndGo(t *testing.T, silent time.Duration) {
 	})
 }
 
-// sluggish is a target that takes its time over some frames.
-type sluggish struct {
+// slowTarget is a target that takes its time over some frames.
+type slowTarget struct {
 	Target
 	over func(refs []chunk.Ref) bool
 }
 
-func (s *sluggish) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
+func (s *slowTarget) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
 	if s.over(refs) {
 		time.Sleep(time.Minute)
 	}
@@ -337,11 +337,11 @@ func (s *sluggish) Add(ctx context.Context, kind pack.Kind, lane uint64, stored 
 
 // A source that packs together what two requests ask for, as one does whose packs were compacted, does not lack what the other request
 // has brought and is still being kept.
-func TestWhatAnotherRequestBringsIsNotLacking(t *testing.T) {
+func TestClaimedChunksAreNotMisses(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 32<<20)
+		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
-		inner := newHolder("mixing", w.from, w.to)
+		inner := newRegionSource("mixing", w.from, w.to)
 		var mu sync.Mutex
 		asked := map[int][]chunk.ID{} // by requests under way
 		first := map[chunk.ID]bool{}  // what one brings of another's
@@ -372,10 +372,10 @@ func TestWhatAnotherRequestBringsIsNotLacking(t *testing.T) {
 		}}
 		v := w.to.View()
 		out := w.to.Writer(v)
-		m := &meterOf{t: t}
+		m := &progressChecker{t: t}
 		o := optionsFor(t, w.to, w.v2, m, mixing)
 		o.Streams = 4
-		if err := Run(t.Context(), &sluggish{NewTarget(v, out), func(refs []chunk.Ref) bool {
+		if err := Run(t.Context(), &slowTarget{NewTarget(v, out), func(refs []chunk.Ref) bool {
 			mu.Lock()
 			defer mu.Unlock()
 			return slices.ContainsFunc(refs, func(r chunk.Ref) bool { return first[r.ID] })
@@ -403,15 +403,15 @@ func (w *waiting) Add(ctx context.Context, kind pack.Kind, lane uint64, stored [
 }
 
 // What was being kept when its source went away is asked of another one.
-func TestASourceGoesWhileItsFramesAreKept(t *testing.T) {
+func TestSourceRemovedWhileStoringFrames(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 12<<20)
+		w := newFixture(t, 12<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		began := time.Now()
-		first, second := newHolder("first", w.from, w.to), newHolder("second", w.from, w.to)
+		first, second := newRegionSource("first", w.from, w.to), newRegionSource("second", w.from, w.to)
 		v := w.to.View()
 		out := w.to.Writer(v)
-		o := optionsFor(t, w.to, w.v2, &meterOf{t: t}, first)
+		o := optionsFor(t, w.to, w.v2, &progressChecker{t: t}, first)
 		o.Refresh = func() []Source {
 			if time.Since(began) < 5*time.Second {
 				return []Source{first}
@@ -431,11 +431,11 @@ func TestASourceGoesWhileItsFramesAreKept(t *testing.T) {
 }
 
 // Members may be faster than the only region that holds the whole disk: what they have not still comes from there.
-func TestTheLastWholeHolderIsNotDroppedForItsSlowness(t *testing.T) {
-	p := &places{speeds: NewSpeeds(), now: time.Now}
-	first, second := &holder{name: "first"}, &holder{name: "second"}
-	all := p.refresh([]Source{first, second, &announcer{Source: &holder{name: "member"}}})
-	for range 2 * maxBeaten {
+func TestLastCompleteSourceIsNotDroppedAsSlow(t *testing.T) {
+	p := &sourceSet{speeds: NewSpeeds(), now: time.Now}
+	first, second := &regionSource{name: "first"}, &regionSource{name: "second"}
+	all := p.refresh([]Source{first, second, &announcer{Source: &regionSource{name: "member"}}})
+	for range 2 * maxLostRaces {
 		for _, s := range all {
 			p.overtaken(s)
 		}
@@ -447,15 +447,15 @@ func TestTheLastWholeHolderIsNotDroppedForItsSlowness(t *testing.T) {
 
 // TestDropsRunOut: a process that begins anew is a source again, also where it takes longer than a few attempts; and so is a member that begins another copy.
 // Who lied is none any more.
-func TestDropsRunOut(t *testing.T) {
+func TestExclusionExpires(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	p := &places{speeds: NewSpeeds(), now: func() time.Time { return now }}
-	all := p.refresh([]Source{&holder{name: "whole"}, &announcer{Source: &holder{name: "member"}}, &announcer{Source: &holder{name: "liar"}}})
-	for range endurance {
+	p := &sourceSet{speeds: NewSpeeds(), now: func() time.Time { return now }}
+	all := p.refresh([]Source{&regionSource{name: "whole"}, &announcer{Source: &regionSource{name: "member"}}, &announcer{Source: &regionSource{name: "liar"}}})
+	for range maxFailures {
 		for _, s := range all {
 			err := error(errStalled)
 			if s == all[2] {
-				err = ErrLied
+				err = ErrCorrupt
 			}
 			p.failed(s, p.mark(s), false, err)
 		}
@@ -469,41 +469,41 @@ func TestDropsRunOut(t *testing.T) {
 		}
 	}
 	want("after some failures", false, false, false)
-	p.anew(all[1])
-	p.anew(all[2])
-	want("when the members make another copy", false, true, false)
-	now = now.Add(outFor)
+	p.resetFailures(all[1])
+	p.resetFailures(all[2])
+	want("after the peers start a new attempt", false, true, false)
+	now = now.Add(exclusionTime)
 	want("later", true, true, false)
 	p.failed(all[0], p.mark(all[0]), false, errStalled)
 	want("after one more failure", false, true, false)
 }
 
 // TestSilentSourcesEndTheCopy: sources that take requests and say nothing, in turns, keep no copy alive: whoever runs it has to hear of that.
-func TestSilentSourcesEndTheCopy(t *testing.T) {
+func TestHangingSourcesFailTheRun(t *testing.T) {
 	silent := func(ctx context.Context, _ int) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
 	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t, 2<<20)
+		w := newFixture(t, 2<<20)
 		began := time.Now()
-		_, err := once(t, w, nil, failing(newHolder("a", w.from, w.to), silent), failing(newHolder("b", w.from, w.to), silent))
+		_, err := runAndCheck(t, w, nil, failing(newRegionSource("a", w.from, w.to), silent), failing(newRegionSource("b", w.from, w.to), silent))
 		if !errors.Is(err, ErrNoSource) || time.Since(began) > time.Hour {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
 	// Also when it has begun: one is out, and the other one is asked again.
 	now := time.Unix(1e9, 0)
-	p := &places{speeds: NewSpeeds(), now: func() time.Time { return now }}
-	all := p.refresh([]Source{&holder{name: "a"}, &holder{name: "b"}})
+	p := &sourceSet{speeds: NewSpeeds(), now: func() time.Time { return now }}
+	all := p.refresh([]Source{&regionSource{name: "a"}, &regionSource{name: "b"}})
 	for _, s := range all {
-		for range endurance {
+		for range maxFailures {
 			p.failed(s, p.mark(s), false, errStalled)
 		}
-		now = now.Add(outFor)
+		now = now.Add(exclusionTime)
 	}
-	d := &dispatcher{r: &run{places: p}}
-	if err := d.stuck(); !p.good(all[0]) || !errors.Is(err, ErrNoSource) {
+	d := &dispatcher{r: &run{sourceSet: p}}
+	if err := d.checkStuck(); !p.good(all[0]) || !errors.Is(err, ErrNoSource) {
 		t.Errorf("the first is good: %v; %v", p.good(all[0]), err)
 	}
 }

@@ -39,29 +39,29 @@ type speed struct {
 	at   time.Time // when rate was last measured
 
 	least, before time.Duration // from a request to the first frame, the least of this turn and of the last; 0: not known
-	turn          time.Time     // when this one began
+	windowStart   time.Time     // when this one began
 
 	fault time.Time // when a request failed last
 }
 
-// turns is how long the least time to a first frame counts, once or twice: while the line is full answers wait behind others, which says nothing
+// rttWindow is how long the least time to a first frame counts, once or twice: while the line is full answers wait behind others, which says nothing
 // of the distance. What is farther than it was shows after that.
-const turns = 5 * time.Minute
+const rttWindow = 5 * time.Minute
 
 // first tells when an answer began, and how long after its request.
 func (s *speed) first(d time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Sub(s.turn) >= turns {
-		s.before, s.least, s.turn = s.least, 0, now
+	if now.Sub(s.windowStart) >= rttWindow {
+		s.before, s.least, s.windowStart = s.least, 0, now
 	}
 	if d = max(d, time.Microsecond); s.least == 0 || d < s.least {
 		s.least = d
 	}
 }
 
-// trip is the least time to a first frame of late; 0: not known. s.mu is held.
-func (s *speed) trip() time.Duration {
+// minRTT is the least time to a first frame of late; 0: not known. s.mu is held.
+func (s *speed) minRTT() time.Duration {
 	if s.before != 0 && s.before < s.least {
 		return s.before
 	}
@@ -86,14 +86,14 @@ func (s *speed) done(bytes int64, took time.Duration, now time.Time) {
 	s.at = now
 }
 
-// fades is how long a measurement, or a fault, speaks against a source that should be good.
-const fades = 10 * time.Minute
+// measurementTTL is how long a measurement, or a fault, speaks against a source that should be good.
+const measurementTTL = 10 * time.Minute
 
-// lately is the rate, if it was measured not long ago.
-func (s *speed) lately(now time.Time) float64 {
+// recentRate is the rate, if it was measured not long ago.
+func (s *speed) recentRate(now time.Time) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if age := now.Sub(s.at); age < 0 || age > fades {
+	if age := now.Sub(s.at); age < 0 || age > measurementTTL {
 		return 0
 	}
 	return s.rate
@@ -106,15 +106,15 @@ func (s *speed) failed(now time.Time) {
 	s.fault = now
 }
 
-func (s *speed) failedLately(now time.Time) bool {
+func (s *speed) hasRecentFailure(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.fault.IsZero() && now.Sub(s.fault) < fades
+	return !s.fault.IsZero() && now.Sub(s.fault) < measurementTTL
 }
 
-// answer is how long an answer of so many bytes takes, as far as that can be said; 0: not at all.
-func (s *speed) answer(bytes int64) time.Duration {
-	if took, ok := s.need(bytes); ok {
+// responseTime is how long an answer of so many bytes takes, as far as that can be said; 0: not at all.
+func (s *speed) responseTime(bytes int64) time.Duration {
+	if took, ok := s.transferTime(bytes); ok {
 		return took
 	}
 	_, rtt := s.get()
@@ -124,18 +124,18 @@ func (s *speed) answer(bytes int64) time.Duration {
 func (s *speed) get() (rate float64, rtt time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.rate, s.trip()
+	return s.rate, s.minRTT()
 }
 
 // The measures of flights (docs/tuning.md, "Between regions").
 const (
-	maxFlights = 12 // at once, of a run; each that brings bytes holds 1 MiB of the pool
+	maxRequests = 12 // at once, of a run; each that brings bytes holds 1 MiB of the pool
 
-	nearFlights = 3                     // at once to a source that is near
-	farPer      = 20 * time.Millisecond // of round trip allow one more
+	nearRequests = 3                     // at once to a source that is near
+	rttStep      = 20 * time.Millisecond // of round trip allow one more
 
-	leastBatch = 4 << 20 // stored bytes asked for at once
-	mostBatch  = 8 << 20
+	minBatch   = 4 << 20 // stored bytes asked for at once
+	maxBatch   = 8 << 20
 	longBatch  = 64 << 20               // the most, from a source that is near
 	batchTime  = 500 * time.Millisecond // of a flight, or
 	batchTrips = 4                      // round trips, where these take longer
@@ -144,27 +144,27 @@ const (
 	wideTime  = 8         // times as long
 )
 
-// flights is how many requests at once fill the way to the source.
-func (s *speed) flights() int {
+// requests is how many requests at once fill the way to the source.
+func (s *speed) requests() int {
 	_, rtt := s.get()
-	return min(maxFlights, nearFlights+int(rtt/farPer))
+	return min(maxRequests, nearRequests+int(rtt/rttStep))
 }
 
 // near says whether the first frame of an answer comes soon, while others are on their way, too. Connections to farther sources are not equally
 // fast: what is asked for at once keeps to a slow one.
 func (s *speed) near() bool {
 	_, rtt := s.get()
-	return rtt < 2*farPer
+	return rtt < 2*rttStep
 }
 
 // batch is how many stored bytes to ask for at once, at most so many.
 func (s *speed) batch(most int64) int64 {
 	rate, rtt := s.get()
-	return min(most, max(leastBatch, int64(rate*max(batchTime, batchTrips*rtt).Seconds())))
+	return min(most, max(minBatch, int64(rate*max(batchTime, batchTrips*rtt).Seconds())))
 }
 
-// need is how long a connection takes for so many bytes, if that can be said.
-func (s *speed) need(bytes int64) (time.Duration, bool) {
+// transferTime is how long a connection takes for so many bytes, if that can be said.
+func (s *speed) transferTime(bytes int64) (time.Duration, bool) {
 	rate, rtt := s.get()
 	if rate == 0 {
 		return 0, false

@@ -6,14 +6,14 @@ import (
 )
 
 // A round trip holds every connection back: the farther a source is, the more it gets at once.
-func TestFlightsFillTheWay(t *testing.T) {
-	for trip, want := range map[time.Duration]int{0: 3, 5 * time.Millisecond: 3, 20 * time.Millisecond: 4, 100 * time.Millisecond: 8, time.Second: maxFlights} {
+func TestConcurrencyGrowsWithRTT(t *testing.T) {
+	for minRTT, want := range map[time.Duration]int{0: 3, 5 * time.Millisecond: 3, 20 * time.Millisecond: 4, 100 * time.Millisecond: 8, time.Second: maxRequests} {
 		s := &speed{}
-		if trip > 0 {
-			s.first(trip, time.Unix(1e9, 0))
+		if minRTT > 0 {
+			s.first(minRTT, time.Unix(1e9, 0))
 		}
-		if got := s.flights(); got != want {
-			t.Errorf("%s away: %d flights, want %d", trip, got, want)
+		if got := s.requests(); got != want {
+			t.Errorf("round-trip time %s: %d requests, want %d", minRTT, got, want)
 		}
 	}
 }

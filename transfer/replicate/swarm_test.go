@@ -23,8 +23,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// line carries bytes one after the other at a rate.
-type line struct {
+// link carries bytes one after the other at a rate.
+type link struct {
 	mu   sync.Mutex
 	free time.Time
 	rate float64 // bytes per second
@@ -32,7 +32,7 @@ type line struct {
 }
 
 // pass returns when n more bytes are through.
-func (l *line) pass(t time.Time, n int) time.Time {
+func (l *link) pass(t time.Time, n int) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.sum.Add(int64(n))
@@ -47,21 +47,21 @@ func (l *line) pass(t time.Time, n int) time.Time {
 type site struct {
 	*servetest.Region
 	name     string
-	up, down line
+	up, down link
 	dead     atomic.Bool
 	order    atomic.Uint64 // 0: it has not started, or the swarm is not ordered
 	polls    atomic.Int64  // requests for announcements that it has sent
 	hidden   bool          // no site but the origin can be reached from it
 
-	mu    sync.Mutex
-	held  serve.Holding // nil: nothing yet
-	share *Share        // nil: whole, or nothing yet
-	whole bool
-	began time.Time
-	ended time.Time
-	last  Progress
-	w     *repository.Writer
-	peers map[*site]bool // that it has sent a request to
+	mu       sync.Mutex
+	held     serve.Holding // nil: nothing yet
+	share    *Share        // nil: whole, or nothing yet
+	complete bool
+	began    time.Time
+	ended    time.Time
+	last     Progress
+	w        *repository.Writer
+	peers    map[*site]bool // that it has sent a request to
 }
 
 // swarm is an origin and regions that copy from it and each other, over lines with a rate and a distance.
@@ -88,7 +88,7 @@ func swarmOf(t *testing.T, disk servetest.Disk, p chunk.Params, targets int) *sw
 	s := &swarm{t: t, disk: disk, rtt: 20 * time.Millisecond}
 	origin := s.add("origin")
 	s.v = origin.Publish(s.disk, p)
-	origin.held, origin.whole = origin.View(), true
+	origin.held, origin.complete = origin.View(), true
 	for i := range targets {
 		s.add(fmt.Sprintf("region-%d", i))
 	}
@@ -102,17 +102,17 @@ func (s *swarm) add(name string) *site {
 	return x
 }
 
-// way is one site as another sees it.
-type way struct {
+// route is one site as another sees it.
+type route struct {
 	s        *swarm
 	from, to *site
 	order    uint64
 }
 
-func (w *way) Order() uint64 { return w.order }
+func (w *route) Order() uint64 { return w.order }
 
-func (w *way) Name() string   { return w.from.name }
-func (w *way) Region() string { return w.from.name }
+func (w *route) Name() string   { return w.from.name }
+func (w *route) Region() string { return w.from.name }
 
 // packet is a frame on its way.
 type packet struct {
@@ -120,7 +120,7 @@ type packet struct {
 	stored []byte
 }
 
-func (w *way) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) ([]chunk.ID, error) {
+func (w *route) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) ([]chunk.ID, error) {
 	pause(ctx, nil, w.s.rtt)
 	if w.silent(ctx) {
 		return nil, ctx.Err()
@@ -167,7 +167,7 @@ func (w *way) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) err
 }
 
 // silent waits for ever where the site is dead, or cannot be reached.
-func (w *way) silent(ctx context.Context) bool {
+func (w *route) silent(ctx context.Context) bool {
 	w.to.mu.Lock()
 	w.to.peers[w.from] = true
 	w.to.mu.Unlock()
@@ -182,10 +182,10 @@ type carrier func(refs []chunk.Ref, stored []byte) error
 func (c carrier) Frame(refs []chunk.Ref, stored []byte) error { return c(refs, stored) }
 func (c carrier) Missing([]chunk.ID) error                    { return nil }
 
-// member is a way to a site that makes a copy.
-type memberWay struct{ way }
+// peer is a way to a site that makes a copy.
+type peerRoute struct{ route }
 
-func (w *memberWay) Have(ctx context.Context, m Mark) (Have, error) {
+func (w *peerRoute) Have(ctx context.Context, m Mark) (Have, error) {
 	w.to.polls.Add(1)
 	pause(ctx, nil, w.s.rtt)
 	if w.silent(ctx) {
@@ -211,12 +211,12 @@ func (s *swarm) sources(to *site) (out []Source) {
 			continue
 		}
 		x.mu.Lock()
-		whole := x.whole
+		complete := x.complete
 		x.mu.Unlock()
-		if whole {
-			out = append(out, &way{s, x, to, x.order.Load()})
+		if complete {
+			out = append(out, &route{s, x, to, x.order.Load()})
 		} else {
-			out = append(out, &memberWay{way{s, x, to, x.order.Load()}})
+			out = append(out, &peerRoute{route{s, x, to, x.order.Load()}})
 		}
 	}
 	return out
@@ -240,7 +240,7 @@ func (s *swarm) copy(ctx context.Context, x *site, adopt ...uint64) error {
 	if s.ordered && x.order.Load() == 0 {
 		x.order.Store(s.claims.Add(1))
 	}
-	m := &meterOf{t: s.t}
+	m := &progressChecker{t: s.t}
 	o := optionsFor(s.t, x.Region, s.v, m, s.sources(x)...)
 	o.Order = x.order.Load()
 	o.Region, o.Share, o.Refresh = x.name, share, func() []Source { return s.sources(x) }
@@ -248,7 +248,7 @@ func (s *swarm) copy(ctx context.Context, x *site, adopt ...uint64) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.ended, x.last = time.Now(), m.last
-	x.whole = err == nil
+	x.complete = err == nil
 	return err
 }
 

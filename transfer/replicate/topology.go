@@ -56,18 +56,18 @@ func isMember(s Source) bool {
 
 // largeSwarm reports whether the members and this region together exceed the core.
 func largeSwarm(sources []Source) bool {
-	members := 0
+	peers := 0
 	for _, s := range sources {
 		if isMember(s) {
-			members++
+			peers++
 		}
 	}
-	return members >= coreSize
+	return peers >= coreSize
 }
 
 // selectSources returns all complete sources, and the members that this region follows.
 func (d *dispatcher) selectSources(all []Source) []Source {
-	t, now := &d.topology, d.r.places.now()
+	t, now := &d.topology, d.r.sourceSet.now()
 	if !t.large {
 		if d.r.o.Order == 0 || !largeSwarm(all) {
 			return all
@@ -132,7 +132,7 @@ func (d *dispatcher) chooseUpstream(ahead []Source, now time.Time) {
 		return !slices.ContainsFunc(ahead, func(s Source) bool { return keyOf(s) == key }) || d.failing(key)
 	})
 	t.peers = t.peers[:min(len(t.peers), maxUpstream)]
-	if now.Sub(t.rotated) >= 2*d.patience() {
+	if now.Sub(t.rotated) >= 2*d.peerTimeout() {
 		if len(t.peers) == maxUpstream {
 			least := slices.MinFunc(t.peers, func(a, b string) int { return cmp.Compare(t.delivered[a], t.delivered[b]) })
 			t.peers = slices.DeleteFunc(t.peers, func(key string) bool { return key == least })
@@ -175,14 +175,14 @@ func (d *dispatcher) preferred(ahead []Source) []Source {
 
 // failing reports whether the source with that key is excluded or unreachable.
 func (d *dispatcher) failing(key string) bool {
-	return slices.ContainsFunc(d.r.places.list(), func(s *place) bool {
-		return s.key == key && !s.gone && (!d.r.places.good(s) || s.member != nil && !s.member.live())
+	return slices.ContainsFunc(d.r.sourceSet.list(), func(s *sourceState) bool {
+		return s.key == key && !s.gone && (!d.r.sourceSet.good(s) || s.peer != nil && !s.peer.live())
 	})
 }
 
 // markUpstream tells the sources whether they are upstream, after they were refreshed.
 func (d *dispatcher) markUpstream() {
-	for _, s := range d.r.places.list() {
+	for _, s := range d.r.sourceSet.list() {
 		s.upstream.Store(d.topology.outer() && !s.gone && slices.Contains(d.topology.peers, s.key))
 	}
 	d.checkUpstream()
@@ -190,48 +190,48 @@ func (d *dispatcher) markUpstream() {
 
 // checkUpstream decides whether this region relies on its upstream regions, or falls back to any complete source.
 func (d *dispatcher) checkUpstream() {
-	t, now := &d.topology, d.r.places.now()
+	t, now := &d.topology, d.r.sourceSet.now()
 	if !t.outer() {
 		d.r.relayed.Store(false)
 		return
 	}
-	reachable := slices.ContainsFunc(d.r.places.list(), func(s *place) bool {
-		return s.upstream.Load() && d.r.places.good(s) && s.responds()
+	reachable := slices.ContainsFunc(d.r.sourceSet.list(), func(s *sourceState) bool {
+		return s.upstream.Load() && d.r.sourceSet.good(s) && s.responds()
 	})
-	timeout := leastPatience
+	timeout := minPeerTimeout
 	if reachable {
-		timeout = mostPatience + time.Duration(t.position-coreSize)*fallbackStagger
+		timeout = maxPeerTimeout + time.Duration(t.position-coreSize)*fallbackStagger
 		if len(d.open) == 0 {
 			t.supplied = now
 		}
 	}
-	for f := range d.flights {
+	for f := range d.requests {
 		d.countDelivered(f)
 	}
 	d.r.relayed.Store(now.Sub(t.supplied) < timeout)
 }
 
 // responds reports whether a member answers polls, or a complete source has ever sent a frame.
-func (s *place) responds() bool {
-	if s.member != nil {
-		return s.member.answered && s.member.live()
+func (s *sourceState) responds() bool {
+	if s.peer != nil {
+		return s.peer.answered && s.peer.live()
 	}
 	_, rtt := s.speed.get()
 	return rtt != 0
 }
 
 // countDelivered credits an upstream region with what a request has received since the last call.
-func (d *dispatcher) countDelivered(f *flight) {
+func (d *dispatcher) countDelivered(f *request) {
 	if n := f.bytes.Load() - f.counted; n > 0 && f.from.upstream.Load() {
 		f.counted += n
 		d.topology.delivered[f.from.key] += n
-		d.topology.supplied = d.r.places.now()
+		d.topology.supplied = d.r.sourceSet.now()
 	}
 }
 
 // splitUpstream divides complete sources into upstream regions and the others.
-func splitUpstream(whole []*place) (upstream, others []*place) {
-	for _, s := range whole {
+func splitUpstream(complete []*sourceState) (upstream, others []*sourceState) {
+	for _, s := range complete {
 		if s.upstream.Load() {
 			upstream = append(upstream, s)
 		} else {
@@ -242,6 +242,6 @@ func splitUpstream(whole []*place) (upstream, others []*place) {
 }
 
 // lacking returns the pieces that s may have and another source has failed to supply.
-func (d *dispatcher) lacking(s *place) []candidate {
-	return slices.DeleteFunc(d.offered(s), func(c candidate) bool { return len(c.not) == 0 })
+func (d *dispatcher) lacking(s *sourceState) []candidate {
+	return slices.DeleteFunc(d.offered(s), func(c candidate) bool { return len(c.misses) == 0 })
 }

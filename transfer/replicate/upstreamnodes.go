@@ -18,9 +18,9 @@ const (
 // fromUpstream requests tree nodes from the upstream regions in turn. Otherwise the origin would send the trees once
 // per region. What has not arrived after nodeTimeout remains in left, and later calls make one attempt without waiting
 // until one succeeds.
-func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left gathered) error {
+func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left missingNodes) error {
 	r := n.r
-	deadline := r.places.now().Add(nodeTimeout)
+	deadline := r.sourceSet.now().Add(nodeTimeout)
 	for delay := firstNodePoll; len(left) > 0 && r.relayed.Load(); delay = min(2*delay, lastNodePoll) {
 		if s := n.nextUpstream(); s != nil {
 			before := len(left)
@@ -32,11 +32,11 @@ func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left gathered
 				return nil
 			}
 			if len(left) < before {
-				deadline = r.places.now().Add(nodeTimeout)
+				deadline = r.sourceSet.now().Add(nodeTimeout)
 			}
 			n.upstreamMisses++
 		}
-		if n.upstreamLags = n.upstreamLags || r.places.now().After(deadline); n.upstreamLags {
+		if n.upstreamLags = n.upstreamLags || r.sourceSet.now().After(deadline); n.upstreamLags {
 			return nil
 		}
 		if err := backoff.Sleep(ctx, delay); err != nil {
@@ -47,10 +47,10 @@ func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left gathered
 }
 
 // nextUpstream returns an upstream region that can be asked now, or nil. It is the same one until a request misses.
-func (n *nodes) nextUpstream() *place {
-	var ready []*place
-	for _, s := range n.r.places.list() {
-		if s.upstream.Load() && n.r.places.ready(s) && (s.member == nil || s.member.serving.Load()) {
+func (n *nodes) nextUpstream() *sourceState {
+	var ready []*sourceState
+	for _, s := range n.r.sourceSet.list() {
+		if s.upstream.Load() && n.r.sourceSet.ready(s) && (s.peer == nil || s.peer.serving.Load()) {
 			ready = append(ready, s)
 		}
 	}

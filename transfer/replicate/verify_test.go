@@ -14,24 +14,24 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// unpacker counts what it unpacks.
-type unpacker struct {
+// countingDecoder counts what it unpacks.
+type countingDecoder struct {
 	frame.Decompressor
 	n atomic.Int64
 }
 
-func (c *unpacker) Decompress(dst, src []byte) ([]byte, error) {
+func (c *countingDecoder) Decompress(dst, src []byte) ([]byte, error) {
 	c.n.Add(1)
 	return c.Decompressor.Decompress(dst, src)
 }
 
-// tally counts the frames that it is given.
-type tally struct {
+// frameCounter counts the frames that it is given.
+type frameCounter struct {
 	Target
 	nodes, data atomic.Int64
 }
 
-func (c *tally) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
+func (c *frameCounter) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
 	if kind == pack.Data {
 		c.data.Add(1)
 	} else {
@@ -41,7 +41,7 @@ func (c *tally) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []b
 }
 
 // The id of a frame that the committed table lists says what it holds: only tree nodes, which no table lists, are unpacked.
-func TestFramesOfTheTableAreNotUnpacked(t *testing.T) {
+func TestFramesInTableAreNotDecompressed(t *testing.T) {
 	disk := servetest.NewDisk(servetest.Random(t), 16<<20)
 	for i := range disk {
 		if i%8 > 0 {
@@ -52,29 +52,29 @@ func TestFramesOfTheTableAreNotUnpacked(t *testing.T) {
 	d, v := from.Publish(disk, servetest.Params()), to.View()
 	out := to.Writer(v)
 	defer out.Close()
-	o := optionsFor(t, to, d, &meterOf{t: t}, newHolder("a", from, to))
-	dec, target := &unpacker{Decompressor: o.Decoder}, &tally{Target: NewTarget(v, out)}
+	o := optionsFor(t, to, d, &progressChecker{t: t}, newRegionSource("a", from, to))
+	dec, target := &countingDecoder{Decompressor: o.Decoder}, &frameCounter{Target: NewTarget(v, out)}
 	o.Decoder = dec
 	if err := Run(t.Context(), target, o); err != nil {
 		t.Fatal(err)
 	}
 	if unpacked, nodes, data := dec.n.Load(), target.nodes.Load(), target.data.Load(); data == 0 || unpacked > nodes {
-		t.Errorf("%d frames were unpacked; %d of nodes and %d of data came", unpacked, nodes, data)
+		t.Errorf("%d frames were decompressed; %d node frames and %d data frames arrived", unpacked, nodes, data)
 	}
 }
 
-// anything is wanted.
-type anything struct{ kept [][]chunk.Ref }
+// acceptAllSink is wanted.
+type acceptAllSink struct{ kept [][]chunk.Ref }
 
-func (e *anything) wants([]chunk.Ref) bool { return true }
+func (e *acceptAllSink) wants([]chunk.Ref) bool { return true }
 
-func (e *anything) keep(refs []chunk.Ref, _ int, _ func(uint64) error) error {
+func (e *acceptAllSink) keep(refs []chunk.Ref, _ int, _ func(uint64) error) error {
 	e.kept = append(e.kept, refs)
 	return nil
 }
 
 // TestAFrameThatIsListedWithOtherChunks: the table says what its bytes are, but the same ones may be cut in another way. Then each chunk is looked at.
-func TestAFrameThatIsListedWithOtherChunks(t *testing.T) {
+func TestListedFrameWithDifferentChunks(t *testing.T) {
 	to := servetest.New(t, servetest.Memory())
 	plain := servetest.NewDisk(servetest.Random(t), 3000)
 	cut := func(at int) []chunk.Ref {
@@ -89,14 +89,14 @@ func TestAFrameThatIsListedWithOtherChunks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	lie := cut(2000)
-	lie[1].ID = digest.Of([]byte("something else"))
+	corrupt := cut(2000)
+	corrupt[1].ID = digest.Of([]byte("something else"))
 	for name, c := range map[string]struct {
 		refs []chunk.Ref
 		want error
-	}{"as listed": {cut(1000), nil}, "cut in another way": {cut(2000), nil}, "a lie": {lie, ErrLied}} {
-		all := &anything{}
-		err := r.admit(t.Context(), nil, frame.ID(stored), Arrived{Stored: stored, Refs: c.refs}, delivery{kind: pack.Data, takes: all, known: vouched{frame.ID(stored): cut(1000)}})
+	}{"as listed": {cut(1000), nil}, "cut in another way": {cut(2000), nil}, "a lie": {corrupt, ErrCorrupt}} {
+		all := &acceptAllSink{}
+		err := r.admit(t.Context(), nil, frame.ID(stored), Arrived{Stored: stored, Refs: c.refs}, delivery{kind: pack.Data, sink: all, known: trustedFrames{frame.ID(stored): cut(1000)}})
 		if !errors.Is(err, c.want) || err == nil && (len(all.kept) != 1 || !slices.Equal(all.kept[0], c.refs)) {
 			t.Errorf("%s: %v, kept %v", name, err, all.kept)
 		}

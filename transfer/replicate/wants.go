@@ -48,8 +48,8 @@ func (w *wants) leave(p *piece, last bool) (lacks, held bool) {
 	return lacks, p.held
 }
 
-// still returns what is wanted of a piece: neither there nor about to be kept.
-func (w *wants) still(p *piece) (refs []chunk.Ref) {
+// remaining returns what is wanted of a piece: neither there nor about to be kept.
+func (w *wants) remaining(p *piece) (refs []chunk.Ref) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, ref := range p.want {
@@ -88,7 +88,7 @@ func (w *wants) claim(refs []chunk.Ref) (pieces []*piece) {
 }
 
 // kept counts claimed chunks as there; by is the flight that brought them.
-func (w *wants) kept(pieces []*piece, by *flight) {
+func (w *wants) kept(pieces []*piece, by *request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range pieces {
@@ -99,19 +99,19 @@ func (w *wants) kept(pieces []*piece, by *flight) {
 		}
 		w.free(p)
 	}
-	w.tell()
+	w.notify()
 }
 
-// unkept gives up claimed chunks that were not kept: the frame's flight was called back. Nobody waits for them any more; their pieces
+// unclaim gives up claimed chunks that were not kept: the frame's flight was called back. Nobody waits for them any more; their pieces
 // are read again from the plan when no flight is for them.
-func (w *wants) unkept(pieces []*piece) {
+func (w *wants) unclaim(pieces []*piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range pieces {
 		p.claimed--
 		w.free(p)
 	}
-	w.tell()
+	w.notify()
 }
 
 // free lets a held piece go of which nothing is claimed any more. w.mu is held.
@@ -122,8 +122,8 @@ func (w *wants) free(p *piece) {
 	}
 }
 
-// tell says that there is something to take. w.mu is held.
-func (w *wants) tell() {
+// notify says that there is something to take. w.mu is held.
+func (w *wants) notify() {
 	if len(w.done)+len(w.freed) > 0 {
 		select {
 		case w.completed <- struct{}{}:

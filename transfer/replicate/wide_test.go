@@ -22,9 +22,9 @@ type wide struct {
 	alter func(at int, stored []byte) // may be nil
 }
 
-func newWide(t *testing.T, w *world, d intake.Result, n int) *wide {
+func newWide(t *testing.T, w *fixture, d intake.Result, n int) *wide {
 	t.Helper()
-	out := &wide{Source: newHolder("wide", w.from, w.to), n: n, data: map[chunk.ID]bool{}}
+	out := &wide{Source: newRegionSource("wide", w.from, w.to), n: n, data: map[chunk.ID]bool{}}
 	v := w.from.View()
 	root, err := manifest.Open(t.Context(), v, d.Root)
 	if err != nil {
@@ -70,8 +70,8 @@ func (w *wide) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) er
 	return nil, context.Cause(ctx)
 }
 
-func TestAWideSourceShowsFramesAtOnce(t *testing.T) {
-	w := newWorld(t, 48<<20)
+func TestWideSourceDeliversConcurrently(t *testing.T) {
+	w := newFixture(t, 48<<20)
 	s := newWide(t, w, w.v1, 4)
 	p, err := copyTo(t, w.to, w.v1, Identity{}, nil, s)
 	if err != nil {
@@ -85,15 +85,15 @@ func TestAWideSourceShowsFramesAtOnce(t *testing.T) {
 }
 
 // A wide source that lies over one of its connections is dropped, like any other.
-func TestAWideSourceThatLies(t *testing.T) {
-	w := newWorld(t, 48<<20)
+func TestCorruptWideSourceIsDropped(t *testing.T) {
+	w := newFixture(t, 48<<20)
 	s := newWide(t, w, w.v1, 4)
 	s.alter = func(at int, stored []byte) {
 		if at == 2 {
 			stored[len(stored)-1]++
 		}
 	}
-	p, err := copyTo(t, w.to, w.v1, Identity{}, nil, s, newHolder("honest", w.from, w.to))
+	p, err := copyTo(t, w.to, w.v1, Identity{}, nil, s, newRegionSource("honest", w.from, w.to))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ var errIncomplete = errors.New("the index lacks a chunk of the disk")
 // all: where a tree cannot be read whole, what lies below is not known. The error is one of the store, or of each.
 func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(chunk.ID, index.Pack) error) (all bool, err error) {
 	all = true
-	look := func(id chunk.ID) (bool, error) {
+	lookUp := func(id chunk.ID) (bool, error) {
 		loc, ok, err := v.Lookup(id)
 		if err == nil && ok {
 			err = each(id, loc.In())
@@ -25,10 +25,10 @@ func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(c
 		all = all && ok
 		return ok, err
 	}
-	visit := manifest.Visitor{Enter: look, Leaf: func(l *manifest.Leaf) error {
+	visit := manifest.Visitor{Enter: lookUp, Leaf: func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
 			if !e.Hole() {
-				if _, err := look(e.ID); err != nil {
+				if _, err := lookUp(e.ID); err != nil {
 					return err
 				}
 			}
@@ -53,17 +53,17 @@ func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(c
 
 // Whole says whether a view knows everything that a disk needs; why not is the second result. The third is an error of the store.
 func Whole(ctx context.Context, v *repository.View, d collect.Disk) (bool, string, error) {
-	look := func(id chunk.ID) (bool, error) {
+	lookUp := func(id chunk.ID) (bool, error) {
 		ok, err := v.Has(id)
 		if err == nil && !ok {
 			err = errIncomplete
 		}
 		return ok, err
 	}
-	visit := manifest.Visitor{Enter: look, Leaf: func(l *manifest.Leaf) error {
+	visit := manifest.Visitor{Enter: lookUp, Leaf: func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
 			if !e.Hole() {
-				if _, err := look(e.ID); err != nil {
+				if _, err := lookUp(e.ID); err != nil {
 					return err
 				}
 			}

@@ -17,8 +17,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// placeOf is the key of a pack in a set: the same content may lie in two places.
-func placeOf(p index.Pack) chunk.ID {
+// packKey is the key of a pack in a set: the same content may lie in two places.
+func packKey(p index.Pack) chunk.ID {
 	b := append([]byte{byte(p.Kind)}, p.ID[:]...)
 	return digest.Of(binary.BigEndian.AppendUint64(b, p.Epoch))
 }
@@ -26,7 +26,7 @@ func placeOf(p index.Pack) chunk.ID {
 // total counts what there is to check.
 func (c *check) total() error {
 	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
-		v, _, err := c.needed.Get(placeOf(p))
+		v, _, err := c.needed.Get(packKey(p))
 		if err != nil || v&flagListed != 0 {
 			return err
 		}
@@ -57,7 +57,7 @@ func (c *check) listed(ctx context.Context) error {
 			return nil
 		case o.Kind == byte(pack.Data) || o.Kind == byte(pack.Nodes):
 			p := index.Pack{Kind: pack.Kind(o.Kind), Epoch: o.Epoch, ID: o.ID}
-			v, _, err := c.needed.Get(placeOf(p))
+			v, _, err := c.needed.Get(packKey(p))
 			if err != nil {
 				return err
 			}
@@ -79,7 +79,7 @@ func (c *check) packs(ctx context.Context) error {
 	if c.Part == nil {
 		return c.pass(ctx, func(digest.Digest) bool { return true })
 	}
-	if err := c.pass(ctx, func(id digest.Digest) bool { return !c.Part.holds(id) }); err != nil {
+	if err := c.pass(ctx, func(id digest.Digest) bool { return !c.Part.contains(id) }); err != nil {
 		return err
 	}
 	if err := c.Part.Reached(c.Part.From); err != nil {
@@ -102,11 +102,11 @@ func (c *check) pass(ctx context.Context, chosen func(digest.Digest) bool) error
 		if !chosen(p.ID) {
 			return nil
 		}
-		v, _, err := c.needed.Get(placeOf(p))
+		v, _, err := c.needed.Get(packKey(p))
 		if err != nil || v&flagListed == 0 {
 			return err
 		}
-		if err := c.needed.Add(placeOf(p), v&^flagListed); err != nil { // once
+		if err := c.needed.Add(packKey(p), v&^flagListed); err != nil { // once
 			return err
 		}
 		if err := c.pack(ctx, p, v); err != nil {
@@ -114,7 +114,7 @@ func (c *check) pass(ctx context.Context, chosen func(digest.Digest) bool) error
 		}
 		c.progress.Packs++
 		c.progress.Bytes += p.Size
-		c.tell()
+		c.reportProgress()
 		return nil
 	})
 }
@@ -145,21 +145,21 @@ func (c *check) inspect(ctx context.Context, p index.Pack, v uint64) (*Finding, 
 	if size != p.Size {
 		return &Finding{Kind: Damaged, Key: key, Size: size, Detail: fmt.Sprintf("%d bytes, want %d", size, p.Size)}, nil
 	}
-	if garbage := v&flagNeeded == 0 && !c.again(p.ID); garbage || !c.reads(p.ID) && v&flagSuspect == 0 {
+	if garbage := v&flagNeeded == 0 && !c.knownDamaged(p.ID); garbage || !c.reads(p.ID) && v&flagSuspect == 0 {
 		return nil, nil
 	}
 	c.progress.ReadPacks++
 	c.progress.ReadBytes += p.Size
-	return c.examine(ctx, p)
+	return c.readAndVerify(ctx, p)
 }
 
 // Pack reads one pack of a repository: nil where every byte is as it should be. The error is one of the store.
 func Pack(ctx context.Context, r *repository.Repository, p index.Pack) (*Finding, error) {
-	return (&check{Options: Options{Repository: r}}).examine(ctx, p)
+	return (&check{Options: Options{Repository: r}}).readAndVerify(ctx, p)
 }
 
-// examine reads a pack whole.
-func (c *check) examine(ctx context.Context, p index.Pack) (*Finding, error) {
+// readAndVerify reads a pack whole.
+func (c *check) readAndVerify(ctx context.Context, p index.Pack) (*Finding, error) {
 	key := c.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)
 	b, f, err := c.read(ctx, key, p.Size)
 	if f != nil || err != nil {
@@ -167,7 +167,7 @@ func (c *check) examine(ctx context.Context, p index.Pack) (*Finding, error) {
 	}
 	// A missing key is not damage, and the frame ids verify every stored byte without it.
 	dataKey, keyErr := c.Repository.DataKey(ctx)
-	if err := whole(b, p, frame.WithKey(c.Repository.Decoder, dataKey), keyErr != nil); err != nil {
+	if err := verifyPack(b, p, frame.WithKey(c.Repository.Decoder, dataKey), keyErr != nil); err != nil {
 		return &Finding{Kind: Damaged, Key: key, Size: p.Size, Detail: err.Error()}, nil
 	}
 	return nil, nil
@@ -192,8 +192,8 @@ func (c *check) read(ctx context.Context, key string, size int64) ([]byte, *Find
 	return nil, nil, fmt.Errorf("read %s: %w", key, err)
 }
 
-// whole checks a pack's every byte: its directory, its frames, and the chunks that they unpack to.
-func whole(b []byte, p index.Pack, dec frame.Decompressor, skipSealed bool) error {
+// verifyPack checks a pack's every byte: its directory, its frames, and the chunks that they unpack to.
+func verifyPack(b []byte, p index.Pack, dec frame.Decompressor, skipSealed bool) error {
 	dir, need, err := pack.ParseDirectory(b, int64(len(b)))
 	switch {
 	case err != nil:
@@ -216,15 +216,15 @@ func whole(b []byte, p index.Pack, dec frame.Decompressor, skipSealed bool) erro
 		if skipSealed && frame.IsSealed(b[f.Offset:f.End()]) {
 			continue
 		}
-		if err := wholeFrame(b, &dir.Frames[i], dec, &h); err != nil {
+		if err := verifyFrame(b, &dir.Frames[i], dec, &h); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// wholeFrame checks the chunks of a frame.
-func wholeFrame(b []byte, f *pack.Frame, dec frame.Decompressor, h *chunk.Hasher) error {
+// verifyFrame checks the chunks of a frame.
+func verifyFrame(b []byte, f *pack.Frame, dec frame.Decompressor, h *chunk.Hasher) error {
 	plain, err := frame.Decode(nil, b[f.Offset:f.End()], dec)
 	if err != nil {
 		return fmt.Errorf("%w: frame at %d: %w", repository.ErrDamaged, f.Offset, err)

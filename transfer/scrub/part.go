@@ -22,8 +22,8 @@ type Part struct {
 	Reached func(to uint64) error
 }
 
-// holds says whether an id lies in the part.
-func (p *Part) holds(id digest.Digest) bool {
+// contains says whether an id lies in the part.
+func (p *Part) contains(id digest.Digest) bool {
 	at := Position(id)
 	return p.From <= at && at < p.To
 }
@@ -47,10 +47,10 @@ func (p *Part) steps(packs int64) []uint64 {
 
 // reads says whether the object with an id is read whole.
 func (c *check) reads(id digest.Digest) bool {
-	return !c.Quick && (c.Part == nil || c.Part.holds(id) || c.again(id))
+	return !c.Quick && (c.Part == nil || c.Part.contains(id) || c.knownDamaged(id))
 }
 
-// again says whether an object was known to be damaged.
-func (c *check) again(id digest.Digest) bool {
+// knownDamaged says whether an object was known to be damaged.
+func (c *check) knownDamaged(id digest.Digest) bool {
 	return c.Part != nil && slices.Contains(c.Part.Again, id)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // part checks a part of the rig's repository.
-func (g *rig) part(p *scrub.Part) (found []scrub.Finding, last scrub.Progress, err error) {
+func (g *harness) part(p *scrub.Part) (found []scrub.Finding, last scrub.Progress, err error) {
 	g.t.Helper()
 	s := collect.State{Index: g.Epoch, Segments: g.Live}
 	for _, d := range g.disks {
@@ -30,7 +30,7 @@ func (g *rig) part(p *scrub.Part) (found []scrub.Finding, last scrub.Progress, e
 
 // TestParts holds that the parts of a round read every pack once, and find what is damaged in the one that it lies in.
 func TestParts(t *testing.T) {
-	g := newRig(t)
+	g := newHarness(t)
 	_, all := g.check(false)
 	key, b := g.key("p/")
 	o, err := g.Repo.Keys.Parse(key)
@@ -57,13 +57,13 @@ func TestParts(t *testing.T) {
 	found, p, err := g.part(&scrub.Part{Again: []digest.Digest{o.ID}, Reached: reached})
 	g.must(err)
 	if len(found) != 1 || p.ReadPacks != 1 {
-		t.Errorf("the pack alone, again: found %+v, progress %+v", found, p)
+		t.Errorf("with only Again set: found %+v, progress %+v", found, p)
 	}
 }
 
 // TestPartEnds: what was read counts, also where the check ends early.
-func TestPartEnds(t *testing.T) {
-	g := newRig(t)
+func TestReachedErrorEndsScrub(t *testing.T) {
+	g := newHarness(t)
 	enough := errors.New("enough")
 	if _, _, err := g.part(&scrub.Part{To: scrub.End, Reached: func(uint64) error { return enough }}); !errors.Is(err, enough) {
 		t.Errorf("got %v", err)
@@ -72,7 +72,7 @@ func TestPartEnds(t *testing.T) {
 
 // TestReliesNamesThePacks of both trees and of the chunks.
 func TestReliesNamesThePacks(t *testing.T) {
-	g := newRig(t)
+	g := newHarness(t)
 	packs := map[string]bool{}
 	for _, d := range g.disks {
 		all, err := scrub.Relies(context.Background(), g.View(), collect.Disk{Root: d.Root, Table: d.Table}, func(_ chunk.ID, p index.Pack) error {
@@ -80,7 +80,7 @@ func TestReliesNamesThePacks(t *testing.T) {
 			return nil
 		})
 		if g.must(err); !all {
-			t.Error("it says that there are more")
+			t.Error("Relies returned all = false")
 		}
 	}
 	n := 0

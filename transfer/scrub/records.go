@@ -34,7 +34,7 @@ func (c *check) records(ctx context.Context) error {
 				return err
 			}
 		}
-		c.tell()
+		c.reportProgress()
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func (c *check) records(ctx context.Context) error {
 // record looks for a good record of a root: nil where there is one. Damaged ones beside it do no harm, and stay where a repair has written another.
 func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error) {
 	if len(c.recorded[root]) == 0 {
-		if err := c.late(ctx, root); err != nil {
+		if err := c.statUnlistedRecord(ctx, root); err != nil {
 			return nil, err
 		}
 	}
@@ -71,8 +71,8 @@ func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error
 	return bad, nil
 }
 
-// late asks for a record that a listing does not show yet: whoever completes a copy writes it beside the pack that has the root.
-func (c *check) late(ctx context.Context, root digest.Digest) error {
+// statUnlistedRecord asks for a record that a listing does not show yet: whoever completes a copy writes it beside the pack that has the root.
+func (c *check) statUnlistedRecord(ctx context.Context, root digest.Digest) error {
 	loc, ok, err := c.view.Lookup(root)
 	if err != nil || !ok {
 		return err

@@ -105,7 +105,7 @@ func (c *check) run(ctx context.Context) error {
 		return err
 	}
 	defer view.Close()
-	c.view = view.Avoiding(func(p index.Pack) bool { return c.again(p.ID) }) // so trees are read where they are sound
+	c.view = view.Avoiding(func(p index.Pack) bool { return c.knownDamaged(p.ID) }) // so trees are read where they are sound
 	if err := c.total(); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (c *check) run(ctx context.Context) error {
 			return err
 		}
 		c.progress.Disks++
-		c.tell()
+		c.reportProgress()
 	}
 	for _, d := range c.State.Wanted {
 		c.roots[d.Root] = true
@@ -132,7 +132,7 @@ func (c *check) run(ctx context.Context) error {
 	return c.packs(ctx)
 }
 
-func (c *check) tell() {
+func (c *check) reportProgress() {
 	if c.Progress != nil {
 		c.Progress(c.progress)
 	}
@@ -191,7 +191,7 @@ func (c *check) object(ctx context.Context, key string, size int64, id digest.Di
 func (c *check) disk(ctx context.Context, d collect.Disk) error {
 	var missing int64
 	var example chunk.ID
-	look := func(id chunk.ID) (bool, error) {
+	lookUp := func(id chunk.ID) (bool, error) {
 		if fresh, err := c.known.AddNew(id, 0); err != nil || !fresh {
 			return false, err
 		}
@@ -206,10 +206,10 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 		return true, c.need(loc.In())
 	}
 	faults := 0
-	visit := manifest.Visitor{Enter: look, Leaf: func(l *manifest.Leaf) error {
+	visit := manifest.Visitor{Enter: lookUp, Leaf: func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
 			if !e.Hole() {
-				if _, err := look(e.ID); err != nil {
+				if _, err := lookUp(e.ID); err != nil {
 					return err
 				}
 			}
@@ -263,10 +263,10 @@ func (c *check) need(p index.Pack) error { return c.flag(p, flagNeeded) }
 
 // flag sets flags of a pack.
 func (c *check) flag(p index.Pack, flags uint64) error {
-	place := placeOf(p)
-	v, _, err := c.needed.Get(place)
+	packID := packKey(p)
+	v, _, err := c.needed.Get(packID)
 	if err != nil || v|flags == v {
 		return err
 	}
-	return c.needed.Add(place, v|flags)
+	return c.needed.Add(packID, v|flags)
 }

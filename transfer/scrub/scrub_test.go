@@ -16,14 +16,14 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-type rig struct {
+type harness struct {
 	*servetest.Region
 	t     testing.TB
 	disks []intake.Result
 }
 
-func newRig(t testing.TB) *rig {
-	g := &rig{Region: servetest.New(t, servetest.Memory()), t: t}
+func newHarness(t testing.TB) *harness {
+	g := &harness{Region: servetest.New(t, servetest.Memory()), t: t}
 	r := servetest.Random(t)
 	d := servetest.NewDisk(r, 12<<20)
 	first := g.Publish(d, servetest.Params())
@@ -31,14 +31,14 @@ func newRig(t testing.TB) *rig {
 	return g
 }
 
-func (g *rig) must(err error) {
+func (g *harness) must(err error) {
 	g.t.Helper()
 	if err != nil {
 		g.t.Fatal(err)
 	}
 }
 
-func (g *rig) check(quick bool) (found []scrub.Finding, last scrub.Progress) {
+func (g *harness) check(quick bool) (found []scrub.Finding, last scrub.Progress) {
 	g.t.Helper()
 	s := collect.State{Index: g.Epoch, Segments: g.Live}
 	for _, d := range g.disks {
@@ -60,7 +60,7 @@ func bad(found []scrub.Finding) (out []scrub.Finding) {
 	return out
 }
 
-func (g *rig) key(kind string) (key string, b []byte) {
+func (g *harness) key(kind string) (key string, b []byte) {
 	g.t.Helper()
 	g.must(g.Store.List(context.Background(), g.Repo.Keys.Prefix()+kind, "", func(i blobstore.Info) error {
 		if key == "" {
@@ -80,8 +80,8 @@ func (g *rig) key(kind string) (key string, b []byte) {
 	return key, b
 }
 
-func TestSound(t *testing.T) {
-	g := newRig(t)
+func TestIntactRepository(t *testing.T) {
+	g := newHarness(t)
 	for _, quick := range []bool{false, true} {
 		found, p := g.check(quick)
 		if len(bad(found)) > 0 || p.Packs != p.PacksTotal || p.Bytes != p.BytesTotal || p.Disks != 2 || p.Bytes == 0 {
@@ -91,30 +91,30 @@ func TestSound(t *testing.T) {
 }
 
 func TestFinds(t *testing.T) {
-	put := func(g *rig, key string, b []byte) { g.must(g.Store.Put(context.Background(), key, b)) }
-	drop := func(g *rig, key string) { g.must(g.Store.Delete(context.Background(), key)) }
+	put := func(g *harness, key string, b []byte) { g.must(g.Store.Put(context.Background(), key, b)) }
+	drop := func(g *harness, key string) { g.must(g.Store.Delete(context.Background(), key)) }
 	for name, tc := range map[string]struct {
-		plant func(g *rig) string
+		plant func(g *harness) string
 		want  scrub.Kind
 		quick bool // a quick check finds it, too
 	}{
-		"a pack is gone":                     {func(g *rig) string { k, _ := g.key("p/"); drop(g, k); return k }, scrub.Lost, true},
-		"a pack is short":                    {func(g *rig) string { k, b := g.key("p/"); put(g, k, b[:len(b)-1]); return k }, scrub.Damaged, true},
-		"a frame is flipped":                 {func(g *rig) string { k, b := g.key("p/"); b[100] ^= 1; put(g, k, b); return k }, scrub.Damaged, false},
-		"a directory is flipped":             {func(g *rig) string { k, b := g.key("p/"); b[len(b)-100] ^= 1; put(g, k, b); return k }, scrub.Damaged, false},
-		"a tree's pack is gone":              {func(g *rig) string { k, _ := g.key("m/"); drop(g, k); return k }, scrub.Lost, true},
-		"a pack that no disk needs is gone":  {func(g *rig) string { k, _ := g.key("p/"); drop(g, k); g.disks = nil; return k }, scrub.Lost, true},
-		"a pack that no disk needs is short": {func(g *rig) string { k, b := g.key("p/"); put(g, k, b[:len(b)-1]); g.disks = nil; return k }, scrub.Damaged, true},
-		"a live segment is gone":             {func(g *rig) string { k := g.Repo.Keys.Segment(g.Live[0].Epoch, g.Live[0].ID); drop(g, k); return k }, scrub.Lost, true},
-		"a tree is flipped":                  {func(g *rig) string { k, b := g.key("m/"); b[len(b)-100] ^= 1; put(g, k, b); return k }, scrub.Damaged, false},
-		"a live segment is flipped": {func(g *rig) string {
+		"a pack is gone":                     {func(g *harness) string { k, _ := g.key("p/"); drop(g, k); return k }, scrub.Lost, true},
+		"a pack is short":                    {func(g *harness) string { k, b := g.key("p/"); put(g, k, b[:len(b)-1]); return k }, scrub.Damaged, true},
+		"a frame is flipped":                 {func(g *harness) string { k, b := g.key("p/"); b[100] ^= 1; put(g, k, b); return k }, scrub.Damaged, false},
+		"a directory is flipped":             {func(g *harness) string { k, b := g.key("p/"); b[len(b)-100] ^= 1; put(g, k, b); return k }, scrub.Damaged, false},
+		"a tree's pack is gone":              {func(g *harness) string { k, _ := g.key("m/"); drop(g, k); return k }, scrub.Lost, true},
+		"a pack that no disk needs is gone":  {func(g *harness) string { k, _ := g.key("p/"); drop(g, k); g.disks = nil; return k }, scrub.Lost, true},
+		"a pack that no disk needs is short": {func(g *harness) string { k, b := g.key("p/"); put(g, k, b[:len(b)-1]); g.disks = nil; return k }, scrub.Damaged, true},
+		"a live segment is gone":             {func(g *harness) string { k := g.Repo.Keys.Segment(g.Live[0].Epoch, g.Live[0].ID); drop(g, k); return k }, scrub.Lost, true},
+		"a tree is flipped":                  {func(g *harness) string { k, b := g.key("m/"); b[len(b)-100] ^= 1; put(g, k, b); return k }, scrub.Damaged, false},
+		"a live segment is flipped": {func(g *harness) string {
 			k, b := g.key(strings.TrimPrefix(g.Repo.Keys.Segment(g.Live[0].Epoch, g.Live[0].ID), g.Repo.Keys.Prefix()))
 			b[100] ^= 1
 			put(g, k, b)
 			return k
 		}, scrub.Damaged, false},
-		"a record is gone": {func(g *rig) string { k, _ := g.key("v/"); drop(g, k); return g.disks[0].Root.String() }, scrub.Lost, true},
-		"a record is no record": {func(g *rig) string {
+		"a record is gone": {func(g *harness) string { k, _ := g.key("v/"); drop(g, k); return g.disks[0].Root.String() }, scrub.Lost, true},
+		"a record is corrupt": {func(g *harness) string {
 			k, b := g.key("v/")
 			for i := range b {
 				b[i] ^= 0xff
@@ -122,21 +122,25 @@ func TestFinds(t *testing.T) {
 			put(g, k, b)
 			return k
 		}, scrub.Damaged, false},
-		"a record names another table": {func(g *rig) string {
+		"a record names another table": {func(g *harness) string {
 			k, b := g.key("v/")
 			put(g, k, bytes.ReplaceAll(b, []byte(g.disks[0].Table.String()), []byte(g.disks[1].Table.String())))
 			return k
 		}, scrub.Damaged, false},
-		"a pack that nobody lists": {func(g *rig) string {
+		"an unlisted pack": {func(g *harness) string {
 			k := g.Repo.Keys.Pack(pack.Data, 1, digest.Of([]byte("stray")))
 			put(g, k, []byte("stray"))
 			return k
 		}, scrub.Orphaned, true},
-		"a key of somebody else":  {func(g *rig) string { k := g.Repo.Keys.Prefix() + "readme.txt"; put(g, k, []byte("hello")); return k }, scrub.Unknown, true},
-		"the log lacks a segment": {func(g *rig) string { g.Live = g.Live[1:]; return "" }, scrub.Unindexed, true},
+		"a foreign key": {func(g *harness) string {
+			k := g.Repo.Keys.Prefix() + "readme.txt"
+			put(g, k, []byte("hello"))
+			return k
+		}, scrub.Unknown, true},
+		"the log lacks a segment": {func(g *harness) string { g.Live = g.Live[1:]; return "" }, scrub.Unindexed, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := newRig(t)
+			g := newHarness(t)
 			key := tc.plant(g)
 			for _, quick := range []bool{false, true} {
 				found, _ := g.check(quick)
@@ -167,8 +171,8 @@ func (l lagging) List(ctx context.Context, prefix, after string, fn func(blobsto
 }
 
 // TestAListingThatLags: what a listing lacks is asked for before it is called lost.
-func TestAListingThatLags(t *testing.T) {
-	g := newRig(t)
+func TestLaggingListing(t *testing.T) {
+	g := newHarness(t)
 	g.Repo = g.Repo.Over(lagging{g.Store, "/v/"})
 	if found, _ := g.check(false); len(bad(found)) > 0 {
 		t.Errorf("found %+v", bad(found))

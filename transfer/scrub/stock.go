@@ -54,7 +54,7 @@ func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
 	if keys := s.repository.Keys; s.condemned.Contains(strings.TrimPrefix(keys.Pack(p.Kind, p.Epoch, p.ID), keys.Prefix())) {
 		return false, nil
 	}
-	v, ok, err := s.packs.Get(placeOf(p))
+	v, ok, err := s.packs.Get(packKey(p))
 	if err != nil {
 		return false, err
 	}
@@ -68,16 +68,16 @@ func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
 		}
 		v = uint64(info.Size) << stockLength
 	}
-	return int64(v>>stockLength) == p.Size, s.packs.Add(placeOf(p), v|stockListed)
+	return int64(v>>stockLength) == p.Size, s.packs.Add(packKey(p), v|stockListed)
 }
 
 // New says whether a pack is there, with its whole length, of which nobody has asked before.
 func (s *Stock) New(p index.Pack) (bool, error) {
-	v, ok, err := s.packs.Get(placeOf(p))
+	v, ok, err := s.packs.Get(packKey(p))
 	if err != nil || !ok || v&stockListed != 0 || int64(v>>stockLength) != p.Size {
 		return false, err
 	}
-	return true, s.packs.Add(placeOf(p), v|stockListed)
+	return true, s.packs.Add(packKey(p), v|stockListed)
 }
 
 // HasSegment says whether a segment that the log knows is there.
@@ -111,7 +111,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 		}
 		switch at.Kind {
 		case byte(pack.Data), byte(pack.Nodes):
-			return s.packs.Add(placeOf(index.Pack{Kind: pack.Kind(at.Kind), Epoch: at.Epoch, ID: at.ID}), uint64(i.Size)<<stockLength)
+			return s.packs.Add(packKey(index.Pack{Kind: pack.Kind(at.Kind), Epoch: at.Epoch, ID: at.ID}), uint64(i.Size)<<stockLength)
 		case 'i':
 			if _, ok := s.known[at.ID]; ok {
 				s.known[at.ID] = true

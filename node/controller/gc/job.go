@@ -22,8 +22,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// attempts is how often a run looks again where copies are completed while it condemns.
-const attempts = 8
+// maxCondemnAttempts is how often a run looks again where copies are completed while it condemns.
+const maxCondemnAttempts = 8
 
 // job is one step for one repository: what is condemned is swept, else a run is made.
 type job struct {
@@ -79,12 +79,12 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	}
 	counted, condemned, err := j.condemnInAnyMode(ctx, report)
 	if len(counted.Damaged) > 0 {
-		j.damaged(ctx, counted.Damaged)
+		j.reportDamage(ctx, counted.Damaged)
 	}
 	switch {
 	case ctx.Err() != nil:
 		return nil, err
-	case errors.Is(err, gallery.ErrStaleClaim), errors.Is(err, gallery.ErrNotAllowed), passing(err):
+	case errors.Is(err, gallery.ErrStaleClaim), errors.Is(err, gallery.ErrNotAllowed), transient(err):
 		return nil, err
 	}
 	fill(report, counted)
@@ -127,8 +127,8 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 	return counted, condemned, err
 }
 
-// damaged has the region's own check read packs, and repair what needs them, as soon as it can: it reads again what it knows to be damaged.
-func (j *job) damaged(ctx context.Context, packs []index.Pack) {
+// reportDamage has the region's own check read packs, and repair what needs them, as soon as it can: it reads again what it knows to be damaged.
+func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
 	var next gallery.Check
 	if last := j.o.State().Repository(j.key).Checked; last != nil {
 		next = *last
@@ -151,8 +151,8 @@ func (j *job) damaged(ctx context.Context, packs []index.Pack) {
 	}
 }
 
-// passing says whether nothing is wrong with the store or the state: no leader can be reached.
-func passing(err error) bool {
+// transient says whether nothing is wrong with the store or the state: no leader can be reached.
+func transient(err error) bool {
 	return errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, gallery.ErrUnavailable)
 }
 
@@ -167,7 +167,7 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 	if err := j.identity(ctx); err != nil {
 		return counted, false, err
 	}
-	open := j.asked != nil && j.asked.Index > j.answered()
+	open := j.asked != nil && j.asked.Index > j.lastHandledRequest()
 	dry := open && j.asked.DryRun
 	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder})
 	if err != nil {
@@ -193,10 +193,12 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 }
 
 // purging reports whether this run was requested with --purge, which cannot do without repacking.
-func (j *job) purging() bool { return j.asked != nil && j.asked.Index > j.answered() && j.asked.Purge }
+func (j *job) purging() bool {
+	return j.asked != nil && j.asked.Index > j.lastHandledRequest() && j.asked.Purge
+}
 
-// answered is the newest request that a run before this one answered.
-func (j *job) answered() uint64 {
+// lastHandledRequest is the newest request that a run before this one answered.
+func (j *job) lastHandledRequest() uint64 {
 	if last := j.o.State().Repository(j.key).Last; last != nil {
 		return last.Asked
 	}
@@ -212,7 +214,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 			return r.Evict(ctx, gallery.MaxInlineKeys, indexed)
 		}
 	}
-	for range attempts {
+	for range maxCondemnAttempts {
 		c, err := choose(ctx)
 		if err != nil || c.List.IsZero() {
 			return false, err

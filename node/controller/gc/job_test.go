@@ -19,7 +19,7 @@ import (
 // TestCompletedBeforeTheCondemn: a copy that is completed between the mark and the Condemn, and relies on what was garbage when it was marked, makes the
 // log refuse the list; the run looks again, and condemns nothing that the copy needs.
 func TestCompletedBeforeTheCondemn(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	rnd := servetest.Random(t)
 	d := servetest.NewDisk(rnd, 6<<20)
 	r.Publish(1, d)
@@ -55,7 +55,7 @@ func TestCompletedBeforeTheCondemn(t *testing.T) {
 	r.Must(err)
 	condemned := func(key string) bool { return list.Contains(key[len(r.Repo.Keys.Prefix()):]) }
 	if slices.ContainsFunc(needed, condemned) || !slices.ContainsFunc(packs, condemned) {
-		t.Error("what the new copy needs is condemned, or what nobody needs is not")
+		t.Error("the list has a pack that the new replica needs, or lacks the garbage")
 	}
 	r.check()
 	r.step()
@@ -67,7 +67,7 @@ func TestCompletedBeforeTheCondemn(t *testing.T) {
 
 // TestALostListEndsTheCollection: nothing is deleted, and the next run frees what the lost list named, without an operator.
 func TestALostListEndsTheCollection(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	rnd := servetest.Random(t)
 	r.Publish(1, servetest.NewDisk(rnd, 8<<20))
 	garbage, _ := r.Objects("p/")
@@ -88,8 +88,8 @@ func TestALostListEndsTheCollection(t *testing.T) {
 }
 
 // TestObjectsThatStayAreSaid: a store that refuses to delete something stops no later collection, and the report says so.
-func TestObjectsThatStayAreSaid(t *testing.T) {
-	r := newRig(t)
+func TestRefusedDeletesAreReported(t *testing.T) {
+	r := newHarness(t)
 	rnd := servetest.Random(t)
 	r.Publish(1, servetest.NewDisk(rnd, 8<<20))
 	garbage, _ := r.Objects("p/")
@@ -110,8 +110,8 @@ func TestObjectsThatStayAreSaid(t *testing.T) {
 
 // TestADamagedTwinIsReported: where the copy that is to stay of what lies there twice is damaged, the other one stays, and the region's next check comes soon
 // and reads the damaged pack.
-func TestADamagedTwinIsReported(t *testing.T) {
-	r := newRig(t)
+func TestDamagedDuplicateIsReported(t *testing.T) {
+	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 4<<20)
 	r.Publish(1, d)
 	older, _ := r.Objects("p/")
@@ -143,7 +143,7 @@ func TestADamagedTwinIsReported(t *testing.T) {
 func TestRequestsArePaced(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const rate = 10 // per second
-		r := newRig(t)
+		r := newHarness(t)
 		r.o.Rates = collect.Rates{Requests: rate}
 		rnd := servetest.Random(t)
 		r.Publish(1, servetest.NewDisk(rnd, 4<<20))

@@ -60,8 +60,8 @@ func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey, log *slog.Logg
 	return j.run(ctx)
 }
 
-// firstPart is of the period: so long after the first garbage a repository that was never collected is.
-const firstPart = 24
+// firstRunDivisor is of the period: so long after the first garbage a repository that was never collected is.
+const firstRunDivisor = 24
 
 // due says when a repository's next step is, if there is one for this node.
 func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.Time, bool) {
@@ -78,7 +78,7 @@ func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.
 	case r.Due():
 		return time.Time{}, true
 	case r.Last == nil && !b.Garbage.IsZero():
-		return l.pace.Due(r.Key, b.Garbage, l.o.Period/firstPart), true
+		return l.pace.Due(r.Key, b.Garbage, l.o.Period/firstRunDivisor), true
 	case r.Last == nil:
 		return l.pace.Due(r.Key, b.Stored, l.o.Period), true
 	case r.Last.Held():

@@ -21,20 +21,20 @@ func TestDue(t *testing.T) {
 		off  bool
 		want time.Duration // after began, at the latest; below 0: no step
 	}{
-		"never collected":            {gallery.Repository{}, false, period},
-		"collected":                  {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionDone, Ended: began.Add(time.Hour)}}, false, time.Hour + period},
-		"stopped by the store":       {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionStopped, Reason: gallery.CollectionStore, Ended: began}}, false, period},
-		"waits for an operator":      {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionStopped, Reason: gallery.CollectionUnaccounted}}, false, -1},
-		"who has asked":              {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionStopped, Reason: gallery.CollectionUnaccounted}, Asked: asked(gallery.CollectionRequest{})}, false, 0},
-		"asked and answered":         {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionDone, Asked: 9, Ended: began}, Asked: asked(gallery.CollectionRequest{})}, false, period},
-		"condemned":                  {gallery.Repository{Condemned: &gallery.Condemnation{Time: began}}, false, grace},
-		"condemned, and asked":       {gallery.Repository{Condemned: &gallery.Condemnation{Time: began}, Asked: asked(gallery.CollectionRequest{})}, false, grace},
-		"another node is at it":      {gallery.Repository{Claim: &gallery.Claim{Node: "other"}}, false, -1},
-		"this node was, and is back": {gallery.Repository{Claim: &gallery.Claim{Node: "me"}}, false, period},
-		"off":                        {gallery.Repository{}, true, -1},
-		"off, condemned":             {gallery.Repository{Condemned: &gallery.Condemnation{Time: began}}, true, -1},
-		"off, asked":                 {gallery.Repository{Asked: asked(gallery.CollectionRequest{})}, true, -1},
-		"off, asked to count":        {gallery.Repository{Asked: asked(gallery.CollectionRequest{DryRun: true})}, true, 0},
+		"never collected":                 {gallery.Repository{}, false, period},
+		"collected":                       {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionDone, Ended: began.Add(time.Hour)}}, false, time.Hour + period},
+		"stopped by the store":            {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionStopped, Reason: gallery.CollectionStore, Ended: began}}, false, period},
+		"waits for an operator":           {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionStopped, Reason: gallery.CollectionUnaccounted}}, false, -1},
+		"requested by an operator":        {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionStopped, Reason: gallery.CollectionUnaccounted}, Asked: asked(gallery.CollectionRequest{})}, false, 0},
+		"request already handled":         {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionDone, Asked: 9, Ended: began}, Asked: asked(gallery.CollectionRequest{})}, false, period},
+		"condemned":                       {gallery.Repository{Condemned: &gallery.Condemnation{Time: began}}, false, grace},
+		"condemned, and asked":            {gallery.Repository{Condemned: &gallery.Condemnation{Time: began}, Asked: asked(gallery.CollectionRequest{})}, false, grace},
+		"another node holds the lease":    {gallery.Repository{Claim: &gallery.Claim{Node: "other"}}, false, -1},
+		"own lease from before a restart": {gallery.Repository{Claim: &gallery.Claim{Node: "me"}}, false, period},
+		"off":                             {gallery.Repository{}, true, -1},
+		"off, condemned":                  {gallery.Repository{Condemned: &gallery.Condemnation{Time: began}}, true, -1},
+		"off, asked":                      {gallery.Repository{Asked: asked(gallery.CollectionRequest{})}, true, -1},
+		"off, dry run requested":          {gallery.Repository{Asked: asked(gallery.CollectionRequest{DryRun: true})}, true, 0},
 	} {
 		at, ok := l.due(&tc.row, schedule.Beginning{Stored: began}, tc.off)
 		late := at.Sub(began.Add(tc.want))
@@ -45,7 +45,7 @@ func TestDue(t *testing.T) {
 }
 
 // TestCountingPutsNothingOff: whoever has garbage counted, however often, has it collected a period after it came to be.
-func TestCountingPutsNothingOff(t *testing.T) {
+func TestDryRunsDoNotPostponeCollection(t *testing.T) {
 	const period = 6 * time.Hour
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for now := first; now.Before(first.Add(4 * period)); now = now.Add(time.Hour) {
@@ -67,7 +67,7 @@ func TestDueFirst(t *testing.T) {
 		want  time.Duration // after first, at the latest
 	}{
 		"a first copy":  {schedule.Beginning{Stored: first}, period},
-		"a delete":      {schedule.Beginning{Stored: first, Garbage: first.Add(time.Hour)}, time.Hour + period/firstPart},
+		"a delete":      {schedule.Beginning{Stored: first, Garbage: first.Add(time.Hour)}, time.Hour + period/firstRunDivisor},
 		"nothing known": {schedule.Beginning{}, 2 * time.Minute},
 	} {
 		for now := first; ; now = now.Add(restart) { // a node that lives as long

@@ -13,7 +13,7 @@ import (
 )
 
 func TestCollectsABucketThatRejectsEveryWrite(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	random := servetest.Random(t)
 	r.Publish(1, servetest.NewDisk(random, 2<<20))
 	garbage, _ := r.Objects("p/")
@@ -31,7 +31,7 @@ func TestCollectsABucketThatRejectsEveryWrite(t *testing.T) {
 }
 
 func TestSoftDeletedVersionWithoutDataAfterARestore(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	random := servetest.Random(t)
 	r.Publish(1, servetest.NewDisk(random, 2<<20))
 	purged := r.Row().Segments[0].ID

@@ -12,7 +12,7 @@ import (
 )
 
 // release publishes a version that can become latest.
-func (r *rig) release(n int) {
+func (r *harness) release(n int) {
 	r.T.Helper()
 	r.AddDisk(n)
 	r.Do(&command.VersionPut{Version: controllertest.Version(n, "a", "b")})
@@ -21,39 +21,39 @@ func (r *rig) release(n int) {
 
 func TestAReturningRegionCopiesWhatAliasesNameFirst(t *testing.T) {
 	for name, c := range map[string]struct {
-		prepare func(*rig)
+		prepare func(*harness)
 		want    []int
 	}{
-		"latest alone": {func(*rig) {}, []int{4}},
-		"after more than a day": {func(r *rig) {
+		"latest alone": {func(*harness) {}, []int{4}},
+		"after more than a day": {func(r *harness) {
 			r.Do(&command.ReplicaFail{Replica: r.Replica(4).Key, Final: true, Reason: gallery.ReasonUnreachable, Error: "offline"})
 		}, []int{4}},
-		"a channel too": {func(r *rig) {
+		"a channel too": {func(r *harness) {
 			for _, n := range []int{1, 2} {
 				r.Do(&command.ChannelSet{Image: controllertest.Image, Name: "stable", Version: new(controllertest.Version(n).Ref.Version)})
 			}
 		}, []int{2, 4}},
-		"an excluded build is no step": {func(r *rig) { r.publish(5, gallery.PriorityNormal) }, []int{4, 5}},
-		"a higher priority goes first": {func(r *rig) {
+		"an excluded build is no step": {func(r *harness) { r.publish(5, gallery.PriorityNormal) }, []int{4, 5}},
+		"a higher priority goes first": {func(r *harness) {
 			v := controllertest.Version(1, "a", "b")
 			v.Publishing.Priority = gallery.PriorityHigh
 			r.Do(&command.VersionPut{Version: v})
 		}, []int{1, 4}},
-		"a failing release holds nothing back": {func(r *rig) {
+		"a failing release holds nothing back": {func(r *harness) {
 			r.Do(&command.ReplicaFail{Replica: r.Replica(4).Key, Final: true, Reason: gallery.ReasonUnreachable, Error: "no source",
 				NextRetry: time.Now().Add(time.Hour)})
 		}, []int{1, 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				r := newRig(t, 1)
+				r := newHarness(t, 1)
 				defer r.stop()
 				for n := 1; n <= 4; n++ {
 					r.release(n)
 				}
 				c.prepare(r)
 				r.start(1)
-				time.Sleep(2 * deference)
+				time.Sleep(2 * handoffDelay)
 				r.wantClaims(1, c.want...)
 			})
 		})
@@ -62,7 +62,7 @@ func TestAReturningRegionCopiesWhatAliasesNameFirst(t *testing.T) {
 
 func TestANewReleaseStopsOnlyAReplicationThatHasNotBegun(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		defer r.stop()
 		var behind sync.Once
 		r.release(1)
@@ -73,10 +73,10 @@ func TestANewReleaseStopsOnlyAReplicationThatHasNotBegun(t *testing.T) {
 			}
 		}
 		r.start(1)
-		time.Sleep(2 * deference)
+		time.Sleep(2 * handoffDelay)
 		r.wantClaims(1, 2)
 		r.release(3)
-		time.Sleep(2 * deference)
+		time.Sleep(2 * handoffDelay)
 		r.wantClaims(1, 2, 3)
 	})
 }

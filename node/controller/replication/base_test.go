@@ -11,7 +11,7 @@ import (
 )
 
 // A disk is compared with the one that had its place in another version, as far as that is in the same repository.
-func TestWhatADiskIsComparedWith(t *testing.T) {
+func TestBaseSelection(t *testing.T) {
 	const here, elsewhere = "s", "elsewhere"
 	type held struct {
 		lun, disk int
@@ -22,14 +22,14 @@ func TestWhatADiskIsComparedWith(t *testing.T) {
 		disk     int
 		want     int // 0: with none
 	}{
-		"a data disk, while the operating system's is whole": {[][]held{{{-1, 1, here}, {0, 2, here}}, {{-1, 3, here}, {0, 4, ""}}}, 4, 2},
-		"an operating system's disk":                         {[][]held{{{-1, 1, here}, {0, 2, here}}, {{-1, 3, ""}, {0, 4, here}}}, 3, 1},
-		"the newest that is whole":                           {[][]held{{{0, 1, here}}, {{0, 2, here}}, {{0, 3, ""}}, {{0, 4, ""}}}, 4, 2},
-		"a newer one, where it came first":                   {[][]held{{{0, 1, here}}, {{0, 2, ""}}, {{0, 3, here}}}, 2, 3},
-		"not itself in another version":                      {[][]held{{{0, 1, here}}, {{0, 2, ""}}, {{0, 2, ""}}}, 2, 1},
-		"nothing in another repository":                      {[][]held{{{0, 1, elsewhere}}, {{0, 2, ""}}}, 2, 0},
-		"a place that is new":                                {[][]held{{{-1, 1, here}}, {{-1, 2, here}, {0, 3, ""}}}, 3, 0},
-		"the first version":                                  {[][]held{{{-1, 1, here}, {0, 2, ""}}}, 2, 0},
+		"a data disk, with a complete OS disk": {[][]held{{{-1, 1, here}, {0, 2, here}}, {{-1, 3, here}, {0, 4, ""}}}, 4, 2},
+		"an operating system's disk":           {[][]held{{{-1, 1, here}, {0, 2, here}}, {{-1, 3, ""}, {0, 4, here}}}, 3, 1},
+		"the newest complete version":          {[][]held{{{0, 1, here}}, {{0, 2, here}}, {{0, 3, ""}}, {{0, 4, ""}}}, 4, 2},
+		"a newer version that completed first": {[][]held{{{0, 1, here}}, {{0, 2, ""}}, {{0, 3, here}}}, 2, 3},
+		"not itself in another version":        {[][]held{{{0, 1, here}}, {{0, 2, ""}}, {{0, 2, ""}}}, 2, 1},
+		"nothing in another repository":        {[][]held{{{0, 1, elsewhere}}, {{0, 2, ""}}}, 2, 0},
+		"a new LUN":                            {[][]held{{{-1, 1, here}}, {{-1, 2, here}, {0, 3, ""}}}, 3, 0},
+		"the first version":                    {[][]held{{{-1, 1, here}, {0, 2, ""}}}, 2, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := state.New()

@@ -10,7 +10,7 @@ import (
 )
 
 // Of several copies of a disk in one region the later ones wait for the first, as long as somebody makes it.
-func TestCopiesOfOneRegionAreMadeOneAfterTheOther(t *testing.T) {
+func TestLaterSlotsWaitForTheFirst(t *testing.T) {
 	row := func(region gallery.RegionName, slot int, s gallery.ReplicaState, claim *gallery.Claim) *gallery.Replica {
 		return &gallery.Replica{Key: gallery.ReplicaKey{Disk: "d", Region: region, Slot: slot}, State: s, Claim: claim}
 	}
@@ -21,12 +21,12 @@ func TestCopiesOfOneRegionAreMadeOneAfterTheOther(t *testing.T) {
 		ours  bool // there is a job for it here
 		want  bool
 	}{
-		"claimed":                {row("r", 0, none, claim), false, true},
-		"begun here":             {row("r", 0, none, nil), true, true},
-		"failed, to be retried":  {row("r", 0, none, nil), false, false},
-		"whole":                  {row("r", 0, gallery.ReplicaCompleted, nil), false, false},
-		"of another region":      {row("q", 0, none, claim), false, false},
-		"later than this itself": {row("r", 2, none, claim), false, false},
+		"claimed":               {row("r", 0, none, claim), false, true},
+		"begun here":            {row("r", 0, none, nil), true, true},
+		"failed, to be retried": {row("r", 0, none, nil), false, false},
+		"whole":                 {row("r", 0, gallery.ReplicaCompleted, nil), false, false},
+		"of another region":     {row("q", 0, none, claim), false, false},
+		"a higher slot":         {row("r", 2, none, claim), false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := state.New()

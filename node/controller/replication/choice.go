@@ -23,8 +23,8 @@ var (
 	errPreempted = errors.New("preempted by a higher-priority replication")
 )
 
-// deference is how long a node leaves a replica to another one of its region that has less to do.
-const deference = 3 * time.Second
+// handoffDelay is how long a node leaves a replica to another one of its region that has less to do.
+const handoffDelay = 3 * time.Second
 
 // due returns the replicas that this node could make now, ordered by status.Backlog.Rank and then by age. Each node has an order of
 // its own among equals, so that they do not all reach for the same. next is brought forward to when another one will be due.
@@ -34,7 +34,7 @@ func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 	var out []*gallery.Replica
 	backlog, ranks := status.NewBacklog(v, l.o.Region), map[*gallery.Replica]int{}
 	for _, row := range rows {
-		l.heed(v, row)
+		l.reconcileJob(v, row)
 		if row.Whole() || row.Paused != nil || !l.o.Depot.Has(row.Store) || row.Claim != nil && row.Claim.Node != l.o.Self {
 			continue
 		}
@@ -53,7 +53,7 @@ func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 	}
 	out = firstReplicas(v, out)
 	slices.SortStableFunc(out, func(a, b *gallery.Replica) int {
-		return cmp.Or(cmp.Compare(ranks[b], ranks[a]), a.Wanted.Compare(b.Wanted), cmp.Compare(l.lot(a), l.lot(b)))
+		return cmp.Or(cmp.Compare(ranks[b], ranks[a]), a.Wanted.Compare(b.Wanted), cmp.Compare(l.tieBreaker(a), l.tieBreaker(b)))
 	})
 	return out
 }
@@ -73,8 +73,8 @@ func firstReplicas(v *state.View, due []*gallery.Replica) []*gallery.Replica {
 	})
 }
 
-// lookEvery is how often a source is looked for where there is none: a region may come back.
-const lookEvery = 30 * time.Second
+// sourcePollInterval is how often a source is looked for where there is none: a region may come back.
+const sourcePollInterval = 30 * time.Second
 
 // sourceless says when to look again for a source of a replica that is said to have none that can be asked, and still has none. The log is not told twice.
 func (l *Loop) sourceless(v *state.View, row *gallery.Replica) (again time.Time) {
@@ -84,14 +84,14 @@ func (l *Loop) sourceless(v *state.View, row *gallery.Replica) (again time.Time)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := l.o.Now()
-	if again = l.lone[row.Key]; again.After(now) {
+	if again = l.noSourceUntil[row.Key]; again.After(now) {
 		return again
 	}
 	if disk := v.Disk(row.Key.Disk); disk == nil || len(l.o.Sources.Of(v, disk, row.Key)) > 0 {
 		return time.Time{}
 	}
-	again = now.Add(lookEvery)
-	l.lone[row.Key] = again
+	again = now.Add(sourcePollInterval)
+	l.noSourceUntil[row.Key] = again
 	return again
 }
 
@@ -132,16 +132,16 @@ func earliest(next *time.Time, t time.Time) {
 	}
 }
 
-// lot orders replicas differently on each node.
-func (l *Loop) lot(r *gallery.Replica) uint64 {
+// tieBreaker orders replicas differently on each node.
+func (l *Loop) tieBreaker(r *gallery.Replica) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(string(l.o.Self) + r.Key.String())) // never fails
 	return h.Sum64()
 }
 
-// heed stops the job of a replica that another node has claimed (D5), that was paused, or that relies on keys which a collector has
+// reconcileJob stops the job of a replica that another node has claimed (D5), that was paused, or that relies on keys which a collector has
 // condemned (it begins again with what is left, and keeps what it has sent), and tells it the priority of now.
-func (l *Loop) heed(v *state.View, row *gallery.Replica) {
+func (l *Loop) reconcileJob(v *state.View, row *gallery.Replica) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	j := l.jobs[row.Key]
@@ -170,18 +170,18 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 		return
 	}
 	var less *job
-	if len(l.jobs) >= atOnce {
+	if len(l.jobs) >= maxJobs {
 		if less = l.lessUrgent(row); less == nil {
 			return
 		}
 	}
-	if row.Claim == nil && len(l.jobs) > 0 && l.idler(v) {
+	if row.Claim == nil && len(l.jobs) > 0 && l.hasLessBusyNode(v) {
 		since, seen := l.left[row.Key]
 		if !seen {
 			since = l.o.Now()
 			l.left[row.Key] = since
 		}
-		if again = since.Add(deference); again.After(l.o.Now()) {
+		if again = since.Add(handoffDelay); again.After(l.o.Now()) {
 			return again
 		}
 	}
@@ -202,8 +202,8 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 	return time.Time{}
 }
 
-// idler says whether another node of the region has fewer replicas in work than this one.
-func (l *Loop) idler(v *state.View) bool {
+// hasLessBusyNode says whether another node of the region has fewer replicas in work than this one.
+func (l *Loop) hasLessBusyNode(v *state.View) bool {
 	return slices.ContainsFunc(v.Nodes(l.o.Region), func(n *gallery.Node) bool {
 		return n.ID != l.o.Self && l.o.Alive(n.ID) && len(v.ReplicasOfNode(n.ID)) < len(l.jobs)
 	})

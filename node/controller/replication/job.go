@@ -43,14 +43,14 @@ type job struct {
 
 	mayUseDeltas bool // set before the transfer starts
 
-	mu            sync.Mutex
-	claim         uint64 // epoch; 0 before it is granted
-	relies        uint64 // epoch of the repository that it was granted with
-	last          gallery.Progress
-	copiedLocally int64 // the part of last.Sent that came from this region
-	savedByDeltas int64
-	source        string
-	tracked       *status.Transfer
+	mu              sync.Mutex
+	claim           uint64 // epoch; 0 before it is granted
+	repositoryEpoch uint64 // epoch of the repository that it was granted with
+	last            gallery.Progress
+	copiedLocally   int64 // the part of last.Sent that came from this region
+	savedByDeltas   int64
+	source          string
+	tracked         *status.Transfer
 }
 
 func (j *job) epoch() uint64 {
@@ -63,7 +63,7 @@ func (j *job) epoch() uint64 {
 func (j *job) moved(claim, repository uint64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.claim == claim && j.relies < repository
+	return j.claim == claim && j.repositoryEpoch < repository
 }
 
 func (j *job) progress() (command.ClaimProgress, bool) {
@@ -97,7 +97,7 @@ func (j *job) run(ctx context.Context) {
 		return
 	}
 	j.mu.Lock()
-	j.claim, j.relies = granted.Replica.Claim.Epoch, granted.RepositoryEpoch
+	j.claim, j.repositoryEpoch = granted.Replica.Claim.Epoch, granted.RepositoryEpoch
 	j.mu.Unlock()
 	// A returning node may have chosen this replica from an old state. The claim has brought the state up to date.
 	if status.NewBacklog(j.l.o.State(), j.l.o.Region).Superseded(&granted.Replica) {
@@ -219,10 +219,10 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 		Disk: identity(disk), Peeked: peeked, Base: like, Deltas: deltaOptions,
 		Sources: sources, Refresh: refresh, Order: swarmOrder(v, g.Replica.Claim),
 		Region: string(o.Region), Share: share, Speeds: o.Speeds,
-		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.tell,
+		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.updateProgress,
 		Stall: func() time.Duration { return usualStall + o.Patience() }})
 	if err != nil {
-		j.keep(ctx, w)
+		j.flushIfSuspended(ctx, w)
 		return err
 	}
 	segments, err := w.Finish(ctx, disk.Root, disk.Table, disk.Size)
@@ -246,15 +246,15 @@ func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
 	return claim.Epoch
 }
 
-// keepFor bounds how long a job that is to rest takes to keep what it has: a pack for each of its streams at most.
-const keepFor = 20 * time.Second
+// flushTimeout bounds how long a job that is to rest takes to keep what it has: a pack for each of its streams at most.
+const flushTimeout = 20 * time.Second
 
-// keep makes what a job that is to rest has got durable, so that the next claim adopts it. No byte comes from a source meanwhile.
-func (j *job) keep(ctx context.Context, w *repository.Writer) {
+// flushIfSuspended makes what a job that is to rest has got durable, so that the next claim adopts it. No byte comes from a source meanwhile.
+func (j *job) flushIfSuspended(ctx context.Context, w *repository.Writer) {
 	if why := context.Cause(ctx); !errors.Is(why, errPaused) && !errors.Is(why, errPreempted) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepFor)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 	defer cancel()
 	if err := w.Flush(ctx); err != nil {
 		j.l.o.Log.Warn("suspended replication discarded unsaved data", "replica", j.row.Key, "error", err)
@@ -272,19 +272,19 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 	if cluster := j.l.o.State().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.CopiedLocally = 0 // some members do not know the field yet
 	}
-	maybe := false // an earlier report may have taken effect: the next one finds no claim then
+	mayHaveCommitted := false // an earlier report may have taken effect: the next one finds no claim then
 	for {
 		_, err := j.l.o.Reports.Report(ctx, c)
-		if err == nil || !passing(err) && !(maybe && errors.Is(err, gallery.ErrStaleClaim)) {
+		if err == nil || !transient(err) && !(mayHaveCommitted && errors.Is(err, gallery.ErrStaleClaim)) {
 			return err
 		}
 		if now := j.l.o.State().Replica(j.row.Key); now == nil || now.Whole() {
 			return nil
 		}
-		if !passing(err) {
+		if !transient(err) {
 			return err
 		}
-		maybe = maybe || errors.Is(err, gallery.ErrUnknownOutcome)
+		mayHaveCommitted = mayHaveCommitted || errors.Is(err, gallery.ErrUnknownOutcome)
 		pause(ctx, 500*time.Millisecond)
 		if ctx.Err() != nil {
 			return err
@@ -292,8 +292,8 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 	}
 }
 
-// passing says whether a report may succeed when it is sent again.
-func passing(err error) bool {
+// transient says whether a report may succeed when it is sent again.
+func transient(err error) bool {
 	return errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, gallery.ErrUnavailable)
 }
 
@@ -317,9 +317,9 @@ func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
 	return nil
 }
 
-// tell passes progress on to whoever looks.
-func (j *job) tell(p replicate.Progress) {
-	report := toldOf(p)
+// updateProgress passes progress on to whoever looks.
+func (j *job) updateProgress(p replicate.Progress) {
+	report := statusReport(p)
 	report.Deltas, report.Saved = j.mayUseDeltas, p.Saved
 	j.tracked.Set(report)
 	j.mu.Lock()
@@ -337,8 +337,8 @@ func (j *job) tell(p replicate.Progress) {
 	}
 }
 
-// toldOf is what the registry keeps of progress.
-func toldOf(p replicate.Progress) status.Report {
+// statusReport is what the registry keeps of progress.
+func statusReport(p replicate.Progress) status.Report {
 	r := status.Report{Total: p.Total, Have: p.Have, Sent: p.Sent, Source: p.Source, Retries: p.Retries, Wasted: p.Wasted}
 	for _, s := range p.Sources {
 		r.Sources = append(r.Sources, status.Source{Name: s.Name, Bytes: s.Bytes, InFlight: s.InFlight, Failed: s.Failed})
@@ -370,7 +370,7 @@ func (j *job) noSource(ctx context.Context) {
 		return
 	}
 	c := &command.ReplicaFail{Replica: j.row.Key, Final: true, Reason: j.reason(replicate.ErrNoSource),
-		Error: "no reachable region has a complete replica", NextRetry: j.l.o.Now().Add(lookEvery)}
+		Error: "no reachable region has a complete replica", NextRetry: j.l.o.Now().Add(sourcePollInterval)}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)
 		pause(ctx, time.Second)
@@ -396,7 +396,7 @@ var reasons = []struct {
 	{blobstore.ErrForbidden, gallery.ReasonStoreForbidden},
 	{repository.ErrDamaged, gallery.ReasonDamaged},
 	{repository.ErrMissing, gallery.ReasonDamaged},
-	{replicate.ErrLied, gallery.ReasonVerification},
+	{replicate.ErrCorrupt, gallery.ReasonVerification},
 	{blobstore.ErrUnavailable, gallery.ReasonStoreUnavailable},
 	{blobstore.ErrThrottled, gallery.ReasonStoreUnavailable},
 	{gallery.ErrUnavailable, gallery.ReasonUnreachable},

@@ -68,28 +68,28 @@ const (
 	// Beat is how often a node that holds claims renews them and tells its progress: the one
 	// checkpoint that the log takes (M8).
 	Beat = 30 * time.Second
-	// atOnce bounds the replicas that one node makes at once: each holds up to 40 MiB of the pool
+	// maxJobs bounds the replicas that one node makes at once: each holds up to 40 MiB of the pool
 	// only while it moves bytes, and the pool is fair.
-	atOnce = 2
+	maxJobs = 2
 
-	firstRetry = 2 * time.Second
-	lastRetry  = 5 * time.Minute
+	minRetryDelay = 2 * time.Second
+	maxRetryDelay = 5 * time.Minute
 )
 
 // Loop is one node's part in its region's work.
 type Loop struct {
 	o Options
 
-	mu   sync.Mutex
-	jobs map[gallery.ReplicaKey]*job
-	left map[gallery.ReplicaKey]time.Time // replicas that are left to other nodes, and since when
-	lone map[gallery.ReplicaKey]time.Time // replicas that are said to have no source, and when to look for one again
-	wake schedule.Trigger
+	mu            sync.Mutex
+	jobs          map[gallery.ReplicaKey]*job
+	left          map[gallery.ReplicaKey]time.Time // replicas that are left to other nodes, and since when
+	noSourceUntil map[gallery.ReplicaKey]time.Time // replicas that are said to have no source, and when to look for one again
+	wake          schedule.Trigger
 }
 
 // New returns a loop; Run makes it go.
 func New(o Options) *Loop {
-	return &Loop{o: o, jobs: map[gallery.ReplicaKey]*job{}, left: map[gallery.ReplicaKey]time.Time{}, lone: map[gallery.ReplicaKey]time.Time{}, wake: schedule.NewTrigger()}
+	return &Loop{o: o, jobs: map[gallery.ReplicaKey]*job{}, left: map[gallery.ReplicaKey]time.Time{}, noSourceUntil: map[gallery.ReplicaKey]time.Time{}, wake: schedule.NewTrigger()}
 }
 
 // Run works until ctx ends, then gives its claims back, so that another node of the region can take
@@ -97,7 +97,7 @@ func New(o Options) *Loop {
 func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
-	work.Go(func() { l.beat(ctx) })
+	work.Go(func() { l.renewLeases(ctx) })
 	step := func(ctx context.Context, v *state.View) time.Duration {
 		next := l.step(ctx, v, &work)
 		return max(0, next.Sub(l.o.Now())) + 10*time.Millisecond // just after it is due
@@ -119,7 +119,7 @@ func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) ti
 	maps.DeleteFunc(l.left, func(k gallery.ReplicaKey, _ time.Time) bool {
 		return !slices.ContainsFunc(due, func(r *gallery.Replica) bool { return r.Key == k })
 	})
-	maps.DeleteFunc(l.lone, func(_ gallery.ReplicaKey, again time.Time) bool { return again.Before(l.o.Now()) })
+	maps.DeleteFunc(l.noSourceUntil, func(_ gallery.ReplicaKey, again time.Time) bool { return again.Before(l.o.Now()) })
 	return next
 }
 
@@ -133,8 +133,8 @@ func (l *Loop) end(j *job) {
 // Poke makes the loop look again, as when a store has come into service.
 func (l *Loop) Poke() { l.wake.Poke() }
 
-// beat renews this node's claims and tells its progress.
-func (l *Loop) beat(ctx context.Context) {
+// renewLeases renews this node's claims and tells its progress.
+func (l *Loop) renewLeases(ctx context.Context) {
 	t := time.NewTicker(Beat)
 	defer t.Stop()
 	for {
@@ -143,7 +143,7 @@ func (l *Loop) beat(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		l.leave(ctx)
+		l.releaseOrphans(ctx)
 		c := &command.ReplicaCheckpoint{Node: l.o.Self, Lease: Lease, Claims: l.progress()}
 		if len(c.Claims) == 0 && !l.o.Holding() {
 			continue
@@ -159,9 +159,9 @@ func (l *Loop) beat(ctx context.Context) {
 	}
 }
 
-// leave gives back claims that nobody here works under: of an earlier life of this node, and such as could not be given back when their work ended. The
+// releaseOrphans gives back claims that nobody here works under: of an earlier life of this node, and such as could not be given back when their work ended. The
 // checkpoint would renew them for ever, and no other node could take them up.
-func (l *Loop) leave(ctx context.Context) {
+func (l *Loop) releaseOrphans(ctx context.Context) {
 	if err := l.o.Return(ctx, l.o.State()); err != nil {
 		l.o.Log.Info("failed to release a claim; retrying", "error", err)
 	}
@@ -203,9 +203,9 @@ func (l *Loop) drop(stale []uint64) {
 // retry is when a replica is tried again after so many attempts: exponential, with jitter, so that
 // regions do not move in step.
 func retry(now time.Time, attempts int) time.Time {
-	d := lastRetry
+	d := maxRetryDelay
 	if attempts < 8 {
-		d = min(d, firstRetry<<attempts)
+		d = min(d, minRetryDelay<<attempts)
 	}
 	return now.Add(d/2 + rand.N(d/2+1))
 }

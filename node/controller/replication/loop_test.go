@@ -16,9 +16,9 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-func TestUrgentTakesThePlaceOfTheLeastUrgent(t *testing.T) {
+func TestUrgentPreemptsLeastUrgent(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.publish(1, gallery.PriorityLow)
 		r.publish(2, gallery.PriorityNormal)
 		r.start(1)
@@ -51,29 +51,29 @@ func TestUrgentTakesThePlaceOfTheLeastUrgent(t *testing.T) {
 
 // TestAnIdleNodeGoesBeforeAPreemption: where a node of the region has nothing to do the urgent copy is made there, and none is interrupted for it, unless that
 // node does not take it.
-func TestAnIdleNodeGoesBeforeAPreemption(t *testing.T) {
+func TestIdleNodeAvoidsPreemption(t *testing.T) {
 	for name, works := range map[string]bool{"it works": true, "it does nothing": false} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				r := newRig(t, 2)
+				r := newHarness(t, 2)
 				r.publish(1, gallery.PriorityLow)
 				r.publish(2, gallery.PriorityLow)
 				r.start(1)
-				time.Sleep(2 * deference)
+				time.Sleep(2 * handoffDelay)
 				r.wantClaims(1, 1, 2)
 				if works {
 					r.start(2)
 				}
 				time.Sleep(time.Hour)
 				r.publish(3, gallery.PriorityHigh)
-				time.Sleep(deference - time.Second)
+				time.Sleep(handoffDelay - time.Second)
 				r.wantClaims(1, 1, 2)
-				time.Sleep(deference)
+				time.Sleep(handoffDelay)
 				if works {
 					r.wantClaims(1, 1, 2)
 					r.wantClaims(2, 3)
 				} else if row := r.Replica(3); row.Claim == nil || row.Claim.Node != node(1) {
-					t.Errorf("nobody makes the urgent copy: %+v", row)
+					t.Errorf("no node claimed the urgent replica: %+v", row)
 				}
 				r.stop()
 			})
@@ -81,9 +81,9 @@ func TestAnIdleNodeGoesBeforeAPreemption(t *testing.T) {
 	}
 }
 
-func TestEqualsDoNotTakeEachOthersPlace(t *testing.T) {
+func TestEqualPrioritiesDoNotPreempt(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		for n := range 4 {
 			r.publish(n+1, gallery.PriorityHigh)
 			time.Sleep(time.Second)
@@ -95,7 +95,7 @@ func TestEqualsDoNotTakeEachOthersPlace(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		r.wantClaims(1, 1, 2)
 		if r.Replica(1).Claim.Epoch != before {
-			t.Error("a claim was given back among equals")
+			t.Error("a job was preempted by an equal priority")
 		}
 		r.stop()
 	})
@@ -103,7 +103,7 @@ func TestEqualsDoNotTakeEachOthersPlace(t *testing.T) {
 
 func TestPauseAndResume(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.publish(1, "")
 		r.start(1)
 		synctest.Wait()
@@ -116,8 +116,8 @@ func TestPauseAndResume(t *testing.T) {
 				t.Fatal("the claim is not given back within a second")
 			}
 		}
-		if r.asking.Load() != 0 {
-			t.Errorf("%d requests are open while the copy is paused", r.asking.Load())
+		if r.openRequests.Load() != 0 {
+			t.Errorf("%d requests are open while the copy is paused", r.openRequests.Load())
 		}
 		time.Sleep(time.Hour)
 		r.wantClaims(1)
@@ -132,10 +132,10 @@ func TestPauseAndResume(t *testing.T) {
 }
 
 // TestACopyThatRestsSaysHowFarItCame, but in a cluster with members that do not understand that yet it only gives its claim back.
-func TestACopyThatRestsSaysHowFarItCame(t *testing.T) {
+func TestReleaseReportsProgress(t *testing.T) {
 	come := gallery.Progress{Total: 100, Have: 10, Sent: 30, Left: 60}
 	for version, want := range map[uint32]gallery.Progress{command.CurrentVersion: come, 5: {}} {
-		r := newRigOf(t, 1, version)
+		r := newHarnessOf(t, 1, version)
 		r.publish(1, "")
 		g := r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease}).Value.(*command.ReplicaGranted)
 		l := New(Options{Reports: r, State: r.Machine.View, Log: slog.New(slog.DiscardHandler)})
@@ -149,9 +149,9 @@ func TestACopyThatRestsSaysHowFarItCame(t *testing.T) {
 
 // TestSpread holds that the nodes of a region share its work, and that nobody waits for one that does none.
 // TestACopyUnderWayIsOffered: others of its region and beyond ask it for what it has, until it ends.
-func TestACopyUnderWayIsOffered(t *testing.T) {
+func TestRunningReplicationIsOfferedToPeers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.publish(1, gallery.PriorityNormal)
 		r.start(1)
 		synctest.Wait()
@@ -159,7 +159,7 @@ func TestACopyUnderWayIsOffered(t *testing.T) {
 		time.Sleep(time.Minute) // it has looked at the trees as long as it would
 		seeds := r.loops[0].o.Seeds
 		if seeds.Of(disk(1)) == nil {
-			t.Error("nobody is told of the copy")
+			t.Error("the replication is not offered to peers")
 		}
 		r.stop()
 		if seeds.Of(disk(1)) != nil {
@@ -184,7 +184,7 @@ func TestSpread(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				r := newRig(t, 2)
+				r := newHarness(t, 2)
 				for _, n := range x.dead {
 					r.dead[node(n)] = true
 				}
@@ -206,7 +206,7 @@ func TestSpread(t *testing.T) {
 					}
 				}
 				check("at once", x.first, x.second)
-				time.Sleep(2 * deference)
+				time.Sleep(2 * handoffDelay)
 				synctest.Wait()
 				check("later", x.later1, x.later2)
 				r.stop()
@@ -218,7 +218,7 @@ func TestSpread(t *testing.T) {
 // TestClassFollowsPriority holds that the requests of a copy have the class of its priority, and follow it.
 func TestClassFollowsPriority(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.publish(1, gallery.PriorityLow)
 		r.start(1)
 		synctest.Wait()
@@ -236,10 +236,10 @@ func TestClassFollowsPriority(t *testing.T) {
 }
 
 // TestAFailureInAnyLanguage holds that a copy that failed says so, whatever the text: the log takes UTF-8 of some length.
-func TestAFailureInAnyLanguage(t *testing.T) {
+func TestFailureWithAnyErrorText(t *testing.T) {
 	for _, text := range []string{strings.Repeat("\u00fc", 1000), "x" + strings.Repeat("\u00fc", 1000), "\xff"} {
 		bubble.Test(t, func(t *testing.T) {
-			r := newRig(t, 1)
+			r := newHarness(t, 1)
 			r.fault = errors.New(text)
 			r.publish(1, "")
 			r.start(1)
@@ -254,9 +254,9 @@ func TestAFailureInAnyLanguage(t *testing.T) {
 }
 
 // TestClaimsOfAnEarlierLife holds that a node does not renew what it cannot make: its store did not come back with it.
-func TestClaimsOfAnEarlierLife(t *testing.T) {
+func TestLeaseFromBeforeRestartIsReleased(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.publish(1, "")
 		r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease})
 		before := r.Replica(1).Claim.Epoch
@@ -272,9 +272,9 @@ func TestClaimsOfAnEarlierLife(t *testing.T) {
 
 // TestClaimsWithoutWork: a claim that could not be given back when its copy was paused, as without a leader, is given back later: else the node would renew
 // it for ever.
-func TestClaimsWithoutWork(t *testing.T) {
+func TestLeaseWithoutJobIsReleased(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		for n := range 3 {
 			r.publish(n+1, "")
 			r.Do(&command.ReplicaClaim{Replica: r.Replica(n + 1).Key, Node: node(1), Lease: Lease})
@@ -288,17 +288,17 @@ func TestClaimsWithoutWork(t *testing.T) {
 				claimed++
 			}
 		}
-		if claimed != atOnce {
-			t.Errorf("%d claims, %d copies are made", claimed, atOnce)
+		if claimed != maxJobs {
+			t.Errorf("%d claims, %d copies are made", claimed, maxJobs)
 		}
 		r.stop()
 	})
 }
 
 // TestASourceThatGivesNothing: while a whole copy stands in the log, but cannot be had, the attempts come farther and farther apart, and the log says why.
-func TestASourceThatGivesNothing(t *testing.T) {
+func TestFailingSourceBacksOff(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.fault = errors.New("the store is down")
 		r.publish(1, "")
 		r.start(1)
@@ -316,9 +316,9 @@ func TestASourceThatGivesNothing(t *testing.T) {
 }
 
 // TestNoSourceIsSaidOnce: the log hears that a copy has no source, and nothing more until there is one.
-func TestNoSourceIsSaidOnce(t *testing.T) {
+func TestNoSourceIsCommittedOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.publish(1, "")
 		r.Do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged})
 		r.alone.Store(true)
@@ -333,7 +333,7 @@ func TestNoSourceIsSaidOnce(t *testing.T) {
 			t.Errorf("%d entries in an hour", n)
 		}
 		r.alone.Store(false)
-		time.Sleep(lookEvery + time.Second)
+		time.Sleep(sourcePollInterval + time.Second)
 		synctest.Wait()
 		r.wantClaims(1, 1)
 		r.stop()

@@ -84,7 +84,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	if near || len(out) == 0 {
 		return out
 	}
-	return append(out, f.members(v, rows, seen)...)
+	return append(out, f.peerNodes(v, rows, seen)...)
 }
 
 // regionCanSupply reports whether another node of this region has a healthy replica, so that nothing needs to come
@@ -148,10 +148,10 @@ func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 	return out
 }
 
-// members finds a node of each other region that makes a copy now: the one that has the claim, or, where the claim is still to
+// peerNodes finds a node of each other region that makes a copy now: the one that has the claim, or, where the claim is still to
 // come, any; the nearest first. Copies inside a region are made from its first one: nobody else need hear of them.
-func (f *Finder) members(v *state.View, rows []*gallery.Replica, but map[gallery.NodeID]bool) []replicate.Source {
-	var found []*member
+func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[gallery.NodeID]bool) []replicate.Source {
+	var found []*peerNode
 	done := map[gallery.RegionName]bool{f.Region: true}
 	for _, r := range rows {
 		done[r.Key.Region] = done[r.Key.Region] || r.Whole()
@@ -164,7 +164,7 @@ func (f *Finder) members(v *state.View, rows []*gallery.Replica, but map[gallery
 			for _, n := range v.Nodes(r.Key.Region) {
 				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Alive(n.ID) {
 					done[r.Key.Region] = true
-					m := &member{sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)}}
+					m := &peerNode{sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)}}
 					if claimed {
 						m.order = r.Claim.Epoch
 					}
@@ -174,7 +174,7 @@ func (f *Finder) members(v *state.View, rows []*gallery.Replica, but map[gallery
 			}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b *member) int { return replicate.CompareDistance(a.far, b.far) })
+	slices.SortStableFunc(found, func(a, b *peerNode) int { return replicate.CompareDistance(a.far, b.far) })
 	out := make([]replicate.Source, len(found))
 	for i, m := range found {
 		out[i] = m
@@ -210,14 +210,14 @@ func (n *sourceNode) Order() uint64 { return n.order }
 // Distance implements replicate.Distant.
 func (n *sourceNode) Distance() uint32 { return n.far }
 
-// member is a node that makes a copy of the disk.
-type member struct{ sourceNode }
+// peerNode is a node that makes a copy of the disk.
+type peerNode struct{ sourceNode }
 
 // Region implements replicate.Member.
-func (m *member) Region() string { return string(m.region) }
+func (m *peerNode) Region() string { return string(m.region) }
 
 // Have implements replicate.Member.
-func (m *member) Have(ctx context.Context, mark replicate.Mark) (replicate.Have, error) {
+func (m *peerNode) Have(ctx context.Context, mark replicate.Mark) (replicate.Have, error) {
 	return m.f.Peers.Have(ctx, m.id, m.disk, mark)
 }
 

@@ -23,7 +23,7 @@ type copyOf struct {
 	age    int    // of a whole one, in hours
 }
 
-func TestWhoIsAsked(t *testing.T) {
+func TestSourceSelection(t *testing.T) {
 	const disk = gallery.DiskID("d")
 	for name, c := range map[string]struct {
 		rows []copyOf
@@ -34,19 +34,19 @@ func TestWhoIsAsked(t *testing.T) {
 		"one whole copy": {[]copyOf{{"a", 0, "whole", 1}, {"here", 0, "claimed", 0}}, "", "a1", nil},
 		"regions that make the same copy": {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "claimed", 0}, {"c", 0, "wanted", 0}, {"here", 0, "claimed", 0}}, "", "a1 b1+ c1+", nil},
-		"a region is one member, however many copies it makes": {
+		"a region is one peer, however many replicas it makes": {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "wanted", 0}, {"b", 1, "claimed", 0}, {"here", 0, "claimed", 0}}, "", "a1 b1+", nil},
-		"a region that is whole makes its other copies by itself": {
+		"a region with a complete replica is not a peer": {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "whole", 2}, {"b", 1, "claimed", 0}, {"here", 0, "claimed", 0}}, "", "a1 b1", nil},
 		"the newest copy first": {
 			[]copyOf{{"a", 0, "whole", 9}, {"b", 0, "whole", 1}, {"c", 0, "whole", 5}, {"here", 0, "claimed", 0}}, "", "b1 c1 a1", nil},
-		"a copy that failed is no member": {
+		"a failed replica is not a peer": {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "failed", 0}, {"here", 0, "claimed", 0}}, "", "a1", nil},
-		"dead nodes are no members, and no holders while there are others": {
+		"dead nodes are skipped while there are others": {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "whole", 2}, {"c", 0, "claimed", 0}, {"here", 0, "claimed", 0}}, "a1 a2 c1 c2", "b1", nil},
-		"members alone have not everything": {
+		"peers alone are not enough": {
 			[]copyOf{{"b", 0, "claimed", 0}, {"here", 0, "claimed", 0}}, "", "", nil},
-		"nobody is whole: what is left of lost copies": {
+		"without a complete replica, the remains of lost ones": {
 			[]copyOf{{"a", 0, "lost", 0}, {"b", 0, "lost", 0}, {"c", 0, "wanted", 0}, {"here", 0, "lost", 0}}, "", "a1 b1", nil},
 		"also in another store of the region": {
 			[]copyOf{{"a", 0, "lost", 0}, {"here", 1, "lost", 0}, {"here", 0, "claimed", 0}}, "", "here2 a1", nil},
@@ -54,10 +54,10 @@ func TestWhoIsAsked(t *testing.T) {
 			[]copyOf{{"a", 0, "lost", 0}, {"b", 0, "whole", 1}, {"here", 0, "lost", 0}}, "", "b1", nil},
 		"another node of the region has it": {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "claimed", 0}, {"here", 1, "whole", 2}, {"here", 0, "claimed", 0}}, "", "here2 a1", nil},
-		"the nearest first, what nothing is said of last": {
+		"nearest first, no link cost last": {
 			[]copyOf{{"a", 0, "whole", 9}, {"b", 0, "whole", 1}, {"c", 0, "whole", 5}, {"here", 0, "claimed", 0}}, "", "c1 a1 b1",
 			map[gallery.RegionName]uint32{"a": 40, "c": 5}},
-		"of equals the newest first": {
+		"newest first among equal costs": {
 			[]copyOf{{"a", 0, "whole", 9}, {"b", 0, "whole", 1}, {"c", 0, "whole", 5}, {"here", 0, "claimed", 0}}, "", "c1 a1 b1",
 			map[gallery.RegionName]uint32{"a": 5, "c": 5, "b": 6}},
 		"the nearest member first": {
@@ -121,7 +121,7 @@ func replica(disk gallery.DiskID, c copyOf) *gallery.Replica {
 }
 
 // Of several repositories here each is a source of its own, by one key as long as it is: when one is lost the copy goes on from the others.
-func TestRepositoriesHereAreToldApart(t *testing.T) {
+func TestLocalRepositoriesHaveDistinctKeys(t *testing.T) {
 	const disk = gallery.DiskID("d")
 	f := &Finder{Self: "here1", Region: "here", Depot: stores.NewDepot(stores.DepotOptions{})}
 	s := state.New()

@@ -53,13 +53,13 @@ func (c *Claims) Take(ctx context.Context, k gallery.RepositoryKey, checking, no
 	return &row, nil
 }
 
-// releaseFor bounds giving a claim back, which is done also while the node stops.
-const releaseFor = 3 * time.Second
+// releaseTimeout bounds giving a claim back, which is done also while the node stops.
+const releaseTimeout = 3 * time.Second
 
 // Release gives a claim back, with the report of a collection where there is one. It does so once the caller's context has ended, too.
 func (c *Claims) Release(k gallery.RepositoryKey, epoch uint64, report *gallery.Collection) error {
 	defer c.drop(k)
-	ctx, cancel := context.WithTimeout(context.Background(), releaseFor)
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	_, err := c.Reports.Report(ctx, &command.RepositoryRelease{Repository: k, Claim: epoch, Report: report})
 	if errors.Is(err, gallery.ErrStaleClaim) {

@@ -10,21 +10,21 @@ import (
 )
 
 // TestAClaimThatNobodyHasIsReturned: giving it back failed, and the node's checkpoints, which it makes for something else, do not keep it.
-func TestAClaimThatNobodyHasIsReturned(t *testing.T) {
+func TestReturnReleasesOrphanedLease(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
-		k := l.givenUp(1)
+		k := l.abandonUpload(1)
 		c := &Claims{Self: aNode, Lease: time.Minute, Reports: l, Version: func() uint32 { return command.CurrentVersion }}
 		row, err := c.Take(t.Context(), k, false, true)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := c.Return(t.Context(), l.m.View()); err != nil || l.m.View().Repository(k).Claim == nil {
-			t.Fatalf("what a duty has was given back: %v", err)
+			t.Fatalf("a lease in use was released: %v", err)
 		}
 		l.fail = gallery.ErrNoLeader
 		if err := c.Release(k, row.Claim.Epoch, nil); err == nil {
-			t.Fatal("given back without a leader")
+			t.Fatal("Release succeeded without a leader")
 		}
 		l.fail = nil
 		l.do(&command.ReplicaCheckpoint{Node: aNode, Lease: time.Minute})

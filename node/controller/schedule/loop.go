@@ -30,28 +30,28 @@ type Options struct {
 	Log   *slog.Logger
 }
 
-// firstRetry and lastRetry bound the pause after a failure that a later attempt may cure.
+// minRetryDelay and lastRetry bound the pause after a failure that a later attempt may cure.
 const (
-	firstRetry = time.Second
-	lastRetry  = 10 * time.Minute
+	minRetryDelay = time.Second
+	maxRetryDelay = 10 * time.Minute
 )
 
 // Loop gives the repositories of this node's stores their turns, one after the other.
 type Loop struct {
 	o    Options
 	wake Trigger
-	wait map[gallery.RepositoryKey]pause // of the goroutine of Run
+	wait map[gallery.RepositoryKey]retryState // of the goroutine of Run
 }
 
-// pause is when a repository is tried again, and after how many failures.
-type pause struct {
+// retryState is when a repository is tried again, and after how many failures.
+type retryState struct {
 	until    time.Time
 	failures int
 }
 
 // New returns a loop; Run makes it go.
 func New(o Options) *Loop {
-	return &Loop{o: o, wake: NewTrigger(), wait: map[gallery.RepositoryKey]pause{}}
+	return &Loop{o: o, wake: NewTrigger(), wait: map[gallery.RepositoryKey]retryState{}}
 }
 
 // Run works until ctx ends.
@@ -82,11 +82,11 @@ func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey) {
 	case ctx.Err() != nil:
 		return
 	case errors.Is(err, ErrLater):
-		p = pause{until: l.o.Now().Add(l.o.Pause)}
+		p = retryState{until: l.o.Now().Add(l.o.Pause)}
 	default:
 		log.Warn("scheduled run failed; retrying", "error", err)
 		p.failures++
-		p.until = l.o.Now().Add(min(lastRetry, firstRetry<<min(p.failures, 20)))
+		p.until = l.o.Now().Add(min(maxRetryDelay, minRetryDelay<<min(p.failures, 20)))
 	}
 	l.wait[k] = p
 }

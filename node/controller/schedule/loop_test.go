@@ -15,7 +15,7 @@ import (
 )
 
 // TestPokeEndsTheRest: a store that comes into service is nothing that the state tells of.
-func TestPokeEndsTheRest(t *testing.T) {
+func TestPokeEndsIdleWait(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 		_, watch := machine.New().Watched()
@@ -23,17 +23,17 @@ func TestPokeEndsTheRest(t *testing.T) {
 		time.AfterFunc(time.Second, l.Poke)
 		Reconciler{Trigger: l.wake}.wait(t.Context(), watch, 0, idle)
 		if took := time.Since(began); took != time.Second {
-			t.Errorf("it rested for %s", took)
+			t.Errorf("waited %s despite a Poke", took)
 		}
 		Reconciler{Trigger: l.wake}.wait(t.Context(), watch, 0, idle)
 		if took := time.Since(began); took != time.Second+idle {
-			t.Errorf("unasked it rested until %s", took)
+			t.Errorf("without a Poke it waited until %s", took)
 		}
 	})
 }
 
 // TestPokeAfterALook: a store comes into service while the loop lets the state be. It looks again at once, not when something changes.
-func TestPokeAfterALook(t *testing.T) {
+func TestPokeBypassesThrottle(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := state.New()
 		tx := s.Begin(1, 1, time.Now())

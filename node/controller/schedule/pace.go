@@ -54,14 +54,14 @@ type Pace struct {
 
 // The bounds of the spread.
 const (
-	settling  = 2 * time.Minute // over which turns are spread that came due while the node was away, at most
-	earlyPart = 10              // of a wait: a turn is early by less than this part of it
+	startupSpread = 2 * time.Minute // over which turns are spread that came due while the node was away, at most
+	jitterDivisor = 10              // of a wait: a turn is early by less than this part of it
 )
 
 // Due says when the turn is that comes a wait after since, at the latest; a node that has just begun does not begin all of them at once.
 func (p Pace) Due(k gallery.RepositoryKey, since time.Time, wait time.Duration) time.Time {
-	at := since.Add(wait - p.spread(k, wait/earlyPart))
-	if first := p.Began.Add(p.spread(k, min(wait, settling))); at.Before(first) {
+	at := since.Add(wait - p.spread(k, wait/jitterDivisor))
+	if first := p.Began.Add(p.spread(k, min(wait, startupSpread))); at.Before(first) {
 		return first
 	}
 	return at

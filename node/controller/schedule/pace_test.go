@@ -64,8 +64,8 @@ func (l *log) do(c command.Command) command.Result {
 	return res
 }
 
-// givenUp is a publish that somebody began and gave up: the first garbage of its repository.
-func (l *log) givenUp(n int) gallery.RepositoryKey {
+// abandonUpload is a publish that somebody began and gave up: the first garbage of its repository.
+func (l *log) abandonUpload(n int) gallery.RepositoryKey {
 	l.t.Helper()
 	id := gallery.UploadID(fmt.Sprintf("77777777-0000-4000-8000-%012d", n))
 	g := l.do(&command.UploadOpen{ID: id, Domain: gallery.DomainOf(aTenant), Region: "a", Store: aStore, Node: aNode, Content: gallery.ContentDisk, Size: 512,
@@ -78,7 +78,7 @@ func (l *log) givenUp(n int) gallery.RepositoryKey {
 func TestRestartsPostponeNothing(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
-		k := l.givenUp(1)
+		k := l.abandonUpload(1)
 		began := time.Now()
 		var took time.Duration
 		for took == 0 && time.Since(began) < 4*period {
@@ -101,7 +101,7 @@ func TestRestartsPostponeNothing(t *testing.T) {
 			}
 			end()
 		}
-		if took == 0 || took > period || took < period-period/earlyPart {
+		if took == 0 || took > period || took < period-period/jitterDivisor {
 			t.Errorf("the first turn came after %s, want at most %s", took, period)
 		}
 	})
@@ -115,9 +115,9 @@ func TestBeginnings(t *testing.T) {
 			t.Errorf("an empty store has %v", b)
 		}
 		first := time.Now()
-		k := l.givenUp(1)
+		k := l.abandonUpload(1)
 		time.Sleep(time.Hour)
-		l.givenUp(2)
+		l.abandonUpload(2)
 		if b := Beginnings(l.m.View(), aStore)[k]; !b.Stored.Equal(first) || !b.Garbage.Equal(first) {
 			t.Errorf("%+v, want %v", b, first)
 		}
@@ -133,15 +133,15 @@ func TestPace(t *testing.T) {
 		k := gallery.RepositoryKey{Store: aStore, Slot: n, Domain: "d"}
 		p := Pace{Self: aNode, Began: began}
 		at := p.Due(k, began, period)
-		if at.After(began.Add(period)) || at.Before(began.Add(period-period/earlyPart)) {
+		if at.After(began.Add(period)) || at.Before(began.Add(period-period/jitterDivisor)) {
 			t.Errorf("due %s after", at.Sub(began))
 		}
 		anew := Pace{Self: aNode, Began: began.Add(period / 2)}
 		if again := anew.Due(k, began, period); !again.Equal(at) {
-			t.Errorf("due %s after for a node that has begun anew, %s before", again.Sub(began), at.Sub(began))
+			t.Errorf("due after %s with a restart, and %s without", again.Sub(began), at.Sub(began))
 		}
 		overdue := p.Due(k, began.Add(-10*period), period)
-		if overdue.Before(began) || overdue.After(began.Add(settling)) {
+		if overdue.Before(began) || overdue.After(began.Add(startupSpread)) {
 			t.Errorf("what was overdue is due %s after the start", overdue.Sub(began))
 		}
 		due[at], late[overdue] = true, true

@@ -32,7 +32,7 @@ func TestAdoptsAReplicaThatMovedAfterTheBackup(t *testing.T) {
 		r.Must(repo.Store.Delete(ctx, repository.IdentityKey))
 		r.Must(repository.WriteIdentity(ctx, repo.Store,
 			repository.Identity{Cluster: string(controllertest.ClusterID), Generation: 2, Region: "b", Store: string(store(n))}))
-		r.Must(c.turn(ctx, r.Key, slog.New(slog.DiscardHandler)))
+		r.Must(c.pass(ctx, r.Key, slog.New(slog.DiscardHandler)))
 		for range 2 {
 			a.step(ctx, r.Machine.View())
 			r.Now = r.Now.Add(adoptDelay)
@@ -57,7 +57,7 @@ func TestReindexDropsPacksOfAnInlineList(t *testing.T) {
 	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(1), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
 	r.Do(&command.RepositoryCondemn{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim, Marked: r.Entries(), Keys: keys,
 		List: digest.Of(collect.NewList(keys).Encode())})
-	r.Must(r.checker(1).turn(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
+	r.Must(r.checker(1).pass(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
 	if r.Row().Unsure || r.listed(key) {
 		t.Errorf("writers may rely on a pack that is about to be deleted: %+v", r.Row())
 	}

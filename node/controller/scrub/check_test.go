@@ -9,7 +9,7 @@ import (
 )
 
 // TestWhatAnOpenUploadWritesIsKnown: the first publish of a tenant writes to a repository that no copy lies in yet.
-func TestWhatAnOpenUploadWritesIsKnown(t *testing.T) {
+func TestOpenUploadPrefixIsKnown(t *testing.T) {
 	const tenant = gallery.TenantID("aaaaaaaa-0000-4000-8000-000000000001")
 	s := state.New()
 	c := New(Options{State: s.View, Now: time.Now})

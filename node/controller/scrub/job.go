@@ -17,8 +17,8 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// tellEvery is the pace of progress.
-const tellEvery = time.Second
+// progressInterval is the pace of progress.
+const progressInterval = time.Second
 
 // maxRepairs bounds what one check remembers to repair; the next one finds the rest.
 const maxRepairs = 1 << 14
@@ -26,35 +26,35 @@ const maxRepairs = 1 << 14
 // job is the check of one repository.
 type job struct {
 	*Checker
-	key   gallery.RepositoryKey
-	repo  *repository.Repository
-	emit  func(v1.CheckEvent) error
-	quick bool
-	part  *scrub.Part          // nil: everything
-	hear  func(scrub.Progress) // nil: nobody
-	spare bool                 // a repair leaves what a copy needs that is the only one
-	pause func() error         // asked before such a repair reads a pack: nil goes on
+	key         gallery.RepositoryKey
+	repo        *repository.Repository
+	emit        func(v1.CheckEvent) error
+	quick       bool
+	part        *scrub.Part          // nil: everything
+	onProgress  func(scrub.Progress) // nil: nobody
+	protectLast bool                 // a repair leaves what a copy needs that is the only one
+	checkYield  func() error         // asked before such a repair reads a pack: nil goes on
 
-	counts   gallery.CheckCounts
-	packs    map[index.Pack]bool // that are lost or damaged
-	segments map[string]bool     // keys of segments that are
-	records  map[string]bool     // names of replicas that have none
-	others   []digest.Digest     // ids of what else is damaged
-	broken   bool                // something needs repair
-	kept     map[index.Pack]bool // that are bad, and left because of spare
-	standIns map[index.Pack]bool // that were read for spare, and whether they are sound
-	repaired int64               // copies that are made whole again
-	told     time.Time
-	shown    v1.CheckProgress // the newest
+	counts      gallery.CheckCounts
+	packs       map[index.Pack]bool // that are lost or damaged
+	segments    map[string]bool     // keys of segments that are
+	records     map[string]bool     // names of replicas that have none
+	others      []digest.Digest     // ids of what else is damaged
+	broken      bool                // something needs repair
+	kept        map[index.Pack]bool // that are bad, and left because of spare
+	substitutes map[index.Pack]bool // that were read for spare, and whether they are sound
+	repaired    int64               // copies that are made whole again
+	lastReport  time.Time
+	latest      v1.CheckProgress // the newest
 }
 
 func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit func(v1.CheckEvent) error) *job {
 	return &job{Checker: c, key: k, repo: r, emit: emit, packs: map[index.Pack]bool{}, segments: map[string]bool{}, records: map[string]bool{},
-		kept: map[index.Pack]bool{}, standIns: map[index.Pack]bool{}}
+		kept: map[index.Pack]bool{}, substitutes: map[index.Pack]bool{}}
 }
 
-// asked does what an operator asked for.
-func (j *job) asked(ctx context.Context, repair bool) (err error) {
+// runOnDemand does what an operator asked for.
+func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
 	if j.o.State().Repository(j.key).Unsure {
 		if err := j.claimed(ctx, j.reindex); err != nil {
 			return err
@@ -68,7 +68,7 @@ func (j *job) asked(ctx context.Context, repair bool) (err error) {
 
 // claimed does something to the repository under a claim.
 func (j *job) claimed(ctx context.Context, do func(ctx context.Context, claim uint64) error) (err error) {
-	row, err := j.take(ctx)
+	row, err := j.acquireLease(ctx)
 	if err != nil {
 		return fmt.Errorf("claim the repository to repair it: %w", err)
 	}
@@ -76,13 +76,13 @@ func (j *job) claimed(ctx context.Context, do func(ctx context.Context, claim ui
 	return do(ctx, row.Claim.Epoch)
 }
 
-// patience is how long a repair waits for another node's turn, or collection, to end.
-const patience = turnLimit + giveWay
+// leaseWaitTimeout is how long a repair waits for another node's turn, or collection, to end.
+const leaseWaitTimeout = maxPassTime + resumeDelay
 
-// take claims the repository. A check of this region's own, in this process, gives its place up as soon as it sees that an operator checks; another
+// acquireLease claims the repository. A check of this region's own, in this process, gives its place up as soon as it sees that an operator checks; another
 // node's is waited for.
-func (j *job) take(ctx context.Context) (*gallery.Repository, error) {
-	bounded, cancel := context.WithTimeout(ctx, patience)
+func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
+	bounded, cancel := context.WithTimeout(ctx, leaseWaitTimeout)
 	defer cancel()
 	for {
 		v, watch := j.o.Watched()
@@ -95,10 +95,10 @@ func (j *job) take(ctx context.Context) (*gallery.Repository, error) {
 			continue // another node was faster
 		}
 		// The reader hears that somebody is at work.
-		if err := j.emit(v1.CheckEvent{Type: "progress", Progress: &j.shown}); err != nil {
+		if err := j.emit(v1.CheckEvent{Type: "progress", Progress: &j.latest}); err != nil {
 			return nil, err
 		}
-		tick, end := context.WithTimeout(bounded, tellEvery)
+		tick, end := context.WithTimeout(bounded, progressInterval)
 		_ = watch.Wait(tick) // a change or the time: both mean to look again
 		end()
 		if bounded.Err() != nil {
@@ -207,15 +207,15 @@ func (j *job) damaged(repaired bool) []digest.Digest {
 }
 
 func (j *job) progress(p scrub.Progress) {
-	if j.hear != nil {
-		j.hear(p)
+	if j.onProgress != nil {
+		j.onProgress(p)
 	}
-	j.shown = v1.CheckProgress{Disks: p.Disks, Packs: p.Packs, PacksTotal: p.PacksTotal, Bytes: p.Bytes, BytesTotal: p.BytesTotal}
+	j.latest = v1.CheckProgress{Disks: p.Disks, Packs: p.Packs, PacksTotal: p.PacksTotal, Bytes: p.Bytes, BytesTotal: p.BytesTotal}
 	now := j.o.Now()
-	if now.Sub(j.told) < tellEvery && p.Packs != p.PacksTotal {
+	if now.Sub(j.lastReport) < progressInterval && p.Packs != p.PacksTotal {
 		return
 	}
-	j.told = now
+	j.lastReport = now
 	// A reader that is gone ends the check through its context.
-	_ = j.emit(v1.CheckEvent{Type: "progress", Progress: &j.shown})
+	_ = j.emit(v1.CheckEvent{Type: "progress", Progress: &j.latest})
 }

@@ -37,14 +37,14 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 			break
 		}
 		before = now.Segments
-		if err := j.gone(ctx, now, stock); err != nil {
+		if err := j.findMissing(ctx, now, stock); err != nil {
 			return err
 		}
 		if err := j.rewrite(ctx, claim); err != nil {
 			return err
 		}
 	}
-	found, err := j.learn(ctx, claim, stock)
+	found, err := j.indexUnknown(ctx, claim, stock)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	}
 	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot, "packs gone", len(j.packs), "packs found", found)
 	if j.o.Period == 0 && len(j.packs) > 0 { // otherwise the scrub that follows sees to the replicas
-		j.spare = true
+		j.protectLast = true
 		if err := j.mark(ctx); err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (j *job) flagIncomplete(ctx context.Context) error {
 	}
 	defer view.Release()
 	for _, r := range v.ReplicasOfStore(j.key.Store) {
-		if r.Repository() != j.key || !r.Whole() || r.Reason == gallery.ReasonDamaged || elsewhere(v, r) {
+		if r.Repository() != j.key || !r.Whole() || r.Reason == gallery.ReasonDamaged || hasOtherReplica(v, r) {
 			continue
 		}
 		d := v.Disk(r.Key.Disk)
@@ -89,8 +89,8 @@ func (j *job) flagIncomplete(ctx context.Context) error {
 	return nil
 }
 
-// gone notes the packs that the live segments list and that are not there, and the segments of which only this node has a copy.
-func (j *job) gone(ctx context.Context, row *gallery.Repository, stock *scrub.Stock) error {
+// findMissing notes the packs that the live segments list and that are not there, and the segments of which only this node has a copy.
+func (j *job) findMissing(ctx context.Context, row *gallery.Repository, stock *scrub.Stock) error {
 	good, _ := j.split(ctx, row)
 	v, err := j.repo.Open(ctx, good)
 	if err != nil {
@@ -115,18 +115,18 @@ func (j *job) gone(ctx context.Context, row *gallery.Repository, stock *scrub.St
 	})
 }
 
-// learnAtOnce is how many segments that the log does not know become one.
-const learnAtOnce = 64
+// mergeBatch is how many segments that the log does not know become one.
+const mergeBatch = 64
 
-// learn lists what lies in the store and no live segment lists, and returns how many packs that are. Each is read before: one that was found to be damaged, and repaired from elsewhere, lies
+// indexUnknown lists what lies in the store and no live segment lists, and returns how many packs that are. Each is read before: one that was found to be damaged, and repaired from elsewhere, lies
 // there as well. What was listed stays listed if it is broken off.
-func (j *job) learn(ctx context.Context, claim uint64, stock *scrub.Stock) (found int, err error) {
+func (j *job) indexUnknown(ctx context.Context, claim uint64, stock *scrub.Stock) (found int, err error) {
 	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: j.o.Pool, Encoder: j.o.Encoder})
 	if err != nil {
 		return 0, err
 	}
 	defer w.Close()
-	for some := range slices.Chunk(stock.Unknown, learnAtOnce) {
+	for some := range slices.Chunk(stock.Unknown, mergeBatch) {
 		add, n, err := j.list(ctx, w, stock, some)
 		if err == nil && len(add) > 0 {
 			err = j.compact(ctx, &command.RepositoryCompact{Claim: claim, Add: stores.Segments(add)})

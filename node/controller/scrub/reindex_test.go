@@ -15,7 +15,7 @@ import (
 )
 
 // forget has the log go on without one of its segments, as after an older backup.
-func (r *rig) forget(s gallery.Segment) {
+func (r *harness) forget(s gallery.Segment) {
 	r.T.Helper()
 	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(1), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
 	r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim, Remove: []digest.Digest{s.ID}})
@@ -23,7 +23,7 @@ func (r *rig) forget(s gallery.Segment) {
 }
 
 // write stores something under the claim of an upload that goes on, and lists it in a segment, together with what a live one lists.
-func (r *rig) write(with *gallery.Segment) {
+func (r *harness) write(with *gallery.Segment) {
 	r.T.Helper()
 	ctx := r.T.Context()
 	g := r.OpenUpload("b", 1<<20)
@@ -47,25 +47,25 @@ func (r *rig) write(with *gallery.Segment) {
 // TestReindex: after a recovery nothing in a store is relied on before it was looked through. Then what is gone has left the index, and what the log had forgotten is in it.
 func TestReindex(t *testing.T) {
 	for name, tc := range map[string]struct {
-		plant func(r *rig)
+		plant func(r *harness)
 		whole bool // the copy can be read afterwards
 	}{
-		"nothing":                        {func(*rig) {}, true},
-		"a segment that the log forgot":  {func(r *rig) { r.forget(r.Row().Segments[0]) }, true},
-		"one that lists what is gone":    {func(r *rig) { r.forget(r.Row().Segments[0]); r.drop(r.keys("p/")[0]) }, false},
-		"one that lists what is damaged": {func(r *rig) { r.forget(r.Row().Segments[0]); r.Flip(r.keys("p/")[0]) }, false},
-		"one with what an open upload has stored": {func(r *rig) {
+		"nothing":                       {func(*harness) {}, true},
+		"a segment that the log forgot": {func(r *harness) { r.forget(r.Row().Segments[0]) }, true},
+		"a forgotten segment lists a missing pack": {func(r *harness) { r.forget(r.Row().Segments[0]); r.drop(r.keys("p/")[0]) }, false},
+		"a forgotten segment lists a damaged pack": {func(r *harness) { r.forget(r.Row().Segments[0]); r.Flip(r.keys("p/")[0]) }, false},
+		"a segment of an open upload": {func(r *harness) {
 			old := r.Row().Segments[0]
 			r.write(&old)
 			r.forget(old)
 			r.drop(r.Repo.Keys.Segment(old.Epoch, old.ID))
 		}, true},
-		"packs that are gone": {func(r *rig) { r.drop(r.keys("p/")[0]) }, false},
-		"a segment that is gone": {func(r *rig) {
+		"packs that are gone": {func(r *harness) { r.drop(r.keys("p/")[0]) }, false},
+		"a segment that is gone": {func(r *harness) {
 			s := r.Row().Segments[0]
 			r.drop(r.Repo.Keys.Segment(s.Epoch, s.ID))
 		}, true},
-		"a collection that waits, no list": {func(r *rig) { r.drop(r.condemn()) }, true},
+		"a pending collection without its list": {func(r *harness) { r.drop(r.condemn()) }, true},
 	} {
 		for _, own := range []bool{true, false} { // by the region itself, and when an operator asks
 			r := sound(t)
@@ -78,7 +78,7 @@ func TestReindex(t *testing.T) {
 			c := r.checker(1)
 			if own {
 				c.o.Period = 0 // it looks all the same
-				r.Must(c.turn(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
+				r.Must(c.pass(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
 			} else {
 				_, _, err := r.check(c, v1.CheckRequest{Quick: true})
 				r.Must(err)
@@ -99,7 +99,7 @@ func TestReindex(t *testing.T) {
 }
 
 // TestUnsure: a copy that is made before the store was looked through stores everything anew.
-func TestUnsure(t *testing.T) {
+func TestNoDeduplicationBeforeReindex(t *testing.T) {
 	r := sound(t)
 	chunks := r.chunks(1)
 	if n := r.missing(chunks); n > 0 {
@@ -115,8 +115,8 @@ func TestUnsure(t *testing.T) {
 }
 
 // TestWhatIsLostIsNotReliedOn: a pack that no disk needs is lost. A new copy of what lay in it must not take it for there.
-func TestWhatIsLostIsNotReliedOn(t *testing.T) {
-	r := newRig(t)
+func TestLostGarbagePackLeavesIndex(t *testing.T) {
+	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
 	chunks := r.chunks(1)
 	r.Remove(1)
@@ -130,14 +130,14 @@ func TestWhatIsLostIsNotReliedOn(t *testing.T) {
 }
 
 // TestManySegmentsAreFound: uploads that came to nothing leave theirs, and so does all that was merged since. The log takes so many and no more.
-func TestManySegmentsAreFound(t *testing.T) {
+func TestUnknownSegmentsAreMerged(t *testing.T) {
 	r := sound(t)
-	for range 2*learnAtOnce + 1 {
+	for range 2*mergeBatch + 1 {
 		r.write(nil)
 	}
 	r.Recover()
 	before := len(r.Row().Segments)
-	r.Must(r.checker(1).turn(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
+	r.Must(r.checker(1).pass(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
 	if got := len(r.Row().Segments); r.Row().Unsure || got != before+3 {
 		t.Errorf("%d live segments, want %d: unsure %v", got, before+3, r.Row().Unsure)
 	}
@@ -157,7 +157,7 @@ func TestReindexAfterMissingSegments(t *testing.T) {
 			t.Errorf("writers deduplicate against %d chunks before the reindex", len(chunks)-n)
 		}
 
-		r.Must(r.checker(1).turn(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
+		r.Must(r.checker(1).pass(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
 		if n := r.missing(chunks); r.Row().Unsure || (n > 0) != packsGone {
 			t.Errorf("packs gone: %v; needs reindexing: %v; %d chunks are missing", packsGone, r.Row().Unsure, n)
 		}

@@ -39,13 +39,13 @@ func (j *job) rewrite(ctx context.Context, claim uint64) error {
 		return err
 	}
 	defer view.Close()
-	if j.spare {
-		if err := j.leave(ctx, view, len(compact.Remove) > 0); err != nil {
+	if j.protectLast {
+		if err := j.excludeNeededPacks(ctx, view, len(compact.Remove) > 0); err != nil {
 			return err
 		}
 	}
-	which, err := j.which(view)
-	if err != nil || len(which)+len(compact.Remove)+len(j.records) == 0 {
+	segmentsToRewrite, err := j.segmentsToRewrite(view)
+	if err != nil || len(segmentsToRewrite)+len(compact.Remove)+len(j.records) == 0 {
 		return err
 	}
 	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: j.o.Pool, Encoder: j.o.Encoder})
@@ -53,10 +53,10 @@ func (j *job) rewrite(ctx context.Context, claim uint64) error {
 		return err
 	}
 	defer w.Close()
-	if err := j.record(w, good); err != nil || len(which)+len(compact.Remove) == 0 {
+	if err := j.record(w, good); err != nil || len(segmentsToRewrite)+len(compact.Remove) == 0 {
 		return err
 	}
-	add, remove, err := w.Rewrite(ctx, view, which, func(p index.Pack) bool { return !j.packs[p] })
+	add, remove, err := w.Rewrite(ctx, view, segmentsToRewrite, func(p index.Pack) bool { return !j.packs[p] })
 	if err != nil {
 		return err
 	}
@@ -100,8 +100,8 @@ func (j *job) split(ctx context.Context, row *gallery.Repository) (good []reposi
 	return good, c
 }
 
-// which numbers the segments to rewrite: those that list a bad pack, and those whose object is bad though a local copy is good.
-func (j *job) which(v *repository.View) ([]int, error) {
+// segmentsToRewrite numbers the segments to rewrite: those that list a bad pack, and those whose object is bad though a local copy is good.
+func (j *job) segmentsToRewrite(v *repository.View) ([]int, error) {
 	bad := map[int]bool{}
 	err := v.Packs(func(i int, p index.Pack, _ *pack.Directory) error {
 		if j.packs[p] {
@@ -128,7 +128,7 @@ func (j *job) mark(ctx context.Context) error {
 	defer view.Release()
 	sound := view.Without(j.bad)
 	alone := map[string]bool{}
-	for _, d := range only(v, j.key) {
+	for _, d := range lastReplicas(v, j.key) {
 		alone[d.Name] = true
 	}
 	why := map[collect.Disk]string{}
@@ -137,7 +137,7 @@ func (j *job) mark(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !ok && !(j.spare && alone[d.Name]) {
+		if !ok && !(j.protectLast && alone[d.Name]) {
 			why[d] = reason
 		}
 	}
@@ -147,21 +147,21 @@ func (j *job) mark(ctx context.Context) error {
 // markAll marks copies all at once: one that is being made whole takes equal parts of others for there.
 func (j *job) markAll(ctx context.Context, why map[collect.Disk]string) error {
 	for d, reason := range why {
-		if err := j.lost(ctx, d, reason); err != nil {
+		if err := j.markLost(ctx, d, reason); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// lost has a copy made whole again. One that has no other whole one by the log's word is left where that is to be spared.
-func (j *job) lost(ctx context.Context, d collect.Disk, why string) error {
+// markLost has a copy made whole again. One that has no other whole one by the log's word is left where that is to be spared.
+func (j *job) markLost(ctx context.Context, d collect.Disk, why string) error {
 	for _, r := range j.o.State().ReplicasOfStore(j.key.Store) {
 		if r.Key.String() != d.Name {
 			continue
 		}
 		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged, Error: gallery.ErrorText("a scrub found it incomplete: " + why),
-			Spare: j.spare && j.o.Claims.Version() >= feature.SpareLastReplica}
+			Spare: j.protectLast && j.o.Claims.Version() >= feature.SpareLastReplica}
 		_, err := j.o.Reports.Report(ctx, c)
 		if errors.Is(err, gallery.ErrNotAllowed) {
 			j.o.Log.Warn("cannot repair replica: no other complete replica exists", "replica", d.Name, "why", why)

@@ -38,9 +38,9 @@ func (c *Checker) repairDue(r *gallery.Repository) (time.Time, bool) {
 	return time.Time{}, true // ahead of every routine scrub
 }
 
-// scheduledTurn is turn, but keeps the scheduler's long pause from delaying a queued repair.
-func (c *Checker) scheduledTurn(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
-	err := c.turn(ctx, k, log)
+// scheduledPass is turn, but keeps the scheduler's long pause from delaying a queued repair.
+func (c *Checker) scheduledPass(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
+	err := c.pass(ctx, k, log)
 	if !errors.Is(err, schedule.ErrLater) || !c.o.State().Repository(k).RepairQueued() {
 		return err
 	}
@@ -63,7 +63,7 @@ func urgent(r *gallery.Repository) bool {
 }
 
 // preempted reports whether an urgent repair was queued for this node since a routine scrub started.
-func (t *turn) preempted() bool {
+func (t *pass) preempted() bool {
 	if t.urgent {
 		return false
 	}

@@ -15,30 +15,30 @@ import (
 // second, and stops using a loan that was not granted again for some; who lends counts it as given for longer. So whatever is lost on the way, and
 // whoever is cut off, all together never have more than the limit, and who hears nobody has its even share.
 const (
-	// borrowed is how long a loan can be used, from the question on; it may be noticed a tick later.
-	borrowed = 3 * time.Second
-	// silence is how long a loan counts as given, from the answer on.
-	silence = borrowed + 2*tick
-	// kept is the part of its even share that a node never lends: with it it begins, until it has its loans back, a round trip later.
-	kept = 100
+	// borrowerTTL is how long a loan can be used, from the question on; it may be noticed a tick later.
+	borrowerTTL = 3 * time.Second
+	// lenderTTL is how long a loan counts as given, from the answer on.
+	lenderTTL = borrowerTTL + 2*tick
+	// reserveDivisor is the part of its even share that a node never lends: with it it begins, until it has its loans back, a round trip later.
+	reserveDivisor = 100
 )
 
 // lent is what a neighbour may use of this node's even share.
 type lent struct {
 	part  int
 	until time.Time // when part has run out for certain
-	// more is what it had before, as long as it may not know that it is less now.
-	more      int
-	moreUntil time.Time
-	told      uint64 // the serial with which it is told
+	// previous is what it had before, as long as it may not know that it is less now.
+	previous      int
+	previousUntil time.Time
+	announced     uint64 // the serial with which it is told
 }
 
 func (l lent) owed(now time.Time) (n int) {
 	if now.Before(l.until) {
 		n = l.part
 	}
-	if now.Before(l.moreUntil) {
-		n = max(n, l.more)
+	if now.Before(l.previousUntil) {
+		n = max(n, l.previous)
 	}
 	return n
 }
@@ -46,43 +46,43 @@ func (l lent) owed(now time.Time) (n int) {
 // lower returns the loan with a part that is not larger; the neighbour is told with a serial.
 func (l lent) lower(part int, serial uint64, now time.Time) lent {
 	if n := l.owed(now); n > part {
-		if l.until.After(l.moreUntil) {
-			l.moreUntil = l.until
+		if l.until.After(l.previousUntil) {
+			l.previousUntil = l.until
 		}
-		l.more, l.told = n, serial
+		l.previous, l.announced = n, serial
 	}
 	l.part = min(l.part, part)
 	return l
 }
 
 // owed is what a neighbour may use of this node's even share; mu is held.
-func (s *Steering) owed(n *neighbour, k pace.Key, now time.Time) int {
-	if now.Before(n.strange) {
-		return max(n.lent[k].owed(now), (s.even()-s.even()/kept)/len(s.near))
+func (s *Steering) owed(n *neighbor, k pace.Key, now time.Time) int {
+	if now.Before(n.unknownLoansUntil) {
+		return max(n.lent[k].owed(now), (s.evenShare()-s.evenShare()/reserveDivisor)/len(s.neighbors))
 	}
 	return n.lent[k].owed(now)
 }
 
 // loans divides what this node can spare of a limit among its neighbours; mu is held.
-func (s *Steering) loans(k pace.Key, now time.Time) map[*neighbour]int {
-	even := s.even()
-	needs := map[*neighbour]int{}
-	for _, n := range s.near {
-		if now.Sub(n.at) >= silence {
+func (s *Steering) loans(k pace.Key, now time.Time) map[*neighbor]int {
+	evenShare := s.evenShare()
+	needs := map[*neighbor]int{}
+	for _, n := range s.neighbors {
+		if now.Sub(n.at) >= lenderTTL {
 			continue
 		}
 		if n.wants == nil { // of an older release: it takes what is not in use
 			return nil
 		}
-		if need := min(n.wants[string(k)], peer.Millionths) - even; need > 0 {
+		if need := min(n.wants[string(k)], peer.Millionths) - evenShare; need > 0 {
 			needs[n] = need
 		}
 	}
-	return fill(even-max(even/kept, min(s.uses[k].want, even)), needs)
+	return maxMinShare(evenShare-max(evenShare/reserveDivisor, min(s.uses[k].want, evenShare)), needs)
 }
 
-// fill gives everybody the same, and nobody more than it needs.
-func fill[K comparable](all int, needs map[K]int) map[K]int {
+// maxMinShare gives everybody the same, and nobody more than it needs.
+func maxMinShare[K comparable](all int, needs map[K]int) map[K]int {
 	out := map[K]int{}
 	order := slices.SortedFunc(maps.Keys(needs), func(a, b K) int { return cmp.Compare(needs[a], needs[b]) })
 	for i, n := range order {
@@ -99,12 +99,12 @@ func fill[K comparable](all int, needs map[K]int) map[K]int {
 	return out
 }
 
-// question is what this node says when it asks a neighbour: what it wants, and what it takes back.
-func (s *Steering) question(id gallery.NodeID) peer.Shares {
+// buildRequest is what this node says when it asks a neighbour: what it wants, and what it takes back.
+func (s *Steering) buildRequest(id gallery.NodeID) peer.Shares {
 	active := s.active()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := s.near[id]
+	n := s.neighbors[id]
 	if n == nil {
 		return peer.Shares{Active: active}
 	}
@@ -114,19 +114,19 @@ func (s *Steering) question(id gallery.NodeID) peer.Shares {
 			n.lent[k] = n.lent[k].lower(part, n.serial+1, now)
 		}
 	}
-	return peer.Shares{Active: active, Parts: s.say(n, now)}
+	return peer.Shares{Active: active, Parts: s.message(n, now)}
 }
 
-// answer notes what a neighbour asked, and grants it loans.
-func (s *Steering) answer(id gallery.NodeID, said peer.Shares) *peer.Parts {
+// handleRequest notes what a neighbour asked, and grants it loans.
+func (s *Steering) handleRequest(id gallery.NodeID, said peer.Shares) *peer.Parts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := s.near[id]
+	n := s.neighbors[id]
 	if n == nil {
 		return nil
 	}
 	now := s.o.Now()
-	if s.note(n, said, now); said.Parts == nil {
+	if s.recordMessage(n, said, now); said.Parts == nil {
 		return nil
 	}
 	if n.fresh(said.Parts, now) {
@@ -137,43 +137,43 @@ func (s *Steering) answer(id gallery.NodeID, said peer.Shares) *peer.Parts {
 	for k := range s.rates {
 		s.grant(n, k, now)
 	}
-	return s.say(n, now)
+	return s.message(n, now)
 }
 
 // grant lends a neighbour what it may have of a limit now; mu is held.
-func (s *Steering) grant(n *neighbour, k pace.Key, now time.Time) {
-	room := s.even() - s.even()/kept
-	for _, o := range s.near {
+func (s *Steering) grant(n *neighbor, k pace.Key, now time.Time) {
+	room := s.evenShare() - s.evenShare()/reserveDivisor
+	for _, o := range s.neighbors {
 		if o != n {
 			room -= s.owed(o, k, now)
 		}
 	}
 	part := max(0, min(s.loans(k, now)[n], room))
 	l := n.lent[k].lower(part, n.serial+1, now)
-	l.part, l.until = part, now.Add(silence)
+	l.part, l.until = part, now.Add(lenderTTL)
 	n.lent[k] = l
 }
 
-// answered takes in what a neighbour says to a question.
-func (s *Steering) answered(id gallery.NodeID, said peer.Shares, asked time.Time) {
+// handleResponse takes in what a neighbour says to a question.
+func (s *Steering) handleResponse(id gallery.NodeID, said peer.Shares, asked time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := s.near[id]
+	n := s.neighbors[id]
 	if n == nil {
 		return
 	}
 	now := s.o.Now()
-	if s.note(n, said, now); said.Parts == nil || !n.fresh(said.Parts, now) {
+	if s.recordMessage(n, said, now); said.Parts == nil || !n.fresh(said.Parts, now) {
 		return
 	}
-	n.held, n.until = map[pace.Key]int{}, asked.Add(borrowed)
+	n.held, n.until = map[pace.Key]int{}, asked.Add(borrowerTTL)
 	for k := range s.rates {
 		n.held[k] = min(max(0, said.Parts.Lent[string(k)]), peer.Millionths)
 	}
 }
 
-// note takes in what a neighbour wants, and what it knows of its loans; mu is held.
-func (s *Steering) note(n *neighbour, said peer.Shares, now time.Time) {
+// recordMessage takes in what a neighbour wants, and what it knows of its loans; mu is held.
+func (s *Steering) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 	n.at, n.wants = now, nil
 	if said.Parts == nil {
 		return
@@ -181,32 +181,32 @@ func (s *Steering) note(n *neighbour, said peer.Shares, now time.Time) {
 	if n.wants = said.Parts.Wants; n.wants == nil {
 		n.wants = map[string]int{}
 	}
-	if said.Parts.Seen <= s.first() || said.Parts.Seen > n.serial {
+	if said.Parts.Seen <= s.serialBase() || said.Parts.Seen > n.serial {
 		return // nothing that this process said
 	}
-	n.strange = time.Time{}
+	n.unknownLoansUntil = time.Time{}
 	for k, l := range n.lent {
-		if l.told <= said.Parts.Seen {
-			l.more, l.moreUntil = 0, time.Time{}
+		if l.announced <= said.Parts.Seen {
+			l.previous, l.previousUntil = 0, time.Time{}
 			n.lent[k] = l
 		}
 	}
 }
 
-// first is less than the serials of this process, and larger than those of the ones before.
-func (s *Steering) first() uint64 { return uint64(s.born.UnixMicro()) }
+// serialBase is less than the serials of this process, and larger than those of the ones before.
+func (s *Steering) serialBase() uint64 { return uint64(s.startedAt.UnixMicro()) }
 
 // fresh says whether what a neighbour lends is news, and remembers it. One that was silent for long may count anew.
-func (n *neighbour) fresh(p *peer.Parts, now time.Time) bool {
-	if p.Serial <= n.seen && now.Sub(n.taken) < silence {
+func (n *neighbor) fresh(p *peer.Parts, now time.Time) bool {
+	if p.Serial <= n.seen && now.Sub(n.taken) < lenderTTL {
 		return false
 	}
 	n.seen, n.taken = p.Serial, now
 	return true
 }
 
-// say returns what a neighbour is told; mu is held.
-func (s *Steering) say(n *neighbour, now time.Time) *peer.Parts {
+// message returns what a neighbour is told; mu is held.
+func (s *Steering) message(n *neighbor, now time.Time) *peer.Parts {
 	n.serial++
 	out := &peer.Parts{Wants: map[string]int{}, Lent: map[string]int{}, Serial: n.serial, Seen: n.seen}
 	for k, u := range s.uses {

@@ -16,12 +16,12 @@ import (
 	"loggia/transfer/pace"
 )
 
-// threes are three nodes of region a with a limit to region b.
-const threes = 10 * mb
+// pairLimit are three nodes of region a with a limit to region b.
+const pairLimit = 10 * mb
 
-func newThree(t *testing.T) *rig {
-	r := newRigOf(t, []gallery.RegionName{"a", "a", "a", "b"}, 1, 2, 3)
-	r.limit(gallery.LimitKey{From: "a", To: "b"}, threes)
+func newThreeNodes(t *testing.T) *harness {
+	r := newHarnessOf(t, []gallery.RegionName{"a", "a", "a", "b"}, 1, 2, 3)
+	r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit)
 	return r
 }
 
@@ -39,7 +39,7 @@ func watch(t *testing.T, sinks ...*sink) (stop func()) {
 				sum += s.n.Load()
 			}
 			if sums = append(sums, sum); len(sums) > int(window/step) {
-				if got := float64(sum-sums[len(sums)-1-int(window/step)]) * 1.03 / window.Seconds(); got > 1.05*threes {
+				if got := float64(sum-sums[len(sums)-1-int(window/step)]) * 1.03 / window.Seconds(); got > 1.05*pairLimit {
 					t.Errorf("after %s: %.0f bytes/s in the last 10 s", time.Since(began), got)
 				}
 			}
@@ -54,29 +54,29 @@ func watch(t *testing.T, sinks ...*sink) (stop func()) {
 	return func() { close(end); <-done }
 }
 
-func TestIdleNodesLeaveTheirPart(t *testing.T) {
+func TestIdleNodesLendTheirShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newThree(t)
-		one, stopOne := r.send(1, 4, only)
+		r := newThreeNodes(t)
+		one, stopOne := r.send(1, 4, soleSource)
 		time.Sleep(3 * time.Second)
-		within(t, "alone", rate(one)[0], threes)
-		two, stopTwo := r.send(2, 4, only)
+		within(t, "alone", rate(one)[0], pairLimit)
+		two, stopTwo := r.send(2, 4, soleSource)
 		got := rate(one, two) // from the first moment on
-		within(t, "the sum while the second begins", got[0]+got[1], threes)
+		within(t, "the sum while the second begins", got[0]+got[1], pairLimit)
 		got = rate(one, two)
-		within(t, "the second's part", got[1], threes/2)
-		three, stopThree := r.send(3, 4, only)
+		within(t, "the second's part", got[1], pairLimit/2)
+		three, stopThree := r.send(3, 4, soleSource)
 		got = rate(one, two, three)
-		within(t, "the sum while the third begins", got[0]+got[1]+got[2], threes)
+		within(t, "the sum while the third begins", got[0]+got[1]+got[2], pairLimit)
 		got = rate(one, two, three)
 		for i, g := range got {
-			within(t, "part of node "+strconv.Itoa(i+1), g, threes/3.)
+			within(t, "part of node "+strconv.Itoa(i+1), g, pairLimit/3.)
 		}
 		stopOne()
-		time.Sleep(2 * silence)
+		time.Sleep(2 * lenderTTL)
 		got = rate(two, three)
-		within(t, "the sum of two", got[0]+got[1], threes)
-		within(t, "half", got[0], threes/2)
+		within(t, "the sum of two", got[0]+got[1], pairLimit)
+		within(t, "half", got[0], pairLimit/2)
 		stopTwo()
 		stopThree()
 		r.end()
@@ -86,25 +86,25 @@ func TestIdleNodesLeaveTheirPart(t *testing.T) {
 // A node that needs less than its share lends the rest, and gets it back when it needs more.
 func TestDemandChanges(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newThree(t)
+		r := newThreeNodes(t)
 		r.limit(gallery.LimitKey{FromNode: node(2)}, mb) // what holds node 2 up is not the region's limit
-		one, stopOne := r.send(1, 4, only)
-		two, stopTwo := r.send(2, 4, only)
+		one, stopOne := r.send(1, 4, soleSource)
+		two, stopTwo := r.send(2, 4, soleSource)
 		defer watch(t, one, two)()
 		time.Sleep(10 * time.Second)
 		got := rate(one, two)
 		if got[0] < 7.5*mb {
 			t.Errorf("beside one that uses a tenth: %.0f and %.0f bytes/s", got[0], got[1])
 		}
-		within(t, "the one that is held up", got[1], mb)
+		within(t, "the node with its own limit", got[1], mb)
 		r.limit(gallery.LimitKey{FromNode: node(2)}, 100*mb)
 		time.Sleep(5 * time.Second)
 		got = rate(one, two)
-		within(t, "half each", got[1], threes/2)
-		r.limit(gallery.LimitKey{From: "a", To: "b"}, threes/5)
+		within(t, "half each", got[1], pairLimit/2)
+		r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit/5)
 		time.Sleep(time.Second)
 		got = rate(one, two)
-		within(t, "the sum of a smaller limit", got[0]+got[1], threes/5)
+		within(t, "the sum of a smaller limit", got[0]+got[1], pairLimit/5)
 		stopOne()
 		stopTwo()
 		r.end()
@@ -112,11 +112,11 @@ func TestDemandChanges(t *testing.T) {
 }
 
 // Two nodes look at what is to be copied, and one makes the copy: a second later it has the whole limit.
-func TestAGlanceTakesNoShare(t *testing.T) {
+func TestBriefUseTakesNoShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newThree(t)
+		r := newThreeNodes(t)
 		time.Sleep(300 * time.Millisecond)
-		w, err := r.of(node(2)).Outgoing(t.Context(), node(4), peer.Asked{Disk: "d", Class: pace.Normal, Sharers: only}, io.Discard)
+		w, err := r.of(node(2)).Outgoing(t.Context(), node(4), peer.Asked{Disk: "d", Class: pace.Normal, Sharers: soleSource}, io.Discard)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,30 +124,30 @@ func TestAGlanceTakesNoShare(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.Done()
-		one, stop := r.send(1, 4, only)
+		one, stop := r.send(1, 4, soleSource)
 		time.Sleep(time.Second)
 		before := one.n.Load()
 		time.Sleep(2 * time.Second)
-		within(t, "the one that goes on", float64(one.n.Load()-before)/2, threes)
+		within(t, "the replicating node", float64(one.n.Load()-before)/2, pairLimit)
 		stop()
 		r.end()
 	})
 }
 
 // A node that has borrowed goes on with the loans when the limit rises: what it used of the smaller one is not all that it can use of this one.
-func TestALimitRises(t *testing.T) {
+func TestLoansSurviveARaisedLimit(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newThree(t)
-		r.limit(gallery.LimitKey{From: "a", To: "b"}, threes/12)
-		one, stop := r.send(1, 4, only)
+		r := newThreeNodes(t)
+		r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit/12)
+		one, stop := r.send(1, 4, soleSource)
 		time.Sleep(5 * time.Second)
 		for range 5 {
 			time.Sleep(300 * time.Millisecond) // at any moment between two exchanges
-			r.limit(gallery.LimitKey{From: "a", To: "b"}, threes)
+			r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit)
 			before := one.n.Load()
 			time.Sleep(3 * time.Second)
-			within(t, "the first three seconds", float64(one.n.Load()-before)/3, threes)
-			r.limit(gallery.LimitKey{From: "a", To: "b"}, threes/12)
+			within(t, "the first three seconds", float64(one.n.Load()-before)/3, pairLimit)
+			r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit/12)
 			time.Sleep(10 * time.Second)
 		}
 		stop()
@@ -156,25 +156,25 @@ func TestALimitRises(t *testing.T) {
 }
 
 // A node that lent what it had, and then hears nobody, begins with little and has its even share after the silence.
-func TestACutOffNodeHasItsEvenShare(t *testing.T) {
+func TestPartitionedNodeGetsItsEvenShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newThree(t)
-		one, stopOne := r.send(1, 4, only)
+		r := newThreeNodes(t)
+		one, stopOne := r.send(1, 4, soleSource)
 		time.Sleep(5 * time.Second)
-		within(t, "alone", rate(one)[0], threes)
-		more := &sink{}
-		stop := watch(t, one, more)
+		within(t, "alone", rate(one)[0], pairLimit)
+		previous := &sink{}
+		stop := watch(t, one, previous)
 		r.cut(3)
-		stopThree := r.into(more, 3, 4, only)
-		time.Sleep(2 * silence)
-		got := rate(one, more)
-		within(t, "the one cut off", got[1], threes/3.)
-		within(t, "the others with what they lend", got[0], threes*2/3.)
+		stopThree := r.into(previous, 3, 4, soleSource)
+		time.Sleep(2 * lenderTTL)
+		got := rate(one, previous)
+		within(t, "the partitioned node", got[1], pairLimit/3.)
+		within(t, "the borrower", got[0], pairLimit*2/3.)
 		r.heal(3)
-		time.Sleep(2 * silence)
-		got = rate(one, more)
-		within(t, "the sum when all is well again", got[0]+got[1], threes)
-		within(t, "half each", got[1], threes/2)
+		time.Sleep(2 * lenderTTL)
+		got = rate(one, previous)
+		within(t, "the sum after the partition", got[0]+got[1], pairLimit)
+		within(t, "half each", got[1], pairLimit/2)
 		stop()
 		stopOne()
 		stopThree()
@@ -183,14 +183,14 @@ func TestACutOffNodeHasItsEvenShare(t *testing.T) {
 }
 
 // Two nodes lent what they had, hear nobody from a moment on, and begin in that moment; as the processes that they were, or as others that know of no loan.
-func TestNodesThatLentAreCutOff(t *testing.T) {
+func TestPartitionedLenders(t *testing.T) {
 	for name, again := range map[string]bool{"the same processes": false, "other processes": true} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				r := newRigOf(t, []gallery.RegionName{"a", "a", "a", "b"}, 1)
-				r.limit(gallery.LimitKey{From: "a", To: "b"}, threes)
+				r := newHarnessOf(t, []gallery.RegionName{"a", "a", "a", "b"}, 1)
+				r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit)
 				kill := map[int]func(){2: r.start(2), 3: r.start(3)}
-				one, stopOne := r.send(1, 4, only)
+				one, stopOne := r.send(1, 4, soleSource)
 				sinks := []*sink{one, {}, {}}
 				stop := watch(t, sinks...)
 				time.Sleep(20 * time.Second)
@@ -201,11 +201,11 @@ func TestNodesThatLentAreCutOff(t *testing.T) {
 						kill[n]()
 						r.start(n)
 					}
-					stops = append(stops, r.into(sinks[n-1], n, 4, only))
+					stops = append(stops, r.into(sinks[n-1], n, 4, soleSource))
 				}
-				time.Sleep(2 * silence)
+				time.Sleep(2 * lenderTTL)
 				for i, g := range rate(sinks...) {
-					within(t, "part of node "+strconv.Itoa(i+1), g, threes/3.)
+					within(t, "part of node "+strconv.Itoa(i+1), g, pairLimit/3.)
 				}
 				stop()
 				stopOne()
@@ -223,8 +223,8 @@ func TestNeverMoreThanTheLimit(t *testing.T) {
 	seed := seeded.Seed(t)
 	bubble.Test(t, func(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(seed, 3))
-		r := newRigOf(t, []gallery.RegionName{"a", "a", "a", "b"})
-		r.limit(gallery.LimitKey{From: "a", To: "b"}, threes)
+		r := newHarnessOf(t, []gallery.RegionName{"a", "a", "a", "b"})
+		r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit)
 		var sinks [3]*sink
 		var kill, pause [3]func()
 		for i := range 3 {
@@ -251,7 +251,7 @@ func TestNeverMoreThanTheLimit(t *testing.T) {
 					pause[i]()
 					pause[i] = nil
 				} else {
-					pause[i] = r.into(sinks[i], i+1, 4, only)
+					pause[i] = r.into(sinks[i], i+1, 4, soleSource)
 				}
 			}
 			time.Sleep(time.Duration(rnd.IntN(4000)) * time.Millisecond)
@@ -269,8 +269,8 @@ func TestNeverMoreThanTheLimit(t *testing.T) {
 // What arrives at a region is divided like what leaves it: a node that takes nothing in leaves its part.
 func TestReceiversDivideByDemand(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRigOf(t, []gallery.RegionName{"a", "b", "b"}, 1, 2, 3)
-		r.limit(gallery.LimitKey{To: "b"}, threes)
+		r := newHarnessOf(t, []gallery.RegionName{"a", "b", "b"}, 1, 2, 3)
+		r.limit(gallery.LimitKey{To: "b"}, pairLimit)
 		var got [2]sink
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
@@ -298,13 +298,13 @@ func TestReceiversDivideByDemand(t *testing.T) {
 		}
 		take(0)
 		time.Sleep(10 * time.Second)
-		within(t, "alone", rate(&got[0])[0], threes)
+		within(t, "alone", rate(&got[0])[0], pairLimit)
 		take(1)
 		stop := watch(t, &got[0], &got[1])
 		time.Sleep(10 * time.Second)
 		each := rate(&got[0], &got[1])
-		within(t, "the sum", each[0]+each[1], threes)
-		within(t, "half each", each[1], threes/2)
+		within(t, "the sum", each[0]+each[1], pairLimit)
+		within(t, "half each", each[1], pairLimit/2)
 		stop()
 		cancel()
 		work.Wait()

@@ -35,12 +35,12 @@ func (s *Steering) apply() {
 	defer s.mu.Unlock()
 	v := s.o.State()
 	limits := map[pace.Key]int64{}
-	s.know(v)
+	s.syncNeighbors(v)
 	maps.DeleteFunc(s.sharers, func(id gallery.NodeID, n sharer) bool { return n.open == 0 && v.Node(id) == nil })
 	clear(s.rates)
 	part := func(k pace.Key, r gallery.Rate) {
 		s.rates[k] = int64(r)
-		limits[k] = int64(float64(r) * float64(s.take(k)) / peer.Millionths)
+		limits[k] = int64(float64(r) * float64(s.allowance(k)) / peer.Millionths)
 	}
 	for _, l := range v.Limits() {
 		switch k := l.Key; {
@@ -55,7 +55,7 @@ func (s *Steering) apply() {
 		case k.ToNode == s.o.Self:
 			limits[nodeIn] = int64(l.Rate)
 		case k.ToNode != "" && k.FromNode == "" || k.To != "" && k.From == "":
-			s.arriving(v, l, limits)
+			s.addReceiverLimits(v, l, limits)
 		}
 	}
 	s.inflow = limits[nodeIn]
@@ -65,8 +65,8 @@ func (s *Steering) apply() {
 	s.pacer.Set(limits)
 }
 
-// arriving adds this node's part of a limit at other nodes that ask it.
-func (s *Steering) arriving(v *state.View, l *gallery.Limit, limits map[pace.Key]int64) {
+// addReceiverLimits adds this node's part of a limit at other nodes that ask it.
+func (s *Steering) addReceiverLimits(v *state.View, l *gallery.Limit, limits map[pace.Key]int64) {
 	for id, n := range s.sharers {
 		if n.open == 0 {
 			continue
@@ -99,8 +99,8 @@ func (s *Steering) Patience() time.Duration {
 	if smallest == 0 {
 		return 0
 	}
-	return time.Duration(float64(waiting) / float64(smallest) * float64(time.Second))
+	return time.Duration(float64(maxQueuedBytes) / float64(smallest) * float64(time.Second))
 }
 
-// waiting is what may go before a frame through the same limit: that of some transfers with all their streams, in bytes.
-const waiting = 64 << 20
+// maxQueuedBytes is what may go before a frame through the same limit: that of some transfers with all their streams, in bytes.
+const maxQueuedBytes = 64 << 20

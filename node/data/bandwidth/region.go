@@ -9,15 +9,15 @@ import (
 	"loggia/transfer/pace"
 )
 
-// neighbour is another node of the region, as this one knows it.
-type neighbour struct {
+// neighbor is another node of the region, as this one knows it.
+type neighbor struct {
 	at    time.Time      // when it last said something
 	wants map[string]int // millionths of each limit that it could use; nil: it says nothing of that, and nobody lends anything
 
 	// What this node lends it.
-	lent    map[pace.Key]lent
-	serial  uint64
-	strange time.Time // until then it may have what this process knows nothing of, as it was lent before its begin
+	lent              map[pace.Key]lent
+	serial            uint64
+	unknownLoansUntil time.Time // until then it may have what this process knows nothing of, as it was lent before its begin
 
 	// What it lends this node.
 	held  map[pace.Key]int
@@ -26,31 +26,31 @@ type neighbour struct {
 	taken time.Time // when seen was
 }
 
-// know keeps the neighbours those of the state; mu is held.
-func (s *Steering) know(v *state.View) {
+// syncNeighbors keeps the neighbours those of the state; mu is held.
+func (s *Steering) syncNeighbors(v *state.View) {
 	is := map[gallery.NodeID]bool{}
 	for _, n := range v.Nodes(s.o.Region) {
-		if is[n.ID] = n.ID != s.o.Self; is[n.ID] && s.near[n.ID] == nil {
-			s.near[n.ID] = &neighbour{lent: map[pace.Key]lent{}, serial: s.first(), strange: s.born.Add(silence)}
+		if is[n.ID] = n.ID != s.o.Self; is[n.ID] && s.neighbors[n.ID] == nil {
+			s.neighbors[n.ID] = &neighbor{lent: map[pace.Key]lent{}, serial: s.serialBase(), unknownLoansUntil: s.startedAt.Add(lenderTTL)}
 		}
 	}
-	for id := range s.near {
+	for id := range s.neighbors {
 		if !is[id] {
-			delete(s.near, id)
+			delete(s.neighbors, id)
 		}
 	}
 }
 
-// even is what each node of the region has of its limits.
-func (s *Steering) even() int { return peer.Millionths / (1 + len(s.near)) }
+// evenShare is what each node of the region has of its limits.
+func (s *Steering) evenShare() int { return peer.Millionths / (1 + len(s.neighbors)) }
 
-// take is what this node may use of one of the region's limits now, in millionths: its even share, less what it has lent, and what it has borrowed. mu is held.
+// allowance is what this node may use of one of the region's limits now, in millionths: its even share, less what it has lent, and what it has borrowed. mu is held.
 //
 //	the sum over all nodes of the region <= peer.Millionths
-func (s *Steering) take(k pace.Key) int {
+func (s *Steering) allowance(k pace.Key) int {
 	now := s.o.Now()
-	n := s.even()
-	for _, o := range s.near {
+	n := s.evenShare()
+	for _, o := range s.neighbors {
 		n -= s.owed(o, k, now)
 		if now.Before(o.until) {
 			n += o.held[k]
@@ -61,11 +61,11 @@ func (s *Steering) take(k pace.Key) int {
 
 // use is what this node makes of one of the region's limits.
 type use struct {
-	sum  float64 // of the pacer, when it was last looked at
-	at   time.Time
-	rate float64 // bytes per second; it rises at once and falls by halves
-	take int     // that it had then
-	want int     // what it could use, in millionths
+	sum       float64 // of the pacer, when it was last looked at
+	at        time.Time
+	rate      float64 // bytes per second; it rises at once and falls by halves
+	allowance int     // that it had then
+	want      int     // what it could use, in millionths
 
 	limit int64     // of which these are
 	since time.Time // when its use began
@@ -74,12 +74,12 @@ type use struct {
 // What a node, or a source, could use is half again of what it uses; one that uses most of what it has could use anything. The first times the second is more than one,
 // or a node that has just what it wants would want anything.
 const (
-	spare = 1.5
-	most  = 0.8
+	headroom   = 1.5
+	saturation = 0.8
 )
 
-// weigh looks at what this node uses of the region's limits. One that comes into use wants anything, at first.
-func (s *Steering) weigh() {
+// updateDemand looks at what this node uses of the region's limits. One that comes into use wants anything, at first.
+func (s *Steering) updateDemand() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, used := s.o.Now(), s.pacer.Used()
@@ -90,7 +90,7 @@ func (s *Steering) weigh() {
 	}
 	for k, limit := range s.rates {
 		if u := used[k]; u.Active {
-			s.uses[k] = s.uses[k].next(u, s.take(k), limit, now)
+			s.uses[k] = s.uses[k].next(u, s.allowance(k), limit, now)
 		}
 	}
 }
@@ -98,34 +98,34 @@ func (s *Steering) weigh() {
 // A use that has just begun, or whose limit has changed, is no measure of what a node could use: connections are new. But one that is next to nothing, and for
 // which nothing waits, is a glance at a tree, by a node that leaves the copy to another one.
 const (
-	begin  = 3 * time.Second
-	glance = peer.Millionths / 20
+	warmUp        = 3 * time.Second
+	negligibleUse = peer.Millionths / 20
 )
 
 // next is the use after some time.
-func (u use) next(p pace.Use, take int, limit int64, now time.Time) use {
+func (u use) next(p pace.Use, allowance int, limit int64, now time.Time) use {
 	dt := now.Sub(u.at)
 	switch {
 	case u.at.IsZero() || dt < 0 || p.Sum < u.sum || p.Waits && limit != u.limit:
-		return use{sum: p.Sum, at: now, take: take, want: peer.Millionths, limit: limit, since: now}
-	case dt < renewed:
+		return use{sum: p.Sum, at: now, allowance: allowance, want: peer.Millionths, limit: limit, since: now}
+	case dt < measureInterval:
 		return u
 	}
 	rate := max((p.Sum-u.sum)/dt.Seconds(), u.rate/2)
 	part := rate / float64(limit) * peer.Millionths
-	want := spare * part
-	if part >= most*float64(min(take, u.take)) || (p.Waits || part >= glance) && now.Sub(u.since) < begin {
+	want := headroom * part
+	if part >= saturation*float64(min(allowance, u.allowance)) || (p.Waits || part >= negligibleUse) && now.Sub(u.since) < warmUp {
 		want = peer.Millionths
 	}
-	return use{sum: p.Sum, at: now, rate: rate, take: take, want: int(want), limit: limit, since: u.since}
+	return use{sum: p.Sum, at: now, rate: rate, allowance: allowance, want: int(want), limit: limit, since: u.since}
 }
 
-// young says whether this node has just begun to use one of the region's limits.
-func (s *Steering) young() bool {
+// warmingUp says whether this node has just begun to use one of the region's limits.
+func (s *Steering) warmingUp() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, u := range s.uses {
-		if s.o.Now().Sub(u.since) < begin {
+		if s.o.Now().Sub(u.since) < warmUp {
 			return true
 		}
 	}
@@ -146,13 +146,13 @@ func (s *Steering) active() []string {
 // Heard notes what another node says, and returns what this one says to it.
 func (s *Steering) Heard(from gallery.NodeID, said peer.Shares) peer.Shares {
 	if said.Sharers != nil {
-		s.asked(from, said.Sharers.Valid(), 0)
+		s.recordReceiver(from, said.Sharers.Valid(), 0)
 	}
 	if n := s.o.State().Node(from); n == nil || n.Region != s.o.Region || from == s.o.Self {
 		return peer.Shares{}
 	}
-	s.weigh()
-	out := peer.Shares{Active: s.active(), Parts: s.answer(from, said)}
+	s.updateDemand()
+	out := peer.Shares{Active: s.active(), Parts: s.handleRequest(from, said)}
 	s.apply()
 	return out
 }

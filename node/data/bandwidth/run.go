@@ -40,10 +40,10 @@ func (s *Steering) share(ctx context.Context) {
 			return
 		}
 		s.measure()
-		s.weigh()
+		s.updateDemand()
 		s.exchange(ctx, s.o.State())
-		if t.Reset(tick); s.young() {
-			t.Reset(renewed)
+		if t.Reset(tick); s.warmingUp() {
+			t.Reset(measureInterval)
 		}
 	}
 }
@@ -56,27 +56,27 @@ func (s *Steering) exchange(ctx context.Context, v *state.View) {
 	s.apply() // what was borrowed may have run out
 	var work sync.WaitGroup
 	defer work.Wait()
-	work.Go(func() { s.tell(ctx) })
+	work.Go(func() { s.notifySources(ctx) })
 	if len(v.Limits()) == 0 {
 		return
 	}
 	for _, n := range v.Nodes(s.o.Region) {
 		if n.ID != s.o.Self {
-			work.Go(func() { s.ask(ctx, n.ID) })
+			work.Go(func() { s.exchangeWith(ctx, n.ID) })
 		}
 	}
 	work.Wait()
-	s.tell(ctx)
+	s.notifySources(ctx)
 }
 
-// ask has one exchange with a node of the region.
-func (s *Steering) ask(ctx context.Context, id gallery.NodeID) {
+// exchangeWith has one exchange with a node of the region.
+func (s *Steering) exchangeWith(ctx context.Context, id gallery.NodeID) {
 	asked := s.o.Now()
-	said, err := s.o.Peers.Shares(ctx, id, s.question(id))
+	said, err := s.o.Peers.Shares(ctx, id, s.buildRequest(id))
 	if err != nil {
 		s.o.Log.Debug("a node in the region did not report its bandwidth use", "peer", id, "error", err)
 		return
 	}
-	s.answered(id, said, asked)
+	s.handleResponse(id, said, asked)
 	s.apply()
 }

@@ -13,18 +13,18 @@ import (
 
 // source is a node of another region that this one takes something from.
 type source struct {
-	open  int          // requests
-	bytes atomic.Int64 // that came
-	seen  int64        // of these, when the rate was last taken
-	rate  float64      // bytes per second, averaged over some seconds; negative: not known yet
-	part  int          // of this node's limits, in thousandths
-	told  peer.Sharers // what it knows of that, without a serial
+	open      int          // requests
+	bytes     atomic.Int64 // that came
+	seen      int64        // of these, when the rate was last taken
+	rate      float64      // bytes per second, averaged over some seconds; negative: not known yet
+	part      int          // of this node's limits, in thousandths
+	announced peer.Sharers // what it knows of that, without a serial
 }
 
 const (
-	renewed = 400 * time.Millisecond // between two measurements of rates, at least
-	// least is what a source has of this node's limits, however little came from it, in thousandths: so it can show what it can do.
-	least = 20
+	measureInterval = 400 * time.Millisecond // between two measurements of rates, at least
+	// minSourcePart is what a source has of this node's limits, however little came from it, in thousandths: so it can show what it can do.
+	minSourcePart = 20
 )
 
 // Begin implements peer.Steering.
@@ -35,7 +35,7 @@ func (s *Steering) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 	if x == nil {
 		x = &source{rate: -1}
 		s.sources[to] = x
-		s.deal()
+		s.divideAmongSources()
 		s.wake() // the parts of the others are smaller now
 	}
 	x.open++
@@ -48,23 +48,23 @@ func (s *Steering) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 
 // inform notes what a source is told, and returns it with the next serial; mu is held.
 func (s *Steering) inform(x *source, n peer.Sharers) peer.Sharers {
-	x.told = n
+	x.announced = n
 	s.serial++
 	n.Serial = s.serial
 	return n
 }
 
-// deal divides this node's limits among its sources: equally, but for what one that is slow, or far, cannot use. mu is held.
-func (s *Steering) deal() {
+// divideAmongSources divides this node's limits among its sources: equally, but for what one that is slow, or far, cannot use. mu is held.
+func (s *Steering) divideAmongSources() {
 	needs := map[*source]int{}
 	for _, x := range s.sources {
 		needs[x] = peer.Whole
-		if used := x.rate / float64(max(1, s.inflow)) * peer.Whole; x.rate >= 0 && used < most*float64(x.told.Part) {
-			needs[x] = max(least, int(spare*used))
+		if used := x.rate / float64(max(1, s.inflow)) * peer.Whole; x.rate >= 0 && used < saturation*float64(x.announced.Part) {
+			needs[x] = max(minSourcePart, int(headroom*used))
 		}
 	}
 	left := peer.Whole
-	for x, n := range fill(peer.Whole, needs) {
+	for x, n := range maxMinShare(peer.Whole, needs) {
 		x.part = n
 		left -= n
 	}
@@ -75,7 +75,7 @@ func (s *Steering) deal() {
 
 // division is how this node's limits are divided, as a source is told; mu is held.
 func (s *Steering) division(x *source) peer.Sharers {
-	share := max(1, s.take(regionIn))
+	share := max(1, s.allowance(regionIn))
 	return peer.Sharers{Part: x.part, Nodes: (peer.Millionths + share - 1) / share, Share: share}.Valid()
 }
 
@@ -85,13 +85,13 @@ func (s *Steering) measure() {
 	defer s.mu.Unlock()
 	now := s.o.Now()
 	dt := now.Sub(s.counted)
-	if dt < renewed && dt >= 0 {
+	if dt < measureInterval && dt >= 0 {
 		return
 	}
 	s.counted = now
 	for id, x := range s.sources {
 		n := x.bytes.Load()
-		rate := float64(n-x.seen) / max(dt, renewed).Seconds()
+		rate := float64(n-x.seen) / max(dt, measureInterval).Seconds()
 		x.seen = n
 		switch {
 		case x.open == 0 && rate == 0:
@@ -102,15 +102,15 @@ func (s *Steering) measure() {
 			x.rate = (x.rate + rate) / 2
 		}
 	}
-	s.deal()
+	s.divideAmongSources()
 }
 
-// tell says to sources whose part has changed what it is now, where anything that arrives here is limited.
-func (s *Steering) tell(ctx context.Context) {
+// notifySources says to sources whose part has changed what it is now, where anything that arrives here is limited.
+func (s *Steering) notifySources(ctx context.Context) {
 	s.mu.Lock()
 	news := map[gallery.NodeID]peer.Sharers{}
 	for id, x := range s.sources {
-		if now := s.division(x); s.inflow > 0 && x.open > 0 && now != x.told {
+		if now := s.division(x); s.inflow > 0 && x.open > 0 && now != x.announced {
 			news[id] = s.inform(x, now)
 		}
 	}
@@ -120,19 +120,19 @@ func (s *Steering) tell(ctx context.Context) {
 		work.Go(func() {
 			if _, err := s.o.Peers.Shares(ctx, id, peer.Shares{Sharers: &n}); err != nil {
 				s.o.Log.Debug("failed to send a source its bandwidth share", "peer", id, "error", err)
-				s.forget(id)
+				s.markStale(id)
 			}
 		})
 	}
 	work.Wait()
 }
 
-// forget makes a source be told again.
-func (s *Steering) forget(id gallery.NodeID) {
+// markStale makes a source be told again.
+func (s *Steering) markStale(id gallery.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if x := s.sources[id]; x != nil {
-		x.told = peer.Sharers{}
+		x.announced = peer.Sharers{}
 	}
 }
 

@@ -21,9 +21,9 @@ import (
 	"loggia/transfer/wire"
 )
 
-// holder is a region as a source, over a wire as between nodes: what arrives lies in memory of the
+// regionSource is a region as a source, over a wire as between nodes: what arrives lies in memory of the
 // receiver's pool.
-type holder struct {
+type regionSource struct {
 	name  string
 	view  *repository.View
 	o     serve.Options
@@ -34,14 +34,14 @@ type holder struct {
 	stored atomic.Int64 // bytes of frames sent
 }
 
-func newHolder(name string, from, to *servetest.Region) *holder {
-	return &holder{name: name, view: from.View(), there: to.Scratch,
+func newRegionSource(name string, from, to *servetest.Region) *regionSource {
+	return &regionSource{name: name, view: from.View(), there: to.Scratch,
 		o: serve.Options{Pool: from.Reads, Decoder: from.Decoder, Encoder: from.Encoder}}
 }
 
-func (h *holder) Name() string { return h.name }
+func (h *regionSource) Name() string { return h.name }
 
-func (h *holder) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) (missing []chunk.ID, err error) {
+func (h *regionSource) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) (missing []chunk.ID, err error) {
 	h.asked.Add(1)
 	// Before anything is asked for, as package peer does: who sends would hold memory while who receives has none to take it in.
 	buf, err := h.there.Get(ctx, wire.MaxRecord)
@@ -108,14 +108,14 @@ func (s *source) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) 
 	return s.fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{Stored: stored, Refs: refs}}) })
 }
 
-// several shows what a source brings up to n frames at a time, once change has seen them.
-type several struct {
+// batchingSource shows what a source brings up to n frames at a time, once change has seen them.
+type batchingSource struct {
 	Source
 	n      int
 	change func(want []chunk.ID, frames []Arrived) // may be nil
 }
 
-func (s *several) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) ([]chunk.ID, error) {
+func (s *batchingSource) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) ([]chunk.ID, error) {
 	var held []Arrived
 	show := func() error {
 		frames := held
@@ -149,13 +149,13 @@ func altered(s Source, alter func(n int, stored []byte, refs []chunk.Ref, pass p
 
 func identity(d intake.Result) Identity { return Identity{Root: d.Root, Table: d.Table} }
 
-// meterOf checks that progress never falls, and keeps the last.
-type meterOf struct {
+// progressChecker checks that progress never falls, and keeps the last.
+type progressChecker struct {
 	t    testing.TB
 	last Progress
 }
 
-func (m *meterOf) tell(p Progress) {
+func (m *progressChecker) notify(p Progress) {
 	l := m.last
 	if p.Total < l.Total || p.Have < l.Have || p.Sent < l.Sent || p.Wire < l.Wire || p.Have+p.Sent > p.Total {
 		m.t.Errorf("progress from %+v to %+v", l, p)
@@ -163,8 +163,8 @@ func (m *meterOf) tell(p Progress) {
 	m.last = p
 }
 
-func optionsFor(t testing.TB, to *servetest.Region, d intake.Result, m *meterOf, sources ...Source) Options {
-	return Options{Disk: identity(d), Sources: sources, TempDir: t.TempDir(), Pool: to.Scratch, Decoder: to.Decoder, Progress: m.tell}
+func optionsFor(t testing.TB, to *servetest.Region, d intake.Result, m *progressChecker, sources ...Source) Options {
+	return Options{Disk: identity(d), Sources: sources, TempDir: t.TempDir(), Pool: to.Scratch, Decoder: to.Decoder, Progress: m.notify}
 }
 
 // copyTo runs a copy under a claim of its own and commits it where it succeeds.
@@ -172,7 +172,7 @@ func copyTo(t testing.TB, to *servetest.Region, d intake.Result, base Identity, 
 	t.Helper()
 	v := to.View()
 	w := to.Writer(v, adopt...)
-	m := &meterOf{t: t}
+	m := &progressChecker{t: t}
 	o := optionsFor(t, to, d, m, sources...)
 	o.Base = base
 	if err := Run(t.Context(), NewTarget(v, w), o); err != nil {
@@ -197,7 +197,7 @@ func testDecoder(t testing.TB) *codec.Decoder {
 }
 
 // check reads the second disk through a writer that has everything.
-func check(t testing.TB, w *world, out *repository.Writer) {
+func check(t testing.TB, w *fixture, out *repository.Writer) {
 	t.Helper()
 	ctx := t.Context()
 	root, err := manifest.Open(ctx, out, w.v2.Root)

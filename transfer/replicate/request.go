@@ -20,46 +20,46 @@ const (
 
 // The reasons for which a flight is called back. None is the source's fault alone.
 var (
-	errSlow  = errors.New("other sources were faster")
-	errTwice = errors.New("another request to the source was faster")
-	errGone  = errors.New("the source is no longer available")
+	errSlow      = errors.New("other sources were faster")
+	errDuplicate = errors.New("another request to the source was faster")
+	errGone      = errors.New("the source is no longer available")
 )
 
-// flight is one request to one source.
-type flight struct {
-	from   *place
-	pieces []*piece
-	ids    []chunk.ID
-	spans  []int64 // of ids, if the run may use deltas
-	deltas bool    // it asks for them
-	known  vouched
-	limit  int64
-	began  time.Time
-	ways   int64 // connections that it is read over
-	mark   int   // of places
-	bytes  atomic.Int64
-	cancel context.CancelCauseFunc
+// request is one request to one source.
+type request struct {
+	from        *sourceState
+	pieces      []*piece
+	ids         []chunk.ID
+	spans       []int64 // of ids, if the run may use deltas
+	deltas      bool    // it asks for them
+	known       trustedFrames
+	limit       int64
+	began       time.Time
+	connections int64 // connections that it is read over
+	mark        int   // of places
+	bytes       atomic.Int64
+	cancel      context.CancelCauseFunc
 
 	counted int64 // of bytes, by countDelivered
 }
 
-// landing is how a flight ended: failed is the source's fault, err is the target's or that of ctx.
-type landing struct {
-	*flight
+// requestResult is how a flight ended: failed is the source's fault, err is the target's or that of ctx.
+type requestResult struct {
+	*request
 	failed, err error
 	took        time.Duration
 }
 
 // start sends a flight off.
-func (d *dispatcher) start(ctx context.Context, s *place, pieces []*piece) error {
-	f := &flight{from: s, known: vouched{}, limit: 1 << 20, began: d.r.places.now(), ways: d.ways(s), mark: d.r.places.mark(s)}
+func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece) error {
+	f := &request{from: s, known: trustedFrames{}, limit: 1 << 20, began: d.r.sourceSet.now(), connections: d.connections(s), mark: d.r.sourceSet.mark(s)}
 	chunks := 0
 	for _, p := range pieces {
 		chunks += p.chunks
 	}
 	f.ids = make([]chunk.ID, 0, chunks)
 	for _, p := range pieces {
-		if err := d.board(f, p); err != nil {
+		if err := d.addPiece(f, p); err != nil {
 			return err
 		}
 	}
@@ -68,23 +68,23 @@ func (d *dispatcher) start(ctx context.Context, s *place, pieces []*piece) error
 	}
 	ctx, f.cancel = context.WithCancelCause(ctx)
 	ctx, fetch, end := d.r.deltas.begin(ctx, f)
-	d.flights[f] = true
-	s.flying++
+	d.requests[f] = true
+	s.inFlight++
 	d.r.asked(s, 1)
 	d.work.Go(func() {
 		defer f.cancel(nil)
-		failed, err := d.r.ask(ctx, s, f.ids, f.limit, delivery{kind: pack.Data, fetch: fetch, known: f.known, takes: &carried{d.r, f}})
+		failed, err := d.r.fetchFrom(ctx, s, f.ids, f.limit, delivery{kind: pack.Data, fetch: fetch, known: f.known, sink: &dataSink{d.r, f}})
 		end()
-		d.landed <- landing{f, failed, err, d.r.places.now().Sub(f.began)}
+		d.ended <- requestResult{f, failed, err, d.r.sourceSet.now().Sub(f.began)}
 	})
 	return nil
 }
 
-// board adds a piece to a flight; its chunks are read from the plan for its first one. A piece of which everything came
+// addPiece adds a piece to a flight; its chunks are read from the plan for its first one. A piece of which everything came
 // by accident is done.
-func (d *dispatcher) board(f *flight, p *piece) error {
-	refs := d.r.wants.still(p)
-	if p.flights == 0 {
+func (d *dispatcher) addPiece(f *request, p *piece) error {
+	refs := d.r.wants.remaining(p)
+	if p.requests == 0 {
 		var err error
 		if refs, err = d.load(p); err != nil {
 			return err
@@ -103,7 +103,7 @@ func (d *dispatcher) board(f *flight, p *piece) error {
 		}
 		f.limit += 2*int64(ref.Length) + 128
 	}
-	p.flights++
+	p.requests++
 	f.pieces = append(f.pieces, p)
 	return nil
 }
@@ -114,7 +114,7 @@ func (d *dispatcher) load(p *piece) ([]chunk.Ref, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.want, p.known = make([]chunk.Ref, 0, p.chunks), make(vouched, len(jobs))
+	p.want, p.known = make([]chunk.Ref, 0, p.chunks), make(trustedFrames, len(jobs))
 	for _, j := range jobs {
 		p.known[j.frame.ID] = j.frame.Chunks
 		p.want = append(p.want, j.want...)
@@ -153,31 +153,31 @@ func only(refs []chunk.Ref, ids []chunk.ID) []chunk.Ref {
 	return kept
 }
 
-// land takes a flight's end in.
-func (d *dispatcher) land(l landing) error {
+// handleResult takes a flight's end in.
+func (d *dispatcher) handleResult(l requestResult) error {
 	s := l.from
-	delete(d.flights, l.flight)
-	s.flying--
-	s.landed = true
-	d.countDelivered(l.flight)
+	delete(d.requests, l.request)
+	s.inFlight--
+	s.ended = true
+	d.countDelivered(l.request)
 	d.r.asked(s, -1)
-	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) && !errors.Is(l.err, errSlow) && !errors.Is(l.err, errTwice) && !errors.Is(l.err, errGone) {
+	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) && !errors.Is(l.err, errSlow) && !errors.Is(l.err, errDuplicate) && !errors.Is(l.err, errGone) {
 		return l.err
 	}
-	d.came()
-	d.judge(l)
+	d.collectPieces()
+	d.recordOutcome(l)
 	for _, p := range l.pieces {
 		if p.done {
-			p.flights--
+			p.requests--
 			continue
 		}
-		last := p.flights == 1
+		last := p.requests == 1
 		lacks, held := d.r.wants.leave(p, last)
 		if lacks && l.failed == nil && l.err == nil {
-			p.not[s] = lack{d.r.places.now(), p.not[s].times + 1}
+			p.misses[s] = miss{d.r.sourceSet.now(), p.misses[s].times + 1}
 		}
 		if !held {
-			p.flights--
+			p.requests--
 		}
 		if last {
 			p.want, p.known = nil, nil
@@ -186,57 +186,57 @@ func (d *dispatcher) land(l landing) error {
 	return nil
 }
 
-// came takes in what flights have brought.
-func (d *dispatcher) came() {
+// collectPieces takes in what flights have brought.
+func (d *dispatcher) collectPieces() {
 	done, freed := d.r.wants.take()
 	for _, p := range freed {
-		p.flights--
+		p.requests--
 	}
 	d.finish(done...)
 }
 
-// judge says what a flight tells of its source.
-func (d *dispatcher) judge(l landing) {
-	places, bytes := d.r.places, l.bytes.Load()
+// recordOutcome says what a flight tells of its source.
+func (d *dispatcher) recordOutcome(l requestResult) {
+	sourceSet, bytes := d.r.sourceSet, l.bytes.Load()
 	switch {
 	case errors.Is(l.err, deltapolicy.ErrSwitched): // not a retry
 		return
-	case errors.Is(l.err, errGone), errors.Is(l.err, errTwice):
+	case errors.Is(l.err, errGone), errors.Is(l.err, errDuplicate):
 	case errors.Is(l.err, errSlow):
-		places.overtaken(l.from)
+		sourceSet.overtaken(l.from)
 	case l.failed != nil:
-		places.failed(l.from, l.mark, bytes > 0, l.failed)
-		d.r.again(l.from, places.fault(l.from))
+		sourceSet.failed(l.from, l.mark, bytes > 0, l.failed)
+		d.r.retried(l.from, sourceSet.fault(l.from))
 		return
 	default:
-		places.well(l.from)
-		l.from.speed.done(bytes/l.ways, l.took, places.now())
+		sourceSet.succeeded(l.from)
+		l.from.speed.done(bytes/l.connections, l.took, sourceSet.now())
 		if bytes >= least {
-			d.usual += (l.took - d.usual) / 4
+			d.usualDuration += (l.took - d.usualDuration) / 4
 		}
 		return
 	}
-	d.r.again(l.from, places.fault(l.from))
+	d.r.retried(l.from, sourceSet.fault(l.from))
 }
 
-// carried is what a flight brings.
-type carried struct {
+// dataSink is what a flight brings.
+type dataSink struct {
 	r *run
-	f *flight
+	f *request
 }
 
 // wants implements taker.
-func (c *carried) wants(refs []chunk.Ref) bool { return c.r.wants.any(refs) }
+func (c *dataSink) wants(refs []chunk.Ref) bool { return c.r.wants.any(refs) }
 
 // keep implements taker.
-func (c *carried) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
+func (c *dataSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
 	pieces := c.r.wants.claim(refs)
 	if len(pieces) == 0 { // another flight was faster
 		c.r.wasted(c.f.from, int64(stored))
 		return nil
 	}
 	if err := add(pieces[0].lane()); err != nil {
-		c.r.wants.unkept(pieces)
+		c.r.wants.unclaim(pieces)
 		return err
 	}
 	c.f.bytes.Add(int64(stored))

@@ -33,19 +33,19 @@ func framed(t testing.TB, plain []byte, lengths ...int) ([]byte, []chunk.Ref) {
 	return stored, refs
 }
 
-// lies are what a source may do to the n-th frame.
-func lies(t testing.TB) map[string]func(n int, stored []byte, refs []chunk.Ref, pass pass) error {
+// corruptions are what a source may do to the n-th frame.
+func corruptions(t testing.TB) map[string]func(n int, stored []byte, refs []chunk.Ref, pass pass) error {
 	junk, junkRefs := framed(t, bytes.Repeat([]byte{7}, 1<<20), 1<<20)
 	return map[string]func(n int, stored []byte, refs []chunk.Ref, pass pass) error{
-		"another byte": func(n int, stored []byte, refs []chunk.Ref, pass pass) error {
+		"flipped byte": func(n int, stored []byte, refs []chunk.Ref, pass pass) error {
 			b := bytes.Clone(stored)
 			b[len(b)-1-n%20] ^= 1
 			return pass(b, refs)
 		},
-		"no frame": func(_ int, _ []byte, refs []chunk.Ref, pass pass) error {
+		"not a frame": func(_ int, _ []byte, refs []chunk.Ref, pass pass) error {
 			return pass([]byte("no frame at all, no"), refs)
 		},
-		"cut off": func(_ int, stored []byte, refs []chunk.Ref, pass pass) error {
+		"truncated": func(_ int, stored []byte, refs []chunk.Ref, pass pass) error {
 			return pass(stored[:len(stored)-1], refs)
 		},
 		"other chunks": func(_ int, stored []byte, refs []chunk.Ref, pass pass) error {
@@ -74,28 +74,28 @@ func lies(t testing.TB) map[string]func(n int, stored []byte, refs []chunk.Ref, 
 	}
 }
 
-func TestLiarsAreDropped(t *testing.T) {
-	w := newWorld(t, 16<<20)
-	for name, lie := range lies(t) {
+func TestCorruptSourcesAreDropped(t *testing.T) {
+	w := newFixture(t, 16<<20)
+	for name, corrupt := range corruptions(t) {
 		t.Run(name, func(t *testing.T) {
-			honest := newHolder("honest", w.from, w.to)
+			honest := newRegionSource("honest", w.from, w.to)
 			for _, c := range []struct{ from, together int }{{1, 1}, {6, 1}, {6, 3}} {
-				liar := &several{n: c.together, Source: altered(newHolder("liar", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
+				corrupter := &batchingSource{n: c.together, Source: altered(newRegionSource("liar", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
 					if n < c.from {
 						return p(stored, refs)
 					}
-					return lie(n, stored, refs, p)
+					return corrupt(n, stored, refs, p)
 				})}
 				v := w.to.View()
 				out := w.to.Writer(v)
-				err := Run(t.Context(), NewTarget(v, out), optionsFor(t, w.to, w.v2, &meterOf{t: t}, liar))
-				if !errors.Is(err, ErrLied) || !errors.Is(err, ErrNoSource) {
-					t.Fatalf("alone: %v, want ErrLied", err)
+				err := Run(t.Context(), NewTarget(v, out), optionsFor(t, w.to, w.v2, &progressChecker{t: t}, corrupter))
+				if !errors.Is(err, ErrCorrupt) || !errors.Is(err, ErrNoSource) {
+					t.Fatalf("alone: %v, want ErrCorrupt", err)
 				}
 				if ok, _ := out.Has(chunk.Hash(bytes.Repeat([]byte{7}, 1<<20))); ok {
-					t.Error("what nobody asked for was kept")
+					t.Error("an unrequested chunk was stored")
 				}
-				if err := Run(t.Context(), NewTarget(v, out), optionsFor(t, w.to, w.v2, &meterOf{t: t}, liar, honest)); err != nil {
+				if err := Run(t.Context(), NewTarget(v, out), optionsFor(t, w.to, w.v2, &progressChecker{t: t}, corrupter, honest)); err != nil {
 					t.Fatalf("with an honest source: %v", err)
 				}
 				if _, err := out.Finish(t.Context(), w.v2.Root, w.v2.Table, w.v2.Size); err != nil {
@@ -122,8 +122,8 @@ func (c *counting) Add(ctx context.Context, kind pack.Kind, lane uint64, stored 
 	return c.Target.Add(ctx, kind, lane, stored, id, plain, refs)
 }
 
-// news says whether each of the frames has something that was asked for, and the target has nothing of them.
-func (c *counting) news(frames []Arrived, want []chunk.ID) bool {
+// hasNew says whether each of the frames has something that was asked for, and the target has nothing of them.
+func (c *counting) hasNew(frames []Arrived, want []chunk.ID) bool {
 	return !slices.ContainsFunc(frames, func(f Arrived) bool {
 		asked := slices.ContainsFunc(f.Refs, func(ref chunk.Ref) bool { return slices.Contains(want, ref.ID) })
 		missing, err := c.Missing(ids(f.Refs))
@@ -132,20 +132,20 @@ func (c *counting) news(frames []Arrived, want []chunk.ID) bool {
 }
 
 // One wrong frame among some that come together is a lie. Those before it are kept, and not asked for again; what is left comes from another source.
-func TestAWrongFrameAmongOthers(t *testing.T) {
+func TestCorruptFrameInBatch(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) { // in which no request lags and is made twice
-		w := newWorld(t, 24<<20)
+		w := newFixture(t, 24<<20)
 		var mu sync.Mutex  // nodes and frames are asked for at once
 		var ids []chunk.ID // of the frames that came together
 		var wrong chunk.ID
 		v := w.to.View()
 		out := w.to.Writer(v)
 		target := &counting{Target: NewTarget(v, out), added: map[chunk.ID]int{}}
-		liar := &several{Source: newHolder("liar", w.from, w.to), n: 3}
-		liar.change = func(want []chunk.ID, frames []Arrived) {
+		corrupter := &batchingSource{Source: newRegionSource("liar", w.from, w.to), n: 3}
+		corrupter.change = func(want []chunk.ID, frames []Arrived) {
 			mu.Lock()
 			defer mu.Unlock()
-			if len(ids) > 0 || len(frames) < 3 || !target.news(frames, want) {
+			if len(ids) > 0 || len(frames) < 3 || !target.hasNew(frames, want) {
 				return
 			}
 			for _, f := range frames {
@@ -155,10 +155,10 @@ func TestAWrongFrameAmongOthers(t *testing.T) {
 			b[len(b)-1] ^= 1
 			wrong = frame.ID(b)
 		}
-		o := optionsFor(t, w.to, w.v1, &meterOf{t: t}, liar)
+		o := optionsFor(t, w.to, w.v1, &progressChecker{t: t}, corrupter)
 		o.Streams = 1
-		if err := Run(t.Context(), target, o); !errors.Is(err, ErrLied) || !errors.Is(err, ErrNoSource) {
-			t.Fatalf("alone: %v, want ErrLied; %d frames came together", err, len(ids))
+		if err := Run(t.Context(), target, o); !errors.Is(err, ErrCorrupt) || !errors.Is(err, ErrNoSource) {
+			t.Fatalf("alone: %v, want ErrCorrupt; %d frames came together", err, len(ids))
 		}
 		times := func(ids []chunk.ID) (n []int) {
 			for _, id := range ids {
@@ -167,13 +167,13 @@ func TestAWrongFrameAmongOthers(t *testing.T) {
 			return n
 		}
 		if got := times(ids); !slices.Equal(got, []int{1, 0, 0}) {
-			t.Errorf("of three frames, the second wrong, each was kept %v times", got)
+			t.Errorf("frames of a batch with a corrupt second frame were stored %v times, want [1 0 0]", got)
 		}
-		if err := Run(t.Context(), target, optionsFor(t, w.to, w.v1, &meterOf{t: t}, &several{Source: newHolder("honest", w.from, w.to), n: 3})); err != nil {
+		if err := Run(t.Context(), target, optionsFor(t, w.to, w.v1, &progressChecker{t: t}, &batchingSource{Source: newRegionSource("honest", w.from, w.to), n: 3})); err != nil {
 			t.Fatal(err)
 		}
 		if got := times([]chunk.ID{ids[0], wrong}); !slices.Equal(got, []int{1, 0}) {
-			t.Errorf("in the end the one before the wrong one, and that one, were kept %v times", got)
+			t.Errorf("the frame before the corrupt one and the corrupt one were stored %v times, want [1 0]", got)
 		}
 		w.to.Finish(out, w.v1)
 		w.to.Check(w.v1, w.d1)
@@ -181,16 +181,16 @@ func TestAWrongFrameAmongOthers(t *testing.T) {
 }
 
 // A source that sends some frames once more after a wrong one, as a node does for its store, costs their bytes and no more.
-func TestFramesThatComeAgain(t *testing.T) {
+func TestResentFramesAreStoredOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) { // in which no request lags and is made twice
-		w := newWorld(t, 24<<20)
+		w := newFixture(t, 24<<20)
 		again := map[chunk.ID]int{} // the bytes of each frame that was right and came again
-		h := &several{Source: newHolder("a", w.from, w.to), n: 3}
+		h := &batchingSource{Source: newRegionSource("a", w.from, w.to), n: 3}
 		v := w.to.View()
 		out := w.to.Writer(v)
 		target := &counting{Target: NewTarget(v, out), added: map[chunk.ID]int{}}
-		m := &meterOf{t: t}
-		o := optionsFor(t, w.to, w.v1, m, &repairing{several: h, target: target, again: again})
+		m := &progressChecker{t: t}
+		o := optionsFor(t, w.to, w.v1, m, &repairing{batchingSource: h, target: target, again: again})
 		o.Streams = 1
 		if err := Run(t.Context(), target, o); err != nil {
 			t.Fatal(err)
@@ -203,7 +203,7 @@ func TestFramesThatComeAgain(t *testing.T) {
 			}
 		}
 		if bytes == 0 || m.last.Wasted < bytes {
-			t.Errorf("%d bytes came again, %+v", bytes, m.last)
+			t.Errorf("%d bytes were resent, %+v", bytes, m.last)
 		}
 		w.to.Finish(out, w.v1)
 		w.to.Check(w.v1, w.d1)
@@ -212,7 +212,7 @@ func TestFramesThatComeAgain(t *testing.T) {
 
 // repairing shows the first frames of each answer with the last one wrong, and then as they are.
 type repairing struct {
-	*several
+	*batchingSource
 	target *counting
 	mu     sync.Mutex
 	again  map[chunk.ID]int // guarded by mu
@@ -220,16 +220,16 @@ type repairing struct {
 
 func (r *repairing) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) ([]chunk.ID, error) {
 	first := true
-	return r.several.Fetch(ctx, want, func(frames []Arrived) error {
+	return r.batchingSource.Fetch(ctx, want, func(frames []Arrived) error {
 		last := len(frames) - 1
-		if !first || last < 1 || !r.target.news(frames, want) {
+		if !first || last < 1 || !r.target.hasNew(frames, want) {
 			return fn(frames)
 		}
 		first = false
 		bad := slices.Clone(frames)
 		bad[last].Stored = bytes.Clone(bad[last].Stored)
 		bad[last].Stored[len(bad[last].Stored)-1] ^= 1
-		if err := fn(bad); !errors.Is(err, ErrLied) {
+		if err := fn(bad); !errors.Is(err, ErrCorrupt) {
 			return fmt.Errorf("for a wrong frame: %w", err)
 		}
 		r.mu.Lock()
@@ -242,17 +242,17 @@ func (r *repairing) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrive
 }
 
 // The frame table knows what a frame holds: what the source says of it is not looked at.
-func TestChunksOfKnownFramesAreTheTables(t *testing.T) {
-	w := newWorld(t, 16<<20)
-	liar := altered(newHolder("liar", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
-		if err := p(stored, refs[:1]); err != nil && !errors.Is(err, ErrLied) {
+func TestWrongChunkListIsNotTrusted(t *testing.T) {
+	w := newFixture(t, 16<<20)
+	corrupter := altered(newRegionSource("liar", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
+		if err := p(stored, refs[:1]); err != nil && !errors.Is(err, ErrCorrupt) {
 			return err
 		}
 		return p(stored, refs) // nodes: what is said of them counts
 	})
-	if _, err := copyTo(t, w.to, w.v1, Identity{}, nil, liar); err == nil {
+	if _, err := copyTo(t, w.to, w.v1, Identity{}, nil, corrupter); err == nil {
 		w.to.Check(w.v1, w.d1)
-	} else if !errors.Is(err, ErrLied) {
+	} else if !errors.Is(err, ErrCorrupt) {
 		t.Fatal(err)
 	}
 }
@@ -268,7 +268,7 @@ func failing(s Source, do func(ctx context.Context, n int) error) *source {
 	}}
 }
 
-func TestSourcesThatFailRest(t *testing.T) {
+func TestFailedSourcesBackOff(t *testing.T) {
 	broke := errors.New("connection broke")
 	stall := func(ctx context.Context) error {
 		<-ctx.Done()
@@ -281,7 +281,7 @@ func TestSourcesThatFailRest(t *testing.T) {
 		"every second request": {do: func(_ context.Context, n int) error { return map[bool]error{true: broke}[n%2 == 1] }},
 		"three in a row":       {do: func(_ context.Context, n int) error { return map[bool]error{true: broke}[n > 3 && n < 7] }},
 		"for ever":             {do: func(_ context.Context, n int) error { return map[bool]error{true: broke}[n > 3] }, want: broke},
-		"from the begin":       {do: func(context.Context, int) error { return broke }, want: broke},
+		"from the start":       {do: func(context.Context, int) error { return broke }, want: broke},
 		"stalls once": {do: func(ctx context.Context, n int) error {
 			if n == 4 {
 				return stall(ctx)
@@ -292,9 +292,9 @@ func TestSourcesThatFailRest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				w := newWorld(t, 12<<20)
+				w := newFixture(t, 12<<20)
 				var failed atomic.Int64
-				src := failing(newHolder("a", w.from, w.to), func(ctx context.Context, n int) error {
+				src := failing(newRegionSource("a", w.from, w.to), func(ctx context.Context, n int) error {
 					err := c.do(ctx, n)
 					if err != nil {
 						failed.Add(1)
@@ -303,7 +303,7 @@ func TestSourcesThatFailRest(t *testing.T) {
 				})
 				v := w.to.View()
 				out := w.to.Writer(v)
-				m := &meterOf{t: t}
+				m := &progressChecker{t: t}
 				o := optionsFor(t, w.to, w.v1, m, src)
 				o.Streams = 1
 				err := Run(t.Context(), NewTarget(v, out), o)
@@ -319,20 +319,20 @@ func TestSourcesThatFailRest(t *testing.T) {
 }
 
 // A source that fails is dropped also where many spans of the disk are equal, and so are their nodes.
-func TestSourceOfEqualSpansFails(t *testing.T) {
+func TestFailingSourceWithIdenticalSpans(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		from, to := servetest.New(t, servetest.Memory()), servetest.New(t, servetest.Memory())
 		span := servetest.NewDisk(servetest.Random(t), int(servetest.Params().Span))
 		v := from.Publish(servetest.Disk(bytes.Repeat(span, 6)), servetest.Params())
 		broke := errors.New("connection broke")
-		h := newHolder("a", from, to)
+		h := newRegionSource("a", from, to)
 		h.o.Whole = func([]chunk.Ref) bool { return false } // so that no node comes before it is asked for
 		src := failing(h, func(_ context.Context, n int) error { return map[bool]error{true: broke}[n > 2] })
 		view := to.View()
 		out := to.Writer(view)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		if err := Run(ctx, NewTarget(view, out), optionsFor(t, to, v, &meterOf{t: t}, src)); !errors.Is(err, broke) || !errors.Is(err, ErrNoSource) {
+		if err := Run(ctx, NewTarget(view, out), optionsFor(t, to, v, &progressChecker{t: t}, src)); !errors.Is(err, broke) || !errors.Is(err, ErrNoSource) {
 			t.Errorf("got %v, want %v", err, broke)
 		}
 	})
@@ -342,15 +342,15 @@ func TestSourceOfEqualSpansFails(t *testing.T) {
 func TestSourceDiesInTheMiddle(t *testing.T) {
 	for range 2 {
 		bubble.Test(t, func(t *testing.T) {
-			w := newWorld(t, 24<<20)
+			w := newFixture(t, 24<<20)
 			at := 1 + w.r.IntN(30)
-			dying := altered(newHolder("dying", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
+			dying := altered(newRegionSource("dying", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
 				if n > at {
 					return errors.New("connection broke")
 				}
 				return p(stored, refs)
 			})
-			if _, err := copyTo(t, w.to, w.v1, Identity{}, nil, dying, newHolder("b", w.from, w.to)); err != nil {
+			if _, err := copyTo(t, w.to, w.v1, Identity{}, nil, dying, newRegionSource("b", w.from, w.to)); err != nil {
 				t.Fatal(err)
 			}
 			w.to.Check(w.v1, w.d1)
@@ -361,10 +361,10 @@ func TestSourceDiesInTheMiddle(t *testing.T) {
 func TestCancelLeavesNothingBehind(t *testing.T) {
 	for range 3 {
 		bubble.Test(t, func(t *testing.T) {
-			w := newWorld(t, 12<<20)
+			w := newFixture(t, 12<<20)
 			ctx, cancel := context.WithCancel(t.Context())
 			at := 1 + w.r.IntN(10)
-			h := altered(newHolder("a", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
+			h := altered(newRegionSource("a", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
 				if n == at {
 					cancel()
 				}
@@ -373,7 +373,7 @@ func TestCancelLeavesNothingBehind(t *testing.T) {
 			v := w.to.View()
 			out := w.to.Writer(v)
 			defer out.Close()
-			if err := Run(ctx, NewTarget(v, out), optionsFor(t, w.to, w.v2, &meterOf{t: t}, h, h)); !errors.Is(err, context.Canceled) {
+			if err := Run(ctx, NewTarget(v, out), optionsFor(t, w.to, w.v2, &progressChecker{t: t}, h, h)); !errors.Is(err, context.Canceled) {
 				t.Errorf("got %v, want the context's error", err)
 			}
 		})

@@ -16,15 +16,15 @@ import (
 
 const grace = time.Hour
 
-// rig is the GC controller of node 1 and its repository.
-type rig struct {
+// harness is the GC controller of node 1 and its repository.
+type harness struct {
 	*controllertest.Repository
 	*Loop
 	log strings.Builder
 }
 
-func newRig(t *testing.T) *rig {
-	r := &rig{Repository: controllertest.NewRepository(t)}
+func newHarness(t *testing.T) *harness {
+	r := &harness{Repository: controllertest.NewRepository(t)}
 	r.Loop = New(Options{Self: controllertest.Node(1), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r,
 		Settle: func(context.Context) error { return nil }, Claims: r.Claims(1), Depot: r.Depot, Pool: r.Packs, Encoder: r.Encoder,
 		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Now: r.Clock, Log: slog.New(slog.DiscardHandler)})
@@ -32,7 +32,7 @@ func newRig(t *testing.T) *rig {
 }
 
 // step does the next step for the repository, once the grace time is over where one runs.
-func (r *rig) step() {
+func (r *harness) step() {
 	r.T.Helper()
 	if r.Row().Condemned != nil {
 		r.Now = r.Now.Add(grace)
@@ -41,7 +41,7 @@ func (r *rig) step() {
 }
 
 // check reads every disk back as the log knows it.
-func (r *rig) check() {
+func (r *harness) check() {
 	r.T.Helper()
 	r.Live = stores.Refs(r.Row().Segments)
 	for _, d := range r.Disks {
@@ -50,7 +50,7 @@ func (r *rig) check() {
 }
 
 // freed holds that the last collection is done, and that none of these packs is left.
-func (r *rig) freed(packs []string) {
+func (r *harness) freed(packs []string) {
 	r.T.Helper()
 	left, _ := r.Objects("p/")
 	left = slices.DeleteFunc(left, func(key string) bool { return !slices.Contains(packs, key) })

@@ -16,18 +16,18 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// held is a disk of the rig.
-type held struct {
+// testDisk is a disk of the rig.
+type testDisk struct {
 	intake.Result
 	bytes servetest.Disk
 }
 
-// rig is a region with the part of a log that the collector deals with.
-type rig struct {
+// harness is a region with the part of a log that the collector deals with.
+type harness struct {
 	*servetest.Region
 	t       testing.TB
 	rnd     *rand.Rand
-	disks   map[string]held
+	disks   map[string]testDisk
 	deleted []collect.Disk // since the last collection that ended
 	open    []uint64
 	compact bool
@@ -41,34 +41,34 @@ type rig struct {
 	}
 }
 
-func newRig(t testing.TB, s blobstore.Store) *rig {
-	return &rig{Region: servetest.New(t, s), t: t, rnd: servetest.Random(t), disks: map[string]held{}, compact: true}
+func newHarness(t testing.TB, s blobstore.Store) *harness {
+	return &harness{Region: servetest.New(t, s), t: t, rnd: servetest.Random(t), disks: map[string]testDisk{}, compact: true}
 }
 
-func (g *rig) must(err error) {
+func (g *harness) must(err error) {
 	g.t.Helper()
 	if err != nil {
 		g.t.Fatal(err)
 	}
 }
 
-func (g *rig) publish(name string, d servetest.Disk, bases ...string) {
+func (g *harness) publish(name string, d servetest.Disk, bases ...string) {
 	g.t.Helper()
 	var roots []digest.Digest
 	for _, b := range bases {
 		roots = append(roots, g.disks[b].Root)
 	}
-	g.disks[name] = held{g.Publish(d, servetest.Params(), roots...), d}
+	g.disks[name] = testDisk{g.Publish(d, servetest.Params(), roots...), d}
 }
 
-func (g *rig) remove(name string) {
+func (g *harness) remove(name string) {
 	g.t.Helper()
 	d := g.disks[name]
 	delete(g.disks, name)
 	g.deleted = append(g.deleted, collect.Disk{Name: name, Root: d.Root, Table: d.Table})
 }
 
-func (g *rig) state() collect.State {
+func (g *harness) state() collect.State {
 	s := collect.State{Index: g.Epoch, Segments: slices.Clone(g.Live), Deleted: slices.Clone(g.deleted), Open: g.open}
 	for name, d := range g.disks {
 		s.Whole = append(s.Whole, collect.Disk{Name: name, Root: d.Root, Table: d.Table})
@@ -78,7 +78,7 @@ func (g *rig) state() collect.State {
 }
 
 // begin makes a run under a claim of its own.
-func (g *rig) begin() (*collect.Run, *repository.Writer) {
+func (g *harness) begin() (*collect.Run, *repository.Writer) {
 	g.t.Helper()
 	w := g.Writer(nil)
 	r, err := collect.New(collect.Options{Repository: g.Repo, Writer: w, TempDir: g.t.TempDir(), Encoder: g.Encoder, Compact: g.compact, Accept: g.accept, Purge: g.purge, MostDead: g.most,
@@ -88,7 +88,7 @@ func (g *rig) begin() (*collect.Run, *repository.Writer) {
 }
 
 // commit is what the log does with a Condemn.
-func (g *rig) commit(c collect.Condemned, claim uint64) {
+func (g *harness) commit(c collect.Condemned, claim uint64) {
 	g.Live = slices.DeleteFunc(slices.Clone(g.Live), func(s repository.SegmentRef) bool { return slices.Contains(c.Remove, s.ID) })
 	g.Live = append(slices.Clone(c.Add), g.Live...)
 	g.condemned.Condemned, g.condemned.claim = c, claim
@@ -96,7 +96,7 @@ func (g *rig) commit(c collect.Condemned, claim uint64) {
 }
 
 // collect does a whole collection; an error leaves everything as a crash would.
-func (g *rig) collect() (collect.Report, error) {
+func (g *harness) collect() (collect.Report, error) {
 	g.t.Helper()
 	ctx := context.Background()
 	if err := g.sweep(); err != nil {
@@ -121,7 +121,7 @@ func (g *rig) collect() (collect.Report, error) {
 }
 
 // sweep ends what is condemned.
-func (g *rig) sweep() error {
+func (g *harness) sweep() error {
 	c := g.condemned
 	if c.List.IsZero() {
 		return nil
@@ -133,7 +133,7 @@ func (g *rig) sweep() error {
 	return collect.DropList(context.Background(), g.Repo, c.claim, c.List)
 }
 
-func (g *rig) mustCollect() collect.Report {
+func (g *harness) mustCollect() collect.Report {
 	g.t.Helper()
 	r, err := g.collect()
 	g.must(err)
@@ -141,7 +141,7 @@ func (g *rig) mustCollect() collect.Report {
 }
 
 // check reads every disk back.
-func (g *rig) check() {
+func (g *harness) check() {
 	g.t.Helper()
 	for _, d := range g.disks {
 		g.Check(d.Result, d.bytes)
@@ -149,7 +149,7 @@ func (g *rig) check() {
 }
 
 // keys lists the store.
-func (g *rig) keys() (keys []string, bytes int64) {
+func (g *harness) keys() (keys []string, bytes int64) {
 	g.t.Helper()
 	g.must(g.Store.List(context.Background(), g.Repo.Keys.Prefix(), "", func(i blobstore.Info) error {
 		keys = append(keys, i.Key)
@@ -160,9 +160,9 @@ func (g *rig) keys() (keys []string, bytes int64) {
 }
 
 // fresh is what a store of nothing but the rig's disks would hold.
-func (g *rig) fresh() int64 {
+func (g *harness) fresh() int64 {
 	g.t.Helper()
-	other := newRig(g.t, servetest.Memory())
+	other := newHarness(g.t, servetest.Memory())
 	var names []string
 	for name := range g.disks {
 		names = append(names, name)

@@ -19,8 +19,8 @@ import (
 )
 
 // sound is a rig with a disk that has a copy elsewhere.
-func sound(t *testing.T) *rig {
-	r := newRig(t)
+func sound(t *testing.T) *harness {
+	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), true)
 	return r
 }
@@ -61,28 +61,28 @@ func TestCheckRefuses(t *testing.T) {
 
 func TestFindsEachKind(t *testing.T) {
 	for name, tc := range map[string]struct {
-		plant func(r *rig)
+		plant func(r *harness)
 		want  map[string]int // but for what is orphaned by publishing
 		quick bool           // a quick check finds it, too
 	}{
-		"nothing":                                {func(*rig) {}, map[string]int{}, true},
-		"a pack is gone":                         {func(r *rig) { r.drop(r.keys("p/")[0]) }, map[string]int{"lost": 1}, true},
-		"a pack is damaged":                      {func(r *rig) { r.Flip(r.keys("p/")[0]) }, map[string]int{"damaged": 1}, false},
-		"a tree is damaged":                      {func(r *rig) { r.Flip(r.keys("m/")[0]) }, map[string]int{"damaged": 1, "unindexed": 1}, true},
-		"a record is gone":                       {func(r *rig) { r.drop(r.keys("v/")[0]) }, map[string]int{"lost": 1}, true},
-		"a record is damaged":                    {func(r *rig) { r.Flip(r.keys("v/")[0]) }, map[string]int{"damaged": 1}, false},
-		"a waiting collection's list is gone":    {func(r *rig) { r.drop(r.condemn()) }, map[string]int{"lost": 1}, true},
-		"a waiting collection's list is damaged": {func(r *rig) { r.Flip(r.condemn()) }, map[string]int{"damaged": 1}, true},
-		"the store's identity is gone":           {func(r *rig) { r.drop(repository.IdentityKey) }, map[string]int{"lost": 1}, true},
-		"the store's identity is damaged":        {func(r *rig) { r.Flip(repository.IdentityKey) }, map[string]int{"damaged": 1}, true},
-		"a stranger's key":                       {func(r *rig) { r.put(r.Repo.Keys.Prefix()+"readme.txt", []byte("x")) }, map[string]int{"unknown": 1}, true},
-		"beside the domains":                     {func(r *rig) { r.put("readme.txt", []byte("x")) }, map[string]int{"unknown": 1}, true},
-		"the log lacks a segment": {func(r *rig) {
+		"nothing":                                {func(*harness) {}, map[string]int{}, true},
+		"a pack is gone":                         {func(r *harness) { r.drop(r.keys("p/")[0]) }, map[string]int{"lost": 1}, true},
+		"a pack is damaged":                      {func(r *harness) { r.Flip(r.keys("p/")[0]) }, map[string]int{"damaged": 1}, false},
+		"a tree is damaged":                      {func(r *harness) { r.Flip(r.keys("m/")[0]) }, map[string]int{"damaged": 1, "unindexed": 1}, true},
+		"a record is gone":                       {func(r *harness) { r.drop(r.keys("v/")[0]) }, map[string]int{"lost": 1}, true},
+		"a record is damaged":                    {func(r *harness) { r.Flip(r.keys("v/")[0]) }, map[string]int{"damaged": 1}, false},
+		"a waiting collection's list is gone":    {func(r *harness) { r.drop(r.condemn()) }, map[string]int{"lost": 1}, true},
+		"a waiting collection's list is damaged": {func(r *harness) { r.Flip(r.condemn()) }, map[string]int{"damaged": 1}, true},
+		"the store's identity is gone":           {func(r *harness) { r.drop(repository.IdentityKey) }, map[string]int{"lost": 1}, true},
+		"the store's identity is damaged":        {func(r *harness) { r.Flip(repository.IdentityKey) }, map[string]int{"damaged": 1}, true},
+		"a foreign key in a repository":          {func(r *harness) { r.put(r.Repo.Keys.Prefix()+"readme.txt", []byte("x")) }, map[string]int{"unknown": 1}, true},
+		"a foreign key outside the repositories": {func(r *harness) { r.put("readme.txt", []byte("x")) }, map[string]int{"unknown": 1}, true},
+		"the log lacks a segment": {func(r *harness) {
 			got := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(1), Lease: lease}).Value.(*gallery.Repository)
 			row := r.Row()
 			r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: row.Epoch, Claim: got.Claim.Epoch, Remove: []digest.Digest{row.Segments[0].ID}})
 		}, map[string]int{"unindexed": 1}, true},
-		"a pack that nobody lists": {func(r *rig) { r.put(r.Repo.Keys.Pack(pack.Data, 1, digest.Of([]byte("stray"))), []byte("stray")) }, map[string]int{"orphaned": 1}, true},
+		"an unlisted pack": {func(r *harness) { r.put(r.Repo.Keys.Pack(pack.Data, 1, digest.Of([]byte("stray"))), []byte("stray")) }, map[string]int{"orphaned": 1}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := sound(t)
@@ -116,7 +116,7 @@ func TestFindsEachKind(t *testing.T) {
 
 // TestRepair holds that what is bad leaves the index under a claim that is held meanwhile and given back, and that the copy is wanted again.
 func TestRepair(t *testing.T) {
-	for name, plant := range map[string]func(r *rig, key string){"lost": (*rig).drop, "damaged": (*rig).Flip} {
+	for name, plant := range map[string]func(r *harness, key string){"lost": (*harness).drop, "damaged": (*harness).Flip} {
 		t.Run(name, func(t *testing.T) {
 			r := sound(t)
 			c := r.checker(1)
@@ -149,7 +149,7 @@ func TestRepair(t *testing.T) {
 
 // TestRepairOfARecord holds that a record which is lost or damaged is written anew, beside those of others, which stay as they are.
 func TestRepairOfARecord(t *testing.T) {
-	for name, plant := range map[string]func(r *rig, key string){"lost": (*rig).drop, "damaged": (*rig).Flip} {
+	for name, plant := range map[string]func(r *harness, key string){"lost": (*harness).drop, "damaged": (*harness).Flip} {
 		t.Run(name, func(t *testing.T) {
 			r := sound(t)
 			bad := r.keys("v/")[0]
@@ -172,7 +172,7 @@ func TestRepairOfARecord(t *testing.T) {
 }
 
 // TestACollectionEndsMeanwhile: that its list is gone, too, is as it should be.
-func TestACollectionEndsMeanwhile(t *testing.T) {
+func TestCollectionEndsDuringScrub(t *testing.T) {
 	r := sound(t)
 	list := r.condemn()
 	c := r.checker(1)

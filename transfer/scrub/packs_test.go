@@ -19,11 +19,11 @@ func TestChunkThatEndsBehindItsFrame(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := &pack.Frame{ID: frame.ID(stored), Stored: h.Stored, Plain: h.Plain, Chunks: []chunk.Ref{{ID: chunk.Hash(plain), Length: h.Plain + 1}}}
-	if err := wholeFrame(stored, f, nil, &chunk.Hasher{}); !errors.Is(err, repository.ErrDamaged) {
+	if err := verifyFrame(stored, f, nil, &chunk.Hasher{}); !errors.Is(err, repository.ErrDamaged) {
 		t.Errorf("got %v, want damaged", err)
 	}
 	f.Chunks[0].Length--
-	if err := wholeFrame(stored, f, nil, &chunk.Hasher{}); err != nil {
+	if err := verifyFrame(stored, f, nil, &chunk.Hasher{}); err != nil {
 		t.Error(err)
 	}
 }

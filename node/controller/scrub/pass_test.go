@@ -21,8 +21,8 @@ import (
 )
 
 // step makes a turn.
-func (r *rig) step(c *Checker) (*gallery.Check, error) {
-	err := c.turn(r.T.Context(), r.Key, slog.New(slog.DiscardHandler))
+func (r *harness) step(c *Checker) (*gallery.Check, error) {
+	err := c.pass(r.T.Context(), r.Key, slog.New(slog.DiscardHandler))
 	if row := r.Row(); row.Claim != nil || c.o.Claims.Active() {
 		r.T.Helper()
 		r.T.Errorf("a claim is left: %v", row.Claim)
@@ -33,7 +33,7 @@ func (r *rig) step(c *Checker) (*gallery.Check, error) {
 	return r.Row().Checked, err
 }
 
-func (r *rig) mustStep(c *Checker) *gallery.Check {
+func (r *harness) mustStep(c *Checker) *gallery.Check {
 	r.T.Helper()
 	r.Now = r.Now.Add(day)
 	x, err := r.step(c)
@@ -43,7 +43,7 @@ func (r *rig) mustStep(c *Checker) *gallery.Check {
 
 // TestDue holds when a repository's next turn is.
 func TestDue(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	c := r.checker(1)
 	began := r.Now
 	for name, tc := range map[string]struct {
@@ -51,15 +51,15 @@ func TestDue(t *testing.T) {
 		busy bool
 		want time.Duration // after began, at the latest; below 0: no turn
 	}{
-		"never checked":              {row: gallery.Repository{}, want: firstLook},
-		"checked":                    {row: gallery.Repository{Checked: &gallery.Check{Ended: began.Add(time.Hour)}}, want: time.Hour + day},
-		"after a recovery":           {row: gallery.Repository{Unsure: true}, want: 0},
-		"after one, and it failed":   {row: gallery.Repository{Unsure: true, Checked: &gallery.Check{Ended: began, Failed: true}}, want: lookAgain},
-		"gave its place up":          {row: gallery.Repository{Checked: &gallery.Check{Ended: began, More: true}}, want: giveWay},
-		"failed":                     {row: gallery.Repository{Checked: &gallery.Check{Ended: began, Failed: true}}, want: tryAgain},
-		"another node is at it":      {row: gallery.Repository{Claim: &gallery.Claim{Node: node(2)}}, want: -1},
-		"this node was, and is back": {row: gallery.Repository{Claim: &gallery.Claim{Node: node(1)}}, want: firstLook},
-		"an operator checks":         {row: gallery.Repository{}, busy: true, want: -1},
+		"never checked":                         {row: gallery.Repository{}, want: firstScrubDelay},
+		"checked":                               {row: gallery.Repository{Checked: &gallery.Check{Ended: began.Add(time.Hour)}}, want: time.Hour + day},
+		"after a recovery":                      {row: gallery.Repository{Unsure: true}, want: 0},
+		"after a recovery and a failed reindex": {row: gallery.Repository{Unsure: true, Checked: &gallery.Check{Ended: began, Failed: true}}, want: reindexRetryDelay},
+		"stopped early":                         {row: gallery.Repository{Checked: &gallery.Check{Ended: began, More: true}}, want: resumeDelay},
+		"failed":                                {row: gallery.Repository{Checked: &gallery.Check{Ended: began, Failed: true}}, want: retryDelay},
+		"another node holds the lease":          {row: gallery.Repository{Claim: &gallery.Claim{Node: node(2)}}, want: -1},
+		"own lease from before a restart":       {row: gallery.Repository{Claim: &gallery.Claim{Node: node(1)}}, want: firstScrubDelay},
+		"an operator's scrub is running":        {row: gallery.Repository{}, busy: true, want: -1},
 	} {
 		c.busy.Store(tc.busy)
 		at, ok := c.due(&tc.row, schedule.Beginning{Stored: began})
@@ -70,44 +70,44 @@ func TestDue(t *testing.T) {
 	c.busy.Store(false)
 	c.o.Period = 0
 	if _, ok := c.due(&gallery.Repository{}, schedule.Beginning{}); ok {
-		t.Error("due although regions are not to check themselves")
+		t.Error("due although scheduled scrubs are disabled")
 	}
 }
 
 // TestRestartsPostponeNoCheck: nodes that begin anew every half hour check a repository for the first time as early as one that stays.
-func TestRestartsPostponeNoCheck(t *testing.T) {
-	r := newRig(t)
+func TestRestartsDoNotPostponeScrub(t *testing.T) {
+	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 1<<20), true)
 	first := r.Now
 	for r.Row().Checked == nil && r.Now.Before(first.Add(day)) {
 		c := r.checker(1)
-		for end := r.Now.Add(firstLook / 2); r.Row().Checked == nil && r.Now.Before(end); r.Now = r.Now.Add(time.Minute) {
+		for end := r.Now.Add(firstScrubDelay / 2); r.Row().Checked == nil && r.Now.Before(end); r.Now = r.Now.Add(time.Minute) {
 			if _, err := r.step(c); err != nil && !errors.Is(err, schedule.ErrLater) {
 				t.Fatal(err)
 			}
 		}
 	}
-	if took := r.Now.Sub(first); took > firstLook+2*time.Minute {
+	if took := r.Now.Sub(first); took > firstScrubDelay+2*time.Minute {
 		t.Errorf("the first check came after %s", took)
 	}
 }
 
 // TestRoundsReadEverything holds that the turns of a round read every pack once and end within the period, whoever makes them, and that a
 // round begins after the other.
-func TestRoundsReadEverything(t *testing.T) {
-	r := newRig(t)
+func TestCycleReadsEveryPack(t *testing.T) {
+	r := newHarness(t)
 	rnd := servetest.Random(t)
 	for n := range 6 { // each in packs of its own
 		r.publish(n, servetest.NewDisk(rnd, 1<<20), true)
 	}
 	first := r.Now
-	whole := r.mustWhole()
-	var read, turn int64
-	for turn = 1; ; turn++ {
-		x := r.mustStep(r.checker(int(1 + turn%2))) // each from a node that knows nothing
+	whole := r.countPacksToRead()
+	var read, pass int64
+	for pass = 1; ; pass++ {
+		x := r.mustStep(r.checker(int(1 + pass%2))) // each from a node that knows nothing
 		read += x.ReadPacks
 		if x.Found.Bad() > 0 || x.Packs < whole {
-			t.Fatalf("turn %d: %+v", turn, x)
+			t.Fatalf("turn %d: %+v", pass, x)
 		}
 		if x.Finished == 1 {
 			if x.Cursor != 0 || !x.Whole.Equal(r.Now) || !x.Round.Equal(r.Now) {
@@ -115,40 +115,40 @@ func TestRoundsReadEverything(t *testing.T) {
 			}
 			break
 		}
-		if turn > 10 {
-			t.Fatalf("after %d turns: %+v", turn, x)
+		if pass > 10 {
+			t.Fatalf("after %d turns: %+v", pass, x)
 		}
 	}
 	if took := r.Now.Sub(first); took > 10*day || read != whole {
-		t.Errorf("a round of %d turns took %v and read %d of %d packs", turn, took, read, whole)
+		t.Errorf("a round of %d turns took %v and read %d of %d packs", pass, took, read, whole)
 	}
 	if x := r.mustStep(r.checker(1)); x.Cursor == 0 || x.Finished != 1 {
 		t.Errorf("the next round began with %+v", x)
 	}
 }
 
-// mustWhole counts the packs that are to be read.
-func (r *rig) mustWhole() int64 {
+// countPacksToRead counts the packs that are to be read.
+func (r *harness) countPacksToRead() int64 {
 	r.T.Helper()
 	c := r.checker(1)
 	repo, err := c.repository(r.Key, c.o.Asked)
 	r.Must(err)
-	j := newJob(c, r.Key, repo, nothing)
+	j := newJob(c, r.Key, repo, discardEvent)
 	var last scrub.Progress
-	j.hear = func(p scrub.Progress) { last = p }
+	j.onProgress = func(p scrub.Progress) { last = p }
 	r.Must(j.scrub(r.T.Context()))
 	return last.ReadPacks
 }
 
 // TestARoundRepairs holds that damage is found within a round, and repaired where the copy has another whole one (D9). Trees are read in each turn.
-func TestARoundRepairs(t *testing.T) {
+func TestCycleRepairsDamage(t *testing.T) {
 	for kind, turns := range map[string]int{"p/": 10, "m/": 1} {
 		t.Run(kind, func(t *testing.T) {
 			r := sound(t)
 			c := r.checker(1)
 			chunks, key := r.chunks(1), r.keys(kind)[0]
 			r.Flip(key)
-			for turn := 1; ; turn++ {
+			for pass := 1; ; pass++ {
 				x := r.mustStep(c)
 				if x.Repaired == 1 {
 					if x.Found.Damaged != 1 || !x.LastBad.Equal(r.Now) || len(x.Damaged) != 0 || r.listed(key) || r.Replica(1).Whole() || r.missing(chunks) == 0 {
@@ -156,8 +156,8 @@ func TestARoundRepairs(t *testing.T) {
 					}
 					break
 				}
-				if x.Finished > 0 || turn == turns {
-					t.Fatalf("it was not found after %d turns: %+v", turn, x)
+				if x.Finished > 0 || pass == turns {
+					t.Fatalf("it was not found after %d turns: %+v", pass, x)
 				}
 			}
 			if x := r.mustStep(c); x.Found.Bad() != 0 || x.Repairs != 1 || x.Repaired != 0 {
@@ -168,7 +168,7 @@ func TestARoundRepairs(t *testing.T) {
 }
 
 // TestLostIsFoundByTheNextTurn: existence and lengths are looked at in each.
-func TestLostIsFoundByTheNextTurn(t *testing.T) {
+func TestLostPackIsFoundByNextPass(t *testing.T) {
 	r := sound(t)
 	r.drop(r.keys("p/")[0])
 	if x := r.mustStep(r.checker(1)); x.Found.Lost != 1 || x.Repaired != 1 {
@@ -178,8 +178,8 @@ func TestLostIsFoundByTheNextTurn(t *testing.T) {
 
 // TestTheOnlyCopyIsLeft holds that a repair takes nothing from a copy that has no other whole one, and that what is wrong with it is told of in
 // each turn until it is mended (D11).
-func TestTheOnlyCopyIsLeft(t *testing.T) {
-	r := newRig(t)
+func TestLastReplicaIsKept(t *testing.T) {
+	r := newHarness(t)
 	rnd := servetest.Random(t)
 	r.publish(1, servetest.NewDisk(rnd, 2<<20), false)
 	mine := r.keys("p/")[0]
@@ -211,16 +211,16 @@ func TestTheOnlyCopyIsLeft(t *testing.T) {
 	}
 	r.Flip(mine) // it is as it was
 	if x = r.mustStep(c); x.Found.Damaged != 0 || len(x.Damaged) != 0 || x.Message != "" {
-		t.Errorf("once it is mended: %+v", x)
+		t.Errorf("after the damage is undone: %+v", x)
 	}
 }
 
 // TestTheOnlyCopyIsStoredTwice holds that a damaged pack of an only copy leaves the index where a sound one has its chunks (D9), and stays where that
 // one is damaged, too (D11): they may lack different parts.
-func TestTheOnlyCopyIsStoredTwice(t *testing.T) {
+func TestLastReplicaWithDuplicatePack(t *testing.T) {
 	for name, both := range map[string]bool{"the other is sound": false, "both are damaged": true} {
 		t.Run(name, func(t *testing.T) {
-			r := newRig(t)
+			r := newHarness(t)
 			d := servetest.NewDisk(servetest.Random(t), 2<<20)
 			r.publish(1, d, false)
 			older := r.keys("p/")
@@ -254,8 +254,8 @@ func TestTheOnlyCopyIsStoredTwice(t *testing.T) {
 
 // TestAnotherCopyComesAnew: a copy that shares a damaged pack with an only one is made whole from bytes that arrive, and not from what is damaged. They are
 // sound, so the only copy is whole with it (D9).
-func TestAnotherCopyComesAnew(t *testing.T) {
-	r := newRig(t)
+func TestRepairDownloadsSharedPackAgain(t *testing.T) {
+	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
 	r.publish(1, d, false)
 	shared := r.keys("p/")[0]
@@ -266,7 +266,7 @@ func TestAnotherCopyComesAnew(t *testing.T) {
 	r.Flip(shared)
 	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.ReplicaMarkLost); ok && r.missing(chunks) == 0 {
-			t.Error("a copy is to be made whole while damaged bytes still count as there")
+			t.Error("the repair starts while writers still rely on the damaged pack")
 		}
 	}
 	x := r.mustStep(c)
@@ -274,14 +274,14 @@ func TestAnotherCopyComesAnew(t *testing.T) {
 		t.Fatalf("%+v, the copies are %s and %s", x, r.Replica(1).State, r.Replica(2).State)
 	}
 	if r.missing(chunks) == 0 {
-		t.Error("what is damaged counts as there")
+		t.Error("writers still rely on the damaged pack")
 	}
 	r.publish(3, d, true) // it names no base, so everything comes
 	if x = r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 0 || x.Message != "" || !r.Replica(1).Whole() || r.listed(shared) {
 		t.Errorf("the next turn: %+v, the only copy is %s", x, r.Replica(1).State)
 	}
 	if n := r.missing(chunks); n != 0 {
-		t.Errorf("%d chunks are missing that have come anew", n)
+		t.Errorf("%d chunks are missing after being stored again", n)
 	}
 	if x = r.mustStep(c); x.Found.Bad() != 0 {
 		t.Errorf("the turn after that: %+v", x)
@@ -289,8 +289,8 @@ func TestAnotherCopyComesAnew(t *testing.T) {
 }
 
 // TestListsComeAnew: what is said of a disk's bytes holds for its trees.
-func TestListsComeAnew(t *testing.T) {
-	r := newRig(t)
+func TestDamagedTreePackIsReplaced(t *testing.T) {
+	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
 	r.publish(1, d, false)
 	chunks, list := r.chunks(1), r.keys("m/")[0]
@@ -307,8 +307,8 @@ func TestListsComeAnew(t *testing.T) {
 }
 
 // TestPartsOfTwoPacks: a damaged pack stays where it alone has a part of an only copy, and what another one has is read from there.
-func TestPartsOfTwoPacks(t *testing.T) {
-	r := newRig(t)
+func TestPartlyDuplicatedPack(t *testing.T) {
+	r := newHarness(t)
 	rnd := servetest.Random(t)
 	d := servetest.NewDisk(rnd, 1<<20)
 	r.publish(2, append(d[:1<<19:1<<19], servetest.NewDisk(rnd, 1<<20)...), false)
@@ -329,7 +329,7 @@ func TestPartsOfTwoPacks(t *testing.T) {
 		packs := map[index.Pack]bool{}
 		r.Must(l.Places(id, func(p index.Pack) { packs[p] = true }))
 		if _, err := l.ReadChunk(t.Context(), id); err != nil && len(packs) > 1 {
-			t.Errorf("what one of %d packs has whole cannot be read: %v", len(packs), err)
+			t.Errorf("a chunk that is intact in one of %d packs is unreadable: %v", len(packs), err)
 		}
 		twice = twice || len(packs) > 1
 	}
@@ -339,8 +339,8 @@ func TestPartsOfTwoPacks(t *testing.T) {
 }
 
 // TestAStandInIsNotReadForLong: a repair that reads gives its place up as a check does.
-func TestAStandInIsNotReadForLong(t *testing.T) {
-	r := newRig(t)
+func TestRepairYieldsWhileReadingSubstitutes(t *testing.T) {
+	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
 	r.publish(1, d, false)
 	older := r.keys("p/")
@@ -351,7 +351,7 @@ func TestAStandInIsNotReadForLong(t *testing.T) {
 	c.o.Period = day
 	r.Now = r.Now.Add(day)
 	r.Before = func(cmd command.Command) {
-		if told, ok := cmd.(*command.RepositoryChecked); ok && len(told.Turn.Damaged) > 0 {
+		if lastReport, ok := cmd.(*command.RepositoryChecked); ok && len(lastReport.Turn.Damaged) > 0 {
 			r.Before = nil
 			r.Do(&command.RepositoryAsk{Region: "b"})
 		}
@@ -364,7 +364,7 @@ func TestAStandInIsNotReadForLong(t *testing.T) {
 // TestTwoRegionsAtOnce: the other region gives its copy up just before this one does. Then this one keeps what it has, index and all, until the other is
 // whole again (D11).
 func TestTwoRegionsAtOnce(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), true)
 	pack := r.keys("p/")[0]
 	r.Flip(pack)
@@ -392,8 +392,8 @@ func TestTwoRegionsAtOnce(t *testing.T) {
 }
 
 // TestALostSegmentOfTheOnlyCopy: nothing can be done, and nothing is.
-func TestALostSegmentOfTheOnlyCopy(t *testing.T) {
-	r := newRig(t)
+func TestLostSegmentOfLastReplica(t *testing.T) {
+	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
 	for _, k := range r.keys("i/") {
 		r.drop(k)
@@ -406,7 +406,7 @@ func TestALostSegmentOfTheOnlyCopy(t *testing.T) {
 }
 
 // TestTellsWithoutRepair where repair is turned off.
-func TestTellsWithoutRepair(t *testing.T) {
+func TestReportsWithoutRepair(t *testing.T) {
 	r := sound(t)
 	r.drop(r.keys("p/")[0])
 	c := r.checker(1)
@@ -427,7 +427,7 @@ func TestOneNodeAtATime(t *testing.T) {
 	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.RepositoryChecked); ok {
 			r.Before = nil
-			wantKind(t, two.turn(t.Context(), r.Key, slog.New(slog.DiscardHandler)), schedule.ErrLater)
+			wantKind(t, two.pass(t.Context(), r.Key, slog.New(slog.DiscardHandler)), schedule.ErrLater)
 		}
 	}
 	x, err := r.step(one)
@@ -438,7 +438,7 @@ func TestOneNodeAtATime(t *testing.T) {
 }
 
 // TestAStoreThatFails is told of, and tried again before the next turn is due; what was known stays.
-func TestAStoreThatFails(t *testing.T) {
+func TestFailingStore(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
 	r.Faults.Add(faults.Rule{Op: faults.List, Err: blobstore.ErrUnavailable})
@@ -447,7 +447,7 @@ func TestAStoreThatFails(t *testing.T) {
 		t.Errorf("%+v", x)
 	}
 	r.Faults.Heal()
-	r.Now = r.Now.Add(tryAgain)
+	r.Now = r.Now.Add(retryDelay)
 	if x, err := r.step(c); err != nil || x.Failed || x.Message != "" || x.Packs == 0 {
 		t.Errorf("%+v, %v", x, err)
 	}
@@ -455,7 +455,7 @@ func TestAStoreThatFails(t *testing.T) {
 
 // TestKnownDamageIsNotForgotten by a turn that does not come to it, because the store fails or something else wants the repository.
 func TestKnownDamageIsNotForgotten(t *testing.T) {
-	r := newRig(t)
+	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
 	r.Flip(r.keys("p/")[0])
 	c := r.checker(1)
@@ -466,15 +466,15 @@ func TestKnownDamageIsNotForgotten(t *testing.T) {
 		t.Errorf("%s was known: %+v", known, x)
 	}
 	r.Faults.Heal()
-	r.Now = r.Now.Add(tryAgain)
+	r.Now = r.Now.Add(retryDelay)
 	if x, err := r.step(c); err != nil || !slices.Equal(x.Damaged, known) || x.Found.Damaged != 1 {
 		t.Errorf("it is counted once: %+v, %v", x, err)
 	}
 }
 
 // TestATurnTellsMeanwhile holds that what a turn tells the log of damage, which makes others look again, does not stop the turn itself.
-func TestATurnTellsMeanwhile(t *testing.T) {
-	r := newRig(t)
+func TestInterimReportDoesNotAbortPass(t *testing.T) {
+	r := newHarness(t)
 	rnd := servetest.Random(t)
 	r.publish(1, servetest.NewDisk(rnd, 1<<20), true)
 	r.publish(2, servetest.NewDisk(rnd, 1<<20), true)
@@ -493,20 +493,20 @@ func TestATurnTellsMeanwhile(t *testing.T) {
 		r.Now = r.Now.Add(time.Minute)
 		return r.Now
 	}
-	told := 0
+	lastReport := 0
 	r.Before = func(cmd command.Command) {
 		if x, ok := cmd.(*command.RepositoryChecked); ok && len(x.Turn.Damaged) == 1 {
-			told++
+			lastReport++
 		}
 	}
-	if x := r.mustStep(c); told == 0 || x.Found.Lost != 1 || x.Found.Damaged != 1 || x.Repaired != 2 {
-		t.Errorf("told %d times of one: %+v", told, x)
+	if x := r.mustStep(c); lastReport == 0 || x.Found.Lost != 1 || x.Found.Damaged != 1 || x.Repaired != 2 {
+		t.Errorf("%d interim reports: %+v", lastReport, x)
 	}
 }
 
 // TestNamesStay: where more is damaged than the log can name, others are not made to look again by names that come and go.
-func TestNamesStay(t *testing.T) {
-	r := newRig(t)
+func TestDamagedIDsAreStable(t *testing.T) {
+	r := newHarness(t)
 	c := r.checker(1)
 	var all []digest.Digest
 	for n := range 2 * gallery.MaxDamaged {
@@ -517,17 +517,17 @@ func TestNamesStay(t *testing.T) {
 	r.Must(err)
 	r.Do(&command.RepositoryChecked{Repository: r.Key, Claim: row.Claim.Epoch, Turn: gallery.Check{Damaged: named}})
 	r.Must(c.o.Claims.Release(r.Key, row.Claim.Epoch, nil))
-	x := &turn{job: newJob(c, r.Key, nil, nothing)}
-	if got := x.few(all); !slices.Equal(got, named) {
+	x := &pass{job: newJob(c, r.Key, nil, discardEvent)}
+	if got := x.capDamaged(all); !slices.Equal(got, named) {
 		t.Errorf("got %s, want %s", got, named)
 	}
-	if got := x.few(all[:3]); !slices.Equal(got, all[:3]) {
+	if got := x.capDamaged(all[:3]); !slices.Equal(got, all[:3]) {
 		t.Errorf("got %s, want all three", got)
 	}
 }
 
 // TestAStoreOfAnother: nothing is repaired by a state that is older than the store (C8).
-func TestAStoreOfAnother(t *testing.T) {
+func TestNoRepairFromOlderState(t *testing.T) {
 	r := sound(t)
 	r.Do(&command.ClusterSetGeneration{Generation: 2})
 	r.drop(r.keys("p/")[0])
@@ -552,13 +552,13 @@ func TestYields(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := c.turn(ctx, r.Key, slog.New(slog.DiscardHandler)); err == nil || r.Row().Claim != nil {
+	if err := c.pass(ctx, r.Key, slog.New(slog.DiscardHandler)); err == nil || r.Row().Claim != nil {
 		t.Errorf("while the node stops: %v, claim %v", err, r.Row().Claim)
 	}
 }
 
 // TestALongTurnGoesOn holds that a turn which takes too long ends, and that the next one goes on from there.
-func TestALongTurnGoesOn(t *testing.T) {
+func TestLongPassResumes(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
 	r.mustStep(c) // the round is under way
@@ -567,10 +567,10 @@ func TestALongTurnGoesOn(t *testing.T) {
 	r.Must(err)
 	row, err := c.o.Claims.Take(t.Context(), r.Key, true, true)
 	r.Must(err)
-	x := &turn{claim: row.Claim.Epoch, began: r.Now.Add(-turnLimit - 1), log: c.o.Log}
-	x.job = newJob(c, r.Key, repo, nothing)
-	x.from, x.to, x.told, x.looked = 0, scrub.End, x.began, x.began
-	if err := x.arrived(t.Context(), scrub.End/4); !errors.Is(err, errEnough) {
+	x := &pass{claim: row.Claim.Epoch, began: r.Now.Add(-maxPassTime - 1), log: c.o.Log}
+	x.job = newJob(c, r.Key, repo, discardEvent)
+	x.from, x.to, x.lastReport, x.listedAt = 0, scrub.End, x.began, x.began
+	if err := x.advance(t.Context(), scrub.End/4); !errors.Is(err, errTimeUp) {
 		t.Fatalf("got %v", err)
 	}
 	x.more = true
@@ -580,10 +580,10 @@ func TestALongTurnGoesOn(t *testing.T) {
 	if !got.More || got.Cursor != scrub.End/4 || got.Finished != 0 {
 		t.Fatalf("%+v", got)
 	}
-	if from, to := c.share(got, r.Now); from != scrub.End/4 || to <= from {
+	if from, to := c.nextRange(got, r.Now); from != scrub.End/4 || to <= from {
 		t.Errorf("the next turn is from %d to %d", from, to)
 	}
-	r.Now = r.Now.Add(giveWay)
+	r.Now = r.Now.Add(resumeDelay)
 	if next, err := r.step(c); err != nil || next.More || next.Finished != 1 {
 		t.Errorf("it left %+v, %v", next, err)
 	}
@@ -602,12 +602,12 @@ func TestYieldsToTransfers(t *testing.T) {
 	}
 	want(1)
 	r.OpenUpload("b", 1<<20)
-	want(yielding)
+	want(busyWeight)
 	r.Now = r.Now.Add(lease)
 	want(1)
 	k := gallery.ReplicaKey{Disk: disk(1), Region: "b", Slot: 1}
 	r.Do(&command.ReplicaMarkLost{Replica: k, Reason: gallery.ReasonDamaged})
 	want(1)
 	r.Do(&command.ReplicaClaim{Replica: k, Node: node(1), Lease: lease})
-	want(yielding)
+	want(busyWeight)
 }

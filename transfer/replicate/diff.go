@@ -8,10 +8,10 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// leastLeaves and mostLeaves are how many spans' leaves are asked for at once: few at first, so that fetching begins soon.
+// minLeaves and mostLeaves are how many spans' leaves are asked for at once: few at first, so that fetching begins soon.
 const (
-	leastLeaves = 1
-	mostLeaves  = 64
+	minLeaves = 1
+	maxLeaves = 64
 )
 
 // idsInMemory bounds the set of planned chunks before it goes to a file.
@@ -20,9 +20,9 @@ const idsInMemory = 256 << 10
 // pair is a span's leaves in both trees.
 type pair struct{ leaf, table manifest.SpanRef }
 
-// survey brings both trees of the disk into the target and writes down in p what of the disk's
+// diff brings both trees of the disk into the target and writes down in p what of the disk's
 // frames is missing. The pieces go to found as they are known, some at a time.
-func (r *run) survey(ctx context.Context, p *plan, found chan<- []*piece) error {
+func (r *run) diff(ctx context.Context, p *plan, found chan<- []*piece) error {
 	get := newNodes(r)
 	if err := get.take(ctx, r.o.Peeked); err != nil {
 		return err
@@ -38,11 +38,11 @@ func (r *run) survey(ctx context.Context, p *plan, found chan<- []*piece) error 
 	}
 	planned := idset.New(r.o.TempDir, idsInMemory)
 	defer planned.Close()
-	s := &surveyor{r: r, get: get, root: root, plan: p, planned: planned, found: found, most: leastLeaves}
+	s := &differ{r: r, get: get, root: root, plan: p, planned: planned, found: found, most: minLeaves}
 	err = manifest.TableDiff(ctx, get, old, manifest.Pair{Root: root, Table: table},
 		func(leaf, table manifest.SpanRef) error { return s.add(ctx, pair{leaf, table}) },
 		func(first, spans int64, same manifest.Sums) {
-			r.there(same.Bytes)
+			r.present(same.Bytes)
 			r.o.Share.addSpans(first, spans)
 		})
 	if err != nil {
@@ -60,8 +60,8 @@ func open(ctx context.Context, get manifest.Getter, d Identity) (manifest.Root, 
 	return root, table, err
 }
 
-// surveyor looks at spans one batch at a time.
-type surveyor struct {
+// differ looks at spans one batch at a time.
+type differ struct {
 	r       *run
 	get     *nodes
 	root    manifest.Root
@@ -74,16 +74,16 @@ type surveyor struct {
 }
 
 // add takes a span, and looks at it when there are enough of them.
-func (s *surveyor) add(ctx context.Context, p pair) error {
+func (s *differ) add(ctx context.Context, p pair) error {
 	if s.batch = append(s.batch, p); len(s.batch) < s.most {
 		return nil
 	}
-	s.most = min(2*s.most, mostLeaves)
+	s.most = min(2*s.most, maxLeaves)
 	return s.spans(ctx)
 }
 
 // spans looks at the spans gathered.
-func (s *surveyor) spans(ctx context.Context) error {
+func (s *differ) spans(ctx context.Context) error {
 	batch := s.batch
 	s.batch = s.batch[:0]
 	ids := make([]chunk.ID, 0, 2*len(batch))
@@ -121,11 +121,11 @@ func (s *surveyor) spans(ctx context.Context) error {
 
 // span writes down the frames of the span that hold chunks which are neither there nor planned, and appends
 // the pieces that they make.
-func (s *surveyor) span(pieces []*piece, span int64, chunks manifest.Numbered, table *manifest.TableLeaf) ([]*piece, error) {
-	if err := s.lacks(chunks); err != nil {
+func (s *differ) span(pieces []*piece, span int64, chunks manifest.Numbered, table *manifest.TableLeaf) ([]*piece, error) {
+	if err := s.findMissing(chunks); err != nil {
 		return nil, err
 	}
-	var there uint32
+	var present uint32
 	for g, frames := range groups(table) {
 		var jobs []job
 		for _, f := range frames {
@@ -134,7 +134,7 @@ func (s *surveyor) span(pieces []*piece, span int64, chunks manifest.Numbered, t
 			}
 		}
 		if len(jobs) == 0 {
-			there |= 1 << g
+			present |= 1 << g
 			continue
 		}
 		p, err := s.plan.add(Piece{span, uint8(g)}, jobs)
@@ -143,12 +143,12 @@ func (s *surveyor) span(pieces []*piece, span int64, chunks manifest.Numbered, t
 		}
 		pieces = append(pieces, p)
 	}
-	s.r.o.Share.add(span, there)
+	s.r.o.Share.add(span, present)
 	return pieces, nil
 }
 
 // wanted returns the chunks of a frame that are to be fetched, and takes them from the missing ones: no frame behind it is asked for them.
-func (s *surveyor) wanted(f manifest.Frame, chunks manifest.Numbered) (want []chunk.Ref) {
+func (s *differ) wanted(f manifest.Frame, chunks manifest.Numbered) (want []chunk.Ref) {
 	var plain int64 // of want
 	for _, c := range f.Chunks {
 		if k := chunks.Of(c.ID); k > 0 && s.missing[k-1] {
@@ -160,12 +160,12 @@ func (s *surveyor) wanted(f manifest.Frame, chunks manifest.Numbered) (want []ch
 			plain += int64(c.Length)
 		}
 	}
-	s.r.there(int64(f.Stored) - int64(f.Stored)*plain/f.Plain())
+	s.r.present(int64(f.Stored) - int64(f.Stored)*plain/f.Plain())
 	return want
 }
 
-// lacks makes missing those of a span's chunks that are neither there nor planned: they are planned from now on.
-func (s *surveyor) lacks(chunks manifest.Numbered) error {
+// findMissing makes missing those of a span's chunks that are neither there nor planned: they are planned from now on.
+func (s *differ) findMissing(chunks manifest.Numbered) error {
 	s.missing = append(s.missing[:0], make([]bool, len(chunks.Refs))...)
 	missing, err := s.r.target.Missing(ids(chunks.Refs))
 	if err != nil {

@@ -24,25 +24,27 @@ import (
 
 var node, disk = controllertest.Node, controllertest.Disk
 
-// rig is a real machine: region a has published, and the nodes of region b, from 1, copy from a source that sends nothing. It lives in a bubble
+// harness is a real machine: region a has published, and the nodes of region b, from 1, copy from a source that sends nothing. It lives in a bubble
 // of synctest.
-type rig struct {
+type harness struct {
 	*controllertest.Cluster
-	depot  *stores.Depot
-	dec    *codec.Decoder
-	asking atomic.Int64 // requests that are open
-	fault  error        // of every request; nil: there is no answer
-	alone  atomic.Bool  // there is no source
-	dead   map[gallery.NodeID]bool
-	loops  []*Loop
-	end    []func()
+	depot        *stores.Depot
+	dec          *codec.Decoder
+	openRequests atomic.Int64 // requests that are open
+	fault        error        // of every request; nil: there is no answer
+	alone        atomic.Bool  // there is no source
+	dead         map[gallery.NodeID]bool
+	loops        []*Loop
+	end          []func()
 }
 
-func newRig(t *testing.T, nodes int) *rig { return newRigOf(t, nodes, command.CurrentVersion) }
+func newHarness(t *testing.T, nodes int) *harness {
+	return newHarnessOf(t, nodes, command.CurrentVersion)
+}
 
-// newRigOf makes a rig of a cluster version.
-func newRigOf(t *testing.T, nodes int, version uint32) *rig {
-	r := &rig{Cluster: controllertest.NewCluster(t, time.Now, nodes, version), dead: map[gallery.NodeID]bool{}}
+// newHarnessOf makes a rig of a cluster version.
+func newHarnessOf(t *testing.T, nodes int, version uint32) *harness {
+	r := &harness{Cluster: controllertest.NewCluster(t, time.Now, nodes, version), dead: map[gallery.NodeID]bool{}}
 	var err error
 	if r.dec, err = codec.NewDecoder(1); err != nil {
 		t.Fatal(err)
@@ -52,21 +54,21 @@ func newRigOf(t *testing.T, nodes int, version uint32) *rig {
 	return r
 }
 
-func (r *rig) version(n int, p gallery.Priority) gallery.ImageVersion {
+func (r *harness) version(n int, p gallery.Priority) gallery.ImageVersion {
 	v := controllertest.Version(n, "a", "b")
 	v.Publishing.Priority, v.Publishing.ExcludeFromLatest = p, true // so that no version supersedes another
 	return v
 }
 
 // publish makes version n of a disk of its own.
-func (r *rig) publish(n int, p gallery.Priority) {
+func (r *harness) publish(n int, p gallery.Priority) {
 	r.T.Helper()
 	r.AddDisk(n)
 	r.Do(&command.VersionPut{Version: r.version(n, p)})
 }
 
 // wantClaims compares the versions whose copies a node of region b has claimed.
-func (r *rig) wantClaims(n int, versions ...int) {
+func (r *harness) wantClaims(n int, versions ...int) {
 	r.T.Helper()
 	var got []int
 	for v := range 20 {
@@ -80,7 +82,7 @@ func (r *rig) wantClaims(n int, versions ...int) {
 }
 
 // start runs the loop of a node of region b.
-func (r *rig) start(n int) {
+func (r *harness) start(n int) {
 	dir := r.T.TempDir()
 	l := New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Sources: silent{r}, Seeds: download.NewSeeds(), Depot: r.depot,
 		Live: status.NewRegistry(time.Now), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir, Holding: func() bool { return false }, Return: func(context.Context, *state.View) error { return nil },
@@ -90,7 +92,7 @@ func (r *rig) start(n int) {
 }
 
 // stop ends the loops, as a planned stop does.
-func (r *rig) stop() {
+func (r *harness) stop() {
 	for _, end := range r.end {
 		end()
 	}
@@ -101,7 +103,7 @@ func (r *rig) stop() {
 }
 
 // silent is a source that answers nothing until it is not waited for any more, or fails at once.
-type silent struct{ r *rig }
+type silent struct{ r *harness }
 
 // Of implements Sources.
 func (s silent) Of(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source {
@@ -116,8 +118,8 @@ func (silent) Name() string { return "a" }
 
 // Fetch implements replicate.Source.
 func (s silent) Fetch(ctx context.Context, _ []chunk.ID, _ func([]replicate.Arrived) error) ([]chunk.ID, error) {
-	s.r.asking.Add(1)
-	defer s.r.asking.Add(-1)
+	s.r.openRequests.Add(1)
+	defer s.r.openRequests.Add(-1)
 	if s.r.fault != nil {
 		return nil, s.r.fault
 	}

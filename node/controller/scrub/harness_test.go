@@ -26,29 +26,29 @@ const lease = controllertest.Lease
 
 var node, disk, store = controllertest.Node, controllertest.Disk, controllertest.Store
 
-type rig struct{ *controllertest.Repository }
+type harness struct{ *controllertest.Repository }
 
-func newRig(t *testing.T) *rig { return &rig{controllertest.NewRepository(t)} }
+func newHarness(t *testing.T) *harness { return &harness{controllertest.NewRepository(t)} }
 
 // checker returns the scrub controller of node n, which runs daily and verifies everything within 10 days.
-func (r *rig) checker(n int) *Checker {
+func (r *harness) checker(n int) *Checker {
 	return New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Claims: r.Claims(n),
 		Settle: func(context.Context) error { return r.Fail }, Depot: r.Depot, Pool: r.Packs, Encoder: r.Encoder, TempDir: r.T.TempDir(),
 		Period: 10 * day, Quick: day, Repair: true, Now: r.Clock, Log: slog.New(slog.DiscardHandler)})
 }
 
 // publish stores a disk in region b. With elsewhere, region a has a completed replica too.
-func (r *rig) publish(n int, d servetest.Disk, elsewhere bool, bases ...chunk.ID) {
+func (r *harness) publish(n int, d servetest.Disk, hasOtherReplica bool, bases ...chunk.ID) {
 	r.T.Helper()
 	r.Publish(n, d, bases...)
-	if elsewhere {
+	if hasOtherReplica {
 		r.Do(&command.VersionPut{Version: controllertest.Version(n, "b", "a")})
 		r.copied(n)
 	}
 }
 
 // copied puts a whole copy of a disk into the log's region a.
-func (r *rig) copied(n int) {
+func (r *harness) copied(n int) {
 	r.T.Helper()
 	k := gallery.ReplicaKey{Disk: disk(n), Region: "a", Slot: 1}
 	c := r.Do(&command.ReplicaClaim{Replica: k, Node: node(100), Lease: lease}).Value.(*command.ReplicaGranted)
@@ -58,7 +58,7 @@ func (r *rig) copied(n int) {
 const day = 24 * time.Hour
 
 // check makes a check as an operator asks for it.
-func (r *rig) check(c *Checker, q v1.CheckRequest) (found map[string]int, repaired int, err error) {
+func (r *harness) check(c *Checker, q v1.CheckRequest) (found map[string]int, repaired int, err error) {
 	r.T.Helper()
 	found = map[string]int{}
 	err = c.Check(r.T.Context(), "b", q, func(e v1.CheckEvent) error {
@@ -74,7 +74,7 @@ func (r *rig) check(c *Checker, q v1.CheckRequest) (found map[string]int, repair
 }
 
 // keys are those of a kind of objects of the repository.
-func (r *rig) keys(kind string) (out []string) {
+func (r *harness) keys(kind string) (out []string) {
 	r.T.Helper()
 	out, _ = r.Objects(kind)
 	if len(out) == 0 {
@@ -83,12 +83,12 @@ func (r *rig) keys(kind string) (out []string) {
 	return out
 }
 
-func (r *rig) drop(key string) { r.Must(r.Faults.Delete(context.Background(), key)) }
+func (r *harness) drop(key string) { r.Must(r.Faults.Delete(context.Background(), key)) }
 
-func (r *rig) put(key string, b []byte) { r.Must(r.Faults.Put(context.Background(), key, b)) }
+func (r *harness) put(key string, b []byte) { r.Must(r.Faults.Put(context.Background(), key, b)) }
 
 // condemn has a collection wait with a list of a key that is gone already. It returns the list's.
-func (r *rig) condemn() string {
+func (r *harness) condemn() string {
 	r.T.Helper()
 	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
 	list := collect.NewList([]string{strings.TrimPrefix(r.Repo.Keys.Pack(pack.Data, 1, digest.Of([]byte("gone"))), r.Repo.Keys.Prefix())}).Encode()
@@ -99,13 +99,13 @@ func (r *rig) condemn() string {
 	return key
 }
 
-func (r *rig) has(key string) bool {
+func (r *harness) has(key string) bool {
 	_, err := r.Faults.Stat(context.Background(), key)
 	return err == nil
 }
 
 // listed says whether a live segment lists a pack.
-func (r *rig) listed(key string) bool {
+func (r *harness) listed(key string) bool {
 	r.T.Helper()
 	v, err := r.Repo.Open(context.Background(), stores.Refs(r.Row().Segments))
 	r.Must(err)
@@ -116,7 +116,7 @@ func (r *rig) listed(key string) bool {
 }
 
 // chunks are those of a disk and its trees.
-func (r *rig) chunks(n int) (out []chunk.ID) {
+func (r *harness) chunks(n int) (out []chunk.ID) {
 	r.T.Helper()
 	l, err := r.Depot.Open(context.Background(), r.Row())
 	r.Must(err)
@@ -132,7 +132,7 @@ func (r *rig) chunks(n int) (out []chunk.ID) {
 }
 
 // missing is how many chunks would have to come for a new copy of the disk that has them.
-func (r *rig) missing(ids []chunk.ID) int {
+func (r *harness) missing(ids []chunk.ID) int {
 	r.T.Helper()
 	l, err := r.Depot.Open(context.Background(), r.Row())
 	r.Must(err)

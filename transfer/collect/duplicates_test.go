@@ -12,9 +12,9 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// twice has two nodes take the same disk in at once, so that neither sees the other's index, after another one that is deleted. It returns the keys
+// publishTwice has two nodes take the same disk in at once, so that neither sees the other's index, after another one that is deleted. It returns the keys
 // of the packs that only the older one and only the newer one wrote.
-func (g *rig) twice(n int) (older, newer []string) {
+func (g *harness) publishTwice(n int) (older, newer []string) {
 	g.t.Helper()
 	g.publish("gone", g.noise(4<<20))
 	g.remove("gone")
@@ -31,7 +31,7 @@ func (g *rig) twice(n int) (older, newer []string) {
 }
 
 // packs are the keys of the data packs.
-func (g *rig) packs() []string {
+func (g *harness) packs() []string {
 	g.t.Helper()
 	keys, _ := g.keys()
 	return slices.DeleteFunc(keys, func(k string) bool { return !strings.HasPrefix(k, g.Repo.Keys.Prefix()+"p/") })
@@ -42,7 +42,7 @@ func without(all, some []string) []string {
 }
 
 // flip changes a byte in the middle of an object.
-func (g *rig) flip(key string) {
+func (g *harness) flip(key string) {
 	g.t.Helper()
 	body, err := g.Store.Get(g.t.Context(), key, 0, -1)
 	g.must(err)
@@ -55,7 +55,7 @@ func (g *rig) flip(key string) {
 }
 
 // drop takes a pack out of the live segments, as the repair of a check does.
-func (g *rig) drop(key string) {
+func (g *harness) drop(key string) {
 	g.t.Helper()
 	v, w := g.View(), g.Writer(nil)
 	var all []int
@@ -70,12 +70,12 @@ func (g *rig) drop(key string) {
 
 // TestTheGoodOneOfTwoStays holds that of two packs with the same live chunks the one that no chunk belongs to stays while the other is damaged, that
 // everything else is collected, and that it goes once the other is sound.
-func TestTheGoodOneOfTwoStays(t *testing.T) {
+func TestKeepsIntactDuplicate(t *testing.T) {
 	for name, compact := range map[string]bool{"compacting": true, "not compacting": false} {
 		t.Run(name, func(t *testing.T) {
-			g := newRig(t, servetest.Memory())
+			g := newHarness(t, servetest.Memory())
 			g.compact = compact
-			older, newer := g.twice(20 << 20)
+			older, newer := g.publishTwice(20 << 20)
 			if len(older) < 2 || len(newer) < 2 {
 				t.Fatalf("%d and %d packs", len(older), len(newer))
 			}
@@ -100,11 +100,11 @@ func TestTheGoodOneOfTwoStays(t *testing.T) {
 
 // TestSoundTwinsAreReadOnce holds that a run which looks again at what was completed meanwhile does not read what it has read, and that sound packs
 // keep nothing.
-func TestSoundTwinsAreReadOnce(t *testing.T) {
+func TestDuplicatesAreVerifiedOnce(t *testing.T) {
 	f := faults.New(servetest.Memory())
-	g := newRig(t, f)
+	g := newHarness(t, f)
 	g.compact = false
-	older, _ := g.twice(12 << 20)
+	older, _ := g.publishTwice(12 << 20)
 	r, w := g.begin()
 	defer w.Close()
 	defer r.Close()
@@ -123,7 +123,7 @@ func TestSoundTwinsAreReadOnce(t *testing.T) {
 	g.commit(c, w.Epoch())
 	g.must(g.sweep())
 	if left := without(older, g.packs()); len(left) != len(older) {
-		t.Errorf("of %d packs that nobody needs %d went", len(older), len(left))
+		t.Errorf("of %d dead packs, only %d were deleted", len(older), len(left))
 	}
 	g.check()
 }

@@ -7,9 +7,9 @@ import (
 	"loggia/gallery"
 )
 
-// yielding is what a request or byte of the region's own checks counts for while copies are made or publishes taken in there: they keep an
+// busyWeight is what a request or byte of the region's own checks counts for while copies are made or publishes taken in there: they keep an
 // eighth of their rate.
-const yielding = 8
+const busyWeight = 8
 
 // weighEvery is how often it is looked whether there are any.
 const weighEvery = time.Second
@@ -29,7 +29,7 @@ func (w *weigher) weight() int64 {
 	if now := w.o.Now(); w.last == 0 || now.Sub(w.at) >= weighEvery {
 		w.at, w.last = now, 1
 		if w.transfers(now) {
-			w.last = yielding
+			w.last = busyWeight
 		}
 	}
 	return w.last

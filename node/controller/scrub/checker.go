@@ -65,7 +65,7 @@ func New(o Options) *Checker {
 		Due: func(r *gallery.Repository, b schedule.Beginning, _ *gallery.Cluster) (time.Time, bool) {
 			return c.due(r, b)
 		},
-		Turn: c.scheduledTurn, Pause: time.Minute, Now: o.Now, Log: o.Log})
+		Turn: c.scheduledPass, Pause: time.Minute, Now: o.Now, Log: o.Log})
 	return c
 }
 
@@ -117,7 +117,7 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 			return emit(e)
 		})
 		one.quick = r.Quick
-		if err := one.asked(ctx, r.Repair); err != nil {
+		if err := one.runOnDemand(ctx, r.Repair); err != nil {
 			return fmt.Errorf("store %s: %w", s.Name, err)
 		}
 	}

@@ -15,12 +15,12 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// only are the whole copies in a repository that have no other whole one, anywhere. What such a copy still has is worth more than an index
+// lastReplicas are the whole copies in a repository that have no other whole one, anywhere. What such a copy still has is worth more than an index
 // without faults: a repair that nobody asked for does not touch it (D11).
-func only(v *state.View, k gallery.RepositoryKey) []collect.Disk {
+func lastReplicas(v *state.View, k gallery.RepositoryKey) []collect.Disk {
 	alone := map[string]bool{}
 	for _, r := range v.ReplicasOfStore(k.Store) {
-		if r.Repository() == k && r.Whole() && !elsewhere(v, r) {
+		if r.Repository() == k && r.Whole() && !hasOtherReplica(v, r) {
 			alone[r.Key.String()] = true
 		}
 	}
@@ -33,8 +33,8 @@ func only(v *state.View, k gallery.RepositoryKey) []collect.Disk {
 	return out
 }
 
-// elsewhere says whether a disk has another whole copy that is readable and not known to be damaged.
-func elsewhere(v *state.View, r *gallery.Replica) bool {
+// hasOtherReplica says whether a disk has another whole copy that is readable and not known to be damaged.
+func hasOtherReplica(v *state.View, r *gallery.Replica) bool {
 	for _, other := range v.ReplicasOfDisk(r.Key.Disk) {
 		if other.Key != r.Key && other.Whole() && v.Readable(other) && other.Reason != gallery.ReasonDamaged {
 			return true
@@ -43,12 +43,12 @@ func elsewhere(v *state.View, r *gallery.Replica) bool {
 	return false
 }
 
-// giveUp has the log say which copies are no longer whole before what they need is taken out of the index. Where two regions repair their copies of
+// markRepairable has the log say which copies are no longer whole before what they need is taken out of the index. Where two regions repair their copies of
 // a disk at once it refuses that to the second, whose copy is an only one from then on. Should the node end in between, the next turn finds what is bad again.
-func (j *job) giveUp(ctx context.Context, v *repository.View) error {
+func (j *job) markRepairable(ctx context.Context, v *repository.View) error {
 	state := j.o.State()
 	why := map[collect.Disk]string{}
-	alone := only(state, j.key)
+	alone := lastReplicas(state, j.key)
 	for _, d := range gc.State(state, j.key).Whole {
 		if slices.Contains(alone, d) {
 			continue
@@ -68,20 +68,20 @@ func (j *job) giveUp(ctx context.Context, v *repository.View) error {
 	return j.markAll(ctx, why)
 }
 
-// leave takes out of the repair the packs that only copies need: those with chunks of theirs that no sound pack has. Where that cannot be known, or segments
+// excludeNeededPacks takes out of the repair the packs that only copies need: those with chunks of theirs that no sound pack has. Where that cannot be known, or segments
 // are lost that they need, it is ErrVerification, and nothing is to be repaired.
-func (j *job) leave(ctx context.Context, v *repository.View, lost bool) error {
+func (j *job) excludeNeededPacks(ctx context.Context, v *repository.View, lost bool) error {
 	around := v.Avoiding(j.bad)
-	if err := j.giveUp(ctx, around); err != nil {
+	if err := j.markRepairable(ctx, around); err != nil {
 		return err
 	}
-	alone := only(j.o.State(), j.key)
+	alone := lastReplicas(j.o.State(), j.key)
 	for _, reads := range []bool{false, true} { // what stays anyhow needs no stand-in
 		if reads && len(j.packs) == 0 && !lost {
 			break
 		}
 		for _, d := range alone {
-			known, err := scrub.Relies(ctx, around, d, func(id chunk.ID, _ index.Pack) error { return j.need(ctx, v, id, reads) })
+			known, err := scrub.Relies(ctx, around, d, func(id chunk.ID, _ index.Pack) error { return j.protectChunk(ctx, v, id, reads) })
 			if err != nil {
 				return err
 			}
@@ -94,9 +94,9 @@ func (j *job) leave(ctx context.Context, v *repository.View, lost bool) error {
 	return nil
 }
 
-// need sees to a chunk of an only copy. Bad packs that have it stay, unless another one has it that is sound: two damaged packs may lack different parts.
+// protectChunk sees to a chunk of an only copy. Bad packs that have it stay, unless another one has it that is sound: two damaged packs may lack different parts.
 // Where none is to be read it sees only to what no other has.
-func (j *job) need(ctx context.Context, v *repository.View, id chunk.ID, reads bool) error {
+func (j *job) protectChunk(ctx context.Context, v *repository.View, id chunk.ID, reads bool) error {
 	var bad, others []index.Pack
 	if err := v.Places(id, func(p index.Pack) {
 		if j.packs[p] {
@@ -118,22 +118,22 @@ func (j *job) need(ctx context.Context, v *repository.View, id chunk.ID, reads b
 	return nil
 }
 
-// maxStandIns is how many packs a repair reads to see whether they can stand in for bad ones. What it does not come to stays, and the next turn goes on.
-const maxStandIns = 64
+// maxSubstitutes is how many packs a repair reads to see whether they can stand in for bad ones. What it does not come to stays, and the next turn goes on.
+const maxSubstitutes = 64
 
 // sound reads a pack on which an only copy would rely, once in a repair. One that is not as it should be stays, too.
 func (j *job) sound(ctx context.Context, p index.Pack) (bool, error) {
-	if ok, known := j.standIns[p]; known || len(j.standIns) == maxStandIns {
+	if ok, known := j.substitutes[p]; known || len(j.substitutes) == maxSubstitutes {
 		return ok, nil
 	}
-	if err := j.pause(); err != nil {
+	if err := j.checkYield(); err != nil {
 		return false, err
 	}
 	f, err := scrub.Pack(ctx, j.repo, p)
 	if err != nil {
 		return false, err
 	}
-	j.standIns[p] = f == nil
+	j.substitutes[p] = f == nil
 	if f != nil {
 		f.Pack = &p
 		err = j.found(ctx, j.o.State(), *f)

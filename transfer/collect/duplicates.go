@@ -21,20 +21,20 @@ const maxDamaged = 64
 const (
 	unread = iota
 	read
-	endangered // in a damaged pack, which a repair takes out of the index as a whole
+	inDamagedPack // in a damaged pack, which a repair takes out of the index as a whole
 )
 
-// twins looks after the live chunks that dead packs have, too. Two writers that take in the same bytes at once store them twice, and the copy that
+// duplicates looks after the live chunks that dead packs have, too. Two writers that take in the same bytes at once store them twice, and the copy that
 // belongs to a live pack may be damaged since: then the other one is the last.
-type twins struct {
+type duplicates struct {
 	*Run
 	ctx    context.Context
 	chunks *idset.Set
 }
 
-// twins reads the frames that keep what dead packs have, too. Where one is damaged or gone, the dead packs stay that share a chunk with its pack. What
+// duplicates reads the frames that keep what dead packs have, too. Where one is damaged or gone, the dead packs stay that share a chunk with its pack. What
 // this run has written, or has read for this before, is not read.
-func (r *Run) twins(ctx context.Context) (err error) {
+func (r *Run) duplicates(ctx context.Context) (err error) {
 	some := false
 	for _, d := range r.now.dead {
 		some = some || d.shared && !d.kept
@@ -42,7 +42,7 @@ func (r *Run) twins(ctx context.Context) (err error) {
 	if !some {
 		return nil
 	}
-	t := &twins{r, ctx, idset.New(r.TempDir, 1<<16)}
+	t := &duplicates{r, ctx, idset.New(r.TempDir, 1<<16)}
 	defer func() { err = errors.Join(err, t.chunks.Close()) }()
 	if err := t.each(t.find); err != nil {
 		return err
@@ -55,13 +55,13 @@ func (r *Run) twins(ctx context.Context) (err error) {
 	}); err != nil || !bad {
 		return err
 	}
-	return t.each(t.spare)
+	return t.each(t.keepIfLastCopy)
 }
 
 // each calls fn for every chunk of the dead packs that share some.
-func (t *twins) each(fn func(*dead, chunk.ID) error) error {
+func (t *duplicates) each(fn func(*dead, chunk.ID) error) error {
 	return t.view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
-		d := t.now.dead[placeOf(p)]
+		d := t.now.dead[packKey(p)]
 		if d == nil || d.kept || !d.shared {
 			return nil
 		}
@@ -77,7 +77,7 @@ func (t *twins) each(fn func(*dead, chunk.ID) error) error {
 }
 
 // find notes a chunk that is live and kept by a pack that this run has not written.
-func (t *twins) find(_ *dead, id chunk.ID) error {
+func (t *duplicates) find(_ *dead, id chunk.ID) error {
 	v, known, err := t.marks.live.Get(id)
 	if err != nil || !known || v&packMask <= t.now.written {
 		return err
@@ -86,30 +86,30 @@ func (t *twins) find(_ *dead, id chunk.ID) error {
 	return err
 }
 
-// spare keeps a dead pack that has a chunk whose other copy is in danger.
-func (t *twins) spare(d *dead, id chunk.ID) error {
+// keepIfLastCopy keeps a dead pack that has a chunk whose other copy is in danger.
+func (t *duplicates) keepIfLastCopy(d *dead, id chunk.ID) error {
 	v, _, err := t.chunks.Get(id)
-	d.kept = d.kept || v == endangered
+	d.kept = d.kept || v == inDamagedPack
 	return err
 }
 
 // pack reads the frames of a live pack that keep such chunks: as in assign, each belongs to the first pack that lists it. It says whether one is
 // damaged, or gone.
-func (t *twins) pack(p index.Pack, d *pack.Directory) (bad bool, err error) {
-	place := placeOf(p)
-	if v, _, err := t.now.packs.Get(place); err != nil || v&packLive == 0 {
+func (t *duplicates) pack(p index.Pack, d *pack.Directory) (bad bool, err error) {
+	packID := packKey(p)
+	if v, _, err := t.now.packs.Get(packID); err != nil || v&packLive == 0 {
 		return false, err
 	}
 	var locs []index.Location
 	var chunks []chunk.ID
 	for i := range d.Frames {
 		f := &d.Frames[i]
-		mine, err := t.mine(f)
+		owned, err := t.owned(f)
 		if err != nil {
 			return false, err
 		}
-		if len(mine) > 0 {
-			chunks = append(chunks, mine...)
+		if len(owned) > 0 {
+			chunks = append(chunks, owned...)
 			locs = append(locs, index.Location{Kind: p.Kind, Epoch: p.Epoch, Pack: p.ID, PackSize: p.Size,
 				FrameID: f.ID, FrameOffset: f.Offset, FrameStored: f.Stored, FramePlain: f.Plain})
 		}
@@ -117,27 +117,27 @@ func (t *twins) pack(p index.Pack, d *pack.Directory) (bad bool, err error) {
 	if len(locs) == 0 {
 		return false, nil
 	}
-	if bad, err = t.damaged(place, locs); err != nil || !bad {
+	if bad, err = t.damaged(packID, locs); err != nil || !bad {
 		return false, err
 	}
-	t.blame(p)
+	t.reportDamaged(p)
 	for _, id := range chunks {
-		if err := t.chunks.Add(id, endangered); err != nil {
+		if err := t.chunks.Add(id, inDamagedPack); err != nil {
 			return true, err
 		}
 	}
 	return true, nil
 }
 
-// blame notes a damaged pack.
-func (r *Run) blame(p index.Pack) {
+// reportDamaged notes a damaged pack.
+func (r *Run) reportDamaged(p index.Pack) {
 	if len(r.report.Damaged) < maxDamaged && !slices.Contains(r.report.Damaged, p) {
 		r.report.Damaged = append(r.report.Damaged, p)
 	}
 }
 
-// mine takes the chunks of a frame that no pack before it has.
-func (t *twins) mine(f *pack.Frame) (out []chunk.ID, err error) {
+// owned takes the chunks of a frame that no pack before it has.
+func (t *duplicates) owned(f *pack.Frame) (out []chunk.ID, err error) {
 	for _, ref := range f.Chunks {
 		v, known, err := t.chunks.Get(ref.ID)
 		if err != nil {
@@ -154,16 +154,16 @@ func (t *twins) mine(f *pack.Frame) (out []chunk.ID, err error) {
 }
 
 // damaged reads frames of a pack, unless this run has, and says whether one is damaged or gone.
-func (t *twins) damaged(place chunk.ID, locs []index.Location) (bool, error) {
-	if t.broken[place] {
+func (t *duplicates) damaged(packID chunk.ID, locs []index.Location) (bool, error) {
+	if t.broken[packID] {
 		return true, nil
 	}
 	frame := func(loc index.Location) chunk.ID {
-		return digest.Of(binary.BigEndian.AppendUint64(place[:], uint64(loc.FrameOffset)))
+		return digest.Of(binary.BigEndian.AppendUint64(packID[:], uint64(loc.FrameOffset)))
 	}
 	var fresh []index.Location
 	for _, loc := range locs {
-		_, known, err := t.sound.Get(frame(loc))
+		_, known, err := t.verified.Get(frame(loc))
 		if err != nil {
 			return false, err
 		}
@@ -171,9 +171,9 @@ func (t *twins) damaged(place chunk.ID, locs []index.Location) (bool, error) {
 			fresh = append(fresh, loc)
 		}
 	}
-	err := t.Repository.ReadFrames(t.ctx, fresh, repository.ReadOptions{}, func(loc index.Location, _, _ []byte) error { return t.sound.Add(frame(loc), 0) })
+	err := t.Repository.ReadFrames(t.ctx, fresh, repository.ReadOptions{}, func(loc index.Location, _, _ []byte) error { return t.verified.Add(frame(loc), 0) })
 	if err != nil && t.ctx.Err() == nil && repository.Unreadable(err) {
-		t.broken[place] = true
+		t.broken[packID] = true
 		return true, nil
 	}
 	return false, err

@@ -14,14 +14,14 @@ import (
 	"loggia/transfer/pace"
 )
 
-// answers sends a disk to node 3 over some streams until ctx ends, in answers of 4 MiB as copies ask for.
-func (r *rig) answers(ctx context.Context, work *sync.WaitGroup, disk gallery.DiskID, c pace.Class, streams int) *sink {
+// sendResponses sends a disk to node 3 over some streams until ctx ends, in answers of 4 MiB as copies ask for.
+func (r *harness) sendResponses(ctx context.Context, work *sync.WaitGroup, disk gallery.DiskID, c pace.Class, streams int) *sink {
 	s := &sink{}
 	for range streams {
 		work.Go(func() {
 			frame := make([]byte, 256<<10)
 			for ctx.Err() == nil {
-				w, err := r.of(node(1)).Outgoing(ctx, node(3), peer.Asked{Disk: disk, Class: c, Sharers: only}, s)
+				w, err := r.of(node(1)).Outgoing(ctx, node(3), peer.Asked{Disk: disk, Class: c, Sharers: soleSource}, s)
 				for n := 0; err == nil && n < 4<<20; n += len(frame) {
 					_, err = w.Write(frame)
 				}
@@ -36,11 +36,11 @@ func (r *rig) answers(ctx context.Context, work *sync.WaitGroup, disk gallery.Di
 
 // TestSmallLimitsAreSharedAlike holds that the more urgent transfer to a node goes first, and that equals share equally, also where the limit is so small that
 // few answers are open at once.
-func TestSmallLimitsAreSharedAlike(t *testing.T) {
+func TestPriorityAndFairnessUnderSmallLimits(t *testing.T) {
 	for name, x := range map[string]struct {
-		classes [2]pace.Class
-		streams [2]int
-		least   float64 // the second one's part; it begins later
+		classes       [2]pace.Class
+		streams       [2]int
+		minSourcePart float64 // the second one's part; it begins later
 	}{
 		"priority": {[2]pace.Class{pace.Low, pace.High}, [2]int{3, 3}, 0.93},
 		"fairness": {[2]pace.Class{pace.Normal, pace.Normal}, [2]int{12, 1}, 0.47},
@@ -48,17 +48,17 @@ func TestSmallLimitsAreSharedAlike(t *testing.T) {
 		for _, limit := range []gallery.Rate{mb, 4 * mb, 20 * mb} {
 			t.Run(fmt.Sprintf("%s at %s", name, limit), func(t *testing.T) {
 				bubble.Test(t, func(t *testing.T) {
-					r := newRig(t, 1)
+					r := newHarness(t, 1)
 					r.limit(gallery.LimitKey{From: "a", To: "b"}, limit)
 					ctx, cancel := context.WithCancel(t.Context())
 					var work sync.WaitGroup
-					one := r.answers(ctx, &work, "one", x.classes[0], x.streams[0])
+					one := r.sendResponses(ctx, &work, "one", x.classes[0], x.streams[0])
 					time.Sleep(20 * time.Second)
-					two := r.answers(ctx, &work, "two", x.classes[1], x.streams[1])
+					two := r.sendResponses(ctx, &work, "two", x.classes[1], x.streams[1])
 					time.Sleep(10 * time.Second)
 					got := rate(one, two)
-					if part := got[1] / (got[0] + got[1]); part < x.least {
-						t.Errorf("the second has %.0f %%, want at least %.0f %%", 100*part, 100*x.least)
+					if part := got[1] / (got[0] + got[1]); part < x.minSourcePart {
+						t.Errorf("the second has %.0f %%, want at least %.0f %%", 100*part, 100*x.minSourcePart)
 					}
 					cancel()
 					work.Wait()
@@ -70,13 +70,13 @@ func TestSmallLimitsAreSharedAlike(t *testing.T) {
 }
 
 // TestAnswersThatWaitAreFew holds that a transfer below a small limit has two answers open at once, and that whoever gives up leaves no trace.
-func TestAnswersThatWaitAreFew(t *testing.T) {
+func TestStreamSlots(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		defer r.end()
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, mb)
 		open := func(ctx context.Context) (peer.Way, error) {
-			return r.of(node(1)).Outgoing(ctx, node(3), peer.Asked{Disk: "d", Sharers: only}, &sink{})
+			return r.of(node(1)).Outgoing(ctx, node(3), peer.Asked{Disk: "d", Sharers: soleSource}, &sink{})
 		}
 		var ways []peer.Way
 		for range 2 {

@@ -13,8 +13,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// vast is a disk of 1 TiB, one block of data in every 16th of its 16,384 spans: a kilo of leaves over two levels of inner nodes.
-type vast struct {
+// sparseDisk is a disk of 1 TiB, one block of data in every 16th of its 16,384 spans: a kilo of leaves over two levels of inner nodes.
+type sparseDisk struct {
 	t       testing.TB
 	changed map[int64]bool // spans with other bytes than the first version
 	peak    *atomic.Uint64 // live heap seen while reading
@@ -26,9 +26,9 @@ const (
 	vastBlock = 64 << 10
 )
 
-func (v vast) Size() int64 { return vastSize }
+func (v sparseDisk) Size() int64 { return vastSize }
 
-func (v vast) NextData(off int64) (start, end int64, err error) {
+func (v sparseDisk) NextData(off int64) (start, end int64, err error) {
 	start = off / vastEvery * vastEvery
 	if off >= start+vastBlock {
 		start += vastEvery
@@ -36,7 +36,7 @@ func (v vast) NextData(off int64) (start, end int64, err error) {
 	return max(start, off), start + vastBlock, nil
 }
 
-func (v vast) ReadAt(p []byte, off int64) (int, error) {
+func (v sparseDisk) ReadAt(p []byte, off int64) (int, error) {
 	if off >= vastSize {
 		return 0, io.EOF
 	}
@@ -72,21 +72,21 @@ func TestDiskOfATebibyte(t *testing.T) {
 	from, to := servetest.New(t, servetest.Folder(t)), servetest.New(t, servetest.Folder(t))
 	var peak atomic.Uint64
 	runtime.GC() // what other tests left is not counted
-	v1 := from.Publish(vast{t: t, peak: &peak}, chunk.DefaultParams())
+	v1 := from.Publish(sparseDisk{t: t, peak: &peak}, chunk.DefaultParams())
 	other := map[int64]bool{}
 	for len(other) < 3 {
 		other[r.Int64N(vastSize/vastEvery)*16] = true
 	}
-	v2 := from.Publish(vast{t: t, peak: &peak, changed: other}, chunk.DefaultParams(), v1.Root)
+	v2 := from.Publish(sparseDisk{t: t, peak: &peak, changed: other}, chunk.DefaultParams(), v1.Root)
 	if v2.New > 3*vastBlock+4096 {
 		t.Errorf("%d bytes were sent for three blocks of %d", v2.New, vastBlock)
 	}
-	h := newHolder("a", from, to)
+	h := newRegionSource("a", from, to)
 	p1, err := copyTo(t, to, v1, Identity{}, nil, h)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h = newHolder("a", from, to)
+	h = newRegionSource("a", from, to)
 	p2, err := copyTo(t, to, v2, identity(v1), nil, h)
 	if err != nil {
 		t.Fatal(err)

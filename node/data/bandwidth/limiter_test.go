@@ -21,15 +21,15 @@ import (
 
 const mb = 1_000_000
 
-// only is what a receiver says to its only source.
-var only = peer.Sharers{Part: peer.Whole, Nodes: 1}
+// soleSource is what a receiver says to its only source.
+var soleSource = peer.Sharers{Part: peer.Whole, Nodes: 1}
 
 func node(n int) gallery.NodeID {
 	return gallery.NodeID(fmt.Sprintf("00000000-0000-4000-8000-%012d", n))
 }
 
-// rig is a state, and the steering of nodes 1 and 2 of region a; nodes 3 and 4 are of region b, 5 of c.
-type rig struct {
+// harness is a state, and the steering of nodes 1 and 2 of region a; nodes 3 and 4 are of region b, 5 of c.
+type harness struct {
 	t     *testing.T
 	state *state.State
 	mu    sync.Mutex
@@ -41,12 +41,12 @@ type rig struct {
 	end   func()
 }
 
-func newRig(t *testing.T, running ...int) *rig {
-	return newRigOf(t, []gallery.RegionName{"a", "a", "b", "b", "c"}, running...)
+func newHarness(t *testing.T, running ...int) *harness {
+	return newHarnessOf(t, []gallery.RegionName{"a", "a", "b", "b", "c"}, running...)
 }
 
-func newRigOf(t *testing.T, regions []gallery.RegionName, running ...int) *rig {
-	r := &rig{t: t, state: state.New(), nodes: map[gallery.NodeID]*Steering{}}
+func newHarnessOf(t *testing.T, regions []gallery.RegionName, running ...int) *harness {
+	r := &harness{t: t, state: state.New(), nodes: map[gallery.NodeID]*Steering{}}
 	for n, region := range regions {
 		r.put(func(tx *state.Tx) { state.Put(tx, &gallery.Node{ID: node(n + 1), Region: region}) })
 	}
@@ -59,7 +59,7 @@ func newRigOf(t *testing.T, regions []gallery.RegionName, running ...int) *rig {
 }
 
 // start begins the steering of a node; of one that had some it is another process.
-func (r *rig) start(n int) (stop func()) {
+func (r *harness) start(n int) (stop func()) {
 	id := node(n)
 	ctx, cancel := context.WithCancel(r.ctx)
 	s := New(Options{Self: id, Region: r.state.View().Node(id).Region, Watched: func() (*state.View, *state.Watch) { return r.state.View().Watched() }, State: r.state.View,
@@ -78,16 +78,16 @@ func (r *rig) start(n int) (stop func()) {
 }
 
 // of is the steering of a node; nil: it does not run.
-func (r *rig) of(id gallery.NodeID) *Steering {
+func (r *harness) of(id gallery.NodeID) *Steering {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.nodes[id]
 }
 
-func (r *rig) cut(n int)  { r.away.Store(node(n), true) }
-func (r *rig) heal(n int) { r.away.Delete(node(n)) }
+func (r *harness) cut(n int)  { r.away.Store(node(n), true) }
+func (r *harness) heal(n int) { r.away.Delete(node(n)) }
 
-func (r *rig) put(fn func(*state.Tx)) {
+func (r *harness) put(fn func(*state.Tx)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.index++
@@ -98,14 +98,14 @@ func (r *rig) put(fn func(*state.Tx)) {
 	}
 }
 
-func (r *rig) limit(k gallery.LimitKey, rate gallery.Rate) {
+func (r *harness) limit(k gallery.LimitKey, rate gallery.Rate) {
 	r.put(func(tx *state.Tx) { state.Put(tx, &gallery.Limit{Key: k, Rate: rate}) })
 	synctest.Wait()
 }
 
 // wire joins the nodes of a region.
 type wire struct {
-	r    *rig
+	r    *harness
 	from gallery.NodeID
 }
 
@@ -138,13 +138,13 @@ func (s *sink) Write(b []byte) (int, error) {
 }
 
 // send answers requests of a node until stop is called.
-func (r *rig) send(from, to int, n peer.Sharers) (s *sink, stop func()) {
+func (r *harness) send(from, to int, n peer.Sharers) (s *sink, stop func()) {
 	s = &sink{}
 	return s, r.into(s, from, to, n)
 }
 
 // into is send with a sink that is there.
-func (r *rig) into(s *sink, from, to int, n peer.Sharers) (stop func()) {
+func (r *harness) into(s *sink, from, to int, n peer.Sharers) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var work sync.WaitGroup
 	for range 3 {
@@ -194,21 +194,21 @@ func TestEveryLimit(t *testing.T) {
 		sharers peer.Sharers
 		want    float64
 	}{
-		"pair":                          {gallery.LimitKey{From: "a", To: "b"}, only, 10 * mb},
-		"another pair":                  {gallery.LimitKey{From: "b", To: "a"}, only, 194 * mb},
-		"out of the region":             {gallery.LimitKey{From: "a"}, only, 10 * mb},
-		"out of the node":               {gallery.LimitKey{FromNode: node(1)}, only, 10 * mb},
-		"into the region":               {gallery.LimitKey{To: "b"}, only, 10 * mb},
+		"pair":                          {gallery.LimitKey{From: "a", To: "b"}, soleSource, 10 * mb},
+		"another pair":                  {gallery.LimitKey{From: "b", To: "a"}, soleSource, 194 * mb},
+		"out of the region":             {gallery.LimitKey{From: "a"}, soleSource, 10 * mb},
+		"out of the node":               {gallery.LimitKey{FromNode: node(1)}, soleSource, 10 * mb},
+		"into the region":               {gallery.LimitKey{To: "b"}, soleSource, 10 * mb},
 		"into the region, of two nodes": {gallery.LimitKey{To: "b"}, peer.Sharers{Part: peer.Whole, Nodes: 2}, 5 * mb},
-		"into the region, which has said its share": {gallery.LimitKey{To: "b"}, peer.Sharers{Part: 500, Nodes: 9, Share: peer.Millionths / 2}, 2.5 * mb},
-		"into the node":                      {gallery.LimitKey{ToNode: node(3)}, peer.Sharers{Part: peer.Whole, Nodes: 2}, 10 * mb},
-		"into the node, of two sources":      {gallery.LimitKey{ToNode: node(3)}, peer.Sharers{Part: 500, Nodes: 1}, 5 * mb},
-		"into another node":                  {gallery.LimitKey{ToNode: node(4)}, only, 194 * mb},
-		"into the region that the bytes are": {gallery.LimitKey{To: "a"}, only, 194 * mb},
+		"into the region, with a share": {gallery.LimitKey{To: "b"}, peer.Sharers{Part: 500, Nodes: 9, Share: peer.Millionths / 2}, 2.5 * mb},
+		"into the node":                 {gallery.LimitKey{ToNode: node(3)}, peer.Sharers{Part: peer.Whole, Nodes: 2}, 10 * mb},
+		"into the node, of two sources": {gallery.LimitKey{ToNode: node(3)}, peer.Sharers{Part: 500, Nodes: 1}, 5 * mb},
+		"into another node":             {gallery.LimitKey{ToNode: node(4)}, soleSource, 194 * mb},
+		"into the sender's region":      {gallery.LimitKey{To: "a"}, soleSource, 194 * mb},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				r := newRig(t, 1, 2)
+				r := newHarness(t, 1, 2)
 				r.limit(x.k, 10*mb)
 				s, stop := r.send(1, 3, x.sharers)
 				time.Sleep(time.Second)
@@ -229,10 +229,10 @@ func TestEveryLimit(t *testing.T) {
 
 func TestInsideTheRegionNothingIsLimited(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.limit(gallery.LimitKey{FromNode: node(1)}, mb)
 		r.limit(gallery.LimitKey{From: "a"}, mb)
-		s, stop := r.send(1, 2, only)
+		s, stop := r.send(1, 2, soleSource)
 		if got := rate(s)[0]; got < 100*mb {
 			t.Errorf("%.0f bytes/s", got)
 		}
@@ -244,9 +244,9 @@ func TestInsideTheRegionNothingIsLimited(t *testing.T) {
 // TestChangeTakesEffectWithinASecond changes a limit of a receiver, which the request under way does not carry.
 func TestChangeTakesEffectWithinASecond(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.limit(gallery.LimitKey{To: "b"}, mb)
-		s, stop := r.send(1, 3, only)
+		s, stop := r.send(1, 3, soleSource)
 		within(t, "before", rate(s)[0], mb)
 		for _, v := range []gallery.Rate{20 * mb, 2 * mb} {
 			r.limit(gallery.LimitKey{To: "b"}, v)
@@ -259,27 +259,27 @@ func TestChangeTakesEffectWithinASecond(t *testing.T) {
 }
 
 // TestWhatWasSaidLastCounts has news of a receiver's part come before the request that says what it was, as over a connection that must be made first.
-func TestWhatWasSaidLastCounts(t *testing.T) {
+func TestNewestDivisionWins(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newHarness(t, 1)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		half, whole := peer.Sharers{Part: peer.Whole, Nodes: 1, Share: peer.Millionths / 2, Serial: 7}, peer.Sharers{Part: peer.Whole, Nodes: 1, Share: peer.Millionths, Serial: 8}
 		r.of(node(1)).Heard(node(3), peer.Shares{Sharers: &whole})
 		s, stop := r.send(1, 3, half)
-		within(t, "what was said last", rate(s)[0], 10*mb)
+		within(t, "the newer division", rate(s)[0], 10*mb)
 		stop()
-		time.Sleep(late)
+		time.Sleep(reorderWindow)
 		s, stop = r.send(1, 3, half) // of another process, whose clock was set back
-		within(t, "what is said long after", rate(s)[0], 5*mb)
+		within(t, "a lower serial after the reorder window", rate(s)[0], 5*mb)
 		stop()
 		r.end()
 	})
 }
 
 // TestReceiverHoldsTheSum: two sources send what they like.
-func TestReceiverHoldsTheSum(t *testing.T) {
+func TestReceiverLimitsTheTotal(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 3, 4)
+		r := newHarness(t, 3, 4)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		s := r.nodes[node(3)]
 		var got atomic.Int64
@@ -308,9 +308,9 @@ type endless struct{}
 func (endless) Read(b []byte) (int, error) { return len(b), nil }
 
 // TestSourcesDivideWhatMayArrive joins a receiver with two sources: they keep below its limit from the first second on, however unlike they are.
-func TestSourcesDivideWhatMayArrive(t *testing.T) {
+func TestSourcesShareInboundLimit(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 1, 3, 4, 5)
+		r := newHarness(t, 1, 3, 4, 5)
 		r.limit(gallery.LimitKey{To: "b"}, 10*mb)
 		r.limit(gallery.LimitKey{From: "c"}, mb) // node 5 is slow
 		s := r.nodes[node(3)]
@@ -377,7 +377,7 @@ func (m meter) Write(b []byte) (int, error) {
 }
 
 func TestSources(t *testing.T) {
-	r := &rig{t: t, state: state.New()}
+	r := &harness{t: t, state: state.New()}
 	now := time.Unix(1e9, 0)
 	s := New(Options{Self: node(1), Region: "a", State: r.state.View, Now: func() time.Time { return now }})
 	n, endOne := s.Begin(node(3))
@@ -389,23 +389,23 @@ func TestSources(t *testing.T) {
 	one, two := s.sources[node(3)], s.sources[node(5)]
 	s.inflow = 10 * mb
 	for _, want := range []struct{ came, part int }{
-		{1 * mb, 850},     // half again of what it uses
-		{4.5 * mb, 500},   // all that it has, or nearly: it could use more
-		{0, 1000 - least}, // so it can show what it can do
+		{1 * mb, 850},             // half again of what it uses
+		{4.5 * mb, 500},           // all that it has, or nearly: it could use more
+		{0, 1000 - minSourcePart}, // so it can show what it can do
 	} {
 		for range 20 {
 			one.bytes.Add(int64(10*mb - want.came))
 			two.bytes.Add(int64(want.came))
 			now = now.Add(time.Second)
 			s.measure()
-			one.told, two.told = s.division(one), s.division(two)
+			one.announced, two.announced = s.division(one), s.division(two)
 		}
 		if one.part != want.part || two.part != peer.Whole-want.part {
 			t.Errorf("%d of 10 MB come from the second: parts %d and %d, want %d for the first", want.came, one.part, two.part, want.part)
 		}
 	}
 	s.inflow = 100 * mb // nobody uses its part: each may have more than before
-	if s.deal(); one.part+two.part < peer.Whole-1 || two.part < 400 {
+	if s.divideAmongSources(); one.part+two.part < peer.Whole-1 || two.part < 400 {
 		t.Errorf("after the limit was raised: parts %d and %d", one.part, two.part)
 	}
 	endOne()
@@ -429,12 +429,12 @@ func TestWhatIsLimitedIsNotFree(t *testing.T) {
 		{ToNode: node(4)}: true, {ToNode: node(1)}: true,
 	} {
 		bubble.Test(t, func(t *testing.T) {
-			r := newRig(t, 1, 2, 3)
+			r := newHarness(t, 1, 2, 3)
 			defer r.end()
 			from, to := r.of(node(1)), r.of(node(3))
 			way := func() peer.Way {
 				t.Helper()
-				w, err := from.Outgoing(t.Context(), node(3), peer.Asked{Disk: "d", Sharers: only}, io.Discard)
+				w, err := from.Outgoing(t.Context(), node(3), peer.Asked{Disk: "d", Sharers: soleSource}, io.Discard)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -448,10 +448,10 @@ func TestWhatIsLimitedIsNotFree(t *testing.T) {
 			after := way()
 			defer after.Done()
 			if after.Free != want || to.Free(node(1)) != want {
-				t.Errorf("%s: free for who sends %t, for who takes %t, want %t", k, after.Free, to.Free(node(1)), want)
+				t.Errorf("%s: unlimited for the sender %t, for the receiver %t, want %t", k, after.Free, to.Free(node(1)), want)
 			}
-			if near, err := from.Outgoing(t.Context(), node(2), peer.Asked{Disk: "d"}, io.Discard); err != nil || !near.Free || !from.Free(node(2)) {
-				t.Errorf("%s: within a region: free %t, %t, %v", k, near.Free, from.Free(node(2)), err)
+			if neighbors, err := from.Outgoing(t.Context(), node(2), peer.Asked{Disk: "d"}, io.Discard); err != nil || !neighbors.Free || !from.Free(node(2)) {
+				t.Errorf("%s: within a region: free %t, %t, %v", k, neighbors.Free, from.Free(node(2)), err)
 			}
 		})
 	}

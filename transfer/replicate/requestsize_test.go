@@ -1,0 +1,114 @@
+package replicate
+
+import (
+	"testing"
+	"time"
+)
+
+// TestPortion: a request is long where that saves some, and short where somebody waits for its end.
+func TestRequestSize(t *testing.T) {
+	const fast = 200 << 20 // bytes per second: in batchTime more than any request
+	many, few := int64(1)<<30, int64(12)<<20
+	for name, tc := range map[string]struct {
+		rate  float64
+		rtt   time.Duration
+		peers int
+		left  int64
+		want  int64
+	}{
+		"near":                 {fast, 10 * time.Millisecond, 0, many, longBatch},
+		"near and slow":        {20 << 20, 10 * time.Millisecond, 0, many, 10 << 20},
+		"near, towards an end": {fast, 10 * time.Millisecond, 0, few, few / (nearRequests + 1)},
+		"far":                  {fast, 100 * time.Millisecond, 0, many, maxBatch},
+		"far, towards an end":  {fast, 100 * time.Millisecond, 0, few, few / parts},
+		"others wait":          {fast, 10 * time.Millisecond, 1, many, maxBatch},
+		"not known":            {0, 0, 0, many, minBatch},
+	} {
+		d := &dispatcher{r: &run{sourceSet: &sourceSet{}}, open: []*piece{{stored: tc.left}}, peers: make([]*peer, tc.peers)}
+		s := &sourceState{speed: &speed{rate: tc.rate, least: tc.rtt}}
+		if got, chunks := d.requestSize(s); got != tc.want || chunks != maxChunks {
+			t.Errorf("%s: %d bytes, %d chunks; want %d, %d", name, got, chunks, tc.want, maxChunks)
+		}
+		// One that reads over several connections gets much at a time, and one request, where it would get long ones.
+		s.Source = &wide{n: 4}
+		got, chunks := d.requestSize(s)
+		if long := tc.peers == 0 && s.speed.near(); long != (got > tc.want && got <= wideBatch && chunks == wideChunks) || !long && got != tc.want {
+			t.Errorf("%s, wide: %d bytes, %d chunks", name, got, chunks)
+		}
+	}
+}
+
+// What others are bringing already is not dealt out once more: else whoever is asked last ends last.
+func TestRequestSizeIgnoresPiecesInFlight(t *testing.T) {
+	d := &dispatcher{r: &run{sourceSet: &sourceSet{}}, open: []*piece{{stored: 40 << 20, requests: 1}, {stored: 12 << 20}}}
+	if got, _ := d.requestSize(&sourceState{speed: &speed{rate: 200 << 20, least: 10 * time.Millisecond}}); got != 3<<20 {
+		t.Errorf("request size %d with 12 MiB waiting, want 3 MiB", got)
+	}
+}
+
+// Answers that wait behind others on a full line do not make a source farther. One that is farther than it was shows in time.
+func TestQueueingDoesNotRaiseRTT(t *testing.T) {
+	s, now := &speed{}, time.Now()
+	s.first(20*time.Millisecond, now)
+	for range 100 {
+		now = now.Add(time.Second)
+		s.first(200*time.Millisecond, now)
+	}
+	if _, rtt := s.get(); rtt != 20*time.Millisecond {
+		t.Errorf("round-trip time %s after queued responses, want 20 ms", rtt)
+	}
+	for range 2 {
+		now = now.Add(rttWindow)
+		s.first(50*time.Millisecond, now)
+	}
+	if _, rtt := s.get(); rtt != 50*time.Millisecond {
+		t.Errorf("%s away, want 50 ms", rtt)
+	}
+}
+
+// Sources that share a disk get short requests, wide or not: each is to have its part.
+func TestTwoWideSourcesShare(t *testing.T) {
+	two := []*sourceState{{Source: &wide{n: 4}, speed: &speed{}}, {Source: &wide{n: 4}, speed: &speed{}}}
+	for n, want := range map[int]int64{1: 4, 2: 1} {
+		d := &dispatcher{r: &run{sourceSet: &sourceSet{all: two[:n]}}}
+		if got := d.connections(two[0]); got != want {
+			t.Errorf("%d sources: requests use %d connections, want %d", n, got, want)
+		}
+	}
+}
+
+// The first flight to a source shows over how many connections it can be read; others wait for that, but not long.
+func TestFirstRequestProbesConnections(t *testing.T) {
+	now := time.Now()
+	s := &sourceState{Source: &wide{n: 0}, speed: &speed{}}
+	f := &request{from: s, connections: 1, began: now}
+	d := &dispatcher{r: &run{sourceSet: &sourceSet{now: func() time.Time { return now }}}, requests: map[*request]bool{}}
+	if n := d.streams(s); n <= 1 {
+		t.Errorf("limit of %d requests before the first, want more than 1", n)
+	}
+	d.requests[f] = true
+	if n := d.streams(s); n != 1 {
+		t.Errorf("limit of %d requests during the first, want 1", n)
+	}
+	now = now.Add(trial)
+	if n := d.streams(s); n <= 1 {
+		t.Errorf("limit of %d requests during a slow first one, want more than 1", n)
+	}
+	f.began, s.ended = now, true
+	if n := d.streams(s); n <= 1 {
+		t.Errorf("limit of %d requests after an inconclusive first one, want more than 1", n)
+	}
+}
+
+// A wide flight is the only one to its source. Others that were under way when the source became wide do not hold it up.
+func TestOneWideRequestAtATime(t *testing.T) {
+	s := &sourceState{Source: &wide{n: 4}, speed: &speed{}}
+	d := &dispatcher{r: &run{sourceSet: &sourceSet{}}, requests: map[*request]bool{{from: s, connections: 1}: true}}
+	if n := d.streams(s); n <= 1 {
+		t.Errorf("limit of %d requests during a narrow one, want more than 1", n)
+	}
+	d.requests[&request{from: s, connections: 4}] = true
+	if n := d.streams(s); n != 1 {
+		t.Errorf("limit of %d requests during a wide one, want 1", n)
+	}
+}
