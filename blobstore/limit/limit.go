@@ -1,4 +1,4 @@
-// Package limit bounds the requests in flight and the bytes per second of stores.
+// Package limit limits the concurrent requests, request rate and bandwidth of stores.
 package limit
 
 import (
@@ -9,14 +9,14 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Options bound a Limiter.
+// Options configures a Limiter.
 type Options struct {
-	Requests int   // the most in flight at once of reads, and as many of writes; 0 means 64, which fills any link with packs
+	Requests int   // maximum concurrent reads, and maximum concurrent writes; 0 means 64
 	Upload   int64 // bytes per second; 0 means unlimited
 	Download int64 // bytes per second; 0 means unlimited
 }
 
-// Validate reports numbers below 0.
+// Validate rejects negative values.
 func (o Options) Validate() error {
 	if o.Requests < 0 || o.Upload < 0 || o.Download < 0 {
 		return errors.New("limit: limits must not be negative")
@@ -24,12 +24,12 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// defaultRequests at 8 MiB each is half a GiB on its way: far beyond any delay times bandwidth.
+// defaultRequests allows 512 MiB in flight with packs of 8 MiB, far above any link's bandwidth-delay product.
 const defaultRequests = 64
 
-// Limiter is shared by the stores that must stay within its bounds together. How many requests are in flight follows the
-// store's answers, between 2 and Options.Requests. Reads and writes have a window each: whoever holds a body open may wait
-// for a write, and no write waits for a read. It is safe for use by many goroutines.
+// Limiter enforces joint limits on the stores that share it. It adapts the number of concurrent requests to the store's
+// latency, between 2 and Options.Requests. Reads and writes have separate windows, so that a caller with an open body can
+// write without deadlock. It is safe for concurrent use.
 type Limiter struct {
 	reads, writes    *window
 	upload, download bucket
@@ -46,33 +46,33 @@ func New(o Options) *Limiter {
 	return l
 }
 
-// SetRates changes the bytes per second, 0 meaning unlimited. Transfers under way follow: who
-// waits by the old rate waits at most for one burst (64 KiB).
+// SetRates changes the bytes per second; 0 means unlimited. Running transfers switch to the new rate after at most one
+// burst (64 KiB).
 func (l *Limiter) SetRates(upload, download int64) {
 	l.upload.set(upload)
 	l.download.set(download)
 }
 
-// Rates returns the bytes per second in force.
+// Rates returns the current limits in bytes per second.
 func (l *Limiter) Rates() (upload, download int64) {
 	return l.upload.rate.Load(), l.download.rate.Load()
 }
 
-// InFlight says how many requests are under way.
+// InFlight returns the number of open requests.
 func (l *Limiter) InFlight() int {
 	r, _ := l.reads.state()
 	w, _ := l.writes.state()
 	return r + w
 }
 
-// Windows says how many reads and writes may be in flight now.
+// Windows returns the current limits on concurrent reads and writes.
 func (l *Limiter) Windows() (reads, writes int) {
 	_, reads = l.reads.state()
 	_, writes = l.writes.state()
 	return reads, writes
 }
 
-// burst is what may pass at once, in bytes, and the grain of waiting: at 64 KiB/s one second.
+// burst is the bucket's capacity in bytes, and the largest unit that is waited for.
 const burst = 64 << 10
 
 // bucket is a token bucket whose rate can be changed.
@@ -90,11 +90,11 @@ func (b *bucket) set(bytesPerSecond int64) {
 	b.lim.SetLimit(rate.Limit(bytesPerSecond))
 }
 
-// limited says whether there is a rate at all.
+// limited reports whether a rate is set.
 func (b *bucket) limited() bool { return b.rate.Load() != 0 }
 
-// wait lets n bytes pass. Where the wait would outlast the context's deadline it fails at once,
-// with that deadline's error.
+// wait blocks until n tokens are available. If that would outlast the context's deadline, it fails immediately with
+// context.DeadlineExceeded.
 func (b *bucket) wait(ctx context.Context, n int) error {
 	for n > 0 {
 		part := min(n, burst)

@@ -61,7 +61,7 @@ func TestRequestsInFlight(t *testing.T) {
 		if _, err := s.Stat(ctx, "k"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("with three open bodies: got %v, want a timeout", err)
 		}
-		if _, err := io.ReadAll(bodies[0]); err != nil { // the end gives the slot back, and Close not once more
+		if _, err := io.ReadAll(bodies[0]); err != nil { // EOF releases the slot, and Close must not release it again
 			t.Error(err)
 		}
 		for _, r := range bodies {

@@ -8,8 +8,8 @@ import (
 	"loggia/blobstore"
 )
 
-// Store keeps the calls of the store below within a Limiter's bounds. A body holds its request's
-// slot until it is read to the end, fails or is closed: with few slots, read it before you put.
+// Store applies a Limiter to another store. A response body holds its request's slot until it is read to the end, fails
+// or is closed.
 type Store struct {
 	next blobstore.Store
 	l    *Limiter
@@ -21,7 +21,7 @@ func NewStore(next blobstore.Store, l *Limiter) *Store { return &Store{next: nex
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
-// withSlot calls while holding a slot of a window.
+// withSlot runs call while holding a slot of w.
 func withSlot(ctx context.Context, w *window, op, key string, call func() error) error {
 	slot, err := w.acquire(ctx)
 	if err != nil {
@@ -29,14 +29,14 @@ func withSlot(ctx context.Context, w *window, op, key string, call func() error)
 	}
 	defer slot.release()
 	err = call()
-	if err != nil { // what asks for no bytes tells nothing of the time that others take
+	if err != nil { // the latency of a request without a payload is not representative
 		slot.observe(0, err)
 	}
 	return err
 }
 
-// Put implements blobstore.Store. The bytes are waited for before they are sent, without a slot:
-// an object goes out in one piece, and the rate holds from object to object.
+// Put implements blobstore.Store. It waits for the upload rate before it takes a slot. The object is then sent at full
+// speed, so the rate holds on average over several objects.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	if err := blobstore.CheckPut(key, len(data)); err != nil {
 		return fmt.Errorf("put: %w", err)
@@ -61,7 +61,7 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 		return nil, fmt.Errorf("get %s: %w", key, err)
 	}
 	body, err := s.next.Get(ctx, key, off, n)
-	slot.observe(0, err) // the body comes as fast as the caller reads it: that tells nothing of the store
+	slot.observe(0, err) // time only the headers, because the caller sets the speed of the body
 	if err != nil {
 		slot.release()
 		return nil, err
@@ -74,7 +74,7 @@ type reader struct {
 	l       *Limiter
 	key     string
 	body    io.ReadCloser
-	release func() // may be called again
+	release func() // idempotent
 }
 
 func (r *reader) Read(p []byte) (int, error) {

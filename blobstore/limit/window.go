@@ -10,35 +10,37 @@ import (
 	"loggia/blobstore"
 )
 
-// The steps of a window, in requests. A request more than what the store works on at once only waits there: the window grows while few of
-// it do, and shrinks when many do (as TCP Vegas does with packets). A store that says "slow down" halves it.
+// Window parameters, in requests. Requests beyond the store's capacity only queue there. As in TCP Vegas, the window
+// grows while few requests are queued and shrinks when many are. A throttling response halves it.
 const (
 	initialWindow = 8
-	minWindow     = 2 // one alone cannot show that two would be faster
+	minWindow     = 2 // a single request cannot show whether two would be faster
 	fewWaiting    = 3
 	manyWaiting   = 6
 
-	// requestCost is how many bytes cost as much time as a request itself, so that requests of all lengths can be compared.
+	// requestCost is the fixed cost of a request, in bytes. It makes the latencies of different sizes comparable.
 	requestCost = 1 << 20
-	// latencyFloor is what counts as no wait at all: between a directory's answer in microseconds and one in milliseconds lies this
-	// machine's work, not the store's queue.
+	// latencyFloor is the latency below which nothing counts as queueing. Such small differences come from local CPU
+	// load.
 	latencyFloor = 10 * time.Millisecond
 
-	// bestTimeTTL is how long the best time of a request counts, in two halves: the way to the store may have become longer.
+	// bestTimeTTL is how long the best latency is remembered, in two halves. It expires because the network path may
+	// change.
 	bestTimeTTL = time.Minute
 )
 
-// window bounds the requests in flight of one kind and adapts the bound to how the store answers. It is safe for many goroutines.
+// window limits concurrent reads or writes, and adapts the limit to the store's responses. It is safe for concurrent use.
 //
-// 1 <= size <= most; inFlight <= size but for a moment after it shrank; somebody waits only while inFlight >= int(size).
+// Invariants: 1 <= size <= most; inFlight <= size, except just after the window shrinks; callers wait only while inFlight
+// >= int(size).
 type window struct {
 	most int
 
 	mu       sync.Mutex
 	size     float64
 	inFlight int
-	waiters  list.List // of chan struct{}, closed when the slot is theirs; oldest first
-	halved   time.Time // of the last halving
+	waiters  list.List // of chan struct{}, closed to grant a slot; oldest first
+	halved   time.Time // time of the last halving
 	best     [2]time.Duration
 	rotated  time.Time // when best[0] became best[1]; 0: nothing was measured
 }
@@ -69,7 +71,7 @@ func (w *window) acquire(ctx context.Context) (*slot, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	select {
-	case <-ready: // it came all the same
+	case <-ready: // the slot was granted concurrently
 		w.inFlight--
 		w.serve()
 	default:
@@ -78,7 +80,7 @@ func (w *window) acquire(ctx context.Context) (*slot, error) {
 	return nil, ctx.Err()
 }
 
-// serve hands free slots to those who waited longest. w.mu is held.
+// serve grants free slots to the oldest waiters. w.mu is held.
 func (w *window) serve() {
 	for e := w.waiters.Front(); e != nil && w.inFlight < int(w.size); e = w.waiters.Front() {
 		w.inFlight++
@@ -93,7 +95,7 @@ type slot struct {
 	ended bool // guarded by w.mu
 }
 
-// release gives the slot back; only the first call counts.
+// release frees the slot. It is idempotent.
 func (s *slot) release() {
 	w := s.w
 	w.mu.Lock()
@@ -106,7 +108,7 @@ func (s *slot) release() {
 	w.serve()
 }
 
-// observe tells how the store took the request, of which bytes had to pass first. It may be left out.
+// observe adapts the window to the outcome of a request that sent this many bytes. Calling it is optional.
 func (s *slot) observe(bytes int, err error) {
 	w := s.w
 	w.mu.Lock()
@@ -114,7 +116,7 @@ func (s *slot) observe(bytes int, err error) {
 	now := time.Now()
 	switch {
 	case errors.Is(err, blobstore.ErrThrottled):
-		if s.began.After(w.halved) { // requests that were on their way together halve it once
+		if s.began.After(w.halved) { // concurrent requests halve the window only once
 			w.size, w.halved = max(w.least(), w.size/2), now
 		}
 	case err == nil:
@@ -125,7 +127,7 @@ func (s *slot) observe(bytes int, err error) {
 
 func (w *window) least() float64 { return float64(min(minWindow, w.most)) }
 
-// measure adapts the window to a request that took so long, scaled to one without a byte. w.mu is held.
+// measure adapts the window to a latency that is normalized to an empty request. w.mu is held.
 func (w *window) measure(now time.Time, took time.Duration) {
 	took = max(took, 1)
 	if w.rotated.IsZero() {
@@ -144,7 +146,7 @@ func (w *window) measure(now time.Time, took time.Duration) {
 	}
 }
 
-// state is what the window holds now.
+// state returns the number of open requests and the window size.
 func (w *window) state() (inFlight, size int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// service is a store at a distance that works on some requests at once, lets others wait, and refuses beyond that.
+// service simulates a remote store. It serves some requests concurrently, queues others, and throttles beyond a limit.
 type service struct {
 	blobstore.Store
 	distance, work time.Duration
@@ -42,7 +42,7 @@ func (s *service) Put(ctx context.Context, key string, data []byte) error {
 	return nil
 }
 
-// load keeps so many goroutines putting for a while and returns how many puts succeeded.
+// load runs Put in several goroutines for d, and returns the number of successes.
 func load(t *testing.T, l *Limiter, s blobstore.Store, workers int, d time.Duration) (done int64) {
 	t.Helper()
 	st := NewStore(s, l)
@@ -95,7 +95,7 @@ func TestThrottlingHalvesTheWindow(t *testing.T) {
 		if _, n := l.Windows(); n > 10 {
 			t.Errorf("window of %d requests to a store that refuses the sixth", n)
 		}
-		// Probing goes on, so that some are refused now and then.
+		// The window keeps probing upwards, so some requests are throttled.
 		if refused := tries.n.Load() - done; refused > done/5 {
 			t.Errorf("%d of %d puts were refused", refused, tries.n.Load())
 		}
@@ -157,7 +157,7 @@ func TestCanceledWaitLeaksNoSlot(t *testing.T) {
 		cancel()
 		wg.Wait()
 		held.release()
-		held.release() // once counts
+		held.release() // idempotent
 		again, err := w.acquire(t.Context())
 		if err != nil {
 			t.Fatal(err)

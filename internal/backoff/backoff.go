@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// Policy is the range of waits: the n-th (from 0) is drawn evenly from [0, min(Max, Base * 2^n)].
-// Full jitter spreads callers that failed together best (Brooker, "Exponential Backoff And
-// Jitter", AWS Architecture Blog, 2015).
+// Policy defines the delays. The n-th delay (from 0) is uniform in [0, min(Max, Base * 2^n)]. Full jitter best spreads
+// out callers that failed together (Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015).
 type Policy struct {
 	Base, Max time.Duration
 }
 
-// Validate reports a policy that would not wait, or not grow.
+// Validate requires 0 < Base <= Max.
 func (p Policy) Validate() error {
 	if p.Base <= 0 || p.Max < p.Base {
 		return errors.New("backoff: want 0 < base <= max")
@@ -36,18 +35,17 @@ func (p Policy) Ceiling(n int) time.Duration {
 	return min(d, p.Max)
 }
 
-// Random returns numbers evenly from [0, 1). It must be safe for use by many goroutines, as the
-// functions of math/rand/v2 are.
+// Random returns uniform numbers in [0, 1). It must be safe for concurrent use.
 type Random func() float64
 
-// Backoff counts the attempts of one task. It is not safe for use by many goroutines.
+// Backoff counts the attempts of one task. It is not safe for concurrent use.
 type Backoff struct {
 	policy Policy
 	random Random
 	n      int
 }
 
-// New starts a count at 0. A nil random means math/rand/v2.
+// New returns a Backoff at attempt 0. A nil random means math/rand/v2.
 func New(p Policy, random Random) *Backoff {
 	if random == nil {
 		random = rand.Float64
@@ -55,23 +53,23 @@ func New(p Policy, random Random) *Backoff {
 	return &Backoff{policy: p, random: random}
 }
 
-// Next draws the next wait.
+// Next returns the next delay.
 func (b *Backoff) Next() time.Duration {
 	d := time.Duration(b.random() * float64(b.policy.Ceiling(b.n)))
 	b.n++
 	return d
 }
 
-// Attempts says how many waits were drawn since New or Reset.
+// Attempts returns the number of delays since New or Reset.
 func (b *Backoff) Attempts() int { return b.n }
 
-// Reset begins again at the shortest wait.
+// Reset restarts at the shortest delay.
 func (b *Backoff) Reset() { b.n = 0 }
 
-// Wait draws the next wait and waits. It returns the context's error when that ends first.
+// Wait sleeps for the next delay. It returns the context's error if ctx ends first.
 func (b *Backoff) Wait(ctx context.Context) error { return Sleep(ctx, b.Next()) }
 
-// Sleep waits for d, or returns the context's error when that ends first.
+// Sleep waits for d. It returns the context's error if ctx ends first or has already ended.
 func Sleep(ctx context.Context, d time.Duration) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -89,7 +87,7 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Patience is for how long something is tried again that does not get on.
+// ProgressTimeout limits how long an operation is retried without making progress.
 type Patience struct {
 	Limit time.Duration
 
@@ -97,10 +95,10 @@ type Patience struct {
 	since time.Time
 }
 
-// Moved notes that it got on. It is safe for use by many goroutines.
+// Progressed records progress. It is safe for concurrent use.
 func (p *Patience) Moved() { p.moved.Store(true) }
 
-// Over notes a failure, and says whether nothing has got on for longer than the limit.
+// Expired records a failure, and reports whether the operation has been failing without progress for longer than Limit.
 func (p *Patience) Over(now time.Time) bool {
 	if p.moved.Swap(false) || p.since.IsZero() {
 		p.since = now
@@ -108,6 +106,6 @@ func (p *Patience) Over(now time.Time) bool {
 	return now.Sub(p.since) > p.Limit
 }
 
-// Calm is how long who looks at a whole state after each change of it lets it be after a look that began then: so that takes a twentieth of a processor, however much
-// there is to look at. A look that was held up by something else costs no more than a few seconds.
+// ScanDelay returns how long to pause after a scan of the cluster state that started at began, so that repeated scans use
+// at most 5% of a CPU. The pause is capped at 3 s, in case something else delayed the scan.
 func Calm(began time.Time) time.Duration { return min(19*time.Since(began), 3*time.Second) }

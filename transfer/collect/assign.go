@@ -15,20 +15,20 @@ import (
 	"loggia/transfer/repository"
 )
 
-// The bounds of a run. What is beyond them is left to the next one.
+// Limits of one run. Any remaining garbage is left to the next run.
 const (
-	// MaxKeys bounds a list: a TiB of packs, 11 MiB of text, one object.
+	// MaxKeys limits a deletion list. It covers 1 TiB of packs, in one object of 11 MiB.
 	MaxKeys = 1 << 17
-	// maxSegments is how many live segments one Condemn replaces.
+	// maxSegments is how many live segments one Condemn can replace.
 	maxSegments   = 200
 	maxCandidates = 1 << 16
-	// maxDead leaves room in the list for the segments that are superseded.
+	// maxDead leaves room in the list for the superseded segments.
 	maxDead = MaxKeys - maxSegments
 )
 
-// The values of packs in assignment.packs: flags, and the object's size above them.
+// A value in assignment.packs has these flags in its low bits, and the pack's size above them.
 const (
-	packLive  = 1 << iota // it has a live chunk, or is left alone
+	packLive  = 1 << iota // it has a live chunk, or is kept for another reason
 	packSeen              // it was in the listing
 	packShift = 8
 )
@@ -40,44 +40,44 @@ type candidate struct {
 	live   int64 // stored bytes of its live chunks
 }
 
-// dead is a pack that no live chunk needs.
+// dead is a pack to which no live chunk is assigned.
 type dead struct {
 	index.Pack
-	segment int  // number in the view's Refs of the first segment that lists it
-	kept    bool // it stays: another segment lists it that is not rewritten now, or it may have the only good copy of a chunk
-	shared  bool // it has a live chunk that a pack keeps which this run has not written
+	segment int  // index in the view's Refs of the first segment that lists it
+	kept    bool // not deleted: a segment that is not rewritten lists it, or it may have the only intact copy of a chunk
+	shared  bool // it duplicates a live chunk of a pack that this run did not write
 }
 
-// assignment says which pack every live chunk belongs to, and what follows.
+// assignment is the result of assigning each live chunk to one pack.
 type assignment struct {
-	packs       *idset.Set // every pack that a segment lists, by place
+	packs       *idset.Set // every pack that a segment lists, by packKey
 	dead        map[digest.Digest]*dead
-	rewrite     map[int]bool // segments to be rewritten, by number in the view's Refs
+	rewrite     map[int]bool // segments to rewrite, by index in the view's Refs
 	candidates  []candidate
-	purge       bool   // all candidates are to be compacted
-	written     uint64 // packs up to this number are the writer's
+	purge       bool   // compact all candidates
+	written     uint64 // packs up to this number were written by this run
 	deadLimit   int
 	livePacks   int
 	unexplained int
-	bytes       int64 // of packs that are live
+	bytes       int64 // total size of the live packs
 	live        int64 // stored bytes of live chunks
 }
 
 func (a *assignment) close() error { return a.packs.Close() }
 
-// bounded says whether there may be more that is dead than one run may condemn.
+// bounded reports whether the run has reached a limit, so that dead packs may remain.
 func (a *assignment) bounded() bool {
 	return len(a.dead) >= a.deadLimit || len(a.rewrite) >= maxSegments
 }
 
-// keepTrees leaves the trees of deleted disks to the last run: they say why their chunks are garbage.
+// keepTrees keeps the trees of deleted disks, which later runs need to explain the remaining garbage.
 func (a *assignment) keepTrees() {
 	for _, d := range a.dead {
 		d.kept = d.kept || d.Kind == pack.Nodes
 	}
 }
 
-// assigner goes through packs.
+// assigner builds an assignment, one pack at a time.
 type assigner struct {
 	*assignment
 	m         *marks
@@ -87,8 +87,8 @@ type assigner struct {
 	found     int64 // required chunks that have a pack
 }
 
-// assign deals the live chunks out to packs: those of the writer first, then the view's, newest first. Every chunk goes to the first pack
-// that lists it. pass is another number each time.
+// assign gives each live chunk to the first pack that lists it. It visits the writer's packs first, then the view's,
+// newest first. pass must differ between calls.
 func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repository.View, protected func(uint64) bool) (*assignment, error) {
 	a := &assigner{m: m, protected: protected, pass: pass, assignment: &assignment{packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
 		purge: o.Purge, deadLimit: o.MostDead}}
@@ -113,7 +113,7 @@ func joined(err, more error) error {
 	return err
 }
 
-// packKey is the key of a pack in a set: the same content may lie in two places.
+// packKey identifies a pack by kind, id and epoch, because the same content can be stored under several epochs.
 func packKey(p index.Pack) chunk.ID {
 	b := append([]byte{byte(p.Kind)}, p.ID[:]...)
 	return digest.Of(binary.BigEndian.AppendUint64(b, p.Epoch))
@@ -143,7 +143,8 @@ func (a *assigner) pack(segment int, p index.Pack, d *pack.Directory) error {
 	return a.packs.Add(packID, flags)
 }
 
-// revisit meets a pack that an earlier segment listed: a dead one goes only if this segment can be rewritten, too.
+// revisit handles a pack that an earlier segment also lists. A dead pack is deleted only if this segment can be rewritten
+// too.
 func (a *assigner) revisit(packID chunk.ID, segment int) {
 	if d := a.dead[packID]; d != nil && !a.replace(segment) {
 		d.kept = true
@@ -169,20 +170,20 @@ func (a *assigner) condemn(segment int, packID chunk.ID, p index.Pack, c content
 	return true
 }
 
-// shouldCompact says whether a pack may be compacted.
+// shouldCompact reports whether a pack is a candidate for compaction.
 func (a *assigner) shouldCompact(c content, d *pack.Directory) bool {
 	return a.purge && c.dead || float64(c.live) < maxLiveShare*float64(stored(d))
 }
 
-// content says what the chunks of a pack are.
+// content summarizes the chunks of a pack.
 type content struct {
-	live      int64 // what those that belong to it take of the stored bytes
-	explained bool  // something accounts for the death of the others: a chunk that another pack has, or that a deleted disk had
-	dead      bool  // nothing needs one of them
-	shared    bool  // a live one belongs to a pack that this run has not written
+	live      int64 // stored bytes of the chunks assigned to it
+	explained bool  // one of its chunks is live in another pack, or belonged to a deleted disk
+	dead      bool  // it has an unreferenced chunk
+	shared    bool  // one of its chunks is assigned to another pack that this run did not write
 }
 
-// claim gives the pack every live chunk that has no pack yet.
+// claim assigns to the pack each of its live chunks that is still unassigned.
 func (a *assigner) claim(d *pack.Directory) (c content, err error) {
 	for i := range d.Frames {
 		f := &d.Frames[i]
@@ -216,7 +217,7 @@ func (a *assigner) claim(d *pack.Directory) (c content, err error) {
 	return c, nil
 }
 
-// stored is the bytes of a pack's frames: what else is in it comes back with every new pack, and nothing is gained where only that is left over.
+// stored returns the total size of a pack's frames. It excludes the directory, which compaction cannot reclaim.
 func stored(d *pack.Directory) (n int64) {
 	for i := range d.Frames {
 		n += int64(d.Frames[i].Stored)
@@ -233,13 +234,14 @@ func (a *assigner) own(id chunk.ID, v uint64) error {
 	return a.m.live.Add(id, v&wantedOnly|a.pass<<passShift|a.number)
 }
 
-// The measures of compaction, as shares of bytes.
+// Compaction thresholds, as fractions of bytes.
 const (
-	maxLiveShare = 0.80 // a pack of whose frames a greater share is live is compacted only to purge
-	maxDeadShare = 0.10 // dead bytes in live packs that are put up with, but by a purge
+	maxLiveShare = 0.80 // a pack with more live data is compacted only by a purge
+	maxDeadShare = 0.10 // dead data that is tolerated in live packs, except by a purge
 )
 
-// worst chooses the packs to compact: those with the least live share, until the rest wastes little enough; to purge, all.
+// worst chooses the packs to compact, lowest live share first, until the dead data is within maxDeadShare. A purge
+// chooses all candidates.
 func (a *assignment) worst() map[chunk.ID]candidate {
 	all := slices.Clone(a.candidates)
 	slices.SortFunc(all, func(x, y candidate) int {

@@ -32,7 +32,7 @@ func TestDeletesUnreferencedData(t *testing.T) {
 	}
 }
 
-// TestDirectoriesAreNoWaste holds that a pack of which little is left but its directory is not written anew in each run: this seed makes one.
+// A pack that consists mostly of its directory must not be rewritten in every run. This seed produces one.
 func TestDirectoryDoesNotCountAsDeadData(t *testing.T) {
 	t.Setenv("LOGGIA_SEED", "10351267699474633204")
 	deletesUnreferencedData(t, servetest.Memory())
@@ -42,7 +42,7 @@ func deletesUnreferencedData(t *testing.T, s blobstore.Store) {
 	g := newHarness(t, s)
 	g.series(4, 12<<20)
 	_, before := g.keys()
-	first := g.mustCollect() // nothing is dead but what publishing leaves
+	first := g.mustCollect() // collects only the leftovers of publishing
 	g.check()
 	g.remove(version(1))
 	g.remove(version(2))
@@ -144,7 +144,7 @@ func TestStopsWithoutADelete(t *testing.T) {
 	}
 }
 
-// TestAListingThatLags holds that a missing entry proves nothing.
+// A pack that the listing omits is not treated as lost.
 func TestLaggingListing(t *testing.T) {
 	lag := &lagging{Store: servetest.Memory()}
 	g := newHarness(t, lag)
@@ -184,7 +184,7 @@ func TestOperatorAccepts(t *testing.T) {
 	}
 }
 
-// TestTwoCollectors holds that two that both believe in themselves compute the same set, and that deleting it twice is harmless.
+// Two collectors that both assume they hold the lease compute the same list, and sweeping it twice is harmless.
 func TestTwoCollectors(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	g.compact = false
@@ -202,7 +202,7 @@ func TestTwoCollectors(t *testing.T) {
 		g.must(errors.Join(r.Close(), w.Close()))
 		s.Open = append(s.Open, w.Epoch())
 		if len(lists) == 1 {
-			g.Live = s.Segments // the second one knows nothing of the first
+			g.Live = s.Segments // hide the first collector's result from the second
 		}
 	}
 	if lists[0] != lists[1] {
@@ -212,11 +212,11 @@ func TestTwoCollectors(t *testing.T) {
 	g.must(g.sweep())
 	g.condemned = testDisk
 	_, err := collect.Sweep(t.Context(), collect.SweepOptions{Repository: g.Repo, Claim: testDisk.claim, List: testDisk.List, Segments: g.Live})
-	wantStop(t, err, collect.ErrList) // the list went with the sweep
+	wantStop(t, err, collect.ErrList) // the sweep deleted the list
 	g.check()
 }
 
-// TestCompletedAfterTheMark holds D2: what a completion needs that came after the mark is not condemned, though it was dead when marked.
+// Invariant D2: chunks that were dead when marked are kept if a replica that needs them is completed afterwards.
 func TestCompletedAfterTheMark(t *testing.T) {
 	for name, compact := range map[string]bool{"compacting": true, "not compacting": false} {
 		t.Run(name, func(t *testing.T) { completedAfterTheMark(t, servetest.Memory(), compact) })
@@ -245,7 +245,7 @@ func completedAfterTheMark(t *testing.T, s blobstore.Store, compact bool) {
 	g.check()
 }
 
-// TestWantedCopiesStay holds that what is left of a lost copy is not garbage: it may be the last there is.
+// The remains of a lost replica are not garbage, because they may be the last copy.
 func TestKeepsIncompleteReplicas(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	g.series(1, 8<<20)
@@ -259,7 +259,7 @@ func TestKeepsIncompleteReplicas(t *testing.T) {
 	s := g.state()
 	s.Whole, s.Wanted = nil, []collect.Disk{{Name: "lost", Root: lost.Root, Table: lost.Table}}
 	err := r.Survey(t.Context(), s)
-	wantStop(t, err, collect.ErrLost) // a segment still lists it: verify takes it out first
+	wantStop(t, err, collect.ErrLost) // a segment still lists the pack; a scrub must remove it first
 	if rep := r.Report(); rep.Garbage > int64(len(keys)) {
 		t.Errorf("report %+v", rep)
 	}
@@ -285,7 +285,7 @@ func TestSweepRefuses(t *testing.T) {
 	g.check()
 }
 
-// TestMoreThanOneRunCanTake: what a run leaves behind because it may condemn no more is explained to the next one, which goes on without an operator.
+// Garbage that exceeds one run's limit remains explained, so later runs need no operator.
 func TestGarbageBeyondOneRun(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	g.compact, g.most = false, 3
@@ -314,7 +314,7 @@ func TestGarbageBeyondOneRun(t *testing.T) {
 	g.check()
 }
 
-// undeletableStore is a store that never deletes some keys.
+// undeletableStore refuses to delete some keys.
 type undeletableStore struct {
 	blobstore.Store
 	has string
@@ -327,7 +327,7 @@ func (h undeletableStore) Delete(ctx context.Context, key string) error {
 	return h.Store.Delete(ctx, key)
 }
 
-// TestObjectsThatStay: an object that cannot be deleted holds no other one up, and the collection ends.
+// An object that cannot be deleted does not block the others, and the collection ends.
 func TestUndeletableObjects(t *testing.T) {
 	g := newHarness(t, undeletableStore{servetest.Memory(), "/m/"})
 	g.series(2, 8<<20)
@@ -350,7 +350,7 @@ func TestUndeletableObjects(t *testing.T) {
 	}
 }
 
-// crashing is a store whose process is gone after some writes.
+// crashing simulates a crash by failing all writes after a given number.
 type crashing struct {
 	blobstore.Store
 	left atomic.Int64 // writes that still succeed
@@ -372,14 +372,14 @@ func (c *crashing) Delete(ctx context.Context, key string) error {
 	return c.Store.Delete(ctx, key)
 }
 
-// TestCrashAtEveryWrite ends a collection at each of its writes and deletes in turn; the next one ends the work, and at no time is a disk
-// unreadable.
+// A collection crashes at each of its writes and deletes in turn. All disks stay readable, and the next collection
+// finishes the work.
 func TestCrashAtEveryWrite(t *testing.T) {
 	for n := int64(0); crashAfter(t, servetest.Memory(), n); n++ {
 	}
 }
 
-// crashAfter ends a collection after n writes and deletes, and says whether there would have been more.
+// crashAfter crashes a collection after n writes and deletes. It reports whether the collection was interrupted.
 func crashAfter(t *testing.T, below blobstore.Store, n int64) bool {
 	const forever = 1 << 40
 	s := &crashing{Store: below}
@@ -405,8 +405,8 @@ func crashAfter(t *testing.T, below blobstore.Store, n int64) bool {
 	return err != nil
 }
 
-// TestALostListHoldsNothingUp holds that a collection whose list is gone or damaged deletes nothing, and that the next one frees what it named,
-// without an operator: though the deletes that explained it are forgotten by then.
+// If the list is missing or corrupt, the sweep deletes nothing. The next run frees the listed packs without an operator,
+// although their tombstones are gone by then.
 func TestLostListDoesNotBlockCollection(t *testing.T) {
 	for name, lose := range map[string]func(g *harness, key string) error{
 		"gone": func(g *harness, key string) error { return g.Store.Delete(t.Context(), key) },
@@ -434,7 +434,7 @@ func TestLostListDoesNotBlockCollection(t *testing.T) {
 			if after, _ := g.keys(); len(after) != len(before) {
 				t.Errorf("from %d to %d keys", len(before), len(after))
 			}
-			g.condemned.Condemned, g.deleted = collect.Condemned{}, nil // the log ends it
+			g.condemned.Condemned, g.deleted = collect.Condemned{}, nil // end the collection, as the state machine would
 			g.mustCollect()
 			g.check()
 			if _, bytes := g.keys(); bytes > 3<<20 {
@@ -444,7 +444,7 @@ func TestLostListDoesNotBlockCollection(t *testing.T) {
 	}
 }
 
-// TestAListThatCannotBeReadWaits holds that a store that fails for a while does not end a collection.
+// A temporary store failure does not end a collection.
 func TestUnavailableListIsRetried(t *testing.T) {
 	f := faults.New(servetest.Memory())
 	g := newHarness(t, f)

@@ -13,11 +13,12 @@ import (
 	"loggia/transfer/repository"
 )
 
-// verbatim is the live share of a frame's plain bytes from which on it is copied as it is: frame tables vouch for it by its id.
+// verbatim is the live share of a frame's plain bytes at which the frame is copied unchanged, so that frame tables can
+// still verify it by id.
 const verbatim = 0.80
 
-// compact moves the live part of the worst packs into new ones, makes those durable and deals the chunks out anew: the old packs have
-// none left then.
+// compact moves the live chunks of the worst packs into new packs and flushes them. It then reassigns the chunks, which
+// makes the old packs dead.
 func (r *Run) compact(ctx context.Context) error {
 	worst := r.now.worst()
 	if len(worst) == 0 {
@@ -31,7 +32,7 @@ func (r *Run) compact(ctx context.Context) error {
 		}
 		delete(worst, packKey(p)) // another segment may list it, too
 		err := c.pack(from, d)
-		if ctx.Err() == nil && errors.Is(err, repository.ErrDamaged) { // it stays as it is; what was moved before lies twice then
+		if ctx.Err() == nil && errors.Is(err, repository.ErrDamaged) { // keep the pack; chunks that were already moved are stored twice
 			r.reportDamaged(p)
 			return nil
 		}
@@ -63,7 +64,7 @@ type compactor struct {
 	refs  []chunk.Ref
 }
 
-// pack copies what belongs to one pack.
+// pack copies the live chunks that are assigned to one pack.
 func (c *compactor) pack(from candidate, d *pack.Directory) error {
 	if from.Kind != c.kind {
 		if err := c.seal(); err != nil {
@@ -94,7 +95,7 @@ func (c *compactor) pack(from candidate, d *pack.Directory) error {
 	})
 }
 
-// owned says which chunks of a frame belong to the pack; one that is in it twice counts once.
+// owned reports which chunks of a frame are assigned to the pack. A chunk that occurs twice counts once.
 func (c *compactor) owned(from candidate, f *pack.Frame) (owned []bool, some bool, err error) {
 	owned = make([]bool, len(f.Chunks))
 	for i, ref := range f.Chunks {
@@ -106,7 +107,7 @@ func (c *compactor) owned(from candidate, f *pack.Frame) (owned []bool, some boo
 			continue
 		}
 		owned[i], some = true, true
-		if err := c.marks.live.Add(ref.ID, v&wantedOnly); err != nil { // moved: nobody's until the next pass
+		if err := c.marks.live.Add(ref.ID, v&wantedOnly); err != nil { // unassigned until the next pass
 			return nil, false, err
 		}
 	}
@@ -131,7 +132,7 @@ func (c *compactor) frame(f *pack.Frame, owned []bool, stored []byte) error {
 	return c.reframe(f, owned, stored)
 }
 
-// reframe adds the live chunks of a frame, each checked, to the frame that is being made.
+// reframe verifies the live chunks of a frame and appends them to the new frame.
 func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
 	dec, err := c.Repository.DecoderFor(c.ctx, stored)
 	if err != nil {
@@ -162,7 +163,7 @@ func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
 	return nil
 }
 
-// seal makes a frame of what was taken.
+// seal encodes the pending chunks as a frame and writes it.
 func (c *compactor) seal() error {
 	if len(c.plain) == 0 {
 		return nil

@@ -21,7 +21,7 @@ func scattered(t *testing.T, s blobstore.Store) *harness {
 	g := newHarness(t, s)
 	d := servetest.Solid(g.rnd, 24<<20)
 	g.publish(version(1), d)
-	for at := 0; at+3<<20 < len(d); at += 6 << 20 { // the half of each pack
+	for at := 0; at+3<<20 < len(d); at += 6 << 20 { // half of each pack
 		copy(d[at:at+3<<20], servetest.NewDisk(g.rnd, 3<<20))
 	}
 	g.publish(version(2), servetest.Disk(append([]byte(nil), d...)), version(1))
@@ -29,8 +29,7 @@ func scattered(t *testing.T, s blobstore.Store) *harness {
 	return g
 }
 
-// TestCompactedServes holds that after compaction, when no frame table vouches for what was framed anew, a disk is read, copied to another
-// region, and found whole by a check.
+// Compaction creates frames that are in no frame table. The disk can still be read and replicated, and passes a scrub.
 func TestCompactedDiskIsUsable(t *testing.T) { compactedServes(t, servetest.Memory()) }
 
 func compactedServes(t *testing.T, s blobstore.Store) {
@@ -58,7 +57,7 @@ func compactedServes(t *testing.T, s blobstore.Store) {
 	g.clean()
 }
 
-// clean holds that a check finds nothing.
+// clean asserts that a scrub finds nothing.
 func (g *harness) clean() {
 	g.t.Helper()
 	var bad []scrub.Finding
@@ -71,7 +70,7 @@ func (g *harness) clean() {
 	}
 }
 
-// noise does not compress, and has no holes: its packs are full.
+// noise returns an incompressible disk without holes, which fills its packs.
 func (g *harness) noise(n int) servetest.Disk {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], g.rnd.Uint64())
@@ -80,14 +79,13 @@ func (g *harness) noise(n int) servetest.Disk {
 	return d
 }
 
-// TestCompactedLeavesNothing holds that a collection which keeps some packs of a segment and compacts others leaves no segment behind that
-// nothing names.
+// Compacting only some packs of a segment leaves no unreferenced segment behind.
 func TestCompactionLeavesNoOrphanSegment(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	d := g.noise(48 << 20)
 	g.publish(version(1), d)
 	d = bytes.Clone(d)
-	for at := 0; at < len(d)/2; at += 4 << 20 { // less than a pack, so that each has both, however they are filled
+	for at := 0; at < len(d)/2; at += 4 << 20 { // a step below the pack size gives every pack both live and dead data
 		copy(d[at:], g.noise(3<<20))
 	}
 	g.publish(version(2), d, version(1))
@@ -99,7 +97,7 @@ func TestCompactionLeavesNoOrphanSegment(t *testing.T) {
 	g.check()
 }
 
-// TestCompactedPublishes holds that a publish whose base was compacted takes what it shares from it, and that its own table is whole.
+// A publish deduplicates against a compacted base, and gets a complete frame table.
 func TestPublishOnCompactedBase(t *testing.T) {
 	g := scattered(t, servetest.Memory())
 	g.mustCollect()
@@ -122,7 +120,7 @@ func TestPublishOnCompactedBase(t *testing.T) {
 	g.check()
 }
 
-// TestLostWhileCompacting: packs that cannot be read are left as they are and named, and nothing else waits for that.
+// Unreadable packs are reported and kept, and do not block the collection.
 func TestLostWhileCompacting(t *testing.T) {
 	g := scattered(t, servetest.Memory())
 	keys, _ := g.keys()
@@ -147,7 +145,7 @@ func TestLostWhileCompacting(t *testing.T) {
 	}
 }
 
-// TestSomeDamagedPacks: the others are compacted.
+// Intact packs are compacted even if others are damaged.
 func TestSomeDamagedPacks(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	d := g.noise(64 << 20)
@@ -159,7 +157,7 @@ func TestSomeDamagedPacks(t *testing.T) {
 	g.publish(version(2), servetest.Disk(bytes.Clone(d)), version(1))
 	g.remove(version(1))
 	damaged := 0
-	for _, key := range first { // packs of the first version, of which the half is live
+	for _, key := range first { // the first version's packs, which are half live
 		if key[len(g.Repo.Keys.Prefix())] != 'p' || damaged == 3 {
 			continue
 		}

@@ -1,5 +1,5 @@
-// Package collect finds and deletes what no disk in a repository needs any more, and compacts what is mostly that.
+// Package collect deletes the data that no disk in a repository references, and compacts mostly dead packs.
 //
-// DESIGN.md has the protocol. A Run makes a list of keys and the segments that no longer name them; its caller commits both to the log,
-// and Sweep deletes the list when the log gives leave.
+// A Run produces a deletion list, and new segments without the listed keys. The caller commits both to the Raft log, and
+// calls Sweep once the cluster state permits the deletion. DESIGN.md describes the protocol.
 package collect

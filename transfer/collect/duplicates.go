@@ -17,23 +17,23 @@ import (
 // maxDamaged bounds Report.Damaged.
 const maxDamaged = 64
 
-// The values of chunks in twins.chunks.
+// The values in duplicates.chunks.
 const (
 	unread = iota
 	read
-	inDamagedPack // in a damaged pack, which a repair takes out of the index as a whole
+	inDamagedPack // a repair will remove that whole pack from the index
 )
 
-// duplicates looks after the live chunks that dead packs have, too. Two writers that take in the same bytes at once store them twice, and the copy that
-// belongs to a live pack may be damaged since: then the other one is the last.
+// duplicates checks live chunks that dead packs also contain. Two writers that ingest the same data concurrently store it
+// twice. If the copy in the live pack is damaged, the dead pack has the only intact one.
 type duplicates struct {
 	*Run
 	ctx    context.Context
 	chunks *idset.Set
 }
 
-// duplicates reads the frames that keep what dead packs have, too. Where one is damaged or gone, the dead packs stay that share a chunk with its pack. What
-// this run has written, or has read for this before, is not read.
+// duplicates verifies the live frames whose chunks are also in dead packs. If one is corrupt or missing, the dead packs
+// that share a chunk with its pack are kept. Frames that this run has written or already verified are skipped.
 func (r *Run) duplicates(ctx context.Context) (err error) {
 	some := false
 	for _, d := range r.now.dead {
@@ -58,7 +58,7 @@ func (r *Run) duplicates(ctx context.Context) (err error) {
 	return t.each(t.keepIfLastCopy)
 }
 
-// each calls fn for every chunk of the dead packs that share some.
+// each calls fn for every chunk of the dead packs that duplicate live chunks.
 func (t *duplicates) each(fn func(*dead, chunk.ID) error) error {
 	return t.view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
 		d := t.now.dead[packKey(p)]
@@ -76,7 +76,7 @@ func (t *duplicates) each(fn func(*dead, chunk.ID) error) error {
 	})
 }
 
-// find notes a chunk that is live and kept by a pack that this run has not written.
+// find records a chunk if it is live and assigned to a pack that this run did not write.
 func (t *duplicates) find(_ *dead, id chunk.ID) error {
 	v, known, err := t.marks.live.Get(id)
 	if err != nil || !known || v&packMask <= t.now.written {
@@ -86,15 +86,15 @@ func (t *duplicates) find(_ *dead, id chunk.ID) error {
 	return err
 }
 
-// keepIfLastCopy keeps a dead pack that has a chunk whose other copy is in danger.
+// keepIfLastCopy keeps a dead pack if the chunk's other copy is in a damaged pack.
 func (t *duplicates) keepIfLastCopy(d *dead, id chunk.ID) error {
 	v, _, err := t.chunks.Get(id)
 	d.kept = d.kept || v == inDamagedPack
 	return err
 }
 
-// pack reads the frames of a live pack that keep such chunks: as in assign, each belongs to the first pack that lists it. It says whether one is
-// damaged, or gone.
+// pack verifies a live pack's frames that contain duplicated chunks, and reports whether one is corrupt or missing. As in
+// assign, each chunk belongs to the first pack that lists it.
 func (t *duplicates) pack(p index.Pack, d *pack.Directory) (bad bool, err error) {
 	packID := packKey(p)
 	if v, _, err := t.now.packs.Get(packID); err != nil || v&packLive == 0 {
@@ -129,14 +129,14 @@ func (t *duplicates) pack(p index.Pack, d *pack.Directory) (bad bool, err error)
 	return true, nil
 }
 
-// reportDamaged notes a damaged pack.
+// reportDamaged adds a pack to Report.Damaged.
 func (r *Run) reportDamaged(p index.Pack) {
 	if len(r.report.Damaged) < maxDamaged && !slices.Contains(r.report.Damaged, p) {
 		r.report.Damaged = append(r.report.Damaged, p)
 	}
 }
 
-// owned takes the chunks of a frame that no pack before it has.
+// owned claims and returns the frame's duplicated chunks that no earlier pack has claimed.
 func (t *duplicates) owned(f *pack.Frame) (out []chunk.ID, err error) {
 	for _, ref := range f.Chunks {
 		v, known, err := t.chunks.Get(ref.ID)
@@ -153,7 +153,7 @@ func (t *duplicates) owned(f *pack.Frame) (out []chunk.ID, err error) {
 	return out, nil
 }
 
-// damaged reads frames of a pack, unless this run has, and says whether one is damaged or gone.
+// damaged reports whether any of the frames is corrupt or missing. It reads each frame at most once per run.
 func (t *duplicates) damaged(packID chunk.ID, locs []index.Location) (bool, error) {
 	if t.broken[packID] {
 		return true, nil

@@ -12,8 +12,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// publishTwice has two nodes take the same disk in at once, so that neither sees the other's index, after another one that is deleted. It returns the keys
-// of the packs that only the older one and only the newer one wrote.
+// publishTwice simulates two nodes that ingest the same disk concurrently, without seeing each other's index. It first
+// publishes and deletes another disk. It returns the pack keys of the older and the newer writer.
 func (g *harness) publishTwice(n int) (older, newer []string) {
 	g.t.Helper()
 	g.publish("gone", g.noise(4<<20))
@@ -30,7 +30,7 @@ func (g *harness) publishTwice(n int) (older, newer []string) {
 	return older, without(g.packs(), append(before, older...))
 }
 
-// packs are the keys of the data packs.
+// packs returns the keys of the data packs.
 func (g *harness) packs() []string {
 	g.t.Helper()
 	keys, _ := g.keys()
@@ -54,7 +54,7 @@ func (g *harness) flip(key string) {
 	g.must(g.Store.Put(g.t.Context(), key, b))
 }
 
-// drop takes a pack out of the live segments, as the repair of a check does.
+// drop removes a pack from the live segments, as a scrub's repair does.
 func (g *harness) drop(key string) {
 	g.t.Helper()
 	v, w := g.View(), g.Writer(nil)
@@ -68,8 +68,7 @@ func (g *harness) drop(key string) {
 	g.Live = add
 }
 
-// TestTheGoodOneOfTwoStays holds that of two packs with the same live chunks the one that no chunk belongs to stays while the other is damaged, that
-// everything else is collected, and that it goes once the other is sound.
+// A dead pack is kept while it duplicates chunks of a damaged live pack. All other garbage is collected.
 func TestKeepsIntactDuplicate(t *testing.T) {
 	for name, compact := range map[string]bool{"compacting": true, "not compacting": false} {
 		t.Run(name, func(t *testing.T) {
@@ -98,8 +97,7 @@ func TestKeepsIntactDuplicate(t *testing.T) {
 	}
 }
 
-// TestSoundTwinsAreReadOnce holds that a run which looks again at what was completed meanwhile does not read what it has read, and that sound packs
-// keep nothing.
+// A run does not verify frames again after Renew, and deletes the duplicates of intact packs.
 func TestDuplicatesAreVerifiedOnce(t *testing.T) {
 	f := faults.New(servetest.Memory())
 	g := newHarness(t, f)

@@ -5,22 +5,23 @@ import (
 	"fmt"
 )
 
-// The reasons for ending a run without a delete. Errors of the store are returned as they are.
+// Errors that stop a run before it deletes anything. Store errors are returned unchanged.
 var (
-	// ErrUnreadable: the tree of a whole copy cannot be read, or names a chunk that no live segment knows.
+	// ErrUnreadable means that a complete replica's tree is unreadable, or references a chunk that is in no live segment.
 	ErrUnreadable = errors.New("a referenced disk is not fully readable")
-	// ErrLost: a pack that live chunks lie in is not in the store, or has another length.
+	// ErrLost means that a pack with live chunks is missing or has the wrong size.
 	ErrLost = errors.New("a referenced pack is missing")
-	// ErrListing: the listing failed, or is far shorter than what is known to be there.
+	// ErrListing means that the listing failed or omitted too many live packs.
 	ErrListing = errors.New("the store listing is unreliable")
-	// ErrForeign: the store holds keys of a future that the log has not reached: the state is older than the store.
+	// ErrForeign means that the store has keys with epochs beyond the Raft log, so the cluster state is older than the
+	// store.
 	ErrForeign = errors.New("the store is newer than the cluster state")
-	// ErrUnaccounted: too much garbage that no delete, ended claim or compaction explains.
+	// ErrUnaccounted means that too much garbage is not explained by a deletion, an ended lease or compaction.
 	ErrUnaccounted = errors.New("too much unexplained garbage")
-	// ErrList: a stored list is not what the log says, or names what is live.
+	// ErrList means that a deletion list does not match the cluster state, or names a live object.
 	ErrList = errors.New("the deletion list is unusable")
-	// ErrNoList is an ErrList: the list is gone, or has other bytes than the log's digest says. What it named is in no live segment, so that the
-	// next run finds it.
+	// ErrNoList wraps ErrList. The list is missing or does not match its digest. Its keys are in no live segment, so the
+	// next run finds them again.
 	ErrNoList = fmt.Errorf("%w: it is missing or corrupt", ErrList)
 )
 

@@ -16,13 +16,13 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// testDisk is a disk of the rig.
+// testDisk is a published disk and its contents.
 type testDisk struct {
 	intake.Result
 	bytes servetest.Disk
 }
 
-// harness is a region with the part of a log that the collector deals with.
+// harness is a region plus the part of the cluster state that the collector uses.
 type harness struct {
 	*servetest.Region
 	t       testing.TB
@@ -33,7 +33,7 @@ type harness struct {
 	compact bool
 	accept  bool
 	purge   bool
-	most    int // packs that a run condemns
+	most    int // Options.MostDead
 
 	condemned struct {
 		collect.Condemned
@@ -77,7 +77,7 @@ func (g *harness) state() collect.State {
 	return s
 }
 
-// begin makes a run under a claim of its own.
+// begin creates a run under a new lease.
 func (g *harness) begin() (*collect.Run, *repository.Writer) {
 	g.t.Helper()
 	w := g.Writer(nil)
@@ -87,7 +87,7 @@ func (g *harness) begin() (*collect.Run, *repository.Writer) {
 	return r, w
 }
 
-// commit is what the log does with a Condemn.
+// commit applies the result of Condemn, as the state machine would.
 func (g *harness) commit(c collect.Condemned, claim uint64) {
 	g.Live = slices.DeleteFunc(slices.Clone(g.Live), func(s repository.SegmentRef) bool { return slices.Contains(c.Remove, s.ID) })
 	g.Live = append(slices.Clone(c.Add), g.Live...)
@@ -95,7 +95,7 @@ func (g *harness) commit(c collect.Condemned, claim uint64) {
 	g.Epoch++
 }
 
-// collect does a whole collection; an error leaves everything as a crash would.
+// collect runs a full collection. An error leaves the same state as a crash.
 func (g *harness) collect() (collect.Report, error) {
 	g.t.Helper()
 	ctx := context.Background()
@@ -120,7 +120,7 @@ func (g *harness) collect() (collect.Report, error) {
 	return r.Report(), g.sweep()
 }
 
-// sweep ends what is condemned.
+// sweep deletes the committed list's keys, if there is one.
 func (g *harness) sweep() error {
 	c := g.condemned
 	if c.List.IsZero() {
@@ -159,7 +159,7 @@ func (g *harness) keys() (keys []string, bytes int64) {
 	return keys, bytes
 }
 
-// fresh is what a store of nothing but the rig's disks would hold.
+// fresh returns the size of a new store that contains only the current disks.
 func (g *harness) fresh() int64 {
 	g.t.Helper()
 	other := newHarness(g.t, servetest.Memory())

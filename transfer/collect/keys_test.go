@@ -8,7 +8,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// A list that is as long as it may be can be read again, whatever comes together in it: one that cannot be would hold up its repository for ever.
+// A list of the maximum length must be readable. An unreadable one would block its repository forever.
 func TestTheLongestListCanBeRead(t *testing.T) {
 	k, err := repository.NewKeys("0123456789abcdef", 1)
 	if err != nil {

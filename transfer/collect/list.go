@@ -15,10 +15,10 @@ const (
 	maxList = len(listHeader) + MaxKeys*84
 )
 
-// List is the sorted keys of one collection, without the repository's prefix (docs/formats/repository.md).
+// List is a deletion list: sorted keys without the repository's prefix (docs/formats/repository.md).
 type List struct{ keys []string }
 
-// NewList makes a list of keys in any order; what is named twice is listed once.
+// NewList sorts keys and removes duplicates.
 func NewList(keys []string) List {
 	keys = slices.Clone(keys)
 	slices.Sort(keys)
@@ -28,7 +28,7 @@ func NewList(keys []string) List {
 // Len is the number of keys.
 func (l List) Len() int { return len(l.keys) }
 
-// Contains says whether a key, without the prefix, is listed.
+// Contains reports whether a key, without the prefix, is listed.
 func (l List) Contains(key string) bool {
 	_, ok := slices.BinarySearch(l.keys, key)
 	return ok
@@ -45,7 +45,8 @@ func (l List) Encode() []byte {
 	return b.Bytes()
 }
 
-// DecodeList reads what Encode writes for a repository and refuses all else.
+// DecodeList parses the output of Encode. It returns ErrList for any other input, or if a key is not valid in the
+// repository.
 func DecodeList(b []byte, keys repository.Keys) (List, error) {
 	text, ok := strings.CutPrefix(string(b), listHeader)
 	if !ok || len(b) > maxList || text != "" && !strings.HasSuffix(text, "\n") {

@@ -21,7 +21,7 @@ func keys(t testing.TB) repository.Keys {
 	return k
 }
 
-// The bytes of version 1. They never change.
+// The encoding of version 1 must never change.
 func TestGoldenList(t *testing.T) {
 	k := keys(t)
 	id := digest.Of(nil)
@@ -65,7 +65,7 @@ func FuzzDecodeList(f *testing.F) {
 	})
 }
 
-// TestPaceContract holds that the decorator keeps the contract of stores.
+// The rate-limited store passes the store contract tests.
 func TestPaceContract(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) blobstore.Store {
 		s, err := filesystem.Open(t.TempDir(), filesystem.Options{})

@@ -11,21 +11,22 @@ import (
 	"loggia/transfer/repository"
 )
 
-// listing goes through the store.
+// listing is the state of one listing of the store.
 type listing struct {
 	*Run
 	segments    map[repository.Object]bool // live ones
-	seen        int                        // live packs
-	newestEpoch uint64                     // epoch of all keys
+	seen        int                        // live packs listed so far
+	newestEpoch uint64                     // among all keys
 }
 
-// A listing lacks too much where it has less than this share of the live packs, and a few are missing; up to there each one is asked for.
+// A listing is rejected if it has less than listedShare of the live packs and omits more than fewMissing. Otherwise the
+// omitted packs are looked up one by one.
 const (
 	listedShare = 0.99
 	fewMissing  = 16
 )
 
-// list finds what nothing names, and holds the live packs against the listing.
+// list finds unreferenced objects, and verifies that the live packs exist with the expected size.
 func (r *Run) list(ctx context.Context) error {
 	l := &listing{Run: r, segments: make(map[repository.Object]bool)}
 	for _, s := range r.last.Segments {
@@ -76,7 +77,7 @@ func (l *listing) object(i blobstore.Info) error {
 	return nil
 }
 
-// pack looks at a listed pack. One that no segment lists is garbage of an ended claim, unless it is spared.
+// pack checks a listed pack. A pack in no segment is garbage from an ended lease, unless its epoch is protected.
 func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 	packID := packKey(index.Pack{Kind: pack.Kind(o.Kind), Epoch: o.Epoch, ID: o.ID})
 	v, known, err := l.now.packs.Get(packID)
@@ -97,7 +98,8 @@ func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 	return l.now.packs.Add(packID, v|packSeen)
 }
 
-// addOrphan notes an object that nothing names. It says whether it did.
+// addOrphan adds an unreferenced object to the garbage, unless it is protected or the list is full. It reports whether it
+// did.
 func (l *listing) addOrphan(o repository.Object, i blobstore.Info) bool {
 	if l.protected(o.Epoch) {
 		return false
@@ -112,7 +114,7 @@ func (l *listing) addOrphan(o repository.Object, i blobstore.Info) bool {
 	return true
 }
 
-// statUnlisted looks for the live packs that the listing lacks: one missing entry proves nothing.
+// statUnlisted looks up the live packs that the listing omitted, because listings can lag.
 func (l *listing) statUnlisted(ctx context.Context) error {
 	one := func(p index.Pack, _ *pack.Directory) error {
 		packID := packKey(p)

@@ -12,37 +12,37 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Disk is a root and the table committed with it. Name is for people.
+// Disk is a manifest root and its frame table. Name is used in messages.
 type Disk struct {
 	Name        string
 	Root, Table digest.Digest // zero Table: unknown
 }
 
-// State is what a state of the log says of a repository.
+// State is a snapshot of the cluster state for one repository.
 type State struct {
-	Index    uint64 // of the state
+	Index    uint64 // Raft index of the snapshot
 	Segments []repository.SegmentRef
-	Whole    []Disk   // copies that can be read: every chunk must be there
-	Wanted   []Disk   // copies that are to be made or repaired: what is there stays
-	Deleted  []Disk   // of tombstones
-	Open     []uint64 // epochs of open claims, and of ended ones whose packs a successor may adopt
+	Whole    []Disk   // complete replicas: every chunk must exist
+	Wanted   []Disk   // replicas to be created or repaired: existing chunks are kept
+	Deleted  []Disk   // disks of tombstones
+	Open     []uint64 // epochs of open leases, and of ended ones whose packs a successor may adopt
 }
 
-// The values of ids in marks.live. A chunk that has a pack also holds the pass and the pack's number in it.
+// The layout of a value in marks.live. For an assigned chunk it includes the pass and the pack's number in that pass.
 const (
-	wantedOnly = 1 << 63 // no whole copy needs it
+	wantedOnly = 1 << 63 // no complete replica needs it
 	passShift  = 40
 	packMask   = 1<<passShift - 1
 )
 
-// marks is what is live.
+// marks is the result of the mark phase.
 type marks struct {
 	live       *idset.Set        // chunks and nodes
-	seen       *idset.Set        // nodes of whole copies that were gone through
-	seenWanted *idset.Set        // nodes of wanted copies
-	deleted    *idset.Set        // chunks and nodes of deleted copies that are in neither
-	roots      map[chunk.ID]bool // of whole and wanted copies
-	done       map[Disk]bool     // whole copies that were marked
+	seen       *idset.Set        // visited nodes of complete replicas
+	seenWanted *idset.Set        // visited nodes of incomplete replicas
+	deleted    *idset.Set        // chunks and nodes of deleted replicas, except subtrees in seen
+	roots      map[chunk.ID]bool // of complete and incomplete replicas
+	done       map[Disk]bool     // complete replicas that were marked
 	required   int64             // chunks that must have a pack
 }
 
@@ -55,7 +55,7 @@ func (m *marks) close() error {
 	return errors.Join(m.live.Close(), m.seen.Close(), m.seenWanted.Close(), m.deleted.Close())
 }
 
-// mark adds what a state needs. What was marked before stays: within a run marks only grow.
+// mark adds everything that s references. Marks are never removed during a run.
 func (m *marks) mark(ctx context.Context, v *repository.View, s State) error {
 	for _, d := range s.Whole {
 		m.roots[d.Root] = true
@@ -79,7 +79,7 @@ func (m *marks) mark(ctx context.Context, v *repository.View, s State) error {
 	return walkReadable(ctx, v, s.Deleted, m.enterDeleted, m.markDeleted)
 }
 
-// walkReadable goes through disks as far as they can be read.
+// walkReadable walks the trees of disks, skipping unreadable parts.
 func walkReadable(ctx context.Context, v *repository.View, disks []Disk, enter func(chunk.ID) (bool, error), each func(chunk.ID) error) error {
 	fault := func(err error) error {
 		if ctx.Err() == nil && repository.Unreadable(err) {
@@ -98,7 +98,7 @@ func walkReadable(ctx context.Context, v *repository.View, disks []Disk, enter f
 	return nil
 }
 
-// walk goes through both trees of a disk.
+// walk visits both trees of a disk.
 func walk(ctx context.Context, v *repository.View, d Disk, enter func(chunk.ID) (bool, error), each func(chunk.ID) error, fault func(error) error) error {
 	visit := manifest.Visitor{Enter: enter, Fault: fault, Leaf: func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
@@ -136,13 +136,13 @@ func (m *marks) enterWanted(id chunk.ID) (bool, error) {
 	return true, m.want(id)
 }
 
-// want marks a chunk that stays if it is there.
+// want marks a chunk that is kept if it exists.
 func (m *marks) want(id chunk.ID) error {
 	_, err := m.live.AddNew(id, wantedOnly)
 	return err
 }
 
-// markDeleted notes a chunk of a deleted copy.
+// markDeleted records a chunk of a deleted replica.
 func (m *marks) markDeleted(id chunk.ID) error {
 	_, err := m.deleted.AddNew(id, 0)
 	return err
@@ -155,7 +155,7 @@ func (m *marks) enterDeleted(id chunk.ID) (bool, error) {
 	return m.deleted.AddNew(id, 0)
 }
 
-// require marks a chunk that must be there.
+// require marks a chunk that must exist.
 func (m *marks) require(id chunk.ID) error {
 	fresh, err := m.live.AddNew(id, 0)
 	if err != nil {

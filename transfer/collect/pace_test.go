@@ -9,7 +9,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// TestPace holds that requests and bytes stay within their rates.
+// Requests and bytes stay within their rates.
 func TestPace(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := Pace(memory.New(time.Now, 0), Rates{Requests: 10, Bytes: 1 << 20})
@@ -32,7 +32,7 @@ func TestPace(t *testing.T) {
 	})
 }
 
-// TestPaceWeighs holds that what is slowed down takes its multiple, from the moment that it is.
+// A weight multiplies the time that transfers take, starting when it changes.
 func TestPaceWeight(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		weight := int64(1)

@@ -10,7 +10,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// ids are the chunks and nodes of a disk, its table's included.
+// ids returns the chunks and nodes of a disk, including those of its table.
 func (g *harness) ids(d testDisk) map[chunk.ID]bool {
 	g.t.Helper()
 	ids, v := map[chunk.ID]bool{}, g.View()
@@ -28,8 +28,8 @@ func (g *harness) ids(d testDisk) map[chunk.ID]bool {
 	return ids
 }
 
-// TestPurge holds D7: after a purge no stored pack holds a chunk that only deleted versions had, however small its share, and the next one finds nothing
-// to do.
+// Invariant D7: after a purge, no pack contains a chunk that only deleted versions had. A second purge finds nothing to
+// do.
 func TestPurge(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	d := servetest.NewDisk(g.rnd, 24<<20)

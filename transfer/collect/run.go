@@ -15,70 +15,71 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Options is what a Run needs.
+// Options configures a Run.
 type Options struct {
 	Repository *repository.Repository
-	Writer     *repository.Writer // of the same repository, under the collector's claim; without a View
-	TempDir    string             // where sets of ids spill to
-	Encoder    frame.Compressor   // for what is framed anew
+	Writer     *repository.Writer // for the same repository, under the collector's lease, without a View
+	TempDir    string             // for id sets that spill to disk
+	Encoder    frame.Compressor   // for the frames that compaction creates
 	Compact    bool
-	Purge      bool // with Compact: every pack that has a dead chunk is compacted, whatever its share
-	Accept     bool // an operator has: garbage that nothing explains goes, too
-	// Reached returns an index that the log has reached, no less than that of any claim granted before the call.
+	Purge      bool // with Compact: compact every pack that has any dead chunk
+	Accept     bool // also delete unexplained garbage; set on an operator's request
+	// Reached returns a Raft index that is at least the epoch of every lease granted before the call.
 	Reached func(context.Context) (uint64, error)
 
-	MostDead int // packs that one run condemns at most; 0: what fits into a list
+	MostDead int // maximum packs to delete in one run; 0: as many as fit into a list
 }
 
 // Report counts what a run found and did. Bytes are of stored objects.
 type Report struct {
 	Objects, Bytes  int64 // listed
-	Foreign         int64 // keys that are none of ours, among them
+	Foreign         int64 // listed keys outside Loggia's naming scheme
 	Live            int64 // stored bytes of live chunks
-	Packs           int64 // that are known, live or dead
+	Packs           int64 // known packs, live or dead
 	Garbage         int64 // objects to be deleted
 	GarbageBytes    int64
-	Unaccounted     int64 // packs among them that nothing explains
+	Unaccounted     int64 // garbage packs without an explanation
 	Compacted       int64 // bytes of packs whose live part was moved
 	Written         int64 // bytes of new packs
-	More            bool  // a bound was reached: the next run finds more
+	More            bool  // a limit was reached, so the next run will find more
 	CompactedChunks int64
-	// Damaged are packs of which a frame is damaged or gone: they are not compacted, and what else has their live chunks stays. At most maxDamaged.
+	// Damaged lists up to 64 packs with a corrupt or missing frame. They are not compacted, and duplicates of their live
+	// chunks are kept.
 	Damaged []index.Pack
 }
 
-// Condemned is what the log is told.
+// Condemned is the result of a run, for the caller to commit to the Raft log.
 type Condemned struct {
-	List   digest.Digest // zero: there is nothing to condemn
+	List   digest.Digest // zero if there is nothing to delete
 	Add    []repository.SegmentRef
 	Remove []digest.Digest
 	Marked uint64 // index of the newest state that was marked
-	Began  uint64 // and of the first; 0 where a bound was reached: the deletes up to it have yet to explain what is left for the next run
+	Began  uint64 // index of the first marked state; 0 if a limit was reached, so that tombstones are kept for the next run
 
 	Keys []string // only from Evict: the list, which is not in the store
 }
 
-// Run is one run over one repository. It is for one goroutine. Whatever it writes lies under its own epoch: a run that is given up, or dies,
-// leaves garbage for the next one.
+// Run is one garbage collection of one repository. It is not safe for concurrent use. It writes only under its own epoch,
+// so an aborted run leaves nothing but garbage for the next one.
 type Run struct {
 	Options
 	marks    *marks
 	report   Report
-	listed   Report            // as it was before the packs of an assignment were counted
-	verified *idset.Set        // frames that were read for the sake of dead packs
-	broken   map[chunk.ID]bool // packs of which such a frame is damaged or gone, by place
+	listed   Report            // the report before dead packs were counted
+	verified *idset.Set        // frames that passed the check of duplicates
+	broken   map[chunk.ID]bool // packs that failed that check, by packKey
 	pass     uint64
 
-	first State // what the run began with: its open claims are spared
+	first State // the initial state, whose open leases are protected
 	last  State
 	open  map[uint64]bool
 	view  *repository.View // of last
 	now   *assignment      // of last
 
-	orphans []repository.Object // listed, and named by nothing
+	orphans []repository.Object // listed objects that nothing references
 }
 
-// New makes a Run, which is to be closed.
+// New returns a Run, which the caller must close.
 func New(o Options) (*Run, error) {
 	if o.Repository == nil || o.Writer == nil || o.Reached == nil {
 		return nil, errors.New("a collector needs a repository, a writer and the log's index")
@@ -101,10 +102,10 @@ func (r *Run) Close() error {
 	return errors.Join(errs...)
 }
 
-// Report says how the run stands.
+// Report returns the counts so far.
 func (r *Run) Report() Report { return r.report }
 
-// Survey marks a state, compacts, lists the store and accounts for the garbage. It is called once, first.
+// Survey marks a state, compacts, lists the store and accounts for the garbage. Call it once, before the other methods.
 func (r *Run) Survey(ctx context.Context, s State) error {
 	r.first, r.open = s, make(map[uint64]bool)
 	for _, e := range s.Open {
@@ -126,7 +127,8 @@ func (r *Run) Survey(ctx context.Context, s State) error {
 	return r.account()
 }
 
-// Renew marks a newer state and deals the chunks out anew. What was listed stays: no key that nothing named can come to be named.
+// Renew marks a newer state and reassigns the chunks. The listing stays valid, because an orphaned key can never become
+// referenced.
 func (r *Run) Renew(ctx context.Context, s State) error {
 	view, err := r.Repository.Open(ctx, s.Segments)
 	if err != nil {
@@ -161,12 +163,13 @@ func (r *Run) assign(ctx context.Context) error {
 	return err
 }
 
-// protected says whether the objects of an epoch are left alone: its claim is open, or younger than the state that the run began with, or the run's own.
+// protected reports whether the objects of an epoch must be kept: its lease is open, is newer than the initial state, or
+// is the run's own.
 func (r *Run) protected(epoch uint64) bool {
 	return epoch > r.first.Index || r.open[epoch] || epoch == r.Writer.Epoch()
 }
 
-// unaccountedShare is what may go of a repository's packs without an explanation.
+// unaccountedShare is the fraction of a repository's packs that may be deleted without an explanation.
 const unaccountedShare = 0.05
 
 func (r *Run) account() error {
@@ -178,7 +181,7 @@ func (r *Run) account() error {
 	return nil
 }
 
-// count sums up what there is to delete.
+// count updates the report's garbage totals.
 func (r *Run) count() {
 	r.report.Garbage, r.report.GarbageBytes, r.report.Packs = r.listed.Garbage, r.listed.GarbageBytes, r.listed.Packs
 	for _, d := range r.now.dead {
@@ -192,7 +195,7 @@ func (r *Run) count() {
 	r.report.More = r.report.More || r.now.bounded() || r.Purge && len(r.now.candidates) > 0
 }
 
-// Condemn writes the list, and the segments without its packs, and returns what the log is to be told. It may be called again after Renew.
+// Condemn writes the deletion list, and new segments without its packs. It may be called again after Renew.
 func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	out := Condemned{Marked: r.last.Index, Began: r.first.Index}
 	if err := r.account(); err != nil {
@@ -211,7 +214,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 		return out, err
 	}
 	dead := r.dead()
-	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.now.rewrite) < maxSegments { // as many are merged, so that the next run comes further
+	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.now.rewrite) < maxSegments { // at the limit, merge the segments so that the next run gets further
 		return out, nil
 	}
 	var which []int
@@ -224,10 +227,10 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 		if out.Add, out.Remove, err = r.Writer.Rewrite(ctx, r.view, which, r.keeps); err != nil {
 			return out, fmt.Errorf("write segments: %w", err)
 		}
-		for _, i := range which { // superseded from the same entry on
+		for _, i := range which { // superseded by the same Raft entry
 			superseded = append(superseded, segment(r.last.Segments[i]))
 		}
-		for _, ref := range own { // the new ones list what these do
+		for _, ref := range own { // the new segments include their packs
 			if !slices.ContainsFunc(out.Add, func(a repository.SegmentRef) bool { return a.ID == ref.ID }) {
 				superseded = append(superseded, segment(ref))
 			}
@@ -245,7 +248,7 @@ func (r *Run) keeps(p index.Pack) bool {
 	return d == nil || d.kept
 }
 
-// dead returns the packs that go: only these leave the segments, so that all of them have to be in the list.
+// dead returns the packs to delete. Exactly these are removed from the segments, so all of them must be in the list.
 func (r *Run) dead() (out []repository.Object) {
 	for _, d := range r.now.dead {
 		if !d.kept {
@@ -255,7 +258,7 @@ func (r *Run) dead() (out []repository.Object) {
 	return out
 }
 
-// keys lists the keys that go, the first objects first, and at most MaxKeys: of what is left no segment is live, and the next run finds it.
+// keys returns the first MaxKeys keys of the objects. No live segment references the remainder, so the next run finds it.
 func (r *Run) keys(objects ...[]repository.Object) (keys []string) {
 	for _, some := range objects {
 		for _, o := range some[:min(len(some), MaxKeys-len(keys))] {

@@ -10,8 +10,8 @@ import (
 	"loggia/testing/harness/s3servers"
 )
 
-// TestRealServers has the collector's stories told by real S3 servers: their listings come in pages, in an order of their own making, and their
-// deletes are requests that can be repeated.
+// TestRealServers runs the scenarios against real S3 servers, which paginate and order listings in their own ways and may
+// see a delete twice.
 func TestRealServers(t *testing.T) {
 	for _, kind := range s3servers.Kinds() {
 		t.Run(string(kind), func(t *testing.T) {

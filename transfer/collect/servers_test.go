@@ -10,7 +10,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// crashes ends collections at some of their writes.
+// crashes interrupts collections at every 7th write.
 func crashes(t *testing.T, fresh func() blobstore.Store) {
 	for n := int64(0); crashAfter(t, fresh(), n); n += 7 {
 	}
@@ -19,8 +19,8 @@ func crashes(t *testing.T, fresh func() blobstore.Store) {
 // perPage is how many objects S3 lists at once.
 const perPage = 1000
 
-// pages holds that all garbage is found and deleted, and nothing else, where the listing has several pages: garbage before, between and after
-// what is live.
+// pages checks that exactly the garbage is deleted when the listing has several pages, with garbage before, between and
+// after the live objects.
 func pages(t *testing.T, s blobstore.Store) {
 	g := newHarness(t, s)
 	g.series(2, 4<<20)
@@ -39,5 +39,5 @@ func pages(t *testing.T, s blobstore.Store) {
 	g.clean()
 }
 
-// TestPages is the same in memory.
+// TestPages runs pages against the memory store.
 func TestPages(t *testing.T) { pages(t, servetest.Memory()) }

@@ -17,32 +17,34 @@ import (
 	"loggia/transfer/repository"
 )
 
-// deletes bounds the requests of a sweep at once.
+// deletes limits the concurrent requests of a sweep.
 const deletes = 8
 
-// SweepOptions says what is swept.
+// SweepOptions configures Sweep.
 type SweepOptions struct {
 	Repository *repository.Repository
-	Claim      uint64                  // of the collector that wrote the list
-	List       digest.Digest           // as the log has it
-	Segments   []repository.SegmentRef // live ones, from after the Condemn
+	Claim      uint64                  // lease epoch of the collector that wrote the list
+	List       digest.Digest           // the committed digest
+	Segments   []repository.SegmentRef // the live segments after the Condemn
 	Keys       []string                // the result of Run.Evict, in place of a stored list
 }
 
-// ErrKept: the store does not let go of some objects. The others are deleted, and the collection is to end: no live segment names what is left, so that the
-// next run finds it.
+// ErrKept means that the store refused to delete some objects. The others were deleted, and the caller should end the
+// collection. No live segment references the remaining objects, so the next run finds them again.
 var ErrKept = errors.New("the store refuses to delete objects")
 
-// Sweep deletes the keys of a committed list, which the log has given leave for. It may be repeated after any failure. A list
-// that names a live segment, or a pack that a live segment lists, is refused as a whole (ErrList). ErrNoList: nothing was deleted, nothing will
-// be, and the collection is to end. ErrKept: some was not.
+// Sweep deletes the keys of a committed list. Call it only once the cluster state permits that. It can be repeated after
+// any failure.
+//
+// It returns ErrList and deletes nothing if the list names a live segment or a pack in one. After ErrNoList or ErrKept,
+// the caller should end the collection instead of retrying.
 func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 	list, err := o.list(ctx)
 	if err != nil {
 		return 0, err
 	}
 	var n, kept atomic.Int64
-	var first atomic.Pointer[error] // why something was kept
+	var first atomic.Pointer[error] // the first permanent error
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(deletes)
 	for _, key := range list.keys {
@@ -83,17 +85,17 @@ func (o SweepOptions) list(ctx context.Context) (List, error) {
 	return list, guard(ctx, o, list)
 }
 
-// transient says whether a delete that failed may succeed soon.
+// transient reports whether a failed delete is worth retrying.
 func transient(ctx context.Context, err error) bool {
 	return ctx.Err() != nil || errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrThrottled)
 }
 
-// DropList deletes a list that was swept. One that stays is garbage of the next run.
+// DropList deletes a list after its sweep. If that fails, the next run collects the list as garbage.
 func DropList(ctx context.Context, r *repository.Repository, claim uint64, id digest.Digest) error {
 	return r.Store.Delete(ctx, r.Keys.Condemned(claim, id))
 }
 
-// ReadList reads a stored list and holds it against its digest. Errors: ErrNoList, ErrList, or the store's.
+// ReadList reads a stored list and verifies its digest. It returns ErrNoList, ErrList or a store error.
 func ReadList(ctx context.Context, r *repository.Repository, claim uint64, id digest.Digest) (List, error) {
 	key := r.Keys.Condemned(claim, id)
 	b, err := readList(ctx, r.Store, key)
@@ -118,7 +120,7 @@ func readList(ctx context.Context, s blobstore.Store, key string) ([]byte, error
 	return io.ReadAll(io.LimitReader(body, int64(maxList)+1))
 }
 
-// guard holds a list against what is live now: after the Condemn nothing live can have come to name a listed key.
+// guard checks that the list names nothing live. The Condemn guarantees that; this is a second line of defense.
 func guard(ctx context.Context, o SweepOptions, list List) error {
 	relative := func(key string) string { return strings.TrimPrefix(key, o.Repository.Keys.Prefix()) }
 	for _, s := range o.Segments {

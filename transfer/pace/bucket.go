@@ -2,7 +2,7 @@ package pace
 
 import "time"
 
-// Class says how urgent a flow is.
+// Class is the priority of a flow.
 type Class uint8
 
 // The classes.
@@ -13,7 +13,7 @@ const (
 	classes
 )
 
-// ParseClass reads what String writes; everything else is Normal.
+// ParseClass parses the output of String. Any other input gives Normal.
 func ParseClass(s string) Class {
 	switch s {
 	case "low":
@@ -24,7 +24,7 @@ func ParseClass(s string) Class {
 	return Normal
 }
 
-// String writes low, normal or high.
+// String returns "low", "normal" or "high".
 func (c Class) String() string {
 	switch c {
 	case Low:
@@ -38,17 +38,17 @@ func (c Class) String() string {
 // Key names a limit.
 type Key string
 
-// The measures of a bucket.
+// Token bucket parameters.
 const (
-	// burst is what a bucket gathers at most while nobody asks, in time of its rate.
+	// burst is the capacity of a bucket, as a duration at its rate.
 	burst = 100 * time.Millisecond
-	// share is the part of a higher class's bytes that each lower class that waits for the same bucket gets.
+	// share is the fraction of a higher class's bytes that is credited to each lower class waiting for the same bucket.
 	share = 1.0 / 20
-	// overhead is what TLS, TCP and IP add to a byte that is written here; see DESIGN.md.
+	// overhead is the fraction that TLS, TCP and IP add to the payload; see DESIGN.md.
 	overhead = 0.03
 )
 
-// cost is what n bytes written take from the buckets.
+// cost returns the tokens that n bytes of payload consume.
 func cost(n int) float64 { return float64(n) * (1 + overhead) }
 
 // bucket is one limit. The pacer's lock guards it.
@@ -57,16 +57,16 @@ func cost(n int) float64 { return float64(n) * (1 + overhead) }
 type bucket struct {
 	key    Key
 	rate   float64 // bytes per second, above zero
-	level  float64 // bytes that may go now; below zero: debt
+	level  float64 // available bytes; negative in debt
 	at     time.Duration
-	used   time.Duration // when it was last asked for
-	sum    float64       // bytes that it ever let through
+	used   time.Duration // time of the last use
+	sum    float64       // total bytes granted
 	credit [classes]float64
-	// waiting counts the flows that wait for it, by class; the scheduler counts anew each time.
+	// waiting counts the waiting flows by class. The scheduler recounts them on every pass.
 	waiting [classes]int
 }
 
-// fill adds what has come since it was last looked at.
+// fill adds the tokens earned since the last call.
 func (b *bucket) fill(now time.Duration) {
 	if dt := now - b.at; dt > 0 {
 		b.level = min(b.level+b.rate*dt.Seconds(), b.rate*burst.Seconds())
@@ -74,7 +74,7 @@ func (b *bucket) fill(now time.Duration) {
 	b.at = now
 }
 
-// readyAt returns when the bucket is out of debt. It is never later than what a whole piece costs.
+// readyAt returns when the bucket will be out of debt. The debt never exceeds the cost of one piece.
 func (b *bucket) readyAt(now time.Duration) time.Duration {
 	if b.level >= 0 {
 		return now
@@ -82,7 +82,7 @@ func (b *bucket) readyAt(now time.Duration) time.Duration {
 	return now + time.Duration(-b.level/b.rate*float64(time.Second)) + time.Nanosecond
 }
 
-// higherWaiting says whether a class above c waits for the bucket.
+// higherWaiting reports whether a class above c is waiting for the bucket.
 func (b *bucket) higherWaiting(c Class) bool {
 	for k := c + 1; k < classes; k++ {
 		if b.waiting[k] > 0 {
@@ -92,7 +92,7 @@ func (b *bucket) higherWaiting(c Class) bool {
 	return false
 }
 
-// take pays for a piece of class c, and keeps the credit of the classes below.
+// take charges a piece of class c to the bucket, and updates the credit of the classes.
 func (b *bucket) take(n float64, c Class) {
 	b.level -= n
 	b.sum += n

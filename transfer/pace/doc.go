@@ -1,2 +1,3 @@
-// Package pace holds transfers below limits that are nested and change while they run, and shares what those allow by class and in equal parts.
+// Package pace keeps concurrent transfers within nested bandwidth limits that can change at any time. It shares bandwidth
+// by priority, and equally within a priority.
 package pace

@@ -8,36 +8,36 @@ import (
 	"time"
 )
 
-// Flow is one transfer on its way through limits: its streams share it. It is safe for use by many goroutines.
+// Flow is one transfer under a set of limits, shared by all its streams. It is safe for concurrent use.
 type Flow struct {
 	p     *Pacer
 	id    string
 	class Class
 	path  []Key
 	route atomic.Pointer[route]
-	slots chan struct{} // has an entry for each place that is taken
+	slots chan struct{} // one entry per stream admitted by Enter
 
 	// Guarded by the pacer's lock.
 	users   int
 	queue   []*waiter
-	virtual float64 // bytes that it had, as fair queueing counts them
+	virtual float64 // virtual time for fair queueing, in bytes
 }
 
-// route is the buckets of a path in one table.
+// route caches the buckets of a path for one table.
 type route struct {
 	of      *table
 	buckets []*bucket
 }
 
-// waiter is one piece that waits.
+// waiter is a piece that is waiting for a grant.
 type waiter struct {
 	n       int
 	ready   chan struct{}
 	granted bool
 }
 
-// Flow opens a flow. What has the same name, class and path is the same flow: equals share a limit equally, however many streams each has.
-// The caller closes it.
+// Flow opens a flow, which the caller must close. Calls with the same name, class and path return the same flow. Flows of
+// one class share a limit equally, regardless of their number of streams.
 func (p *Pacer) Flow(name string, class Class, path ...Key) *Flow {
 	var id strings.Builder
 	id.WriteString(name + "\x00" + class.String())
@@ -56,7 +56,7 @@ func (p *Pacer) Flow(name string, class Class, path ...Key) *Flow {
 	return f
 }
 
-// Close gives the flow back. Pieces that wait go on waiting.
+// Close releases the flow. It does not cancel pending waits.
 func (f *Flow) Close() {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()
@@ -80,15 +80,15 @@ func (f *Flow) pathBuckets(t *table) []*bucket {
 	return r.buckets
 }
 
-// The bounds of a piece, in bytes. A piece is about pieceTime of the smallest limit: so seldom that fairness and class have somebody to choose
-// from each time, and so small that a limit is not noticed as stops.
+// The size limits of a piece, in bytes. A piece takes about pieceTime at the smallest limit. That is long enough for
+// other flows to queue up, so that the scheduler has a choice, and short enough for a smooth transfer.
 const (
 	minPiece  = 4 << 10
 	maxPiece  = 64 << 10
 	pieceTime = 5 * time.Millisecond
 )
 
-// piece returns how many bytes to ask for at once; 0: all, there is no limit.
+// piece returns how many bytes to request at once, or 0 if there is no limit.
 func (f *Flow) piece() int {
 	buckets := f.pathBuckets(f.p.table.Load())
 	if len(buckets) == 0 {
@@ -103,7 +103,8 @@ func (f *Flow) piece() int {
 	return max(minPiece, int(n))
 }
 
-// Wait blocks until n bytes may go, at most maxPiece at once. Its error is that of ctx: then nothing is counted.
+// Wait blocks until n bytes may be transferred, requesting at most maxPiece at a time. If ctx ends, it returns the
+// context's error and the pending piece is not charged.
 func (f *Flow) Wait(ctx context.Context, n int) error {
 	if len(f.pathBuckets(f.p.table.Load())) == 0 {
 		return nil
@@ -141,7 +142,7 @@ func (f *Flow) wait(ctx context.Context, n int) error {
 	return ctx.Err()
 }
 
-// enqueue adds a piece and lets go what can. It says whether a limit comes into use by it.
+// enqueue queues a piece and runs the scheduler. It reports whether the piece uses a limit that was idle.
 func (f *Flow) enqueue(w *waiter) (fresh bool) {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()
@@ -157,7 +158,7 @@ func (f *Flow) enqueue(w *waiter) (fresh bool) {
 	return fresh
 }
 
-// drop takes a piece out of the queue; the pacer's lock is held.
+// drop removes a piece from the queue. The pacer's lock is held.
 func (f *Flow) drop(w *waiter) {
 	f.queue = slices.DeleteFunc(f.queue, func(o *waiter) bool { return o == w })
 	if len(f.queue) == 0 {
@@ -165,7 +166,8 @@ func (f *Flow) drop(w *waiter) {
 	}
 }
 
-// due says whether the flow goes before higher classes: it has credit in every bucket where one of them waits.
+// due reports whether the flow goes before higher classes, because it has credit in every bucket for which one is
+// waiting.
 func (f *Flow) due(t *table) bool {
 	behind := false
 	for _, b := range f.pathBuckets(t) {
@@ -180,7 +182,7 @@ func (f *Flow) due(t *table) bool {
 	return behind
 }
 
-// before says whether the flow is served before another one that could be, too. Of those that are due the lower class is.
+// before reports whether f is served before another ready flow. If both are due, the lower class goes first.
 func (f *Flow) before(o *Flow, due bool) bool {
 	if f.class != o.class {
 		return (f.class > o.class) != due
@@ -188,10 +190,10 @@ func (f *Flow) before(o *Flow, due bool) bool {
 	return f.virtual < o.virtual
 }
 
-// Limited says whether there is a limit on the flow's path.
+// Limited reports whether there is a limit on the flow's path.
 func (f *Flow) Limited() bool { return len(f.pathBuckets(f.p.table.Load())) > 0 }
 
-// Rate returns the smallest limit on the flow's path, in bytes per second; 0: there is none.
+// Rate returns the smallest limit on the flow's path in bytes per second, or 0 if there is none.
 func (f *Flow) Rate() int64 {
 	buckets := f.pathBuckets(f.p.table.Load())
 	if len(buckets) == 0 {
@@ -206,14 +208,15 @@ func (f *Flow) Rate() int64 {
 	return int64(least)
 }
 
-// The bounds of what waits with memory for a limit: of a flow's streams, where the limit is so small that it holds them long.
+// At or below slowRate, streams hold their memory for a long time, so a flow may have only maxSlowStreams at once.
 const (
 	maxSlowStreams = 2
 	slowRate       = 4 << 20 // bytes per second
 )
 
-// Enter waits for a place among the flow's streams, where its limit is small. Whoever opens a stream that holds memory calls it first, and leave at its end.
-// No flow waits for the places of another one: they would come in the order of arrival, whatever its class and however many streams each has.
+// Enter acquires one of the flow's stream slots if its limit is small. Call it before opening a stream that holds memory,
+// and call leave afterwards. Each flow has its own slots, because shared slots would be granted in arrival order,
+// ignoring priority and fairness.
 func (f *Flow) Enter(ctx context.Context) (leave func(), err error) {
 	if r := f.Rate(); r == 0 || r > slowRate {
 		return func() {}, nil

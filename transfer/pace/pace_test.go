@@ -15,7 +15,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// load keeps a flow busy with streams until ctx ends, and counts what it got.
+// load keeps a flow busy until ctx ends, and counts the bytes written.
 type load struct {
 	*Flow
 	got atomic.Int64
@@ -30,7 +30,7 @@ func (l *load) run(ctx context.Context, work *sync.WaitGroup, streams int) {
 				if _, err := w.Write(frame); err != nil {
 					return
 				}
-				// A piece that goes for nothing would stop virtual time.
+				// Without a limit, this loop would never block, and virtual time would not advance.
 				if l.piece() == 0 {
 					time.Sleep(time.Millisecond)
 				}
@@ -39,7 +39,7 @@ func (l *load) run(ctx context.Context, work *sync.WaitGroup, streams int) {
 	}
 }
 
-// wire is what the bytes so far are on an interface.
+// wire returns the bytes written so far, including protocol overhead.
 func (l *load) wire() float64 { return cost(int(l.got.Load())) }
 
 type counter struct{ n *atomic.Int64 }
@@ -49,7 +49,7 @@ func (c counter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// during gives f a pacer, and loads that end with it. It is run in virtual time.
+// during returns a test that gives f a pacer and a function to start loads. The loads end when f returns.
 func during(f func(t *testing.T, p *Pacer, begin func(name string, c Class, streams int, path ...Key) *load)) func(*testing.T) {
 	return func(t *testing.T) {
 		p := New(nil)
@@ -68,7 +68,7 @@ func during(f func(t *testing.T, p *Pacer, begin func(name string, c Class, stre
 	}
 }
 
-// within fails where got is more than share of want away from it.
+// within fails the test if got differs from want by more than the fraction share.
 func within(t *testing.T, what string, got, want, share float64) {
 	t.Helper()
 	if got < want*(1-share) || got > want*(1+share) {
@@ -76,7 +76,7 @@ func within(t *testing.T, what string, got, want, share float64) {
 	}
 }
 
-// TestLimitHolds looks at every window of 10 s, in steps of 250 ms.
+// The limit holds in every window of 10 s, checked in steps of 250 ms.
 func TestLimitHolds(t *testing.T) {
 	for _, rate := range []int64{64 << 10, 1_250_000, 12_500_000, 125_000_000} {
 		for _, n := range []int{1, 2, 4, 8} {
@@ -174,7 +174,7 @@ func TestPriorities(t *testing.T) {
 	}))
 }
 
-// TestCreditIsOfTheSharedLimit holds that bytes of a higher class elsewhere give a lower one nothing here.
+// A higher class's traffic under another limit gives a lower class no credit under this one.
 func TestCreditIsPerBucket(t *testing.T) {
 	bubble.Test(t, during(func(t *testing.T, p *Pacer, begin func(string, Class, int, ...Key) *load) {
 		p.Set(map[Key]int64{"a": 1_000_000, "b": 100_000_000})
@@ -218,7 +218,7 @@ func TestWaitEndsWithContext(t *testing.T) {
 	})
 }
 
-// TestClockJumps holds that a clock that jumps neither stops a limit nor lifts it.
+// A clock jump neither stalls transfers nor lifts the limit.
 func TestClockJumps(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		base := time.Now()
@@ -300,7 +300,7 @@ func TestSameFlow(t *testing.T) {
 	}
 }
 
-// BenchmarkUnlimited is the price of pacing where there is no limit, for a write of 256 KiB.
+// BenchmarkUnlimited measures the overhead of a 256 KiB write without a limit.
 func BenchmarkUnlimited(b *testing.B) {
 	p := New(nil)
 	p.Set(map[Key]int64{"elsewhere": 1})
@@ -315,7 +315,7 @@ func BenchmarkUnlimited(b *testing.B) {
 	})
 }
 
-// BenchmarkLimited is the price of a piece under a limit that is never reached, with 24 other flows.
+// BenchmarkLimited measures the overhead per piece under a limit that is never reached.
 func BenchmarkLimited(b *testing.B) {
 	p := New(nil)
 	p.Set(map[Key]int64{"node": 1 << 40})

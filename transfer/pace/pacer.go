@@ -7,24 +7,24 @@ import (
 	"time"
 )
 
-// Pacer holds flows below limits. It is safe for use by many goroutines.
+// Pacer keeps flows within their limits. It is safe for concurrent use.
 type Pacer struct {
 	clock func() time.Duration
 	table atomic.Pointer[table] // replaced under mu, never changed
 
 	mu      sync.Mutex
-	waiting []*Flow          // that have a piece in their queue
+	waiting []*Flow          // flows with a queued piece
 	flows   map[string]*Flow // open ones
-	virtual [classes]float64 // where fair queueing stands
-	timer   *time.Timer      // of the next grant; nil: none was needed yet
-	started func()           // told when a limit comes into use
+	virtual [classes]float64 // virtual time of each class, for fair queueing
+	timer   *time.Timer      // fires at the next grant; created on first use
+	started func()           // called when an idle limit is used
 	limits  map[Key]int64    // as they were last set
 }
 
-// table is the buckets at one moment.
+// table is an immutable set of buckets.
 type table struct{ buckets map[Key]*bucket }
 
-// New returns a pacer without limits. clock is a monotonic count; nil: that of this process.
+// New returns a pacer without limits. clock must be monotonic; nil selects the process's clock.
 func New(clock func() time.Duration) *Pacer {
 	if clock == nil {
 		base := time.Now()
@@ -35,11 +35,11 @@ func New(clock func() time.Duration) *Pacer {
 	return p
 }
 
-// OnStart has f called, under no lock of the caller's, whenever a limit that nobody used for some seconds is asked for. f must not block. Call it
-// before the first flow.
+// OnStart registers f to be called, without the pacer's lock, whenever an idle limit is used. f must not block. Call
+// OnStart before opening the first flow.
 func (p *Pacer) OnStart(f func()) { p.started = f }
 
-// Set puts limits in place, in bytes per second; those that are not named end. It takes effect at once.
+// Set replaces all limits, in bytes per second, with immediate effect.
 func (p *Pacer) Set(limits map[Key]int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -63,14 +63,14 @@ func (p *Pacer) Set(limits map[Key]int64) {
 	p.run()
 }
 
-// idle is how long a limit counts as used after it was asked for.
+// idle is how long a limit counts as active after its last use.
 const idle = 2 * time.Second
 
-// Use is what goes through a limit.
+// Use describes the traffic under one limit.
 type Use struct {
-	Sum    float64 // bytes so far, as limits count them
-	Active bool    // it was asked for within the last seconds
-	Waits  bool    // something waits now for this limit, or for another one on its way
+	Sum    float64 // total bytes, including protocol overhead
+	Active bool    // used within the last 2 seconds
+	Waits  bool    // a flow under this limit is waiting, for it or for another limit
 }
 
 // Used returns the use of every limit.
@@ -90,7 +90,7 @@ func (p *Pacer) Used() map[Key]Use {
 	return out
 }
 
-// run grants what can be granted now and sets the timer for the next; mu is held.
+// run grants all pieces that are ready, and sets the timer for the next one. p.mu is held.
 func (p *Pacer) run() {
 	for {
 		now := p.clock()
@@ -118,7 +118,7 @@ func (p *Pacer) wake(d time.Duration) {
 	p.timer.Reset(d)
 }
 
-// next returns the flow whose piece goes now, or when one can go.
+// next returns the flow to serve now. If none is ready, it returns nil and the time at which one will be.
 func (p *Pacer) next(now time.Duration) (best *Flow, at time.Duration) {
 	t := p.table.Load()
 	for _, b := range t.buckets {
@@ -148,7 +148,7 @@ func (p *Pacer) next(now time.Duration) (best *Flow, at time.Duration) {
 	return best, at
 }
 
-// grant lets the first piece of a flow go.
+// grant charges and releases the first piece in a flow's queue.
 func (p *Pacer) grant(f *Flow, now time.Duration) {
 	w := f.queue[0]
 	n := cost(w.n)

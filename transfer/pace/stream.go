@@ -32,7 +32,7 @@ func (w *Writer) Write(b []byte) (n int, err error) {
 	}
 }
 
-// Reader reads at the pace of a flow: bytes are counted once they have come, and the next ones wait.
+// Reader reads at the pace of a flow. Bytes are charged after they are read, which delays the next read.
 type Reader struct {
 	ctx  context.Context
 	r    io.Reader

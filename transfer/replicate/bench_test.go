@@ -8,8 +8,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// BenchmarkReplicate copies v1, and v2 after it, between stores on disk: both nodes in one process, with
-// the records of the wire between them but no network. MB/s are of guest data.
+// BenchmarkReplicate copies v1 and then v2 between stores on disk. Both nodes run in one process and use the wire format
+// without a network. MB/s refers to guest data.
 func BenchmarkReplicate(b *testing.B) {
 	d1, d2 := servetest.Images(b)
 	from := servetest.New(b, servetest.Folder(b))

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// maxActiveSources is how many whole holders are asked at once. The others stand by: so whoever has had the disk longest, whom
-// everybody knows, is spared where there are newer copies, which sources come first in their list.
+// maxActiveSources is how many complete sources are used at once. The others are on standby. Newer replicas come first in
+// the list, which keeps load off the origin.
 const maxActiveSources = 3
 
-// used returns the members and the whole holders that are chosen, and of those that stand by whoever has what none of them has: a
-// holder may have lost something.
+// used returns the active sources: all usable peers and the chosen complete sources. It adds a standby source if all of
+// those lack a piece, since a complete source may have lost data.
 func (d *dispatcher) used() map[*sourceState]bool {
 	out := map[*sourceState]bool{}
 	var complete []*sourceState
@@ -38,16 +38,17 @@ func (d *dispatcher) used() map[*sourceState]bool {
 	return out
 }
 
-// muchFaster is how many times as fast a source must be to go before a nearer one.
+// muchFaster is the factor by which a source must be faster to be preferred to a nearer one.
 const muchFaster = 2
 
-// trialAfter is how long a copy keeps to its first sources where no distances are said: many are over before others could show what they can do.
+// trialAfter is how long a run without link costs waits before it tries standby sources. Many runs end sooner.
 const trialAfter = 10 * time.Second
 
-// choose says which of the good whole holders are asked: the first ones. Where distances are said the first are the nearest. Measurements may know better: the
-// slowest makes place for one that is known to be much faster. Of those that stand by the first that is not measured is tried beside them, with one request at
-// once: where distances are said from the beginning, elsewhere in a copy that takes long. Where nothing is said and other regions make the copy, too, who stands
-// by is spared.
+// choose divides the usable complete sources into active and standby. The first ones are active; with link costs these
+// are the nearest. A standby source that is known to be much faster replaces the slowest active one.
+//
+// The first unmeasured standby source is added on trial, with one request at a time. With link costs the trial starts
+// immediately. Without them it starts after trialAfter, and standby sources are left alone while the run has peers.
 func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceState) {
 	if d.r.relayed.Load() {
 		return splitUpstream(complete)
@@ -64,7 +65,7 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 	for i, s := range standby {
 		rate, _ := s.speed.get()
 		if rate == 0 {
-			// One that is tried for long already has shown what it can do.
+			// A trial that has already run for trialAfter counts as a measurement.
 			if _, observedRate := d.observedRate(s, now); trial < 0 && !observedRate && (hasDistance || now.Sub(d.began) >= trialAfter) {
 				trial = i
 			}
@@ -80,7 +81,7 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 	return chosen, standby
 }
 
-// slowest is the place of the slowest in a list, and its rate, of those that have shown one lately; negative: none has.
+// slowest returns the index and rate of the slowest recently measured source, or -1 if there is none.
 func (d *dispatcher) slowest(list []*sourceState, now time.Time) (at int, least float64) {
 	at = -1
 	for i, s := range list {
@@ -91,8 +92,8 @@ func (d *dispatcher) slowest(list []*sourceState, now time.Time) (at int, least 
 	return at, least
 }
 
-// observedRate is the rate of a source that was measured lately, or else what a flight brings that has been under way for so long: from a very slow source the first
-// takes minutes to land.
+// observedRate returns a source's recently measured rate, or else the rate of a request that has been open for
+// trialAfter. The first request to a very slow source can take minutes.
 func (d *dispatcher) observedRate(s *sourceState, now time.Time) (rate float64, observedRate bool) {
 	if rate = s.speed.recentRate(now); rate > 0 {
 		return rate, true
@@ -105,11 +106,11 @@ func (d *dispatcher) observedRate(s *sourceState, now time.Time) (rate float64, 
 	return rate, observedRate
 }
 
-// hasDistance says whether the source's distance is.
+// hasDistance reports whether the source has a configured link cost.
 func (s *sourceState) hasDistance() bool { return s.far.Load() != 0 }
 
-// onTrial says whether a whole holder is farther than another one that is asked, or would stand by, and nothing is measured of it: it shows with one request
-// at once what it can do.
+// onTrial reports whether s is an unmeasured complete source that would normally be on standby, or is farther than
+// another active one. Such a source gets one request at a time.
 func (d *dispatcher) onTrial(s *sourceState) bool {
 	if rate, _ := s.speed.get(); rate != 0 || s.peer != nil {
 		return false

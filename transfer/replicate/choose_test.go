@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// distant is a source of which a distance is said.
+// distant is a source with a link cost.
 type distant struct {
 	Source
 	far uint32
@@ -20,7 +20,7 @@ type distant struct {
 
 func (d *distant) Distance() uint32 { return d.far }
 
-// paced delivers at a rate for each request, in bytes per second.
+// paced limits each request to rate bytes per second.
 func paced(s Source, rate float64) *source {
 	return &source{Source: s, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
 		return s.Fetch(ctx, want, singly(func(stored []byte, refs []chunk.Ref) error {
@@ -33,9 +33,9 @@ func paced(s Source, rate float64) *source {
 	}}
 }
 
-// completeSources are whole holders with their rates and distances.
+// completeSources returns complete sources with the given rates and link costs.
 func completeSources(w *fixture, rates []float64, far ...uint32) (all []Source) {
-	w.to.Scratch = buffer.New(128 << 20) // each answer of these holders takes 5 MiB of it
+	w.to.Scratch = buffer.New(128 << 20) // each response uses 5 MiB
 	for i, e := range rates {
 		d := &distant{Source: paced(newRegionSource(fmt.Sprint("s", i), w.from.Node(), w.to), e)}
 		if len(far) > 0 {
@@ -51,10 +51,10 @@ const (
 	slow = 4e5
 )
 
-// A copy that is over before much can be measured comes from the nearest.
+// A replication that is too short for measurements uses mostly the nearest source.
 func TestNearestSourceIsPreferred(t *testing.T) {
 	var sent [4]int64
-	for range 6 { // in one copy of a few pieces their sizes decide
+	for range 6 { // one run has so few pieces that their sizes decide the result
 		bubble.Test(t, func(t *testing.T) {
 			w := newFixture(t, 8<<20)
 			p, err := runAndCheck(t, w, nil, completeSources(w, []float64{slow, slow, slow, slow}, 5, 40, 0, 0)...)
@@ -74,7 +74,7 @@ func TestNearestSourceIsPreferred(t *testing.T) {
 	t.Logf("bytes by source: %v", sent)
 }
 
-// Without distances who stands by is not asked for a copy that is soon over, nor where another region makes it, however long that takes.
+// Without link costs, standby sources are not used in a short run or in a run with peers.
 func TestStandbyIsUnusedWithoutLinkCosts(t *testing.T) {
 	for name, c := range map[string]struct {
 		rates []float64
@@ -102,13 +102,13 @@ func TestStandbyIsUnusedWithoutLinkCosts(t *testing.T) {
 	}
 }
 
-// announceSpanPerSecond announces one after the other.
+// announceSpanPerSecond announces one more span every second.
 func announceSpanPerSecond(ctx context.Context, m Mark) (Have, error) {
 	pause(ctx, nil, time.Second)
 	return Have{Mark: Mark{Epoch: 1, Seq: m.Seq + 1}, Spans: []SpanPieces{{int64(m.Seq), 1<<maxGroups - 1}}}, ctx.Err()
 }
 
-// A source that is near and slow loses to one that is far and fast, also where all that are asked are near: the next copy knows from the beginning.
+// A distant, fast source wins over slow, nearby ones, even from standby. The next run prefers it from the start.
 func TestFarAndFastWins(t *testing.T) {
 	for name, c := range map[string]struct {
 		rates []float64
@@ -117,7 +117,7 @@ func TestFarAndFastWins(t *testing.T) {
 	}{
 		"one of two":         {[]float64{slow, fast}, []uint32{1, 90}, "s1"},
 		"from standby":       {[]float64{slow, slow, slow, fast}, []uint32{1, 2, 3, 90}, "s3"},
-		"without link costs": {[]float64{slow / 10, slow / 10, slow / 10, fast}, nil, "s3"}, // some 10 s are over before it is asked,
+		"without link costs": {[]float64{slow / 10, slow / 10, slow / 10, fast}, nil, "s3"}, // its trial starts after 10 s
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
@@ -131,7 +131,7 @@ func TestFarAndFastWins(t *testing.T) {
 				}
 				first := from(p, c.fast).Bytes
 				t.Logf("%d of %d bytes came from the fast one", first, p.Wire)
-				if first < p.Wire/4 { // a near one has to be measured first
+				if first < p.Wire/4 { // the nearby source is measured first
 					t.Errorf("the fast one sent %d of %d bytes: %+v", first, p.Wire, p.Sources)
 				}
 				w2 := newFixture(t, 24<<20)
@@ -147,20 +147,20 @@ func TestFarAndFastWins(t *testing.T) {
 	}
 }
 
-// known is a whole holder of which something was measured.
+// known returns a complete source with a measured rate.
 func known(name string, far uint32, rate float64, at time.Time) *sourceState {
 	p := &sourceState{key: name, speed: &speed{rate: rate, at: at}}
 	p.far.Store(far)
 	return p
 }
 
-// What is not measured is asked by its distance: of the farther ones one thing at a time.
+// Unmeasured sources get one request at a time, except for the nearest.
 func TestColdStart(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
 		far  [4]uint32
 		rate [4]float64
-		want [4]int // flights at once
+		want [4]int // concurrent requests
 	}{
 		"no link costs":                {want: [4]int{3, 3, 3, 1}},
 		"nothing is measured":          {far: [4]uint32{5, 40, 40, 0}, want: [4]int{3, 1, 1, 1}},
@@ -228,15 +228,15 @@ func TestChoiceByDistance(t *testing.T) {
 	}
 }
 
-// Where nothing is said of distances a copy keeps to its first sources for a while, and as long as another region makes it, too.
+// Without link costs, a run keeps its first sources until trialAfter, and for as long as it has peers.
 func TestChoiceWithoutDistances(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
 		rates []float64 // of a, b and so on
 		age   time.Duration
 		peers int
-		flies time.Duration // a flight from each that is not measured
-		came  int64         // bytes by it
+		flies time.Duration // age of an open request to each unmeasured source
+		came  int64         // bytes received by that request
 		want  string
 	}{
 		"no trial at the start":                     {[]float64{1, 1, 1, 0}, trialAfter - 1, 0, 0, 0, "abc"},

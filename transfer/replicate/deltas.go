@@ -58,13 +58,14 @@ func newDeltas(o *DeltaOptions, m *meter) deltas {
 	return d
 }
 
-// indexing reports whether a flight's source may still be indexing the base.
+// indexing reports whether the request's source may still be indexing the base.
 func (f *request) indexing(now time.Time) bool { return f.deltas && now.Sub(f.began) < deltaGrace }
 
 // fetchFunc is the signature of Source.Fetch.
 type fetchFunc func(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) ([]chunk.ID, error)
 
-// begin chooses the encoding of a flight. It returns the flight's context, how to fetch, and what to call at the end.
+// begin chooses frames or deltas for a request. It returns the request's context, the fetch function, and a function to
+// call when the request ends.
 func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetch fetchFunc, end func()) {
 	source, ok := f.from.Source.(DeltaSource)
 	if d.policy == nil || !ok || !source.SendsDeltas() {

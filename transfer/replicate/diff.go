@@ -8,20 +8,20 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// minLeaves and mostLeaves are how many spans' leaves are asked for at once: few at first, so that fetching begins soon.
+// The number of spans whose leaves are requested together. It starts small, so that downloads begin early.
 const (
 	minLeaves = 1
 	maxLeaves = 64
 )
 
-// idsInMemory bounds the set of planned chunks before it goes to a file.
+// idsInMemory is the size at which the set of planned chunks spills to a file.
 const idsInMemory = 256 << 10
 
 // pair is a span's leaves in both trees.
 type pair struct{ leaf, table manifest.SpanRef }
 
-// diff brings both trees of the disk into the target and writes down in p what of the disk's
-// frames is missing. The pieces go to found as they are known, some at a time.
+// diff downloads both trees of the disk into the target and records the missing frames in p. It sends batches of pieces
+// to found as it discovers them.
 func (r *run) diff(ctx context.Context, p *plan, found chan<- []*piece) error {
 	get := newNodes(r)
 	if err := get.take(ctx, r.o.Peeked); err != nil {
@@ -60,7 +60,7 @@ func open(ctx context.Context, get manifest.Getter, d Identity) (manifest.Root, 
 	return root, table, err
 }
 
-// differ looks at spans one batch at a time.
+// differ finds the missing chunks of spans, one batch at a time.
 type differ struct {
 	r       *run
 	get     *nodes
@@ -69,11 +69,11 @@ type differ struct {
 	planned *idset.Set
 	found   chan<- []*piece
 	batch   []pair
-	most    int    // of batch
-	missing []bool // by number: chunks of the span that is looked at, which no frame is asked for yet
+	most    int    // current batch size
+	missing []bool // by chunk number in the current span: missing and not yet assigned to a frame
 }
 
-// add takes a span, and looks at it when there are enough of them.
+// add queues a span, and processes the batch when it is full.
 func (s *differ) add(ctx context.Context, p pair) error {
 	if s.batch = append(s.batch, p); len(s.batch) < s.most {
 		return nil
@@ -82,7 +82,7 @@ func (s *differ) add(ctx context.Context, p pair) error {
 	return s.spans(ctx)
 }
 
-// spans looks at the spans gathered.
+// spans processes the queued spans.
 func (s *differ) spans(ctx context.Context) error {
 	batch := s.batch
 	s.batch = s.batch[:0]
@@ -119,8 +119,7 @@ func (s *differ) spans(ctx context.Context) error {
 	}
 }
 
-// span writes down the frames of the span that hold chunks which are neither there nor planned, and appends
-// the pieces that they make.
+// span plans the frames of a span that contain missing, unplanned chunks, and appends their pieces.
 func (s *differ) span(pieces []*piece, span int64, chunks manifest.Numbered, table *manifest.TableLeaf) ([]*piece, error) {
 	if err := s.findMissing(chunks); err != nil {
 		return nil, err
@@ -147,14 +146,14 @@ func (s *differ) span(pieces []*piece, span int64, chunks manifest.Numbered, tab
 	return pieces, nil
 }
 
-// wanted returns the chunks of a frame that are to be fetched, and takes them from the missing ones: no frame behind it is asked for them.
+// wanted returns the chunks to download from a frame. It clears them in s.missing, so that no later frame includes them.
 func (s *differ) wanted(f manifest.Frame, chunks manifest.Numbered) (want []chunk.Ref) {
 	var plain int64 // of want
 	for _, c := range f.Chunks {
 		if k := chunks.Of(c.ID); k > 0 && s.missing[k-1] {
 			s.missing[k-1] = false
 			if want == nil {
-				want = make([]chunk.Ref, 0, len(f.Chunks)) // a frame of which some are missing mostly lacks all
+				want = make([]chunk.Ref, 0, len(f.Chunks)) // usually all of a frame's chunks are missing, or none
 			}
 			want = append(want, c)
 			plain += int64(c.Length)
@@ -164,7 +163,7 @@ func (s *differ) wanted(f manifest.Frame, chunks manifest.Numbered) (want []chun
 	return want
 }
 
-// findMissing makes missing those of a span's chunks that are neither there nor planned: they are planned from now on.
+// findMissing sets s.missing to the span's chunks that are neither stored nor planned, and marks them as planned.
 func (s *differ) findMissing(chunks manifest.Numbered) error {
 	s.missing = append(s.missing[:0], make([]bool, len(chunks.Refs))...)
 	missing, err := s.r.target.Missing(ids(chunks.Refs))
@@ -179,7 +178,7 @@ func (s *differ) findMissing(chunks manifest.Numbered) error {
 	return nil
 }
 
-// base opens Options.Base; a disk cut differently is of no use.
+// base opens Options.Base. It ignores a base with different chunking parameters.
 func (r *run) base(ctx context.Context, get manifest.Getter, like manifest.Root) (manifest.Pair, error) {
 	if r.o.Base.Root.IsZero() {
 		return manifest.Pair{}, nil

@@ -8,29 +8,30 @@ import (
 )
 
 const (
-	// maxOpen is how many pieces may be known and not fetched, some 200 bytes each: the survey waits then.
+	// maxOpen limits the pieces that are planned but not downloaded, about 200 bytes each. At the limit the manifest diff
+	// waits.
 	maxOpen = 4 << 10
-	// tickInterval is how often time alone changes what can be done.
+	// tickInterval is how often the dispatcher checks its timeouts.
 	tickInterval = 100 * time.Millisecond
-	// refreshEvery is how often the sources are asked for.
+	// refreshEvery is the interval between calls of Options.Refresh.
 	refreshEvery = time.Second
 )
 
-// dispatcher decides who is asked for what. All its fields are of the one goroutine that runs it.
+// dispatcher decides which pieces to request from which source. Only the goroutine that runs it uses its fields.
 type dispatcher struct {
 	r    *run
 	plan *plan
 
-	open          []*piece // not done, in the order of the disk
-	planDone      bool     // no more will come
+	open          []*piece // unfinished pieces, in disk order
+	planDone      bool     // the manifest diff has sent all pieces
 	requests      map[*request]bool
-	peers         []*peer       // of good places
-	usualDuration time.Duration // that a flight takes
-	extraBytes    int64         // stored bytes that whole holders sent beside our share
-	hastened      bool          // the target knows that little is left
+	peers         []*peer       // healthy peers
+	usualDuration time.Duration // moving average over requests
+	extraBytes    int64         // stored bytes requested from complete sources beyond this region's share
+	hastened      bool          // Target.Hasten was called
 
 	began     time.Time
-	refreshed time.Time // when the sources were last asked for
+	refreshed time.Time // last call of Options.Refresh
 
 	topology topology
 
@@ -41,12 +42,12 @@ type dispatcher struct {
 
 func newDispatcher(r *run, p *plan) *dispatcher {
 	return &dispatcher{r: r, plan: p, requests: map[*request]bool{}, began: r.sourceSet.now(), refreshed: r.sourceSet.now(),
-		// Whatever is under way can end while the dispatcher does.
+		// The buffer lets all requests report their results while the dispatcher shuts down.
 		ended: make(chan requestResult, 2*maxRequests), pollResults: make(chan pollResult)}
 }
 
-// run fetches what comes through found until that is closed and everything is there. Every goroutine that
-// it began has ended when it returns.
+// run downloads the pieces from found until the channel is closed and all have arrived. It waits for its goroutines
+// before it returns.
 func (d *dispatcher) run(ctx context.Context, found <-chan []*piece) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer d.end(cancel)
@@ -89,10 +90,10 @@ func (d *dispatcher) run(ctx context.Context, found <-chan []*piece) error {
 	}
 }
 
-// nearEnd is how many stored bytes are left when the target is to hasten: a pack.
+// nearEnd is the number of remaining stored bytes at which Target.Hasten is called: one pack.
 const nearEnd = 8 << 20
 
-// hasten tells the target once that little is left, and all of it on its way.
+// hasten calls Target.Hasten once, when at most nearEnd bytes remain and all of them are in flight.
 func (d *dispatcher) hasten() {
 	if !d.planDone || d.hastened {
 		return
@@ -107,10 +108,10 @@ func (d *dispatcher) hasten() {
 	d.r.target.Hasten()
 }
 
-// drainTimeout is how long a flight that has brought everything may take to say so, which leaves its connection usable.
+// drainTimeout is how long a request may take to end after its last frame. Canceling it would close its connection.
 const drainTimeout = 250 * time.Millisecond
 
-// drain waits a moment for the flights that have nothing more to bring.
+// drain waits up to drainTimeout for the remaining requests to end.
 func (d *dispatcher) drain() error {
 	t := time.NewTimer(drainTimeout)
 	defer t.Stop()
@@ -127,7 +128,7 @@ func (d *dispatcher) drain() error {
 	return nil
 }
 
-// end calls back what is under way and waits for it.
+// end cancels all requests and waits for them.
 func (d *dispatcher) end(cancel context.CancelFunc) {
 	cancel()
 	d.work.Wait()
@@ -136,7 +137,7 @@ func (d *dispatcher) end(cancel context.CancelFunc) {
 	}
 }
 
-// refreshIfDue asks for the sources, now and then.
+// refreshIfDue updates the sources every refreshEvery, and on every tick while the swarm's core is forming.
 func (d *dispatcher) refreshIfDue() {
 	if now := d.r.sourceSet.now(); d.r.o.Refresh != nil && (now.Sub(d.refreshed) >= refreshEvery || d.topology.forming) {
 		d.refreshed = now
@@ -154,7 +155,7 @@ func (d *dispatcher) refresh(sources []Source) {
 	}
 }
 
-// updatePeers listens to the current members, and finds those that do their share.
+// updatePeers starts and stops polling as peers come and go, and rebuilds the list of healthy peers.
 func (d *dispatcher) updatePeers(ctx context.Context) {
 	d.peers = d.peers[:0]
 	for _, s := range d.r.sourceSet.list() {
@@ -169,7 +170,7 @@ func (d *dispatcher) updatePeers(ctx context.Context) {
 	d.checkUpstream()
 }
 
-// finish ends pieces: they are told of, and what else is under way for them is called back.
+// finish marks pieces as done, announces them, and cancels the requests that have become redundant.
 func (d *dispatcher) finish(pieces ...*piece) {
 	if len(pieces) == 0 {
 		return
@@ -196,8 +197,8 @@ func (d *dispatcher) finish(pieces ...*piece) {
 	}
 }
 
-// lostRace returns the flight that has brought the last of what this one was for; nil: there is none, or it was this one. The pieces have
-// just been done.
+// lostRace returns the other request that completed the last of f's pieces. It returns nil if f has unfinished pieces or
+// completed one of just, the pieces that were finished last.
 func (f *request) lostRace(just []*piece) (by *request) {
 	for _, p := range f.pieces {
 		if !p.done {
@@ -213,8 +214,8 @@ func (f *request) lostRace(just []*piece) (by *request) {
 	return by
 }
 
-// checkStuck fails where a piece waits that nobody can serve: at once where there are only whole holders, after a while
-// where a member may still come to have it.
+// checkStuck returns an error if no source can supply an open piece. If there is a live peer, which may still get the
+// piece, it first waits for 3 peer timeouts.
 func (d *dispatcher) checkStuck() error {
 	complete, peer := false, false
 	for _, s := range d.r.sourceSet.list() {
@@ -242,7 +243,7 @@ func (d *dispatcher) checkStuck() error {
 	return nil
 }
 
-// served says whether somebody good has a piece.
+// served reports whether any usable source has the piece.
 func (d *dispatcher) served(p *piece) bool {
 	for _, s := range d.r.sourceSet.list() {
 		if d.r.sourceSet.good(s) && d.serves(s, p) {
@@ -252,13 +253,13 @@ func (d *dispatcher) served(p *piece) bool {
 	return false
 }
 
-// A member that turns out to lack what it announced is asked again for that after doubt, and maxDoubts times in all.
+// If a peer lacks a piece that it announced, the request is retried after missRetryDelay, up to maxMisses times in total.
 const (
 	missRetryDelay = 5 * time.Second
 	maxMisses      = 3
 )
 
-// serves says whether a source can be asked for a piece, as far as we know.
+// serves reports whether s is expected to have the piece.
 func (d *dispatcher) serves(s *sourceState, p *piece) bool {
 	l := p.misses[s]
 	if s.peer == nil {

@@ -1,2 +1,3 @@
-// Package replicate copies one disk into a repository, only what it lacks, from places that hold it.
+// Package replicate copies one disk into a repository. It downloads only the missing data, from any sources that have it.
+// See DESIGN.md.
 package replicate

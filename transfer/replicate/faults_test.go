@@ -18,7 +18,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// framed is an honest frame of some bytes, in some chunks.
+// framed returns a valid frame with chunks of the given lengths.
 func framed(t testing.TB, plain []byte, lengths ...int) ([]byte, []chunk.Ref) {
 	t.Helper()
 	stored, _, err := frame.Encode(nil, plain, nil)
@@ -33,7 +33,7 @@ func framed(t testing.TB, plain []byte, lengths ...int) ([]byte, []chunk.Ref) {
 	return stored, refs
 }
 
-// corruptions are what a source may do to the n-th frame.
+// corruptions returns ways in which a source can corrupt its n-th frame.
 func corruptions(t testing.TB) map[string]func(n int, stored []byte, refs []chunk.Ref, pass pass) error {
 	junk, junkRefs := framed(t, bytes.Repeat([]byte{7}, 1<<20), 1<<20)
 	return map[string]func(n int, stored []byte, refs []chunk.Ref, pass pass) error{
@@ -108,7 +108,7 @@ func TestCorruptSourcesAreDropped(t *testing.T) {
 	}
 }
 
-// counting is a target that counts how often it was given frames.
+// counting is a target that counts how often each frame was added.
 type counting struct {
 	Target
 	mu    sync.Mutex
@@ -122,7 +122,7 @@ func (c *counting) Add(ctx context.Context, kind pack.Kind, lane uint64, stored 
 	return c.Target.Add(ctx, kind, lane, stored, id, plain, refs)
 }
 
-// hasNew says whether each of the frames has something that was asked for, and the target has nothing of them.
+// hasNew reports whether every frame contains a requested chunk and no chunk that the target already has.
 func (c *counting) hasNew(frames []Arrived, want []chunk.ID) bool {
 	return !slices.ContainsFunc(frames, func(f Arrived) bool {
 		asked := slices.ContainsFunc(f.Refs, func(ref chunk.Ref) bool { return slices.Contains(want, ref.ID) })
@@ -131,12 +131,12 @@ func (c *counting) hasNew(frames []Arrived, want []chunk.ID) bool {
 	})
 }
 
-// One wrong frame among some that come together is a lie. Those before it are kept, and not asked for again; what is left comes from another source.
+// The frames before a corrupt one are kept and not requested again. The rest come from another source.
 func TestCorruptFrameInBatch(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // in which no request lags and is made twice
+	bubble.Test(t, func(t *testing.T) { // in virtual time no request lags, so none is duplicated
 		w := newFixture(t, 24<<20)
-		var mu sync.Mutex  // nodes and frames are asked for at once
-		var ids []chunk.ID // of the frames that came together
+		var mu sync.Mutex  // nodes and data are requested concurrently
+		var ids []chunk.ID // the frames of the corrupted batch
 		var wrong chunk.ID
 		v := w.to.View()
 		out := w.to.Writer(v)
@@ -180,11 +180,11 @@ func TestCorruptFrameInBatch(t *testing.T) {
 	})
 }
 
-// A source that sends some frames once more after a wrong one, as a node does for its store, costs their bytes and no more.
+// A source may resend a batch after a corrupt frame, as after a failed direct read. That only wastes bytes.
 func TestResentFramesAreStoredOnce(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // in which no request lags and is made twice
+	bubble.Test(t, func(t *testing.T) { // in virtual time no request lags, so none is duplicated
 		w := newFixture(t, 24<<20)
-		again := map[chunk.ID]int{} // the bytes of each frame that was right and came again
+		again := map[chunk.ID]int{} // sizes of the valid frames that were resent
 		h := &batchingSource{Source: newRegionSource("a", w.from, w.to), n: 3}
 		v := w.to.View()
 		out := w.to.Writer(v)
@@ -210,7 +210,7 @@ func TestResentFramesAreStoredOnce(t *testing.T) {
 	})
 }
 
-// repairing shows the first frames of each answer with the last one wrong, and then as they are.
+// repairing delivers the first batch of each response with its last frame corrupted, and then again intact.
 type repairing struct {
 	*batchingSource
 	target *counting
@@ -241,14 +241,14 @@ func (r *repairing) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrive
 	})
 }
 
-// The frame table knows what a frame holds: what the source says of it is not looked at.
+// A wrong chunk list from the source never corrupts the replica.
 func TestWrongChunkListIsNotTrusted(t *testing.T) {
 	w := newFixture(t, 16<<20)
 	corrupter := altered(newRegionSource("liar", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
 		if err := p(stored, refs[:1]); err != nil && !errors.Is(err, ErrCorrupt) {
 			return err
 		}
-		return p(stored, refs) // nodes: what is said of them counts
+		return p(stored, refs) // tree nodes are in no table, so they need the correct list
 	})
 	if _, err := copyTo(t, w.to, w.v1, Identity{}, nil, corrupter); err == nil {
 		w.to.Check(w.v1, w.d1)
@@ -257,7 +257,7 @@ func TestWrongChunkListIsNotTrusted(t *testing.T) {
 	}
 }
 
-// failing is a source that fails or stalls instead of answering some requests.
+// failing returns a source that calls do before each request, and fails if do fails.
 func failing(s Source, do func(ctx context.Context, n int) error) *source {
 	var n atomic.Int64
 	return &source{Source: s, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
@@ -318,7 +318,7 @@ func TestFailedSourcesBackOff(t *testing.T) {
 	}
 }
 
-// A source that fails is dropped also where many spans of the disk are equal, and so are their nodes.
+// A failing source is dropped even if many spans, and so their nodes, are identical.
 func TestFailingSourceWithIdenticalSpans(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		from, to := servetest.New(t, servetest.Memory()), servetest.New(t, servetest.Memory())
@@ -326,7 +326,7 @@ func TestFailingSourceWithIdenticalSpans(t *testing.T) {
 		v := from.Publish(servetest.Disk(bytes.Repeat(span, 6)), servetest.Params())
 		broke := errors.New("connection broke")
 		h := newRegionSource("a", from, to)
-		h.o.Whole = func([]chunk.Ref) bool { return false } // so that no node comes before it is asked for
+		h.o.Whole = func([]chunk.Ref) bool { return false } // send only the requested nodes
 		src := failing(h, func(_ context.Context, n int) error { return map[bool]error{true: broke}[n > 2] })
 		view := to.View()
 		out := to.Writer(view)
@@ -338,7 +338,7 @@ func TestFailingSourceWithIdenticalSpans(t *testing.T) {
 	})
 }
 
-// A source that dies leaves its work to the others, also where several streams see it at once.
+// Other sources take over from a source that dies, even if several requests fail at once.
 func TestSourceDiesInTheMiddle(t *testing.T) {
 	for range 2 {
 		bubble.Test(t, func(t *testing.T) {

@@ -13,32 +13,32 @@ import (
 	"loggia/transfer/pack"
 )
 
-// defaultStall is how long a source may send nothing.
+// defaultStall is how long a source may send nothing before its request fails.
 const defaultStall = time.Minute
 
 var errStalled = errors.New("source stalled")
 
-// delivery is what is done with the frames of one answer.
+// delivery describes how to process the frames of one response.
 type delivery struct {
 	kind  pack.Kind
 	sink  frameSink
 	known trustedFrames
 	fetch fetchFunc                        // replaces the source's Fetch if not nil
-	each  func(ref chunk.Ref, data []byte) // shown each verified chunk, where not nil
+	each  func(ref chunk.Ref, data []byte) // called with each verified chunk, if not nil
 	stall time.Duration                    // replaces Options.Stall if not 0
 }
 
-// frameSink knows what is wanted. It is used by many goroutines where the source shows frames to several at once.
+// frameSink receives verified frames. It must be safe for concurrent use if the source delivers frames concurrently.
 type frameSink interface {
-	// wants says whether one of the chunks is.
+	// wants reports whether any of the chunks is still needed.
 	wants(refs []chunk.Ref) bool
-	// keep calls add for a frame that holds the chunks and is verified, unless all of them came meanwhile. Frames that lie together
-	// on the disk have the same lane.
+	// keep calls add for a verified frame, unless all its chunks have arrived in the meantime. Frames that are adjacent
+	// on the disk get the same lane.
 	keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error
 }
 
-// fetchFrom sends one request and takes its answer in, of at most limit stored bytes. failed is the
-// source's fault, err is the target's or that of ctx.
+// fetchFrom sends one request and processes a response of at most limit stored bytes. It returns an error of the source
+// as failed, and an error of the target or ctx as err.
 func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, limit int64, d delivery) (failed, err error) {
 	watched, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -47,7 +47,7 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 	defer stallTimer.timer.Stop()
 	began := r.sourceSet.now()
 	var received atomic.Int64
-	var targetErr atomic.Pointer[error] // of the target
+	var targetErr atomic.Pointer[error]
 	if d.fetch == nil {
 		d.fetch = s.Fetch
 	}
@@ -83,14 +83,14 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 	return failed, nil
 }
 
-// stallTimer ends a request to a source that sends nothing for a while. While frames are taken in its time stands still: it is not the source's fault when the
-// target is slow.
+// stallTimer cancels a request whose source sends nothing for too long. It is paused while the target stores frames, so
+// that a slow target does not count against the source.
 type stallTimer struct {
 	after time.Duration
 	timer *time.Timer
 
 	mu        sync.Mutex
-	accepting int // guarded by mu; calls that take frames in
+	accepting int // guarded by mu; calls that are storing frames
 }
 
 func (w *stallTimer) pause() {

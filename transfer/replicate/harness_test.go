@@ -21,14 +21,13 @@ import (
 	"loggia/transfer/wire"
 )
 
-// regionSource is a region as a source, over a wire as between nodes: what arrives lies in memory of the
-// receiver's pool.
+// regionSource serves a region's data in the wire format. Received frames use memory from the receiver's pool.
 type regionSource struct {
 	name  string
 	view  *repository.View
 	o     serve.Options
-	there *buffer.Pool // of the receiver
-	disk  Identity     // whose beginning is sent with its root, where this is not zero
+	there *buffer.Pool // the receiver's pool
+	disk  Identity     // if set, this disk's top nodes are sent with its root
 
 	asked  atomic.Int64 // requests
 	stored atomic.Int64 // bytes of frames sent
@@ -43,7 +42,8 @@ func (h *regionSource) Name() string { return h.name }
 
 func (h *regionSource) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) (missing []chunk.ID, err error) {
 	h.asked.Add(1)
-	// Before anything is asked for, as package peer does: who sends would hold memory while who receives has none to take it in.
+	// Allocate before the request, as package peer does. Otherwise the sender holds memory while the receiver waits for
+	// some.
 	buf, err := h.there.Get(ctx, wire.MaxRecord)
 	if err != nil {
 		return nil, err
@@ -83,10 +83,10 @@ func (h *regionSource) Fetch(ctx context.Context, want []chunk.ID, fn func(frame
 	}
 }
 
-// pass is shown a frame.
+// pass is a callback for one frame.
 type pass func(stored []byte, refs []chunk.Ref) error
 
-// singly shows frames one by one.
+// singly adapts a callback for one frame to batches.
 func singly(fn pass) func(frames []Arrived) error {
 	return func(frames []Arrived) error {
 		for _, f := range frames {
@@ -98,7 +98,7 @@ func singly(fn pass) func(frames []Arrived) error {
 	}
 }
 
-// source is a Source with behaviour of the test's, one frame at a time.
+// source is a Source whose Fetch is supplied by the test, and delivers one frame at a time.
 type source struct {
 	Source
 	fetch func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error)
@@ -108,7 +108,7 @@ func (s *source) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) 
 	return s.fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{Stored: stored, Refs: refs}}) })
 }
 
-// batchingSource shows what a source brings up to n frames at a time, once change has seen them.
+// batchingSource delivers frames in batches of up to n, after passing each batch to change.
 type batchingSource struct {
 	Source
 	n      int
@@ -137,7 +137,7 @@ func (s *batchingSource) Fetch(ctx context.Context, want []chunk.ID, fn func([]A
 	return missing, err
 }
 
-// altered shows every frame of a source to fn before it arrives.
+// altered passes every frame from s through alter.
 func altered(s Source, alter func(n int, stored []byte, refs []chunk.Ref, pass pass) error) *source {
 	var n atomic.Int64
 	return &source{Source: s, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
@@ -149,7 +149,7 @@ func altered(s Source, alter func(n int, stored []byte, refs []chunk.Ref, pass p
 
 func identity(d intake.Result) Identity { return Identity{Root: d.Root, Table: d.Table} }
 
-// progressChecker checks that progress never falls, and keeps the last.
+// progressChecker checks that progress never decreases, and keeps the last report.
 type progressChecker struct {
 	t    testing.TB
 	last Progress
@@ -167,7 +167,7 @@ func optionsFor(t testing.TB, to *servetest.Region, d intake.Result, m *progress
 	return Options{Disk: identity(d), Sources: sources, TempDir: t.TempDir(), Pool: to.Scratch, Decoder: to.Decoder, Progress: m.notify}
 }
 
-// copyTo runs a copy under a claim of its own and commits it where it succeeds.
+// copyTo replicates a disk under a new lease, and commits it on success.
 func copyTo(t testing.TB, to *servetest.Region, d intake.Result, base Identity, adopt []uint64, sources ...Source) (Progress, error) {
 	t.Helper()
 	v := to.View()
@@ -196,7 +196,7 @@ func testDecoder(t testing.TB) *codec.Decoder {
 	return dec
 }
 
-// check reads the second disk through a writer that has everything.
+// check verifies that the second disk can be read completely through out.
 func check(t testing.TB, w *fixture, out *repository.Writer) {
 	t.Helper()
 	ctx := t.Context()
@@ -209,7 +209,7 @@ func check(t testing.TB, w *fixture, out *repository.Writer) {
 		at := span * int64(root.Params.Span)
 		for _, e := range leaf.Entries {
 			if !e.Hole() {
-				b, err := out.Node(ctx, e.ID) // which unpacks a frame once, not for each of its chunks
+				b, err := out.Node(ctx, e.ID) // Node decompresses each frame once, not once per chunk
 				if err != nil {
 					return err
 				}

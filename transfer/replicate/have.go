@@ -7,26 +7,26 @@ import (
 	"slices"
 )
 
-// Mark is how far somebody has heard what a member announces. The zero value has heard nothing.
+// Mark is a cursor in a peer's announcements. The zero value is the beginning.
 type Mark struct {
-	Epoch uint64 // of the member's claim
-	Seq   uint64 // pieces announced under it
+	Epoch uint64 // of the peer's lease
+	Seq   uint64 // number of announcements in that epoch
 }
 
-// SpanPieces are pieces of one span: bit i is group i.
+// SpanPieces is a set of pieces of one span: bit i is group i.
 type SpanPieces struct {
 	Span int64
 	Mask uint32
 }
 
-// Have is an announcement: pieces that came since the mark that was asked with. Where that was of another
-// epoch it begins anew, and what was heard before is void.
+// Have is an announcement of the pieces that a peer has received since the requested Mark. If that Mark was from another
+// epoch, the announcement starts from the beginning and replaces all earlier ones.
 type Have struct {
-	Mark  // to ask with the next time
+	Mark  // the cursor for the next request
 	Spans []SpanPieces
 }
 
-// The measures of the announcement's bytes (docs/formats/pieces.md).
+// The encoding of an announcement (docs/formats/pieces.md).
 const (
 	haveVersion = 1
 	haveHeader  = 4 + 4 + 8 + 8
@@ -39,10 +39,10 @@ const (
 
 const haveMagic = "LgHv"
 
-// ErrHave: bytes are no announcement.
+// ErrHave reports a malformed announcement.
 var ErrHave = errors.New("invalid piece announcement")
 
-// Encode returns the bytes of docs/formats/pieces.md.
+// Encode returns the announcement in the format of docs/formats/pieces.md.
 func (h Have) Encode() []byte {
 	b := append(make([]byte, 0, haveHeader+len(h.Spans)*haveEntry), haveMagic...)
 	b = append(b, haveVersion, 0, 0, 0)
@@ -55,7 +55,7 @@ func (h Have) Encode() []byte {
 	return b
 }
 
-// DecodeHave reads what Encode writes and refuses all else with ErrHave.
+// DecodeHave parses the output of Encode. It returns ErrHave for any other input.
 func DecodeHave(b []byte) (Have, error) {
 	if len(b) < haveHeader || string(b[:4]) != haveMagic || b[5]|b[6]|b[7] != 0 {
 		return Have{}, fmt.Errorf("%w: no header", ErrHave)
@@ -80,7 +80,7 @@ func DecodeHave(b []byte) (Have, error) {
 	return h, nil
 }
 
-// fold joins announced pieces by span, in order.
+// fold merges the entries of each span and sorts them by span.
 func fold(all []SpanPieces) []SpanPieces {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b SpanPieces) int {

@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// The bytes of docs/formats/pieces.md. They are never changed.
+// The encoding in docs/formats/pieces.md must never change.
 func TestGoldenHave(t *testing.T) {
 	h := Have{Mark: Mark{Epoch: 0x0102, Seq: 3}, Spans: []SpanPieces{{0, 1}, {7, 0x80000001}}}
 	want := "4c67487601000000" + "0201000000000000" + "0300000000000000" +
@@ -48,7 +48,7 @@ func TestShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := NewShare(9)
 		if h := s.Since(t.Context(), Mark{}, time.Hour); !reflect.DeepEqual(h, Have{Mark: Mark{9, 0}}) {
-			t.Errorf("first call returned %+v", h) // at once: the asker learns the epoch
+			t.Errorf("first call returned %+v", h) // returns immediately, so that the caller learns the epoch
 		}
 		began := time.Now()
 		if h := s.Since(t.Context(), Mark{9, 0}, time.Second); len(h.Spans) > 0 || time.Since(began) != time.Second {
@@ -68,14 +68,14 @@ func TestShare(t *testing.T) {
 		if h := s.Since(t.Context(), Mark{9, 3}, time.Hour); !reflect.DeepEqual(h, Have{Mark{9, 4}, []SpanPieces{{7, 1}}}) {
 			t.Errorf("later %+v", h)
 		}
-		// An asker that says it has heard more than there was is not believed.
+		// A cursor beyond the end is clamped.
 		if h := s.Since(t.Context(), Mark{9, 99}, time.Millisecond); len(h.Spans) > 0 || h.Seq != 4 {
 			t.Errorf("a cursor beyond the end returned %+v", h)
 		}
 	})
 }
 
-// Every frame is in one piece, in order, and a piece ends where its bytes do.
+// Every frame is in exactly one piece, in order, according to its offset.
 func TestGroups(t *testing.T) {
 	r := servetest.Random(t)
 	for range 100 {
@@ -103,7 +103,7 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// The designation deals pieces out evenly, and a region that leaves changes only its own.
+// Pieces are assigned evenly, and removing a region reassigns only its own pieces.
 func TestWeightIsEven(t *testing.T) {
 	regions := []string{"eu-west-1", "eu-west-2", "eu-west-3", "eu-west-4"}
 	root := [32]byte{1: byte(rand.IntN(256))}

@@ -13,10 +13,11 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// sparseDisk is a disk of 1 TiB, one block of data in every 16th of its 16,384 spans: a kilo of leaves over two levels of inner nodes.
+// sparseDisk is a 1 TiB disk with one data block in every 16th of its 16,384 spans. Its tree has 1,024 leaves under two
+// levels of inner nodes.
 type sparseDisk struct {
 	t       testing.TB
-	changed map[int64]bool // spans with other bytes than the first version
+	changed map[int64]bool // spans that differ from the first version
 	peak    *atomic.Uint64 // live heap seen while reading
 }
 
@@ -55,7 +56,7 @@ func (v sparseDisk) ReadAt(p []byte, off int64) (int, error) {
 	return copy(p, block[off-at:]), nil
 }
 
-// notePeak keeps the most bytes that were alive at the end of a collection.
+// notePeak records the largest live heap after a garbage collection.
 func notePeak(peak *atomic.Uint64) {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(s)
@@ -71,7 +72,7 @@ func TestDiskOfATebibyte(t *testing.T) {
 	r := servetest.Random(t)
 	from, to := servetest.New(t, servetest.Folder(t)), servetest.New(t, servetest.Folder(t))
 	var peak atomic.Uint64
-	runtime.GC() // what other tests left is not counted
+	runtime.GC() // exclude garbage from other tests
 	v1 := from.Publish(sparseDisk{t: t, peak: &peak}, chunk.DefaultParams())
 	other := map[int64]bool{}
 	for len(other) < 3 {
@@ -94,11 +95,11 @@ func TestDiskOfATebibyte(t *testing.T) {
 	runtime.GC()
 	notePeak(&peak)
 	t.Logf("v1 %d bytes, v2 %d bytes in %d requests, at most %d MiB alive", p1.Wire, p2.Wire, h.asked.Load(), peak.Load()>>20)
-	// The pools of both regions and of the publisher are 198 MiB, of which little is used at once.
+	// The pools of both regions and the publisher total 198 MiB, but little of that is in use at once.
 	if n := peak.Load(); n > 160<<20 {
 		t.Errorf("%d bytes were alive", n)
 	}
-	// Three blocks, their leaves, and in both trees the way to them.
+	// Three blocks, their leaves, and the paths to them in both trees.
 	if p2.Wire > 3*vastBlock+256<<10 {
 		t.Errorf("%d bytes came for three blocks of %d", p2.Wire, vastBlock)
 	}

@@ -44,7 +44,7 @@ type outcome struct {
 	originUsers  int
 }
 
-// start runs the sites 10 ms apart, in their order, and stops the victims after their time.
+// start runs the sites in order, 10 ms apart, and stops each victim after its lifetime.
 func (s *swarm) start(sites []*site, lifetime map[*site]time.Duration) outcome {
 	var work sync.WaitGroup
 	for _, x := range sites {
@@ -57,7 +57,7 @@ func (s *swarm) start(sites []*site, lifetime map[*site]time.Duration) outcome {
 			defer cancel()
 			err := s.copy(ctx, x)
 			if victim && errors.Is(err, context.DeadlineExceeded) {
-				x.dead.Store(true) // and the others are never told
+				x.dead.Store(true) // the other sites are not notified
 			} else if err != nil {
 				s.t.Errorf("%s: %v", x.name, err)
 			}

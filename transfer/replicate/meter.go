@@ -8,43 +8,42 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Progress is how far the copy is, in stored bytes. Numbers never fall, and at the end Have and Sent
-// make Total.
+// Progress describes a replication, in stored bytes. The counters never decrease, and at the end Have + Sent = Total.
 type Progress struct {
-	Total   int64 // of all frames that hold the disk's chunks, counted in every span that lists them
-	Have    int64 // of these, what needs not be fetched, or was saved by deltas
-	Saved   int64 // of Have, what deltas saved
-	Sent    int64 // fetched and kept
-	Wire    int64 // frames that arrived, those of tree nodes too
-	Wasted  int64 // of Wire, what was of no use: another source was faster, or nobody had asked for it
-	Retries int   // requests that were made again, to the same source or another
+	Total   int64 // all frames with chunks of the disk, counted once per span that lists them
+	Have    int64 // the part of Total that was already present, or was saved by deltas
+	Saved   int64 // the part of Have that deltas saved
+	Sent    int64 // downloaded and stored
+	Wire    int64 // all received frames, including tree nodes
+	Wasted  int64 // the part of Wire that was duplicate or not requested
+	Retries int   // repeated requests, to the same source or another
 	Source  string
-	Sources []SourceProgress // those that were asked so far; not to be changed
+	Sources []SourceProgress // the sources used so far; read-only
 }
 
-// SourceProgress is what came from one source.
+// SourceProgress is one source's part of a Progress.
 type SourceProgress struct {
 	Name     string
-	Bytes    int64  // of Wire
-	InFlight int    // requests under way
-	Failed   string // why it is not asked any more; empty: it is
+	Bytes    int64  // its part of Progress.Wire
+	InFlight int    // open requests
+	Failed   string // why it is no longer used; empty while it is
 }
 
-// meter counts and reports; it is safe for use by many goroutines.
+// meter tracks and reports progress. It is safe for concurrent use.
 type meter struct {
 	notify func(Progress)
 	now    func() time.Time
 
 	mu   sync.Mutex
 	p    Progress             // guarded by mu
-	last time.Time            // guarded by mu; when a frame was last kept
-	at   map[*sourceState]int // guarded by mu; places in p.Sources
+	last time.Time            // guarded by mu; when the last frame was stored
+	at   map[*sourceState]int // guarded by mu; indexes into p.Sources
 }
 
-// begin says how much there is of the disk.
+// begin sets the disk's total size.
 func (m *meter) begin(total int64) { m.change(func(p *Progress) { p.Total = total }) }
 
-// present adds what needs not be fetched. Parts that were sent may have been counted for more than they were planned.
+// present adds bytes that need no download. It caps the sum, because Sent may have exceeded its estimate.
 func (m *meter) present(stored int64) {
 	m.change(func(p *Progress) { p.Have = min(p.Have+stored, p.Total-p.Sent) })
 }
@@ -57,7 +56,7 @@ func (m *meter) saved(stored int64) {
 	})
 }
 
-// kept adds a frame that arrived. Frames that were made anew may be larger in sum than planned.
+// kept adds a stored frame. It caps the sum, because re-encoded frames may be larger than planned.
 func (m *meter) kept(s *sourceState, kind pack.Kind, stored int64) {
 	m.change(func(p *Progress) {
 		m.last = m.now()
@@ -69,7 +68,7 @@ func (m *meter) kept(s *sourceState, kind pack.Kind, stored int64) {
 	})
 }
 
-// wasted adds a frame that was not kept.
+// wasted adds a frame that was discarded.
 func (m *meter) wasted(s *sourceState, stored int64) {
 	m.change(func(p *Progress) {
 		p.Wire += stored
@@ -78,7 +77,7 @@ func (m *meter) wasted(s *sourceState, stored int64) {
 	})
 }
 
-// asked counts a request that begins or ends.
+// asked counts the start (n = 1) or end (n = -1) of a request.
 func (m *meter) asked(s *sourceState, n int) {
 	m.change(func(p *Progress) {
 		if n > 0 {
@@ -88,7 +87,7 @@ func (m *meter) asked(s *sourceState, n int) {
 	})
 }
 
-// retried counts a request that is made again; fault says why its source is not asked any more.
+// retried counts a retry. fault is the reason why the source is no longer used, if any.
 func (m *meter) retried(s *sourceState, fault string) {
 	m.change(func(p *Progress) {
 		p.Retries++
@@ -96,24 +95,24 @@ func (m *meter) retried(s *sourceState, fault string) {
 	})
 }
 
-// total is what there is of the disk.
+// total returns the disk's stored size.
 func (m *meter) total() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.p.Total
 }
 
-// idleTime says since when nothing was kept.
+// idleTime returns the time since the last frame was stored.
 func (m *meter) idleTime() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.now().Sub(m.last)
 }
 
-// end says that everything is there: where parts were sent, less than planned had to come.
+// end reports completion. It closes the gap that remains if sources sent partial frames, and so less than planned.
 func (m *meter) end() { m.change(func(p *Progress) { p.Have = p.Total - p.Sent }) }
 
-// source changes the entry of a source in a list of its own, since the old one was told. m.mu is held.
+// source updates a source's entry in a copy of the list, because the callback may have kept the old list. m.mu is held.
 func (m *meter) source(s *sourceState, fn func(*SourceProgress)) {
 	list := slices.Clone(m.p.Sources)
 	i, ok := m.at[s]
@@ -126,7 +125,7 @@ func (m *meter) source(s *sourceState, fn func(*SourceProgress)) {
 	m.p.Sources = list
 }
 
-// change tells under the lock, so that what is told never goes backwards.
+// change applies fn and reports the result under the lock, so that reports stay in order.
 func (m *meter) change(fn func(*Progress)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

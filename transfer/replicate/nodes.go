@@ -15,25 +15,25 @@ import (
 	"loggia/transfer/repository"
 )
 
-// nodes reads tree nodes from the target and, where they are missing, from a source, and keeps
-// those in the target. It is for one goroutine.
+// nodes reads tree nodes from the target. It downloads missing ones from a source and stores them in the target. It is
+// not safe for concurrent use.
 //
-// A frame of nodes holds neighbours of the node asked for: they wait in ahead for their turn.
+// A frame also contains neighbors of the requested node, which are cached in ahead.
 type nodes struct {
 	r     *run
 	ahead map[chunk.ID][]byte
-	order []chunk.ID // of ahead, oldest first
+	order []chunk.ID // keys of ahead, oldest first
 	size  int        // bytes in ahead
 
 	upstreamMisses int  // requests that an upstream region did not satisfy
 	upstreamLags   bool // the last wait for upstream regions timed out
 }
 
-// maxAhead bounds the bytes of nodes kept for later: twice the leaves of mostLeaves spans as they
-// are by default. What does not fit is read again from the target.
+// maxAhead limits the node cache in bytes: twice the leaves of maxLeaves spans of the default size. Evicted nodes are
+// read from the target.
 const maxAhead = 16 << 20
 
-// usualNode is what a node takes, about.
+// usualNode is the typical size of a node in bytes.
 const usualNode = 90 << 10
 
 func newNodes(r *run) *nodes { return &nodes{r: r, ahead: map[chunk.ID][]byte{}} }
@@ -62,7 +62,7 @@ func (n *nodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return n.r.target.Node(ctx, id)
 }
 
-// prefetch asks for those of the nodes that are not at hand, in one request.
+// prefetch downloads the nodes that are neither cached nor in the target, in one request.
 func (n *nodes) prefetch(ctx context.Context, ids []chunk.ID) error {
 	var want []chunk.ID
 	for _, id := range ids {
@@ -77,8 +77,8 @@ func (n *nodes) prefetch(ctx context.Context, ids []chunk.ID) error {
 	return n.fetch(ctx, want)
 }
 
-// fetch asks one source after the other, who answers soonest first, until everything has come. Equal spans have equal nodes: what is named twice is
-// asked for once.
+// fetch tries the sources in order of response time until all nodes have arrived. It removes duplicate ids, which
+// identical spans produce.
 func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	left := make(missingNodes, len(ids))
 	var want []chunk.ID
@@ -93,7 +93,7 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	}
 	lacks := map[*sourceState]bool{}
 	for len(left) > 0 {
-		var rest time.Duration // 0: nobody is left to ask
+		var rest time.Duration // 0: no source is worth retrying
 		for _, s := range n.r.sourceSet.byResponseTime(int64(len(left)) * usualNode) {
 			if len(left) == 0 || lacks[s] {
 				continue
@@ -120,8 +120,8 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	return nil
 }
 
-// from asks a source for what is left. It returns how long to wait before asking it again; 0: it
-// gave what it has, or is dropped.
+// from requests the missing nodes from s. It returns the delay before a retry, or 0 if s has sent all that it has or is
+// no longer usable.
 func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left missingNodes) (time.Duration, error) {
 	var ids []chunk.ID
 	for _, id := range want {
@@ -142,7 +142,7 @@ func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left 
 	}
 	failed, err := r.fetchFrom(ctx, s, ids, limit, d)
 	if errors.Is(err, errGone) {
-		return backoffBase, nil // by then somebody else may be known
+		return backoffBase, nil // the next refresh may bring another source
 	}
 	if err != nil {
 		return 0, err
@@ -159,22 +159,22 @@ func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left 
 	return rest, nil
 }
 
-// missingNodes are the nodes that have not come, of one goroutine.
+// missingNodes is the set of nodes that have not arrived. It is not safe for concurrent use.
 type missingNodes map[chunk.ID]bool
 
-// nodeSink is a taker of nodes.
+// nodeSink is the frameSink for tree nodes.
 type nodeSink struct {
 	r    *run
 	from *sourceState
 	left missingNodes
 }
 
-// wants implements taker.
+// wants implements frameSink.
 func (a nodeSink) wants(refs []chunk.Ref) bool {
 	return slices.ContainsFunc(refs, func(ref chunk.Ref) bool { return a.left[ref.ID] })
 }
 
-// keep implements taker.
+// keep implements frameSink.
 func (a nodeSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
 	if err := add(0); err != nil {
 		return err

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// ranked is a source with what its rank goes by, read once: other goroutines measure it while the list is put in order.
+// ranked is a source with a snapshot of its sort keys, which other goroutines may update during the sort.
 type ranked struct {
 	*sourceState
 	rate  float64 // 0: not measured
-	far   uint32  // 0: nobody says
-	class int     // how often it is muchFaster slower than the fastest; 0: not measured
+	far   uint32  // link cost; 0: not configured
+	class int     // slower than the fastest by a factor of muchFaster^class; 0 if not measured
 }
 
-// rank puts the best first. Of what is not measured the best is thought: so it is measured soon. Where distances are said the nearest come first, but
-// for those that are much slower than the fastest; else the fastest. Those that are alike keep their order.
+// rank sorts sources stably, best first. Unmeasured sources count as the fastest, so that they are measured soon. With
+// link costs the nearest come first, unless they are much slower than the fastest. Otherwise the fastest come first.
 func rank(list []*sourceState) {
 	order := make([]ranked, len(list))
 	best, hasDistance := 0.0, false
@@ -40,7 +40,7 @@ func rank(list []*sourceState) {
 	}
 }
 
-// byRate compares what is measured and what is not as healthy: what is not is the best, and all of it alike.
+// byRate orders unmeasured sources first, and the others by descending rate.
 func byRate(a, b ranked) int {
 	if a.rate == 0 || b.rate == 0 {
 		return cmp.Compare(a.rate, b.rate)
@@ -52,9 +52,9 @@ func byDistance(a, b ranked) int {
 	return cmp.Or(cmp.Compare(a.class, b.class), CompareDistance(a.far, b.far))
 }
 
-// byResponseTime returns the good whole holders for a request whose answer is about so many bytes: who is done soonest comes first, by times in steps of
-// farPer, which noise hardly crosses. What is not measured keeps its place, and the others are put in order round it: chunks are asked of it, too, and
-// measure it. Who failed lately is the last resort, since one that is near and says nothing would hold up every tree of every copy.
+// byResponseTime returns the usable complete sources, ordered by the expected time for a response of this size. Times are
+// rounded down to rttStep to hide noise. Unmeasured sources keep their positions; data requests will measure them.
+// Sources that failed recently come last, because a nearby source that hangs would delay every replication.
 func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 	type measured struct {
 		*sourceState
@@ -62,7 +62,7 @@ func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 	}
 	var healthy, failedRecently []*sourceState
 	var known []measured
-	var at []int // of healthy
+	var at []int // positions of the measured sources in the result
 	for _, s := range p.complete() {
 		if !p.ready(s) || s.speed.hasRecentFailure(p.now()) {
 			failedRecently = append(failedRecently, s)

@@ -10,11 +10,11 @@ import (
 	"loggia/transfer/buffer"
 )
 
-// TestRankWithoutDistances: a source of which nothing is known does not keep a fast one behind a slow one.
+// An unmeasured source in the list must not keep a fast source behind a slow one.
 func TestRankWithoutDistances(t *testing.T) {
 	for _, tc := range []struct {
 		rates []float64
-		want  []int // places in rates
+		want  []int // indexes into rates
 	}{
 		{[]float64{1, 0, 2}, []int{1, 2, 0}},
 		{[]float64{0, 0, 0}, []int{0, 1, 2}},
@@ -34,7 +34,7 @@ func TestRankWithoutDistances(t *testing.T) {
 	}
 }
 
-// TestRanksAreOrders: whatever is known of three sources, neither comparison contradicts itself.
+// Both comparisons are antisymmetric and transitive.
 func TestRanksAreOrders(t *testing.T) {
 	var all []ranked
 	for _, rate := range []float64{0, 1, 2, 9} {
@@ -64,7 +64,7 @@ func TestByResponseTime(t *testing.T) {
 	for name, tc := range map[string]struct {
 		known []*speed
 		bytes int64
-		want  []int // places in known
+		want  []int // indexes into known
 	}{
 		"nothing is known":              {known: []*speed{{}, {}, {}}, want: []int{0, 1, 2}},
 		"by round trip":                 {known: []*speed{{least: 200 * ms}, {least: 30 * ms}, {least: ms}}, want: []int{2, 1, 0}},
@@ -88,11 +88,11 @@ func TestByResponseTime(t *testing.T) {
 	}
 }
 
-// TestTreesComeFromWhoAnswersSoonest: a copy measures two sources, and the next one reads its trees from the nearer, which is named last.
+// After one run has measured two sources, the next reads its trees from the nearer one, although it is listed last.
 func TestTreesComeFromFastestResponder(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 16<<20)
-		w.to.Scratch = buffer.New(64 << 20) // each answer of these holders takes 5 MiB of it, and would wait
+		w.to.Scratch = buffer.New(64 << 20) // each response uses 5 MiB, and would otherwise wait for memory
 		far, near := newRegionSource("far", w.from, w.to), newRegionSource("near", w.from, w.to)
 		sources := []Source{at(far, 200*time.Millisecond), at(near, time.Millisecond)}
 		speeds := NewSpeeds()

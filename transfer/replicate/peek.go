@@ -10,8 +10,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Peeked is the beginning of a disk's trees, read before its copy began: roots, and what is below them. A copy that is given it
-// begins two round trips further on.
+// Peeked holds the roots and top nodes of a disk's trees, read before replication starts. It saves Run two round trips.
 type Peeked struct {
 	disk   Identity
 	frames []peekedFrame
@@ -26,11 +25,11 @@ type peekedFrame struct {
 	refs   []chunk.Ref
 }
 
-// maxPeeked bounds the stored bytes of what is kept: four nodes, as sources send them.
+// maxPeeked limits the stored bytes of a Peeked: four node frames.
 const maxPeeked = 4 << 20
 
-// Peek asks Options.Sources for the beginning of the disk's trees, while the caller waits for the right to write. It uses Disk, Sources, Speeds, Pool, Decoder
-// and Stall of o, and tells nobody of progress. Its error says that a copy would have begun with it, too; what was read before is no less good.
+// Peek reads the top of the disk's trees while the caller waits for its lease. It uses Disk, Sources, Speeds, Pool,
+// Decoder and Stall of o, and reports no progress. The result is valid even with an error, which Run would have met too.
 func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	p := &Peeked{disk: o.Disk}
 	if largeSwarm(o.Sources) {
@@ -48,7 +47,7 @@ func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	return p, err
 }
 
-// errPeeked is Peeked's for what it does not have.
+// errPeeked is returned by the Target methods of Peeked for requests that it cannot satisfy.
 var errPeeked = errors.New("replication has not started")
 
 // Missing implements Target.
@@ -73,7 +72,7 @@ func (p *Peeked) Add(_ context.Context, _ pack.Kind, _ uint64, stored []byte, id
 	return nil
 }
 
-// take gives what was read before to the target. What is there already is not kept twice.
+// take caches the peeked nodes and adds their frames to the target, unless it already has them.
 func (n *nodes) take(ctx context.Context, p *Peeked) error {
 	if p == nil || p.disk != n.r.o.Disk {
 		return nil

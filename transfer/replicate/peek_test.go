@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// recordingSource keeps what a source was asked for.
+// recordingSource records the ids that are requested from s.
 func recordingSource(s Source, asked *[]chunk.ID) *source {
 	var mu sync.Mutex
 	return &source{Source: s, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
@@ -23,7 +23,7 @@ func recordingSource(s Source, asked *[]chunk.ID) *source {
 	}}
 }
 
-// A copy that is given what Peek read asks for none of that, keeps it, and is whole.
+// Run stores the nodes that Peek read and does not request them again.
 func TestRunReusesPeekedNodes(t *testing.T) {
 	w := newFixture(t, 24<<20)
 	var before []chunk.ID
@@ -38,7 +38,7 @@ func TestRunReusesPeekedNodes(t *testing.T) {
 	for _, other := range []bool{false, true} {
 		disk, data := w.v1, w.d1
 		if other {
-			disk, data = w.v2, w.d2 // of which nothing was peeked
+			disk, data = w.v2, w.d2 // a disk that was not peeked
 		}
 		v := w.to.View()
 		out := w.to.Writer(v)
@@ -59,7 +59,7 @@ func TestRunReusesPeekedNodes(t *testing.T) {
 	}
 }
 
-// A source that sends the beginning of a disk with its root is asked once before pieces can be asked for, and the nodes that came so are kept.
+// If a source sends the top nodes along with the root, Peek needs one request, and those nodes are kept.
 func TestTopNodesArriveWithRoot(t *testing.T) {
 	w := newFixture(t, 24<<20)
 	h := newRegionSource("a", w.from, w.to)
@@ -93,7 +93,7 @@ func TestTopNodesArriveWithRoot(t *testing.T) {
 	w.to.Check(w.v1, w.d1)
 }
 
-// What a source that lies or fails sends is not peeked, and costs the copy nothing but a request.
+// Peek keeps nothing from a corrupt or hanging source, and Run still succeeds afterwards.
 func TestPeekVerifiesFrames(t *testing.T) {
 	w := newFixture(t, 24<<20)
 	h := newRegionSource("a", w.from, w.to)
@@ -126,7 +126,7 @@ func TestPeekVerifiesFrames(t *testing.T) {
 	w.to.Check(w.v1, w.d1)
 }
 
-// A node that came in a frame with a wrong one is not taken for kept: it is asked for again.
+// A valid node from a corrupt frame must not count as stored.
 func TestNodesOfCorruptFrameAreRequestedAgain(t *testing.T) {
 	w := newFixture(t, 24<<20)
 	h := newRegionSource("a", w.from, w.to)
@@ -138,7 +138,7 @@ func TestNodesOfCorruptFrameAreRequestedAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// What was not asked for yet is right, the root that was is not.
+	// The frame has a valid node that was not requested yet, and a corrupt root.
 	corruptions := &source{Source: h, fetch: func(_ context.Context, _ []chunk.ID, fn pass) ([]chunk.ID, error) {
 		stored, _, err := frame.Encode(nil, slices.Concat(top, []byte("no root")), nil)
 		if err != nil {

@@ -6,28 +6,28 @@ import (
 	"time"
 )
 
-// The patience with members. Where flights take long, it grows with them.
+// Timeouts for peers. The peer timeout grows with the usual duration of a request.
 const (
 	minPeerTimeout = 8 * time.Second
 	maxPeerTimeout = time.Minute
 
-	maxFailedPolls = 2           // questions in a row that a member does not answer, and it counts as dead
-	pollRetryDelay = time.Second // after a question that failed
+	maxFailedPolls = 2           // consecutive failures after which a peer counts as unreachable
+	pollRetryDelay = time.Second // after a failed poll
 	pollTimeout    = 15 * time.Second
 )
 
-// peer is a region that makes the same copy: what we know of it. It belongs to the dispatcher.
+// peer is the known state of another region that is replicating the same disk. The dispatcher owns it.
 type peer struct {
 	Member
 	have          map[int64]uint32 // pieces, by span
-	lastAnnounced time.Time        // when it last announced something
-	failedPolls   int              // questions in a row that failed
-	own           int              // pieces gained of which it is the designee, the first announcement aside
-	from          time.Time        // of the first announcement
+	lastAnnounced time.Time        // when it last announced a new piece
+	failedPolls   int              // consecutive
+	own           int              // designated pieces that it has announced, excluding the first announcement
+	from          time.Time        // time of the first announcement
 
-	stopListening context.CancelFunc // nil while nothing listens
-	answered      bool               // since listening began
-	serving       atomic.Bool        // its run has begun; the survey reads this
+	stopListening context.CancelFunc // nil while it is not polled
+	answered      bool               // a poll has succeeded since polling began
+	serving       atomic.Bool        // its run has begun; read by the manifest diff
 }
 
 func newPeer(m Member, now time.Time) *peer {
@@ -36,18 +36,18 @@ func newPeer(m Member, now time.Time) *peer {
 
 func (m *peer) has(p Piece) bool { return m.have[p.Span]&(1<<p.Group) != 0 }
 
-// live says whether it answers.
+// live reports whether the peer responds to polls.
 func (m *peer) live() bool { return m.failedPolls < maxFailedPolls }
 
-// pollResult is the answer to one question.
+// pollResult is the outcome of one poll for announcements.
 type pollResult struct {
 	from  *sourceState
-	fresh bool // all heard before is void
+	fresh bool // the epoch changed, so earlier announcements are invalid
 	have  Have
 	err   error
 }
 
-// updateListener listens to a member for as long as it is among the sources.
+// updateListener polls a peer for as long as it is among the sources.
 func (d *dispatcher) updateListener(ctx context.Context, s *sourceState) {
 	switch m := s.peer; {
 	case s.gone && m.stopListening != nil:
@@ -62,7 +62,7 @@ func (d *dispatcher) updateListener(ctx context.Context, s *sourceState) {
 	}
 }
 
-// listen asks a member for its pieces until ctx ends.
+// listen polls a peer for announcements until ctx ends.
 func (d *dispatcher) listen(ctx context.Context, s *sourceState) {
 	var mark Mark
 	for ctx.Err() == nil {
@@ -84,7 +84,7 @@ func (d *dispatcher) listen(ctx context.Context, s *sourceState) {
 	}
 }
 
-// handlePoll takes an answer in.
+// handlePoll records the outcome of a poll.
 func (d *dispatcher) handlePoll(h pollResult) {
 	m := h.from.peer
 	if m.stopListening == nil {
@@ -121,10 +121,10 @@ func (d *dispatcher) handlePoll(h pollResult) {
 	}
 }
 
-// maxPeerSpans bounds what a member may announce: a disk of 64 TiB.
+// maxPeerSpans limits the spans that a peer may announce. It corresponds to a disk of 64 TiB.
 const maxPeerSpans = 1 << 20
 
-// owned counts the pieces that a member is the designee of.
+// owned counts the pieces in mask whose designee is m.
 func (d *dispatcher) owned(m *peer, span int64, mask uint32) (n int) {
 	for g := range uint8(maxGroups) {
 		if mask&(1<<g) != 0 && d.designee(Piece{span, g}, nil) == m {
@@ -134,7 +134,7 @@ func (d *dispatcher) owned(m *peer, span int64, mask uint32) (n int) {
 	return n
 }
 
-// leave ends the flights to a member that does not answer: others do their work.
+// leave cancels the requests to an unreachable peer, so that other sources take over its pieces.
 func (d *dispatcher) leave(s *sourceState) {
 	for f := range d.requests {
 		if f.from == s {
@@ -143,20 +143,21 @@ func (d *dispatcher) leave(s *sourceState) {
 	}
 }
 
-// peerTimeout is how long to wait for what a member is to do.
+// peerTimeout returns how long to wait for a peer to make progress.
 func (d *dispatcher) peerTimeout() time.Duration {
 	return min(maxPeerTimeout, max(minPeerTimeout, 3*d.usualDuration))
 }
 
-// healthy says whether a member does its share.
+// healthy reports whether a peer is reachable and has announced a piece within the peer timeout.
 func (d *dispatcher) healthy(m *peer) bool {
 	return m.live() && d.r.sourceSet.now().Sub(m.lastAnnounced) <= d.peerTimeout()
 }
 
-// designee is the fit member that is to fetch a piece from a whole holder; nil: we are. but is left out.
+// designee returns the healthy peer that should download a piece from a complete source, or nil if this region should.
+// The peer but is excluded.
 func (d *dispatcher) designee(p Piece, but *peer) *peer {
 	if d.topology.outer() {
-		return nil // its upstream regions have no share to fetch for it
+		return nil // upstream regions do not divide the work with their followers
 	}
 	var who *peer
 	best := weight(d.r.o.Region, d.r.o.Disk.Root, p)
@@ -171,7 +172,7 @@ func (d *dispatcher) designee(p Piece, but *peer) *peer {
 	return who
 }
 
-// late says whether a member will come to its pieces so late that it is worth while to help it.
+// late reports whether a peer is so slow with its remaining pieces that this region should take some over.
 func (d *dispatcher) late(m *peer, left int) bool {
 	took := d.r.sourceSet.now().Sub(m.from)
 	if m.own == 0 {

@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/frame"
 )
 
-// launch sends off every flight that can be.
+// launch starts as many requests as the limits allow.
 func (d *dispatcher) launch(ctx context.Context) error {
 	d.updatePeers(ctx)
 	for {
@@ -33,7 +33,7 @@ func (d *dispatcher) launch(ctx context.Context) error {
 	}
 }
 
-// idle returns the sources that may be asked now, the best first.
+// idle returns the active sources that are not backing off, best first.
 func (d *dispatcher) idle() (out []*sourceState) {
 	used := d.used()
 	for _, s := range d.r.sourceSet.list() {
@@ -45,7 +45,7 @@ func (d *dispatcher) idle() (out []*sourceState) {
 	return out
 }
 
-// needed says whether a whole holder may have a piece that waits and that nobody in use has.
+// needed reports whether s may have a waiting piece that no active source has.
 func (d *dispatcher) needed(s *sourceState, used map[*sourceState]bool) bool {
 	return slices.ContainsFunc(d.open, func(p *piece) bool {
 		if p.requests > 0 || len(p.misses) == 0 || !d.serves(s, p) {
@@ -60,8 +60,8 @@ func (d *dispatcher) needed(s *sourceState, used map[*sourceState]bool) bool {
 	})
 }
 
-// connections is how many connections a flight to the source is read over. Where regions wait for each other's pieces, several sources share the disk, or connections
-// are not equally fast, flights are short, and each has one.
+// connections returns how many connections a request to s is read over. Requests are short and use one connection if
+// peers are waiting, several sources are active, or the source is distant, so that connections differ in speed.
 func (d *dispatcher) connections(s *sourceState) int64 {
 	if w := d.wide(s); w != nil {
 		return int64(max(1, w.Connections()))
@@ -69,7 +69,7 @@ func (d *dispatcher) connections(s *sourceState) int64 {
 	return 1
 }
 
-// wide returns the source where it may get wide flights, and nil elsewhere.
+// wide returns s as a Wide if it may get requests over several connections, and nil otherwise.
 func (d *dispatcher) wide(s *sourceState) Wide {
 	if w, ok := s.Source.(Wide); ok && len(d.peers) == 0 && s.speed.near() && len(d.used()) <= 1 && !d.r.deltas.policy.Deltas() {
 		return w
@@ -77,11 +77,11 @@ func (d *dispatcher) wide(s *sourceState) Wide {
 	return nil
 }
 
-// trial is how long others wait for the first flight from a source, where that is to show over how many connections it can be read: what they
-// bring meanwhile costs more.
+// trial is how long other requests wait for the first one to show how many connections a Wide source can use. Until that
+// is known, requests are less efficient.
 const trial = 100 * time.Millisecond
 
-// streams is how many flights at once a source may have: one, where that is wide, or shows whether the next can be.
+// streams returns the maximum number of concurrent requests to s. It is 1 during a wide request or a trial.
 func (d *dispatcher) streams(s *sourceState) int {
 	w := d.wide(s)
 	unknown := !s.ended && w != nil && w.Connections() == 0
@@ -97,19 +97,19 @@ func (d *dispatcher) streams(s *sourceState) int {
 	if n == 0 {
 		n = s.speed.requests()
 		if len(d.peers) > 0 {
-			n = max(2, n*2/3) // a piece that takes long is long of no use to others
+			n = max(2, n*2/3) // fewer requests finish each piece sooner, so peers get it sooner
 		}
 	}
 	return max(1, min(n, maxRequests/max(1, len(d.used()))))
 }
 
-// candidate is a piece that a source may be asked for; the least order comes first.
+// candidate is a piece that can be requested from a source. The lowest order goes first.
 type candidate struct {
 	*piece
 	order uint64
 }
 
-// pick chooses what a source is asked for next.
+// pick chooses the pieces for the next request to s.
 func (d *dispatcher) pick(s *sourceState) []*piece {
 	var choice []candidate
 	switch {
@@ -131,7 +131,7 @@ func (d *dispatcher) pick(s *sourceState) []*piece {
 	return d.join(s, choice)
 }
 
-// waiting returns what a whole holder may be asked for where nobody else makes the copy.
+// waiting returns the candidates for a complete source in a run without peers, in disk order.
 func (d *dispatcher) waiting(s *sourceState) (out []candidate) {
 	var stored int64
 	for _, p := range d.open {
@@ -150,7 +150,7 @@ func (d *dispatcher) waiting(s *sourceState) (out []candidate) {
 	return out
 }
 
-// offered returns what a member has, rarest first.
+// offered returns the waiting pieces that s has. Their order puts the rarest first.
 func (d *dispatcher) offered(s *sourceState) (out []candidate) {
 	for _, p := range d.open {
 		if p.requests == 0 && d.serves(s, p) {
@@ -161,7 +161,7 @@ func (d *dispatcher) offered(s *sourceState) (out []candidate) {
 	return out
 }
 
-// holders counts the members that have a piece.
+// holders counts the peers that have a piece.
 func (d *dispatcher) holders(p *piece) (n int) {
 	for _, m := range d.peers {
 		if m.has(p.Piece) {
@@ -171,7 +171,7 @@ func (d *dispatcher) holders(p *piece) (n int) {
 	return n
 }
 
-// designated returns the pieces of which we are the designee and that no member has.
+// designated returns the pieces whose designee is this region and that no peer has.
 func (d *dispatcher) designated(s *sourceState) (out []candidate) {
 	for _, p := range d.open {
 		if p.requests == 0 && d.serves(s, p) && d.holders(p) == 0 && d.designee(p.Piece, nil) == nil {
@@ -181,7 +181,7 @@ func (d *dispatcher) designated(s *sourceState) (out []candidate) {
 	return out
 }
 
-// more returns what a source is asked for that has nothing of its own to do.
+// more finds extra work for a source that has no regular pieces left.
 func (d *dispatcher) more(s *sourceState) []*piece {
 	if s.peer == nil && !d.r.relayed.Load() {
 		if d.r.idleTime() > d.peerTimeout() {
@@ -205,7 +205,7 @@ func (d *dispatcher) more(s *sourceState) []*piece {
 	return nil
 }
 
-// help returns the piece that a late member would come to last, if it is ours after it.
+// help returns the piece that a late peer would download last, among those for which this region is next in hash order.
 func (d *dispatcher) help(s *sourceState) (last *piece) {
 	for _, m := range d.peers {
 		left := 0
@@ -227,12 +227,11 @@ func (d *dispatcher) help(s *sourceState) (last *piece) {
 	return nil
 }
 
-// spareParts says how much regions together take from whole holders beside their shares, when those have nothing else to do:
-// a twelfth of a copy.
+// spareParts limits what all regions together download from idle complete sources beyond their shares: 1/12 of the disk.
 const spareParts = 12
 
-// spare returns a piece that waits for members only. Towards the end they have more to send than the whole holders, whose share is
-// done: a little from there makes the last region end sooner.
+// spare returns a waiting piece to download from a complete source instead of a peer. Near the end, peers are busy while
+// complete sources are idle, so this lets the last region finish sooner.
 func (d *dispatcher) spare(s *sourceState) (best *piece) {
 	if !d.planDone {
 		return nil
@@ -250,15 +249,15 @@ func (d *dispatcher) spare(s *sourceState) (best *piece) {
 	return best
 }
 
-// A flight is overdue after overdueLeast and when another source would need a third of what it still takes.
+// A request is overdue if it has run for minOverdue and another source would need under a third of its remaining time.
 const (
 	minOverdue        = 2 * time.Second
 	overdueFactor     = 3
-	unmeasuredTimeout = 10 * time.Second // where nothing is known of the other source
+	unmeasuredTimeout = 10 * time.Second // used if the other source has no measured rate
 )
 
-// overdue returns a piece of a flight that takes far longer than this source would need: it is asked for twice. All
-// other pieces are done or on their way. Of a flight's pieces the last comes first: the flight may yet bring those before it.
+// overdue returns a piece to request a second time, because its request takes far longer than s would need. It is called
+// when no other work is left for s. It prefers a request's last piece, since the earlier ones may still arrive.
 func (d *dispatcher) overdue(s *sourceState) *piece {
 	if !d.planDone {
 		return nil
@@ -310,22 +309,22 @@ func (d *dispatcher) stranded(p *piece, now time.Time) bool {
 	return len(d.r.wants.remaining(p)) > 0
 }
 
-// A flight lags behind others from the same source after lagLeast, lagTrips round trips, and three times what it usually takes for the
-// bytes that came and for the frame that may be under way: its connection has lost packets and waits for a timer, or has a small window.
-// Whoever is merely held back by a limit is as slow as all others from there.
+// A request lags if it has run for minLag, for lagTrips round trips, and for 3 times the usual time of the received bytes
+// plus one frame. Its connection has then probably lost packets or has a small window. A bandwidth limit does not cause
+// lag, because it slows all requests to a source equally.
 const (
 	minLag   = 300 * time.Millisecond
 	lagTrips = 4
 )
 
-// lags says whether another connection to the same source would bring sooner what the flight still has to.
+// lags reports whether a new connection to the same source would deliver the rest sooner.
 func (f *request) lags(took time.Duration) bool {
 	_, rtt := f.from.speed.get()
 	transferTime, known := f.from.speed.transferTime(f.bytes.Load()/f.connections + frame.DefaultTarget)
 	return known && took > max(minLag, lagTrips*rtt, overdueFactor*transferTime)
 }
 
-// left guesses how long the flight still takes.
+// left estimates the request's remaining time.
 func (f *request) left(took time.Duration) time.Duration {
 	var stored int64
 	for _, p := range f.pieces {
@@ -347,15 +346,15 @@ func (d *dispatcher) requestFor(p *piece) *request {
 	return nil
 }
 
-// Of what is left a flight takes at most such a part, so that all ways are busy to the end and members soon have
-// something for each other; but never less than leastPortion, as a request has its price.
+// A request takes only a fraction of the remaining bytes, so that all connections stay busy to the end and peers soon
+// have pieces to exchange. minRequestSize keeps the overhead per request small.
 const (
-	parts          = 2 * nearRequests // where nobody else makes the copy
-	sharedParts    = 16               // of each region's share
+	parts          = 2 * nearRequests // divisor without peers
+	sharedParts    = 16               // divisor of each region's share
 	minRequestSize = 512 << 10
 )
 
-// requestSize is how many stored bytes, and how many chunks, to ask a source for at once.
+// requestSize returns the maximum stored bytes and chunks for one request to s.
 func (d *dispatcher) requestSize(s *sourceState) (stored int64, chunks int) {
 	if connections := d.connections(s); connections > 1 {
 		return min(wideBatch, wideTime*connections*s.speed.batch(wideBatch)), wideChunks
@@ -370,13 +369,13 @@ func (d *dispatcher) requestSize(s *sourceState) (stored int64, chunks int) {
 	switch {
 	case len(d.peers) > 0:
 		n = sharedParts * (1 + len(d.peers))
-	case s.speed.near(): // A flight begins and ends within packs, and each end is one more request to the store.
+	case s.speed.near(): // Long requests are cheaper: each one starts and ends inside a pack, which costs extra store reads.
 		left, n, most = waiting, nearRequests+1, longBatch
 	}
 	return min(s.speed.batch(most), max(minRequestSize, left/int64(n))), maxChunks
 }
 
-// join takes as many pieces as one flight to the source carries.
+// join returns the first candidates that fit into one request to s.
 func (d *dispatcher) join(s *sourceState, choice []candidate) (out []*piece) {
 	var stored int64
 	chunks := 0

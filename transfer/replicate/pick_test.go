@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Of what a member has those pieces come first that the fewest others have: they are the first to be lost with it, and the others want them, too.
+// The rarest pieces are requested first, because they are the most likely to be lost and other peers need them too.
 func TestRarestFirst(t *testing.T) {
 	p := &sourceSet{speeds: NewSpeeds(), now: time.Now}
 	all := p.refresh([]Source{&announcer{Source: &regionSource{name: "a"}}, &announcer{Source: &regionSource{name: "b"}}, &announcer{Source: &regionSource{name: "c"}}})
@@ -15,7 +15,7 @@ func TestRarestFirst(t *testing.T) {
 		d.peers = append(d.peers, s.peer)
 	}
 	for span := range int64(24) {
-		d.open = append(d.open, &piece{Piece: Piece{Span: span}, stored: maxBatch}) // one fills a flight
+		d.open = append(d.open, &piece{Piece: Piece{Span: span}, stored: maxBatch}) // each fills one request
 		for _, m := range d.peers[:1+span%3] {
 			m.have[span] = 1
 		}

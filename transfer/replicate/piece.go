@@ -8,11 +8,11 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// The measures of pieces. They are the same in every region, or regions would not mean the same by a
-// piece: another value is another version of docs/formats/pieces.md.
+// All regions must divide a disk into the same pieces. Changing these values needs a new version of
+// docs/formats/pieces.md.
 const (
-	pieceStored = 2 << 20 // stored bytes of a piece's frames, about
-	maxGroups   = 32      // pieces of one span; the last takes all the rest
+	pieceStored = 2 << 20 // approximate stored bytes per piece
+	maxGroups   = 32      // pieces per span; the last one takes the remainder
 )
 
 // Piece names consecutive frames of one span in the disk's frame table.
@@ -21,11 +21,11 @@ type Piece struct {
 	Group uint8 // below maxGroups
 }
 
-// lane makes pieces lie in the order of the disk.
+// lane returns a number that orders pieces by their position on the disk.
 func (p Piece) lane() uint64 { return uint64(p.Span)*maxGroups + uint64(p.Group) }
 
-// groups deals the frames of a table leaf out to pieces: a frame belongs to the group in which it
-// begins, when all frames of the leaf lie one behind the other.
+// groups divides the frames of a table leaf into pieces. With the frames laid end to end, each belongs to the group in
+// which it starts.
 func groups(t *manifest.TableLeaf) [][]manifest.Frame {
 	var out [][]manifest.Frame
 	var at int64
@@ -39,7 +39,7 @@ func groups(t *manifest.TableLeaf) [][]manifest.Frame {
 	return out
 }
 
-// weight is a region's claim to a piece of a disk: the designee is the region with the highest.
+// weight is the rendezvous hash of a region and a piece. The region with the highest weight is the piece's designee.
 func weight(region string, root chunk.ID, p Piece) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(region))

@@ -15,53 +15,54 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// job is a frame of the disk's table and the chunks of it that are missing.
+// job is a frame of the disk's table, and its missing chunks.
 type job struct {
 	frame manifest.Frame
 	want  []chunk.Ref // in the frame's order
 }
 
-// piece is a Piece of which something is missing. It belongs to the dispatcher; what flights share is in wants.
+// piece is a Piece with missing chunks. The dispatcher owns it, except for the fields that requests share through wants.
 type piece struct {
 	Piece
-	kept   []job // nil: the plan's file has them
-	at     int64 // there
-	length int   // there, in bytes
+	kept   []job // nil if the jobs are in the plan file
+	at     int64 // offset in the plan file
+	length int   // encoded size of the jobs
 	jobs   int
-	stored int64 // bytes of the frames, about
-	chunks int   // missing
+	stored int64 // estimated bytes to download
+	chunks int   // number of missing chunks
 
 	done          bool
-	tried         bool                  // a flight was for it: some of its chunks may be there
-	requests      int                   // of which it is a part; one more where it is held
-	misses        map[*sourceState]miss // sources that lack a part of it
-	unservedSince time.Time             // since when nobody can serve it; zero: somebody can
+	tried         bool                  // requested before, so some chunks may be present
+	requests      int                   // in-flight requests for it, plus 1 while it is held
+	misses        map[*sourceState]miss // sources that lacked some of its chunks
+	unservedSince time.Time             // zero while some source has it
 
-	// While it flies. Guarded by wants.mu but for want and known, which do not change then.
+	// Valid while the piece is in flight. Guarded by wants.mu, except want and known, which are constant during that
+	// time.
 	want    []chunk.Ref
 	known   trustedFrames
 	missing int
-	claimed int      // of missing: another frame brought them, which is being kept
-	held    bool     // no flight is for it, but some of it is claimed
-	by      *request // that brought the last chunk
+	claimed int      // missing chunks that have arrived and are being stored
+	held    bool     // it has no request, but some chunks are claimed
+	by      *request // delivered the last chunk
 }
 
-// miss is what we know of a source that was asked for a piece in vain.
+// miss records how often a source lacked a requested piece.
 type miss struct {
 	since time.Time // the last time
 	times int
 }
 
-// plan keeps the jobs of pieces: as many as planMemory allows in memory, all others in a file that has no name. One goroutine adds, another
-// reads what was added.
+// plan stores the jobs of pieces: up to planMemory in memory, and the rest in an unlinked file. One goroutine adds, and
+// another reads.
 type plan struct {
-	memory atomic.Int64 // bytes of jobs that are kept there
+	memory atomic.Int64 // bytes of the jobs in memory
 	file   *os.File
 	at     int64
 	buf    []byte
 }
 
-// planMemory is enough for the chunks of some 4 GiB of data, in bytes.
+// planMemory is in bytes, and is enough for the chunks of about 4 GiB of data.
 const planMemory = 4 << 20
 
 func newPlan(dir string) (*plan, error) {
@@ -74,7 +75,7 @@ func newPlan(dir string) (*plan, error) {
 
 func (p *plan) close() { p.file.Close() }
 
-// add takes the jobs of a piece.
+// add stores the jobs of a piece.
 func (p *plan) add(at Piece, jobs []job) (*piece, error) {
 	out := &piece{Piece: at, at: p.at, jobs: len(jobs), misses: map[*sourceState]miss{}}
 	for _, j := range jobs {
@@ -99,7 +100,7 @@ func (p *plan) add(at Piece, jobs []job) (*piece, error) {
 	return out, nil
 }
 
-// drop forgets the jobs of a piece that is done.
+// drop releases the jobs of a finished piece.
 func (p *plan) drop(at *piece) {
 	if at.kept != nil {
 		p.memory.Add(-int64(at.length))
@@ -107,7 +108,7 @@ func (p *plan) drop(at *piece) {
 	}
 }
 
-// stored is about how many bytes a source sends for the job.
+// stored estimates how many bytes a source sends for the job.
 func (j job) stored() int64 {
 	var plain int64
 	for _, c := range j.want {

@@ -14,56 +14,55 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Target is the repository that is written, under one claim. It is safe for use by many goroutines.
+// Target is the repository that a run writes to, under one lease. It is safe for concurrent use.
 type Target interface {
-	// Missing returns those of ids that are not there, neither in a live segment nor accepted by Add under this claim, in their order.
-	// Chunks that lie together are best asked for together, in the order in which they lie.
+	// Missing returns, in order, the ids that are neither in a live segment nor added under this lease. It is fastest if
+	// adjacent chunks are passed together and in order.
 	Missing(ids []chunk.ID) ([]chunk.ID, error)
-	// Node returns a manifest or table node that is there.
+	// Node returns a stored manifest or table node.
 	Node(ctx context.Context, id chunk.ID) ([]byte, error)
-	// Add keeps a frame whose chunks are verified. It may wait for the store.
+	// Add stores a verified frame. It may block on the store.
 	Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id chunk.ID, plain uint32, refs []chunk.Ref) error
-	// Hasten says that little more will come: what is gathered may go to the store now. It does not wait.
+	// Hasten hints that little data remains, so buffered data can be uploaded now. It does not block.
 	Hasten()
 }
 
-// Identity is a root and the table committed with it. The zero value names nothing.
+// Identity names a disk by its manifest root and frame table. The zero value names no disk.
 type Identity struct {
 	Root, Table chunk.ID
 }
 
-// Options says what is copied and how.
+// Options configures a replication.
 type Options struct {
 	Disk   Identity
-	Peeked *Peeked  // what Peek read of the disk; nil: nothing
-	Base   Identity // a disk that is whole in the target already: its equal parts are passed over
+	Peeked *Peeked  // the result of Peek; may be nil
+	Base   Identity // a disk that is already complete in the target; identical subtrees are skipped
 	// Deltas, if set, lets sources send deltas against Base.
 	Deltas  *DeltaOptions
-	Sources []Source // nearest first; at least one that is no Member
-	// Refresh returns the sources as they are now: it is asked about once a second, and must be quick. nil: they
-	// stay as they are.
+	Sources []Source // nearest first; at least one must not be a Member
+	// Refresh, if set, returns the current sources. It is called about once a second and must be fast.
 	Refresh func() []Source
-	Region  string  // our name in the dealing out of pieces; only where there are Members
-	Share   *Share  // is told the pieces that are there. nil: nobody is
-	Speeds  *Speeds // what is known of the sources, and is learned. nil: nothing
-	Streams int     // requests at once to each source; 0: as its distance wants
+	Region  string  // this region's name for assigning pieces; needed only with Members
+	Share   *Share  // receives the finished pieces; may be nil
+	Speeds  *Speeds // measurements shared between runs; may be nil
+	Streams int     // concurrent requests per source; 0: based on the round-trip time
 	TempDir string  // for the plan
-	// Order is this region's position among Ordered members: unique, and higher than that of every region that
-	// started before it. With 0, the run follows all members, however many there are.
+	// Order is this region's position among Ordered peers: unique, and higher than that of every region that
+	// started before it. With 0, the run follows all peers, however many there are.
 	Order uint64
-	// Pool lends the memory for unpacking, 1 MiB for the whole run and before anything else is asked
-	// for: sources may use the same pool.
+	// Pool supplies a 1 MiB decompression buffer for the whole run. It is allocated before the first request, so sources
+	// may use the same pool.
 	Pool    *buffer.Pool
 	Decoder frame.Decompressor
-	// Stall says how long a source may send nothing before it counts as failed; it is asked at the begin of each request. nil: 1 min.
+	// Stall returns how long a source may send nothing before it fails. It is called for each request. The default is 1
+	// minute.
 	Stall func() time.Duration
-	// Progress is told often, by one goroutine at a time, and must be quick.
+	// Progress is called often, never concurrently, and must be fast.
 	Progress func(Progress)
 }
 
-// Run copies the disk: it compares the trees with what is there and fetches the chunks that are
-// missing. When it returns nil everything was accepted by the target; making that durable and
-// committing it are the caller's. Memory does not grow with the disk.
+// Run compares the disk's trees with the target and downloads the missing chunks. If it returns nil, the target has
+// accepted all data, and the caller must flush and commit it. Memory use does not grow with the disk.
 func Run(ctx context.Context, target Target, o Options) error {
 	r, end, err := begin(ctx, target, o)
 	if err != nil {
@@ -82,7 +81,7 @@ func Run(ctx context.Context, target Target, o Options) error {
 	return nil
 }
 
-// begin makes a run that has its memory; end gives that back.
+// begin creates a run and allocates its buffer, which end releases.
 func begin(ctx context.Context, target Target, o Options) (r *run, end func(), err error) {
 	if len(o.Sources) == 0 {
 		return nil, nil, ErrNoSource
@@ -102,15 +101,15 @@ func begin(ctx context.Context, target Target, o Options) (r *run, end func(), e
 	return r, mem.Release, nil
 }
 
-// run is one copy under way.
+// run is one replication in progress.
 type run struct {
 	target       Target
 	o            Options
 	sourceSet    *sourceSet
 	wants        *wants
-	decodeBuffer chan []byte // holds the memory to unpack in, while nobody does
+	decodeBuffer chan []byte // holds the buffer while it is not in use
 	deltas       deltas
-	relayed      atomic.Bool // the data is to come from upstream regions
+	relayed      atomic.Bool // data is downloaded only from upstream regions
 
 	meter
 }
@@ -122,7 +121,7 @@ func newRun(target Target, o Options) *run {
 	return r
 }
 
-// copy surveys and fetches at once.
+// copy runs the manifest diff and the downloads concurrently.
 func (r *run) copy(ctx context.Context, p *plan) error {
 	found := make(chan []*piece)
 	d := newDispatcher(r, p)

@@ -19,7 +19,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// fixture is a region that has two versions of a disk, and one that has none.
+// fixture has one region with two versions of a disk, and one empty region.
 type fixture struct {
 	r        *rand.Rand
 	from, to *servetest.Region
@@ -88,7 +88,7 @@ func TestHoleDisk(t *testing.T) {
 	to.Check(v, d)
 }
 
-// partial is a source that lacks what lacks says.
+// partial returns a source that lacks the chunks for which lacks returns true.
 func partial(s Source, lacks func(chunk.ID) bool) *source {
 	return &source{Source: s, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
 		var there, missing []chunk.ID
@@ -110,7 +110,7 @@ func partial(s Source, lacks func(chunk.ID) bool) *source {
 func TestPartialSources(t *testing.T) {
 	w := newFixture(t, 48<<20)
 	h := newRegionSource("a", w.from, w.to)
-	h.o.Whole = func([]chunk.Ref) bool { return false } // so that no part brings more than it has
+	h.o.Whole = func([]chunk.Ref) bool { return false } // send only the requested chunks
 	all := func(chunk.ID) bool { return true }
 	third := func(n byte) func(chunk.ID) bool { return func(id chunk.ID) bool { return id[0]%3 != n } }
 	sources := []Source{partial(h, third(0)), partial(h, all), partial(h, third(1)), partial(h, third(2))}
@@ -123,8 +123,8 @@ func TestPartialSources(t *testing.T) {
 	}
 }
 
-// Two regions that copy from each other at once, several disks each, wait for nobody but the store:
-// what is sent, what is received and what is packed lie in three pools.
+// Two regions that replicate several disks from each other do not deadlock on memory, because sending, receiving and
+// packing use separate pools.
 func TestRunsThatShareLittleMemory(t *testing.T) {
 	w := newFixture(t, 24<<20)
 	back := w.to.Publish(servetest.NewDisk(w.r, 24<<20), servetest.Params())
@@ -155,7 +155,7 @@ func TestTargetErrorsAreNotBlamedOnSources(t *testing.T) {
 	v := w.to.View()
 	out := w.to.Writer(v)
 	err := Run(t.Context(), NewTarget(v, out), optionsFor(t, w.to, w.v1, &progressChecker{t: t}, newRegionSource("a", w.from, w.to)))
-	if err == nil { // most of a small disk fits into packs that are not sent yet
+	if err == nil { // most of a small disk fits into packs that are not uploaded yet
 		err = out.Flush(t.Context())
 	}
 	if !errors.Is(err, blobstore.ErrFull) || errors.Is(err, ErrNoSource) {
@@ -163,7 +163,7 @@ func TestTargetErrorsAreNotBlamedOnSources(t *testing.T) {
 	}
 }
 
-// A claim that ends at any moment costs what was in flight: its successor fetches the rest.
+// An interrupted run loses only the data in flight. The next lease downloads the rest.
 func TestResume(t *testing.T) {
 	w := newFixture(t, 64<<20)
 	var adopt []uint64
@@ -206,12 +206,12 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// hastenRecorder counts how often a target was told that little is left, and what came before.
+// hastenRecorder counts the calls of Hasten and Add.
 type hastenRecorder struct {
 	Target
 	mu              sync.Mutex
 	hastened, added int // guarded by mu
-	before          int // added, when it was told
+	before          int // the value of added when Hasten was called
 }
 
 func (h *hastenRecorder) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id chunk.ID, plain uint32, refs []chunk.Ref) error {
@@ -229,20 +229,20 @@ func (h *hastenRecorder) Hasten() {
 	h.Target.Hasten()
 }
 
-// The target is told once that little is left: when all of it is on its way, and before it has come.
+// Hasten is called once, when all remaining data is in flight but has not arrived.
 func TestHastenIsCalledOnceNearEnd(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) { // in which what was asked for comes when nothing else can be done
+	bubble.Test(t, func(t *testing.T) { // in virtual time, responses arrive only when the dispatcher is idle
 		w := newFixture(t, 24<<20)
 		v := w.to.View()
 		out := w.to.Writer(v)
 		target := &hastenRecorder{Target: NewTarget(v, out)}
 		h := newRegionSource("a", w.from, w.to)
 		late := &source{Source: h, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
-			time.Sleep(time.Millisecond) // of the bubble's time
+			time.Sleep(time.Millisecond) // virtual time
 			return h.Fetch(ctx, want, singly(fn))
 		}}
 		o := optionsFor(t, w.to, w.v1, &progressChecker{t: t}, late)
-		o.Streams = 1 // the last flight begins when all others have landed
+		o.Streams = 1 // the last request starts after all others have ended
 		if err := Run(t.Context(), target, o); err != nil {
 			t.Fatal(err)
 		}

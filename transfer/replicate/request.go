@@ -12,45 +12,45 @@ import (
 	"loggia/transfer/pack"
 )
 
-// maxChunks bounds the chunks that one flight asks for, and wideChunks those of a wide one.
+// The maximum number of chunks in a request over one connection (maxChunks) and over several (wideChunks).
 const (
 	maxChunks  = 4 << 10
 	wideChunks = 32 << 10
 )
 
-// The reasons for which a flight is called back. None is the source's fault alone.
+// The reasons for canceling a request. None counts as a failure of the source.
 var (
 	errSlow      = errors.New("other sources were faster")
 	errDuplicate = errors.New("another request to the source was faster")
 	errGone      = errors.New("the source is no longer available")
 )
 
-// request is one request to one source.
+// request is one in-flight request to one source.
 type request struct {
 	from        *sourceState
 	pieces      []*piece
 	ids         []chunk.ID
-	spans       []int64 // of ids, if the run may use deltas
-	deltas      bool    // it asks for them
+	spans       []int64 // the span of each id, if the run may use deltas
+	deltas      bool    // the request asks for deltas
 	known       trustedFrames
 	limit       int64
 	began       time.Time
-	connections int64 // connections that it is read over
-	mark        int   // of places
+	connections int64 // used to read the response
+	mark        int   // the source's failure count when the request began
 	bytes       atomic.Int64
 	cancel      context.CancelCauseFunc
 
-	counted int64 // of bytes, by countDelivered
+	counted int64 // the part of bytes that countDelivered has credited
 }
 
-// requestResult is how a flight ended: failed is the source's fault, err is the target's or that of ctx.
+// requestResult is the outcome of a request. failed is an error of the source, and err one of the target or the context.
 type requestResult struct {
 	*request
 	failed, err error
 	took        time.Duration
 }
 
-// start sends a flight off.
+// start requests the pieces from s in a new goroutine.
 func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece) error {
 	f := &request{from: s, known: trustedFrames{}, limit: 1 << 20, began: d.r.sourceSet.now(), connections: d.connections(s), mark: d.r.sourceSet.mark(s)}
 	chunks := 0
@@ -63,7 +63,7 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 			return err
 		}
 	}
-	if len(f.ids) == 0 { // all there already
+	if len(f.ids) == 0 { // all chunks have already arrived
 		return nil
 	}
 	ctx, f.cancel = context.WithCancelCause(ctx)
@@ -80,8 +80,8 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 	return nil
 }
 
-// addPiece adds a piece to a flight; its chunks are read from the plan for its first one. A piece of which everything came
-// by accident is done.
+// addPiece adds a piece to a request. The first request for a piece loads its chunks from the plan. A piece whose chunks
+// all arrived in other pieces' frames is finished instead.
 func (d *dispatcher) addPiece(f *request, p *piece) error {
 	refs := d.r.wants.remaining(p)
 	if p.requests == 0 {
@@ -108,7 +108,7 @@ func (d *dispatcher) addPiece(f *request, p *piece) error {
 	return nil
 }
 
-// load reads from the plan what is missing of a piece, and makes it wanted.
+// load reads a piece's missing chunks from the plan and registers them as wanted.
 func (d *dispatcher) load(p *piece) ([]chunk.Ref, error) {
 	jobs, err := d.plan.read(p)
 	if err != nil {
@@ -142,7 +142,7 @@ func ids(refs []chunk.Ref) []chunk.ID {
 	return ids
 }
 
-// only returns those of refs that ids names, in the same order.
+// only filters refs in place, keeping those in ids. Both must be in the same order.
 func only(refs []chunk.Ref, ids []chunk.ID) []chunk.Ref {
 	kept := refs[:0]
 	for _, ref := range refs {
@@ -153,7 +153,7 @@ func only(refs []chunk.Ref, ids []chunk.ID) []chunk.Ref {
 	return kept
 }
 
-// handleResult takes a flight's end in.
+// handleResult updates the source and the pieces of a request that has ended.
 func (d *dispatcher) handleResult(l requestResult) error {
 	s := l.from
 	delete(d.requests, l.request)
@@ -186,7 +186,7 @@ func (d *dispatcher) handleResult(l requestResult) error {
 	return nil
 }
 
-// collectPieces takes in what flights have brought.
+// collectPieces finishes the pieces that are complete, and releases those that are no longer held.
 func (d *dispatcher) collectPieces() {
 	done, freed := d.r.wants.take()
 	for _, p := range freed {
@@ -195,7 +195,7 @@ func (d *dispatcher) collectPieces() {
 	d.finish(done...)
 }
 
-// recordOutcome says what a flight tells of its source.
+// recordOutcome updates the source's failure count and speed from the result of a request.
 func (d *dispatcher) recordOutcome(l requestResult) {
 	sourceSet, bytes := d.r.sourceSet, l.bytes.Load()
 	switch {
@@ -219,19 +219,19 @@ func (d *dispatcher) recordOutcome(l requestResult) {
 	d.r.retried(l.from, sourceSet.fault(l.from))
 }
 
-// dataSink is what a flight brings.
+// dataSink is the frameSink for data frames.
 type dataSink struct {
 	r *run
 	f *request
 }
 
-// wants implements taker.
+// wants implements frameSink.
 func (c *dataSink) wants(refs []chunk.Ref) bool { return c.r.wants.any(refs) }
 
-// keep implements taker.
+// keep implements frameSink.
 func (c *dataSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
 	pieces := c.r.wants.claim(refs)
-	if len(pieces) == 0 { // another flight was faster
+	if len(pieces) == 0 { // another request was faster
 		c.r.wasted(c.f.from, int64(stored))
 		return nil
 	}

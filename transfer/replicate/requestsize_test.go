@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestPortion: a request is long where that saves some, and short where somebody waits for its end.
+// Requests are long if that saves store reads, and short if peers are waiting or the end is near.
 func TestRequestSize(t *testing.T) {
-	const fast = 200 << 20 // bytes per second: in batchTime more than any request
+	const fast = 200 << 20 // bytes per second; exceeds every size limit within batchTime
 	many, few := int64(1)<<30, int64(12)<<20
 	for name, tc := range map[string]struct {
 		rate  float64
@@ -29,7 +29,7 @@ func TestRequestSize(t *testing.T) {
 		if got, chunks := d.requestSize(s); got != tc.want || chunks != maxChunks {
 			t.Errorf("%s: %d bytes, %d chunks; want %d, %d", name, got, chunks, tc.want, maxChunks)
 		}
-		// One that reads over several connections gets much at a time, and one request, where it would get long ones.
+		// A Wide source gets larger requests if it is nearby and there are no peers.
 		s.Source = &wide{n: 4}
 		got, chunks := d.requestSize(s)
 		if long := tc.peers == 0 && s.speed.near(); long != (got > tc.want && got <= wideBatch && chunks == wideChunks) || !long && got != tc.want {
@@ -38,7 +38,7 @@ func TestRequestSize(t *testing.T) {
 	}
 }
 
-// What others are bringing already is not dealt out once more: else whoever is asked last ends last.
+// Counting pieces in flight would make the last request too large, and delay the end.
 func TestRequestSizeIgnoresPiecesInFlight(t *testing.T) {
 	d := &dispatcher{r: &run{sourceSet: &sourceSet{}}, open: []*piece{{stored: 40 << 20, requests: 1}, {stored: 12 << 20}}}
 	if got, _ := d.requestSize(&sourceState{speed: &speed{rate: 200 << 20, least: 10 * time.Millisecond}}); got != 3<<20 {
@@ -46,7 +46,7 @@ func TestRequestSizeIgnoresPiecesInFlight(t *testing.T) {
 	}
 }
 
-// Answers that wait behind others on a full line do not make a source farther. One that is farther than it was shows in time.
+// Queueing on a saturated link does not raise the round-trip time. A lasting increase does, after two windows.
 func TestQueueingDoesNotRaiseRTT(t *testing.T) {
 	s, now := &speed{}, time.Now()
 	s.first(20*time.Millisecond, now)
@@ -66,7 +66,7 @@ func TestQueueingDoesNotRaiseRTT(t *testing.T) {
 	}
 }
 
-// Sources that share a disk get short requests, wide or not: each is to have its part.
+// With two active sources, even Wide ones get short requests, so that they share the work.
 func TestTwoWideSourcesShare(t *testing.T) {
 	two := []*sourceState{{Source: &wide{n: 4}, speed: &speed{}}, {Source: &wide{n: 4}, speed: &speed{}}}
 	for n, want := range map[int]int64{1: 4, 2: 1} {
@@ -77,7 +77,7 @@ func TestTwoWideSourcesShare(t *testing.T) {
 	}
 }
 
-// The first flight to a source shows over how many connections it can be read; others wait for that, but not long.
+// Other requests wait briefly for the first one to show how many connections the source can use.
 func TestFirstRequestProbesConnections(t *testing.T) {
 	now := time.Now()
 	s := &sourceState{Source: &wide{n: 0}, speed: &speed{}}
@@ -100,7 +100,7 @@ func TestFirstRequestProbesConnections(t *testing.T) {
 	}
 }
 
-// A wide flight is the only one to its source. Others that were under way when the source became wide do not hold it up.
+// A wide request blocks further requests to its source, but earlier narrow requests do not block it.
 func TestOneWideRequestAtATime(t *testing.T) {
 	s := &sourceState{Source: &wide{n: 4}, speed: &speed{}}
 	d := &dispatcher{r: &run{sourceSet: &sourceSet{}}, requests: map[*request]bool{{from: s, connections: 1}: true}}

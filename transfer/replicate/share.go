@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Share is what a run tells others while it works: the pieces that its target holds, each once it is
-// there. It is safe for use by many goroutines, and outlives its run.
+// Share announces to peers the pieces that a run's target has received. It is safe for concurrent use, and outlives its
+// run.
 type Share struct {
 	epoch uint64
 
@@ -16,10 +16,10 @@ type Share struct {
 	changed chan struct{} // guarded by mu; closed and replaced when log grows
 }
 
-// NewShare returns an empty Share of the claim with an epoch.
+// NewShare returns an empty Share for the lease with this epoch.
 func NewShare(epoch uint64) *Share { return &Share{epoch: epoch, changed: make(chan struct{})} }
 
-// add announces pieces of a span. A nil Share tells nobody.
+// add announces pieces of a span. It does nothing on a nil Share.
 func (s *Share) add(span int64, mask uint32) {
 	if s == nil || mask == 0 {
 		return
@@ -48,11 +48,10 @@ func (s *Share) addSpans(first, spans int64) {
 	s.changed = make(chan struct{})
 }
 
-// announceDelay is how long an announcement waits for more of them.
+// announceDelay is how long Since waits to batch further announcements.
 const announceDelay = 50 * time.Millisecond
 
-// Since returns what was announced after m. Where that is nothing yet it waits, for at most wait or until
-// ctx ends, and returns what there is then.
+// Since returns the pieces announced after m. If there are none, it blocks until there are, wait has passed, or ctx ends.
 func (s *Share) Since(ctx context.Context, m Mark, wait time.Duration) Have {
 	h, changed := s.since(m)
 	if len(h.Spans) > 0 || m.Epoch != s.epoch {
@@ -65,7 +64,7 @@ func (s *Share) Since(ctx context.Context, m Mark, wait time.Duration) Have {
 	return h
 }
 
-// pause waits for a channel to close; false: time ran out, or ctx ended.
+// pause waits up to d for until to close, and reports whether it did. It also returns when ctx ends.
 func pause(ctx context.Context, until <-chan struct{}, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -10,33 +10,34 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Source is a place that holds the disk: another region's node, or another repository of the same
-// region. It is safe for use by many goroutines. Nothing that it sends is believed.
+// Source supplies a disk's chunks: a node in another region, or another repository in this one. It is safe for concurrent
+// use. Everything that it sends is verified.
 type Source interface {
-	// Name says for people where the bytes come from.
+	// Name returns a human-readable name.
 	Name() string
-	// Fetch asks for chunks and calls fn for frames that arrive, one or some at a time, in any order; bytes and refs are valid until fn returns.
-	// Nodes of trees come in one call at a time; of data a Wide source may make several calls at once. A chunk asked for comes in one frame at least, or
-	// its id is returned as missing. An error of fn ends it, and so does ctx, soon: of the frames that fn was shown then some may be kept.
-	// Who has too much to do answers with a *Busy.
+	// Fetch requests chunks and calls fn with batches of frames, in any order. The bytes and refs are valid until fn
+	// returns. Calls of fn do not overlap, except for data frames from a Wide source.
+	//
+	// Each requested chunk arrives in at least one frame or is returned as missing. Fetch stops soon after fn fails or
+	// ctx ends; fn may have stored part of the last batch. An overloaded source returns a *Busy.
 	Fetch(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) (missing []chunk.ID, err error)
 }
 
-// Arrived is a frame that has come.
+// Arrived is a received frame.
 type Arrived struct {
 	Stored []byte
-	Refs   []chunk.Ref // what it unpacks to, as the source says
+	Refs   []chunk.Ref // its chunks, according to the source
 
-	saved int // bytes by which the delta that it came as was smaller
+	saved int // bytes saved by sending it as a delta
 }
 
-// Single is what a Source is, but that it shows frames one by one.
+// Single is like Source, but delivers one frame per call.
 type Single interface {
 	Name() string
 	Fetch(ctx context.Context, want []chunk.ID, fn func(stored []byte, refs []chunk.Ref) error) (missing []chunk.ID, err error)
 }
 
-// OneByOne makes a Source of one that shows frames so.
+// OneByOne adapts a Single to a Source.
 func OneByOne(s Single) Source { return oneByOne{s} }
 
 type oneByOne struct{ Single }
@@ -46,45 +47,45 @@ func (o oneByOne) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []A
 	return o.Single.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{Stored: stored, Refs: refs}}) })
 }
 
-// Member is a Source in another region that makes the same copy now, and so holds a part of the disk.
+// Member is a peer: a Source in another region that is replicating the same disk, and so has part of it.
 type Member interface {
 	Source
-	// Region is the member's name in the dealing out of pieces: every region means the same by it.
+	// Region returns the peer's name for assigning pieces. All regions must use the same names.
 	Region() string
-	// Have returns the pieces announced after m. Where there are none it waits for some, a few seconds at
-	// most, and returns none without an error.
+	// Have returns the pieces announced after m. If there are none, it waits a few seconds and may return an empty
+	// result.
 	Have(ctx context.Context, m Mark) (Have, error)
 }
 
-// Keyed is a Source whose name is not unique: sources with one key are the same. Without it the name is the key.
+// Keyed is a Source whose name is not unique. Sources are identified by Key if they have one, and otherwise by Name.
 type Keyed interface{ Key() string }
 
-// Wide is a Source that may read what one request asks for over several connections, from where the frames lie: then it is best asked for much at a time.
+// Wide is a Source that can read one request over several connections, and so works best with large requests.
 type Wide interface {
-	// Connections is how many the next request is read over, as far as can be said; 0: one that is under way, or the next, will show it.
+	// Connections returns the expected number of connections for the next request, or 0 until a request has shown it.
 	Connections() int
 }
 
-// Distant is a Source of which somebody has said how far it is, from 1 on; 0: nothing. Only which of two is nearer counts, and only for
-// want of measurements.
+// Distant is a Source with a link cost: at least 1, or 0 if none is configured. Only the order of costs matters, and
+// measurements override it.
 type Distant interface{ Distance() uint32 }
 
-// CompareDistance orders distances, the nearest first; of what nothing is said comes last.
+// CompareDistance orders link costs from lowest to highest, with 0 (not configured) last.
 func CompareDistance(a, b uint32) int { return cmp.Compare(a-1, b-1) } // 0 becomes the largest
 
-// Busy is the error of a source that has too much to do: it has not failed.
+// Busy is the error of an overloaded source. It does not count as a failure.
 type Busy struct {
-	After time.Duration // when to ask again
+	After time.Duration // when to retry
 }
 
-// Error says so.
+// Error implements error.
 func (b *Busy) Error() string { return fmt.Sprintf("busy for %s", b.After) }
 
-// The reasons for giving up. The copy can be begun again and goes on from what was kept.
+// Errors that end a run. A later run resumes from the data that was stored.
 var (
-	// ErrNoSource: no source holds a chunk that is needed.
+	// ErrNoSource means that no source has a required chunk.
 	ErrNoSource = errors.New("no source has the required data")
-	// ErrCorrupt: a source sent bytes that are not what they claim to be.
+	// ErrCorrupt means that a source sent data that failed verification.
 	ErrCorrupt = errors.New("source sent corrupt data")
 
 	// ErrLied is the former name of ErrCorrupt.

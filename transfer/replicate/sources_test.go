@@ -17,7 +17,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// announcer is a source that says it makes the same copy.
+// announcer turns a source into a peer.
 type announcer struct {
 	Source
 	have func(ctx context.Context, m Mark) (Have, error)
@@ -40,7 +40,7 @@ func everything(ctx context.Context, m Mark) (Have, error) {
 	return h, ctx.Err()
 }
 
-// runAndCheck runs a copy in virtual time and checks what came of it.
+// runAndCheck replicates the second disk and verifies the result.
 func runAndCheck(t *testing.T, w *fixture, change func(*Options), sources ...Source) (Progress, error) {
 	t.Helper()
 	v := w.to.View()
@@ -75,7 +75,7 @@ func from(p Progress, name string) (out SourceProgress) {
 	return out
 }
 
-// at delivers with a delay for each frame.
+// at delays each frame from s.
 func at(s Source, each time.Duration) *source {
 	return &source{Source: s, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
 		return s.Fetch(ctx, want, singly(func(stored []byte, refs []chunk.Ref) error {
@@ -88,7 +88,7 @@ func at(s Source, each time.Duration) *source {
 	}}
 }
 
-// A busy source has not failed: it is asked again when it said.
+// A busy source does not count as failed, and is retried after the delay that it asks for.
 func TestBusySourcesAreAskedLater(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 12<<20)
@@ -108,11 +108,11 @@ func TestBusySourcesAreAskedLater(t *testing.T) {
 	})
 }
 
-// What a slow source holds up is asked of a faster one, which wins; the slow one is not asked for ever.
+// Pieces that a slow source delays are requested from a faster one, and the slow source is eventually dropped.
 func TestSlowSourcesAreOvertaken(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
-		w.to.Scratch = buffer.New(64 << 20) // each answer of these holders takes 5 MiB of it
+		w.to.Scratch = buffer.New(64 << 20) // each response uses 5 MiB
 		fast := at(newRegionSource("fast", w.from, w.to), 20*time.Millisecond)
 		slow := at(newRegionSource("slow", w.from, w.to), 5*time.Minute)
 		began := time.Now()
@@ -128,7 +128,7 @@ func TestSlowSourcesAreOvertaken(t *testing.T) {
 	})
 }
 
-// A request whose connection stands still, though its source is well, is made again on another one: the only source is no reason to wait.
+// A request on a stalled connection is repeated on another connection, even to the only source.
 func TestLaggingRequestIsRepeated(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
@@ -165,7 +165,7 @@ func TestLaggingRequestIsRepeated(t *testing.T) {
 	})
 }
 
-// A source that is slow all over, as one under a limit is, is not asked for things twice, but for what two requests share anyway.
+// A uniformly slow source gets no duplicate requests. Only frames that two requests share arrive twice.
 func TestBandwidthLimitIsNotLag(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
@@ -180,7 +180,7 @@ func TestBandwidthLimitIsNotLag(t *testing.T) {
 	})
 }
 
-// A member that announces what it has not, or sends what is wrong, costs requests, no more.
+// A peer that makes false announcements or sends corrupt data only costs some requests.
 func TestMisbehavingPeers(t *testing.T) {
 	for name, corrupt := range map[string]func(w *fixture) Source{
 		"has nothing": func(w *fixture) Source {
@@ -231,7 +231,7 @@ func TestMisbehavingPeers(t *testing.T) {
 	}
 }
 
-// A chunk that nobody has ends the copy with its reason in bounded time, also where a member might still come to have it.
+// If no source has a chunk, the run fails in bounded time, even if a peer might still get it.
 func TestChunkMissingFromAllSources(t *testing.T) {
 	for _, peers := range []bool{false, true} {
 		bubble.Test(t, func(t *testing.T) {
@@ -257,11 +257,11 @@ func TestChunkMissingFromAllSources(t *testing.T) {
 	}
 }
 
-// lastChunk is a chunk of the disk's data.
+// lastChunk returns a data chunk from the last request of a run.
 func lastChunk(t *testing.T, w *fixture) chunk.ID {
 	t.Helper()
 	var mu sync.Mutex
-	var last chunk.ID // guarded by mu; that of the last request, which is for data
+	var last chunk.ID // guarded by mu
 	h := newRegionSource("look", w.from, w.to)
 	v := w.to.View()
 	out := w.to.Writer(v)
@@ -280,13 +280,13 @@ func lastChunk(t *testing.T, w *fixture) chunk.ID {
 	return last
 }
 
-// Sources come and go: Refresh is asked, and who is gone is not.
+// A run follows Options.Refresh, and stops using sources that are gone.
 func TestSourcesComeAndGo(t *testing.T) {
 	t.Run("while trees are compared", func(t *testing.T) { comeAndGo(t, 0) })
 	t.Run("while chunks come", func(t *testing.T) { comeAndGo(t, 4*time.Second) })
 }
 
-// comeAndGo has a source fall silent some time before another one takes its place.
+// comeAndGo lets a source hang some time before another one replaces it.
 func comeAndGo(t *testing.T, silent time.Duration) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
@@ -294,7 +294,7 @@ func comeAndGo(t *testing.T, silent time.Duration) {
 		began := time.Now()
 		first := &source{Source: at(newRegionSource("first", w.from, w.to), 500*time.Millisecond)}
 		first.fetch = func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
-			if time.Since(began) >= silent { // silence: what is asked now never comes
+			if time.Since(began) >= silent { // from here on, requests hang
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
@@ -322,7 +322,7 @@ func comeAndGo(t *testing.T, silent time.Duration) {
 	})
 }
 
-// slowTarget is a target that takes its time over some frames.
+// slowTarget delays the frames that over selects.
 type slowTarget struct {
 	Target
 	over func(refs []chunk.Ref) bool
@@ -335,16 +335,16 @@ func (s *slowTarget) Add(ctx context.Context, kind pack.Kind, lane uint64, store
 	return s.Target.Add(ctx, kind, lane, stored, id, plain, refs)
 }
 
-// A source that packs together what two requests ask for, as one does whose packs were compacted, does not lack what the other request
-// has brought and is still being kept.
+// After compaction, a frame can hold chunks of two requests. A chunk that the other request is still storing must not
+// count as missing from the source.
 func TestClaimedChunksAreNotMisses(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 32<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		inner := newRegionSource("mixing", w.from, w.to)
 		var mu sync.Mutex
-		asked := map[int][]chunk.ID{} // by requests under way
-		first := map[chunk.ID]bool{}  // what one brings of another's
+		asked := map[int][]chunk.ID{} // by open request
+		first := map[chunk.ID]bool{}  // chunks delivered on behalf of another request
 		n := 0
 		mixing := &source{Source: inner, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
 			mu.Lock()
@@ -389,7 +389,7 @@ func TestClaimedChunksAreNotMisses(t *testing.T) {
 	})
 }
 
-// waiting is a target that is short of memory for a while: what it is given meanwhile waits as long as whoever gives it does.
+// waiting is a target whose Add blocks until a deadline or cancellation, as if it were short of memory.
 type waiting struct {
 	Target
 	until time.Time
@@ -402,7 +402,7 @@ func (w *waiting) Add(ctx context.Context, kind pack.Kind, lane uint64, stored [
 	return w.Target.Add(ctx, kind, lane, stored, id, plain, refs)
 }
 
-// What was being kept when its source went away is asked of another one.
+// Chunks that were being stored when their source was removed are requested from another source.
 func TestSourceRemovedWhileStoringFrames(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newFixture(t, 12<<20)
@@ -430,7 +430,7 @@ func TestSourceRemovedWhileStoringFrames(t *testing.T) {
 	})
 }
 
-// Members may be faster than the only region that holds the whole disk: what they have not still comes from there.
+// The only complete source is kept even if peers are faster, because they do not have every piece.
 func TestLastCompleteSourceIsNotDroppedAsSlow(t *testing.T) {
 	p := &sourceSet{speeds: NewSpeeds(), now: time.Now}
 	first, second := &regionSource{name: "first"}, &regionSource{name: "second"}
@@ -445,8 +445,8 @@ func TestLastCompleteSourceIsNotDroppedAsSlow(t *testing.T) {
 	}
 }
 
-// TestDropsRunOut: a process that begins anew is a source again, also where it takes longer than a few attempts; and so is a member that begins another copy.
-// Who lied is none any more.
+// An excluded source becomes usable after exclusionTime, and a peer as soon as it starts a new attempt. A source that
+// sent corrupt data stays dropped.
 func TestExclusionExpires(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	p := &sourceSet{speeds: NewSpeeds(), now: func() time.Time { return now }}
@@ -478,7 +478,7 @@ func TestExclusionExpires(t *testing.T) {
 	want("after one more failure", false, true, false)
 }
 
-// TestSilentSourcesEndTheCopy: sources that take requests and say nothing, in turns, keep no copy alive: whoever runs it has to hear of that.
+// Sources that take turns hanging must not keep a run alive forever.
 func TestHangingSourcesFailTheRun(t *testing.T) {
 	silent := func(ctx context.Context, _ int) error {
 		<-ctx.Done()
@@ -492,7 +492,7 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
-	// Also when it has begun: one is out, and the other one is asked again.
+	// The same applies to the dispatcher, even after the exclusions have expired.
 	now := time.Unix(1e9, 0)
 	p := &sourceSet{speeds: NewSpeeds(), now: func() time.Time { return now }}
 	all := p.refresh([]Source{&regionSource{name: "a"}, &regionSource{name: "b"}})

@@ -11,51 +11,51 @@ import (
 	"time"
 )
 
-// A source that fails rests for restBase, then twice as long, and so on; after endurance failures in a
-// row, some seconds in which a connection may come back, it is none for a while: a process may begin anew. Where nobody else is left the copy ends then, and
-// whoever runs it begins again later, with new sources.
+// A failed source is retried with exponential backoff, starting at backoffBase. After maxFailures consecutive failures it
+// is excluded, but only for exclusionTime, because its node may be restarting. If no other source is left, the run fails
+// and the caller retries later with new sources.
 const (
 	backoffBase   = 250 * time.Millisecond
 	maxFailures   = 4
 	exclusionTime = 15 * time.Second
-	maxLostRaces  = 3 // flights in a row that others overtook
+	maxLostRaces  = 3 // consecutive requests that another source finished first
 )
 
-// sourceState is a source and what became of it.
+// sourceState is a source and its state in this run.
 type sourceState struct {
 	Source
 	key   string
-	peer  *peer // nil: it holds the whole disk
+	peer  *peer // nil for a complete source
 	speed *speed
-	far   atomic.Uint32 // its distance, as it was last said; 0: nothing is
+	far   atomic.Uint32 // link cost at the last refresh; 0: not configured
 
 	upstream atomic.Bool // this region is outside the core of a large swarm, and downloads from it
 
-	// Guarded by places.mu.
-	failures int       // in a row; what several flights see at once counts once
-	lostRace int       // in a row
-	dropped  bool      // for good
-	out      time.Time // before which it is dropped
-	gone     bool      // it is no source any more, for no fault of its own; the dispatcher sets it, and reads it freely
+	// Guarded by sourceSet.mu.
+	failures int       // consecutive; concurrent failures count once
+	lostRace int       // consecutive count
+	dropped  bool      // permanently
+	out      time.Time // excluded until this time
+	gone     bool      // missing from the last refresh; the dispatcher sets it, and so may read it without the lock
 	err      error
-	rest     time.Time // before which it is not asked
+	rest     time.Time // backing off until this time
 
-	// Of the dispatcher.
+	// Owned by the dispatcher.
 	inFlight int
-	ended    bool // some flight did
+	ended    bool // at least one request has ended
 }
 
-// sourceSet keeps which sources are good. It is safe for use by many goroutines.
+// sourceSet tracks which sources are usable. It is safe for concurrent use.
 type sourceSet struct {
 	speeds *Speeds
 	now    func() time.Time
 
 	mu   sync.Mutex
-	all  []*sourceState                           // guarded by mu; they are never removed
-	diff map[*sourceState]context.CancelCauseFunc // guarded by mu; of the survey's request to each
+	all  []*sourceState                           // guarded by mu; entries are never removed
+	diff map[*sourceState]context.CancelCauseFunc // guarded by mu; cancels the manifest diff's request to each source
 }
 
-// maxSources bounds the sources of a run, over its whole life.
+// maxSources limits the sources over the whole life of a run.
 const maxSources = 1024
 
 func keyOf(s Source) string {
@@ -72,13 +72,13 @@ func distanceOf(s Source) uint32 {
 	return 0
 }
 
-// refresh makes the sources be these. It returns those that are new. known tells the same sources apart
-// only by their keys, and by whether they are whole.
+// refresh replaces the current sources and returns the new ones. A source is identified by its key and by whether it is a
+// peer or complete.
 func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	there, order := map[*sourceState]bool{}, map[*sourceState]int{}
-	p.all = slices.Clone(p.all) // who has the old list reads it yet
+	p.all = slices.Clone(p.all) // callers of list may still be reading the old slice
 	for i, s := range sources {
 		m, partial := s.(Member)
 		old := p.find(s, partial, there)
@@ -109,7 +109,7 @@ func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 	return added
 }
 
-// find returns the place of a source that is known. p.mu is held.
+// find returns the state of a known source that is not in but, or nil. p.mu is held.
 func (p *sourceSet) find(s Source, partial bool, but map[*sourceState]bool) *sourceState {
 	key := keyOf(s)
 	for _, old := range p.all {
@@ -120,14 +120,14 @@ func (p *sourceSet) find(s Source, partial bool, but map[*sourceState]bool) *sou
 	return nil
 }
 
-// list returns all places, the nearest first.
+// list returns all sources, nearest first.
 func (p *sourceSet) list() []*sourceState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.all[:len(p.all):len(p.all)]
 }
 
-// complete returns the good places that hold the whole disk.
+// complete returns the usable complete sources.
 func (p *sourceSet) complete() (out []*sourceState) {
 	for _, s := range p.list() {
 		if s.peer == nil && p.good(s) {
@@ -137,28 +137,28 @@ func (p *sourceSet) complete() (out []*sourceState) {
 	return out
 }
 
-// mark is what failed is told of the begin of a request.
+// mark returns the source's failure count. Read it before a request, and pass it to failed.
 func (p *sourceSet) mark(s *sourceState) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return s.failures
 }
 
-// succeeded counts a request that ended without an error.
+// succeeded resets the source's failure counts.
 func (p *sourceSet) succeeded(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.failures, s.lostRace = 0, 0
 }
 
-// failed counts a request that began at mark; came says whether it brought something all the same.
-// A source that lies is dropped at once. It returns how long to leave the source alone.
+// failed records a failed request and returns the backoff delay. mark is the failure count from before the request, and
+// progressed reports whether it delivered any data. A source that sent corrupt data is dropped immediately.
 func (p *sourceSet) failed(s *sourceState, mark int, progressed bool, err error) (rest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var busy *Busy
 	if errors.As(err, &busy) {
-		s.failures = min(s.failures, maxFailures-1) // it is there
+		s.failures = min(s.failures, maxFailures-1) // a busy source is alive
 		rest = min(max(busy.After, backoffBase/4), 10*time.Second)
 		s.rest = p.now().Add(rest)
 		return rest
@@ -181,14 +181,14 @@ func (p *sourceSet) failed(s *sourceState, mark int, progressed bool, err error)
 	return rest
 }
 
-// recordError notes what a source failed with last; a lie is never forgotten. places.mu is held.
+// recordError stores the source's last error, but never overwrites ErrCorrupt. sourceSet.mu is held.
 func (s *sourceState) recordError(err error) {
 	if !errors.Is(s.err, ErrCorrupt) {
 		s.err = fmt.Errorf("%s: %w", s.Name(), err)
 	}
 }
 
-// resetFailures takes a member up that makes another copy now: how the last one ended says nothing of it.
+// resetFailures gives a peer a fresh start when it begins a new attempt, unless it has sent corrupt data.
 func (p *sourceSet) resetFailures(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -197,20 +197,21 @@ func (p *sourceSet) resetFailures(s *sourceState) {
 	}
 }
 
-// trusted says whether a source may be waited for. One that failed too often is asked again later, but nothing else waits for that.
+// trusted reports whether the run should wait for s. A source with maxFailures is retried later, but nothing waits for
+// it.
 func (p *sourceSet) trusted(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return s.failures < maxFailures
 }
 
-// usable says whether a source is none that was dropped or is gone. p.mu is held.
+// usable reports whether s is not dropped, gone or excluded. p.mu is held.
 func (p *sourceSet) usable(s *sourceState) bool {
 	return !s.dropped && !s.gone && (s.out.IsZero() || !p.now().Before(s.out))
 }
 
-// overtaken counts a flight that another source was faster with. The last whole holder is never dropped for that: members are
-// faster with what they have, and have not everything.
+// overtaken records that another source delivered a request's pieces first. The last complete source is never dropped for
+// this, because faster peers may not have every piece.
 func (p *sourceSet) overtaken(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -220,34 +221,35 @@ func (p *sourceSet) overtaken(s *sourceState) {
 	}
 }
 
-// last says whether no other place that is good holds the whole disk. p.mu is held.
+// last reports whether s is complete and no other complete source is usable. p.mu is held.
 func (p *sourceSet) last(s *sourceState) bool {
 	return s.peer == nil && !slices.ContainsFunc(p.all, func(o *sourceState) bool { return o != s && o.peer == nil && p.usable(o) })
 }
 
-// good says whether the source may be asked, now or later.
+// good reports whether s is usable, even if it is backing off.
 func (p *sourceSet) good(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.usable(s)
 }
 
-// ready says whether the source may be asked now.
+// ready reports whether s is usable and not backing off.
 func (p *sourceSet) ready(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.usable(s) && !p.now().Before(s.rest)
 }
 
-// removed says whether the source is none any more, and is not known under another face: a member that is whole by now is
-// still the same node.
+// removed reports whether s is gone and no current source has its key. A peer that has become a complete source is the
+// same node, and so is not removed.
 func (p *sourceSet) removed(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.removedLocked(s)
 }
 
-// contextFor returns a context that ends with errGone when the source is away. It is for the survey, which asks a source one thing at a time.
+// contextFor returns a context that is canceled with errGone when s is removed. It supports one request per source at a
+// time, which is what the manifest diff needs.
 func (p *sourceSet) contextFor(ctx context.Context, s *sourceState) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	p.mu.Lock()
@@ -267,12 +269,12 @@ func (p *sourceSet) contextFor(ctx context.Context, s *sourceState) (context.Con
 	}
 }
 
-// removedLocked is away; p.mu is held.
+// removedLocked is removed with p.mu held.
 func (p *sourceSet) removedLocked(s *sourceState) bool {
 	return s.gone && !slices.ContainsFunc(p.all, func(o *sourceState) bool { return o.key == s.key && !o.gone })
 }
 
-// fault says why the source was dropped; empty: it was not.
+// fault returns why the source was dropped or excluded, or "" if it was not.
 func (p *sourceSet) fault(s *sourceState) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -282,7 +284,7 @@ func (p *sourceSet) fault(s *sourceState) string {
 	return s.err.Error()
 }
 
-// noSourceError is the error for want of a source: ErrNoSource and what each source failed with.
+// noSourceError returns ErrNoSource, joined with the last error of each source.
 func (p *sourceSet) noSourceError(what string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// Speeds remembers how fast sources are, by their keys. It is safe for use by many goroutines. One for the
-// life of a process lets each copy begin with what the last one learned.
+// Speeds caches measurements of sources by key. It is safe for concurrent use. Sharing one per process lets each run
+// start with the measurements of earlier runs.
 type Speeds struct {
 	mu sync.Mutex
 	by map[string]*speed
 }
 
-// maxSpeeds bounds the sources remembered: nodes of a cluster, in a life.
+// maxSpeeds limits the cached sources. A full cache is cleared.
 const maxSpeeds = 1 << 10
 
-// NewSpeeds returns a memory without memories.
+// NewSpeeds returns an empty cache.
 func NewSpeeds() *Speeds { return &Speeds{by: map[string]*speed{}} }
 
 func (s *Speeds) of(key string) *speed {
@@ -32,23 +32,23 @@ func (s *Speeds) of(key string) *speed {
 	return v
 }
 
-// speed is what was measured of one source.
+// speed holds the measurements of one source.
 type speed struct {
 	mu   sync.Mutex
 	rate float64   // stored bytes per second of one connection; 0: not known
 	at   time.Time // when rate was last measured
 
-	least, before time.Duration // from a request to the first frame, the least of this turn and of the last; 0: not known
-	windowStart   time.Time     // when this one began
+	least, before time.Duration // minimum time to the first frame in this window and the previous one; 0: unknown
+	windowStart   time.Time
 
-	fault time.Time // when a request failed last
+	fault time.Time // time of the last failed request
 }
 
-// rttWindow is how long the least time to a first frame counts, once or twice: while the line is full answers wait behind others, which says nothing
-// of the distance. What is farther than it was shows after that.
+// rttWindow is the period over which the minimum time to the first frame is taken. The minimum ignores queueing on a
+// saturated link. A real increase in round-trip time shows after two windows.
 const rttWindow = 5 * time.Minute
 
-// first tells when an answer began, and how long after its request.
+// first records the time d from a request to its first frame.
 func (s *speed) first(d time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +60,7 @@ func (s *speed) first(d time.Duration, now time.Time) {
 	}
 }
 
-// minRTT is the least time to a first frame of late; 0: not known. s.mu is held.
+// minRTT returns the recent minimum time to the first frame, or 0 if it is unknown. s.mu is held.
 func (s *speed) minRTT() time.Duration {
 	if s.before != 0 && s.before < s.least {
 		return s.before
@@ -68,10 +68,10 @@ func (s *speed) minRTT() time.Duration {
 	return s.least
 }
 
-// least is the bytes of an answer that says something about a rate.
+// least is the smallest response, in bytes, that gives a useful rate.
 const least = 256 << 10
 
-// done tells what a connection brought.
+// done records how many bytes one connection delivered, and how long that took.
 func (s *speed) done(bytes int64, took time.Duration, now time.Time) {
 	if bytes < least {
 		return
@@ -86,10 +86,10 @@ func (s *speed) done(bytes int64, took time.Duration, now time.Time) {
 	s.at = now
 }
 
-// measurementTTL is how long a measurement, or a fault, speaks against a source that should be good.
+// measurementTTL is how long a low rate or a failure counts against a source.
 const measurementTTL = 10 * time.Minute
 
-// recentRate is the rate, if it was measured not long ago.
+// recentRate returns the rate, or 0 if it is older than measurementTTL.
 func (s *speed) recentRate(now time.Time) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +99,7 @@ func (s *speed) recentRate(now time.Time) float64 {
 	return s.rate
 }
 
-// failed tells that a request failed.
+// failed records a failed request.
 func (s *speed) failed(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,7 +112,7 @@ func (s *speed) hasRecentFailure(now time.Time) bool {
 	return !s.fault.IsZero() && now.Sub(s.fault) < measurementTTL
 }
 
-// responseTime is how long an answer of so many bytes takes, as far as that can be said; 0: not at all.
+// responseTime estimates the duration of a response of this size. It returns 0 if nothing has been measured.
 func (s *speed) responseTime(bytes int64) time.Duration {
 	if took, ok := s.transferTime(bytes); ok {
 		return took
@@ -127,43 +127,43 @@ func (s *speed) get() (rate float64, rtt time.Duration) {
 	return s.rate, s.minRTT()
 }
 
-// The measures of flights (docs/tuning.md, "Between regions").
+// Request sizes and concurrency (docs/tuning.md, "Between regions").
 const (
-	maxRequests = 12 // at once, of a run; each that brings bytes holds 1 MiB of the pool
+	maxRequests = 12 // concurrent requests per run; each uses 1 MiB of the pool while it receives
 
-	nearRequests = 3                     // at once to a source that is near
-	rttStep      = 20 * time.Millisecond // of round trip allow one more
+	nearRequests = 3                     // concurrent requests to a nearby source
+	rttStep      = 20 * time.Millisecond // each step of round-trip time allows one more request
 
-	minBatch   = 4 << 20 // stored bytes asked for at once
+	minBatch   = 4 << 20 // stored bytes per request
 	maxBatch   = 8 << 20
-	longBatch  = 64 << 20               // the most, from a source that is near
-	batchTime  = 500 * time.Millisecond // of a flight, or
-	batchTrips = 4                      // round trips, where these take longer
+	longBatch  = 64 << 20               // maximum for a nearby source
+	batchTime  = 500 * time.Millisecond // target duration of a request
+	batchTrips = 4                      // target duration in round trips, if that is longer
 
-	wideBatch = 256 << 20 // the most, from a source that reads over several connections at once, and
-	wideTime  = 8         // times as long
+	wideBatch = 256 << 20 // maximum for a Wide source
+	wideTime  = 8         // multiplies the target duration for a Wide source
 )
 
-// requests is how many requests at once fill the way to the source.
+// requests returns how many concurrent requests it takes to fill the link to the source.
 func (s *speed) requests() int {
 	_, rtt := s.get()
 	return min(maxRequests, nearRequests+int(rtt/rttStep))
 }
 
-// near says whether the first frame of an answer comes soon, while others are on their way, too. Connections to farther sources are not equally
-// fast: what is asked for at once keeps to a slow one.
+// near reports whether the round-trip time is short. Connections to a distant source vary in speed, so a long request
+// risks being stuck on a slow one.
 func (s *speed) near() bool {
 	_, rtt := s.get()
 	return rtt < 2*rttStep
 }
 
-// batch is how many stored bytes to ask for at once, at most so many.
+// batch returns the stored bytes per request, capped at most.
 func (s *speed) batch(most int64) int64 {
 	rate, rtt := s.get()
 	return min(most, max(minBatch, int64(rate*max(batchTime, batchTrips*rtt).Seconds())))
 }
 
-// transferTime is how long a connection takes for so many bytes, if that can be said.
+// transferTime estimates how long one connection takes for this many bytes. It returns false if the rate is unknown.
 func (s *speed) transferTime(bytes int64) (time.Duration, bool) {
 	rate, rtt := s.get()
 	if rate == 0 {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A round trip holds every connection back: the farther a source is, the more it gets at once.
+// The round-trip time limits each connection, so distant sources get more concurrent requests.
 func TestConcurrencyGrowsWithRTT(t *testing.T) {
 	for minRTT, want := range map[time.Duration]int{0: 3, 5 * time.Millisecond: 3, 20 * time.Millisecond: 4, 100 * time.Millisecond: 8, time.Second: maxRequests} {
 		s := &speed{}

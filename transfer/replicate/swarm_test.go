@@ -23,7 +23,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// link carries bytes one after the other at a rate.
+// link simulates a network link with a fixed rate.
 type link struct {
 	mu   sync.Mutex
 	free time.Time
@@ -31,7 +31,7 @@ type link struct {
 	sum  atomic.Int64
 }
 
-// pass returns when n more bytes are through.
+// pass queues n bytes at time t, and returns when they will have been sent.
 func (l *link) pass(t time.Time, n int) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -43,7 +43,7 @@ func (l *link) pass(t time.Time, n int) time.Time {
 	return l.free
 }
 
-// site is a region of a swarm: it holds the disk, or makes a copy of it.
+// site is a region of a swarm: the origin or a target.
 type site struct {
 	*servetest.Region
 	name     string
@@ -55,7 +55,7 @@ type site struct {
 
 	mu       sync.Mutex
 	held     serve.Holding // nil: nothing yet
-	share    *Share        // nil: whole, or nothing yet
+	share    *Share        // nil for the origin, and before the run starts
 	complete bool
 	began    time.Time
 	ended    time.Time
@@ -64,7 +64,7 @@ type site struct {
 	peers    map[*site]bool // that it has sent a request to
 }
 
-// swarm is an origin and regions that copy from it and each other, over lines with a rate and a distance.
+// swarm is an origin and its target regions, connected by links with a rate and a round-trip time.
 type swarm struct {
 	t    *testing.T
 	disk servetest.Disk
@@ -75,7 +75,7 @@ type swarm struct {
 	claims  atomic.Uint64
 
 	mu    sync.Mutex
-	sites []*site // guarded by mu; in its order of joining
+	sites []*site // guarded by mu; in order of joining
 }
 
 const swarmRate = 1e6
@@ -102,7 +102,7 @@ func (s *swarm) add(name string) *site {
 	return x
 }
 
-// route is one site as another sees it.
+// route is one site as a source for another.
 type route struct {
 	s        *swarm
 	from, to *site
@@ -114,7 +114,7 @@ func (w *route) Order() uint64 { return w.order }
 func (w *route) Name() string   { return w.from.name }
 func (w *route) Region() string { return w.from.name }
 
-// packet is a frame on its way.
+// packet is a frame in transit.
 type packet struct {
 	refs   []chunk.Ref
 	stored []byte
@@ -166,7 +166,7 @@ func (w *route) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) e
 	return missing, g.Wait()
 }
 
-// silent waits for ever where the site is dead, or cannot be reached.
+// silent blocks until ctx ends if the site is dead or unreachable. It reports whether ctx has ended.
 func (w *route) silent(ctx context.Context) bool {
 	w.to.mu.Lock()
 	w.to.peers[w.from] = true
@@ -182,7 +182,7 @@ type carrier func(refs []chunk.Ref, stored []byte) error
 func (c carrier) Frame(refs []chunk.Ref, stored []byte) error { return c(refs, stored) }
 func (c carrier) Missing([]chunk.ID) error                    { return nil }
 
-// peer is a way to a site that makes a copy.
+// peerRoute is a route to a site that is still replicating.
 type peerRoute struct{ route }
 
 func (w *peerRoute) Have(ctx context.Context, m Mark) (Have, error) {
@@ -201,7 +201,7 @@ func (w *peerRoute) Have(ctx context.Context, m Mark) (Have, error) {
 	return share.Since(ctx, m, 3*time.Second), nil
 }
 
-// sources are what the log would name for a site.
+// sources returns the sources that the cluster state would list for a site.
 func (s *swarm) sources(to *site) (out []Source) {
 	s.mu.Lock()
 	sites := s.sites
@@ -229,7 +229,7 @@ func (s *swarm) join(x *site) {
 	s.sites = append(slices.Clone(s.sites), x)
 }
 
-// copy makes the copy of a site until it is whole, or dead.
+// copy replicates the disk to a site.
 func (s *swarm) copy(ctx context.Context, x *site, adopt ...uint64) error {
 	v := x.View()
 	w := x.Writer(v, adopt...)
@@ -252,7 +252,7 @@ func (s *swarm) copy(ctx context.Context, x *site, adopt ...uint64) error {
 	return err
 }
 
-// all runs copies of the sites at once and waits.
+// all replicates to the sites concurrently and waits for them.
 func (s *swarm) all(sites ...*site) {
 	var work sync.WaitGroup
 	for _, x := range sites {
@@ -265,7 +265,7 @@ func (s *swarm) all(sites ...*site) {
 	work.Wait()
 }
 
-// settle commits all copies and compares them.
+// settle commits and verifies the sites' replicas.
 func (s *swarm) settle(sites ...*site) {
 	for _, x := range sites {
 		x.Finish(x.w, s.v)
@@ -273,7 +273,7 @@ func (s *swarm) settle(sites ...*site) {
 	}
 }
 
-// figures returns how many copies the origin sent, and how long the last of the sites took beside one copy alone.
+// figures returns how many copies the origin sent, and the total duration relative to a single replication.
 func (s *swarm) figures(sites ...*site) (sent, took float64) {
 	var last time.Time
 	first := sites[0].began
@@ -295,13 +295,14 @@ func TestOriginSendsOnce(t *testing.T) {
 	for _, n := range []int{1, 4} {
 		t.Run(fmt.Sprintf("%d regions", n), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				// Its pieces are spans: the fewer there are, the longer the last ones count.
+				// Each span is one piece. With few pieces, the last ones take a large share of the time.
 				s := newSwarm(t, 64<<20, n)
 				s.all(s.sites[1:]...)
 				sent, took := s.figures(s.sites[1:]...)
 				t.Logf("origin sent %.2f copies, the last region took %.2f of a copy's time", sent, took)
-				// A disk has at most 1.3 and 1.5, which the bench of the fan-out shows on 384 MiB. Of some 20 pieces the last one is 5 %:
-				// over 10 seeds 1.05 to 1.12 copies, 1.24 to 1.45 of the time.
+				// The targets for a real disk are 1.3 and 1.5, which the fan-out benchmark checks on 384 MiB. This disk
+				// has only about 20 pieces. Over 10 seeds it gave 1.05 to 1.12 copies and a relative duration of 1.24 to
+				// 1.45.
 				if sent > 1.3 || took > 1.65 {
 					t.Errorf("want at most 1.3 and 1.65")
 				}
@@ -311,7 +312,7 @@ func TestOriginSendsOnce(t *testing.T) {
 	}
 }
 
-// One region dies in the middle, in silence; another comes when the others are half done.
+// One region dies halfway without notice, and another joins at that time.
 func TestARegionDiesAndOneJoins(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 48<<20, 4)
@@ -338,8 +339,8 @@ func TestARegionDiesAndOneJoins(t *testing.T) {
 		live = append(live, joining)
 		sent, took := s.figures(live...)
 		t.Logf("origin sent %.2f copies, all was done after %.2f of a copy's time", sent, took)
-		// The region that died took with it what nobody had from it, and the one that joined has 1.3 copies' time ahead of it then:
-		// over 7 seeds 1.25 to 1.38 copies, 1.69 to 2.00 of the time.
+		// Pieces that only the dead region had must be sent again, and the new region starts late. Over 7 seeds this gave
+		// 1.25 to 1.38 copies and a relative duration of 1.69 to 2.00.
 		if sent > 1.6 || took > 2.5 {
 			t.Errorf("want at most 1.6 and 2.5")
 		}
@@ -347,7 +348,7 @@ func TestARegionDiesAndOneJoins(t *testing.T) {
 	})
 }
 
-// A member whose lines are slow does not hold the others up, and does not make them take all from the origin.
+// A peer with slow links neither delays the others nor makes them download everything from the origin.
 func TestASlowRegion(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newSwarm(t, 48<<20, 4)

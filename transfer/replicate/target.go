@@ -7,7 +7,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// NewTarget makes a Target of a repository: view is what is live in it, w the claim's writer.
+// NewTarget returns a Target for a repository's live view and the lease's writer.
 func NewTarget(view *repository.View, w *repository.Writer) Target { return &opened{w, view} }
 
 type opened struct {
@@ -15,7 +15,7 @@ type opened struct {
 	view               *repository.View
 }
 
-// Missing implements Target. The view is asked first: it has no lock that writers hold.
+// Missing implements Target. It checks the view first, which needs none of the writer's locks.
 func (o *opened) Missing(ids []chunk.ID) ([]chunk.ID, error) {
 	ids, err := o.view.Missing(ids)
 	if err != nil {

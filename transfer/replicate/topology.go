@@ -26,10 +26,10 @@ const (
 	fallbackStagger = 5 * time.Second
 )
 
-// topology is this region's place in a large swarm. It belongs to the dispatcher.
+// topology is this region's position in a large swarm. The dispatcher owns it.
 type topology struct {
 	large    bool     // the swarm has had more than coreSize regions
-	forming  bool     // this region is in the core, and waits to learn who else is
+	forming  bool     // this region is in the core, and waits to learn the other core regions
 	position int      // number of regions ahead of this one
 	peers    []string // keys of the other core regions, or of the upstream regions
 
@@ -54,7 +54,7 @@ func isMember(s Source) bool {
 	return ok
 }
 
-// largeSwarm reports whether the members and this region together exceed the core.
+// largeSwarm reports whether the peers and this region together exceed the core.
 func largeSwarm(sources []Source) bool {
 	peers := 0
 	for _, s := range sources {
@@ -65,7 +65,7 @@ func largeSwarm(sources []Source) bool {
 	return peers >= coreSize
 }
 
-// selectSources returns all complete sources, and the members that this region follows.
+// selectSources returns all complete sources, and the peers that this region follows.
 func (d *dispatcher) selectSources(all []Source) []Source {
 	t, now := &d.topology, d.r.sourceSet.now()
 	if !t.large {
@@ -211,7 +211,7 @@ func (d *dispatcher) checkUpstream() {
 	d.r.relayed.Store(now.Sub(t.supplied) < timeout)
 }
 
-// responds reports whether a member answers polls, or a complete source has ever sent a frame.
+// responds reports whether a peer answers polls, or a complete source has ever sent a frame.
 func (s *sourceState) responds() bool {
 	if s.peer != nil {
 		return s.peer.answered && s.peer.live()

@@ -8,7 +8,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Members do not announce tree nodes, so a region outside the core polls for them.
+// Peers do not announce tree nodes, so a region outside the core polls for them.
 const (
 	firstNodePoll = 50 * time.Millisecond
 	lastNodePoll  = 500 * time.Millisecond

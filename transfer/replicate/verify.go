@@ -10,10 +10,11 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// trustedFrames are frames that the disk's committed table lists: one that comes with an id and chunks of these needs no other proof.
+// trustedFrames maps frame ids from the disk's committed table to their chunks. A frame that matches an entry needs no
+// further verification.
 type trustedFrames map[chunk.ID][]chunk.Ref
 
-// accept checks frames and gives them to the target, one after the other: those before one that is wrong are kept. Their ids are computed together.
+// accept hashes frames together, then verifies and stores them in order. The frames before a corrupt one are kept.
 func (r *run) accept(ctx context.Context, s *sourceState, frames []Arrived, d delivery) error {
 	var h chunk.Hasher
 	for _, f := range frames {
@@ -27,8 +28,7 @@ func (r *run) accept(ctx context.Context, s *sourceState, frames []Arrived, d de
 	return nil
 }
 
-// admit checks the frame with an id and gives it to the target. One of which nothing is wanted is passed over:
-// what nobody asked for is not kept.
+// admit verifies a frame and stores it in the target. It discards a frame without any wanted chunk.
 func (r *run) admit(ctx context.Context, s *sourceState, id chunk.ID, f Arrived, d delivery) error {
 	stored, refs := f.Stored, f.Refs
 	head, err := frame.ParseHeader(stored)
@@ -36,7 +36,7 @@ func (r *run) admit(ctx context.Context, s *sourceState, id chunk.ID, f Arrived,
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	listed, known := d.known[id]
-	known = known && slices.Equal(listed, refs) // the same bytes may be cut in another way
+	known = known && slices.Equal(listed, refs) // the same bytes may be chunked differently
 	if !d.sink.wants(refs) {
 		r.wasted(s, int64(len(stored)-f.saved))
 		return nil
@@ -57,12 +57,12 @@ func (r *run) admit(ctx context.Context, s *sourceState, id chunk.ID, f Arrived,
 	})
 }
 
-// decodeBufferSize is the memory that a run unpacks frames in, in bytes: one frame at a time. No publisher of
-// ours makes frames that need more; for those that do the memory is not the pool's.
+// decodeBufferSize is the size of the buffer in which a run decompresses one frame at a time. Loggia writes no larger
+// frames; any that arrive use memory outside the pool.
 const decodeBufferSize = 1 << 20
 
-// verifyChunks hashes every chunk of a frame that no table vouches for. each is shown chunks of a frame that is right as a whole: what is not kept would
-// be taken for kept.
+// verifyChunks decompresses a frame that is not in the table and hashes its chunks. It calls each only after the whole
+// frame has passed, because the caller treats those chunks as stored.
 func (r *run) verifyChunks(ctx context.Context, stored []byte, refs []chunk.Ref, each func(ref chunk.Ref, data []byte)) error {
 	if len(refs) > manifest.MaxFrameChunks {
 		return fmt.Errorf("%w: a frame of %d chunks", ErrCorrupt, len(refs))

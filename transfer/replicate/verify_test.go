@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// countingDecoder counts what it unpacks.
+// countingDecoder counts the frames that it decompresses.
 type countingDecoder struct {
 	frame.Decompressor
 	n atomic.Int64
@@ -25,7 +25,7 @@ func (c *countingDecoder) Decompress(dst, src []byte) ([]byte, error) {
 	return c.Decompressor.Decompress(dst, src)
 }
 
-// frameCounter counts the frames that it is given.
+// frameCounter counts the frames that are added to a target.
 type frameCounter struct {
 	Target
 	nodes, data atomic.Int64
@@ -40,12 +40,12 @@ func (c *frameCounter) Add(ctx context.Context, kind pack.Kind, lane uint64, sto
 	return c.Target.Add(ctx, kind, lane, stored, id, plain, refs)
 }
 
-// The id of a frame that the committed table lists says what it holds: only tree nodes, which no table lists, are unpacked.
+// Frames in the committed table are verified by id. Only tree nodes need to be decompressed.
 func TestFramesInTableAreNotDecompressed(t *testing.T) {
 	disk := servetest.NewDisk(servetest.Random(t), 16<<20)
 	for i := range disk {
 		if i%8 > 0 {
-			disk[i] = 'x' // so that every frame is packed
+			disk[i] = 'x' // make every frame compressible
 		}
 	}
 	from, to := servetest.New(t, servetest.Memory()), servetest.New(t, servetest.Memory())
@@ -63,7 +63,7 @@ func TestFramesInTableAreNotDecompressed(t *testing.T) {
 	}
 }
 
-// acceptAllSink is wanted.
+// acceptAllSink wants every chunk.
 type acceptAllSink struct{ kept [][]chunk.Ref }
 
 func (e *acceptAllSink) wants([]chunk.Ref) bool { return true }
@@ -73,7 +73,7 @@ func (e *acceptAllSink) keep(refs []chunk.Ref, _ int, _ func(uint64) error) erro
 	return nil
 }
 
-// TestAFrameThatIsListedWithOtherChunks: the table says what its bytes are, but the same ones may be cut in another way. Then each chunk is looked at.
+// If a frame is in the table but arrives with different chunk boundaries, each chunk is verified.
 func TestListedFrameWithDifferentChunks(t *testing.T) {
 	to := servetest.New(t, servetest.Memory())
 	plain := servetest.NewDisk(servetest.Random(t), 3000)

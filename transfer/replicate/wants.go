@@ -7,19 +7,19 @@ import (
 	"loggia/transfer/idmap"
 )
 
-// wants is what the flights of a run together wait for. It is safe for use by many goroutines.
+// wants tracks the chunks that a run's in-flight requests are waiting for. It is safe for concurrent use.
 type wants struct {
-	completed chan struct{} // has one element where done or freed is not empty
+	completed chan struct{} // signaled when done or freed is not empty
 
 	mu    sync.Mutex
-	left  idmap.Map[*piece] // chunks of flying pieces that have not come
-	done  []*piece          // pieces that are all there and that nobody was told of
-	freed []*piece          // pieces that leave held, and of which nothing is claimed any more
+	left  idmap.Map[*piece] // chunks of in-flight pieces that have not arrived
+	done  []*piece          // complete pieces that take has not returned yet
+	freed []*piece          // formerly held pieces that take has not returned yet
 }
 
 func newWants() *wants { return &wants{completed: make(chan struct{}, 1)} }
 
-// load makes all that a piece wants wanted.
+// load registers the missing chunks of a piece.
 func (w *wants) load(p *piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -29,9 +29,11 @@ func (w *wants) load(p *piece) {
 	}
 }
 
-// leave ends a flight for a piece; last says that no other is for it, so that what has not come is forgotten. It returns whether a chunk
-// lacks that nobody has claimed. Frames hold chunks of several pieces: what another flight has claimed may not be kept yet. Then the
-// piece is held, until freed.
+// leave ends one request for a piece. If it was the last, the piece's outstanding chunks are unregistered. lacks reports
+// whether any chunk is still unclaimed.
+//
+// A frame can contain chunks of several pieces, so another request may still be storing chunks of this one. In that case
+// the piece is held until those claims end.
 func (w *wants) leave(p *piece, last bool) (lacks, held bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -48,7 +50,7 @@ func (w *wants) leave(p *piece, last bool) (lacks, held bool) {
 	return lacks, p.held
 }
 
-// remaining returns what is wanted of a piece: neither there nor about to be kept.
+// remaining returns the chunks of a piece that are neither stored nor claimed.
 func (w *wants) remaining(p *piece) (refs []chunk.Ref) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -60,7 +62,7 @@ func (w *wants) remaining(p *piece) (refs []chunk.Ref) {
 	return refs
 }
 
-// any says whether one of the chunks is wanted.
+// any reports whether any of the chunks is wanted.
 func (w *wants) any(refs []chunk.Ref) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -72,8 +74,8 @@ func (w *wants) any(refs []chunk.Ref) bool {
 	return false
 }
 
-// claim takes the chunks for a frame that is about to be kept: whoever else brings them is too late. It returns
-// each one's piece.
+// claim reserves the wanted chunks of a frame that is about to be stored, so that later duplicates are discarded. It
+// returns the piece of each claimed chunk.
 func (w *wants) claim(refs []chunk.Ref) (pieces []*piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -87,7 +89,7 @@ func (w *wants) claim(refs []chunk.Ref) (pieces []*piece) {
 	return pieces
 }
 
-// kept counts claimed chunks as there; by is the flight that brought them.
+// kept marks claimed chunks as stored by the given request.
 func (w *wants) kept(pieces []*piece, by *request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -102,8 +104,8 @@ func (w *wants) kept(pieces []*piece, by *request) {
 	w.notify()
 }
 
-// unclaim gives up claimed chunks that were not kept: the frame's flight was called back. Nobody waits for them any more; their pieces
-// are read again from the plan when no flight is for them.
+// unclaim drops the claims on chunks that were not stored because their request was canceled. Their pieces are reloaded
+// from the plan once they have no requests.
 func (w *wants) unclaim(pieces []*piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -114,7 +116,7 @@ func (w *wants) unclaim(pieces []*piece) {
 	w.notify()
 }
 
-// free lets a held piece go of which nothing is claimed any more. w.mu is held.
+// free releases a held piece once it has no claimed chunks. w.mu is held.
 func (w *wants) free(p *piece) {
 	if p.held && p.claimed == 0 {
 		p.held = false
@@ -122,7 +124,7 @@ func (w *wants) free(p *piece) {
 	}
 }
 
-// notify says that there is something to take. w.mu is held.
+// notify wakes the dispatcher if there are pieces to take. w.mu is held.
 func (w *wants) notify() {
 	if len(w.done)+len(w.freed) > 0 {
 		select {
@@ -132,7 +134,7 @@ func (w *wants) notify() {
 	}
 }
 
-// take returns the pieces that are all there, and those that are not held any more, since the last call.
+// take returns the pieces that were completed or released since the last call.
 func (w *wants) take() (done, freed []*piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

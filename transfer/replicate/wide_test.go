@@ -11,13 +11,13 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// wide reads data over several connections at once, and shows what comes to as many goroutines.
+// wide reads data over several connections, and delivers frames from one goroutine per connection.
 type wide struct {
 	Source
 	n    int
-	data map[chunk.ID]bool // the disk's chunks; all else is nodes of trees
+	data map[chunk.ID]bool // the disk's data chunks; other ids are tree nodes
 
-	most  atomic.Int64 // connections that were busy at the same time
+	most  atomic.Int64 // peak number of busy connections
 	busy  atomic.Int64
 	alter func(at int, stored []byte) // may be nil
 }
@@ -78,13 +78,13 @@ func TestWideSourceDeliversConcurrently(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.to.Check(w.v1, w.d1)
-	// Frames at the borders of what is asked for over each connection come over both.
+	// A frame on the boundary between two connections' parts arrives on both.
 	if s.most.Load() < 2 || p.Wire > w.v1.New+w.v1.New/10+4<<20 {
 		t.Errorf("%d connections at once, %d bytes for a disk of %d stored", s.most.Load(), p.Wire, w.v1.New)
 	}
 }
 
-// A wide source that lies over one of its connections is dropped, like any other.
+// Corrupt data on one connection drops the whole source.
 func TestCorruptWideSourceIsDropped(t *testing.T) {
 	w := newFixture(t, 48<<20)
 	s := newWide(t, w, w.v1, 4)

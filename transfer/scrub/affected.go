@@ -13,8 +13,9 @@ import (
 
 var errIncomplete = errors.New("the index lacks a chunk of the disk")
 
-// Relies calls each for the chunks of a disk and its trees, with the pack that a view would read it from, for some more than once. It says whether these are
-// all: where a tree cannot be read whole, what lies below is not known. The error is one of the store, or of each.
+// Relies calls each for every chunk and tree node of a disk, with the pack that the view reads it from. Chunks may
+// repeat. all is false if a chunk is not in the index or part of a tree is unreadable. err is an error of the store or of
+// each.
 func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(chunk.ID, index.Pack) error) (all bool, err error) {
 	all = true
 	lookUp := func(id chunk.ID) (bool, error) {
@@ -51,7 +52,7 @@ func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(c
 	return all, err
 }
 
-// Whole says whether a view knows everything that a disk needs; why not is the second result. The third is an error of the store.
+// Whole reports whether the view indexes every chunk of a disk, and if not, why. The error is a store error.
 func Whole(ctx context.Context, v *repository.View, d collect.Disk) (bool, string, error) {
 	lookUp := func(id chunk.ID) (bool, error) {
 		ok, err := v.Has(id)

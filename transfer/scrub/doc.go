@@ -1,2 +1,2 @@
-// Package scrub checks a repository against what the log says of it, and finds every object that is lost, damaged or orphaned.
+// Package scrub checks a repository against the cluster state, and reports lost, damaged and orphaned objects.
 package scrub

@@ -17,13 +17,13 @@ import (
 	"loggia/transfer/repository"
 )
 
-// packKey is the key of a pack in a set: the same content may lie in two places.
+// packKey identifies a pack by kind, id and epoch, because the same content can be stored under several epochs.
 func packKey(p index.Pack) chunk.ID {
 	b := append([]byte{byte(p.Kind)}, p.ID[:]...)
 	return digest.Of(binary.BigEndian.AppendUint64(b, p.Epoch))
 }
 
-// total counts what there is to check.
+// total flags and counts the packs that live segments list.
 func (c *check) total() error {
 	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		v, _, err := c.needed.Get(packKey(p))
@@ -36,7 +36,7 @@ func (c *check) total() error {
 	})
 }
 
-// listed goes through the store: it notes the packs and records that are there, and finds what nothing names.
+// listed lists the store. It records the packs and version records that exist, and reports unreferenced objects.
 func (c *check) listed(ctx context.Context) error {
 	segments := map[repository.Object]bool{}
 	for _, s := range c.State.Segments {
@@ -73,8 +73,8 @@ func (c *check) listed(ctx context.Context) error {
 	return nil
 }
 
-// packs checks every pack that a live segment lists: as long as the index has it, somebody may rely on it again. Those without live content are garbage, of which only existence and length are looked
-// at, but for what was known to be damaged.
+// packs checks every pack in a live segment, because a writer may deduplicate against any indexed pack. Packs without
+// live chunks are checked only for existence and size, unless they are known to be damaged.
 func (c *check) packs(ctx context.Context) error {
 	if c.Part == nil {
 		return c.pass(ctx, func(digest.Digest) bool { return true })
@@ -96,7 +96,7 @@ func (c *check) packs(ctx context.Context) error {
 	return nil
 }
 
-// pass checks the packs that were not checked before and whose ids are chosen.
+// pass checks the packs that chosen selects and that have not been checked yet.
 func (c *check) pass(ctx context.Context, chosen func(digest.Digest) bool) error {
 	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		if !chosen(p.ID) {
@@ -106,7 +106,7 @@ func (c *check) pass(ctx context.Context, chosen func(digest.Digest) bool) error
 		if err != nil || v&flagListed == 0 {
 			return err
 		}
-		if err := c.needed.Add(packKey(p), v&^flagListed); err != nil { // once
+		if err := c.needed.Add(packKey(p), v&^flagListed); err != nil { // check each pack once
 			return err
 		}
 		if err := c.pack(ctx, p, v); err != nil {
@@ -128,11 +128,11 @@ func (c *check) pack(ctx context.Context, p index.Pack, v uint64) error {
 	return c.Found(*f)
 }
 
-// inspect returns what is wrong with a pack, if anything is.
+// inspect returns a finding for a pack, or nil if it is intact.
 func (c *check) inspect(ctx context.Context, p index.Pack, v uint64) (*Finding, error) {
 	key := c.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)
 	size := int64(v >> sizeShift)
-	if v&flagSeen == 0 { // one missing entry of a listing proves nothing
+	if v&flagSeen == 0 { // listings can lag
 		info, err := c.Repository.Store.Stat(ctx, key)
 		if errors.Is(err, blobstore.ErrNotFound) {
 			return &Finding{Kind: Lost, Key: key, Size: p.Size}, nil
@@ -153,12 +153,12 @@ func (c *check) inspect(ctx context.Context, p index.Pack, v uint64) (*Finding, 
 	return c.readAndVerify(ctx, p)
 }
 
-// Pack reads one pack of a repository: nil where every byte is as it should be. The error is one of the store.
+// Pack reads and verifies one pack. It returns a nil Finding if the pack is intact. The error is a store error.
 func Pack(ctx context.Context, r *repository.Repository, p index.Pack) (*Finding, error) {
 	return (&check{Options: Options{Repository: r}}).readAndVerify(ctx, p)
 }
 
-// readAndVerify reads a pack whole.
+// readAndVerify reads a whole pack and verifies it.
 func (c *check) readAndVerify(ctx context.Context, p index.Pack) (*Finding, error) {
 	key := c.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)
 	b, f, err := c.read(ctx, key, p.Size)
@@ -192,7 +192,7 @@ func (c *check) read(ctx context.Context, key string, size int64) ([]byte, *Find
 	return nil, nil, fmt.Errorf("read %s: %w", key, err)
 }
 
-// verifyPack checks a pack's every byte: its directory, its frames, and the chunks that they unpack to.
+// verifyPack verifies a pack's directory, its frames and their decompressed chunks.
 func verifyPack(b []byte, p index.Pack, dec frame.Decompressor, skipSealed bool) error {
 	dir, need, err := pack.ParseDirectory(b, int64(len(b)))
 	switch {
@@ -223,7 +223,7 @@ func verifyPack(b []byte, p index.Pack, dec frame.Decompressor, skipSealed bool)
 	return nil
 }
 
-// verifyFrame checks the chunks of a frame.
+// verifyFrame verifies the chunks of a frame.
 func verifyFrame(b []byte, f *pack.Frame, dec frame.Decompressor, h *chunk.Hasher) error {
 	plain, err := frame.Decode(nil, b[f.Offset:f.End()], dec)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// A length that lies, with the id of the bytes that there are, is damage.
+// A chunk whose length exceeds its frame is damage, even if its id matches the available bytes.
 func TestChunkThatEndsBehindItsFrame(t *testing.T) {
 	plain := bytes.Repeat([]byte("frame"), 20)
 	stored, h, err := frame.Encode(nil, plain, nil)

@@ -10,31 +10,33 @@ import (
 // End is the position after the last one.
 const End = 1 << 32
 
-// Position is where an id lies among all: its first 32 bits. Ids are digests, so a part of the positions is such a part of any store.
+// Position returns the first 32 bits of an id. Ids are digests, so a range of positions selects a proportional share of
+// any store.
 func Position(id digest.Digest) uint64 { return uint64(binary.BigEndian.Uint32(id[:4])) }
 
-// Part is what a check reads whole while it looks only at existence and length of the rest: long checks are made in parts, a cursor on.
+// Part selects the objects that a scrub reads in full. All others are checked only for existence and size. Advancing the
+// range spreads a long scrub over several passes.
 type Part struct {
 	From, To uint64          // positions: From <= To <= End
-	Again    []digest.Digest // objects that are known to be damaged: they are read wherever they lie, and only for what no other has
-	// Reached hears, in steps from From on, below which position everything of the part was read; by then existence and length of everything
-	// have been looked at. An error ends the check.
+	Again    []digest.Digest // known damaged objects: always read in full, and avoided as sources of tree nodes
+	// Reached is called with increasing positions, starting at From, once all of the part below that position has been
+	// read. An error ends the scrub. Objects outside the part are checked before the first call.
 	Reached func(to uint64) error
 }
 
-// contains says whether an id lies in the part.
+// contains reports whether an id is in the part.
 func (p *Part) contains(id digest.Digest) bool {
 	at := Position(id)
 	return p.From <= at && at < p.To
 }
 
-// stepPacks is about how many packs are read between two words of how far the check is; maxSteps bounds the passes over the segments.
+// stepPacks is the approximate number of packs between calls of Reached. maxSteps limits the passes over the segments.
 const (
 	stepPacks = 32
 	maxSteps  = 256
 )
 
-// steps are the ends of the steps in which the part of a repository of so many packs is read.
+// steps divides the part into steps for a repository with this many packs, and returns their end positions.
 func (p *Part) steps(packs int64) []uint64 {
 	width := p.To - p.From
 	n := min(maxSteps, 1+uint64(float64(packs)*float64(width)/End/stepPacks))
@@ -45,12 +47,12 @@ func (p *Part) steps(packs int64) []uint64 {
 	return out
 }
 
-// reads says whether the object with an id is read whole.
+// reads reports whether an object is to be read in full.
 func (c *check) reads(id digest.Digest) bool {
 	return !c.Quick && (c.Part == nil || c.Part.contains(id) || c.knownDamaged(id))
 }
 
-// knownDamaged says whether an object was known to be damaged.
+// knownDamaged reports whether an object is in Part.Again.
 func (c *check) knownDamaged(id digest.Digest) bool {
 	return c.Part != nil && slices.Contains(c.Part.Again, id)
 }

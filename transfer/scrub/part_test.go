@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// part checks a part of the rig's repository.
+// part scrubs one part of the repository.
 func (g *harness) part(p *scrub.Part) (found []scrub.Finding, last scrub.Progress, err error) {
 	g.t.Helper()
 	s := collect.State{Index: g.Epoch, Segments: g.Live}
@@ -28,7 +28,7 @@ func (g *harness) part(p *scrub.Part) (found []scrub.Finding, last scrub.Progres
 	return bad(found), last, err
 }
 
-// TestParts holds that the parts of a round read every pack once, and find what is damaged in the one that it lies in.
+// The parts of a cycle read every pack once, and a damaged pack is found in its own part.
 func TestParts(t *testing.T) {
 	g := newHarness(t)
 	_, all := g.check(false)
@@ -61,7 +61,7 @@ func TestParts(t *testing.T) {
 	}
 }
 
-// TestPartEnds: what was read counts, also where the check ends early.
+// An error from Reached ends the scrub.
 func TestReachedErrorEndsScrub(t *testing.T) {
 	g := newHarness(t)
 	enough := errors.New("enough")
@@ -70,7 +70,7 @@ func TestReachedErrorEndsScrub(t *testing.T) {
 	}
 }
 
-// TestReliesNamesThePacks of both trees and of the chunks.
+// Relies reports the packs of both trees and of the data chunks.
 func TestReliesNamesThePacks(t *testing.T) {
 	g := newHarness(t)
 	packs := map[string]bool{}

@@ -13,10 +13,10 @@ import (
 	"loggia/transfer/repository"
 )
 
-// content is what a version record says of a disk and the log says, too.
+// content is the root and table of a disk, on which its version record and the cluster state must agree.
 type content struct{ root, table digest.Digest }
 
-// records looks for the version records of whole disks, one of each root: a rebuild needs them.
+// records checks that each complete disk's root has a version record, which a rebuild needs.
 func (c *check) records(ctx context.Context) error {
 	looked := map[digest.Digest]bool{}
 	for _, d := range c.State.Whole {
@@ -39,7 +39,8 @@ func (c *check) records(ctx context.Context) error {
 	return nil
 }
 
-// record looks for a good record of a root: nil where there is one. Damaged ones beside it do no harm, and stay where a repair has written another.
+// record returns nil if a root has an intact record. Other, damaged records are harmless: a repair writes a new record
+// and leaves the old one.
 func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error) {
 	if len(c.recorded[root]) == 0 {
 		if err := c.statUnlistedRecord(ctx, root); err != nil {
@@ -71,7 +72,8 @@ func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error
 	return bad, nil
 }
 
-// statUnlistedRecord asks for a record that a listing does not show yet: whoever completes a copy writes it beside the pack that has the root.
+// statUnlistedRecord looks for a record that the listing may have omitted. A replica's record has the same epoch as the
+// pack that contains its root.
 func (c *check) statUnlistedRecord(ctx context.Context, root digest.Digest) error {
 	loc, ok, err := c.view.Lookup(root)
 	if err != nil || !ok {
@@ -87,7 +89,7 @@ func (c *check) statUnlistedRecord(ctx context.Context, root digest.Digest) erro
 	return err
 }
 
-// List is where the keys stand that a collection has condemned.
+// List locates the deletion list of a pending garbage collection.
 type List struct {
 	Claim uint64
 	ID    digest.Digest
@@ -101,7 +103,7 @@ func (l *List) read(ctx context.Context, r *repository.Repository) (collect.List
 	return collect.ReadList(ctx, r, l.Claim, l.ID)
 }
 
-// condemned reads the list of a collection that waits, if one does. Without it what the list names is orphaned.
+// condemned loads the pending deletion list, if any. If it is unreadable, its keys are reported as orphaned.
 func (c *check) condemned(ctx context.Context) error {
 	if c.List == nil {
 		return nil

@@ -15,54 +15,55 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Kind says what is wrong.
+// Kind classifies a finding.
 type Kind string
 
 // The kinds of findings.
 const (
-	Lost      Kind = "lost"      // an object that is needed is not there
-	Damaged   Kind = "damaged"   // an object that is needed has other bytes or another length
-	Unindexed Kind = "unindexed" // a live disk names content that no live segment knows
-	Orphaned  Kind = "orphaned"  // nothing names the object; a collection takes it
-	Unknown   Kind = "unknown"   // the key is none of ours: nothing takes the object away
+	Lost      Kind = "lost"      // a required object is missing
+	Damaged   Kind = "damaged"   // a required object has the wrong content or size
+	Unindexed Kind = "unindexed" // a live disk references content that is in no live segment
+	Orphaned  Kind = "orphaned"  // nothing references the object; garbage collection will delete it
+	Unknown   Kind = "unknown"   // the key is outside Loggia's naming scheme, and is never deleted
 )
 
-// Finding is one thing that is not as it should be.
+// Finding is one problem that a scrub found.
 type Finding struct {
 	Kind   Kind
-	Key    string // of the object; empty for content without one
+	Key    string // empty if the finding is not about one object
 	Size   int64  // bytes listed or expected
-	Disk   string // name of the disk, where one is known
+	Disk   string // name of the disk, if known
 	Detail string
-	Pack   *index.Pack // where the object is a pack that a live segment lists
-	Record bool        // where it is a version record; Disk names whose
+	Pack   *index.Pack // set if the object is a pack in a live segment
+	Record bool        // the object is the version record of Disk
 }
 
-// Bad says whether something needs repair or a person.
+// Bad reports whether the finding needs a repair or an operator.
 func (f Finding) Bad() bool { return f.Kind != Orphaned }
 
-// Progress is how far a check is; Total is known from the segments.
+// Progress describes a running scrub. The totals come from the segments.
 type Progress struct {
 	Packs, PacksTotal int64
-	Bytes, BytesTotal int64 // read, or looked at where they are not to be read
+	Bytes, BytesTotal int64 // including packs that are checked only for existence and size
 	Disks             int64
 
-	ReadPacks, ReadBytes int64 // whole, and checked
+	ReadPacks, ReadBytes int64 // read in full and verified
 }
 
-// Options says what is checked.
+// Options configures Run.
 type Options struct {
-	Repository *repository.Repository // its requests paced
+	Repository *repository.Repository // should be rate-limited
 	State      collect.State
-	List       *List // of keys that wait to be deleted; nil: none
+	List       *List // the pending deletion list; may be nil
 	TempDir    string
-	Quick      bool  // existence and lengths only
-	Part       *Part // what is read whole where the check is not quick; nil: everything
+	Quick      bool  // check only existence and size
+	Part       *Part // what to read in full unless Quick is set; nil: everything
 	Found      func(Finding) error
-	Progress   func(Progress) // often, and must be quick
+	Progress   func(Progress) // called often, and must be fast
 }
 
-// Run checks one repository. It returns an error only where it cannot go on: what is wrong with the content are findings.
+// Run scrubs one repository. It reports problems with the content as findings, and returns an error only if it cannot
+// continue.
 func Run(ctx context.Context, o Options) error {
 	c := &check{Options: o, known: idset.New(o.TempDir, 0), needed: idset.New(o.TempDir, 1<<16), roots: map[digest.Digest]bool{}, recorded: map[digest.Digest][]uint64{}, named: map[content]bool{}, open: map[uint64]bool{}}
 	for _, e := range o.State.Open {
@@ -72,24 +73,24 @@ func Run(ctx context.Context, o Options) error {
 	return errors.Join(err, c.known.Close(), c.needed.Close())
 }
 
-// The values of packs in check.needed: flags, and the listed size above them.
+// A value in check.needed has these flags in its low bits, and the listed size above them.
 const (
-	flagNeeded  = 1 << iota // a live chunk lies in it
+	flagNeeded  = 1 << iota // it contains a live chunk
 	flagListed              // a live segment lists it
-	flagSeen                // the store does
+	flagSeen                // the store's listing includes it
 	flagSuspect             // a node could not be read from it
 	sizeShift   = 8
 )
 
-// check is one Run.
+// check is the state of one Run.
 type check struct {
 	Options
 	view     *repository.View
 	known    *idset.Set // nodes and chunks of live disks that were looked up
-	needed   *idset.Set // packs, by place
+	needed   *idset.Set // packs, by packKey
 	roots    map[digest.Digest]bool
-	named    map[content]bool           // by whole disks
-	recorded map[digest.Digest][]uint64 // epochs of the version records of a root, rising
+	named    map[content]bool           // contents of the complete disks
+	recorded map[digest.Digest][]uint64 // epochs of each root's version records, ascending
 	list     collect.List
 	open     map[uint64]bool
 	progress Progress
@@ -105,7 +106,7 @@ func (c *check) run(ctx context.Context) error {
 		return err
 	}
 	defer view.Close()
-	c.view = view.Avoiding(func(p index.Pack) bool { return c.knownDamaged(p.ID) }) // so trees are read where they are sound
+	c.view = view.Avoiding(func(p index.Pack) bool { return c.knownDamaged(p.ID) }) // read trees from intact packs if possible
 	if err := c.total(); err != nil {
 		return err
 	}
@@ -138,7 +139,8 @@ func (c *check) reportProgress() {
 	}
 }
 
-// segments returns the live segments that can be opened; what is wrong with one in the store is a finding, though a local copy may serve.
+// segments returns the live segments that can be opened. It reports a segment that is bad in the store even if a cached
+// copy still works.
 func (c *check) segments(ctx context.Context) ([]repository.SegmentRef, error) {
 	var good []repository.SegmentRef
 	for _, ref := range c.State.Segments {
@@ -154,7 +156,7 @@ func (c *check) segments(ctx context.Context) ([]repository.SegmentRef, error) {
 		}
 		v, err := c.Repository.Open(ctx, []repository.SegmentRef{ref})
 		if repository.Unreadable(err) {
-			continue // its content is unindexed, and said so
+			continue // its content will be reported as unindexed
 		}
 		if err != nil {
 			return nil, err
@@ -167,7 +169,7 @@ func (c *check) segments(ctx context.Context) ([]repository.SegmentRef, error) {
 	return good, nil
 }
 
-// object looks at an object whose SHA-256 is known: nil where it is as it should be.
+// object checks an object with a known SHA-256. It returns a nil Finding if the object is intact.
 func (c *check) object(ctx context.Context, key string, size int64, id digest.Digest) (*Finding, error) {
 	info, err := c.Repository.Store.Stat(ctx, key)
 	switch {
@@ -187,7 +189,7 @@ func (c *check) object(ctx context.Context, key string, size int64, id digest.Di
 	return f, err
 }
 
-// disk goes through both trees of a live disk and looks every chunk up.
+// disk walks both trees of a live disk and looks up every chunk in the index.
 func (c *check) disk(ctx context.Context, d collect.Disk) error {
 	var missing int64
 	var example chunk.ID
@@ -201,7 +203,7 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 		}
 		if !ok {
 			missing, example = missing+1, id
-			return true, nil // reading it says so, too
+			return true, nil // for a node, the read that follows reports it too
 		}
 		return true, c.need(loc.In())
 	}
@@ -220,7 +222,7 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 			return err
 		}
 		if faults++; faults > 1 {
-			return nil // one for each disk: its packs are named singly
+			return nil // one finding per disk; each damaged pack gets its own
 		}
 		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: "its manifest is not fully readable: " + err.Error()})
 	}}
@@ -239,7 +241,8 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 	return nil
 }
 
-// trees are read from the view. A pack that a node cannot be read from is read whole, wherever it lies: so it is named, and can be repaired.
+// trees reads nodes from the view. If a node is unreadable, it flags the pack to be read in full even outside the Part,
+// so that the pack is reported and can be repaired.
 type trees struct {
 	*repository.View
 	c *check

@@ -50,7 +50,7 @@ func (g *harness) check(quick bool) (found []scrub.Finding, last scrub.Progress)
 	return found, last
 }
 
-// bad leaves the checkpoints and superseded segments of uploads out.
+// bad drops the findings for orphans, such as the checkpoints and superseded segments of uploads.
 func bad(found []scrub.Finding) (out []scrub.Finding) {
 	for _, f := range found {
 		if f.Kind != scrub.Orphaned {
@@ -96,7 +96,7 @@ func TestFinds(t *testing.T) {
 	for name, tc := range map[string]struct {
 		plant func(g *harness) string
 		want  scrub.Kind
-		quick bool // a quick check finds it, too
+		quick bool // a quick scrub also finds it
 	}{
 		"a pack is gone":                     {func(g *harness) string { k, _ := g.key("p/"); drop(g, k); return k }, scrub.Lost, true},
 		"a pack is short":                    {func(g *harness) string { k, b := g.key("p/"); put(g, k, b[:len(b)-1]); return k }, scrub.Damaged, true},
@@ -170,7 +170,7 @@ func (l lagging) List(ctx context.Context, prefix, after string, fn func(blobsto
 	})
 }
 
-// TestAListingThatLags: what a listing lacks is asked for before it is called lost.
+// An object that the listing omits is looked up before it is reported as lost.
 func TestLaggingListing(t *testing.T) {
 	g := newHarness(t)
 	g.Repo = g.Repo.Over(lagging{g.Store, "/v/"})

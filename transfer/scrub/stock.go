@@ -15,25 +15,25 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Stock is what lies in a repository's store, whatever the log knows of it. It is for one goroutine.
+// Stock is an inventory of a repository's store, independent of the cluster state. It is not safe for concurrent use.
 type Stock struct {
-	// Unknown are the segments that the log does not know and that can be read. They may list what is gone.
+	// Unknown lists the readable segments that are not in the cluster state. They may list packs that no longer exist.
 	Unknown []repository.SegmentRef
 
 	repository *repository.Repository
 	condemned  collect.List
-	packs      *idset.Set             // that are there: their lengths, and whether an index lists them
-	known      map[digest.Digest]bool // segments that the log knows, and whether they are there
+	packs      *idset.Set             // existing packs: their sizes, and whether an index lists them
+	known      map[digest.Digest]bool // segments in the cluster state, and whether they exist
 }
 
-// The value of a pack in Stock.packs: its length, and this bit.
+// A value in Stock.packs is the pack's size, shifted left by stockLength, plus the stockListed flag.
 const (
 	stockListed = 1
-	stockLength = 1 // bits to the left
+	stockLength = 1
 )
 
-// TakeStock looks through a repository's store. What was written since o.State counts as absent, and what is condemned. Of the options Repository, State, List and TempDir
-// are used. Close frees its memory.
+// TakeStock lists a repository's store. It ignores objects that are newer than o.State or marked for deletion. It uses
+// Repository, State, List and TempDir of o. The caller must close the result.
 func TakeStock(ctx context.Context, o Options) (*Stock, error) {
 	s := &Stock{repository: o.Repository, packs: idset.New(o.TempDir, 0), known: map[digest.Digest]bool{}}
 	err := s.list(ctx, o)
@@ -49,7 +49,7 @@ func TakeStock(ctx context.Context, o Options) (*Stock, error) {
 // Close frees memory and temporary files.
 func (s *Stock) Close() error { return s.packs.Close() }
 
-// Has says whether a pack that an index lists is there, with its whole length, and is not marked for deletion.
+// Has reports whether an indexed pack exists with the expected size and is not marked for deletion.
 func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
 	if keys := s.repository.Keys; s.condemned.Contains(strings.TrimPrefix(keys.Pack(p.Kind, p.Epoch, p.ID), keys.Prefix())) {
 		return false, nil
@@ -58,7 +58,7 @@ func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if !ok { // one missing entry of a listing proves nothing
+	if !ok { // listings can lag
 		info, err := s.repository.Store.Stat(ctx, s.repository.Keys.Pack(p.Kind, p.Epoch, p.ID))
 		if errors.Is(err, blobstore.ErrNotFound) {
 			return false, nil
@@ -71,7 +71,7 @@ func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
 	return int64(v>>stockLength) == p.Size, s.packs.Add(packKey(p), v|stockListed)
 }
 
-// New says whether a pack is there, with its whole length, of which nobody has asked before.
+// New reports whether a pack exists with the expected size and has not been passed to Has or New before.
 func (s *Stock) New(p index.Pack) (bool, error) {
 	v, ok, err := s.packs.Get(packKey(p))
 	if err != nil || !ok || v&stockListed != 0 || int64(v>>stockLength) != p.Size {
@@ -80,7 +80,7 @@ func (s *Stock) New(p index.Pack) (bool, error) {
 	return true, s.packs.Add(packKey(p), v|stockListed)
 }
 
-// HasSegment says whether a segment that the log knows is there.
+// HasSegment reports whether a segment from the cluster state exists.
 func (s *Stock) HasSegment(ctx context.Context, ref repository.SegmentRef) (bool, error) {
 	if s.known[ref.ID] {
 		return true, nil
@@ -99,7 +99,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	if o.List != nil {
 		var err error
 		s.condemned, err = o.List.read(ctx, o.Repository)
-		if err != nil && !errors.Is(err, collect.ErrList) { // without its list nobody deletes what is on it
+		if err != nil && !errors.Is(err, collect.ErrList) { // the keys of an unusable list are never swept
 			return err
 		}
 	}
@@ -127,7 +127,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	return nil
 }
 
-// choose leaves the unknown segments that can be read.
+// choose removes the unreadable segments from s.Unknown.
 func (s *Stock) choose(ctx context.Context) error {
 	all := s.Unknown
 	s.Unknown = nil

@@ -1,2 +1,2 @@
-// Package gc has the repositories of this node's stores collected, one after the other.
+// Package gc runs garbage collection on the repositories of this node's stores, one at a time.
 package gc

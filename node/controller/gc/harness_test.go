@@ -31,7 +31,7 @@ func newHarness(t *testing.T) *harness {
 	return r
 }
 
-// step does the next step for the repository, once the grace time is over where one runs.
+// step runs the repository's next step, skipping the grace period of a pending list.
 func (r *harness) step() {
 	r.T.Helper()
 	if r.Row().Condemned != nil {
@@ -40,7 +40,7 @@ func (r *harness) step() {
 	r.Must(r.turn(r.T.Context(), r.Key, slog.New(slog.NewTextHandler(io.MultiWriter(&r.log, r.T.Output()), nil))))
 }
 
-// check reads every disk back as the log knows it.
+// check reads every disk back through the committed segments.
 func (r *harness) check() {
 	r.T.Helper()
 	r.Live = stores.Refs(r.Row().Segments)
@@ -49,7 +49,7 @@ func (r *harness) check() {
 	}
 }
 
-// freed holds that the last collection is done, and that none of these packs is left.
+// freed asserts that the last collection finished and deleted these packs.
 func (r *harness) freed(packs []string) {
 	r.T.Helper()
 	left, _ := r.Objects("p/")

@@ -22,18 +22,18 @@ import (
 	"loggia/transfer/repository"
 )
 
-// maxCondemnAttempts is how often a run looks again where copies are completed while it condemns.
+// maxCondemnAttempts limits the retries when replicas keep completing between the mark and the commit.
 const maxCondemnAttempts = 8
 
-// job is one step for one repository: what is condemned is swept, else a run is made.
+// job is one step for one repository: a sweep if a deletion list is pending, and otherwise a collection run.
 type job struct {
 	*Loop
 	key   gallery.RepositoryKey
 	log   *slog.Logger
-	repo  *repository.Repository // its requests paced
-	epoch uint64                 // of the claim
+	repo  *repository.Repository // rate-limited
+	epoch uint64                 // of the lease
 	asked *gallery.CollectionRequest
-	kept  *gallery.Collection // what is said of a sweep that the store did not let end; nil: nothing
+	kept  *gallery.Collection // set if the store refused some of the sweep's deletes
 }
 
 func (j *job) run(ctx context.Context) error {
@@ -55,22 +55,22 @@ func (j *job) run(ctx context.Context) error {
 		return errors.Join(err, j.release(j.kept))
 	}
 	report, err := j.collect(ctx)
-	if report == nil { // it was committed with the list, or the node stops
+	if report == nil { // it was committed with the list, or the run was interrupted
 		return errors.Join(err, j.release(nil))
 	}
 	if report.Reason != "" {
 		j.log.Warn("garbage collection aborted; nothing was deleted", "reason", report.Reason, "error", err)
-		err = nil // the report says when the next one is due
+		err = nil // the report schedules the next run
 	}
 	return errors.Join(err, j.release(report))
 }
 
-// release gives the claim back, also while the node stops: for a bounded time.
+// release releases the lease, even during shutdown.
 func (j *job) release(report *gallery.Collection) error {
 	return j.o.Claims.Release(j.key, j.epoch, report)
 }
 
-// collect makes a run. Its report is what the claim is given back with.
+// collect performs a run. It returns the report to commit with the lease's release, if any.
 func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	started := j.o.Now()
 	report := &gallery.Collection{Began: started}
@@ -127,12 +127,12 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 	return counted, condemned, err
 }
 
-// reportDamage has the region's own check read packs, and repair what needs them, as soon as it can: it reads again what it knows to be damaged.
+// reportDamage adds packs to the repository's scrub record, so that a scrub soon verifies and repairs them.
 func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
 	var next gallery.Check
 	if last := j.o.State().Repository(j.key).Checked; last != nil {
 		next = *last
-		next.Repaired = 0 // since its last report
+		next.Repaired = 0 // counts only repairs since the previous report
 	}
 	next.Damaged = slices.Clone(next.Damaged)
 	for _, p := range packs {
@@ -151,7 +151,7 @@ func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
 	}
 }
 
-// transient says whether nothing is wrong with the store or the state: no leader can be reached.
+// transient reports whether an error comes from the Raft log, such as a missing leader, and not from the store.
 func transient(err error) bool {
 	return errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, gallery.ErrUnavailable)
 }
@@ -162,7 +162,7 @@ func fill(to *gallery.Collection, r collect.Report) {
 	to.Compacted, to.Written = r.Compacted, r.Written
 }
 
-// condemn makes a run as far as the log's word.
+// condemn performs a run, up to committing its deletion list.
 func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (counted collect.Report, condemned bool, err error) {
 	if err := j.identity(ctx); err != nil {
 		return counted, false, err
@@ -197,7 +197,7 @@ func (j *job) purging() bool {
 	return j.asked != nil && j.asked.Index > j.lastHandledRequest() && j.asked.Purge
 }
 
-// lastHandledRequest is the newest request that a run before this one answered.
+// lastHandledRequest returns the index of the newest operator request that an earlier run has handled.
 func (j *job) lastHandledRequest() uint64 {
 	if last := j.o.State().Repository(j.key).Last; last != nil {
 		return last.Asked
@@ -205,7 +205,7 @@ func (j *job) lastHandledRequest() uint64 {
 	return 0
 }
 
-// commit has the log condemn what the run found. Where a copy was completed meanwhile, the run looks at that, too.
+// commit proposes the run's deletion list. If a replica was completed in the meantime, it marks that and retries.
 func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collection, m mode) (bool, error) {
 	choose := r.Condemn
 	if m == noWrites {
@@ -243,8 +243,8 @@ func (j *job) identity(ctx context.Context) error {
 	return Identity(ctx, j.o.State(), j.key.Store, j.repo.Store)
 }
 
-// Identity holds a store against the cluster: a state that is older than the bucket collects and repairs nothing (C8). collect.ErrForeign: it
-// is.
+// Identity checks that a store belongs to this cluster and generation, and returns collect.ErrForeign if not. A cluster
+// state that is older than the store must not collect or repair anything (C8).
 func Identity(ctx context.Context, v *state.View, id gallery.StoreID, in blobstore.Store) error {
 	c, s := v.Cluster(), v.Store(id)
 	if c == nil || s == nil {
@@ -265,7 +265,7 @@ func (j *job) reached(ctx context.Context) (uint64, error) {
 	return j.o.State().Index(), nil
 }
 
-// sweep deletes what is condemned, with the log's leave.
+// sweep deletes the keys of the pending list, once the state machine permits it.
 func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	_, err := j.o.Reports.Report(ctx, &command.RepositorySweep{Repository: j.key, Claim: j.epoch, Epoch: c.Epoch, Grace: j.o.Grace})
 	if errors.Is(err, gallery.ErrUnavailable) {
@@ -286,7 +286,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		err = nil
 	}
 	var kept error
-	if errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would take a pack that is left for a live one
+	if errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would treat a remaining pack as live
 		kept, err = err, nil
 	}
 	if err != nil {
@@ -309,7 +309,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	return j.repo.Prune(live)
 }
 
-// keptReport is the last run's report with what became of its sweep.
+// keptReport returns the last run's report, updated with the sweep's error.
 func (j *job) keptReport(err error) *gallery.Collection {
 	last := j.o.State().Repository(j.key).Last
 	if last == nil {
@@ -320,7 +320,7 @@ func (j *job) keptReport(err error) *gallery.Collection {
 	return &out
 }
 
-// reasons turn what went wrong into what an operator can act on; the first that fits counts.
+// reasons maps errors to the reasons that operators see. The first match wins.
 var reasons = []struct {
 	err    error
 	reason gallery.CollectionReason
@@ -374,7 +374,7 @@ func (j *job) state() collect.State {
 	return s
 }
 
-// State is what a state of the log says of a repository to a collector.
+// State returns the collector's input for a repository.
 func State(v *state.View, k gallery.RepositoryKey) collect.State {
 	s := collect.State{Index: v.Index(), Segments: stores.Refs(v.Repository(k).Segments)}
 	for _, r := range v.ReplicasOfStore(k.Store) {

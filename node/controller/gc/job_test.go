@@ -16,8 +16,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// TestCompletedBeforeTheCondemn: a copy that is completed between the mark and the Condemn, and relies on what was garbage when it was marked, makes the
-// log refuse the list; the run looks again, and condemns nothing that the copy needs.
+// A replica completes between the mark and the Condemn, and relies on data that was marked as garbage. The state machine
+// rejects the list, and the retry keeps that data.
 func TestCompletedBeforeTheCondemn(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
@@ -35,7 +35,7 @@ func TestCompletedBeforeTheCondemn(t *testing.T) {
 	r.Before = func(c command.Command) {
 		if _, ok := c.(*command.RepositoryCondemn); ok && len(answers) == 0 {
 			r.Before = nil
-			r.Publish(4, d, base) // it began before the delete
+			r.Publish(4, d, base) // as if it began before the delete
 		}
 	}
 	r.After = func(c command.Command, err error) {
@@ -65,7 +65,7 @@ func TestCompletedBeforeTheCondemn(t *testing.T) {
 	r.check()
 }
 
-// TestALostListEndsTheCollection: nothing is deleted, and the next run frees what the lost list named, without an operator.
+// If the list is lost, the sweep deletes nothing. The next run frees the listed packs without an operator.
 func TestALostListEndsTheCollection(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
@@ -87,7 +87,7 @@ func TestALostListEndsTheCollection(t *testing.T) {
 	r.check()
 }
 
-// TestObjectsThatStayAreSaid: a store that refuses to delete something stops no later collection, and the report says so.
+// Refused deletes appear in the report, and do not block later collections.
 func TestRefusedDeletesAreReported(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
@@ -108,8 +108,7 @@ func TestRefusedDeletesAreReported(t *testing.T) {
 	r.check()
 }
 
-// TestADamagedTwinIsReported: where the copy that is to stay of what lies there twice is damaged, the other one stays, and the region's next check comes soon
-// and reads the damaged pack.
+// If the live copy of duplicated data is damaged, the other copy is kept and an early scrub is scheduled.
 func TestDamagedDuplicateIsReported(t *testing.T) {
 	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 4<<20)
@@ -133,13 +132,13 @@ func TestDamagedDuplicateIsReported(t *testing.T) {
 	if left, _ := r.Objects("p/"); !slices.Contains(left, older[0]) {
 		t.Error("the good copy is gone")
 	}
-	r.step() // and it is told of once
+	r.step() // a second run must not count it again
 	if c := r.Row().Checked; c.Found.Damaged != 1 || len(c.Damaged) != 1 {
 		t.Errorf("after the next run checks stand at %+v", c)
 	}
 }
 
-// TestRequestsArePaced: a run and the sweep behind it ask no more of the store than the rates allow.
+// A run and its sweep stay within the request rate.
 func TestRequestsArePaced(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const rate = 10 // per second

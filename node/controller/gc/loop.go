@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/frame"
 )
 
-// Options is what a Loop needs.
+// Options configures a Loop.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -29,21 +29,21 @@ type Options struct {
 	Pool    *buffer.Pool // packs
 	Encoder frame.Compressor
 	TempDir string
-	Period  time.Duration // between the runs over a repository
+	Period  time.Duration // between runs on a repository
 	Grace   time.Duration // between Condemn and the first delete
 	Rates   collect.Rates
 	Now     func() time.Time
 	Log     *slog.Logger
 }
 
-// Loop is one node's part in the collection of its region's stores.
+// Loop runs this node's share of the region's garbage collection.
 type Loop struct {
 	*schedule.Loop
 	o    Options
 	pace schedule.Pace
 }
 
-// New returns a loop; Run makes it go.
+// New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
 	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Now()}}
 	l.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Depot.Has(id) }, Since: feature.GarbageCollection,
@@ -54,16 +54,16 @@ func New(o Options) *Loop {
 	return l
 }
 
-// turn does one step for one repository.
+// turn runs one step for one repository.
 func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
 	j := &job{Loop: l, key: k, log: log}
 	return j.run(ctx)
 }
 
-// firstRunDivisor is of the period: so long after the first garbage a repository that was never collected is.
+// A repository's first run is due Period/firstRunDivisor after its first garbage.
 const firstRunDivisor = 24
 
-// due says when a repository's next step is, if there is one for this node.
+// due returns when this node should run a repository's next step, if at all.
 func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.Time, bool) {
 	// A full store can keep a reindex from ending. An operator may then ask for a run that writes nothing.
 	unblocking := r.Condemned == nil && r.Due() && !r.Asked.Purge && r.Checked != nil && r.Checked.Failed &&
@@ -83,7 +83,7 @@ func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.
 		return l.pace.Due(r.Key, b.Stored, l.o.Period), true
 	case r.Last.Held():
 		return time.Time{}, false
-	case r.Last.State == gallery.CollectionDryRun && !b.Garbage.IsZero(): // who counts each hour does not put off the run that deletes
+	case r.Last.State == gallery.CollectionDryRun && !b.Garbage.IsZero(): // frequent dry runs must not postpone the real run
 		return l.pace.Due(r.Key, b.Garbage, l.o.Period), true
 	}
 	return l.pace.Due(r.Key, r.Last.Ended, l.o.Period), true

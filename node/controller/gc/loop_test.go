@@ -9,7 +9,6 @@ import (
 	"loggia/node/controller/schedule"
 )
 
-// TestDue holds when a repository's next step is.
 func TestDue(t *testing.T) {
 	const period, grace = 6 * time.Hour, 2 * time.Hour
 	began := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -19,7 +18,7 @@ func TestDue(t *testing.T) {
 	for name, tc := range map[string]struct {
 		row  gallery.Repository
 		off  bool
-		want time.Duration // after began, at the latest; below 0: no step
+		want time.Duration // latest due time after began; negative: never
 	}{
 		"never collected":                 {gallery.Repository{}, false, period},
 		"collected":                       {gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionDone, Ended: began.Add(time.Hour)}}, false, time.Hour + period},
@@ -44,7 +43,7 @@ func TestDue(t *testing.T) {
 	}
 }
 
-// TestCountingPutsNothingOff: whoever has garbage counted, however often, has it collected a period after it came to be.
+// Garbage is collected within one period, however many dry runs there are.
 func TestDryRunsDoNotPostponeCollection(t *testing.T) {
 	const period = 6 * time.Hour
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -57,20 +56,20 @@ func TestDryRunsDoNotPostponeCollection(t *testing.T) {
 	}
 }
 
-// TestDueFirst: a repository that was never collected is due a period after the first byte may have come, soon after its first garbage, and
-// no later for a node that begins anew.
+// A repository's first run is due one period after its first data, or soon after its first garbage. Restarts do not delay
+// it.
 func TestDueFirst(t *testing.T) {
 	const period, restart = 6 * time.Hour, time.Hour
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for name, tc := range map[string]struct {
 		begun schedule.Beginning
-		want  time.Duration // after first, at the latest
+		want  time.Duration // latest due time after first
 	}{
 		"a first copy":  {schedule.Beginning{Stored: first}, period},
 		"a delete":      {schedule.Beginning{Stored: first, Garbage: first.Add(time.Hour)}, time.Hour + period/firstRunDivisor},
 		"nothing known": {schedule.Beginning{}, 2 * time.Minute},
 	} {
-		for now := first; ; now = now.Add(restart) { // a node that lives as long
+		for now := first; ; now = now.Add(restart) { // the node restarts at this interval
 			l := New(Options{Self: "me", Period: period, Now: func() time.Time { return now }, Log: slog.New(slog.DiscardHandler)})
 			at, ok := l.due(&gallery.Repository{}, tc.begun, false)
 			if ok && at.Before(now.Add(restart)) {

@@ -10,17 +10,17 @@ import (
 	"loggia/internal/digest"
 )
 
-// A disk is compared with the one that had its place in another version, as far as that is in the same repository.
+// A disk's base is the disk with the same LUN in another version, if that is complete in the same repository.
 func TestBaseSelection(t *testing.T) {
 	const here, elsewhere = "s", "elsewhere"
 	type held struct {
 		lun, disk int
-		store     gallery.StoreID // where it is whole; empty: nowhere
+		store     gallery.StoreID // where it is complete; empty: nowhere
 	}
 	for name, c := range map[string]struct {
-		versions [][]held // from the oldest on
+		versions [][]held // oldest first
 		disk     int
-		want     int // 0: with none
+		want     int // 0: no base
 	}{
 		"a data disk, with a complete OS disk": {[][]held{{{-1, 1, here}, {0, 2, here}}, {{-1, 3, here}, {0, 4, ""}}}, 4, 2},
 		"an operating system's disk":           {[][]held{{{-1, 1, here}, {0, 2, here}}, {{-1, 3, ""}, {0, 4, here}}}, 3, 1},

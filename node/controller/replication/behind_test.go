@@ -9,7 +9,7 @@ import (
 	"loggia/gallery"
 )
 
-// Of several copies of a disk in one region the later ones wait for the first, as long as somebody makes it.
+// A region's later replicas of a disk wait for the first, but only while that is being replicated.
 func TestLaterSlotsWaitForTheFirst(t *testing.T) {
 	row := func(region gallery.RegionName, slot int, s gallery.ReplicaState, claim *gallery.Claim) *gallery.Replica {
 		return &gallery.Replica{Key: gallery.ReplicaKey{Disk: "d", Region: region, Slot: slot}, State: s, Claim: claim}
@@ -18,7 +18,7 @@ func TestLaterSlotsWaitForTheFirst(t *testing.T) {
 	var none gallery.ReplicaState
 	for name, c := range map[string]struct {
 		first *gallery.Replica
-		ours  bool // there is a job for it here
+		ours  bool // this node has a job for it
 		want  bool
 	}{
 		"claimed":               {row("r", 0, none, claim), false, true},
@@ -31,7 +31,7 @@ func TestLaterSlotsWaitForTheFirst(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := state.New()
 			tx := s.Begin(1, 1, time.Unix(0, 0))
-			second := row("r", 1, none, claim) // also where an earlier life had claimed both
+			second := row("r", 1, none, claim) // both may be claimed from before a restart
 			state.Put(tx, c.first)
 			state.Put(tx, second)
 			if err := tx.Commit(); err != nil {

@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/pace"
 )
 
-// The reasons for which a copy rests without a failure. What came is kept: the next claim adopts it.
+// Reasons for stopping a job that are not failures. The next lease adopts the data that was already stored.
 var (
 	errPaused    = errors.New("replication was paused")
 	errUnwanted  = errors.New("the replica is no longer needed")
@@ -23,11 +23,12 @@ var (
 	errPreempted = errors.New("preempted by a higher-priority replication")
 )
 
-// handoffDelay is how long a node leaves a replica to another one of its region that has less to do.
+// handoffDelay is how long a node leaves a replica to a less busy node of its region.
 const handoffDelay = 3 * time.Second
 
-// due returns the replicas that this node could make now, ordered by status.Backlog.Rank and then by age. Each node has an order of
-// its own among equals, so that they do not all reach for the same. next is brought forward to when another one will be due.
+// due returns the replicas that this node could start now, ordered by status.Backlog.Rank and then by age. Each node
+// breaks ties differently, so that they do not all compete for the same replica. It moves next earlier if another replica
+// becomes due before then.
 func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 	now, rows := l.o.Now(), v.ReplicasOfRegion(l.o.Region)
 	l.abandon(rows)
@@ -73,10 +74,11 @@ func firstReplicas(v *state.View, due []*gallery.Replica) []*gallery.Replica {
 	})
 }
 
-// sourcePollInterval is how often a source is looked for where there is none: a region may come back.
+// sourcePollInterval is how often a replica without a source is rechecked, since a region may come back.
 const sourcePollInterval = 30 * time.Second
 
-// sourceless says when to look again for a source of a replica that is said to have none that can be asked, and still has none. The log is not told twice.
+// sourceless returns when to recheck a replica that failed for lack of a source and still has none. Otherwise it returns
+// zero. This avoids committing the same failure repeatedly.
 func (l *Loop) sourceless(v *state.View, row *gallery.Replica) (again time.Time) {
 	if row.Claim != nil || row.Reason != gallery.ReasonNoSource && row.Reason != gallery.ReasonUnreachable {
 		return again
@@ -95,8 +97,8 @@ func (l *Loop) sourceless(v *state.View, row *gallery.Replica) (again time.Time)
 	return again
 }
 
-// behind says whether another copy is made in this region first, from which this one is then made without a byte from
-// elsewhere. A copy that fails or rests gives its claim up, and holds nobody back.
+// behind reports whether a lower slot of the same disk is being replicated in this region. This replica then waits and
+// copies from it locally. A failed or paused replica has no lease, and so blocks nothing.
 func (l *Loop) behind(v *state.View, row *gallery.Replica) bool {
 	for _, r := range v.ReplicasOfDisk(row.Key.Disk) {
 		if r.Key.Region == row.Key.Region && r.Key.Slot < row.Key.Slot && !r.Whole() && (r.Claim != nil || l.busy(r.Key)) {
@@ -112,7 +114,7 @@ func (l *Loop) busy(k gallery.ReplicaKey) bool {
 	return l.jobs[k] != nil
 }
 
-// abandon stops the jobs of replicas that nobody wants any more.
+// abandon stops the jobs of replicas that are no longer in the cluster state.
 func (l *Loop) abandon(rows []*gallery.Replica) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -139,8 +141,9 @@ func (l *Loop) tieBreaker(r *gallery.Replica) uint64 {
 	return h.Sum64()
 }
 
-// reconcileJob stops the job of a replica that another node has claimed (D5), that was paused, or that relies on keys which a collector has
-// condemned (it begins again with what is left, and keeps what it has sent), and tells it the priority of now.
+// reconcileJob updates the priority of a replica's job. It stops the job if another node has claimed the replica (D5),
+// the replica was moved or paused, or garbage collection may have marked keys that the job relies on. In the last case
+// the job restarts and keeps the data it has stored.
 func (l *Loop) reconcileJob(v *state.View, row *gallery.Replica) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -161,8 +164,9 @@ func (l *Loop) reconcileJob(v *state.View, row *gallery.Replica) {
 	}
 }
 
-// start begins a job unless there is one for the replica, or enough of them: then a less urgent one gives its place. It says when to look again where
-// another node may take the replica first: so nothing is interrupted beside a node that has nothing to do.
+// start starts a job for the replica unless it has one. At maxJobs, it preempts a less urgent job instead. If a less busy
+// node could take the replica, it first waits for handoffDelay and returns when to retry, so that no job is preempted
+// while another node is idle.
 func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, work *sync.WaitGroup) (again time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -186,7 +190,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 		}
 	}
 	if less != nil {
-		less.stop(errPreempted) // the loop looks again when it has ended
+		less.stop(errPreempted) // the loop runs again when that job has ended
 		return time.Time{}
 	}
 	delete(l.left, row.Key)
@@ -202,14 +206,15 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 	return time.Time{}
 }
 
-// hasLessBusyNode says whether another node of the region has fewer replicas in work than this one.
+// hasLessBusyNode reports whether another live node of the region has fewer jobs than this one.
 func (l *Loop) hasLessBusyNode(v *state.View) bool {
 	return slices.ContainsFunc(v.Nodes(l.o.Region), func(n *gallery.Node) bool {
 		return n.ID != l.o.Self && l.o.Alive(n.ID) && len(v.ReplicasOfNode(n.ID)) < len(l.jobs)
 	})
 }
 
-// lessUrgent returns the job that gives its place to a more urgent replica; l.mu is held. While one gives its place already no other is asked.
+// lessUrgent returns the job to preempt for a more urgent replica, or nil. Only one job is stopped at a time. l.mu is
+// held.
 func (l *Loop) lessUrgent(row *gallery.Replica) *job {
 	var least *job
 	for _, j := range l.jobs {
@@ -232,12 +237,12 @@ func (j *job) stop(why error) {
 	j.cancel(why)
 }
 
-// nearlyDone says whether all bytes are here: what is left costs less than to begin again.
+// nearlyDone reports whether all bytes have arrived, so that finishing is cheaper than restarting.
 func (j *job) nearlyDone() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.last.Total > 0 && j.last.Left == 0
 }
 
-// class is how urgent the job's requests are.
+// class returns the bandwidth priority of the job's requests.
 func (j *job) class() pace.Class { return pace.Class(j.rank.Load()) }

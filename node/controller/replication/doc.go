@@ -1,2 +1,2 @@
-// Package replication is the loop of one region node: look at what is wanted here, compare, take one step.
+// Package replication is the controller that creates the replicas that the cluster state assigns to this node's region.
 package replication

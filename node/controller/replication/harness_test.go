@@ -24,15 +24,15 @@ import (
 
 var node, disk = controllertest.Node, controllertest.Disk
 
-// harness is a real machine: region a has published, and the nodes of region b, from 1, copy from a source that sends nothing. It lives in a bubble
-// of synctest.
+// harness runs a real state machine under synctest. Region a has published, and the nodes of region b, numbered from 1,
+// replicate from a source that sends nothing.
 type harness struct {
 	*controllertest.Cluster
 	depot        *stores.Depot
 	dec          *codec.Decoder
-	openRequests atomic.Int64 // requests that are open
-	fault        error        // of every request; nil: there is no answer
-	alone        atomic.Bool  // there is no source
+	openRequests atomic.Int64
+	fault        error       // returned for every request; nil: requests hang
+	alone        atomic.Bool // there is no source
 	dead         map[gallery.NodeID]bool
 	loops        []*Loop
 	end          []func()
@@ -42,7 +42,7 @@ func newHarness(t *testing.T, nodes int) *harness {
 	return newHarnessOf(t, nodes, command.CurrentVersion)
 }
 
-// newHarnessOf makes a rig of a cluster version.
+// newHarnessOf returns a harness at a given cluster version.
 func newHarnessOf(t *testing.T, nodes int, version uint32) *harness {
 	r := &harness{Cluster: controllertest.NewCluster(t, time.Now, nodes, version), dead: map[gallery.NodeID]bool{}}
 	var err error
@@ -60,14 +60,14 @@ func (r *harness) version(n int, p gallery.Priority) gallery.ImageVersion {
 	return v
 }
 
-// publish makes version n of a disk of its own.
+// publish creates version n with its own disk.
 func (r *harness) publish(n int, p gallery.Priority) {
 	r.T.Helper()
 	r.AddDisk(n)
 	r.Do(&command.VersionPut{Version: r.version(n, p)})
 }
 
-// wantClaims compares the versions whose copies a node of region b has claimed.
+// wantClaims asserts which versions a node of region b has claimed.
 func (r *harness) wantClaims(n int, versions ...int) {
 	r.T.Helper()
 	var got []int
@@ -91,7 +91,7 @@ func (r *harness) start(n int) {
 	r.end = append(r.end, r.Start(l.Run))
 }
 
-// stop ends the loops, as a planned stop does.
+// stop shuts the loops down gracefully.
 func (r *harness) stop() {
 	for _, end := range r.end {
 		end()
@@ -102,7 +102,7 @@ func (r *harness) stop() {
 	r.dec.Close()
 }
 
-// silent is a source that answers nothing until it is not waited for any more, or fails at once.
+// silent is a source that hangs until it is canceled, or fails immediately.
 type silent struct{ r *harness }
 
 // Of implements Sources.

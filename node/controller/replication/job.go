@@ -26,26 +26,26 @@ import (
 	"loggia/transfer/repository"
 )
 
-// errSuperseded ends a job whose claim another has taken; errMoved one whose repository a collector has changed: what it found there
-// may be condemned.
+// errSuperseded stops a job whose lease another node has taken. errMoved stops a job after garbage collection changed its
+// repository, because chunks that it found there may be marked for deletion.
 var (
 	errSuperseded = errors.New("this node lost the claim")
 	errMoved      = errors.New("the repository epoch changed")
 )
 
-// job makes one replica, under one claim.
+// job creates one replica under one lease.
 type job struct {
 	l       *Loop
 	row     *gallery.Replica
 	cancel  context.CancelCauseFunc
-	rank    atomic.Int64 // of the replica's priority now
+	rank    atomic.Int64 // the replica's current priority
 	stopped bool         // guarded by l.mu
 
 	mayUseDeltas bool // set before the transfer starts
 
 	mu              sync.Mutex
-	claim           uint64 // epoch; 0 before it is granted
-	repositoryEpoch uint64 // epoch of the repository that it was granted with
+	claim           uint64 // lease epoch; 0 until it is granted
+	repositoryEpoch uint64 // when the lease was granted
 	last            gallery.Progress
 	copiedLocally   int64 // the part of last.Sent that came from this region
 	savedByDeltas   int64
@@ -59,7 +59,7 @@ func (j *job) epoch() uint64 {
 	return j.claim
 }
 
-// moved says whether the job's claim, which is the live one, was granted before the repository's epoch.
+// moved reports whether claim is this job's lease, and the repository's epoch has risen since it was granted.
 func (j *job) moved(claim, repository uint64) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -72,7 +72,7 @@ func (j *job) progress() (command.ClaimProgress, bool) {
 	return command.ClaimProgress{Epoch: j.claim, Progress: j.last, Source: j.source}, j.claim != 0
 }
 
-// run takes the replica as far as it goes now. What is left is the loop's next look.
+// run makes one attempt at the replica. The loop schedules any retry.
 func (j *job) run(ctx context.Context) {
 	log := j.l.o.Log.With("disk", j.row.Key.Disk, "slot", j.row.Key.Slot)
 	v := j.l.o.State()
@@ -127,11 +127,11 @@ func (j *job) run(ctx context.Context) {
 	}
 }
 
-// peekGrace is how long a job that has its claim waits for the beginning of the trees before it asks for that itself.
+// peekGrace is how long a job that has its lease waits for the peek to finish.
 const peekGrace = time.Second
 
-// peek reads the beginning of the disk's trees while the claim is asked for, which takes trips of its own. take ends it and returns what has come; it is to be
-// called once.
+// peek reads the top of the disk's trees in the background, while the lease is requested. The caller must call take
+// exactly once, which stops the peek and returns its result.
 func (j *job) peek(ctx context.Context, disk *gallery.Disk, sources []replicate.Source) (take func(wait time.Duration) *replicate.Peeked) {
 	o := j.l.o
 	ctx, cancel := context.WithCancel(peer.WithClass(ctx, j.class))
@@ -166,7 +166,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// copy brings the bytes and tells the log.
+// copy transfers the disk and commits the replica.
 func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, sources []replicate.Source, peeked *replicate.Peeked) error {
 	o := j.l.o
 	key, err := o.Depot.DataKey(ctx, disk.Domain)
@@ -180,7 +180,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 		return err
 	}
 	defer view.Release()
-	// Not ended by ctx: what came before a pause is made durable after it.
+	// The writer outlives ctx, so that received data can be flushed after a pause.
 	w, err := view.NewWriter(context.WithoutCancel(ctx), repository.WriterOptions{Epoch: g.Replica.Claim.Epoch, View: view.Sound, Pool: o.Pool, Encoder: o.Encoder})
 	if err != nil {
 		return err
@@ -199,12 +199,12 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	j.tracked = o.Live.Begin(status.Key{Disk: string(disk.ID), Slot: j.row.Key.Slot})
 	defer j.tracked.End()
 	ctx = peer.WithArrivals(ctx, j.tracked.Received)
-	// Until the log knows of the copy: from then on it is whole, and not asked for pieces.
+	// Serve pieces to peers until the replica is committed. After that it is a complete source.
 	share := replicate.NewShare(g.Replica.Claim.Epoch)
 	defer o.Seeds.Begin(disk.ID, w, share).End()
 	var like replicate.Identity
 	var deltaOptions *replicate.DeltaOptions
-	if view.Sound == view.View { // otherwise parts of what is whole may be damaged
+	if view.Sound == view.View { // otherwise a base may have damaged parts
 		if old := base(v, disk, &g.Replica); old != nil {
 			like = identity(old)
 			deltaOptions = o.Deltas.Receiving(deltas.Pair{Disk: disk, Base: old}, view.View, o.Encoder)
@@ -213,7 +213,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	j.mayUseDeltas = deltaOptions != nil
 	refresh := func() []replicate.Source { return o.Sources.Of(o.State(), disk, j.row.Key) }
 	if now := refresh(); len(now) > 0 {
-		sources = now // the state has every earlier claim by now
+		sources = now // the state now includes every earlier lease
 	}
 	err = replicate.Run(peer.WithClass(ctx, j.class), replicate.NewTarget(view.Sound, w), replicate.Options{
 		Disk: identity(disk), Peeked: peeked, Base: like, Deltas: deltaOptions,
@@ -246,10 +246,10 @@ func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
 	return claim.Epoch
 }
 
-// flushTimeout bounds how long a job that is to rest takes to keep what it has: a pack for each of its streams at most.
+// flushTimeout limits the flush of a suspended job, which writes at most one pack per stream.
 const flushTimeout = 20 * time.Second
 
-// flushIfSuspended makes what a job that is to rest has got durable, so that the next claim adopts it. No byte comes from a source meanwhile.
+// flushIfSuspended makes the data of a paused or preempted job durable, so that the next lease can adopt it.
 func (j *job) flushIfSuspended(ctx context.Context, w *repository.Writer) {
 	if why := context.Cause(ctx); !errors.Is(why, errPaused) && !errors.Is(why, errPreempted) {
 		return
@@ -261,10 +261,11 @@ func (j *job) flushIfSuspended(ctx context.Context, w *repository.Writer) {
 	}
 }
 
-// usualStall is how long a source may be silent where nothing is limited.
+// usualStall is how long a source may send nothing if no bandwidth limit applies.
 const usualStall = time.Minute
 
-// complete tells the log. The bytes are safe: it waits for a leader as long as the claim stands.
+// complete commits the replica. The data is already durable, so it retries through leader changes for as long as the
+// lease lasts.
 func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, c *command.ReplicaComplete) error {
 	c.Replica, c.Epoch, c.RepositoryEpoch = j.row.Key, g.Replica.Claim.Epoch, g.RepositoryEpoch
 	c.Root, c.Table, c.Progress = disk.Root, disk.Table, j.last
@@ -272,7 +273,7 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 	if cluster := j.l.o.State().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.CopiedLocally = 0 // some members do not know the field yet
 	}
-	mayHaveCommitted := false // an earlier report may have taken effect: the next one finds no claim then
+	mayHaveCommitted := false // if an earlier attempt was committed, a retry finds no lease
 	for {
 		_, err := j.l.o.Reports.Report(ctx, c)
 		if err == nil || !transient(err) && !(mayHaveCommitted && errors.Is(err, gallery.ErrStaleClaim)) {
@@ -292,13 +293,14 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 	}
 }
 
-// transient says whether a report may succeed when it is sent again.
+// transient reports whether a command may succeed if it is proposed again.
 func transient(err error) bool {
 	return errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, gallery.ErrUnavailable)
 }
 
-// base is the disk that has the same LUN in another version of the image and is whole in the same repository, of the newest such version. Disks with other
-// LUNs have next to nothing in common. What was whole before the cluster was recovered may lack something by now.
+// base returns the disk with the same LUN in the newest other version of the image that is complete in the same
+// repository, or nil. Disks with other LUNs have little in common. Replicas completed before a cluster recovery are
+// skipped, because they may have lost data.
 func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
 	for _, version := range v.VersionsOfDisk(disk.ID) {
 		at := slices.IndexFunc(version.Disks, func(d gallery.VersionDisk) bool { return d.Disk == disk.ID })
@@ -317,7 +319,7 @@ func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
 	return nil
 }
 
-// updateProgress passes progress on to whoever looks.
+// updateProgress records progress for the status registry and the next checkpoint.
 func (j *job) updateProgress(p replicate.Progress) {
 	report := statusReport(p)
 	report.Deltas, report.Saved = j.mayUseDeltas, p.Saved
@@ -337,7 +339,7 @@ func (j *job) updateProgress(p replicate.Progress) {
 	}
 }
 
-// statusReport is what the registry keeps of progress.
+// statusReport converts progress for the status registry.
 func statusReport(p replicate.Progress) status.Report {
 	r := status.Report{Total: p.Total, Have: p.Have, Sent: p.Sent, Source: p.Source, Retries: p.Retries, Wasted: p.Wasted}
 	for _, s := range p.Sources {
@@ -346,7 +348,7 @@ func statusReport(p replicate.Progress) status.Report {
 	return r
 }
 
-// release gives the claim back and says how far the copy came, also while the node stops: for a bounded time.
+// release releases the lease and commits the progress so far. It also works during shutdown.
 func (j *job) release() {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
@@ -360,7 +362,7 @@ func (j *job) release() {
 	}
 }
 
-// noSource says so. The loop looks for a source again now and then.
+// noSource commits that the replica has no source. The loop keeps polling for one.
 func (j *job) noSource(ctx context.Context) {
 	if j.row.Claim != nil {
 		j.mu.Lock()
@@ -386,7 +388,7 @@ func (j *job) fail(ctx context.Context, err error) {
 	}
 }
 
-// reasons turn what went wrong into what an operator can act on; the first that fits counts.
+// reasons maps errors to the reasons that operators see. The first match wins.
 var reasons = []struct {
 	err    error
 	reason gallery.Reason
@@ -403,7 +405,8 @@ var reasons = []struct {
 	{replicate.ErrNoSource, gallery.ReasonNoSource},
 }
 
-// reason says why the copy failed. NoSource is that no region holds a whole copy; one that cannot be had is Unreachable, and tried again.
+// reason classifies a failure. NoSource means that no region has a complete replica. If one exists but cannot be read,
+// the reason is Unreachable.
 func (j *job) reason(err error) gallery.Reason {
 	why := reason(err)
 	if why == gallery.ReasonNoSource && slices.ContainsFunc(j.l.o.State().ReplicasOfDisk(j.row.Key.Disk), (*gallery.Replica).Whole) {

@@ -23,17 +23,17 @@ import (
 	"loggia/transfer/replicate"
 )
 
-// Reporter puts this node's reports into the log.
+// Reporter proposes this node's commands to the Raft log.
 type Reporter interface {
 	Report(ctx context.Context, c command.Command) (command.Result, error)
 }
 
-// Sources finds places that hold a disk, nearest first, other than the replica itself.
+// Sources finds the sources of a disk, nearest first, excluding the replica but.
 type Sources interface {
 	Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
 }
 
-// Options is what a Loop needs.
+// Options configures a Loop.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -47,53 +47,50 @@ type Options struct {
 	Deltas  *deltas.Engine // nil: none are requested
 	Live    *status.Registry
 	Pool    *buffer.Pool // packs
-	Scratch *buffer.Pool // frames on their way
+	Scratch *buffer.Pool // frames in transit
 	Decoder *codec.Decoder
 	Encoder frame.Compressor
 	TempDir string
-	// Patience is how much longer than usual a source may be silent, because limits may hold it up.
+	// Patience returns the time to add to a source's stall timeout because of bandwidth limits.
 	Patience func() time.Duration
-	Alive    func(gallery.NodeID) bool // gossip's hint, by which work is left to other nodes of the region for a moment
-	Holding  func() bool               // whether this node has other claims to renew
-	// Return gives back the other claims that nobody on this node works under: a checkpoint renews all that the log knows of.
+	Alive    func(gallery.NodeID) bool // gossip's hint, used to hand work to other nodes of the region
+	Holding  func() bool               // whether this node has other leases to renew
+	// Return releases this node's other leases that no controller holds. A checkpoint would otherwise renew them.
 	Return func(ctx context.Context, v *state.View) error
 	Now    func() time.Time
 	Log    *slog.Logger
 }
 
-// The pace of the loop.
+// Timing and limits of the loop.
 const (
-	// Lease is how long a claim stands without a checkpoint.
+	// Lease is how long a lease lasts without a checkpoint.
 	Lease = 2 * time.Minute
-	// Beat is how often a node that holds claims renews them and tells its progress: the one
-	// checkpoint that the log takes (M8).
+	// Beat is how often a node renews its leases and reports progress, in a single checkpoint (M8).
 	Beat = 30 * time.Second
-	// maxJobs bounds the replicas that one node makes at once: each holds up to 40 MiB of the pool
-	// only while it moves bytes, and the pool is fair.
+	// maxJobs limits concurrent replications on one node. Each uses up to 40 MiB of the pool while it transfers data.
 	maxJobs = 2
 
 	minRetryDelay = 2 * time.Second
 	maxRetryDelay = 5 * time.Minute
 )
 
-// Loop is one node's part in its region's work.
+// Loop runs this node's share of the region's replications.
 type Loop struct {
 	o Options
 
 	mu            sync.Mutex
 	jobs          map[gallery.ReplicaKey]*job
-	left          map[gallery.ReplicaKey]time.Time // replicas that are left to other nodes, and since when
-	noSourceUntil map[gallery.ReplicaKey]time.Time // replicas that are said to have no source, and when to look for one again
+	left          map[gallery.ReplicaKey]time.Time // replicas left to other nodes, and since when
+	noSourceUntil map[gallery.ReplicaKey]time.Time // replicas without a source, and when to recheck
 	wake          schedule.Trigger
 }
 
-// New returns a loop; Run makes it go.
+// New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
 	return &Loop{o: o, jobs: map[gallery.ReplicaKey]*job{}, left: map[gallery.ReplicaKey]time.Time{}, noSourceUntil: map[gallery.ReplicaKey]time.Time{}, wake: schedule.NewTrigger()}
 }
 
-// Run works until ctx ends, then gives its claims back, so that another node of the region can take
-// over at once.
+// Run works until ctx ends. It then releases its leases, so that another node of the region can take over immediately.
 func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
@@ -105,7 +102,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	return schedule.Reconciler{Watched: l.o.Watched, Step: step, Trigger: l.wake, Throttle: true}.Run(ctx)
 }
 
-// step starts jobs for replicas that are due, and says when the next one will be.
+// step starts jobs for the replicas that are due, and returns when to run again.
 func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) time.Time {
 	next := l.o.Now().Add(time.Minute)
 	due := l.due(v, &next)
@@ -130,10 +127,10 @@ func (l *Loop) end(j *job) {
 	l.Poke()
 }
 
-// Poke makes the loop look again, as when a store has come into service.
+// Poke makes the loop check for work, for example after a store has opened.
 func (l *Loop) Poke() { l.wake.Poke() }
 
-// renewLeases renews this node's claims and tells its progress.
+// renewLeases commits a checkpoint every Beat, which renews this node's leases and reports its progress.
 func (l *Loop) renewLeases(ctx context.Context) {
 	t := time.NewTicker(Beat)
 	defer t.Stop()
@@ -159,8 +156,8 @@ func (l *Loop) renewLeases(ctx context.Context) {
 	}
 }
 
-// releaseOrphans gives back claims that nobody here works under: of an earlier life of this node, and such as could not be given back when their work ended. The
-// checkpoint would renew them for ever, and no other node could take them up.
+// releaseOrphans releases leases without a job: those from before a restart, and those whose release failed. Checkpoints
+// would otherwise renew them forever and lock out other nodes.
 func (l *Loop) releaseOrphans(ctx context.Context) {
 	if err := l.o.Return(ctx, l.o.State()); err != nil {
 		l.o.Log.Info("failed to release a claim; retrying", "error", err)
@@ -187,7 +184,7 @@ func (l *Loop) progress() []command.ClaimProgress {
 	return out
 }
 
-// drop stops the jobs whose claims are no more.
+// drop stops the jobs whose leases are stale.
 func (l *Loop) drop(stale []uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -200,8 +197,8 @@ func (l *Loop) drop(stale []uint64) {
 	}
 }
 
-// retry is when a replica is tried again after so many attempts: exponential, with jitter, so that
-// regions do not move in step.
+// retry returns the time of the next attempt. It uses exponential backoff with jitter, so that regions do not retry
+// together.
 func retry(now time.Time, attempts int) time.Time {
 	d := maxRetryDelay
 	if attempts < 8 {

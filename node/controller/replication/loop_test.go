@@ -35,7 +35,7 @@ func TestUrgentPreemptsLeastUrgent(t *testing.T) {
 		if row := r.Replica(1); row.State != gallery.ReplicaUnknown || len(row.Tried) != 1 || row.Tried[0] != low || row.LastError != "" {
 			t.Errorf("the preempted copy: %+v; want its claim given back without a failure", row)
 		}
-		// A raised priority counts for copies that wait, and for those under way.
+		// A raised priority applies to both waiting and running replications.
 		r.Do(&command.VersionPut{Version: r.version(3, gallery.PriorityHigh)})
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -49,8 +49,7 @@ func TestUrgentPreemptsLeastUrgent(t *testing.T) {
 	})
 }
 
-// TestAnIdleNodeGoesBeforeAPreemption: where a node of the region has nothing to do the urgent copy is made there, and none is interrupted for it, unless that
-// node does not take it.
+// An urgent replica goes to an idle node of the region. A job is preempted only if that node does not take it.
 func TestIdleNodeAvoidsPreemption(t *testing.T) {
 	for name, works := range map[string]bool{"it works": true, "it does nothing": false} {
 		t.Run(name, func(t *testing.T) {
@@ -131,7 +130,7 @@ func TestPauseAndResume(t *testing.T) {
 	})
 }
 
-// TestACopyThatRestsSaysHowFarItCame, but in a cluster with members that do not understand that yet it only gives its claim back.
+// A suspended job commits its progress, unless the cluster version is too old for that field.
 func TestReleaseReportsProgress(t *testing.T) {
 	come := gallery.Progress{Total: 100, Have: 10, Sent: 30, Left: 60}
 	for version, want := range map[uint32]gallery.Progress{command.CurrentVersion: come, 5: {}} {
@@ -147,8 +146,7 @@ func TestReleaseReportsProgress(t *testing.T) {
 	}
 }
 
-// TestSpread holds that the nodes of a region share its work, and that nobody waits for one that does none.
-// TestACopyUnderWayIsOffered: others of its region and beyond ask it for what it has, until it ends.
+// Peers can download pieces from a replication until it ends.
 func TestRunningReplicationIsOfferedToPeers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
@@ -156,7 +154,7 @@ func TestRunningReplicationIsOfferedToPeers(t *testing.T) {
 		r.start(1)
 		synctest.Wait()
 		r.wantClaims(1, 1)
-		time.Sleep(time.Minute) // it has looked at the trees as long as it would
+		time.Sleep(time.Minute) // past peekGrace
 		seeds := r.loops[0].o.Seeds
 		if seeds.Of(disk(1)) == nil {
 			t.Error("the replication is not offered to peers")
@@ -172,8 +170,8 @@ func TestSpread(t *testing.T) {
 	for name, x := range map[string]struct {
 		versions       int
 		running, dead  []int
-		first, second  int // claims of nodes 1 and 2 at once
-		later1, later2 int // and after some seconds
+		first, second  int // leases of nodes 1 and 2 at first
+		later1, later2 int // and after the handoff delay
 	}{
 		"two copies, two nodes":           {2, []int{1, 2}, nil, 1, 1, 1, 1},
 		"four copies, two nodes":          {4, []int{1, 2}, nil, 2, 2, 2, 2},
@@ -215,7 +213,7 @@ func TestSpread(t *testing.T) {
 	}
 }
 
-// TestClassFollowsPriority holds that the requests of a copy have the class of its priority, and follow it.
+// A job's bandwidth class follows changes of the replica's priority.
 func TestClassFollowsPriority(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
@@ -235,7 +233,7 @@ func TestClassFollowsPriority(t *testing.T) {
 	})
 }
 
-// TestAFailureInAnyLanguage holds that a copy that failed says so, whatever the text: the log takes UTF-8 of some length.
+// A failure is committed even if its error text is too long or is not valid UTF-8.
 func TestFailureWithAnyErrorText(t *testing.T) {
 	for _, text := range []string{strings.Repeat("\u00fc", 1000), "x" + strings.Repeat("\u00fc", 1000), "\xff"} {
 		bubble.Test(t, func(t *testing.T) {
@@ -253,7 +251,7 @@ func TestFailureWithAnyErrorText(t *testing.T) {
 	}
 }
 
-// TestClaimsOfAnEarlierLife holds that a node does not renew what it cannot make: its store did not come back with it.
+// A restarted node releases a lease that it cannot work on because the store is gone.
 func TestLeaseFromBeforeRestartIsReleased(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
@@ -270,8 +268,7 @@ func TestLeaseFromBeforeRestartIsReleased(t *testing.T) {
 	})
 }
 
-// TestClaimsWithoutWork: a claim that could not be given back when its copy was paused, as without a leader, is given back later: else the node would renew
-// it for ever.
+// A lease without a job, for example after a failed release, is released and not renewed forever.
 func TestLeaseWithoutJobIsReleased(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
@@ -295,7 +292,7 @@ func TestLeaseWithoutJobIsReleased(t *testing.T) {
 	})
 }
 
-// TestASourceThatGivesNothing: while a whole copy stands in the log, but cannot be had, the attempts come farther and farther apart, and the log says why.
+// If a complete replica exists but cannot be read, attempts back off and the error is committed.
 func TestFailingSourceBacksOff(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
@@ -315,7 +312,7 @@ func TestFailingSourceBacksOff(t *testing.T) {
 	})
 }
 
-// TestNoSourceIsSaidOnce: the log hears that a copy has no source, and nothing more until there is one.
+// The lack of a source is committed once, and nothing more until a source appears.
 func TestNoSourceIsCommittedOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)

@@ -16,7 +16,7 @@ import (
 	"loggia/transfer/serve"
 )
 
-// Finder is safe for use by many goroutines.
+// Finder finds the sources of a disk. It is safe for concurrent use.
 type Finder struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -25,20 +25,20 @@ type Finder struct {
 	Scratch *buffer.Pool
 	Serve   serve.Options
 	Damage  *stores.DamageQueue
-	// Alive is gossip's hint: a node that is said to be dead is asked last.
+	// Alive is gossip's hint. Nodes that seem dead are used only as a last resort.
 	Alive func(gallery.NodeID) bool
 }
 
-// Of implements replication.Sources: another repository of this node whose store can be read, or else this region's other nodes,
-// then nodes of each other region that holds the whole disk, and of each that makes a copy of it now. Where none holds the whole disk any more, it
-// is those that have something left of it.
+// Of implements Sources. It prefers this node's other readable repositories, and then the region's other nodes. Otherwise
+// it returns the nodes of regions with a complete replica, followed by peers that are replicating the disk. If no
+// complete replica is left, it returns the sources with remains of one.
 func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source {
-	var local, silent []replicate.Source // silent: in stores that could not be read lately
+	var local, silent []replicate.Source // silent: damaged, or in stores that were recently unreadable
 	var remote []*sourceNode
 	seen := map[gallery.NodeID]bool{f.Self: true}
 	near := false // another node of this region holds the disk
 	rows := slices.Clone(v.ReplicasOfDisk(disk.ID))
-	// The newest copies first: the oldest has been asked most.
+	// Newest replicas first, to keep load off the origin.
 	slices.SortStableFunc(rows, func(a, b *gallery.Replica) int { return b.Finished.Compare(a.Finished) })
 	var origin gallery.RegionName
 	for _, r := range rows {
@@ -123,7 +123,7 @@ func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaK
 	return append(out, f.sorted(remote)...)
 }
 
-// sorted puts this region's nodes first, and of others those that are alive, by distance.
+// sorted orders nodes by liveness, then with this region's first, then by link cost.
 func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 	rank := func(n *sourceNode) int {
 		rank := 0
@@ -139,7 +139,7 @@ func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), replicate.CompareDistance(a.far, b.far))
 	})
 	for _, n := range remote {
-		// Those that are said to be dead are asked only where there is nobody else.
+		// Use a node that seems dead only if there is no other.
 		if len(out) > 0 && !f.Alive(n.id) {
 			break
 		}
@@ -148,8 +148,9 @@ func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 	return out
 }
 
-// peerNodes finds a node of each other region that makes a copy now: the one that has the claim, or, where the claim is still to
-// come, any; the nearest first. Copies inside a region are made from its first one: nobody else need hear of them.
+// peerNodes returns one node of each other region that is replicating the disk, nearest first. That is the lease holder,
+// or any live node if there is no lease yet. Regions with a complete replica are skipped, because they copy further ones
+// locally.
 func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[gallery.NodeID]bool) []replicate.Source {
 	var found []*peerNode
 	done := map[gallery.RegionName]bool{f.Region: true}
@@ -182,8 +183,8 @@ func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[galle
 	return out
 }
 
-// far is the configured distance of a region, from 1 on; 0: nothing is said of it. This region is nearer than any other, where
-// anything is said of one.
+// far returns 1 plus the configured link cost to a region, or 0 if there is none. This region gets 1 if it has a cost to
+// any other.
 func (f *Finder) far(v *state.View, region gallery.RegionName) uint32 {
 	if d := v.Distance(gallery.PairOf(f.Region, region)); d != nil {
 		return 1 + d.Distance
@@ -210,7 +211,7 @@ func (n *sourceNode) Order() uint64 { return n.order }
 // Distance implements replicate.Distant.
 func (n *sourceNode) Distance() uint32 { return n.far }
 
-// peerNode is a node that makes a copy of the disk.
+// peerNode is a node that is replicating the same disk.
 type peerNode struct{ sourceNode }
 
 // Region implements replicate.Member.

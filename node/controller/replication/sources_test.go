@@ -15,12 +15,12 @@ import (
 	"loggia/transfer/replicate"
 )
 
-// A row of a disk's replicas, as short as can be said.
+// copyOf is a short description of a replica.
 type copyOf struct {
 	region gallery.RegionName
 	slot   int
 	what   string // whole, claimed, wanted, failed, lost
-	age    int    // of a whole one, in hours
+	age    int    // of a complete replica, in hours
 }
 
 func TestSourceSelection(t *testing.T) {
@@ -120,7 +120,7 @@ func replica(disk gallery.DiskID, c copyOf) *gallery.Replica {
 	return r
 }
 
-// Of several repositories here each is a source of its own, by one key as long as it is: when one is lost the copy goes on from the others.
+// Each local repository is a separate source with a stable key, so a run can continue from the others if one is lost.
 func TestLocalRepositoriesHaveDistinctKeys(t *testing.T) {
 	const disk = gallery.DiskID("d")
 	f := &Finder{Self: "here1", Region: "here", Depot: stores.NewDepot(stores.DepotOptions{})}
@@ -148,7 +148,7 @@ func TestLocalRepositoriesHaveDistinctKeys(t *testing.T) {
 	if got := keys(0); !slices.Equal(got, all[1:]) {
 		t.Errorf("without the first they are %q, want %q", got, all[1:])
 	}
-	// A store that cannot be read is no source while there is another one.
+	// An unreadable store is not used while there is another source.
 	tx = s.Begin(2, 1, time.Unix(0, 0))
 	state.Put(tx, &gallery.Store{ID: "fast", State: gallery.StoreFull})
 	state.Put(tx, &gallery.Store{ID: "slow", State: gallery.StoreUnavailable})

@@ -14,32 +14,33 @@ import (
 	"loggia/node/raftclient"
 )
 
-// Reporter puts this node's reports into the log.
+// Reporter proposes this node's commands to the Raft log.
 type Reporter interface {
 	Report(ctx context.Context, c command.Command) (command.Result, error)
 }
 
-// Claims takes the collectors' claims of this node and gives them back. In the log a node's claim supersedes its own; so among the duties of
-// one node this is what lets one at a time have a repository. It is safe for use by many goroutines.
+// Claims acquires and releases this node's leases on repositories. The state machine lets a node replace its own lease,
+// so Claims also provides mutual exclusion between the node's controllers. It is safe for concurrent use.
 type Claims struct {
 	Self    gallery.NodeID
-	Lease   time.Duration // renewed with the node's other claims
+	Lease   time.Duration // renewed together with the node's other leases
 	Reports Reporter
 	Version func() uint32 // of the cluster
 
 	mu   sync.Mutex
-	held map[gallery.RepositoryKey]chan struct{} // closed when it is given back
+	held map[gallery.RepositoryKey]chan struct{} // closed on release
 }
 
-// Active says whether this node holds a claim, which is to be renewed.
+// Active reports whether this node holds a lease that must be renewed.
 func (c *Claims) Active() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.held) > 0
 }
 
-// Take claims a repository, to check it or to collect. Where another duty of this node has it, it waits until ctx ends, or not at all if now is
-// set. gallery.ErrClaimed: another node, or duty, has it. The epoch of the row's claim is what Release wants.
+// Take acquires a repository's lease for a scrub or garbage collection. If another controller on this node holds it, Take
+// waits until ctx ends, or fails immediately if now is set. It returns gallery.ErrClaimed if the lease is taken. Pass the
+// epoch of the returned claim to Release.
 func (c *Claims) Take(ctx context.Context, k gallery.RepositoryKey, checking, now bool) (*gallery.Repository, error) {
 	if err := c.hold(ctx, k, now); err != nil {
 		return nil, err
@@ -53,10 +54,11 @@ func (c *Claims) Take(ctx context.Context, k gallery.RepositoryKey, checking, no
 	return &row, nil
 }
 
-// releaseTimeout bounds giving a claim back, which is done also while the node stops.
+// releaseTimeout limits Release, which also runs during shutdown.
 const releaseTimeout = 3 * time.Second
 
-// Release gives a claim back, with the report of a collection where there is one. It does so once the caller's context has ended, too.
+// Release releases a lease, with an optional garbage collection report. It works even after the caller's context has
+// ended.
 func (c *Claims) Release(k gallery.RepositoryKey, epoch uint64, report *gallery.Collection) error {
 	defer c.drop(k)
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
@@ -68,15 +70,16 @@ func (c *Claims) Release(k gallery.RepositoryKey, epoch uint64, report *gallery.
 	return err
 }
 
-// Return gives back what by the log's word this node has, and none of its duties has: the answer to taking it was lost, or giving it back failed. Otherwise
-// the node would renew it for as long as it has any other claim, and no other node could have the repository.
+// Return releases leases that the cluster state assigns to this node but no controller holds. They remain after a lost
+// response to Take or a failed Release. Otherwise the node's checkpoints would keep renewing them and lock out other
+// nodes.
 func (c *Claims) Return(ctx context.Context, v *state.View) error {
 	var errs []error
 	for _, r := range v.RepositoriesOfNode(c.Self) {
 		if c.has(r.Key) {
 			continue
 		}
-		// Where a duty takes it meanwhile this is a stale claim.
+		// If a controller takes the lease concurrently, this epoch is stale and the command is rejected.
 		_, err := c.Reports.Report(ctx, &command.RepositoryRelease{Repository: r.Key, Claim: r.Claim.Epoch})
 		if err != nil && !errors.Is(err, gallery.ErrStaleClaim) {
 			errs = append(errs, fmt.Errorf("store %s: %w", r.Key.Store, err))
@@ -85,7 +88,7 @@ func (c *Claims) Return(ctx context.Context, v *state.View) error {
 	return errors.Join(errs...)
 }
 
-// has says whether a duty has a repository, or is about to.
+// has reports whether a controller holds or is acquiring a repository's lease.
 func (c *Claims) has(k gallery.RepositoryKey) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// TestAClaimThatNobodyHasIsReturned: giving it back failed, and the node's checkpoints, which it makes for something else, do not keep it.
+// A lease whose release failed is released by Return, even after a checkpoint has renewed it.
 func TestReturnReleasesOrphanedLease(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
@@ -35,7 +35,7 @@ func TestReturnReleasesOrphanedLease(t *testing.T) {
 		if err := c.Return(t.Context(), before); err != nil || l.m.View().Repository(k).Claim != nil {
 			t.Errorf("it was not returned: %v", err)
 		}
-		// An old state is no reason to give back what was taken since.
+		// A stale state must not release a newer lease.
 		row, err = c.Take(t.Context(), k, true, true)
 		if err != nil {
 			t.Fatal(err)

@@ -10,46 +10,46 @@ import (
 	"loggia/gallery"
 )
 
-// ErrLater means that a turn is not possible yet, and nothing is wrong.
+// ErrLater means that a job cannot run yet. It is not a failure.
 var ErrLater = errors.New("not yet")
 
-// Options is what a Loop needs.
+// Options configures a Loop.
 type Options struct {
 	Region  gallery.RegionName
 	Watched func() (*state.View, *state.Watch)
 	Has     func(gallery.StoreID) bool // whether this node can reach a store
-	Since   uint32                     // cluster version from which there are turns
-	// Due says when a repository's next turn is, if there is one for this node. It goes by the state, not by how long the node has run: a node
-	// may begin anew more often than a turn is due.
+	Since   uint32                     // minimum cluster version for the job
+	// Due returns when this node should next run the job on a repository, if at all. It must be based on the cluster
+	// state and not on uptime, because a node may restart more often than the job is due.
 	Due func(r *gallery.Repository, b Beginning, c *gallery.Cluster) (time.Time, bool)
-	// Turn sees to one repository. It is called again when it is due again; after ErrLater not before Pause is over, after other errors
-	// with a pause that grows.
+	// Turn runs the job on one repository. It is retried after Pause if it returns ErrLater, and with exponential backoff
+	// after other errors.
 	Turn  func(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error
 	Pause time.Duration
 	Now   func() time.Time
 	Log   *slog.Logger
 }
 
-// minRetryDelay and lastRetry bound the pause after a failure that a later attempt may cure.
+// The range of the backoff after a failure.
 const (
 	minRetryDelay = time.Second
 	maxRetryDelay = 10 * time.Minute
 )
 
-// Loop gives the repositories of this node's stores their turns, one after the other.
+// Loop runs a job on the repositories of this node's stores, one at a time.
 type Loop struct {
 	o    Options
 	wake Trigger
-	wait map[gallery.RepositoryKey]retryState // of the goroutine of Run
+	wait map[gallery.RepositoryKey]retryState // owned by Run
 }
 
-// retryState is when a repository is tried again, and after how many failures.
+// retryState is a repository's next retry time and its number of failures.
 type retryState struct {
 	until    time.Time
 	failures int
 }
 
-// New returns a loop; Run makes it go.
+// New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
 	return &Loop{o: o, wake: NewTrigger(), wait: map[gallery.RepositoryKey]retryState{}}
 }
@@ -91,10 +91,10 @@ func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey) {
 	l.wait[k] = p
 }
 
-// idle is how long the loop sleeps where nothing is due and nothing changes.
+// idle is how long the loop sleeps if nothing is due and nothing changes.
 const idle = time.Minute
 
-// next chooses the repository that is due first, and when.
+// next returns the repository that is due first, and when.
 func (l *Loop) next(v *state.View) (gallery.RepositoryKey, time.Time) {
 	var best gallery.RepositoryKey
 	at := l.o.Now().Add(idle)

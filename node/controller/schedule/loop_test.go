@@ -14,7 +14,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// TestPokeEndsTheRest: a store that comes into service is nothing that the state tells of.
+// Poke wakes the loop for events outside the cluster state, such as a store opening.
 func TestPokeEndsIdleWait(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{Now: time.Now, Log: slog.New(slog.DiscardHandler)})
@@ -32,7 +32,7 @@ func TestPokeEndsIdleWait(t *testing.T) {
 	})
 }
 
-// TestPokeAfterALook: a store comes into service while the loop lets the state be. It looks again at once, not when something changes.
+// A Poke during the throttle delay starts the next step immediately.
 func TestPokeBypassesThrottle(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := state.New()
@@ -44,7 +44,7 @@ func TestPokeBypassesThrottle(t *testing.T) {
 		}
 		var looks atomic.Int64
 		l := New(Options{Region: "r", Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Now: time.Now, Has: func(gallery.StoreID) bool {
-			time.Sleep(10 * time.Millisecond) // there is much to look at
+			time.Sleep(10 * time.Millisecond) // a slow scan
 			looks.Add(1)
 			return false
 		}})

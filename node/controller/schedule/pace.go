@@ -10,13 +10,14 @@ import (
 	"loggia/internal/digest"
 )
 
-// Beginning is since when there can be work in a repository. Both are state times, so they stay what they are however often nodes begin anew.
+// Beginning holds the times from which a repository's jobs are scheduled. They come from the cluster state, so restarts
+// do not change them.
 type Beginning struct {
-	Stored  time.Time // the first copy in it began, or something that had lain in it was given up; zero: nothing says so
-	Garbage time.Time // something that had lain in it was given up, and is not collected yet; zero: nothing
+	Stored  time.Time // time of its earliest replica or tombstone; zero if unknown
+	Garbage time.Time // time of its earliest tombstone; zero if there is none
 }
 
-// Beginnings returns what a state tells of the repositories of a store.
+// Beginnings returns the Beginning of each repository in a store.
 func Beginnings(v *state.View, id gallery.StoreID) map[gallery.RepositoryKey]Beginning {
 	out := map[gallery.RepositoryKey]Beginning{}
 	for _, r := range v.ReplicasOfStore(id) {
@@ -35,7 +36,7 @@ func Beginnings(v *state.View, id gallery.StoreID) map[gallery.RepositoryKey]Beg
 	return out
 }
 
-// earliest returns the first of the times that are not zero.
+// earliest returns the earliest non-zero time.
 func earliest(times ...time.Time) (first time.Time) {
 	for _, t := range times {
 		if first.IsZero() || !t.IsZero() && t.Before(first) {
@@ -45,20 +46,20 @@ func earliest(times ...time.Time) (first time.Time) {
 	return first
 }
 
-// Pace spreads the turns of a duty, so that neither the nodes of a region nor its repositories are due at one moment. What it says for a node
-// and a repository does not change when the node begins anew.
+// Pace adds jitter to a job's schedule, so that nodes and repositories are not all due at once. The jitter is a hash of
+// node and repository, and so survives restarts.
 type Pace struct {
 	Self  gallery.NodeID
-	Began time.Time // of this node
+	Began time.Time // when this node started
 }
 
-// The bounds of the spread.
+// The limits of the jitter.
 const (
-	startupSpread = 2 * time.Minute // over which turns are spread that came due while the node was away, at most
-	jitterDivisor = 10              // of a wait: a turn is early by less than this part of it
+	startupSpread = 2 * time.Minute // overdue jobs are spread over at most this long after a start
+	jitterDivisor = 10              // a job runs early by less than 1/jitterDivisor of its interval
 )
 
-// Due says when the turn is that comes a wait after since, at the latest; a node that has just begun does not begin all of them at once.
+// Due returns since + wait, moved earlier by the jitter. Jobs that are overdue when the node starts are spread out.
 func (p Pace) Due(k gallery.RepositoryKey, since time.Time, wait time.Duration) time.Time {
 	at := since.Add(wait - p.spread(k, wait/jitterDivisor))
 	if first := p.Began.Add(p.spread(k, min(wait, startupSpread))); at.Before(first) {
@@ -67,7 +68,7 @@ func (p Pace) Due(k gallery.RepositoryKey, since time.Time, wait time.Duration) 
 	return at
 }
 
-// spread is a part of most that is even over nodes and repositories.
+// spread returns a duration below most that is uniformly distributed over nodes and repositories.
 func (p Pace) spread(k gallery.RepositoryKey, most time.Duration) time.Duration {
 	h := digest.Of(fmt.Appendf(nil, "%s/%s/%d/%s", p.Self, k.Store, k.Slot, k.Domain))
 	const parts = 1 << 16

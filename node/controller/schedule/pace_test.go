@@ -21,12 +21,12 @@ const (
 	period  = 6 * time.Hour
 )
 
-// log is a machine with a region, a node and a store.
+// log is a state machine with a region, a node and a store.
 type log struct {
 	t     *testing.T
 	m     *machine.Machine
 	index uint64
-	fail  error // of reports
+	fail  error // returned by Report
 }
 
 func newLog(t *testing.T) *log {
@@ -64,7 +64,7 @@ func (l *log) do(c command.Command) command.Result {
 	return res
 }
 
-// abandonUpload is a publish that somebody began and gave up: the first garbage of its repository.
+// abandonUpload opens and abandons an upload, which leaves garbage in its repository.
 func (l *log) abandonUpload(n int) gallery.RepositoryKey {
 	l.t.Helper()
 	id := gallery.UploadID(fmt.Sprintf("77777777-0000-4000-8000-%012d", n))
@@ -74,7 +74,7 @@ func (l *log) abandonUpload(n int) gallery.RepositoryKey {
 	return g.Upload.Repository()
 }
 
-// TestRestartsPostponeNothing: a node that begins anew far more often than its duty's period does the duty all the same.
+// A node that restarts far more often than the job's period still runs the job on time.
 func TestRestartsPostponeNothing(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
@@ -107,7 +107,7 @@ func TestRestartsPostponeNothing(t *testing.T) {
 	})
 }
 
-// TestBeginnings: the first garbage counts until it is collected, and more of it postpones nothing.
+// Garbage keeps the time of the first tombstone when more are added.
 func TestBeginnings(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
@@ -124,7 +124,7 @@ func TestBeginnings(t *testing.T) {
 	})
 }
 
-// TestPace: turns are on time, never all at once, and the same for a node that begins anew.
+// Jobs are never late, are spread out, and keep their times across restarts.
 func TestPace(t *testing.T) {
 	began := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	due, late := map[time.Time]bool{}, map[time.Time]bool{}

@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// TestWhatAnOpenUploadWritesIsKnown: the first publish of a tenant writes to a repository that no copy lies in yet.
+// A tenant's first publish writes to a repository that has no replica yet. Its keys are not foreign.
 func TestOpenUploadPrefixIsKnown(t *testing.T) {
 	const tenant = gallery.TenantID("aaaaaaaa-0000-4000-8000-000000000001")
 	s := state.New()

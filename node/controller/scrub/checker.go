@@ -25,7 +25,7 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// Options is what a Checker needs.
+// Options configures a Checker.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -38,21 +38,22 @@ type Options struct {
 	Pool    *buffer.Pool // packs
 	Encoder frame.Compressor
 	TempDir string
-	Asked   collect.Rates // of checks that an operator asked for
-	Own     collect.Rates // of those that the region makes by itself; they yield to transfers
-	Period  time.Duration // within which the region reads every pack by itself; 0: it does not
-	Quick   time.Duration // between two looks at existence and lengths; at most Period
-	Repair  bool          // whether its own checks repair
+	Asked   collect.Rates // for scrubs that an operator requests
+	Own     collect.Rates // for scheduled scrubs, which slow down further during transfers
+	Period  time.Duration // every pack is read once per Period; 0 disables scheduled scrubs
+	Quick   time.Duration // interval between checks of existence and size; at most Period
+	Repair  bool          // whether scheduled scrubs repair
 	Now     func() time.Time
 	Log     *slog.Logger
 }
 
-// Checker checks; it is safe for use by many goroutines, of which one is served at a time. Run makes the region's own checks.
+// Checker scrubs the region's stores. Run performs the scheduled scrubs, and Check those that an operator requests, one
+// at a time. It is safe for concurrent use.
 type Checker struct {
 	*schedule.Loop
 	o     Options
 	pace  schedule.Pace
-	busy  atomic.Bool // with what an operator asked for
+	busy  atomic.Bool // an operator's scrub is running
 	weigh weigher
 }
 
@@ -103,7 +104,7 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 	return nil
 }
 
-// store checks every repository of a store, and that nothing else lies in it.
+// store scrubs every repository of a store, and reports objects outside all repositories.
 func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest, emit func(v1.CheckEvent) error) error {
 	var paced blobstore.Store
 	for _, k := range c.o.State().RepositoryKeys(s.ID) {
@@ -132,14 +133,14 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 		if i.Key == repository.IdentityKey || within(ours, i.Key) {
 			return nil
 		}
-		if ours = c.prefixes(s.ID); within(ours, i.Key) { // of a publish that has begun meanwhile
+		if ours = c.prefixes(s.ID); within(ours, i.Key) { // a publish may have created a repository in the meantime
 			return nil
 		}
 		return emit(v1.CheckEvent{Type: "finding", Store: s.Name, Finding: &v1.CheckFinding{Kind: string(scrub.Unknown), Key: i.Key, Size: i.Size, Detail: "does not belong to any repository in this store"}})
 	})
 }
 
-// identity looks whether the store says whose it is: a node that begins anew would not know it again.
+// identity checks the store's identity object, without which a restarted node would not recognize the store.
 func (c *Checker) identity(ctx context.Context, s *gallery.Store, in blobstore.Store, emit func(v1.CheckEvent) error) error {
 	err := gc.Identity(ctx, c.o.State(), s.ID, in)
 	if !errors.Is(err, collect.ErrForeign) {
@@ -152,7 +153,7 @@ func (c *Checker) identity(ctx context.Context, s *gallery.Store, in blobstore.S
 	return emit(v1.CheckEvent{Type: "finding", Store: s.Name, Finding: &v1.CheckFinding{Kind: string(kind), Key: repository.IdentityKey, Detail: err.Error()}})
 }
 
-// prefixes are what the keys of a store's repositories begin with, those that an open upload is the first to write to included.
+// prefixes returns the key prefixes of a store's repositories, including those that open uploads are creating.
 func (c *Checker) prefixes(id gallery.StoreID) (out []string) {
 	v := c.o.State()
 	keys := v.RepositoryKeys(id)
@@ -173,7 +174,7 @@ func within(prefixes []string, key string) bool {
 	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 }
 
-// repository opens a repository whose requests keep within rates.
+// repository opens a repository with rate limits.
 func (c *Checker) repository(k gallery.RepositoryKey, r collect.Rates) (*repository.Repository, error) {
 	bare, err := c.o.Depot.Repository(k)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// sound is a rig with a disk that has a copy elsewhere.
+// sound returns a harness with one disk that has another replica.
 func sound(t *testing.T) *harness {
 	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), true)
@@ -62,8 +62,8 @@ func TestCheckRefuses(t *testing.T) {
 func TestFindsEachKind(t *testing.T) {
 	for name, tc := range map[string]struct {
 		plant func(r *harness)
-		want  map[string]int // but for what is orphaned by publishing
-		quick bool           // a quick check finds it, too
+		want  map[string]int // excluding the orphans that publishing leaves
+		quick bool           // a quick scrub also finds it
 	}{
 		"nothing":                                {func(*harness) {}, map[string]int{}, true},
 		"a pack is gone":                         {func(r *harness) { r.drop(r.keys("p/")[0]) }, map[string]int{"lost": 1}, true},
@@ -93,7 +93,7 @@ func TestFindsEachKind(t *testing.T) {
 			for _, quick := range []bool{false, true} {
 				found, _, err := r.check(c, v1.CheckRequest{Quick: quick})
 				r.Must(err)
-				if name != "the log lacks a segment" { // its packs are orphaned with it
+				if name != "the log lacks a segment" { // which also orphans its packs
 					found["orphaned"] -= before["orphaned"]
 				} else {
 					found["orphaned"], found["unindexed"] = 0, min(found["unindexed"], 1)
@@ -114,7 +114,7 @@ func TestFindsEachKind(t *testing.T) {
 	}
 }
 
-// TestRepair holds that what is bad leaves the index under a claim that is held meanwhile and given back, and that the copy is wanted again.
+// A repair removes the bad pack from the index under a lease, releases the lease, and marks the replica for replication.
 func TestRepair(t *testing.T) {
 	for name, plant := range map[string]func(r *harness, key string){"lost": (*harness).drop, "damaged": (*harness).Flip} {
 		t.Run(name, func(t *testing.T) {
@@ -147,7 +147,7 @@ func TestRepair(t *testing.T) {
 	}
 }
 
-// TestRepairOfARecord holds that a record which is lost or damaged is written anew, beside those of others, which stay as they are.
+// A lost or damaged version record is rewritten, and other records are untouched.
 func TestRepairOfARecord(t *testing.T) {
 	for name, plant := range map[string]func(r *harness, key string){"lost": (*harness).drop, "damaged": (*harness).Flip} {
 		t.Run(name, func(t *testing.T) {
@@ -171,7 +171,7 @@ func TestRepairOfARecord(t *testing.T) {
 	}
 }
 
-// TestACollectionEndsMeanwhile: that its list is gone, too, is as it should be.
+// If garbage collection finishes during a scrub, its deleted list is not reported as lost.
 func TestCollectionEndsDuringScrub(t *testing.T) {
 	r := sound(t)
 	list := r.condemn()
@@ -191,7 +191,7 @@ func TestCollectionEndsDuringScrub(t *testing.T) {
 	}
 }
 
-// TestRepairWaitsForTheClaim: while another node collects or checks nothing is changed; then it is.
+// A repair changes nothing until another node has released the lease.
 func TestRepairWaitsForTheClaim(t *testing.T) {
 	for name, release := range map[string]bool{"it ends": true, "who asked is gone": false} {
 		t.Run(name, func(t *testing.T) {
@@ -201,7 +201,7 @@ func TestRepairWaitsForTheClaim(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			c := r.checker(1)
-			done := 0 // words of progress at the end of the check: after the first one the repair waits
+			done := 0 // final progress events; the second shows that the repair is waiting
 			err := c.Check(ctx, "b", v1.CheckRequest{Repair: true}, func(e v1.CheckEvent) error {
 				if p := e.Progress; p == nil || p.Packs < p.PacksTotal {
 					return nil

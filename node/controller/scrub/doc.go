@@ -1,2 +1,2 @@
-// Package scrub checks the stores of this node's region, and has what is lost or damaged repaired.
+// Package scrub verifies the stores of this node's region, and starts the repair of lost or damaged data.
 package scrub

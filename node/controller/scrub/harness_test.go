@@ -37,7 +37,7 @@ func (r *harness) checker(n int) *Checker {
 		Period: 10 * day, Quick: day, Repair: true, Now: r.Clock, Log: slog.New(slog.DiscardHandler)})
 }
 
-// publish stores a disk in region b. With elsewhere, region a has a completed replica too.
+// publish stores a disk in region b. With hasOtherReplica, region a has a completed replica too.
 func (r *harness) publish(n int, d servetest.Disk, hasOtherReplica bool, bases ...chunk.ID) {
 	r.T.Helper()
 	r.Publish(n, d, bases...)
@@ -47,7 +47,7 @@ func (r *harness) publish(n int, d servetest.Disk, hasOtherReplica bool, bases .
 	}
 }
 
-// copied puts a whole copy of a disk into the log's region a.
+// copied completes a replica of a disk in region a.
 func (r *harness) copied(n int) {
 	r.T.Helper()
 	k := gallery.ReplicaKey{Disk: disk(n), Region: "a", Slot: 1}
@@ -57,7 +57,7 @@ func (r *harness) copied(n int) {
 
 const day = 24 * time.Hour
 
-// check makes a check as an operator asks for it.
+// check runs a scrub as an operator would.
 func (r *harness) check(c *Checker, q v1.CheckRequest) (found map[string]int, repaired int, err error) {
 	r.T.Helper()
 	found = map[string]int{}
@@ -73,7 +73,7 @@ func (r *harness) check(c *Checker, q v1.CheckRequest) (found map[string]int, re
 	return found, repaired, err
 }
 
-// keys are those of a kind of objects of the repository.
+// keys returns the repository's keys of one kind.
 func (r *harness) keys(kind string) (out []string) {
 	r.T.Helper()
 	out, _ = r.Objects(kind)
@@ -87,7 +87,7 @@ func (r *harness) drop(key string) { r.Must(r.Faults.Delete(context.Background()
 
 func (r *harness) put(key string, b []byte) { r.Must(r.Faults.Put(context.Background(), key, b)) }
 
-// condemn has a collection wait with a list of a key that is gone already. It returns the list's.
+// condemn commits a pending deletion list with one nonexistent key, and returns the list's own key.
 func (r *harness) condemn() string {
 	r.T.Helper()
 	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
@@ -104,7 +104,7 @@ func (r *harness) has(key string) bool {
 	return err == nil
 }
 
-// listed says whether a live segment lists a pack.
+// listed reports whether a live segment lists a pack.
 func (r *harness) listed(key string) bool {
 	r.T.Helper()
 	v, err := r.Repo.Open(context.Background(), stores.Refs(r.Row().Segments))
@@ -115,7 +115,7 @@ func (r *harness) listed(key string) bool {
 	return found
 }
 
-// chunks are those of a disk and its trees.
+// chunks returns the ids of a disk's chunks and tree nodes.
 func (r *harness) chunks(n int) (out []chunk.ID) {
 	r.T.Helper()
 	l, err := r.Depot.Open(context.Background(), r.Row())
@@ -131,7 +131,7 @@ func (r *harness) chunks(n int) (out []chunk.ID) {
 	return out
 }
 
-// missing is how many chunks would have to come for a new copy of the disk that has them.
+// missing returns how many of the chunks a new replica would have to download.
 func (r *harness) missing(ids []chunk.ID) int {
 	r.T.Helper()
 	l, err := r.Depot.Open(context.Background(), r.Row())

@@ -17,13 +17,13 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// progressInterval is the pace of progress.
+// progressInterval is the time between progress events.
 const progressInterval = time.Second
 
-// maxRepairs bounds what one check remembers to repair; the next one finds the rest.
+// maxRepairs limits the objects that one scrub repairs. The next scrub finds the rest.
 const maxRepairs = 1 << 14
 
-// job is the check of one repository.
+// job is the scrub of one repository.
 type job struct {
 	*Checker
 	key         gallery.RepositoryKey
@@ -31,21 +31,21 @@ type job struct {
 	emit        func(v1.CheckEvent) error
 	quick       bool
 	part        *scrub.Part          // nil: everything
-	onProgress  func(scrub.Progress) // nil: nobody
-	protectLast bool                 // a repair leaves what a copy needs that is the only one
-	checkYield  func() error         // asked before such a repair reads a pack: nil goes on
+	onProgress  func(scrub.Progress) // may be nil
+	protectLast bool                 // the repair keeps packs that a disk's last replica needs
+	checkYield  func() error         // called before such a repair reads a pack; an error stops it
 
 	counts      gallery.CheckCounts
-	packs       map[index.Pack]bool // that are lost or damaged
-	segments    map[string]bool     // keys of segments that are
-	records     map[string]bool     // names of replicas that have none
-	others      []digest.Digest     // ids of what else is damaged
+	packs       map[index.Pack]bool // lost or damaged packs
+	segments    map[string]bool     // keys of lost or damaged segments
+	records     map[string]bool     // names of replicas without an intact version record
+	others      []digest.Digest     // ids of other damaged objects
 	broken      bool                // something needs repair
-	kept        map[index.Pack]bool // that are bad, and left because of spare
-	substitutes map[index.Pack]bool // that were read for spare, and whether they are sound
-	repaired    int64               // copies that are made whole again
+	kept        map[index.Pack]bool // bad packs that stay in the index because of protectLast
+	substitutes map[index.Pack]bool // packs read as possible substitutes, and whether they are intact
+	repaired    int64               // replicas marked for repair
 	lastReport  time.Time
-	latest      v1.CheckProgress // the newest
+	latest      v1.CheckProgress
 }
 
 func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit func(v1.CheckEvent) error) *job {
@@ -53,7 +53,7 @@ func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit 
 		kept: map[index.Pack]bool{}, substitutes: map[index.Pack]bool{}}
 }
 
-// runOnDemand does what an operator asked for.
+// runOnDemand runs a scrub that an operator requested.
 func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
 	if j.o.State().Repository(j.key).Unsure {
 		if err := j.claimed(ctx, j.reindex); err != nil {
@@ -66,7 +66,7 @@ func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
 	return j.claimed(ctx, j.repair)
 }
 
-// claimed does something to the repository under a claim.
+// claimed calls do while holding the repository's lease.
 func (j *job) claimed(ctx context.Context, do func(ctx context.Context, claim uint64) error) (err error) {
 	row, err := j.acquireLease(ctx)
 	if err != nil {
@@ -76,11 +76,11 @@ func (j *job) claimed(ctx context.Context, do func(ctx context.Context, claim ui
 	return do(ctx, row.Claim.Epoch)
 }
 
-// leaseWaitTimeout is how long a repair waits for another node's turn, or collection, to end.
+// leaseWaitTimeout is how long a repair waits for another node's scrub or garbage collection to end.
 const leaseWaitTimeout = maxPassTime + resumeDelay
 
-// acquireLease claims the repository. A check of this region's own, in this process, gives its place up as soon as it sees that an operator checks; another
-// node's is waited for.
+// acquireLease waits for the repository's lease. A scheduled scrub on this node yields as soon as it notices the
+// operator's scrub. One on another node must finish first.
 func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 	bounded, cancel := context.WithTimeout(ctx, leaseWaitTimeout)
 	defer cancel()
@@ -94,12 +94,12 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 			}
 			continue // another node was faster
 		}
-		// The reader hears that somebody is at work.
+		// Show the client that the request is still alive.
 		if err := j.emit(v1.CheckEvent{Type: "progress", Progress: &j.latest}); err != nil {
 			return nil, err
 		}
 		tick, end := context.WithTimeout(bounded, progressInterval)
-		_ = watch.Wait(tick) // a change or the time: both mean to look again
+		_ = watch.Wait(tick) // recheck after a change or the timeout
 		end()
 		if bounded.Err() != nil {
 			if ctx.Err() != nil {
@@ -110,14 +110,14 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 	}
 }
 
-// scrub finds what is wrong.
+// scrub finds problems without repairing them.
 func (j *job) scrub(ctx context.Context) error {
 	v := j.o.State()
 	return scrub.Run(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir,
 		Quick: j.quick, Part: j.part, Found: func(f scrub.Finding) error { return j.found(ctx, v, f) }, Progress: j.progress})
 }
 
-// condemned is the list of a collection that waits; nil: none does.
+// condemned returns the pending deletion list, or nil.
 func condemned(r *gallery.Repository) *scrub.List {
 	if r.Condemned == nil {
 		return nil
@@ -125,7 +125,8 @@ func condemned(r *gallery.Repository) *scrub.List {
 	return &scrub.List{Claim: r.Condemned.Claim, ID: r.Condemned.List, Keys: r.Condemned.Keys}
 }
 
-// found passes a finding on, unless the state says by now that it is none: the check looks at a state that gets older.
+// found records and emits a finding. The scrub works on an old state, so it first rules out changes by garbage
+// collection.
 func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 	if f.Bad() && moved(v.Repository(j.key), j.o.State().Repository(j.key)) {
 		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify", Message: "garbage collection changed the repository during the scrub; run the scrub again"}
@@ -146,7 +147,7 @@ func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 		if f.Record {
 			j.records[f.Disk] = true
 		}
-		if err == nil && f.Kind == scrub.Damaged && f.Pack == nil && object.Kind != 'g' && len(j.others) < maxRepairs { // each turn reads the list of a collection
+		if err == nil && f.Kind == scrub.Damaged && f.Pack == nil && object.Kind != 'g' && len(j.others) < maxRepairs { // every pass reads the deletion list anyway
 			j.others = append(j.others, object.ID)
 		}
 		if err == nil && object.Kind == 'i' {
@@ -156,7 +157,8 @@ func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 	return j.emit(v1.CheckEvent{Type: "finding", Finding: &v1.CheckFinding{Kind: string(f.Kind), Key: f.Key, Size: f.Size, Disk: f.Disk, Detail: f.Detail}})
 }
 
-// moved says whether something may have left a repository since an earlier state. Its epoch alone does not: it moves with newly found damage, too.
+// moved reports whether objects may have left a repository between two states. The epoch alone does not show that,
+// because newly found damage also raises it.
 func moved(from, to *gallery.Repository) bool {
 	if from.Epoch == to.Epoch {
 		return false
@@ -166,7 +168,7 @@ func moved(from, to *gallery.Repository) bool {
 		slices.ContainsFunc(from.Segments, func(s gallery.Segment) bool { return !slices.Contains(to.Segments, s) })
 }
 
-// ended says whether the collection that waited in v has ended by now: its list goes with it.
+// ended reports whether the garbage collection that was pending in v has finished, which deletes its list.
 func (j *job) ended(ctx context.Context, v *state.View) (bool, error) {
 	if err := j.o.Settle(ctx); err != nil {
 		return false, err
@@ -190,7 +192,7 @@ func count(c *gallery.CheckCounts, k scrub.Kind) {
 	}
 }
 
-// damaged are the ids of objects that are bad, or only of the packs that a repair has left.
+// damaged returns the ids of the bad objects. After a repair, these are only the packs that it kept.
 func (j *job) damaged(repaired bool) []digest.Digest {
 	var out []digest.Digest
 	for p := range j.kept {
@@ -216,6 +218,6 @@ func (j *job) progress(p scrub.Progress) {
 		return
 	}
 	j.lastReport = now
-	// A reader that is gone ends the check through its context.
+	// If the client is gone, its context ends the scrub.
 	_ = j.emit(v1.CheckEvent{Type: "progress", Progress: &j.latest})
 }

@@ -15,8 +15,8 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// lastReplicas are the whole copies in a repository that have no other whole one, anywhere. What such a copy still has is worth more than an index
-// without faults: a repair that nobody asked for does not touch it (D11).
+// lastReplicas returns the repository's complete replicas whose disks have no other healthy one. Their remaining data is
+// worth more than a clean index, so automatic repairs leave them alone (D11).
 func lastReplicas(v *state.View, k gallery.RepositoryKey) []collect.Disk {
 	alone := map[string]bool{}
 	for _, r := range v.ReplicasOfStore(k.Store) {
@@ -33,7 +33,7 @@ func lastReplicas(v *state.View, k gallery.RepositoryKey) []collect.Disk {
 	return out
 }
 
-// hasOtherReplica says whether a disk has another whole copy that is readable and not known to be damaged.
+// hasOtherReplica reports whether a disk has another complete replica that is readable and not known to be damaged.
 func hasOtherReplica(v *state.View, r *gallery.Replica) bool {
 	for _, other := range v.ReplicasOfDisk(r.Key.Disk) {
 		if other.Key != r.Key && other.Whole() && v.Readable(other) && other.Reason != gallery.ReasonDamaged {
@@ -43,8 +43,9 @@ func hasOtherReplica(v *state.View, r *gallery.Replica) bool {
 	return false
 }
 
-// markRepairable has the log say which copies are no longer whole before what they need is taken out of the index. Where two regions repair their copies of
-// a disk at once it refuses that to the second, whose copy is an only one from then on. Should the node end in between, the next turn finds what is bad again.
+// markRepairable marks the affected replicas as lost before their packs leave the index. If two regions repair the same
+// disk at once, the state machine refuses the second, whose replica then counts as the last one. After a crash in
+// between, the next pass finds the damage again.
 func (j *job) markRepairable(ctx context.Context, v *repository.View) error {
 	state := j.o.State()
 	why := map[collect.Disk]string{}
@@ -68,15 +69,15 @@ func (j *job) markRepairable(ctx context.Context, v *repository.View) error {
 	return j.markAll(ctx, why)
 }
 
-// excludeNeededPacks takes out of the repair the packs that only copies need: those with chunks of theirs that no sound pack has. Where that cannot be known, or segments
-// are lost that they need, it is ErrVerification, and nothing is to be repaired.
+// excludeNeededPacks keeps bad packs in the index if a last replica needs chunks that no intact pack has. It returns
+// ErrVerification if that cannot be determined or needed segments are lost. Nothing may be repaired then.
 func (j *job) excludeNeededPacks(ctx context.Context, v *repository.View, lost bool) error {
 	around := v.Avoiding(j.bad)
 	if err := j.markRepairable(ctx, around); err != nil {
 		return err
 	}
 	alone := lastReplicas(j.o.State(), j.key)
-	for _, reads := range []bool{false, true} { // what stays anyhow needs no stand-in
+	for _, reads := range []bool{false, true} { // first keep the packs that stay in any case, to avoid reading their substitutes
 		if reads && len(j.packs) == 0 && !lost {
 			break
 		}
@@ -94,8 +95,8 @@ func (j *job) excludeNeededPacks(ctx context.Context, v *repository.View, lost b
 	return nil
 }
 
-// protectChunk sees to a chunk of an only copy. Bad packs that have it stay, unless another one has it that is sound: two damaged packs may lack different parts.
-// Where none is to be read it sees only to what no other has.
+// protectChunk keeps the bad packs that contain a last replica's chunk, unless an intact pack has it too. It keeps all of
+// them, because they may be damaged in different places. Without reads, it handles only chunks that no other pack has.
 func (j *job) protectChunk(ctx context.Context, v *repository.View, id chunk.ID, reads bool) error {
 	var bad, others []index.Pack
 	if err := v.Places(id, func(p index.Pack) {
@@ -118,10 +119,11 @@ func (j *job) protectChunk(ctx context.Context, v *repository.View, id chunk.ID,
 	return nil
 }
 
-// maxSubstitutes is how many packs a repair reads to see whether they can stand in for bad ones. What it does not come to stays, and the next turn goes on.
+// maxSubstitutes limits the packs that one repair reads to check whether they can replace bad ones. The remaining bad
+// packs are kept until the next pass.
 const maxSubstitutes = 64
 
-// sound reads a pack on which an only copy would rely, once in a repair. One that is not as it should be stays, too.
+// sound verifies a pack on which a last replica would rely, at most once per repair. A bad one is reported and kept.
 func (j *job) sound(ctx context.Context, p index.Pack) (bool, error) {
 	if ok, known := j.substitutes[p]; known || len(j.substitutes) == maxSubstitutes {
 		return ok, nil
@@ -142,10 +144,10 @@ func (j *job) sound(ctx context.Context, p index.Pack) (bool, error) {
 	return f == nil, err
 }
 
-// bad says whether a pack is known to be lost or damaged.
+// bad reports whether a pack is known to be lost or damaged.
 func (j *job) bad(p index.Pack) bool { return j.packs[p] || j.kept[p] }
 
-// keep takes a pack out of the repair.
+// keep excludes a pack from the repair.
 func (j *job) keep(p index.Pack) {
 	delete(j.packs, p)
 	j.kept[p] = true

@@ -17,14 +17,15 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// The bounds of a turn. Its claim keeps the collector away, so one that reads for long gives its place up and goes on after a while.
+// Timing of scrub passes. A pass holds the lease and so blocks garbage collection. A long pass therefore stops, and
+// resumes later.
 const (
 	maxPassTime       = 10 * time.Minute
-	resumeDelay       = time.Minute     // between the parts of a turn
-	cursorInterval    = 5 * time.Minute // a crash costs what was read since
+	resumeDelay       = time.Minute     // before a stopped pass resumes
+	cursorInterval    = 5 * time.Minute // between commits of the cursor; a crash repeats at most this much reading
 	retryDelay        = 30 * time.Minute
-	reindexRetryDelay = 10 * time.Second // where nobody may rely on the index meanwhile
-	firstScrubDelay   = time.Hour        // after the first copy in a repository began
+	reindexRetryDelay = 10 * time.Second // short, because writers cannot use the index meanwhile
+	firstScrubDelay   = time.Hour        // after a repository's first replica began
 )
 
 var (
@@ -32,7 +33,7 @@ var (
 	errYield  = errors.New("another task needs the repository")
 )
 
-// due says when a repository's next turn is, if there is one for this node.
+// due returns when this node should next scrub a repository, if at all.
 func (c *Checker) due(r *gallery.Repository, b schedule.Beginning) (time.Time, bool) {
 	last := r.Checked
 	switch {
@@ -58,7 +59,8 @@ func (c *Checker) due(r *gallery.Repository, b schedule.Beginning) (time.Time, b
 	return c.pace.Due(r.Key, last.Ended, c.o.Quick), true
 }
 
-// nextRange is the positions that a turn reads: up to where the round has to be when the next turn begins, for it to end within the period.
+// nextRange returns the positions that this pass reads. It goes as far as the cycle must be when the next pass begins, in
+// order to finish within Period.
 func (c *Checker) nextRange(last *gallery.Check, now time.Time) (from, to uint64) {
 	var under time.Duration
 	if last != nil {
@@ -71,8 +73,8 @@ func (c *Checker) nextRange(last *gallery.Check, now time.Time) (from, to uint64
 	return from, max(from, to)
 }
 
-// pass checks the next part of a repository, and repairs what it can, under the collector's claim: nothing is deleted meanwhile, and one node of
-// the region is at it.
+// pass scrubs the next part of a repository and repairs what it can. It holds the repository's lease, so nothing is
+// deleted meanwhile and no other node scrubs it.
 func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) (err error) {
 	if err := c.o.Settle(ctx); err != nil {
 		return err
@@ -107,27 +109,27 @@ func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.L
 	return t.run(ctx, c, k, repo, got.Checked)
 }
 
-// pass is the next part of a repository's check.
+// pass is one scheduled scrub of a part of a repository.
 type pass struct {
 	*job
 	claim      uint64
 	began      time.Time
 	log        *slog.Logger
 	before     gallery.Check
-	from       uint64 // the part: positions
+	from       uint64 // the range of positions to read
 	to         uint64
-	reached    uint64 // everything below was read
+	reached    uint64 // everything below this position was read
 	read       scrub.Progress
-	listedAt   time.Time // at existence and length of everything
-	lastReport time.Time // the cursor
+	listedAt   time.Time // when existence and size of all objects had been checked
+	lastReport time.Time // of the cursor
 	cancel     context.CancelCauseFunc
 
 	reported []digest.Digest // packs in which reads found damage
 	urgent   bool            // it reads only packs that are reported or known to be damaged
 
-	more          bool  // it gives its place to others before its end
-	repairDone    bool  // what is bad was repaired, but for what is kept
-	repairRefused error // why nothing could be
+	more          bool  // it stopped early, to release the lease
+	repairDone    bool  // all bad packs were repaired, except the kept ones
+	repairRefused error // why the repair changed nothing
 }
 
 func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, repo *repository.Repository, last *gallery.Check) error {
@@ -172,7 +174,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	return t.end(ctx, err)
 }
 
-// reportAndRepair repairs what is bad. The log hears of it before: whoever writes to the repository from then on counts on no bad pack.
+// reportAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs.
 func (t *pass) reportAndRepair(ctx context.Context) error {
 	known := t.report(nil)
 	known.More = true
@@ -189,7 +191,7 @@ func (t *pass) reportAndRepair(ctx context.Context) error {
 
 func discardEvent(v1.CheckEvent) error { return nil }
 
-// transient says whether an error is about the log, or about the claim, and not about the store.
+// transient reports whether an error comes from the Raft log or the lease, and not from the store.
 func transient(err error) bool {
 	for _, e := range []error{gallery.ErrNoLeader, gallery.ErrUnknownOutcome, gallery.ErrUnavailable, gallery.ErrStaleClaim, gallery.ErrStaleRepository} {
 		if errors.Is(err, e) {
@@ -199,7 +201,7 @@ func transient(err error) bool {
 	return false
 }
 
-// handleProgress gives the turn up where an operator wants the repository.
+// handleProgress records progress, and cancels the pass if it must yield.
 func (t *pass) handleProgress(p scrub.Progress) {
 	t.read = p
 	if err := t.yieldError(); err != nil {
@@ -207,7 +209,7 @@ func (t *pass) handleProgress(p scrub.Progress) {
 	}
 }
 
-// yieldError is errYield where an operator wants the repository, or an urgent repair waits.
+// yieldError returns errYield if an operator needs the repository or an urgent repair is waiting.
 func (t *pass) yieldError() error {
 	if t.busy.Load() || t.o.State().Repository(t.key).Due() || t.preempted() {
 		return errYield
@@ -215,7 +217,7 @@ func (t *pass) yieldError() error {
 	return nil
 }
 
-// advance notes how far the turn is, in the log now and then.
+// advance records the position reached, and commits it every cursorInterval.
 func (t *pass) advance(ctx context.Context, at uint64) error {
 	t.reached = at
 	now := t.o.Now()
@@ -225,7 +227,7 @@ func (t *pass) advance(ctx context.Context, at uint64) error {
 	if at == t.to {
 		return nil
 	}
-	// Looking at everything is done anew by each turn: reading gets as long at least.
+	// Every pass repeats the check of existence and size, so spend at least as long on reading.
 	if now.Sub(t.listedAt) > max(maxPassTime, t.listedAt.Sub(t.began)) {
 		return errTimeUp
 	}
@@ -238,7 +240,7 @@ func (t *pass) advance(ctx context.Context, at uint64) error {
 	return t.commitReport(ctx, r, false)
 }
 
-// interrupt ends a turn before its end, and keeps what was read, also while the node stops.
+// interrupt ends a pass early and commits its cursor, even during shutdown.
 func (t *pass) interrupt(why error) error {
 	if t.reached > t.from {
 		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
@@ -252,7 +254,7 @@ func (t *pass) interrupt(why error) error {
 	return errors.Join(schedule.ErrLater, why)
 }
 
-// end tells how the turn went.
+// end logs and commits the result of the pass.
 func (t *pass) end(ctx context.Context, failed error) error {
 	r := t.report(failed)
 	wrapped := failed == nil && t.reached == scrub.End && r.Cursor == 0
@@ -267,7 +269,7 @@ func (t *pass) end(ctx context.Context, failed error) error {
 	return t.commitReport(ctx, r, wrapped)
 }
 
-// unread are the objects that were known to be damaged and that the turn has not come to yet.
+// unread returns the known damaged objects that this pass has not reached yet.
 func (t *pass) unread(found []digest.Digest) (out []digest.Digest) {
 	for _, id := range t.before.Damaged {
 		if at := scrub.Position(id); (t.listedAt.IsZero() || at >= t.reached && at < t.to) && !slices.Contains(found, id) {
@@ -277,7 +279,8 @@ func (t *pass) unread(found []digest.Digest) (out []digest.Digest) {
 	return out
 }
 
-// capDamaged are as many ids as a report can name. What the log names stays: each new name has others look again at what they rely on.
+// capDamaged limits the ids to what a report can hold. It prefers those that are already committed, because each new id
+// makes writers repeat their lookups.
 func (t *pass) capDamaged(damaged []digest.Digest) []digest.Digest {
 	if len(damaged) <= gallery.MaxDamaged {
 		return damaged
@@ -294,7 +297,8 @@ func (t *pass) capDamaged(damaged []digest.Digest) []digest.Digest {
 	return append(named, others...)[:gallery.MaxDamaged]
 }
 
-// report is how the turn stands. Its cursor stays where it was if more is damaged than the report can name: it is to be found again.
+// report returns the current result of the pass. If there is more damage than a report can hold, the cursor stays put so
+// that the rest is found again.
 func (t *pass) report(failed error) gallery.Check {
 	damaged := t.damaged(t.repairDone)
 	unread := t.unread(damaged)
@@ -309,7 +313,7 @@ func (t *pass) report(failed error) gallery.Check {
 	case failed != nil:
 		out.Failed, out.Message = true, failed.Error()
 		if out.Found.Bad() < t.before.Found.Bad() {
-			out.Found = t.before.Found // it may not have come to what it knew
+			out.Found = t.before.Found // the pass may have failed before it reached the known damage
 		}
 	case t.repairRefused != nil:
 		out.Message = t.repairRefused.Error()

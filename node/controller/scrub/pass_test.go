@@ -20,7 +20,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// step makes a turn.
+// step runs one pass.
 func (r *harness) step(c *Checker) (*gallery.Check, error) {
 	err := c.pass(r.T.Context(), r.Key, slog.New(slog.DiscardHandler))
 	if row := r.Row(); row.Claim != nil || c.o.Claims.Active() {
@@ -41,7 +41,6 @@ func (r *harness) mustStep(c *Checker) *gallery.Check {
 	return x
 }
 
-// TestDue holds when a repository's next turn is.
 func TestDue(t *testing.T) {
 	r := newHarness(t)
 	c := r.checker(1)
@@ -49,7 +48,7 @@ func TestDue(t *testing.T) {
 	for name, tc := range map[string]struct {
 		row  gallery.Repository
 		busy bool
-		want time.Duration // after began, at the latest; below 0: no turn
+		want time.Duration // latest due time after began; negative: never
 	}{
 		"never checked":                         {row: gallery.Repository{}, want: firstScrubDelay},
 		"checked":                               {row: gallery.Repository{Checked: &gallery.Check{Ended: began.Add(time.Hour)}}, want: time.Hour + day},
@@ -74,7 +73,7 @@ func TestDue(t *testing.T) {
 	}
 }
 
-// TestRestartsPostponeNoCheck: nodes that begin anew every half hour check a repository for the first time as early as one that stays.
+// Restarting every 30 minutes does not delay a repository's first scrub.
 func TestRestartsDoNotPostponeScrub(t *testing.T) {
 	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 1<<20), true)
@@ -92,19 +91,18 @@ func TestRestartsDoNotPostponeScrub(t *testing.T) {
 	}
 }
 
-// TestRoundsReadEverything holds that the turns of a round read every pack once and end within the period, whoever makes them, and that a
-// round begins after the other.
+// The passes of a cycle read every pack once within the period, on whichever node they run. Then the next cycle begins.
 func TestCycleReadsEveryPack(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
-	for n := range 6 { // each in packs of its own
+	for n := range 6 { // each disk gets its own packs
 		r.publish(n, servetest.NewDisk(rnd, 1<<20), true)
 	}
 	first := r.Now
 	whole := r.countPacksToRead()
 	var read, pass int64
 	for pass = 1; ; pass++ {
-		x := r.mustStep(r.checker(int(1 + pass%2))) // each from a node that knows nothing
+		x := r.mustStep(r.checker(int(1 + pass%2))) // a fresh Checker each time
 		read += x.ReadPacks
 		if x.Found.Bad() > 0 || x.Packs < whole {
 			t.Fatalf("turn %d: %+v", pass, x)
@@ -127,7 +125,7 @@ func TestCycleReadsEveryPack(t *testing.T) {
 	}
 }
 
-// countPacksToRead counts the packs that are to be read.
+// countPacksToRead returns the number of packs that a full scrub reads.
 func (r *harness) countPacksToRead() int64 {
 	r.T.Helper()
 	c := r.checker(1)
@@ -140,7 +138,7 @@ func (r *harness) countPacksToRead() int64 {
 	return last.ReadPacks
 }
 
-// TestARoundRepairs holds that damage is found within a round, and repaired where the copy has another whole one (D9). Trees are read in each turn.
+// Damage is found within one cycle, and repaired if another complete replica exists (D9). Every pass reads the trees.
 func TestCycleRepairsDamage(t *testing.T) {
 	for kind, turns := range map[string]int{"p/": 10, "m/": 1} {
 		t.Run(kind, func(t *testing.T) {
@@ -167,7 +165,7 @@ func TestCycleRepairsDamage(t *testing.T) {
 	}
 }
 
-// TestLostIsFoundByTheNextTurn: existence and lengths are looked at in each.
+// Every pass checks existence and size.
 func TestLostPackIsFoundByNextPass(t *testing.T) {
 	r := sound(t)
 	r.drop(r.keys("p/")[0])
@@ -176,8 +174,7 @@ func TestLostPackIsFoundByNextPass(t *testing.T) {
 	}
 }
 
-// TestTheOnlyCopyIsLeft holds that a repair takes nothing from a copy that has no other whole one, and that what is wrong with it is told of in
-// each turn until it is mended (D11).
+// A repair removes nothing from a disk's last replica, and every pass reports its damage until that is fixed (D11).
 func TestLastReplicaIsKept(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
@@ -193,7 +190,7 @@ func TestLastReplicaIsKept(t *testing.T) {
 		}
 	}
 	c := r.checker(1)
-	c.o.Period = day // everything in each turn
+	c.o.Period = day // every pass reads everything
 	r.Flip(mine)
 	r.Flip(other)
 	x := r.mustStep(c)
@@ -203,20 +200,20 @@ func TestLastReplicaIsKept(t *testing.T) {
 	if !r.Replica(1).Whole() || r.Replica(2).Whole() || !r.listed(mine) || r.listed(other) {
 		t.Fatalf("the only copy is %s and listed %t, the other %s and listed %t", r.Replica(1).State, r.listed(mine), r.Replica(2).State, r.listed(other))
 	}
-	c.o.Period = 1000 * day // hardly anything
+	c.o.Period = 1000 * day // a pass reads almost nothing
 	r.mustStep(c)
 	x = r.mustStep(c)
 	if x.Found.Damaged != 1 || x.Repaired != 0 || len(x.Damaged) != 1 {
 		t.Errorf("the next turn: %+v", x)
 	}
-	r.Flip(mine) // it is as it was
+	r.Flip(mine) // undo the damage
 	if x = r.mustStep(c); x.Found.Damaged != 0 || len(x.Damaged) != 0 || x.Message != "" {
 		t.Errorf("after the damage is undone: %+v", x)
 	}
 }
 
-// TestTheOnlyCopyIsStoredTwice holds that a damaged pack of an only copy leaves the index where a sound one has its chunks (D9), and stays where that
-// one is damaged, too (D11): they may lack different parts.
+// A last replica's damaged pack leaves the index if an intact pack has its chunks (D9). If both are damaged, both stay,
+// because they may be damaged in different places (D11).
 func TestLastReplicaWithDuplicatePack(t *testing.T) {
 	for name, both := range map[string]bool{"the other is sound": false, "both are damaged": true} {
 		t.Run(name, func(t *testing.T) {
@@ -224,15 +221,15 @@ func TestLastReplicaWithDuplicatePack(t *testing.T) {
 			d := servetest.NewDisk(servetest.Random(t), 2<<20)
 			r.publish(1, d, false)
 			older := r.keys("p/")
-			r.Live = nil // who takes the second in sees nothing of the first
+			r.Live = nil // hide the first publish from the second
 			r.publish(2, d, false)
 			newer := slices.DeleteFunc(r.keys("p/"), func(k string) bool { return slices.Contains(older, k) })
 			if len(older) != 1 || len(newer) != 1 {
 				t.Fatalf("packs %q and %q", older, newer)
 			}
 			c := r.checker(1)
-			c.o.Period = day // everything in each turn
-			r.Flip(newer[0]) // which is found first
+			c.o.Period = day // every pass reads everything
+			r.Flip(newer[0]) // lookups find this one first
 			want := gallery.CheckCounts{Damaged: 1}
 			if both {
 				r.Flip(older[0])
@@ -252,8 +249,8 @@ func TestLastReplicaWithDuplicatePack(t *testing.T) {
 	}
 }
 
-// TestAnotherCopyComesAnew: a copy that shares a damaged pack with an only one is made whole from bytes that arrive, and not from what is damaged. They are
-// sound, so the only copy is whole with it (D9).
+// A replica that shares a damaged pack with a last replica is repaired from downloaded data. The new pack then repairs
+// the last replica too (D9).
 func TestRepairDownloadsSharedPackAgain(t *testing.T) {
 	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
@@ -262,7 +259,7 @@ func TestRepairDownloadsSharedPackAgain(t *testing.T) {
 	r.publish(2, d, true, r.Disks[1].Root)
 	chunks := r.chunks(2)
 	c := r.checker(1)
-	c.o.Period = day // everything in each turn
+	c.o.Period = day // every pass reads everything
 	r.Flip(shared)
 	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.ReplicaMarkLost); ok && r.missing(chunks) == 0 {
@@ -276,7 +273,7 @@ func TestRepairDownloadsSharedPackAgain(t *testing.T) {
 	if r.missing(chunks) == 0 {
 		t.Error("writers still rely on the damaged pack")
 	}
-	r.publish(3, d, true) // it names no base, so everything comes
+	r.publish(3, d, true) // without a base, all chunks are stored again
 	if x = r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 0 || x.Message != "" || !r.Replica(1).Whole() || r.listed(shared) {
 		t.Errorf("the next turn: %+v, the only copy is %s", x, r.Replica(1).State)
 	}
@@ -288,7 +285,7 @@ func TestRepairDownloadsSharedPackAgain(t *testing.T) {
 	}
 }
 
-// TestListsComeAnew: what is said of a disk's bytes holds for its trees.
+// A damaged pack of tree nodes is replaced in the same way as one of data.
 func TestDamagedTreePackIsReplaced(t *testing.T) {
 	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
@@ -306,7 +303,8 @@ func TestDamagedTreePackIsReplaced(t *testing.T) {
 	}
 }
 
-// TestPartsOfTwoPacks: a damaged pack stays where it alone has a part of an only copy, and what another one has is read from there.
+// A damaged pack stays if it has the only copy of some chunks of a last replica. Duplicated chunks are read from the
+// other pack.
 func TestPartlyDuplicatedPack(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
@@ -315,7 +313,7 @@ func TestPartlyDuplicatedPack(t *testing.T) {
 	older := r.keys("p/")
 	r.publish(1, d, false)
 	mine := slices.DeleteFunc(r.keys("p/"), func(k string) bool { return slices.Contains(older, k) })[0]
-	r.Flip(mine) // which is found first, at its beginning, which the other one has as well
+	r.Flip(mine) // lookups find this pack first, and the other pack also has the damaged chunks
 	c := r.checker(1)
 	c.o.Period = day
 	if x := r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 1 || !r.listed(mine) {
@@ -338,7 +336,7 @@ func TestPartlyDuplicatedPack(t *testing.T) {
 	}
 }
 
-// TestAStandInIsNotReadForLong: a repair that reads gives its place up as a check does.
+// A repair that reads packs yields the lease, as a scrub does.
 func TestRepairYieldsWhileReadingSubstitutes(t *testing.T) {
 	r := newHarness(t)
 	d := servetest.NewDisk(servetest.Random(t), 2<<20)
@@ -361,15 +359,15 @@ func TestRepairYieldsWhileReadingSubstitutes(t *testing.T) {
 	}
 }
 
-// TestTwoRegionsAtOnce: the other region gives its copy up just before this one does. Then this one keeps what it has, index and all, until the other is
-// whole again (D11).
+// The other region marks its replica as lost first. This one then keeps its replica and index until the other is repaired
+// (D11).
 func TestTwoRegionsAtOnce(t *testing.T) {
 	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), true)
 	pack := r.keys("p/")[0]
 	r.Flip(pack)
 	c := r.checker(1)
-	c.o.Period = day // everything in each turn
+	c.o.Period = day // every pass reads everything
 	r.Before = func(cmd command.Command) {
 		if _, ok := cmd.(*command.ReplicaMarkLost); ok {
 			r.Before = nil
@@ -391,7 +389,7 @@ func TestTwoRegionsAtOnce(t *testing.T) {
 	}
 }
 
-// TestALostSegmentOfTheOnlyCopy: nothing can be done, and nothing is.
+// The loss is reported, and nothing is changed.
 func TestLostSegmentOfLastReplica(t *testing.T) {
 	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
@@ -405,7 +403,7 @@ func TestLostSegmentOfLastReplica(t *testing.T) {
 	}
 }
 
-// TestTellsWithoutRepair where repair is turned off.
+// With repair disabled, every pass reports the loss and changes nothing.
 func TestReportsWithoutRepair(t *testing.T) {
 	r := sound(t)
 	r.drop(r.keys("p/")[0])
@@ -418,7 +416,7 @@ func TestReportsWithoutRepair(t *testing.T) {
 	}
 }
 
-// TestOneNodeAtATime: the second finds that it was done, or that it is being done.
+// A second node skips a pass that is running or has just finished.
 func TestOneNodeAtATime(t *testing.T) {
 	r := sound(t)
 	r.Now = r.Now.Add(day)
@@ -437,7 +435,7 @@ func TestOneNodeAtATime(t *testing.T) {
 	}
 }
 
-// TestAStoreThatFails is told of, and tried again before the next turn is due; what was known stays.
+// A store failure is reported, and retried before the next regular pass.
 func TestFailingStore(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
@@ -453,7 +451,7 @@ func TestFailingStore(t *testing.T) {
 	}
 }
 
-// TestKnownDamageIsNotForgotten by a turn that does not come to it, because the store fails or something else wants the repository.
+// A pass that fails before it reaches known damage keeps that damage in its report.
 func TestKnownDamageIsNotForgotten(t *testing.T) {
 	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
@@ -472,7 +470,7 @@ func TestKnownDamageIsNotForgotten(t *testing.T) {
 	}
 }
 
-// TestATurnTellsMeanwhile holds that what a turn tells the log of damage, which makes others look again, does not stop the turn itself.
+// Reporting damage raises the repository's epoch, but must not abort the pass that reports it.
 func TestInterimReportDoesNotAbortPass(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
@@ -486,9 +484,9 @@ func TestInterimReportDoesNotAbortPass(t *testing.T) {
 	}
 	order := slices.Sorted(maps.Keys(at))
 	c := r.checker(1)
-	c.o.Period = time.Duration(float64(c.o.Quick) * scrub.End / float64(order[0]+order[1]) * 2) // a turn reads up to the middle between them
+	c.o.Period = time.Duration(float64(c.o.Quick) * scrub.End / float64(order[0]+order[1]) * 2) // the pass ends halfway between the two packs
 	r.Flip(at[order[0]])
-	r.drop(at[order[1]]) // which is found first
+	r.drop(at[order[1]]) // this loss is found first
 	c.o.Now = func() time.Time {
 		r.Now = r.Now.Add(time.Minute)
 		return r.Now
@@ -504,7 +502,7 @@ func TestInterimReportDoesNotAbortPass(t *testing.T) {
 	}
 }
 
-// TestNamesStay: where more is damaged than the log can name, others are not made to look again by names that come and go.
+// With more damage than a report can hold, the reported ids stay the same, so writers need not repeat their lookups.
 func TestDamagedIDsAreStable(t *testing.T) {
 	r := newHarness(t)
 	c := r.checker(1)
@@ -526,7 +524,7 @@ func TestDamagedIDsAreStable(t *testing.T) {
 	}
 }
 
-// TestAStoreOfAnother: nothing is repaired by a state that is older than the store (C8).
+// Nothing is repaired if the store's identity does not match the cluster state (C8).
 func TestNoRepairFromOlderState(t *testing.T) {
 	r := sound(t)
 	r.Do(&command.ClusterSetGeneration{Generation: 2})
@@ -536,7 +534,7 @@ func TestNoRepairFromOlderState(t *testing.T) {
 	}
 }
 
-// TestYields holds that a turn gives its place up to an operator's collection, and to a stop of the node.
+// A pass yields to an operator's garbage collection, and to shutdown.
 func TestYields(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
@@ -557,11 +555,11 @@ func TestYields(t *testing.T) {
 	}
 }
 
-// TestALongTurnGoesOn holds that a turn which takes too long ends, and that the next one goes on from there.
+// A pass that takes too long stops, and the next one resumes at its cursor.
 func TestLongPassResumes(t *testing.T) {
 	r := sound(t)
 	c := r.checker(1)
-	r.mustStep(c) // the round is under way
+	r.mustStep(c) // start a cycle
 	r.Now = r.Now.Add(20 * day)
 	repo, err := c.repository(r.Key, c.o.Own)
 	r.Must(err)
@@ -589,7 +587,7 @@ func TestLongPassResumes(t *testing.T) {
 	}
 }
 
-// TestYieldsToTransfers holds that the region's own checks go slowly while something is written there.
+// Scheduled scrubs slow down while the region is writing.
 func TestYieldsToTransfers(t *testing.T) {
 	r := sound(t)
 	w := &weigher{o: r.checker(1).o}

@@ -17,8 +17,9 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// reindex makes the index what lies in the store, after the log went on from an earlier state: what is gone leaves the live segments, and what the log does not know
-// comes in. Then it may be relied on, and copies that lack something are made whole again.
+// reindex rebuilds the index from the store, for example after the cluster state was restored from a backup. It removes
+// missing packs from the live segments and adds packs that the state does not know. Writers may then rely on the index
+// again, and incomplete replicas are repaired.
 func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	ctx = reserve.WithFloorAccess(ctx) // it writes only index segments, and garbage collection waits for it
 	j = newJob(j.Checker, j.key, j.repo, j.emit)
@@ -31,7 +32,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, stock.Close()) }()
-	for before := []gallery.Segment(nil); ; { // a command changes so many segments and no more
+	for before := []gallery.Segment(nil); ; { // each command can change only a limited number of segments
 		now := j.o.State().Repository(j.key)
 		if before != nil && slices.Equal(before, now.Segments) || len(now.Segments) == 0 {
 			break
@@ -52,7 +53,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 		return err
 	}
 	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot, "packs gone", len(j.packs), "packs found", found)
-	if j.o.Period == 0 && len(j.packs) > 0 { // otherwise the scrub that follows sees to the replicas
+	if j.o.Period == 0 && len(j.packs) > 0 { // otherwise the scrub that follows marks the replicas
 		j.protectLast = true
 		if err := j.mark(ctx); err != nil {
 			return err
@@ -89,7 +90,8 @@ func (j *job) flagIncomplete(ctx context.Context) error {
 	return nil
 }
 
-// findMissing notes the packs that the live segments list and that are not there, and the segments of which only this node has a copy.
+// findMissing records the indexed packs that are missing from the store, and the segments that exist only in this node's
+// cache.
 func (j *job) findMissing(ctx context.Context, row *gallery.Repository, stock *scrub.Stock) error {
 	good, _ := j.split(ctx, row)
 	v, err := j.repo.Open(ctx, good)
@@ -115,11 +117,11 @@ func (j *job) findMissing(ctx context.Context, row *gallery.Repository, stock *s
 	})
 }
 
-// mergeBatch is how many segments that the log does not know become one.
+// mergeBatch is how many unknown segments are merged into one.
 const mergeBatch = 64
 
-// indexUnknown lists what lies in the store and no live segment lists, and returns how many packs that are. Each is read before: one that was found to be damaged, and repaired from elsewhere, lies
-// there as well. What was listed stays listed if it is broken off.
+// indexUnknown indexes the packs that only unknown segments list, and returns their number. It verifies each first,
+// because the store may still contain damaged packs that a repair has replaced. Progress is kept if it is interrupted.
 func (j *job) indexUnknown(ctx context.Context, claim uint64, stock *scrub.Stock) (found int, err error) {
 	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: j.o.Pool, Encoder: j.o.Encoder})
 	if err != nil {
@@ -139,7 +141,7 @@ func (j *job) indexUnknown(ctx context.Context, claim uint64, stock *scrub.Stock
 	return found, nil
 }
 
-// list makes segments of what is sound in some others and not listed yet, and counts the packs.
+// list writes segments for the intact, unindexed packs of some unknown segments. It also returns the number of packs.
 func (j *job) list(ctx context.Context, w *repository.Writer, stock *scrub.Stock, some []repository.SegmentRef) (_ []repository.SegmentRef, n int, err error) {
 	v, err := j.repo.Open(ctx, some)
 	if err != nil {

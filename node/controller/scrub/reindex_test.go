@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// forget has the log go on without one of its segments, as after an older backup.
+// forget removes a segment from the cluster state, as restoring an older backup would.
 func (r *harness) forget(s gallery.Segment) {
 	r.T.Helper()
 	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(1), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
@@ -22,7 +22,8 @@ func (r *harness) forget(s gallery.Segment) {
 	r.Do(&command.RepositoryRelease{Repository: r.Key, Claim: claim})
 }
 
-// write stores something under the claim of an upload that goes on, and lists it in a segment, together with what a live one lists.
+// write stores a node under an open upload's lease and lists it in a segment. If with is set, it writes another segment
+// that also lists the packs of with.
 func (r *harness) write(with *gallery.Segment) {
 	r.T.Helper()
 	ctx := r.T.Context()
@@ -44,11 +45,11 @@ func (r *harness) write(with *gallery.Segment) {
 	r.Must(err)
 }
 
-// TestReindex: after a recovery nothing in a store is relied on before it was looked through. Then what is gone has left the index, and what the log had forgotten is in it.
+// After a recovery the index is untrusted until it is rebuilt. That removes missing packs and adds forgotten ones.
 func TestReindex(t *testing.T) {
 	for name, tc := range map[string]struct {
 		plant func(r *harness)
-		whole bool // the copy can be read afterwards
+		whole bool // the replica is readable afterwards
 	}{
 		"nothing":                       {func(*harness) {}, true},
 		"a segment that the log forgot": {func(r *harness) { r.forget(r.Row().Segments[0]) }, true},
@@ -67,7 +68,7 @@ func TestReindex(t *testing.T) {
 		}, true},
 		"a pending collection without its list": {func(r *harness) { r.drop(r.condemn()) }, true},
 	} {
-		for _, own := range []bool{true, false} { // by the region itself, and when an operator asks
+		for _, own := range []bool{true, false} { // scheduled, and requested by an operator
 			r := sound(t)
 			chunks := r.chunks(1)
 			tc.plant(r)
@@ -77,7 +78,7 @@ func TestReindex(t *testing.T) {
 			}
 			c := r.checker(1)
 			if own {
-				c.o.Period = 0 // it looks all the same
+				c.o.Period = 0 // reindexing runs even with scrubs disabled
 				r.Must(c.pass(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
 			} else {
 				_, _, err := r.check(c, v1.CheckRequest{Quick: true})
@@ -98,7 +99,7 @@ func TestReindex(t *testing.T) {
 	}
 }
 
-// TestUnsure: a copy that is made before the store was looked through stores everything anew.
+// Until the reindex, a new replica stores all its chunks again.
 func TestNoDeduplicationBeforeReindex(t *testing.T) {
 	r := sound(t)
 	chunks := r.chunks(1)
@@ -114,7 +115,7 @@ func TestNoDeduplicationBeforeReindex(t *testing.T) {
 	}
 }
 
-// TestWhatIsLostIsNotReliedOn: a pack that no disk needs is lost. A new copy of what lay in it must not take it for there.
+// A lost pack leaves the index even if no disk needs it, so that new replicas do not rely on it.
 func TestLostGarbagePackLeavesIndex(t *testing.T) {
 	r := newHarness(t)
 	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
@@ -129,7 +130,7 @@ func TestLostGarbagePackLeavesIndex(t *testing.T) {
 	}
 }
 
-// TestManySegmentsAreFound: uploads that came to nothing leave theirs, and so does all that was merged since. The log takes so many and no more.
+// Abandoned uploads and merges leave many unknown segments. They are merged, because the state limits their number.
 func TestUnknownSegmentsAreMerged(t *testing.T) {
 	r := sound(t)
 	for range 2*mergeBatch + 1 {

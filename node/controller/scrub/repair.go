@@ -17,9 +17,9 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// repair takes what is lost or damaged out of the live segments, under the collector's claim, so that nobody relies on it any more, and
-// then marks the copies that are no longer whole: the region's loop makes them whole again from another copy (D9). In this order a crash
-// in between is found by the next check.
+// repair removes lost and damaged packs from the live segments, so that no writer relies on them. It needs the
+// repository's lease. It then marks the incomplete replicas, which replication restores from another replica (D9). With
+// this order, the next scrub recovers from a crash in between.
 func (j *job) repair(ctx context.Context, claim uint64) error {
 	if err := gc.Identity(ctx, j.o.State(), j.key.Store, j.repo.Store); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (j *job) rewrite(ctx context.Context, claim uint64) error {
 	return err
 }
 
-// record writes the version records that are lost: what a rebuild needs of a disk is in the state and the live segments.
+// record rewrites lost version records from the cluster state and the live segments.
 func (j *job) record(w *repository.Writer, live []repository.SegmentRef) error {
 	v := j.o.State()
 	for _, r := range v.ReplicasOfStore(j.key.Store) {
@@ -81,7 +81,7 @@ func (j *job) record(w *repository.Writer, live []repository.SegmentRef) error {
 	return nil
 }
 
-// split opens each live segment: one that can be had nowhere is only removed.
+// split returns the live segments that can be opened, and a command that removes the missing or damaged ones.
 func (j *job) split(ctx context.Context, row *gallery.Repository) (good []repository.SegmentRef, c *command.RepositoryCompact) {
 	c = &command.RepositoryCompact{}
 	for _, ref := range stores.Refs(row.Segments) {
@@ -95,12 +95,13 @@ func (j *job) split(ctx context.Context, row *gallery.Repository) (good []reposi
 			}
 			continue
 		}
-		good = append(good, ref) // where the store failed, opening them together says so
+		good = append(good, ref) // a store error will recur when they are opened together
 	}
 	return good, c
 }
 
-// segmentsToRewrite numbers the segments to rewrite: those that list a bad pack, and those whose object is bad though a local copy is good.
+// segmentsToRewrite returns the indexes of segments that list a bad pack, or are bad in the store but intact in the
+// cache.
 func (j *job) segmentsToRewrite(v *repository.View) ([]int, error) {
 	bad := map[int]bool{}
 	err := v.Packs(func(i int, p index.Pack, _ *pack.Directory) error {
@@ -118,7 +119,7 @@ func (j *job) segmentsToRewrite(v *repository.View) ([]int, error) {
 	return out, err
 }
 
-// mark tells the log of the copies that are no longer whole.
+// mark marks the replicas that are no longer complete as lost.
 func (j *job) mark(ctx context.Context) error {
 	v := j.o.State()
 	view, err := j.o.Depot.Open(ctx, v.Repository(j.key))
@@ -144,7 +145,8 @@ func (j *job) mark(ctx context.Context) error {
 	return j.markAll(ctx, why)
 }
 
-// markAll marks copies all at once: one that is being made whole takes equal parts of others for there.
+// markAll marks replicas in one go, after all were checked. A repair that starts would otherwise deduplicate against an
+// unmarked one.
 func (j *job) markAll(ctx context.Context, why map[collect.Disk]string) error {
 	for d, reason := range why {
 		if err := j.markLost(ctx, d, reason); err != nil {
@@ -154,7 +156,7 @@ func (j *job) markAll(ctx context.Context, why map[collect.Disk]string) error {
 	return nil
 }
 
-// markLost has a copy made whole again. One that has no other whole one by the log's word is left where that is to be spared.
+// markLost requests the repair of a replica. With protectLast, the state machine refuses if it is the last complete one.
 func (j *job) markLost(ctx context.Context, d collect.Disk, why string) error {
 	for _, r := range j.o.State().ReplicasOfStore(j.key.Store) {
 		if r.Key.String() != d.Name {

@@ -38,7 +38,7 @@ func (c *Checker) repairDue(r *gallery.Repository) (time.Time, bool) {
 	return time.Time{}, true // ahead of every routine scrub
 }
 
-// scheduledPass is turn, but keeps the scheduler's long pause from delaying a queued repair.
+// scheduledPass is pass, but keeps the scheduler's long pause from delaying a queued repair.
 func (c *Checker) scheduledPass(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
 	err := c.pass(ctx, k, log)
 	if !errors.Is(err, schedule.ErrLater) || !c.o.State().Repository(k).RepairQueued() {

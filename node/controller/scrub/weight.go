@@ -7,14 +7,13 @@ import (
 	"loggia/gallery"
 )
 
-// busyWeight is what a request or byte of the region's own checks counts for while copies are made or publishes taken in there: they keep an
-// eighth of their rate.
+// busyWeight slows scheduled scrubs to 1/8 of their rate while the region is replicating or publishing.
 const busyWeight = 8
 
-// weighEvery is how often it is looked whether there are any.
+// weighEvery is how often the weigher checks for transfers.
 const weighEvery = time.Second
 
-// weigher says what the region's own checks count for. It is safe for use by many goroutines.
+// weigher computes the rate-limit weight of scheduled scrubs. It is safe for concurrent use.
 type weigher struct {
 	o Options
 
@@ -35,7 +34,7 @@ func (w *weigher) weight() int64 {
 	return w.last
 }
 
-// transfers says whether a node of the region writes to one of its stores.
+// transfers reports whether any node of the region is writing to its stores.
 func (w *weigher) transfers(now time.Time) bool {
 	v := w.o.State()
 	for _, r := range v.ClaimedReplicas() {

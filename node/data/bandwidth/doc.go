@@ -1,2 +1,2 @@
-// Package bandwidth holds what this node sends to other regions, and takes in from them, below the limits of the state.
+// Package bandwidth enforces the configured bandwidth limits on this node's traffic to and from other regions.
 package bandwidth

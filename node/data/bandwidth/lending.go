@@ -11,26 +11,27 @@ import (
 	"loggia/transfer/pace"
 )
 
-// Each node of a region has an even share of its limits, and lends what it does not use to those that could use more. Who borrows asks again each
-// second, and stops using a loan that was not granted again for some; who lends counts it as given for longer. So whatever is lost on the way, and
-// whoever is cut off, all together never have more than the limit, and who hears nobody has its even share.
+// Each node of a region owns an even share of the region's limits, and lends the unused part to nodes that need more. A
+// borrower renews its loans every second and stops using one that is not renewed. The lender counts a loan as outstanding
+// for longer than the borrower may use it. The total therefore never exceeds the limit, even with lost messages or
+// partitions, and an isolated node falls back to its even share.
 const (
-	// borrowerTTL is how long a loan can be used, from the question on; it may be noticed a tick later.
+	// borrowerTTL is how long a loan may be used, from the time of the request. Its expiry may be noticed one tick late.
 	borrowerTTL = 3 * time.Second
-	// lenderTTL is how long a loan counts as given, from the answer on.
+	// lenderTTL is how long a loan counts as outstanding, from the time of the response.
 	lenderTTL = borrowerTTL + 2*tick
-	// reserveDivisor is the part of its even share that a node never lends: with it it begins, until it has its loans back, a round trip later.
+	// A node never lends 1/reserveDivisor of its even share, so it can start sending while it recalls its loans.
 	reserveDivisor = 100
 )
 
-// lent is what a neighbour may use of this node's even share.
+// lent is a loan from this node's even share to a neighbor.
 type lent struct {
 	part  int
-	until time.Time // when part has run out for certain
-	// previous is what it had before, as long as it may not know that it is less now.
+	until time.Time // when the loan has certainly expired
+	// previous is the earlier, larger loan. It counts until the neighbor acknowledges the reduction, or previousUntil.
 	previous      int
 	previousUntil time.Time
-	announced     uint64 // the serial with which it is told
+	announced     uint64 // serial of the message that announces the reduction
 }
 
 func (l lent) owed(now time.Time) (n int) {
@@ -43,7 +44,7 @@ func (l lent) owed(now time.Time) (n int) {
 	return n
 }
 
-// lower returns the loan with a part that is not larger; the neighbour is told with a serial.
+// lower returns the loan reduced to at most part. The message with this serial announces the reduction.
 func (l lent) lower(part int, serial uint64, now time.Time) lent {
 	if n := l.owed(now); n > part {
 		if l.until.After(l.previousUntil) {
@@ -55,7 +56,7 @@ func (l lent) lower(part int, serial uint64, now time.Time) lent {
 	return l
 }
 
-// owed is what a neighbour may use of this node's even share; mu is held.
+// owed returns how much of this node's even share a neighbor may be using. s.mu is held.
 func (s *Steering) owed(n *neighbor, k pace.Key, now time.Time) int {
 	if now.Before(n.unknownLoansUntil) {
 		return max(n.lent[k].owed(now), (s.evenShare()-s.evenShare()/reserveDivisor)/len(s.neighbors))
@@ -63,7 +64,7 @@ func (s *Steering) owed(n *neighbor, k pace.Key, now time.Time) int {
 	return n.lent[k].owed(now)
 }
 
-// loans divides what this node can spare of a limit among its neighbours; mu is held.
+// loans divides this node's unused share of a limit among its neighbors. s.mu is held.
 func (s *Steering) loans(k pace.Key, now time.Time) map[*neighbor]int {
 	evenShare := s.evenShare()
 	needs := map[*neighbor]int{}
@@ -71,7 +72,7 @@ func (s *Steering) loans(k pace.Key, now time.Time) map[*neighbor]int {
 		if now.Sub(n.at) >= lenderTTL {
 			continue
 		}
-		if n.wants == nil { // of an older release: it takes what is not in use
+		if n.wants == nil { // an older release, which takes unused bandwidth without borrowing it
 			return nil
 		}
 		if need := min(n.wants[string(k)], peer.Millionths) - evenShare; need > 0 {
@@ -81,13 +82,13 @@ func (s *Steering) loans(k pace.Key, now time.Time) map[*neighbor]int {
 	return maxMinShare(evenShare-max(evenShare/reserveDivisor, min(s.uses[k].want, evenShare)), needs)
 }
 
-// maxMinShare gives everybody the same, and nobody more than it needs.
+// maxMinShare divides all equally, but gives no key more than it needs.
 func maxMinShare[K comparable](all int, needs map[K]int) map[K]int {
 	out := map[K]int{}
 	order := slices.SortedFunc(maps.Keys(needs), func(a, b K) int { return cmp.Compare(needs[a], needs[b]) })
 	for i, n := range order {
 		each := all / (len(order) - i)
-		if needs[n] > each { // and so do those after it
+		if needs[n] > each { // all later keys also need more
 			for _, n := range order[i:] {
 				out[n] = each
 			}
@@ -99,7 +100,7 @@ func maxMinShare[K comparable](all int, needs map[K]int) map[K]int {
 	return out
 }
 
-// buildRequest is what this node says when it asks a neighbour: what it wants, and what it takes back.
+// buildRequest returns the request to a neighbor: this node's demand, and its loans after any reductions.
 func (s *Steering) buildRequest(id gallery.NodeID) peer.Shares {
 	active := s.active()
 	s.mu.Lock()
@@ -117,7 +118,7 @@ func (s *Steering) buildRequest(id gallery.NodeID) peer.Shares {
 	return peer.Shares{Active: active, Parts: s.message(n, now)}
 }
 
-// handleRequest notes what a neighbour asked, and grants it loans.
+// handleRequest records a neighbor's demand and grants it loans.
 func (s *Steering) handleRequest(id gallery.NodeID, said peer.Shares) *peer.Parts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,7 +141,7 @@ func (s *Steering) handleRequest(id gallery.NodeID, said peer.Shares) *peer.Part
 	return s.message(n, now)
 }
 
-// grant lends a neighbour what it may have of a limit now; mu is held.
+// grant sets and renews a neighbor's loan for one limit. s.mu is held.
 func (s *Steering) grant(n *neighbor, k pace.Key, now time.Time) {
 	room := s.evenShare() - s.evenShare()/reserveDivisor
 	for _, o := range s.neighbors {
@@ -154,7 +155,7 @@ func (s *Steering) grant(n *neighbor, k pace.Key, now time.Time) {
 	n.lent[k] = l
 }
 
-// handleResponse takes in what a neighbour says to a question.
+// handleResponse records a neighbor's demand and the loans that it has granted.
 func (s *Steering) handleResponse(id gallery.NodeID, said peer.Shares, asked time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -172,7 +173,7 @@ func (s *Steering) handleResponse(id gallery.NodeID, said peer.Shares, asked tim
 	}
 }
 
-// recordMessage takes in what a neighbour wants, and what it knows of its loans; mu is held.
+// recordMessage records a neighbor's demand, and releases the reductions that it has acknowledged. s.mu is held.
 func (s *Steering) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 	n.at, n.wants = now, nil
 	if said.Parts == nil {
@@ -182,7 +183,7 @@ func (s *Steering) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 		n.wants = map[string]int{}
 	}
 	if said.Parts.Seen <= s.serialBase() || said.Parts.Seen > n.serial {
-		return // nothing that this process said
+		return // it acknowledges no message from this process
 	}
 	n.unknownLoansUntil = time.Time{}
 	for k, l := range n.lent {
@@ -193,10 +194,11 @@ func (s *Steering) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 	}
 }
 
-// serialBase is less than the serials of this process, and larger than those of the ones before.
+// serialBase is below all serials of this process, and above those of its predecessors.
 func (s *Steering) serialBase() uint64 { return uint64(s.startedAt.UnixMicro()) }
 
-// fresh says whether what a neighbour lends is news, and remembers it. One that was silent for long may count anew.
+// fresh reports whether a message is newer than the last one, and records its serial. After lenderTTL without a fresh
+// message, any serial is accepted, since the neighbor may have restarted.
 func (n *neighbor) fresh(p *peer.Parts, now time.Time) bool {
 	if p.Serial <= n.seen && now.Sub(n.taken) < lenderTTL {
 		return false
@@ -205,7 +207,7 @@ func (n *neighbor) fresh(p *peer.Parts, now time.Time) bool {
 	return true
 }
 
-// message returns what a neighbour is told; mu is held.
+// message builds the next message to a neighbor. s.mu is held.
 func (s *Steering) message(n *neighbor, now time.Time) *peer.Parts {
 	n.serial++
 	out := &peer.Parts{Wants: map[string]int{}, Lent: map[string]int{}, Serial: n.serial, Seen: n.seen}

@@ -16,7 +16,7 @@ import (
 	"loggia/transfer/pace"
 )
 
-// pairLimit are three nodes of region a with a limit to region b.
+// pairLimit is the limit from region a, which has three nodes, to region b.
 const pairLimit = 10 * mb
 
 func newThreeNodes(t *testing.T) *harness {
@@ -25,7 +25,7 @@ func newThreeNodes(t *testing.T) *harness {
 	return r
 }
 
-// watch looks at what the sinks got, for as long as it takes, and returns a function that fails the test where any ten seconds had more than the limit and 5 %.
+// watch samples the sinks until stop is called. It fails the test if any 10 s window exceeds the limit by more than 5%.
 func watch(t *testing.T, sinks ...*sink) (stop func()) {
 	const step, window = 250 * time.Millisecond, 10 * time.Second
 	end, done := make(chan struct{}), make(chan struct{})
@@ -61,7 +61,7 @@ func TestIdleNodesLendTheirShare(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		within(t, "alone", rate(one)[0], pairLimit)
 		two, stopTwo := r.send(2, 4, soleSource)
-		got := rate(one, two) // from the first moment on
+		got := rate(one, two) // includes the moment at which the second starts
 		within(t, "the sum while the second begins", got[0]+got[1], pairLimit)
 		got = rate(one, two)
 		within(t, "the second's part", got[1], pairLimit/2)
@@ -87,7 +87,7 @@ func TestIdleNodesLendTheirShare(t *testing.T) {
 func TestDemandChanges(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
-		r.limit(gallery.LimitKey{FromNode: node(2)}, mb) // what holds node 2 up is not the region's limit
+		r.limit(gallery.LimitKey{FromNode: node(2)}, mb) // node 2 is held back by its own limit
 		one, stopOne := r.send(1, 4, soleSource)
 		two, stopTwo := r.send(2, 4, soleSource)
 		defer watch(t, one, two)()
@@ -111,7 +111,7 @@ func TestDemandChanges(t *testing.T) {
 	})
 }
 
-// Two nodes look at what is to be copied, and one makes the copy: a second later it has the whole limit.
+// If two nodes peek at a disk and one replicates it, that one has the whole limit within a second.
 func TestBriefUseTakesNoShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
@@ -134,7 +134,7 @@ func TestBriefUseTakesNoShare(t *testing.T) {
 	})
 }
 
-// A node that has borrowed goes on with the loans when the limit rises: what it used of the smaller one is not all that it can use of this one.
+// When the limit rises, a borrower keeps its loans, although its measured usage is from the smaller limit.
 func TestLoansSurviveARaisedLimit(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
@@ -142,7 +142,7 @@ func TestLoansSurviveARaisedLimit(t *testing.T) {
 		one, stop := r.send(1, 4, soleSource)
 		time.Sleep(5 * time.Second)
 		for range 5 {
-			time.Sleep(300 * time.Millisecond) // at any moment between two exchanges
+			time.Sleep(300 * time.Millisecond) // vary the phase between exchanges
 			r.limit(gallery.LimitKey{From: "a", To: "b"}, pairLimit)
 			before := one.n.Load()
 			time.Sleep(3 * time.Second)
@@ -155,7 +155,7 @@ func TestLoansSurviveARaisedLimit(t *testing.T) {
 	})
 }
 
-// A node that lent what it had, and then hears nobody, begins with little and has its even share after the silence.
+// A node that is partitioned after lending its share has the share back once the loans expire.
 func TestPartitionedNodeGetsItsEvenShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
@@ -182,7 +182,7 @@ func TestPartitionedNodeGetsItsEvenShare(t *testing.T) {
 	})
 }
 
-// Two nodes lent what they had, hear nobody from a moment on, and begin in that moment; as the processes that they were, or as others that know of no loan.
+// Two lenders are partitioned and start sending at once, with or without a restart that forgets their loans.
 func TestPartitionedLenders(t *testing.T) {
 	for name, again := range map[string]bool{"the same processes": false, "other processes": true} {
 		t.Run(name, func(t *testing.T) {
@@ -218,7 +218,7 @@ func TestPartitionedLenders(t *testing.T) {
 	}
 }
 
-// Whatever begins, ends, dies, comes back and is cut off: in no ten seconds there is more than the limit.
+// No 10 s window exceeds the limit under random starts, stops, restarts and partitions.
 func TestNeverMoreThanTheLimit(t *testing.T) {
 	seed := seeded.Seed(t)
 	bubble.Test(t, func(t *testing.T) {
@@ -239,7 +239,7 @@ func TestNeverMoreThanTheLimit(t *testing.T) {
 				r.cut(i + 1)
 			case 1:
 				r.heal(i + 1)
-			case 2: // another process, which knows nothing of what was lent
+			case 2: // restart, which forgets the loans
 				if pause[i] != nil {
 					pause[i]()
 					pause[i] = nil
@@ -266,7 +266,7 @@ func TestNeverMoreThanTheLimit(t *testing.T) {
 	})
 }
 
-// What arrives at a region is divided like what leaves it: a node that takes nothing in leaves its part.
+// Inbound limits are shared like outbound ones: an idle node lends its share.
 func TestReceiversDivideByDemand(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarnessOf(t, []gallery.RegionName{"a", "b", "b"}, 1, 2, 3)

@@ -14,52 +14,52 @@ import (
 	"loggia/transfer/pace"
 )
 
-// Peers tells other nodes about limits.
+// Peers sends bandwidth messages to other nodes.
 type Peers interface {
 	Shares(ctx context.Context, node gallery.NodeID, own peer.Shares) (peer.Shares, error)
 }
 
-// Options is what a Steering needs.
+// Options configures New.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
 	Watched func() (*state.View, *state.Watch)
 	State   func() *state.View
 	Peers   Peers
-	Now     func() time.Time // with the process's monotonic count, as that of time.Now
+	Now     func() time.Time // must include a monotonic reading, like time.Now
 	Log     *slog.Logger
 }
 
-// Steering is safe for use by many goroutines.
+// Steering applies the bandwidth limits to this node's transfers. It is safe for concurrent use.
 type Steering struct {
 	o     Options
 	pacer *pace.Pacer
-	poke  chan struct{} // a limit came into use
+	poke  chan struct{} // requests an immediate exchange
 
 	mu sync.Mutex
-	// neighbors are the other nodes of the region, each of which has its even share of the limits.
+	// neighbors are the other nodes of the region.
 	neighbors map[gallery.NodeID]*neighbor
-	rates     map[pace.Key]int64 // the region's limits, as apply found them last
+	rates     map[pace.Key]int64 // the region's limits at the last apply
 	uses      map[pace.Key]use
 	startedAt time.Time
-	// sources are the nodes that this one takes something from.
+	// sources are the nodes from which this node downloads.
 	sources map[gallery.NodeID]*source
-	serial  int // of what sources were told last
-	// sharers is what receivers said last.
+	serial  int // of the last message to a source
+	// sharers holds the last message from each node that downloads from this one.
 	sharers map[gallery.NodeID]sharer
-	inflow  int64     // what may arrive here, in bytes per second; 0: there is no limit
-	counted time.Time // when the rates of sources were last taken
+	inflow  int64     // inbound limit in bytes per second; 0: unlimited
+	counted time.Time // time of the last measurement of the sources
 }
 
-// sharer is what a receiver said last of how its limits are divided.
+// sharer is a receiver's last message about how it divides its inbound limits.
 type sharer struct {
 	peer.Sharers // without the serial
 	serial       int
-	at           time.Time // when it came
+	at           time.Time // when it arrived
 	open         int       // requests
 }
 
-// reorderWindow is how long what a receiver says may be on its way; what has an earlier serial and comes within that time is older.
+// reorderWindow is how long a receiver's message may be in transit. Within it, messages with a lower serial are ignored.
 const reorderWindow = 10 * time.Second
 
 // New returns a Steering; Run keeps it up to date.
@@ -71,7 +71,7 @@ func New(o Options) *Steering {
 	return s
 }
 
-// wake makes the nodes tell each other at once.
+// wake triggers an immediate exchange.
 func (s *Steering) wake() {
 	select {
 	case s.poke <- struct{}{}:
@@ -79,7 +79,7 @@ func (s *Steering) wake() {
 	}
 }
 
-// remoteRegion returns the region of a node of another region; empty: what goes there is not limited.
+// remoteRegion returns the region of a node, or "" if it is in this region or unknown. Such traffic is not limited.
 func (s *Steering) remoteRegion(id gallery.NodeID) gallery.RegionName {
 	if n := s.o.State().Node(id); n != nil && n.Region != s.o.Region {
 		return n.Region
@@ -87,8 +87,8 @@ func (s *Steering) remoteRegion(id gallery.NodeID) gallery.RegionName {
 	return ""
 }
 
-// Outgoing returns w at the pace of what may go to a node of another region, for a transfer of a class. It may wait: a transfer
-// that is slow holds little of this node's memory, and no place of another one.
+// Outgoing wraps w with the limits for sending to a node. Under a small limit it blocks until the transfer has a free
+// stream slot, so that slow transfers hold little memory.
 func (s *Steering) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked, w io.Writer) (peer.Way, error) {
 	region := s.remoteRegion(to)
 	if region == "" {
@@ -118,7 +118,7 @@ func (s *Steering) Free(from gallery.NodeID) bool {
 	})
 }
 
-// Arriving returns body at the pace of what may arrive from a node of another region, and counts it. done ends it.
+// Arriving wraps body with the inbound limits and counts its bytes. The caller must call done afterwards.
 func (s *Steering) Arriving(ctx context.Context, from gallery.NodeID, r peer.Asked, body io.Reader) (paced io.Reader, done func()) {
 	if s.remoteRegion(from) == "" {
 		return body, func() {}
@@ -127,13 +127,13 @@ func (s *Steering) Arriving(ctx context.Context, from gallery.NodeID, r peer.Ask
 	return pace.NewReader(ctx, s.counting(from, body), f), f.Close
 }
 
-// recordReceiver notes what a receiver says of its limits, and how many of its requests are open.
+// recordReceiver records a receiver's division of its limits, and adds open to its count of requests.
 func (s *Steering) recordReceiver(to gallery.NodeID, n peer.Sharers, open int) {
 	s.mu.Lock()
 	was, now := s.sharers[to], s.o.Now()
 	next := sharer{n, n.Serial, now, 0}
 	next.Sharers.Serial = 0
-	// What a request said when it began may be old when it ends; and what was said after it may have come first, over a connection that was there.
+	// Ignore stale divisions: one repeated at the end of a request, or one that a newer message has overtaken.
 	if open < 0 || n.Serial > 0 && n.Serial < was.serial && now.Sub(was.at) < reorderWindow {
 		next = was
 	}

@@ -21,21 +21,22 @@ import (
 
 const mb = 1_000_000
 
-// soleSource is what a receiver says to its only source.
+// soleSource is the division that a receiver sends to its only source.
 var soleSource = peer.Sharers{Part: peer.Whole, Nodes: 1}
 
 func node(n int) gallery.NodeID {
 	return gallery.NodeID(fmt.Sprintf("00000000-0000-4000-8000-%012d", n))
 }
 
-// harness is a state, and the steering of nodes 1 and 2 of region a; nodes 3 and 4 are of region b, 5 of c.
+// harness is a cluster state and the limiters of its nodes. By default nodes 1 and 2 are in region a, 3 and 4 in b, and 5
+// in c.
 type harness struct {
 	t     *testing.T
 	state *state.State
 	mu    sync.Mutex
 	index uint64
 	nodes map[gallery.NodeID]*Steering
-	away  sync.Map // nodes that hear nobody and are heard by nobody
+	away  sync.Map // partitioned nodes
 	work  sync.WaitGroup
 	ctx   context.Context
 	end   func()
@@ -58,7 +59,7 @@ func newHarnessOf(t *testing.T, regions []gallery.RegionName, running ...int) *h
 	return r
 }
 
-// start begins the steering of a node; of one that had some it is another process.
+// start starts or restarts a node's limiter.
 func (r *harness) start(n int) (stop func()) {
 	id := node(n)
 	ctx, cancel := context.WithCancel(r.ctx)
@@ -77,7 +78,7 @@ func (r *harness) start(n int) (stop func()) {
 	return func() { cancel(); <-done }
 }
 
-// of is the steering of a node; nil: it does not run.
+// of returns a node's limiter, or nil if it was never started.
 func (r *harness) of(id gallery.NodeID) *Steering {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -103,13 +104,13 @@ func (r *harness) limit(k gallery.LimitKey, rate gallery.Rate) {
 	synctest.Wait()
 }
 
-// wire joins the nodes of a region.
+// wire connects the nodes in memory.
 type wire struct {
 	r    *harness
 	from gallery.NodeID
 }
 
-// Shares implements Peers. What is lost on the way is waited for.
+// Shares implements Peers. A lost request blocks until ctx ends.
 func (w wire) Shares(ctx context.Context, to gallery.NodeID, own peer.Shares) (peer.Shares, error) {
 	lost := func() bool {
 		_, from := w.r.away.Load(w.from)
@@ -128,7 +129,7 @@ func (w wire) Shares(ctx context.Context, to gallery.NodeID, own peer.Shares) (p
 	return answer, nil
 }
 
-// sink counts, and is never full. A write takes a moment, so that what is not limited lets time go on.
+// sink counts bytes. Each write sleeps briefly, so that virtual time advances even without a limit.
 type sink struct{ n atomic.Int64 }
 
 func (s *sink) Write(b []byte) (int, error) {
@@ -137,13 +138,13 @@ func (s *sink) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// send answers requests of a node until stop is called.
+// send sends responses from one node to another until stop is called.
 func (r *harness) send(from, to int, n peer.Sharers) (s *sink, stop func()) {
 	s = &sink{}
 	return s, r.into(s, from, to, n)
 }
 
-// into is send with a sink that is there.
+// into is like send, with an existing sink.
 func (r *harness) into(s *sink, from, to int, n peer.Sharers) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var work sync.WaitGroup
@@ -241,7 +242,7 @@ func TestInsideTheRegionNothingIsLimited(t *testing.T) {
 	})
 }
 
-// TestChangeTakesEffectWithinASecond changes a limit of a receiver, which the request under way does not carry.
+// A change to a receiver's limit also applies to requests that are already open.
 func TestChangeTakesEffectWithinASecond(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
@@ -258,7 +259,7 @@ func TestChangeTakesEffectWithinASecond(t *testing.T) {
 	})
 }
 
-// TestWhatWasSaidLastCounts has news of a receiver's part come before the request that says what it was, as over a connection that must be made first.
+// An update of a source's part can overtake a request that carries the old part. The update wins.
 func TestNewestDivisionWins(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)
@@ -269,14 +270,14 @@ func TestNewestDivisionWins(t *testing.T) {
 		within(t, "the newer division", rate(s)[0], 10*mb)
 		stop()
 		time.Sleep(reorderWindow)
-		s, stop = r.send(1, 3, half) // of another process, whose clock was set back
+		s, stop = r.send(1, 3, half) // as if the receiver restarted with its clock set back
 		within(t, "a lower serial after the reorder window", rate(s)[0], 5*mb)
 		stop()
 		r.end()
 	})
 }
 
-// TestReceiverHoldsTheSum: two sources send what they like.
+// The receiver enforces its limit even if two sources ignore it.
 func TestReceiverLimitsTheTotal(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 3, 4)
@@ -307,7 +308,7 @@ type endless struct{}
 
 func (endless) Read(b []byte) (int, error) { return len(b), nil }
 
-// TestSourcesDivideWhatMayArrive joins a receiver with two sources: they keep below its limit from the first second on, however unlike they are.
+// Two sources of different speed together stay within the receiver's limit from the start.
 func TestSourcesShareInboundLimit(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1, 3, 4, 5)
@@ -364,7 +365,7 @@ func TestSourcesShareInboundLimit(t *testing.T) {
 	})
 }
 
-// meter counts on the way into a pipe.
+// meter counts the bytes written to a pipe.
 type meter struct {
 	io.Writer
 	n *atomic.Int64
@@ -389,9 +390,9 @@ func TestSources(t *testing.T) {
 	one, two := s.sources[node(3)], s.sources[node(5)]
 	s.inflow = 10 * mb
 	for _, want := range []struct{ came, part int }{
-		{1 * mb, 850},             // half again of what it uses
-		{4.5 * mb, 500},           // all that it has, or nearly: it could use more
-		{0, 1000 - minSourcePart}, // so it can show what it can do
+		{1 * mb, 850},             // the second gets 1.5 times its usage
+		{4.5 * mb, 500},           // the second is saturated, so they share equally
+		{0, 1000 - minSourcePart}, // an idle source keeps the minimum
 	} {
 		for range 20 {
 			one.bytes.Add(int64(10*mb - want.came))
@@ -404,7 +405,7 @@ func TestSources(t *testing.T) {
 			t.Errorf("%d of 10 MB come from the second: parts %d and %d, want %d for the first", want.came, one.part, two.part, want.part)
 		}
 	}
-	s.inflow = 100 * mb // nobody uses its part: each may have more than before
+	s.inflow = 100 * mb // neither source uses its part, so the remainder is spread
 	if s.divideAmongSources(); one.part+two.part < peer.Whole-1 || two.part < 400 {
 		t.Errorf("after the limit was raised: parts %d and %d", one.part, two.part)
 	}
@@ -421,7 +422,7 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// Whatever holds back what comes from a node to this one, both know: the one gives no links to its store, the other asks for none.
+// Sender and receiver agree on whether a limit applies. If one does, presigned URLs are neither offered nor requested.
 func TestWhatIsLimitedIsNotFree(t *testing.T) {
 	for k, want := range map[gallery.LimitKey]bool{
 		{From: "a"}: false, {From: "a", To: "b"}: false, {To: "b"}: false, {FromNode: node(1)}: false, {ToNode: node(3)}: false,

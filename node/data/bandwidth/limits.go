@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/pace"
 )
 
-// The keys of limits in the pacer. Those of regions and pairs are divided among the region's nodes.
+// The keys of limits in the pacer. The limits of regions and region pairs are divided among the region's nodes.
 const (
 	nodeOut   pace.Key = "node out"
 	nodeIn    pace.Key = "node in"
@@ -24,12 +24,13 @@ const (
 func pairTo(r gallery.RegionName) pace.Key { return pace.Key(pairPrefix + r) }
 func arriveAt(n gallery.NodeID) pace.Key   { return pace.Key("to node " + n) }
 
-// shared says whether a limit is one of the region's.
+// shared reports whether a limit is divided among the region's nodes.
 func shared(k pace.Key) bool {
 	return k == regionOut || k == regionIn || strings.HasPrefix(string(k), pairPrefix)
 }
 
-// apply computes the limits of this node from the state as it is under the lock: what is applied last is never older.
+// apply recomputes this node's limits. It reads the cluster state under the lock, so an older state never overwrites a
+// newer one.
 func (s *Steering) apply() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,7 +66,7 @@ func (s *Steering) apply() {
 	s.pacer.Set(limits)
 }
 
-// addReceiverLimits adds this node's part of a limit at other nodes that ask it.
+// addReceiverLimits adds this node's part of an inbound limit for each affected node that is downloading from it.
 func (s *Steering) addReceiverLimits(v *state.View, l *gallery.Limit, limits map[pace.Key]int64) {
 	for id, n := range s.sharers {
 		if n.open == 0 {
@@ -85,7 +86,7 @@ func (s *Steering) addReceiverLimits(v *state.View, l *gallery.Limit, limits map
 	}
 }
 
-// Patience is how much longer than usual a source may be silent, because limits of what comes here may hold it up.
+// Patience returns the time to add to a source's stall timeout, because bandwidth limits may delay its frames.
 func (s *Steering) Patience() time.Duration {
 	smallest := gallery.Rate(0)
 	for _, l := range s.o.State().Limits() {
@@ -102,5 +103,5 @@ func (s *Steering) Patience() time.Duration {
 	return time.Duration(float64(maxQueuedBytes) / float64(smallest) * float64(time.Second))
 }
 
-// maxQueuedBytes is what may go before a frame through the same limit: that of some transfers with all their streams, in bytes.
+// maxQueuedBytes estimates the bytes that can be ahead of a frame under one limit: all streams of a few transfers.
 const maxQueuedBytes = 64 << 20

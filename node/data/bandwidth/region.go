@@ -9,24 +9,24 @@ import (
 	"loggia/transfer/pace"
 )
 
-// neighbor is another node of the region, as this one knows it.
+// neighbor is the known state of another node in the region.
 type neighbor struct {
-	at    time.Time      // when it last said something
-	wants map[string]int // millionths of each limit that it could use; nil: it says nothing of that, and nobody lends anything
+	at    time.Time      // time of its last message
+	wants map[string]int // its demand per limit, in millionths; nil for an older release, which disables lending
 
-	// What this node lends it.
+	// Loans from this node to the neighbor.
 	lent              map[pace.Key]lent
 	serial            uint64
-	unknownLoansUntil time.Time // until then it may have what this process knows nothing of, as it was lent before its begin
+	unknownLoansUntil time.Time // until then it may hold loans from before this process started
 
-	// What it lends this node.
+	// Loans from the neighbor to this node.
 	held  map[pace.Key]int
-	until time.Time // when that runs out
+	until time.Time // when they expire
 	seen  uint64
-	taken time.Time // when seen was
+	taken time.Time // when seen was last updated
 }
 
-// syncNeighbors keeps the neighbours those of the state; mu is held.
+// syncNeighbors makes the neighbors match the cluster state. s.mu is held.
 func (s *Steering) syncNeighbors(v *state.View) {
 	is := map[gallery.NodeID]bool{}
 	for _, n := range v.Nodes(s.o.Region) {
@@ -41,12 +41,11 @@ func (s *Steering) syncNeighbors(v *state.View) {
 	}
 }
 
-// evenShare is what each node of the region has of its limits.
+// evenShare returns each node's share of the region's limits, in millionths.
 func (s *Steering) evenShare() int { return peer.Millionths / (1 + len(s.neighbors)) }
 
-// allowance is what this node may use of one of the region's limits now, in millionths: its even share, less what it has lent, and what it has borrowed. mu is held.
-//
-//	the sum over all nodes of the region <= peer.Millionths
+// allowance returns how much of a region's limit this node may use now, in millionths: its even share, minus what it has
+// lent, plus what it has borrowed. The sum over the region's nodes never exceeds peer.Millionths. s.mu is held.
 func (s *Steering) allowance(k pace.Key) int {
 	now := s.o.Now()
 	n := s.evenShare()
@@ -59,26 +58,27 @@ func (s *Steering) allowance(k pace.Key) int {
 	return max(0, n)
 }
 
-// use is what this node makes of one of the region's limits.
+// use is this node's usage of one of the region's limits.
 type use struct {
-	sum       float64 // of the pacer, when it was last looked at
+	sum       float64 // the pacer's total at the last measurement
 	at        time.Time
-	rate      float64 // bytes per second; it rises at once and falls by halves
-	allowance int     // that it had then
-	want      int     // what it could use, in millionths
+	rate      float64 // bytes per second; rises immediately, and at most halves per measurement
+	allowance int     // at the last measurement
+	want      int     // demand, in millionths
 
-	limit int64     // of which these are
-	since time.Time // when its use began
+	limit int64     // the limit in bytes per second
+	since time.Time // when this period of use began
 }
 
-// What a node, or a source, could use is half again of what it uses; one that uses most of what it has could use anything. The first times the second is more than one,
-// or a node that has just what it wants would want anything.
+// The demand of a node or source is headroom times its usage. If it uses at least the fraction saturation of its
+// allowance, its demand is unlimited. headroom * saturation must exceed 1, or a node that gets exactly its demand would
+// count as saturated.
 const (
 	headroom   = 1.5
 	saturation = 0.8
 )
 
-// updateDemand looks at what this node uses of the region's limits. One that comes into use wants anything, at first.
+// updateDemand measures this node's usage of the region's limits. Demand for a newly used limit starts as unlimited.
 func (s *Steering) updateDemand() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,14 +95,15 @@ func (s *Steering) updateDemand() {
 	}
 }
 
-// A use that has just begun, or whose limit has changed, is no measure of what a node could use: connections are new. But one that is next to nothing, and for
-// which nothing waits, is a glance at a tree, by a node that leaves the copy to another one.
+// For warmUp after a transfer starts or its limit changes, usage understates demand because the connections are new.
+// Demand is then unlimited, unless usage is below negligibleUse and nothing is waiting. That is typical of a node that
+// only peeked at a tree and left the replication to another node.
 const (
 	warmUp        = 3 * time.Second
 	negligibleUse = peer.Millionths / 20
 )
 
-// next is the use after some time.
+// next returns the usage after a new measurement.
 func (u use) next(p pace.Use, allowance int, limit int64, now time.Time) use {
 	dt := now.Sub(u.at)
 	switch {
@@ -120,7 +121,7 @@ func (u use) next(p pace.Use, allowance int, limit int64, now time.Time) use {
 	return use{sum: p.Sum, at: now, rate: rate, allowance: allowance, want: int(want), limit: limit, since: u.since}
 }
 
-// warmingUp says whether this node has just begun to use one of the region's limits.
+// warmingUp reports whether this node began to use one of the region's limits within warmUp.
 func (s *Steering) warmingUp() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +144,7 @@ func (s *Steering) active() []string {
 	return out
 }
 
-// Heard notes what another node says, and returns what this one says to it.
+// Heard processes a message from another node and returns the response.
 func (s *Steering) Heard(from gallery.NodeID, said peer.Shares) peer.Shares {
 	if said.Sharers != nil {
 		s.recordReceiver(from, said.Sharers.Valid(), 0)

@@ -9,17 +9,17 @@ import (
 	"loggia/gallery"
 )
 
-// tick is how often the nodes of a region tell each other what limits they use.
+// tick is how often the nodes of a region exchange their demand and loans.
 const tick = time.Second
 
-// Run follows the state's limits and divides those of the region with its other nodes, until ctx ends.
+// Run follows the limits in the cluster state and shares the region's limits with its other nodes, until ctx ends.
 func (s *Steering) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { s.share(ctx) })
 	for {
 		v, watch := s.o.Watched()
-		_ = v.Limits() // what the watch is for
+		_ = v.Limits() // registers the watch
 		s.apply()
 		s.wake()
 		if err := watch.Wait(ctx); err != nil {
@@ -28,7 +28,8 @@ func (s *Steering) Run(ctx context.Context) error {
 	}
 }
 
-// share asks the others each second, at once when this node begins to use a limit, and more often as long as that is new: what the others lend changes then.
+// share runs an exchange every tick, and immediately when an idle limit is used. It runs more often during warm-up, while
+// loans change quickly.
 func (s *Steering) share(ctx context.Context) {
 	t := time.NewTimer(tick)
 	defer t.Stop()
@@ -48,12 +49,12 @@ func (s *Steering) share(ctx context.Context) {
 	}
 }
 
-// exchange tells the region's other nodes what this one could use and what it lends them, and hears the same of them; and it tells sources their parts. Where
-// nothing is limited nobody is asked.
+// exchange swaps demand and loans with the region's other nodes, and sends sources their parts of the inbound limits. It
+// sends nothing if no limits are configured.
 func (s *Steering) exchange(ctx context.Context, v *state.View) {
 	ctx, cancel := context.WithTimeout(ctx, tick)
 	defer cancel()
-	s.apply() // what was borrowed may have run out
+	s.apply() // loans may have expired
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { s.notifySources(ctx) })
@@ -69,7 +70,7 @@ func (s *Steering) exchange(ctx context.Context, v *state.View) {
 	s.notifySources(ctx)
 }
 
-// exchangeWith has one exchange with a node of the region.
+// exchangeWith sends one request to a neighbor and applies the response.
 func (s *Steering) exchangeWith(ctx context.Context, id gallery.NodeID) {
 	asked := s.o.Now()
 	said, err := s.o.Peers.Shares(ctx, id, s.buildRequest(id))

@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/pace"
 )
 
-// sendResponses sends a disk to node 3 over some streams until ctx ends, in answers of 4 MiB as copies ask for.
+// sendResponses sends a disk to node 3 over several streams until ctx ends, in responses of 4 MiB.
 func (r *harness) sendResponses(ctx context.Context, work *sync.WaitGroup, disk gallery.DiskID, c pace.Class, streams int) *sink {
 	s := &sink{}
 	for range streams {
@@ -34,13 +34,12 @@ func (r *harness) sendResponses(ctx context.Context, work *sync.WaitGroup, disk 
 	return s
 }
 
-// TestSmallLimitsAreSharedAlike holds that the more urgent transfer to a node goes first, and that equals share equally, also where the limit is so small that
-// few answers are open at once.
+// Priority and fairness also hold under limits so small that few responses are open at once.
 func TestPriorityAndFairnessUnderSmallLimits(t *testing.T) {
 	for name, x := range map[string]struct {
 		classes       [2]pace.Class
 		streams       [2]int
-		minSourcePart float64 // the second one's part; it begins later
+		minSourcePart float64 // minimum share of the second transfer, which starts later
 	}{
 		"priority": {[2]pace.Class{pace.Low, pace.High}, [2]int{3, 3}, 0.93},
 		"fairness": {[2]pace.Class{pace.Normal, pace.Normal}, [2]int{12, 1}, 0.47},
@@ -69,7 +68,7 @@ func TestPriorityAndFairnessUnderSmallLimits(t *testing.T) {
 	}
 }
 
-// TestAnswersThatWaitAreFew holds that a transfer below a small limit has two answers open at once, and that whoever gives up leaves no trace.
+// Under a small limit a transfer has two open responses at a time, and a canceled wait leaks no slot.
 func TestStreamSlots(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newHarness(t, 1)

@@ -11,19 +11,19 @@ import (
 	"loggia/gallery"
 )
 
-// source is a node of another region that this one takes something from.
+// source is a node in another region from which this node downloads.
 type source struct {
 	open      int          // requests
-	bytes     atomic.Int64 // that came
-	seen      int64        // of these, when the rate was last taken
-	rate      float64      // bytes per second, averaged over some seconds; negative: not known yet
-	part      int          // of this node's limits, in thousandths
-	announced peer.Sharers // what it knows of that, without a serial
+	bytes     atomic.Int64 // total received
+	seen      int64        // bytes at the last measurement
+	rate      float64      // moving average in bytes per second; negative: not measured yet
+	part      int          // of this node's inbound limits, in thousandths
+	announced peer.Sharers // the last division sent to it, without the serial
 }
 
 const (
-	measureInterval = 400 * time.Millisecond // between two measurements of rates, at least
-	// minSourcePart is what a source has of this node's limits, however little came from it, in thousandths: so it can show what it can do.
+	measureInterval = 400 * time.Millisecond // minimum time between rate measurements
+	// minSourcePart is the smallest part that a source gets, in thousandths, so that a slow one can speed up again.
 	minSourcePart = 20
 )
 
@@ -36,7 +36,7 @@ func (s *Steering) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 		x = &source{rate: -1}
 		s.sources[to] = x
 		s.divideAmongSources()
-		s.wake() // the parts of the others are smaller now
+		s.wake() // the other sources' parts have shrunk
 	}
 	x.open++
 	return s.inform(x, s.division(x)), func() {
@@ -46,7 +46,7 @@ func (s *Steering) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 	}
 }
 
-// inform notes what a source is told, and returns it with the next serial; mu is held.
+// inform records the division that is sent to a source, and returns it with the next serial. s.mu is held.
 func (s *Steering) inform(x *source, n peer.Sharers) peer.Sharers {
 	x.announced = n
 	s.serial++
@@ -54,7 +54,8 @@ func (s *Steering) inform(x *source, n peer.Sharers) peer.Sharers {
 	return n
 }
 
-// divideAmongSources divides this node's limits among its sources: equally, but for what one that is slow, or far, cannot use. mu is held.
+// divideAmongSources divides this node's inbound limits equally, and gives what slow sources cannot use to the others.
+// s.mu is held.
 func (s *Steering) divideAmongSources() {
 	needs := map[*source]int{}
 	for _, x := range s.sources {
@@ -68,18 +69,18 @@ func (s *Steering) divideAmongSources() {
 		x.part = n
 		left -= n
 	}
-	for x := range needs { // nobody uses all that it has: the limit is not what holds them up
+	for x := range needs { // no source uses its whole part, so spread the remainder
 		x.part += left / len(needs)
 	}
 }
 
-// division is how this node's limits are divided, as a source is told; mu is held.
+// division returns a source's part of this node's inbound limits, as it is sent to the source. s.mu is held.
 func (s *Steering) division(x *source) peer.Sharers {
 	share := max(1, s.allowance(regionIn))
 	return peer.Sharers{Part: x.part, Nodes: (peer.Millionths + share - 1) / share, Share: share}.Valid()
 }
 
-// measure takes the rates of sources, and forgets those that are not asked any more.
+// measure updates the rates of the sources, and removes idle sources.
 func (s *Steering) measure() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +106,7 @@ func (s *Steering) measure() {
 	s.divideAmongSources()
 }
 
-// notifySources says to sources whose part has changed what it is now, where anything that arrives here is limited.
+// notifySources sends each source its part if that has changed and an inbound limit applies.
 func (s *Steering) notifySources(ctx context.Context) {
 	s.mu.Lock()
 	news := map[gallery.NodeID]peer.Sharers{}
@@ -127,7 +128,7 @@ func (s *Steering) notifySources(ctx context.Context) {
 	work.Wait()
 }
 
-// markStale makes a source be told again.
+// markStale makes the next notifySources resend a source's part.
 func (s *Steering) markStale(id gallery.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,7 +137,7 @@ func (s *Steering) markStale(id gallery.NodeID) {
 	}
 }
 
-// counting counts what comes from a source.
+// counting wraps body to count the bytes from a source.
 func (s *Steering) counting(from gallery.NodeID, body io.Reader) io.Reader {
 	s.mu.Lock()
 	defer s.mu.Unlock()
