@@ -31,8 +31,9 @@ const defaultRequests = 64
 // latency, between 2 and Options.Requests. Reads and writes have separate windows, so that a caller with an open body can
 // write without deadlock. It is safe for concurrent use.
 type Limiter struct {
-	reads, writes    *window
-	upload, download bucket
+	reads, writes    *window // nil: concurrency is not limited
+	upload, download *bucket
+	requests         *bucket
 }
 
 // New makes a Limiter.
@@ -40,10 +41,21 @@ func New(o Options) *Limiter {
 	if o.Requests == 0 {
 		o.Requests = defaultRequests
 	}
-	l := &Limiter{reads: newWindow(o.Requests), writes: newWindow(o.Requests)}
-	l.upload.lim, l.download.lim = rate.NewLimiter(rate.Inf, burst), rate.NewLimiter(rate.Inf, burst)
+	l := &Limiter{reads: newWindow(o.Requests), writes: newWindow(o.Requests),
+		upload: newBucket(0, burst, nil), download: newBucket(0, burst, nil), requests: newBucket(0, 1, nil)}
 	l.SetRates(o.Upload, o.Download)
 	return l
+}
+
+// acquire waits for the request rate, and then for a slot of w. The slot is nil if w is.
+func (l *Limiter) acquire(ctx context.Context, w *window) (*slot, error) {
+	if err := l.requests.wait(ctx, 1); err != nil {
+		return nil, err
+	}
+	if w == nil {
+		return nil, ctx.Err()
+	}
+	return w.acquire(ctx)
 }
 
 // SetRates changes the bytes per second; 0 means unlimited. Running transfers switch to the new rate after at most one
@@ -72,13 +84,27 @@ func (l *Limiter) Windows() (reads, writes int) {
 	return reads, writes
 }
 
-// burst is the bucket's capacity in bytes, and the largest unit that is waited for.
-const burst = 64 << 10
+// The capacities of the byte buckets of New and of Pace. They are also the largest units that are waited for.
+const (
+	burst      = 64 << 10
+	pacedBurst = 256 << 10
+)
 
 // bucket is a token bucket whose rate can be changed.
 type bucket struct {
-	lim  *rate.Limiter
-	rate atomic.Int64
+	lim    *rate.Limiter
+	rate   atomic.Int64
+	weight func() int64 // multiplies each cost; may be nil
+}
+
+// newBucket returns a full bucket. It is unlimited unless perSecond is positive.
+func newBucket(perSecond int64, capacity int, weight func() int64) *bucket {
+	b := &bucket{lim: rate.NewLimiter(rate.Inf, capacity), weight: weight}
+	if perSecond > 0 {
+		b.lim = rate.NewLimiter(rate.Limit(perSecond), capacity)
+		b.rate.Store(perSecond)
+	}
+	return b
 }
 
 func (b *bucket) set(bytesPerSecond int64) {
@@ -93,12 +119,16 @@ func (b *bucket) set(bytesPerSecond int64) {
 // limited reports whether a rate is set.
 func (b *bucket) limited() bool { return b.rate.Load() != 0 }
 
-// wait blocks until n tokens are available. If that would outlast the context's deadline, it fails immediately with
+// wait blocks until the tokens are available. If that would outlast the context's deadline, it fails immediately with
 // context.DeadlineExceeded.
-func (b *bucket) wait(ctx context.Context, n int) error {
-	for n > 0 {
-		part := min(n, burst)
-		if err := b.lim.WaitN(ctx, part); err != nil {
+func (b *bucket) wait(ctx context.Context, tokens int) error {
+	n := int64(tokens)
+	if b.weight != nil {
+		n *= b.weight()
+	}
+	for n > 0 && b.limited() {
+		part := min(n, int64(b.lim.Burst()))
+		if err := b.lim.WaitN(ctx, int(part)); err != nil {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

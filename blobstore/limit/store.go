@@ -18,12 +18,30 @@ type Store struct {
 // NewStore decorates next.
 func NewStore(next blobstore.Store, l *Limiter) *Store { return &Store{next: next, l: l} }
 
+// Rates limits background work on a store, such as garbage collection. A rate of 0 is unlimited.
+type Rates struct {
+	Requests int   // per second
+	Bytes    int64 // per second, read and written together
+	// Weight, if set, returns a factor of at least 1 for the cost of each request and byte. Raising it slows the work
+	// down in favor of more urgent transfers.
+	Weight func() int64
+}
+
+// Pace keeps the requests to next within r. It does not limit concurrency.
+func Pace(next blobstore.Store, r Rates) blobstore.Store {
+	if r.Requests <= 0 && r.Bytes <= 0 {
+		return next
+	}
+	bytes := newBucket(r.Bytes, pacedBurst, r.Weight)
+	return NewStore(next, &Limiter{upload: bytes, download: bytes, requests: newBucket(int64(r.Requests), 1, r.Weight)})
+}
+
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
 // withSlot runs call while holding a slot of w.
-func withSlot(ctx context.Context, w *window, op, key string, call func() error) error {
-	slot, err := w.acquire(ctx)
+func (s *Store) withSlot(ctx context.Context, w *window, op, key string, call func() error) error {
+	slot, err := s.l.acquire(ctx, w)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", op, key, err)
 	}
@@ -44,7 +62,7 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	if err := s.l.upload.wait(ctx, len(data)); err != nil {
 		return fmt.Errorf("put %s: %w", key, err)
 	}
-	slot, err := s.l.writes.acquire(ctx)
+	slot, err := s.l.acquire(ctx, s.l.writes)
 	if err != nil {
 		return fmt.Errorf("put %s: %w", key, err)
 	}
@@ -56,7 +74,7 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 
 // Get implements blobstore.Store.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
-	slot, err := s.l.reads.acquire(ctx)
+	slot, err := s.l.acquire(ctx, s.l.reads)
 	if err != nil {
 		return nil, fmt.Errorf("get %s: %w", key, err)
 	}
@@ -78,23 +96,18 @@ type reader struct {
 }
 
 func (r *reader) Read(p []byte) (int, error) {
-	if !r.l.download.limited() {
-		n, err := r.body.Read(p)
-		if err != nil {
-			r.release()
-		}
-		return n, err
+	if r.l.download.limited() {
+		p = p[:min(len(p), r.l.download.lim.Burst())]
 	}
-	n, err := r.body.Read(p[:min(len(p), burst)])
+	n, err := r.body.Read(p)
 	if err != nil {
 		r.release()
-		return n, err
 	}
-	if err := r.l.download.wait(r.ctx, n); err != nil {
+	if waitErr := r.l.download.wait(r.ctx, n); waitErr != nil {
 		r.release()
-		return n, fmt.Errorf("get %s: %w", r.key, err)
+		return n, fmt.Errorf("get %s: %w", r.key, waitErr)
 	}
-	return n, nil
+	return n, err
 }
 
 func (r *reader) Close() error {
@@ -104,26 +117,40 @@ func (r *reader) Close() error {
 
 // Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (info blobstore.Info, err error) {
-	err = withSlot(ctx, s.l.reads, "stat", key, func() error {
+	err = s.withSlot(ctx, s.l.reads, "stat", key, func() error {
 		info, err = s.next.Stat(ctx, key)
 		return err
 	})
 	return info, err
 }
 
+// listPage is how many listed objects count as one request: the size of an S3 page.
+const listPage = 1000
+
 // List implements blobstore.Store. It holds no slot, as fn may call the store again.
 func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
-	return s.next.List(ctx, prefix, after, fn)
+	if err := s.l.requests.wait(ctx, 1); err != nil {
+		return err
+	}
+	n := 0
+	return s.next.List(ctx, prefix, after, func(i blobstore.Info) error {
+		if n++; n%listPage == 0 {
+			if err := s.l.requests.wait(ctx, 1); err != nil {
+				return err
+			}
+		}
+		return fn(i)
+	})
 }
 
 // Delete implements blobstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
-	return withSlot(ctx, s.l.writes, "delete", key, func() error { return s.next.Delete(ctx, key) })
+	return s.withSlot(ctx, s.l.writes, "delete", key, func() error { return s.next.Delete(ctx, key) })
 }
 
 // Copy implements blobstore.Copier. Its bytes stay inside the store and are not counted.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
-	return withSlot(ctx, s.l.writes, "copy", to, func() error { return blobstore.Copy(ctx, s.next, from, to) })
+	return s.withSlot(ctx, s.l.writes, "copy", to, func() error { return blobstore.Copy(ctx, s.next, from, to) })
 }
 
 // Capacity implements blobstore.Store. It needs no slot, so that a busy store can be watched.

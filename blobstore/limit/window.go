@@ -88,7 +88,7 @@ func (w *window) serve() {
 	}
 }
 
-// slot is one request in flight.
+// slot is one request in flight. The methods of a nil slot do nothing.
 type slot struct {
 	w     *window
 	began time.Time
@@ -97,6 +97,9 @@ type slot struct {
 
 // release frees the slot. It is idempotent.
 func (s *slot) release() {
+	if s == nil {
+		return
+	}
 	w := s.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -110,6 +113,9 @@ func (s *slot) release() {
 
 // observe adapts the window to the outcome of a request that sent this many bytes. Calling it is optional.
 func (s *slot) observe(bytes int, err error) {
+	if s == nil {
+		return
+	}
 	w := s.w
 	w.mu.Lock()
 	defer w.mu.Unlock()

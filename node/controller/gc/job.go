@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/blobstore/limit"
 	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -41,7 +42,7 @@ func (j *job) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	j.repo = bare.Over(collect.Pace(bare.Store, j.o.Rates))
+	j.repo = bare.Over(limit.Pace(bare.Store, j.o.Rates))
 	got, err := j.o.Claims.Take(ctx, j.key, false, true)
 	if err != nil {
 		if errors.Is(err, gallery.ErrClaimed) {

@@ -12,6 +12,7 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
+	"loggia/blobstore/limit"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
@@ -38,8 +39,8 @@ type Options struct {
 	Pool    *buffer.Pool // packs
 	Encoder frame.Compressor
 	TempDir string
-	Asked   collect.Rates // for scrubs that an operator requests
-	Own     collect.Rates // for scheduled scrubs, which slow down further during transfers
+	Asked   limit.Rates   // for scrubs that an operator requests
+	Own     limit.Rates   // for scheduled scrubs, which slow down further during transfers
 	Period  time.Duration // every pack is read once per Period; 0 disables scheduled scrubs
 	Quick   time.Duration // interval between checks of existence and size; at most Period
 	Repair  bool          // whether scheduled scrubs repair
@@ -175,10 +176,10 @@ func within(prefixes []string, key string) bool {
 }
 
 // repository opens a repository with rate limits.
-func (c *Checker) repository(k gallery.RepositoryKey, r collect.Rates) (*repository.Repository, error) {
+func (c *Checker) repository(k gallery.RepositoryKey, r limit.Rates) (*repository.Repository, error) {
 	bare, err := c.o.Depot.Repository(k)
 	if err != nil {
 		return nil, err
 	}
-	return bare.Over(collect.Pace(bare.Store, r)), nil
+	return bare.Over(limit.Pace(bare.Store, r)), nil
 }
