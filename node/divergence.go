@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/digest"
 )
 
@@ -26,10 +27,7 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 		}
 	}
 	wait := func(d time.Duration) bool {
-		select {
-		case <-time.After(d):
-		case <-ctx.Done():
-		}
+		_ = backoff.Sleep(ctx, d)
 		return ctx.Err() == nil
 	}
 	for wait(hashCheckInterval) {

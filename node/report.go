@@ -6,6 +6,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
+	"loggia/internal/backoff"
 	"loggia/node/raftclient"
 )
 
@@ -27,10 +28,7 @@ func (n *Node) reportSelf(reads *raftclient.Reads) func(context.Context) error {
 					n.log.Warn("reporting this node's address and version failed; retrying", "error", err)
 				}
 			}
-			select {
-			case <-time.After(reportInterval):
-			case <-ctx.Done():
-			}
+			_ = backoff.Sleep(ctx, reportInterval)
 		}
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/backoff"
 	"loggia/node/status"
 )
 
@@ -108,9 +109,7 @@ func (n *Node) keepWarm(ctx context.Context) error {
 			return nil
 		}
 		// Right after a change the connections that stand are needed for work.
-		select {
-		case <-time.After(2 * time.Second):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 2*time.Second) != nil {
 			return nil
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"loggia/api/azure/fault"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 // ARMRequest is a call to the cluster's Azure Resource Manager API. It uses the client's token.
@@ -87,7 +88,7 @@ func (c *Client) WaitARM(ctx context.Context, started ARMResponse) error {
 			f := cmp.Or(op.Error, fault.New(fault.Conflict, "The operation ended with status %q.", op.Status))
 			return armError{f, f.Code.Status()}
 		}
-		if err := sleep(ctx, delay); err != nil {
+		if err := backoff.Sleep(ctx, delay); err != nil {
 			return err
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 // maxAnswer bounds a JSON answer, in bytes.
@@ -58,7 +59,7 @@ func (c *Client) do(ctx context.Context, k call) error {
 		if !again || k.pin {
 			return err
 		}
-		interrupted := sleep(ctx, 300*time.Millisecond)
+		interrupted := backoff.Sleep(ctx, 300*time.Millisecond)
 		if interrupted == nil && time.Since(began) <= leaderless {
 			continue
 		}

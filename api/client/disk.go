@@ -13,6 +13,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pull"
 	"loggia/transfer/wire"
@@ -92,9 +93,7 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 		if round > 1 && time.Since(*progress) >= goOn {
 			return silent
 		}
-		select {
-		case <-time.After(overload.wait):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, overload.wait) != nil {
 			return ctx.Err()
 		}
 	}

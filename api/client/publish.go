@@ -45,7 +45,7 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 		if attempt > 0 {
 			c.Next()
 		}
-		if err := sleep(ctx, min(time.Duration(attempt+1)*500*time.Millisecond, 5*time.Second)); err != nil {
+		if err := backoff.Sleep(ctx, min(time.Duration(attempt+1)*500*time.Millisecond, 5*time.Second)); err != nil {
 			return p.upload, res, err
 		}
 	}
@@ -164,15 +164,4 @@ func again(err error) bool {
 func full(err error) bool {
 	var g *gallery.Error
 	return errors.As(err, &g) && g.Kind == gallery.ErrUnavailable && g.Field == v1.TargetUploads
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 const (
@@ -100,7 +101,7 @@ func (w *watcher) pollForAWhile(ctx context.Context) error {
 		default:
 			w.c.Next()
 		}
-		if err := sleep(ctx, interval); err != nil {
+		if err := backoff.Sleep(ctx, interval); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 // The interval between rounds doubles from minInterval to maxInterval.
@@ -85,9 +86,7 @@ func (d *Directory) Record(id gallery.NodeID, address string) {
 func (d *Directory) Run(ctx context.Context) error {
 	for interval := minInterval; ; interval = min(2*interval, maxInterval) {
 		d.search(ctx)
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, interval) != nil {
 			return nil
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/digest"
 )
 
@@ -139,9 +140,7 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 		}
 		err := errors.Join(errs...)
 		l.Log.Warn("failed to join the cluster; retrying", "error", err)
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, time.Second) != nil {
 			return Identity{}, err
 		}
 	}

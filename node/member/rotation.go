@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 const (
@@ -200,9 +201,7 @@ func (r *Rotation) pollNode(ctx context.Context, node *gallery.Node, wanted Keyr
 		if report.Current {
 			return report
 		}
-		select {
-		case <-time.After(installPollInterval):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, installPollInterval) != nil {
 			return report
 		}
 	}

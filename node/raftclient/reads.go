@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 // ReadLog is this node's part in consensus.
@@ -139,9 +140,7 @@ func (r *Reads) settle(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
 			return errors.Join(err, ctx.Err())
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"loggia/api/authn"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/node/raftclient"
 )
 
@@ -41,9 +42,7 @@ func (f *Front) pass(w http.ResponseWriter, r *http.Request, body []byte, next h
 		if done {
 			return err
 		}
-		select {
-		case <-time.After(askAgain):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, askAgain) != nil {
 			return t.refusal("the leader did not complete the request in time", err)
 		}
 	}

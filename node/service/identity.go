@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/backoff"
 )
 
 // Me implements manage.Services.Identity.
@@ -86,9 +87,7 @@ func (s *Identity) awaitKey(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
 	for len(s.o.State().SigningKeys()) == 0 {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 20*time.Millisecond) != nil {
 			return
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 // The pace of events: while something is copied its bytes are told every tick, else only changes.
@@ -130,10 +131,7 @@ func rest(ctx context.Context, watch *state.Watch, d time.Duration, earliest tim
 	bounded, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	if watch.Wait(bounded) == nil {
-		select {
-		case <-time.After(time.Until(earliest)):
-		case <-ctx.Done():
-		}
+		_ = backoff.Sleep(ctx, time.Until(earliest))
 	}
 	return ctx.Err()
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"loggia/internal/backoff"
 )
 
 // Timeouts for peers. The peer timeout grows with the usual duration of a request.
@@ -79,7 +81,7 @@ func (d *dispatcher) listen(ctx context.Context, s *sourceState) {
 			return
 		}
 		if err != nil {
-			pause(ctx, nil, pollRetryDelay)
+			_ = backoff.Sleep(ctx, pollRetryDelay)
 		}
 	}
 }

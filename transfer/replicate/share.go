@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"loggia/internal/backoff"
 )
 
 // Share announces to peers the pieces that a run's target has received. It is safe for concurrent use, and outlives its
@@ -58,7 +60,7 @@ func (s *Share) Since(ctx context.Context, m Mark, wait time.Duration) Have {
 		return h
 	}
 	if pause(ctx, changed, wait) {
-		pause(ctx, nil, announceDelay)
+		_ = backoff.Sleep(ctx, announceDelay)
 	}
 	h, _ = s.since(m)
 	return h

@@ -14,6 +14,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 // Object is a JSON object.
@@ -134,10 +135,8 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 			}
 			reported, reportedAt = r.events, time.Now()
 		}
-		select {
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, interval) != nil {
 			return Report{}, ctx.Err()
-		case <-time.After(interval):
 		}
 	}
 	report = r.report()

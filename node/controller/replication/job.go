@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/internal/feature"
 	"loggia/node/data/deltas"
@@ -92,7 +93,7 @@ func (j *job) run(ctx context.Context) {
 		peeked(0)
 		if !errors.Is(err, gallery.ErrClaimed) && ctx.Err() == nil {
 			log.Warn("claim was not granted", "error", err)
-			pause(ctx, time.Second)
+			_ = backoff.Sleep(ctx, time.Second)
 		}
 		return
 	}
@@ -157,13 +158,6 @@ func (j *job) peek(ctx context.Context, disk *gallery.Disk, sources []replicate.
 
 func identity(disk *gallery.Disk) replicate.Identity {
 	return replicate.Identity{Root: disk.Root, Table: disk.Table}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // copy transfers the disk and commits the replica.
@@ -286,7 +280,7 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 			return err
 		}
 		mayHaveCommitted = mayHaveCommitted || errors.Is(err, gallery.ErrUnknownOutcome)
-		pause(ctx, 500*time.Millisecond)
+		_ = backoff.Sleep(ctx, 500*time.Millisecond)
 		if ctx.Err() != nil {
 			return err
 		}
@@ -375,7 +369,7 @@ func (j *job) noSource(ctx context.Context) {
 		Error: "no reachable region has a complete replica", NextRetry: j.l.o.Now().Add(sourcePollInterval)}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)
-		pause(ctx, time.Second)
+		_ = backoff.Sleep(ctx, time.Second)
 	}
 }
 
@@ -384,7 +378,7 @@ func (j *job) fail(ctx context.Context, err error) {
 		NextRetry: retry(j.l.o.Now(), j.row.Attempts), Progress: j.last}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)
-		pause(ctx, time.Second)
+		_ = backoff.Sleep(ctx, time.Second)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
 )
@@ -44,10 +45,7 @@ func (c *Checker) scheduledPass(ctx context.Context, k gallery.RepositoryKey, lo
 	if !errors.Is(err, schedule.ErrLater) || !c.o.State().Repository(k).RepairQueued() {
 		return err
 	}
-	select {
-	case <-time.After(repairSpacing):
-	case <-ctx.Done():
-	}
+	_ = backoff.Sleep(ctx, repairSpacing)
 	return nil
 }
 

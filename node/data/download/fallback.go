@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/blobstore/compose"
+	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -93,9 +94,7 @@ func (f *fallback) fetch(ctx context.Context, source replicate.Source, ids []chu
 		if !errors.As(err, &busy) {
 			return err
 		}
-		select {
-		case <-time.After(busy.After):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, busy.After) != nil {
 			return err
 		}
 	}

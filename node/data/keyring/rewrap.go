@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/transfer/frame"
@@ -194,9 +195,7 @@ func (k *Keyring) fetchFrom(ctx context.Context, node gallery.NodeID, domain gal
 		if !errors.Is(err, gallery.ErrForbidden) || obsolete() {
 			return secret, err
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 100*time.Millisecond) != nil {
 			return nil, err
 		}
 	}

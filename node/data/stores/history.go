@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"loggia/blobstore"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/node/config"
 	"loggia/transfer/repository"
 )
@@ -79,9 +79,7 @@ func (k *Keeper) checkAgainstCluster(ctx context.Context, c config.Store, h hist
 			return err
 		}
 		k.note(c.Name, err)
-		select {
-		case <-time.After(firstPause):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, firstPause) != nil {
 			return ctx.Err()
 		}
 	}

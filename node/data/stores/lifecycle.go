@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/node/config"
 	"loggia/transfer/repository"
 )
@@ -119,9 +120,7 @@ func (k *Keeper) registerWithRetry(ctx context.Context, c config.Store, s *store
 			return k.nameConflict(c)
 		}
 		k.note(c.Name, err)
-		select {
-		case <-time.After(firstPause):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, firstPause) != nil {
 			return ctx.Err()
 		}
 	}

@@ -3,11 +3,11 @@ package stores
 import (
 	"context"
 	"slices"
-	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/feature"
 	"loggia/node/config"
 )
@@ -47,10 +47,7 @@ func (k *Keeper) reportServed(ctx context.Context) {
 			} else {
 				reported = report.Faults
 			}
-			select {
-			case <-time.After(firstPause):
-			case <-ctx.Done():
-			}
+			_ = backoff.Sleep(ctx, firstPause)
 			continue
 		}
 		select {

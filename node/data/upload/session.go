@@ -15,6 +15,7 @@ import (
 	"loggia/blobstore"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
@@ -313,9 +314,7 @@ func (u *Uploads) tell(ctx context.Context, s *session, c *command.UploadComplet
 		if row := u.o.State().Upload(s.upload.ID); row == nil || row.State != gallery.UploadOpen {
 			return nil
 		}
-		select {
-		case <-time.After(500 * time.Millisecond):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, 500*time.Millisecond) != nil {
 			return err
 		}
 	}
