@@ -24,7 +24,7 @@ type peerService struct {
 	reader *download.Reader
 	seeds  *download.Seeds
 	live   *status.Registry
-	steer  *bandwidth.Steering
+	steer  *bandwidth.Limiter
 }
 
 // Member implements peer.Service. A node that this one's state does not know yet may call, too, while

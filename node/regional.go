@@ -50,7 +50,7 @@ type regional struct {
 	pages     *pages.Store
 	uploads   *upload.Uploads
 	reader    *download.Reader
-	steer     *bandwidth.Steering
+	steer     *bandwidth.Limiter
 	collector *gc.Loop
 	checker   *scrub.Checker
 	loop      *replication.Loop
@@ -168,7 +168,7 @@ func (r *regional) replication() *replication.Loop {
 	return replication.New(replication.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
 		Sources: r.finder, Seeds: r.seeds, Speeds: replicate.NewSpeeds(), Depot: r.depot, Live: r.live, Deltas: r.deltas,
 		Pool: r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
-		Patience: r.steer.Patience, Alive: r.finder.Alive, Holding: func() bool { return r.uploads.Active() > 0 || r.claims.Active() },
+		ExtraStallTimeout: r.steer.ExtraStallTimeout, Alive: r.finder.Alive, Holding: func() bool { return r.uploads.Active() > 0 || r.claims.Active() },
 		Return: r.claims.Return, Now: n.clock.Now, Log: r.log("replication")})
 }
 

@@ -25,7 +25,7 @@ const patience = 10 * time.Minute
 // Called again with the same id, by this process or another, PublishDisk sends only what is not durable. It goes on after a node has failed: with the next one,
 // until none has taken anything for ten minutes.
 func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error), src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
-	p := &publishing{c: c, ask: ask, patience: backoff.Patience{Limit: patience}}
+	p := &publishing{c: c, ask: ask, patience: backoff.ProgressTimeout{Limit: patience}}
 	for attempt := 0; ; attempt++ {
 		res, err := p.once(ctx, src, o)
 		if err == nil || ctx.Err() != nil || p.Remote == nil || !again(err) {
@@ -35,9 +35,9 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 			attempt = 0
 		}
 		if errors.Is(err, gallery.ErrStaleRepository) || full(err) { // all is there, but for what others removed meanwhile; or others are before it
-			p.patience.Moved()
+			p.patience.Progressed()
 		}
-		if p.patience.Over(time.Now()) {
+		if p.patience.Expired(time.Now()) {
 			return p.upload, res, fmt.Errorf("no node in the region accepted the upload within %v; run the same command again to resume: %w", patience, err)
 		}
 		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
@@ -60,7 +60,7 @@ type publishing struct {
 	upload   v1.Upload
 	closed   error // why the last try did not open it
 	moved    atomic.Bool
-	patience backoff.Patience
+	patience backoff.ProgressTimeout
 }
 
 // errCompleted: an earlier call had done it all.
@@ -98,7 +98,7 @@ func (p *publishing) Known(ctx context.Context, fn func(chunk.ID) error) error {
 func (p *publishing) Send(ctx context.Context, worker int, batch []byte) error {
 	err := p.Remote.Send(ctx, worker, batch)
 	if err == nil {
-		p.patience.Moved()
+		p.patience.Progressed()
 		p.moved.Store(true)
 	}
 	return err

@@ -141,7 +141,7 @@ func (f *following) through(ctx context.Context, x *wire.Range, room []byte, mos
 		got, broke := io.ReadFull(arriving, in[:size])
 		frames := cut(x.Frames[:n], in[:got])
 		if len(frames) > 0 {
-			if err := f.fn(frames); errors.Is(err, replicate.ErrLied) {
+			if err := f.fn(frames); errors.Is(err, replicate.ErrCorrupt) {
 				return nil, fmt.Errorf("direct read from the source store: %w", err)
 			} else if err != nil {
 				return err, nil

@@ -130,7 +130,7 @@ func (s *shop) fetchInto(ctx context.Context, pool *buffer.Pool, also func(n int
 				}
 			}
 			if digest.Of(f.Stored) != f.Refs[0].ID {
-				return fmt.Errorf("%w: chunk %s", replicate.ErrLied, f.Refs[0].ID.Short())
+				return fmt.Errorf("%w: chunk %s", replicate.ErrCorrupt, f.Refs[0].ID.Short())
 			}
 			if came[shown[i]] > 0 {
 				s.again++

@@ -88,7 +88,7 @@ func Sleep(ctx context.Context, d time.Duration) error {
 }
 
 // ProgressTimeout limits how long an operation is retried without making progress.
-type Patience struct {
+type ProgressTimeout struct {
 	Limit time.Duration
 
 	moved atomic.Bool
@@ -96,10 +96,10 @@ type Patience struct {
 }
 
 // Progressed records progress. It is safe for concurrent use.
-func (p *Patience) Moved() { p.moved.Store(true) }
+func (p *ProgressTimeout) Progressed() { p.moved.Store(true) }
 
 // Expired records a failure, and reports whether the operation has been failing without progress for longer than Limit.
-func (p *Patience) Over(now time.Time) bool {
+func (p *ProgressTimeout) Expired(now time.Time) bool {
 	if p.moved.Swap(false) || p.since.IsZero() {
 		p.since = now
 	}
@@ -108,4 +108,4 @@ func (p *Patience) Over(now time.Time) bool {
 
 // ScanDelay returns how long to pause after a scan of the cluster state that started at began, so that repeated scans use
 // at most 5% of a CPU. The pause is capped at 3 s, in case something else delayed the scan.
-func Calm(began time.Time) time.Duration { return min(19*time.Since(began), 3*time.Second) }
+func ScanDelay(began time.Time) time.Duration { return min(19*time.Since(began), 3*time.Second) }

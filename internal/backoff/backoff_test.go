@@ -79,7 +79,7 @@ func TestValidate(t *testing.T) {
 
 func TestProgressTimeout(t *testing.T) {
 	now := time.Now()
-	p := Patience{Limit: time.Minute}
+	p := ProgressTimeout{Limit: time.Minute}
 	for i, step := range []struct {
 		wait  time.Duration
 		moved bool
@@ -87,9 +87,9 @@ func TestProgressTimeout(t *testing.T) {
 	}{{time.Hour, false, false}, {time.Minute, false, false}, {1, false, true}, {time.Hour, true, false}, {time.Minute, false, false}, {1, false, true}} {
 		now = now.Add(step.wait)
 		if step.moved {
-			p.Moved()
+			p.Progressed()
 		}
-		if p.Over(now) != step.over {
+		if p.Expired(now) != step.over {
 			t.Errorf("failure %d: over is %t", i, !step.over)
 		}
 	}

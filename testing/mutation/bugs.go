@@ -57,7 +57,7 @@ var bugs = []bug{
 		right: "if got := ids[1+i]; got != ref.ID {", wrong: "if got := ids[1+i]; got.IsZero() {"},
 	{name: "spans are adopted whose base is gone", rule: "D2", file: "transfer/intake/adopt.go", pkg: "transfer/intake", tests: ".",
 		right: "if err != nil || !s.allThere(leaf) {", wrong: "if err != nil {"},
-	{name: "a region's word is taken for what a frame holds", rule: "D3", file: "transfer/replicate/verify.go", pkg: "transfer/replicate", tests: "Lie|Liar|Wrong|Lied",
+	{name: "a region's word is taken for what a frame holds", rule: "D3", file: "transfer/replicate/verify.go", pkg: "transfer/replicate", tests: "Corrupt|Misbehaving|Wrong|PeekVerifies|DifferentChunks",
 		right: "if id != refs[i].ID {", wrong: "if id.IsZero() {"},
 	{name: "what is not durable is listed", rule: "D1", file: "transfer/repository/writersegments.go", pkg: "transfer/repository", tests: ".",
 		right: "if err := w.await(ctx, sent); err != nil {", wrong: "if err := ctx.Err(); err != nil {"},
@@ -71,12 +71,12 @@ var bugs = []bug{
 		right: "if !r.Accept && float64(r.report.Unaccounted)", wrong: "if !r.Accept && -float64(r.report.Unaccounted)"},
 
 	{name: "of two copies of a chunk the damaged one stays", rule: "D11", file: "transfer/collect/run.go", pkg: "transfer/collect", tests: ".",
-		right: "if err := r.twins(ctx); err != nil {", wrong: "if err := ctx.Err(); err != nil {"},
+		right: "if err := r.duplicates(ctx); err != nil {", wrong: "if err := ctx.Err(); err != nil {"},
 	{name: "version records are not read", rule: "D9", file: "transfer/scrub/records.go", pkg: "transfer/scrub", tests: ".",
 		right: "if !c.reads(root) {", wrong: "if true {"},
 	{name: "what many regions have comes first", file: "transfer/replicate/pick.go", pkg: "transfer/replicate", tests: "Rarest",
 		right: "uint64(d.holders(p))<<56 | mine>>8", wrong: "mine"},
-	{name: "a copy is compared with a disk of another LUN", file: "node/controller/replication/job.go", pkg: "node/controller/replication", tests: "Compared",
+	{name: "a copy is compared with a disk of another LUN", file: "node/controller/replication/job.go", pkg: "node/controller/replication", tests: "BaseSelection",
 		right: "if d.LUN != version.Disks[at].LUN || d.Disk == disk.ID {", wrong: "if at < 0 || d.Disk == disk.ID {"},
 
 	// Stores and what comes from outside.

@@ -159,7 +159,7 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 type remote struct {
 	u        data.Uploads
 	id       string
-	patience *backoff.Patience
+	patience *backoff.ProgressTimeout
 }
 
 // Known implements publish.Remote.
@@ -176,7 +176,7 @@ func (r remote) Spans(ctx context.Context, fn func(manifest.SpanRef) error) erro
 func (r remote) Send(ctx context.Context, worker int, batch []byte) error {
 	err := r.u.Batch(ctx, r.id, worker, bytes.NewReader(batch))
 	if err == nil {
-		r.patience.Moved()
+		r.patience.Progressed()
 	}
 	return err
 }

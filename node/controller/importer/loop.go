@@ -100,7 +100,7 @@ type job struct {
 	content  gallery.ContentKind
 	complete func(gallery.UploadID) command.Command
 	fail     func(gallery.Reason, string) command.Command
-	patience *backoff.Patience
+	patience *backoff.ProgressTimeout
 	staged   *gallery.Snapshot // set for an uploaded or empty managed disk
 	// sizeGiB is the requested size of the disk, or 0. Larger content is an error. With grow, smaller content is extended.
 	sizeGiB int64
@@ -119,7 +119,7 @@ type job struct {
 func (j *job) moved(furthest *int64, done int64) {
 	if done > *furthest {
 		*furthest = done
-		j.patience.Moved()
+		j.patience.Progressed()
 	}
 }
 
@@ -251,7 +251,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 func (l *Loop) do(ctx context.Context, j job) {
 	log := l.o.Log.With("import", j.imp.ID, "for", j.target)
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: time.Minute}, nil)
-	j.patience = &backoff.Patience{Limit: patience}
+	j.patience = &backoff.ProgressTimeout{Limit: patience}
 	whole := false
 	for {
 		var err error
@@ -271,10 +271,10 @@ func (l *Loop) do(ctx context.Context, j job) {
 			return
 		}
 		if errors.Is(err, gallery.ErrStaleRepository) { // all is there, but for what others removed meanwhile
-			j.patience.Moved()
+			j.patience.Progressed()
 		}
 		reason, final := reasonOf(err)
-		if final || j.patience.Over(l.o.Now()) {
+		if final || j.patience.Expired(l.o.Now()) {
 			log.Warn("import failed permanently", "reason", reason, "error", err)
 			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(err.Error()))); err != nil && ctx.Err() == nil {
 				log.Warn("failed to report the import result; retrying", "error", err)

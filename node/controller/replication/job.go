@@ -214,7 +214,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 		Sources: sources, Refresh: refresh, Order: swarmOrder(v, g.Replica.Claim),
 		Region: string(o.Region), Share: share, Speeds: o.Speeds,
 		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.updateProgress,
-		Stall: func() time.Duration { return usualStall + o.Patience() }})
+		Stall: func() time.Duration { return usualStall + o.ExtraStallTimeout() }})
 	if err != nil {
 		j.flushIfSuspended(ctx, w)
 		return err

@@ -51,10 +51,10 @@ type Options struct {
 	Decoder *codec.Decoder
 	Encoder frame.Compressor
 	TempDir string
-	// Patience returns the time to add to a source's stall timeout because of bandwidth limits.
-	Patience func() time.Duration
-	Alive    func(gallery.NodeID) bool // gossip's hint, used to hand work to other nodes of the region
-	Holding  func() bool               // whether this node has other leases to renew
+	// ExtraStallTimeout returns the time to add to a source's stall timeout because of bandwidth limits.
+	ExtraStallTimeout func() time.Duration
+	Alive             func(gallery.NodeID) bool // gossip's hint, used to hand work to other nodes of the region
+	Holding           func() bool               // whether this node has other leases to renew
 	// Return releases this node's other leases that no controller holds. A checkpoint would otherwise renew them.
 	Return func(ctx context.Context, v *state.View) error
 	Now    func() time.Time

@@ -45,7 +45,7 @@ func (r Reconciler) Run(ctx context.Context) error {
 		}
 		var atLeast time.Duration
 		if r.Throttle {
-			atLeast = backoff.Calm(began)
+			atLeast = backoff.ScanDelay(began)
 		}
 		r.wait(ctx, watch, atLeast, timeout)
 	}

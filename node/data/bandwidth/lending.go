@@ -57,7 +57,7 @@ func (l lent) lower(part int, serial uint64, now time.Time) lent {
 }
 
 // owed returns how much of this node's even share a neighbor may be using. s.mu is held.
-func (s *Steering) owed(n *neighbor, k pace.Key, now time.Time) int {
+func (s *Limiter) owed(n *neighbor, k pace.Key, now time.Time) int {
 	if now.Before(n.unknownLoansUntil) {
 		return max(n.lent[k].owed(now), (s.evenShare()-s.evenShare()/reserveDivisor)/len(s.neighbors))
 	}
@@ -65,7 +65,7 @@ func (s *Steering) owed(n *neighbor, k pace.Key, now time.Time) int {
 }
 
 // loans divides this node's unused share of a limit among its neighbors. s.mu is held.
-func (s *Steering) loans(k pace.Key, now time.Time) map[*neighbor]int {
+func (s *Limiter) loans(k pace.Key, now time.Time) map[*neighbor]int {
 	evenShare := s.evenShare()
 	needs := map[*neighbor]int{}
 	for _, n := range s.neighbors {
@@ -101,7 +101,7 @@ func maxMinShare[K comparable](all int, needs map[K]int) map[K]int {
 }
 
 // buildRequest returns the request to a neighbor: this node's demand, and its loans after any reductions.
-func (s *Steering) buildRequest(id gallery.NodeID) peer.Shares {
+func (s *Limiter) buildRequest(id gallery.NodeID) peer.Shares {
 	active := s.active()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +119,7 @@ func (s *Steering) buildRequest(id gallery.NodeID) peer.Shares {
 }
 
 // handleRequest records a neighbor's demand and grants it loans.
-func (s *Steering) handleRequest(id gallery.NodeID, said peer.Shares) *peer.Parts {
+func (s *Limiter) handleRequest(id gallery.NodeID, said peer.Shares) *peer.Parts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := s.neighbors[id]
@@ -142,7 +142,7 @@ func (s *Steering) handleRequest(id gallery.NodeID, said peer.Shares) *peer.Part
 }
 
 // grant sets and renews a neighbor's loan for one limit. s.mu is held.
-func (s *Steering) grant(n *neighbor, k pace.Key, now time.Time) {
+func (s *Limiter) grant(n *neighbor, k pace.Key, now time.Time) {
 	room := s.evenShare() - s.evenShare()/reserveDivisor
 	for _, o := range s.neighbors {
 		if o != n {
@@ -156,7 +156,7 @@ func (s *Steering) grant(n *neighbor, k pace.Key, now time.Time) {
 }
 
 // handleResponse records a neighbor's demand and the loans that it has granted.
-func (s *Steering) handleResponse(id gallery.NodeID, said peer.Shares, asked time.Time) {
+func (s *Limiter) handleResponse(id gallery.NodeID, said peer.Shares, asked time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := s.neighbors[id]
@@ -174,7 +174,7 @@ func (s *Steering) handleResponse(id gallery.NodeID, said peer.Shares, asked tim
 }
 
 // recordMessage records a neighbor's demand, and releases the reductions that it has acknowledged. s.mu is held.
-func (s *Steering) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
+func (s *Limiter) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 	n.at, n.wants = now, nil
 	if said.Parts == nil {
 		return
@@ -195,7 +195,7 @@ func (s *Steering) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 }
 
 // serialBase is below all serials of this process, and above those of its predecessors.
-func (s *Steering) serialBase() uint64 { return uint64(s.startedAt.UnixMicro()) }
+func (s *Limiter) serialBase() uint64 { return uint64(s.startedAt.UnixMicro()) }
 
 // fresh reports whether a message is newer than the last one, and records its serial. After lenderTTL without a fresh
 // message, any serial is accepted, since the neighbor may have restarted.
@@ -208,7 +208,7 @@ func (n *neighbor) fresh(p *peer.Parts, now time.Time) bool {
 }
 
 // message builds the next message to a neighbor. s.mu is held.
-func (s *Steering) message(n *neighbor, now time.Time) *peer.Parts {
+func (s *Limiter) message(n *neighbor, now time.Time) *peer.Parts {
 	n.serial++
 	out := &peer.Parts{Wants: map[string]int{}, Lent: map[string]int{}, Serial: n.serial, Seen: n.seen}
 	for k, u := range s.uses {

@@ -30,8 +30,8 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Steering applies the bandwidth limits to this node's transfers. It is safe for concurrent use.
-type Steering struct {
+// Limiter applies the bandwidth limits to this node's transfers. It is safe for concurrent use.
+type Limiter struct {
 	o     Options
 	pacer *pace.Pacer
 	poke  chan struct{} // requests an immediate exchange
@@ -63,8 +63,8 @@ type sharer struct {
 const reorderWindow = 10 * time.Second
 
 // New returns a Steering; Run keeps it up to date.
-func New(o Options) *Steering {
-	s := &Steering{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1), startedAt: o.Now(), counted: o.Now(), serial: int(o.Now().UnixMicro()),
+func New(o Options) *Limiter {
+	s := &Limiter{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1), startedAt: o.Now(), counted: o.Now(), serial: int(o.Now().UnixMicro()),
 		neighbors: map[gallery.NodeID]*neighbor{}, rates: map[pace.Key]int64{}, uses: map[pace.Key]use{}, sources: map[gallery.NodeID]*source{},
 		sharers: map[gallery.NodeID]sharer{}}
 	s.pacer.OnStart(s.wake)
@@ -72,7 +72,7 @@ func New(o Options) *Steering {
 }
 
 // wake triggers an immediate exchange.
-func (s *Steering) wake() {
+func (s *Limiter) wake() {
 	select {
 	case s.poke <- struct{}{}:
 	default:
@@ -80,7 +80,7 @@ func (s *Steering) wake() {
 }
 
 // remoteRegion returns the region of a node, or "" if it is in this region or unknown. Such traffic is not limited.
-func (s *Steering) remoteRegion(id gallery.NodeID) gallery.RegionName {
+func (s *Limiter) remoteRegion(id gallery.NodeID) gallery.RegionName {
 	if n := s.o.State().Node(id); n != nil && n.Region != s.o.Region {
 		return n.Region
 	}
@@ -89,7 +89,7 @@ func (s *Steering) remoteRegion(id gallery.NodeID) gallery.RegionName {
 
 // Outgoing wraps w with the limits for sending to a node. Under a small limit it blocks until the transfer has a free
 // stream slot, so that slow transfers hold little memory.
-func (s *Steering) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked, w io.Writer) (peer.Way, error) {
+func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked, w io.Writer) (peer.Way, error) {
 	region := s.remoteRegion(to)
 	if region == "" {
 		return peer.Way{Writer: w, Free: true, Done: func() {}}, nil
@@ -110,7 +110,7 @@ func (s *Steering) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked
 }
 
 // Free implements peer.Steering.
-func (s *Steering) Free(from gallery.NodeID) bool {
+func (s *Limiter) Free(from gallery.NodeID) bool {
 	region := s.remoteRegion(from)
 	return region == "" || !slices.ContainsFunc(s.o.State().Limits(), func(l *gallery.Limit) bool {
 		k := l.Key
@@ -119,7 +119,7 @@ func (s *Steering) Free(from gallery.NodeID) bool {
 }
 
 // Arriving wraps body with the inbound limits and counts its bytes. The caller must call done afterwards.
-func (s *Steering) Arriving(ctx context.Context, from gallery.NodeID, r peer.Asked, body io.Reader) (paced io.Reader, done func()) {
+func (s *Limiter) Arriving(ctx context.Context, from gallery.NodeID, r peer.Asked, body io.Reader) (paced io.Reader, done func()) {
 	if s.remoteRegion(from) == "" {
 		return body, func() {}
 	}
@@ -128,7 +128,7 @@ func (s *Steering) Arriving(ctx context.Context, from gallery.NodeID, r peer.Ask
 }
 
 // recordReceiver records a receiver's division of its limits, and adds open to its count of requests.
-func (s *Steering) recordReceiver(to gallery.NodeID, n peer.Sharers, open int) {
+func (s *Limiter) recordReceiver(to gallery.NodeID, n peer.Sharers, open int) {
 	s.mu.Lock()
 	was, now := s.sharers[to], s.o.Now()
 	next := sharer{n, n.Serial, now, 0}

@@ -35,7 +35,7 @@ type harness struct {
 	state *state.State
 	mu    sync.Mutex
 	index uint64
-	nodes map[gallery.NodeID]*Steering
+	nodes map[gallery.NodeID]*Limiter
 	away  sync.Map // partitioned nodes
 	work  sync.WaitGroup
 	ctx   context.Context
@@ -47,7 +47,7 @@ func newHarness(t *testing.T, running ...int) *harness {
 }
 
 func newHarnessOf(t *testing.T, regions []gallery.RegionName, running ...int) *harness {
-	r := &harness{t: t, state: state.New(), nodes: map[gallery.NodeID]*Steering{}}
+	r := &harness{t: t, state: state.New(), nodes: map[gallery.NodeID]*Limiter{}}
 	for n, region := range regions {
 		r.put(func(tx *state.Tx) { state.Put(tx, &gallery.Node{ID: node(n + 1), Region: region}) })
 	}
@@ -79,7 +79,7 @@ func (r *harness) start(n int) (stop func()) {
 }
 
 // of returns a node's limiter, or nil if it was never started.
-func (r *harness) of(id gallery.NodeID) *Steering {
+func (r *harness) of(id gallery.NodeID) *Limiter {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.nodes[id]

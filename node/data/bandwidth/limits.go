@@ -31,7 +31,7 @@ func shared(k pace.Key) bool {
 
 // apply recomputes this node's limits. It reads the cluster state under the lock, so an older state never overwrites a
 // newer one.
-func (s *Steering) apply() {
+func (s *Limiter) apply() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	v := s.o.State()
@@ -67,7 +67,7 @@ func (s *Steering) apply() {
 }
 
 // addReceiverLimits adds this node's part of an inbound limit for each affected node that is downloading from it.
-func (s *Steering) addReceiverLimits(v *state.View, l *gallery.Limit, limits map[pace.Key]int64) {
+func (s *Limiter) addReceiverLimits(v *state.View, l *gallery.Limit, limits map[pace.Key]int64) {
 	for id, n := range s.sharers {
 		if n.open == 0 {
 			continue
@@ -86,8 +86,8 @@ func (s *Steering) addReceiverLimits(v *state.View, l *gallery.Limit, limits map
 	}
 }
 
-// Patience returns the time to add to a source's stall timeout, because bandwidth limits may delay its frames.
-func (s *Steering) Patience() time.Duration {
+// ExtraStallTimeout returns the time to add to a source's stall timeout, because bandwidth limits may delay its frames.
+func (s *Limiter) ExtraStallTimeout() time.Duration {
 	smallest := gallery.Rate(0)
 	for _, l := range s.o.State().Limits() {
 		if k := l.Key; k.To != "" && k.To != s.o.Region || k.ToNode != "" && k.ToNode != s.o.Self {

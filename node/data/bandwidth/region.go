@@ -27,7 +27,7 @@ type neighbor struct {
 }
 
 // syncNeighbors makes the neighbors match the cluster state. s.mu is held.
-func (s *Steering) syncNeighbors(v *state.View) {
+func (s *Limiter) syncNeighbors(v *state.View) {
 	is := map[gallery.NodeID]bool{}
 	for _, n := range v.Nodes(s.o.Region) {
 		if is[n.ID] = n.ID != s.o.Self; is[n.ID] && s.neighbors[n.ID] == nil {
@@ -42,11 +42,11 @@ func (s *Steering) syncNeighbors(v *state.View) {
 }
 
 // evenShare returns each node's share of the region's limits, in millionths.
-func (s *Steering) evenShare() int { return peer.Millionths / (1 + len(s.neighbors)) }
+func (s *Limiter) evenShare() int { return peer.Millionths / (1 + len(s.neighbors)) }
 
 // allowance returns how much of a region's limit this node may use now, in millionths: its even share, minus what it has
 // lent, plus what it has borrowed. The sum over the region's nodes never exceeds peer.Millionths. s.mu is held.
-func (s *Steering) allowance(k pace.Key) int {
+func (s *Limiter) allowance(k pace.Key) int {
 	now := s.o.Now()
 	n := s.evenShare()
 	for _, o := range s.neighbors {
@@ -79,7 +79,7 @@ const (
 )
 
 // updateDemand measures this node's usage of the region's limits. Demand for a newly used limit starts as unlimited.
-func (s *Steering) updateDemand() {
+func (s *Limiter) updateDemand() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, used := s.o.Now(), s.pacer.Used()
@@ -122,7 +122,7 @@ func (u use) next(p pace.Use, allowance int, limit int64, now time.Time) use {
 }
 
 // warmingUp reports whether this node began to use one of the region's limits within warmUp.
-func (s *Steering) warmingUp() bool {
+func (s *Limiter) warmingUp() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, u := range s.uses {
@@ -134,7 +134,7 @@ func (s *Steering) warmingUp() bool {
 }
 
 // active returns the shared limits that this node uses.
-func (s *Steering) active() []string {
+func (s *Limiter) active() []string {
 	out := []string{}
 	for k, u := range s.pacer.Used() {
 		if u.Active && shared(k) {
@@ -145,7 +145,7 @@ func (s *Steering) active() []string {
 }
 
 // Heard processes a message from another node and returns the response.
-func (s *Steering) Heard(from gallery.NodeID, said peer.Shares) peer.Shares {
+func (s *Limiter) Heard(from gallery.NodeID, said peer.Shares) peer.Shares {
 	if said.Sharers != nil {
 		s.recordReceiver(from, said.Sharers.Valid(), 0)
 	}

@@ -13,7 +13,7 @@ import (
 const tick = time.Second
 
 // Run follows the limits in the cluster state and shares the region's limits with its other nodes, until ctx ends.
-func (s *Steering) Run(ctx context.Context) error {
+func (s *Limiter) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { s.share(ctx) })
@@ -30,7 +30,7 @@ func (s *Steering) Run(ctx context.Context) error {
 
 // share runs an exchange every tick, and immediately when an idle limit is used. It runs more often during warm-up, while
 // loans change quickly.
-func (s *Steering) share(ctx context.Context) {
+func (s *Limiter) share(ctx context.Context) {
 	t := time.NewTimer(tick)
 	defer t.Stop()
 	for {
@@ -51,7 +51,7 @@ func (s *Steering) share(ctx context.Context) {
 
 // exchange swaps demand and loans with the region's other nodes, and sends sources their parts of the inbound limits. It
 // sends nothing if no limits are configured.
-func (s *Steering) exchange(ctx context.Context, v *state.View) {
+func (s *Limiter) exchange(ctx context.Context, v *state.View) {
 	ctx, cancel := context.WithTimeout(ctx, tick)
 	defer cancel()
 	s.apply() // loans may have expired
@@ -71,7 +71,7 @@ func (s *Steering) exchange(ctx context.Context, v *state.View) {
 }
 
 // exchangeWith sends one request to a neighbor and applies the response.
-func (s *Steering) exchangeWith(ctx context.Context, id gallery.NodeID) {
+func (s *Limiter) exchangeWith(ctx context.Context, id gallery.NodeID) {
 	asked := s.o.Now()
 	said, err := s.o.Peers.Shares(ctx, id, s.buildRequest(id))
 	if err != nil {

@@ -28,7 +28,7 @@ const (
 )
 
 // Begin implements peer.Steering.
-func (s *Steering) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
+func (s *Limiter) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	x := s.sources[to]
@@ -47,7 +47,7 @@ func (s *Steering) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 }
 
 // inform records the division that is sent to a source, and returns it with the next serial. s.mu is held.
-func (s *Steering) inform(x *source, n peer.Sharers) peer.Sharers {
+func (s *Limiter) inform(x *source, n peer.Sharers) peer.Sharers {
 	x.announced = n
 	s.serial++
 	n.Serial = s.serial
@@ -56,7 +56,7 @@ func (s *Steering) inform(x *source, n peer.Sharers) peer.Sharers {
 
 // divideAmongSources divides this node's inbound limits equally, and gives what slow sources cannot use to the others.
 // s.mu is held.
-func (s *Steering) divideAmongSources() {
+func (s *Limiter) divideAmongSources() {
 	needs := map[*source]int{}
 	for _, x := range s.sources {
 		needs[x] = peer.Whole
@@ -75,13 +75,13 @@ func (s *Steering) divideAmongSources() {
 }
 
 // division returns a source's part of this node's inbound limits, as it is sent to the source. s.mu is held.
-func (s *Steering) division(x *source) peer.Sharers {
+func (s *Limiter) division(x *source) peer.Sharers {
 	share := max(1, s.allowance(regionIn))
 	return peer.Sharers{Part: x.part, Nodes: (peer.Millionths + share - 1) / share, Share: share}.Valid()
 }
 
 // measure updates the rates of the sources, and removes idle sources.
-func (s *Steering) measure() {
+func (s *Limiter) measure() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.o.Now()
@@ -107,7 +107,7 @@ func (s *Steering) measure() {
 }
 
 // notifySources sends each source its part if that has changed and an inbound limit applies.
-func (s *Steering) notifySources(ctx context.Context) {
+func (s *Limiter) notifySources(ctx context.Context) {
 	s.mu.Lock()
 	news := map[gallery.NodeID]peer.Sharers{}
 	for id, x := range s.sources {
@@ -129,7 +129,7 @@ func (s *Steering) notifySources(ctx context.Context) {
 }
 
 // markStale makes the next notifySources resend a source's part.
-func (s *Steering) markStale(id gallery.NodeID) {
+func (s *Limiter) markStale(id gallery.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if x := s.sources[id]; x != nil {
@@ -138,7 +138,7 @@ func (s *Steering) markStale(id gallery.NodeID) {
 }
 
 // counting wraps body to count the bytes from a source.
-func (s *Steering) counting(from gallery.NodeID, body io.Reader) io.Reader {
+func (s *Limiter) counting(from gallery.NodeID, body io.Reader) io.Reader {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if x := s.sources[from]; x != nil {
