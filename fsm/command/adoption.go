@@ -23,10 +23,8 @@ type ReplicaAdopt struct {
 	RepositoryEpoch uint64             `cbor:"3,keyasint,omitempty"` // when the index was read
 }
 
-// Kind implements Command.
 func (*ReplicaAdopt) Kind() Kind { return KindReplicaAdopt }
 
-// Check implements Command.
 func (c *ReplicaAdopt) Check() error {
 	return first(checkReplica(c.Replica), checkID("store", c.Store))
 }

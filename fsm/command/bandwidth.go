@@ -51,16 +51,12 @@ func (*LimitRemove) Kind() Kind    { return KindLimitRemove }
 func (*TransferPause) Kind() Kind  { return KindTransferPause }
 func (*TransferResume) Kind() Kind { return KindTransferResume }
 
-// Check implements Command.
 func (c *LimitPut) Check() error { return c.Limit.Validate() }
 
-// Check implements Command.
 func (c *LimitRemove) Check() error { return c.Key.Validate() }
 
-// Check implements Command.
 func (c *TransferPause) Check() error { return checkPauseTarget(c.Version, c.Regions) }
 
-// Check implements Command.
 func (c *TransferResume) Check() error { return checkPauseTarget(c.Version, c.Regions) }
 
 func checkPauseTarget(v gallery.VersionRef, regions []gallery.RegionName) error {

@@ -75,7 +75,6 @@ func checkChannel(image gallery.ImageRef, name gallery.ChannelName, regions []ga
 	return first(checkImageRef(image), err)
 }
 
-// Check implements Command.
 func (c *ChannelSet) Check() error {
 	switch {
 	case c.Version == nil && (!c.SetKey || len(c.Regions) > 0):
@@ -86,13 +85,10 @@ func (c *ChannelSet) Check() error {
 	return checkChannel(c.Image, c.Name, c.Regions)
 }
 
-// Check implements Command.
 func (c *ChannelRollback) Check() error { return checkChannel(c.Image, c.Name, c.Regions) }
 
-// Check implements Command.
 func (c *ChannelDelete) Check() error { return checkChannel(c.Image, c.Name, nil) }
 
-// Check implements Command.
 func (c *VersionRevoke) Check() error {
 	if c.Undo {
 		return checkVersionRef(c.Ref)

@@ -37,18 +37,14 @@ type ClusterSetCollection struct {
 
 func (*ClusterSetCollection) Kind() Kind { return KindClusterSetCollection }
 
-// Check implements Command.
 func (*ClusterSetCollection) Check() error { return nil }
 
 func (*ClusterInit) Kind() Kind          { return KindClusterInit }
 func (*ClusterSetVersion) Kind() Kind    { return KindClusterSetVersion }
 func (*ClusterSetGeneration) Kind() Kind { return KindClusterSetGeneration }
 
-// Check implements Command.
 func (c *ClusterInit) Check() error { return c.Cluster.Validate() }
 
-// Check implements Command.
 func (c *ClusterSetVersion) Check() error { return positive("version", uint64(c.Version)) }
 
-// Check implements Command.
 func (c *ClusterSetGeneration) Check() error { return positive("generation", c.Generation) }

@@ -11,10 +11,8 @@ type ClusterSetKeys struct {
 	Keys gallery.ClusterKeys `cbor:"1,keyasint"`
 }
 
-// Kind implements Command.
 func (*ClusterSetKeys) Kind() Kind { return KindClusterSetKeys }
 
-// Check implements Command.
 func (c *ClusterSetKeys) Check() error { return c.Keys.Validate() }
 
 // Action names the command's target and verb.

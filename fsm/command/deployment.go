@@ -48,10 +48,8 @@ type DeploymentStage struct {
 	Document Document `cbor:"1,keyasint"`
 }
 
-// Kind implements Command.
 func (*DeploymentStage) Kind() Kind { return KindDeploymentStage }
 
-// Check implements Command.
 func (c *DeploymentStage) Check() error {
 	return first(checkID("id", c.Document.ID), c.Document.check())
 }
@@ -65,15 +63,12 @@ type DeploymentStart struct {
 	Report   Document              `cbor:"5,keyasint"`
 }
 
-// Kind implements Command.
 func (*DeploymentStart) Kind() Kind { return KindDeploymentStart }
 
-// Check implements Command.
 func (c *DeploymentStart) Check() error {
 	return first(c.Ref.Validate(), checkID("run", c.Run), c.Template.check(), c.Input.check(), c.Report.check())
 }
 
-// Action implements UserCommand.
 func (c *DeploymentStart) Action(Resolver) Action { return deploymentTarget(c.Ref).write() }
 
 // DeploymentReport stores the progress or the outcome of a run. It fails with ErrConflict if that run has ended.
@@ -84,10 +79,8 @@ type DeploymentReport struct {
 	Report Document                `cbor:"4,keyasint"`
 }
 
-// Kind implements Command.
 func (*DeploymentReport) Kind() Kind { return KindDeploymentReport }
 
-// Check implements Command.
 func (c *DeploymentReport) Check() error {
 	switch c.State {
 	case gallery.DeploymentRunning, gallery.DeploymentSucceeded, gallery.DeploymentFailed:
@@ -101,13 +94,10 @@ type DeploymentCancel struct {
 	Ref gallery.DeploymentRef `cbor:"1,keyasint"`
 }
 
-// Kind implements Command.
 func (*DeploymentCancel) Kind() Kind { return KindDeploymentCancel }
 
-// Check implements Command.
 func (c *DeploymentCancel) Check() error { return c.Ref.Validate() }
 
-// Action implements UserCommand.
 func (c *DeploymentCancel) Action(Resolver) Action { return deploymentTarget(c.Ref).action("cancel") }
 
 // DeploymentDelete removes a deployment from the history. It fails with ErrConflict while the deployment is running.
@@ -115,11 +105,8 @@ type DeploymentDelete struct {
 	Ref gallery.DeploymentRef `cbor:"1,keyasint"`
 }
 
-// Kind implements Command.
 func (*DeploymentDelete) Kind() Kind { return KindDeploymentDelete }
 
-// Check implements Command.
 func (c *DeploymentDelete) Check() error { return c.Ref.Validate() }
 
-// Action implements UserCommand.
 func (c *DeploymentDelete) Action(Resolver) Action { return deploymentTarget(c.Ref).delete() }

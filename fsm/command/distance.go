@@ -23,8 +23,6 @@ type DistanceRemove struct {
 func (*DistancePut) Kind() Kind    { return KindDistancePut }
 func (*DistanceRemove) Kind() Kind { return KindDistanceRemove }
 
-// Check implements Command.
 func (c *DistancePut) Check() error { return c.Distance.Validate() }
 
-// Check implements Command.
 func (c *DistanceRemove) Check() error { return c.Pair.Validate() }

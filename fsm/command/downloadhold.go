@@ -14,13 +14,10 @@ type DownloadHold struct {
 	Held bool `cbor:"1,keyasint,omitempty"`
 }
 
-// Kind implements Command.
 func (*DownloadHold) Kind() Kind { return KindDownloadHold }
 
-// Check implements Command.
 func (*DownloadHold) Check() error { return nil }
 
-// Action implements UserCommand.
 func (c *DownloadHold) Action(Resolver) Action {
 	if c.Held {
 		return clusterTarget("downloads", "all").action("hold")

@@ -35,10 +35,8 @@ type DownloadEntry struct {
 	Last      time.Time          `cbor:"4,keyasint"`
 }
 
-// Kind implements Command.
 func (*DownloadReport) Kind() Kind { return KindDownloadReport }
 
-// Check implements Command.
 func (c *DownloadReport) Check() error {
 	if len(c.Entries) > MaxDownloadEntries {
 		return invalid("entries", "at most %d", MaxDownloadEntries)

@@ -30,10 +30,8 @@ type DownloadURLRevoke struct {
 func (*DownloadURLCreate) Kind() Kind { return KindDownloadURLCreate }
 func (*DownloadURLRevoke) Kind() Kind { return KindDownloadURLRevoke }
 
-// Check implements Command.
 func (c *DownloadURLCreate) Check() error { return c.URL.Validate(c.TTL) }
 
-// Check implements Command.
 func (c *DownloadURLRevoke) Check() error {
 	if c.ID == "" {
 		return nil
@@ -41,12 +39,10 @@ func (c *DownloadURLRevoke) Check() error {
 	return checkID("id", c.ID)
 }
 
-// Action implements UserCommand.
 func (c *DownloadURLCreate) Action(r Resolver) Action {
 	return versionTarget(r, c.URL.Version).action("createDownloadUrl")
 }
 
-// Action implements UserCommand.
 func (c *DownloadURLRevoke) Action(r Resolver) Action {
 	return versionTarget(r, c.Version).action("revokeDownloadUrl")
 }

@@ -24,13 +24,10 @@ type EncryptionSetPut struct {
 	If  Precondition          `cbor:"2,keyasint,omitzero"`
 }
 
-// Kind implements Command.
 func (*EncryptionSetPut) Kind() Kind { return KindEncryptionSetPut }
 
-// Check implements Command.
 func (c *EncryptionSetPut) Check() error { return c.Set.Validate() }
 
-// Action implements UserCommand.
 func (c *EncryptionSetPut) Action(Resolver) Action { return encryptionSetTarget(c.Set.Ref).write() }
 
 // EncryptionSetDelete deletes an encryption set and its data key. It fails with ErrInUse if a version needs the set.
@@ -39,13 +36,10 @@ type EncryptionSetDelete struct {
 	If  Precondition             `cbor:"2,keyasint,omitzero"`
 }
 
-// Kind implements Command.
 func (*EncryptionSetDelete) Kind() Kind { return KindEncryptionSetDelete }
 
-// Check implements Command.
 func (c *EncryptionSetDelete) Check() error { return c.Ref.Validate() }
 
-// Action implements UserCommand.
 func (c *EncryptionSetDelete) Action(Resolver) Action { return encryptionSetTarget(c.Ref).delete() }
 
 // DataKeyReport is a node's report on its region's copy of a data key. It sets or clears the error, and replaces the
@@ -65,12 +59,10 @@ type DataKeyReport struct {
 // KeyHealthSince is the cluster version that records whether a region can unwrap its data keys.
 const KeyHealthSince = feature.KeyHealth
 
-// Kind implements Command.
 func (*DataKeyReport) Kind() Kind { return KindDataKeyReport }
 
 const maxWrappedKey = 4 << 10
 
-// Check implements Command.
 func (c *DataKeyReport) Check() error {
 	size := len(c.Wrapped.Ciphertext)
 	if size > maxWrappedKey || (size == 0) != c.Fingerprint.IsZero() || len(c.Error) > gallery.MaxLastError {

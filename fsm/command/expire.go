@@ -32,11 +32,8 @@ func (*ExpireClaims) Kind() Kind  { return KindExpireClaims }
 func (*ExpireUploads) Kind() Kind { return KindExpireUploads }
 func (*PruneRequests) Kind() Kind { return KindPruneRequests }
 
-// Check implements Command.
 func (*ExpireClaims) Check() error { return nil }
 
-// Check implements Command.
 func (*ExpireUploads) Check() error { return nil }
 
-// Check implements Command.
 func (*PruneRequests) Check() error { return nil }

@@ -47,7 +47,6 @@ func (*ExpiryHold) Kind() Kind      { return KindExpiryHold }
 func (*ExpiryResume) Kind() Kind    { return KindExpiryResume }
 func (*RepositoryDoubt) Kind() Kind { return KindRepositoryDoubt }
 
-// Check implements Command.
 func (c *ExpiryHold) Check() error {
 	if c.Reason != gallery.HoldClock && c.Reason != gallery.HoldOperator {
 		return invalid("reason", "%.40q must be clock or operator", c.Reason)
@@ -58,7 +57,6 @@ func (c *ExpiryHold) Check() error {
 	return nil
 }
 
-// Check implements Command.
 func (c *ExpiryResume) Check() error {
 	if c.Time.Unix() <= 0 || c.Time.After(maxTime) {
 		return invalid("time", "%s must be between the years 1970 and 9000", c.Time)
@@ -66,11 +64,8 @@ func (c *ExpiryResume) Check() error {
 	return nil
 }
 
-// Check implements Command.
 func (c *RepositoryDoubt) Check() error { return checkID("store", c.Repository.Store) }
 
-// Action implements UserCommand.
 func (*ExpiryHold) Action(Resolver) Action { return clusterTarget("expiry", "all").action("hold") }
 
-// Action implements UserCommand.
 func (*ExpiryResume) Action(Resolver) Action { return clusterTarget("expiry", "all").action("resume") }

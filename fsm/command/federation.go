@@ -30,18 +30,14 @@ type FederatedDelete struct {
 func (*FederatedPut) Kind() Kind    { return KindFederatedPut }
 func (*FederatedDelete) Kind() Kind { return KindFederatedDelete }
 
-// Check implements Command.
 func (c *FederatedPut) Check() error { return c.Credential.Validate() }
 
-// Check implements Command.
 func (c *FederatedDelete) Check() error { return checkID("principal", c.Principal) }
 
-// Action implements UserCommand.
 func (c *FederatedPut) Action(Resolver) Action {
 	return identityTarget("principals", c.Credential.Principal).child("federatedCredentials", c.Credential.Name).write()
 }
 
-// Action implements UserCommand.
 func (c *FederatedDelete) Action(Resolver) Action {
 	return identityTarget("principals", c.Principal).child("federatedCredentials", c.Name).delete()
 }

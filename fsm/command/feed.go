@@ -49,10 +49,8 @@ func (*FeedRotate) Kind() Kind  { return KindFeedRotate }
 func (*FeedDelete) Kind() Kind  { return KindFeedDelete }
 func (*FeedDigests) Kind() Kind { return KindFeedDigests }
 
-// Check implements Command.
 func (c *FeedCreate) Check() error { return c.Feed.Validate() }
 
-// Check implements Command.
 func (c *FeedRotate) Check() error {
 	if err := gallery.CheckFeedName(c.Name); err != nil {
 		return err
@@ -60,27 +58,22 @@ func (c *FeedRotate) Check() error {
 	return checkID("secretId", c.SecretID)
 }
 
-// Check implements Command.
 func (c *FeedDelete) Check() error { return gallery.CheckFeedName(c.Name) }
 
-// Check implements Command.
 func (c *FeedDigests) Check() error { return c.Digests.Validate() }
 
 func feedTarget(r Resolver, ref gallery.GalleryRef, name string) Target {
 	return galleryTarget(r, ref, gallery.DefaultGroup).child("feeds", name)
 }
 
-// Action implements UserCommand.
 func (c *FeedCreate) Action(r Resolver) Action {
 	return feedTarget(r, c.Feed.Gallery, c.Feed.Name).write()
 }
 
-// Action implements UserCommand.
 func (c *FeedRotate) Action(r Resolver) Action {
 	return feedTarget(r, c.Gallery, c.Name).action("rotate")
 }
 
-// Action implements UserCommand.
 func (c *FeedDelete) Action(r Resolver) Action { return feedTarget(r, c.Gallery, c.Name).delete() }
 
 // IgnoresLocks implements LockExempt: a lock must not keep a leaked secret valid.

@@ -26,8 +26,6 @@ type GalleryDelete struct {
 func (*GalleryPut) Kind() Kind    { return KindGalleryPut }
 func (*GalleryDelete) Kind() Kind { return KindGalleryDelete }
 
-// Check implements Command.
 func (c *GalleryPut) Check() error { return c.Gallery.Validate() }
 
-// Check implements Command.
 func (c *GalleryDelete) Check() error { return checkRef(c.Ref) }

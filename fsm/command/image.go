@@ -25,10 +25,8 @@ type ImageDelete struct {
 func (*ImagePut) Kind() Kind    { return KindImagePut }
 func (*ImageDelete) Kind() Kind { return KindImageDelete }
 
-// Check implements Command.
 func (c *ImagePut) Check() error {
 	return first(c.Image.Validate(), c.Image.Retention.Validate(), c.Image.ValidateDefaults())
 }
 
-// Check implements Command.
 func (c *ImageDelete) Check() error { return checkImageRef(c.Ref) }

@@ -15,10 +15,8 @@ type VersionImportedDisks struct {
 	Uploads []gallery.UploadID `cbor:"3,keyasint"` // the OS disk, then the data disks from LUN 0
 }
 
-// Kind implements Command.
 func (*VersionImportedDisks) Kind() Kind { return KindVersionImportedDisks }
 
-// Check implements Command.
 func (c *VersionImportedDisks) Check() error {
 	if n := len(c.Uploads); n < 2 || n-2 > gallery.MaxLUN {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "uploads", Message: "must be an OS disk and one data disk per LUN"}

@@ -42,13 +42,10 @@ func (*IssuerDelete) Kind() Kind     { return KindIssuerDelete }
 func (*SigningKeyPut) Kind() Kind    { return KindSigningKeyPut }
 func (*SigningKeyDelete) Kind() Kind { return KindSigningKeyDelete }
 
-// Check implements Command.
 func (c *IssuerPut) Check() error { return c.Issuer.Validate() }
 
-// Check implements Command.
 func (c *IssuerDelete) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *SigningKeyPut) Check() error {
 	if len(c.Key.Private) == 0 || c.Key.NotBefore.IsZero() {
 		return invalid("private", "the sealed key and notBefore are required")
@@ -56,7 +53,6 @@ func (c *SigningKeyPut) Check() error {
 	return c.Key.Validate()
 }
 
-// Check implements Command.
 func (c *SigningKeyDelete) Check() error {
 	if c.ID == "" || len(c.ID) > maxKeyID {
 		return invalid("id", "must be 1 to %d bytes", maxKeyID)

@@ -56,16 +56,12 @@ func (*MirrorDelete) Kind() Kind { return KindMirrorDelete }
 func (*MirrorSync) Kind() Kind   { return KindMirrorSync }
 func (*MirrorReport) Kind() Kind { return KindMirrorReport }
 
-// Check implements Command.
 func (c *MirrorPut) Check() error { return c.Mirror.Validate() }
 
-// Check implements Command.
 func (c *MirrorDelete) Check() error { return checkImageRef(c.Image) }
 
-// Check implements Command.
 func (c *MirrorSync) Check() error { return checkImageRef(c.Image) }
 
-// Check implements Command.
 func (c *MirrorReport) Check() error {
 	if len(c.Error) > gallery.MaxLastError {
 		return invalid("error", "must have at most %d bytes", gallery.MaxLastError)
@@ -83,11 +79,8 @@ func mirrorTarget(r Resolver, ref gallery.ImageRef) Target {
 	return imageTarget(r, ref).child("mirrors", "default")
 }
 
-// Action implements UserCommand.
 func (c *MirrorPut) Action(r Resolver) Action { return mirrorTarget(r, c.Mirror.Image).write() }
 
-// Action implements UserCommand.
 func (c *MirrorDelete) Action(r Resolver) Action { return mirrorTarget(r, c.Image).delete() }
 
-// Action implements UserCommand.
 func (c *MirrorSync) Action(r Resolver) Action { return mirrorTarget(r, c.Image).action("sync") }

@@ -37,7 +37,6 @@ func (*NodeJoin) Kind() Kind   { return KindNodeJoin }
 func (*NodeUpdate) Kind() Kind { return KindNodeUpdate }
 func (*NodeRemove) Kind() Kind { return KindNodeRemove }
 
-// Check implements Command.
 func (c *NodeJoin) Check() error {
 	if c.Token != "" {
 		return first(c.Node.Validate(), checkID("token", c.Token))
@@ -45,8 +44,6 @@ func (c *NodeJoin) Check() error {
 	return c.Node.Validate()
 }
 
-// Check implements Command.
 func (c *NodeUpdate) Check() error { return c.Node.Validate() }
 
-// Check implements Command.
 func (c *NodeRemove) Check() error { return checkID("id", c.ID) }

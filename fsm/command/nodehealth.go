@@ -15,10 +15,8 @@ type NodeReportHealth struct {
 	Health gallery.NodeHealth `cbor:"2,keyasint,omitzero"`
 }
 
-// Kind implements Command.
 func (*NodeReportHealth) Kind() Kind { return KindNodeReportHealth }
 
-// Check implements Command.
 func (c *NodeReportHealth) Check() error {
 	if b := c.Health.Backups; max(len(b.Destination), len(b.Error)) > gallery.MaxLastError {
 		return invalid("health.backups", "at most %d bytes of text", gallery.MaxLastError)

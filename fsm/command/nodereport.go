@@ -12,7 +12,6 @@ type NodeReport struct {
 	MaxClusterVersion uint32         `cbor:"5,keyasint"`
 }
 
-// Kind implements Command.
 func (*NodeReport) Kind() Kind { return KindNodeReport }
 
 // Check implements Command. The other fields are validated with the row.

@@ -10,8 +10,6 @@ func operationDefs() []Def {
 // gallery.OperationHistory ago. Only the leader proposes it. Its result is *Expired.
 type ExpireOperations struct{}
 
-// Kind implements Command.
 func (*ExpireOperations) Kind() Kind { return KindExpireOperations }
 
-// Check implements Command.
 func (*ExpireOperations) Check() error { return nil }

@@ -71,24 +71,18 @@ func (*PrincipalSetDisabled) Kind() Kind  { return KindPrincipalSetDisabled }
 func (*PrincipalSetMember) Kind() Kind    { return KindPrincipalSetMember }
 func (*ACLBootstrap) Kind() Kind          { return KindACLBootstrap }
 
-// Check implements Command.
 func (c *PrincipalPut) Check() error { return c.Principal.Validate() }
 
-// Check implements Command.
 func (c *PrincipalDelete) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *PrincipalAddSecret) Check() error { return first(checkID("id", c.ID), c.Secret.Validate()) }
 
-// Check implements Command.
 func (c *PrincipalRemoveSecret) Check() error {
 	return first(checkID("id", c.ID), checkID("secret", c.Secret))
 }
 
-// Check implements Command.
 func (c *PrincipalSetDisabled) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *PrincipalSetMember) Check() error {
 	if c.ID == c.Group {
 		return invalid("group", "a group cannot be a member of itself")
@@ -96,7 +90,6 @@ func (c *PrincipalSetMember) Check() error {
 	return first(checkID("id", c.ID), checkID("group", c.Group))
 }
 
-// Check implements Command.
 func (c *ACLBootstrap) Check() error {
 	if c.Principal.Kind != gallery.KindServicePrincipal {
 		return invalid("kind", "a service principal")

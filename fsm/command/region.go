@@ -41,10 +41,8 @@ const MaxListed = 100
 func (*RegionPut) Kind() Kind    { return KindRegionPut }
 func (*RegionRemove) Kind() Kind { return KindRegionRemove }
 
-// Check implements Command.
 func (c *RegionPut) Check() error { return c.Region.Validate() }
 
-// Check implements Command.
 func (c *RegionRemove) Check() error { return checkRegion("region", c.Region) }
 
 // RegionDrain takes the next step of moving everything out of a region, for at most MaxListed resources. A version that
@@ -62,7 +60,6 @@ type RegionDrained struct {
 
 func (*RegionDrain) Kind() Kind { return KindRegionDrain }
 
-// Check implements Command.
 func (c *RegionDrain) Check() error {
 	if c.To == c.Region {
 		return invalid("to", "%q is the region that is drained; name another one", c.To)
@@ -70,7 +67,6 @@ func (c *RegionDrain) Check() error {
 	return first(checkRegion("region", c.Region), checkRegion("to", c.To))
 }
 
-// Action implements UserCommand.
 func (c *RegionDrain) Action(Resolver) Action {
 	return clusterTarget("regions", c.Region).action("drain")
 }

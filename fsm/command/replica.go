@@ -112,12 +112,10 @@ func (*ReplicaFail) Kind() Kind       { return KindReplicaFail }
 func (*ReplicaRelease) Kind() Kind    { return KindReplicaRelease }
 func (*ReplicaMarkLost) Kind() Kind   { return KindReplicaMarkLost }
 
-// Check implements Command.
 func (c *ReplicaClaim) Check() error {
 	return first(checkReplica(c.Replica), checkID("node", c.Node), checkLease("lease", c.Lease, MaxLease), checkSource(c.Source))
 }
 
-// Check implements Command.
 func (c *ReplicaCheckpoint) Check() error {
 	if len(c.Claims) > MaxCheckpoint {
 		return invalid("claims", "at most %d", MaxCheckpoint)
@@ -130,7 +128,6 @@ func (c *ReplicaCheckpoint) Check() error {
 	return first(checkID("node", c.Node), checkLease("lease", c.Lease, MaxLease))
 }
 
-// Check implements Command.
 func (c *ReplicaComplete) Check() error {
 	if c.Root.IsZero() || c.Table.IsZero() {
 		return invalid("root", "root and table are required")
@@ -138,7 +135,6 @@ func (c *ReplicaComplete) Check() error {
 	return first(checkReplica(c.Replica), positive("epoch", c.Epoch), checkBytes("stored", c.Stored), checkProgress(c.Progress), checkSegments(c.Add, c.Remove))
 }
 
-// Check implements Command.
 func (c *ReplicaFail) Check() error {
 	if c.Final != (c.Epoch == 0) {
 		return invalid("epoch", "the claim's, or 0 with final")
@@ -149,12 +145,10 @@ func (c *ReplicaFail) Check() error {
 	return first(checkReplica(c.Replica), checkReason(c.Reason, c.Error), checkProgress(c.Progress))
 }
 
-// Check implements Command.
 func (c *ReplicaRelease) Check() error {
 	return first(checkReplica(c.Replica), positive("epoch", c.Epoch), checkProgress(c.Progress))
 }
 
-// Check implements Command.
 func (c *ReplicaMarkLost) Check() error {
 	return first(checkReplica(c.Replica), checkReason(c.Reason, c.Error))
 }

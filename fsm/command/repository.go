@@ -128,17 +128,14 @@ func (*RepositoryRelease) Kind() Kind { return KindRepositoryRelease }
 func (*RepositorySweep) Kind() Kind   { return KindRepositorySweep }
 func (*RepositoryAsk) Kind() Kind     { return KindRepositoryAsk }
 
-// Check implements Command.
 func (c *RepositoryClaim) Check() error {
 	return first(checkRepository(c.Repository), checkID("node", c.Node), checkLease("lease", c.Lease, MaxLease))
 }
 
-// Check implements Command.
 func (c *RepositoryRelease) Check() error {
 	return first(checkRepository(c.Repository), positive("claim", c.Claim), checkReport(c.Report))
 }
 
-// Check implements Command.
 func (c *RepositoryChecked) Check() error {
 	if len(c.Turn.Message) > gallery.MaxLastError {
 		return invalid("turn.message", "must be at most %d bytes", gallery.MaxLastError)
@@ -149,7 +146,6 @@ func (c *RepositoryChecked) Check() error {
 	return first(checkRepository(c.Repository), positive("claim", c.Claim))
 }
 
-// Check implements Command.
 func (c *RepositorySweep) Check() error {
 	if c.Grace < 0 {
 		return invalid("grace", "not negative")
@@ -157,7 +153,6 @@ func (c *RepositorySweep) Check() error {
 	return first(checkRepository(c.Repository), positive("claim", c.Claim), positive("epoch", c.Epoch))
 }
 
-// Check implements Command.
 func (c *RepositoryAsk) Check() error {
 	if c.Store != "" {
 		if err := checkID("store", c.Store); err != nil {
@@ -178,12 +173,10 @@ func (*RepositoryCompact) Kind() Kind { return KindRepositoryCompact }
 func (*RepositoryCondemn) Kind() Kind { return KindRepositoryCondemn }
 func (*RepositorySwept) Kind() Kind   { return KindRepositorySwept }
 
-// Check implements Command.
 func (c *RepositoryCompact) Check() error {
 	return first(checkRepository(c.Repository), checkSegments(c.Add, c.Remove))
 }
 
-// Check implements Command.
 func (c *RepositoryCondemn) Check() error {
 	if c.List.IsZero() {
 		return invalid("list", "required")
@@ -194,7 +187,6 @@ func (c *RepositoryCondemn) Check() error {
 	return first(checkRepository(c.Repository), checkSegments(c.Add, c.Remove), checkReport(c.Report))
 }
 
-// Check implements Command.
 func (c *RepositorySwept) Check() error {
 	return first(checkRepository(c.Repository), positive("epoch", c.Epoch))
 }

@@ -44,16 +44,12 @@ func (*RoleDelete) Kind() Kind       { return KindRoleDelete }
 func (*AssignmentPut) Kind() Kind    { return KindAssignmentPut }
 func (*AssignmentDelete) Kind() Kind { return KindAssignmentDelete }
 
-// Check implements Command.
 func (c *RolePut) Check() error { return c.Role.Validate() }
 
-// Check implements Command.
 func (c *RoleDelete) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *AssignmentPut) Check() error { return c.Assignment.Validate() }
 
-// Check implements Command.
 func (c *AssignmentDelete) Check() error {
 	if !gallery.ValidScope(c.Scope) {
 		return invalid("scope", "must be a full resource id")

@@ -62,15 +62,12 @@ func (*ReportDecide) Kind() Kind    { return KindReportDecide }
 func (*RegionRestrict) Kind() Kind  { return KindRegionRestrict }
 func (*RegionAccessPut) Kind() Kind { return KindRegionAccessPut }
 
-// Check implements Command.
 func (c *GalleryShare) Check() error {
 	return first(checkRef(c.Ref), c.Update.Validate(), checkID("guid", c.GUID))
 }
 
-// Check implements Command.
 func (c *ReportFile) Check() error { return first(checkVersionRef(c.Version), c.Violation.Validate()) }
 
-// Check implements Command.
 func (c *ReportDecide) Check() error {
 	if c.Quarantine == nil {
 		return checkVersionRef(c.Version)
@@ -78,10 +75,8 @@ func (c *ReportDecide) Check() error {
 	return first(checkVersionRef(c.Version), c.Quarantine.Validate())
 }
 
-// Check implements Command.
 func (c *RegionRestrict) Check() error { return checkRegion("region", c.Region) }
 
-// Check implements Command.
 func (c *RegionAccessPut) Check() error { return c.Access.Validate() }
 
 func (c *GalleryShare) Action(r Resolver) Action {

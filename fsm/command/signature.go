@@ -43,7 +43,6 @@ type SignatureDelete struct {
 func (*SignatureAdd) Kind() Kind    { return KindSignatureAdd }
 func (*SignatureDelete) Kind() Kind { return KindSignatureDelete }
 
-// Check implements Command.
 func (c *SignatureAdd) Check() error {
 	if _, err := signature.ParseBundle(c.Bundle); err != nil {
 		return invalid("bundle", "%v", err)
@@ -54,7 +53,6 @@ func (c *SignatureAdd) Check() error {
 	return checkVersionRef(c.Version)
 }
 
-// Check implements Command.
 func (c *SignatureDelete) Check() error { return checkVersionRef(c.Version) }
 
 // ID returns the id of the signature that the command adds.
@@ -63,12 +61,10 @@ func (c *SignatureAdd) ID() string {
 	return digest.Of(bundle.Value).String()[:16]
 }
 
-// Action implements UserCommand.
 func (c *SignatureAdd) Action(r Resolver) Action {
 	return versionTarget(r, c.Version).child("signatures", c.ID()).write()
 }
 
-// Action implements UserCommand.
 func (c *SignatureDelete) Action(r Resolver) Action {
 	return versionTarget(r, c.Version).child("signatures", c.ID).delete()
 }

@@ -95,28 +95,22 @@ func (*SnapshotRevoke) Kind() Kind      { return KindSnapshotRevoke }
 func (*VersionImported) Kind() Kind     { return KindVersionImported }
 func (*VersionImportFailed) Kind() Kind { return KindVersionImportFailed }
 
-// Check implements Command.
 func (c *SnapshotPut) Check() error { return c.Snapshot.Validate() }
 
-// Check implements Command.
 func (c *SnapshotDelete) Check() error { return c.Ref.Validate() }
 
-// Check implements Command.
 func (c *SnapshotComplete) Check() error {
 	return first(c.Ref.Validate(), checkID("import", c.Import), checkID("upload", c.Upload))
 }
 
-// Check implements Command.
 func (c *SnapshotFail) Check() error {
 	return first(c.Ref.Validate(), checkID("import", c.Import), checkReason(c.Reason, c.Message))
 }
 
-// Check implements Command.
 func (c *SnapshotGrant) Check() error {
 	return first(c.Ref.Validate(), checkID("access", c.Access), checkLease("life", c.Life, gallery.MaxAccessLife))
 }
 
-// Check implements Command.
 func (c *SnapshotRevoke) Check() error {
 	if c.Access != "" {
 		return first(c.Ref.Validate(), checkID("access", c.Access))
@@ -124,12 +118,10 @@ func (c *SnapshotRevoke) Check() error {
 	return c.Ref.Validate()
 }
 
-// Check implements Command.
 func (c *VersionImported) Check() error {
 	return first(checkVersionRef(c.Ref), checkID("import", c.Import), checkID("upload", c.Upload))
 }
 
-// Check implements Command.
 func (c *VersionImportFailed) Check() error {
 	return first(checkVersionRef(c.Ref), checkID("import", c.Import), checkReason(c.Reason, c.Message))
 }

@@ -42,10 +42,8 @@ func (*StorePut) Kind() Kind      { return KindStorePut }
 func (*StoreSetState) Kind() Kind { return KindStoreSetState }
 func (*StoreRemove) Kind() Kind   { return KindStoreRemove }
 
-// Check implements Command.
 func (c *StorePut) Check() error { return c.Store.Validate() }
 
-// Check implements Command.
 func (c *StoreSetState) Check() error {
 	if !c.State.Valid() {
 		return invalid("state", "ok, full, unavailable or forbidden")
@@ -59,5 +57,4 @@ func (c *StoreSetState) Check() error {
 	return first(checkID("id", c.ID), checkBytes("capacity.total", c.Capacity.Total), checkBytes("capacity.free", c.Capacity.Free))
 }
 
-// Check implements Command.
 func (c *StoreRemove) Check() error { return checkID("id", c.ID) }

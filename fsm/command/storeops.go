@@ -50,10 +50,8 @@ func (*StoreDrain) Kind() Kind     { return KindStoreDrain }
 func (*StoresServed) Kind() Kind   { return KindStoresServed }
 func (*ReplicaDamaged) Kind() Kind { return KindReplicaDamaged }
 
-// Check implements Command.
 func (c *StoreDrain) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *StoresServed) Check() error {
 	for _, f := range c.Faults {
 		if len(f.Reason) > gallery.MaxLastError {
@@ -63,7 +61,6 @@ func (c *StoresServed) Check() error {
 	return checkID("node", c.Node)
 }
 
-// Check implements Command.
 func (c *ReplicaDamaged) Check() error {
 	if len(c.Packs) > gallery.MaxDamaged {
 		return invalid("packs", "at most %d", gallery.MaxDamaged)

@@ -70,20 +70,14 @@ func (*GroupPut) Kind() Kind           { return KindGroupPut }
 func (*GroupDelete) Kind() Kind        { return KindGroupDelete }
 func (*GroupSweep) Kind() Kind         { return KindGroupSweep }
 
-// Check implements Command.
 func (c *TenantPut) Check() error { return c.Tenant.Validate() }
 
-// Check implements Command.
 func (c *SubscriptionPut) Check() error { return c.Subscription.Validate() }
 
-// Check implements Command.
 func (c *SubscriptionDelete) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *GroupPut) Check() error { return c.Group.Validate() }
 
-// Check implements Command.
 func (c *GroupDelete) Check() error { return c.Ref.Validate() }
 
-// Check implements Command.
 func (c *GroupSweep) Check() error { return c.Ref.Validate() }

@@ -37,14 +37,10 @@ func (*AccessTokenDelete) Kind() Kind { return KindAccessTokenDelete }
 func (*JoinTokenPut) Kind() Kind      { return KindJoinTokenPut }
 func (*JoinTokenDelete) Kind() Kind   { return KindJoinTokenDelete }
 
-// Check implements Command.
 func (c *AccessTokenPut) Check() error { return c.Token.Validate() }
 
-// Check implements Command.
 func (c *AccessTokenDelete) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *JoinTokenPut) Check() error { return c.Token.Validate() }
 
-// Check implements Command.
 func (c *JoinTokenDelete) Check() error { return checkID("id", c.ID) }

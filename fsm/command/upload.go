@@ -114,7 +114,6 @@ func (*UploadReserve) Kind() Kind  { return KindUploadReserve }
 func (*UploadAbandon) Kind() Kind  { return KindUploadAbandon }
 func (*UploadComplete) Kind() Kind { return KindUploadComplete }
 
-// Check implements Command.
 func (c *UploadOpen) Check() error {
 	if c.Content != gallery.ContentDisk && c.Content != gallery.ContentBlob {
 		return invalid("kind", "disk or blob")
@@ -134,12 +133,10 @@ func (c *UploadOpen) Check() error {
 		checkID("node", c.Node), checkSize(c.Content, c.Size), checkLease("lease", c.Lease, MaxLease), checkLease("life", c.Life, MaxUploadLife))
 }
 
-// Check implements Command.
 func (c *UploadReopen) Check() error {
 	return first(checkID("id", c.ID), checkID("node", c.Node), checkLease("lease", c.Lease, MaxLease))
 }
 
-// Check implements Command.
 func (c *UploadRenew) Check() error {
 	if c.Life != 0 {
 		if err := checkLease("life", c.Life, MaxUploadLife); err != nil {
@@ -149,15 +146,12 @@ func (c *UploadRenew) Check() error {
 	return first(checkID("id", c.ID), positive("epoch", c.Epoch), checkLease("lease", c.Lease, MaxLease))
 }
 
-// Check implements Command.
 func (c *UploadReserve) Check() error {
 	return first(checkID("id", c.ID), positive("epoch", c.Epoch), checkBytes("need", c.Need), checkBytes("want", c.Want))
 }
 
-// Check implements Command.
 func (c *UploadAbandon) Check() error { return checkID("id", c.ID) }
 
-// Check implements Command.
 func (c *UploadComplete) Check() error {
 	if c.Root.IsZero() || c.Table.IsZero() {
 		return invalid("root", "root and table are required")

@@ -38,16 +38,12 @@ func (*QuotaRemove) Kind() Kind    { return KindQuotaRemove }
 func (*PricesPut) Kind() Kind      { return KindPricesPut }
 func (*RetentionApply) Kind() Kind { return KindRetentionApply }
 
-// Check implements Command.
 func (c *QuotaPut) Check() error { return c.Quota.Validate() }
 
-// Check implements Command.
 func (c *QuotaRemove) Check() error { return (&gallery.Quota{Key: c.Key}).Validate() }
 
-// Check implements Command.
 func (c *PricesPut) Check() error { return c.Prices.Validate() }
 
-// Check implements Command.
 func (c *RetentionApply) Check() error {
 	if c.Do != gallery.RetentionShrink && c.Do != gallery.RetentionDelete {
 		return invalid("action", "must be shrink or delete")

@@ -34,8 +34,6 @@ type VersionDelete struct {
 func (*VersionPut) Kind() Kind    { return KindVersionPut }
 func (*VersionDelete) Kind() Kind { return KindVersionDelete }
 
-// Check implements Command.
 func (c *VersionPut) Check() error { return c.Version.Validate() }
 
-// Check implements Command.
 func (c *VersionDelete) Check() error { return checkVersionRef(c.Ref) }
