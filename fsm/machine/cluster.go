@@ -96,3 +96,21 @@ func changeCluster(tx *state.Tx, change func(*gallery.Cluster) error) error {
 	state.Put(tx, &row)
 	return nil
 }
+
+func clusterSetKeys(e *entry, c *command.ClusterSetKeys) (*none, error) {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
+		keys := c.Keys
+		if keys.Serial != row.CurrentKeys().Serial+1 {
+			return fail(gallery.ErrConflict, "", "another rotation step ran at the same time; check the status and retry")
+		}
+		row.Keys, row.CACert, row.CAKey = &keys, keys.CA.Active.Cert, keys.CA.Active.Key
+		return nil
+	})
+}
+
+func downloadHold(e *entry, c *command.DownloadHold) (*none, error) {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
+		row.DownloadsHeld = c.Held
+		return nil
+	})
+}

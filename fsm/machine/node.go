@@ -116,3 +116,14 @@ func checkNodeInRegion(view *state.View, id gallery.NodeID, region gallery.Regio
 	}
 	return nil
 }
+
+func nodeReportHealth(e *entry, c *command.NodeReportHealth) (*none, error) {
+	old := e.Node(c.ID)
+	if old == nil {
+		return nil, notFound("node", c.ID)
+	}
+	row := *old
+	row.Health = c.Health
+	state.Put(e.Tx, &row)
+	return nil, nil
+}

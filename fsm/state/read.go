@@ -165,3 +165,8 @@ func count[T Row](v *View, t *table[T], prefix []byte, is func(*T) bool) int {
 	}
 	return n
 }
+
+// VersionByNumber returns the version with the number of ref, ignoring leading zeros in its name, or nil.
+func (v *View) VersionByNumber(ref gallery.VersionRef) *gallery.ImageVersion {
+	return find(v, versions, versionKey(ref))
+}
