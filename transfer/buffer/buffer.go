@@ -2,7 +2,7 @@ package buffer
 
 import "loggia/internal/admission"
 
-// Buffer is lent by a Pool to one owner at a time, who may hand it on.
+// Buffer is memory borrowed from a Pool. It has one owner at a time, and ownership can be transferred.
 type Buffer struct {
 	pool  *Pool
 	slot  *admission.Slot
@@ -10,13 +10,12 @@ type Buffer struct {
 	n     int
 }
 
-// Bytes returns the n bytes that were asked for. Its capacity is n too. After Release nobody may
-// touch them.
+// Bytes returns the buffer's memory. Its length and capacity are the requested size. It must not be used after Release.
 func (b *Buffer) Bytes() []byte { return b.whole[:b.n:b.n] }
 
-// Exchange gives the buffer other memory of the same length, and spare that which it had: what was asked for is in spare then, and
-// the buffer holds whatever was in spare, or is new where spare is of another length. So what is rearranged need not be copied
-// twice, and the pool's sum stays.
+// Exchange swaps the buffer's memory with *spare, and first replaces *spare with new memory if their lengths differ.
+// The old contents are then in *spare. This lets the caller reorder data with a single copy and without taking more
+// from the pool.
 func (b *Buffer) Exchange(spare *[]byte) {
 	if len(*spare) != len(b.whole) {
 		*spare = allocate(len(b.whole))
@@ -24,8 +23,8 @@ func (b *Buffer) Exchange(spare *[]byte) {
 	b.whole, *spare = *spare, b.whole
 }
 
-// Release gives the buffer back. It is called once; a second call is a fault of the program and
-// panics, as it would hand one buffer to two owners. A nil Buffer is released without effect.
+// Release returns the buffer to its pool. A second call panics, because it could give the same memory to two owners.
+// Releasing a nil Buffer does nothing.
 func (b *Buffer) Release() {
 	if b == nil {
 		return

@@ -8,8 +8,9 @@ import (
 
 const hugePage = 2 << 20
 
-// hugePages asks for huge pages below new memory, before its first use: in a virtual machine it took the kernel 30 times as long to find and clear
-// pages of 4 KiB (docs/tuning.md). What lies beside it on the heap gets them, too. Where there are none to be had all is as before.
+// hugePages requests transparent huge pages for new memory before its first use. In a virtual machine, the kernel took
+// 30 times as long to allocate and clear 4 KiB pages (docs/tuning.md). Adjacent heap memory is affected too. If huge
+// pages are unavailable, the call has no effect.
 func hugePages(b []byte) {
 	start := uintptr(unsafe.Pointer(unsafe.SliceData(b)))
 	end := (start + uintptr(len(b)) + hugePage - 1) &^ (hugePage - 1)

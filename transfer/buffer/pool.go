@@ -1,5 +1,4 @@
-// Package buffer lends the process's transfer memory, so that all transfers together stay within
-// one budget.
+// Package buffer pools the memory of a process's transfers, so that together they stay within one budget.
 package buffer
 
 import (
@@ -18,26 +17,25 @@ const DefaultBudget = 64 << 20
 // minClass is the smallest buffer, in bytes.
 const minClass = 4 << 10
 
-// ErrTooLarge is returned for a buffer that the pool could never lend.
+// ErrTooLarge is returned for a request that exceeds the pool's whole budget.
 var ErrTooLarge = errors.New("buffer is larger than the pool's budget")
 
-// Pool lends buffers of at most its budget together. Tenants share it fairly, and a large request is not
-// starved by small ones. It is safe for many goroutines.
+// Pool hands out buffers whose total size stays within its budget. Tenants share it fairly, and small requests cannot
+// starve a large one. It is safe for concurrent use.
 //
-// A goroutine that waits for a buffer while it holds one can wait for ever, if all the others do the
-// same: ask for all that a step needs at once, or in an order that ends.
+// Goroutines that wait for a buffer while holding another can deadlock. Request all the memory for a step at once, or
+// use an order that rules out cycles.
 type Pool struct {
 	budget int64
 	shares *admission.Limiter // holds at least the lent bytes
 
 	mu   sync.Mutex
-	lent int64            // bytes of the buffers that are out; lent + idle <= budget
+	lent int64            // bytes in use; lent + idle <= budget
 	idle int64            // bytes of the buffers in free
-	free map[int][][]byte // by class
+	free map[int][][]byte // by size class
 }
 
-// New makes a pool; it allocates nothing before it is asked. A budget of 0 is
-// DefaultBudget; the least is 4 KiB.
+// New returns a pool that allocates on demand. A budget of 0 means DefaultBudget, and the minimum is 4 KiB.
 func New(budget int64) *Pool {
 	if budget <= 0 {
 		budget = DefaultBudget
@@ -47,18 +45,18 @@ func New(budget int64) *Pool {
 		shares: admission.New(admission.Options{Capacity: budget, StallTimeout: admission.StallTimeout})}
 }
 
-// Budget is the most bytes that the pool holds, lent or idle.
+// Budget returns the limit on the pool's total bytes, in use or idle.
 func (p *Pool) Budget() int64 { return p.budget }
 
-// Lent is the number of bytes that are out now.
+// Lent returns the number of bytes currently in use.
 func (p *Pool) Lent() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.lent
 }
 
-// Get returns a buffer of n bytes, whose content is whatever was in it. It waits until the budget
-// allows it or ctx ends (then the error is ctx's). ErrTooLarge comes at once.
+// Get returns a buffer of n bytes, which is not cleared. It blocks until the budget allows it, or returns ctx's error.
+// It returns ErrTooLarge without blocking.
 func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 	if n < 0 {
 		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, n)
@@ -77,7 +75,7 @@ func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 	return p.lend(slot, c, n), nil
 }
 
-// Try is Get for who would rather do something else than wait: nil means that there is no room now, or that others wait for it.
+// Try is like Get but does not block. It returns nil if the budget is exhausted or other callers are waiting.
 func (p *Pool) Try(n int) *Buffer {
 	c := class(n)
 	if n < 0 || int64(c) > p.budget {
@@ -90,8 +88,8 @@ func (p *Pool) Try(n int) *Buffer {
 	return p.lend(slot, c, n)
 }
 
-// class is the length that a request of n bytes is rounded up to: a quarter of a power of two, so
-// that at most a fifth is wasted above the smallest classes.
+// class rounds a request of n bytes up to its size class. There are four classes per power of two, so at most 20% is
+// wasted above minClass.
 func class(n int) int {
 	if n <= minClass {
 		return minClass
@@ -100,7 +98,8 @@ func class(n int) int {
 	return (n + step - 1) &^ (step - 1)
 }
 
-// take makes room for a buffer of class c or somewhat above and counts it as lent. p.mu is held, and slot weighs c.
+// take returns a buffer of class c or a larger idle one, and counts it as lent. It drops idle buffers to stay within
+// the budget. The caller must hold p.mu, and slot must have weight c.
 func (p *Pool) take(c int, slot *admission.Slot) []byte {
 	if fit := p.fitting(c); fit == c || fit > 0 && slot.Resize(int64(fit)) {
 		idle := p.free[fit]
@@ -124,7 +123,6 @@ func (p *Pool) take(c int, slot *admission.Slot) []byte {
 	return allocate(c)
 }
 
-// allocate makes memory for a buffer.
 func allocate(n int) []byte {
 	b := make([]byte, n)
 	if n >= leastHuge {
@@ -133,11 +131,11 @@ func allocate(n int) []byte {
 	return b
 }
 
-// leastHuge is the length of a buffer from which on it lies in huge pages, in bytes.
+// minHugePageBuffer is the size in bytes from which a buffer uses huge pages.
 const leastHuge = 1 << 20
 
-// fitting is the smallest class with an idle buffer that serves a request of class c, or 0. One of up to twice the length is
-// lent rather than thrown away for a new one, which the kernel would have to find and clear.
+// fitting returns the smallest class with an idle buffer that can serve class c, or 0. Reusing a buffer of up to twice
+// the size is cheaper than having the kernel allocate and clear a new one.
 func (p *Pool) fitting(c int) int {
 	best := 0
 	for other, idle := range p.free {
@@ -148,7 +146,7 @@ func (p *Pool) fitting(c int) int {
 	return best
 }
 
-// put takes a buffer back. p.mu is held.
+// put adds a buffer to the free list. The caller must hold p.mu.
 func (p *Pool) put(b []byte) {
 	p.lent -= int64(cap(b))
 	p.idle += int64(cap(b))

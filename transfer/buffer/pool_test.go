@@ -119,7 +119,7 @@ func TestRefused(t *testing.T) {
 	b.Release()
 }
 
-// A budget that is no class is lent as a whole all the same.
+// The whole budget can be requested even if it is not a size class.
 func TestOddBudget(t *testing.T) {
 	p := New(1<<20 + 4097)
 	for range 2 {
@@ -139,7 +139,7 @@ func TestClassWaste(t *testing.T) {
 	}
 }
 
-// Idle buffers of one class make room for another: lent and idle together keep to the budget.
+// Idle buffers are dropped in favor of other classes, so that lent and idle memory together stay within the budget.
 func TestManyOwners(t *testing.T) {
 	const budget = 4 << 20
 	p := New(budget)
@@ -181,7 +181,7 @@ func BenchmarkGetRelease(b *testing.B) {
 	}
 }
 
-// Requests of changing lengths do not make and drop a buffer each.
+// Requests of varying sizes reuse an idle buffer.
 func TestLongerIdleBufferServes(t *testing.T) {
 	p := New(8 << 20)
 	long := get(t, p, 6<<20)
@@ -194,7 +194,7 @@ func TestLongerIdleBufferServes(t *testing.T) {
 	if n := p.Lent(); n != 6<<20 {
 		t.Errorf("%d bytes are lent, want the whole buffer", n)
 	}
-	tiny := get(t, p, 4<<10) // not for what needs far less
+	tiny := get(t, p, 4<<10) // a much smaller request does not take the idle buffer
 	short.Release()
 	less := get(t, p, 64<<10)
 	if &less.Bytes()[0] == first {
@@ -207,7 +207,7 @@ func TestLongerIdleBufferServes(t *testing.T) {
 	}
 }
 
-// TestExchange holds that memory changes hands and that the pool's sum does not.
+// Exchange swaps the memory and leaves the pool's accounting unchanged.
 func TestExchange(t *testing.T) {
 	p := New(1 << 20)
 	b := get(t, p, 5<<10)
@@ -233,5 +233,5 @@ func TestExchange(t *testing.T) {
 	if p.Lent() != 0 {
 		t.Fatalf("%d bytes are lent at the end", p.Lent())
 	}
-	get(t, p, 1<<20).Release() // all of it, again
+	get(t, p, 1<<20).Release() // the whole budget is available again
 }

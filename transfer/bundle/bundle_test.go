@@ -260,7 +260,7 @@ func TestAlterationWithAValidChecksumNeverYieldsOtherBytes(t *testing.T) {
 			continue
 		}
 		got := make([]byte, len(want))
-		if err == nil { // the byte belongs to the other disk, or does not matter
+		if err == nil { // the altered byte is in the other disk, or has no effect
 			_, err = d.ReadAt(got, 0)
 		}
 		if err != nil || !bytes.Equal(got, want) {

@@ -17,7 +17,7 @@ import (
 // Disk is one disk of a bundle. It is a publish.Source and a pull.Source, which verify the bytes that they read.
 // It is safe for concurrent use.
 type Disk struct {
-	ctx      context.Context // of ReadAt and NextData
+	ctx      context.Context // for ReadAt and NextData
 	root     manifest.Root
 	records  *records
 	base     *Source // may be nil
@@ -72,7 +72,8 @@ func (d diskNodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return node, err
 }
 
-// decoder blames the bundle for every failure, except for one to read a chunk that the base has.
+// decoder returns a decodeFunc that reports every failure as ErrCorrupt, except cancellation and a failed read of a
+// chunk that the base has.
 func (d *Disk) decoder(ctx context.Context) decodeFunc {
 	return func(encoded []byte, refs []chunk.Ref) (decoded, error) {
 		if !delta.Is(encoded) || d.base == nil {
@@ -122,7 +123,7 @@ func (d *Disk) readChunks(ctx context.Context, refs []chunk.Ref, dst []byte) err
 	return nil
 }
 
-// blameBundle reports a chunk that verify found, but which has another length here.
+// blameBundle turns errAbsent into ErrCorrupt. After verify has passed, errAbsent can only mean a wrong chunk length.
 func blameBundle(err error) error {
 	if errors.Is(err, errAbsent) {
 		return corrupt("%v", err)

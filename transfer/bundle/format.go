@@ -19,15 +19,15 @@ const (
 	maxDescription = 1 << 20
 )
 
-// The reasons why a bundle is refused.
+// Errors for a rejected bundle.
 var (
-	// ErrFormat: the input is not a bundle.
+	// ErrFormat means thatthe input is not a bundle.
 	ErrFormat = errors.New("not a Loggia bundle")
-	// ErrVersion: the bundle has a newer format than this program knows.
+	// ErrVersion means that the bundle's format is newer than this release supports.
 	ErrVersion = errors.New("unknown bundle format version")
-	// ErrTruncated: the input ends before the bundle does.
+	// ErrTruncated means thatthe input ends before the bundle does.
 	ErrTruncated = errors.New("the bundle is truncated")
-	// ErrCorrupt: the bundle does not match its checksums, or breaks a rule or limit of the format.
+	// ErrCorrupt means thatthe bundle does not match its checksums, or breaks a rule or limit of the format.
 	ErrCorrupt = errors.New("the bundle is corrupt or was altered")
 )
 

@@ -54,8 +54,8 @@ func (r *Reader) Check(ctx context.Context) error {
 	return r.scan(ctx, func(int, wire.Record, int64) error { return nil })
 }
 
-// Load is Check, and prepares for Disk. If file is not nil, it has the same bytes as the input, from offset 0, and must
-// stay open. Otherwise the bundle is copied to the Scratch.
+// Load is like Check, and also indexes the bundle for Disk. If file is not nil, it must have the same bytes as the
+// input, from offset 0, and stay open. Otherwise the bundle is copied to the Scratch.
 func (r *Reader) Load(ctx context.Context, s *Scratch, file io.ReaderAt) error {
 	disks := make([]*records, r.Disks)
 	for i := range disks {

@@ -20,7 +20,7 @@ const streamHeader = "LgWr\x01\x00\x00\x00"
 // records is the node and frame records of one disk, indexed by id.
 type records struct {
 	scratch       *Scratch
-	file          io.ReaderAt // that holds them; nil for the scratch file
+	file          io.ReaderAt // holds the records; nil means the scratch file
 	nodes, chunks table
 }
 

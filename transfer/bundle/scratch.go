@@ -21,11 +21,11 @@ import (
 
 const (
 	cacheBytes  = 32 << 20
-	concurrency = 4 // the most goroutines that decompress or compress at once
+	concurrency = 4 // limit on concurrent compression and decompression
 )
 
-// Scratch is the temporary storage of any number of Sources and Readers. It holds about 50 MiB in memory, and the
-// rest in files without a name. It is safe for concurrent use.
+// Scratch is the temporary storage of any number of Sources and Readers. It holds about 50 MiB in memory, and the rest
+// in unlinked files. It is safe for concurrent use.
 type Scratch struct {
 	dir     string
 	file    *os.File
@@ -38,7 +38,7 @@ type Scratch struct {
 	cached int // bytes
 }
 
-// NewScratch creates its files in dir. An empty dir is the system's.
+// NewScratch creates its files in dir, or in the system's temporary directory if dir is empty.
 func NewScratch(dir string) (_ *Scratch, err error) {
 	s := &Scratch{dir: dir}
 	if s.cache, err = simplelru.NewLRU(math.MaxInt, func(_ cacheKey, e cacheEntry) { s.cached -= e.bytes }); err != nil {
@@ -73,7 +73,7 @@ func (s *Scratch) append(b []byte) (int64, error) {
 // table maps ids to offsets. All tables of a Scratch share one idset, and so one memory limit.
 type table struct {
 	ids  *idset.Set
-	mask uint64 // random, so that the ids in a bundle cannot name the entries of another table
+	mask uint64 // random, so that ids in a bundle cannot address another table's entries
 }
 
 func (s *Scratch) newTable() table { return table{s.ids, rand.Uint64()} }
@@ -83,7 +83,7 @@ func (t table) key(id chunk.ID) chunk.ID {
 	return id
 }
 
-// add keeps the first offset of an id, and reports whether this is it.
+// add records an id's offset unless it already has one, and reports whether it did.
 func (t table) add(id chunk.ID, offset int64) (bool, error) {
 	return t.ids.AddNew(t.key(id), uint64(offset))
 }

@@ -24,7 +24,7 @@ const chunkingMemory = 32 << 20
 type Source struct {
 	root    manifest.Root
 	records *records // its manifest, and the frames fetched from remote
-	offsets table    // of each chunk's first use in the disk
+	offsets table    // offset of each chunk's first use in the disk
 
 	// One of these holds the data.
 	remote pull.Source
@@ -96,7 +96,7 @@ type nodeStream struct {
 
 func (s nodeStream) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	node, err := s.Next()
-	if errors.Is(err, io.EOF) { // a walk would take this for the last leaf
+	if errors.Is(err, io.EOF) { // a walk would mistake io.EOF for the end of the tree
 		return nil, fmt.Errorf("%w: the manifest is truncated", pull.ErrVerification)
 	}
 	if err != nil {

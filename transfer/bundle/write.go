@@ -20,14 +20,14 @@ import (
 
 const (
 	recordPlain  = 512 << 10 // bytes of chunks in one frame or delta
-	batchRecords = 16        // whose chunks are fetched with one request
+	batchRecords = 16        // records whose chunks are fetched with one request
 	writeWorkers = 3         // each holds up to 30 MiB
 )
 
 // Input is a disk to write. Data that Base has is left out, and the rest is compressed against it. Base may be nil.
 type Input struct{ Disk, Base *Source }
 
-// Progress says how far Write is.
+// Progress reports how far Write has come.
 type Progress struct {
 	Done, Total int64 // bytes of the disks, without holes
 	Written     int64 // bytes of the bundle
@@ -56,7 +56,7 @@ func Write(ctx context.Context, w io.Writer, description []byte, inputs []Input,
 	if _, err := out.Write(header); err != nil {
 		return 0, err
 	}
-	if err := buffered.Flush(); err != nil { // a reader of a pipe can now refuse the bundle
+	if err := buffered.Flush(); err != nil { // lets a reader on a pipe reject the bundle early
 		return 0, err
 	}
 	for _, in := range inputs {
@@ -106,7 +106,7 @@ func (w *writer) writeDisk(ctx context.Context, in Input) error {
 				return ctx.Err()
 			}
 			g.Go(func() error { return b.encode(ctx, in) })
-			queue <- b // it has room for every encoder
+			queue <- b // never blocks: the queue has capacity for every encoder
 			return nil
 		})
 	})
@@ -133,7 +133,7 @@ func (w *writer) writeDisk(ctx context.Context, in Input) error {
 	return stream.End()
 }
 
-// writeNodes writes the root, and once each other node that the base lacks.
+// writeNodes writes the root and one copy of every other node that the base lacks.
 func (in Input) writeNodes(ctx context.Context, stream *wire.Writer) error {
 	root, written := in.Disk.Root(), in.Disk.records.scratch.newTable()
 	return manifest.Nodes(ctx, in.Disk.records, in.Disk.root, func(id chunk.ID, node []byte) error {
@@ -168,7 +168,7 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 		}
 	}
 	b, groupBytes := &batch{ready: make(chan struct{})}, 0
-	var index *delta.Index // of windows[0], once a batch needs it
+	var index *delta.Index // index of windows[0], built on first use
 	flush := func() (err error) {
 		if in.Base != nil && index == nil && len(b.groups) > 0 {
 			if index, err = in.buildIndex(ctx, windows[0]); err != nil {

@@ -10,48 +10,48 @@ import (
 // Piece is a chunk or a hole of a span. Pieces come in order and without gaps.
 type Piece struct {
 	Hole   bool
-	ID     ID    // of a chunk
-	Offset int64 // from the begin of the span, in bytes
+	ID     ID    // zero for a hole
+	Offset int64 // bytes from the start of the span
 	Length int
 }
 
-// Source is guest bytes and what is known of their holes, as diskformat.Disk has them.
+// Source provides guest bytes and the positions of known holes, as diskformat.Disk does.
 type Source interface {
 	io.ReaderAt
-	// NextData returns the first run of bytes at or after off that may hold data; what lies
-	// between off and start reads as zeros. At the end start is at or beyond the disk's size.
+	// NextData returns the first range at or after off that may hold data. The bytes from off to start are zeros. If
+	// there is no more data, start is at or beyond the disk's size.
 	NextData(off int64) (start, end int64, err error)
 }
 
-// Dense is a Source that knows nothing of its holes: every byte is read.
+// Dense is a Source that reports no holes, so every byte is read.
 type Dense struct{ io.ReaderAt }
 
-// NextData says that everything may be data.
+// NextData reports everything from off on as data.
 func (Dense) NextData(off int64) (start, end int64, err error) { return off, 1<<63 - 1, nil }
 
-// Cutter cuts spans, one at a time, for one goroutine. Its memory is the buffer it was given.
+// Cutter splits spans into chunks and holes, using only the buffer that it was given. It is not safe for concurrent
+// use.
 type Cutter struct {
 	params Params
 	limits thresholds
 	buf    []byte
 
-	// The run of data being cut is buf[lo:hi], and begins at offset begin of the span.
-	// Before it lies a hole of hole bytes that is not emitted yet; only one of the two is non-empty
-	// when a block is looked at.
+	// buf[lo:hi] is the data that is not chunked yet, and starts at offset begin in the span. hole is the length of a
+	// hole that is not emitted yet. Between blocks, at most one of the two is non-empty.
 	lo, hi int
 	begin  int64
 	hole   int64
 	emit   func(Piece, []byte) error
 
-	cut    []Piece // that are hashed together, at most together
+	cut    []Piece // chunks to hash in one call, at most hashBatch
 	hasher Hasher
 }
 
-// together is the maximum number of chunks hashed in one call of digest.Sums.
+// hashBatch is the maximum number of chunks hashed in one call of digest.Sums.
 const together = 64
 
-// NewCutter makes a Cutter that works in buf, which is at least p.BufferSize() long. The longer
-// it is, the longer the reads: a MiB above the least is enough.
+// NewCutter returns a Cutter that works in buf, which must hold at least p.BufferSize() bytes. A larger buffer allows
+// longer reads, and 1 MiB above the minimum is enough.
 func NewCutter(p Params, buf []byte) (*Cutter, error) {
 	if err := p.Validate(); err != nil {
 		return nil, err
@@ -62,10 +62,9 @@ func NewCutter(p Params, buf []byte) (*Cutter, error) {
 	return &Cutter{params: p, limits: p.thresholds(), buf: buf}, nil
 }
 
-// Span cuts the span that begins at guest address start and has length bytes: Params.Span, or
-// fewer where the disk ends. It calls emit for each piece, with the bytes of a chunk (valid until
-// emit returns) and its id, or nil for a hole, and stops at its first error. The pieces depend on the bytes
-// alone, not on src's hints or on the buffer.
+// Span splits the span at guest address start. length is Params.Span, or less at the end of the disk. It calls emit for
+// each piece and stops at the first error. data is nil for a hole, and otherwise holds the chunk until emit returns.
+// The pieces depend only on the bytes, not on src's hole hints or the buffer size.
 func (c *Cutter) Span(ctx context.Context, src Source, start, length int64, emit func(p Piece, data []byte) error) error {
 	if start < 0 || length < 0 || uint64(start)%c.params.Span != 0 || uint64(length) > c.params.Span {
 		return fmt.Errorf("%w: span at %d of %d bytes", ErrParams, start, length)
@@ -102,8 +101,8 @@ func (c *Cutter) Span(ctx context.Context, src Source, start, length int64, emit
 	return c.finish()
 }
 
-// plan asks src what lies at pos. Either next is above pos, and the blocks up to it are zeros, or
-// the blocks from pos up to stop are worth reading. Both are at block borders or at length.
+// plan queries src at pos. If next > pos, the blocks before next are zeros. Otherwise the blocks from pos to stop may
+// hold data. Both results are block-aligned or equal to length.
 func (c *Cutter) plan(src Source, start, pos, length int64) (next, stop int64, err error) {
 	from, to, err := src.NextData(start + pos)
 	if err != nil {
@@ -121,8 +120,8 @@ func (c *Cutter) plan(src Source, start, pos, length int64) (next, stop int64, e
 	return next, max(stop, min(length, next+block)), nil
 }
 
-// room returns the part of the buffer to read into: whole blocks, or all of want. It first moves
-// the data not yet cut to the front.
+// readBuffer moves the unchunked data to the front of the buffer and returns the space for the next read. Its length is
+// want, or a whole number of blocks if that does not fit.
 func (c *Cutter) room(want int64) []byte {
 	if c.lo > 0 {
 		copy(c.buf, c.buf[c.lo:c.hi])
@@ -132,7 +131,8 @@ func (c *Cutter) room(want int64) []byte {
 	return c.buf[c.hi : c.hi+int(min(want, int64(free)))]
 }
 
-// take looks at the blocks of b, which lies in the buffer right behind the data not yet cut.
+// scanBlocks splits b into zero blocks and data, and emits the complete chunks. b must directly follow the unchunked
+// data in the buffer.
 func (c *Cutter) take(b []byte) error {
 	at := c.hi
 	for len(b) > 0 {
@@ -156,7 +156,7 @@ func (c *Cutter) take(b []byte) error {
 	return c.cutWhile(int(c.params.Max))
 }
 
-// skip adds n bytes of zeros: the run of data before them ends here.
+// skip adds n bytes of zeros, which end the current run of data.
 func (c *Cutter) skip(n int64) error {
 	if err := c.cutWhile(1); err != nil {
 		return err
@@ -182,7 +182,7 @@ func (c *Cutter) flushHole() error {
 	return c.emit(p, nil)
 }
 
-// cutWhile emits chunks as long as at least enough bytes are left of the run.
+// cutWhile emits chunks while the current run has at least enough bytes left.
 func (c *Cutter) cutWhile(enough int) error {
 	for c.hi-c.lo >= enough {
 		if err := c.emitSome(enough); err != nil {

@@ -56,7 +56,7 @@ func pieces(t testing.TB, p Params, disk []byte, src Source, buffer int) []Piece
 	return all
 }
 
-// simple is the same format written the plain way: docs/formats/chunking.md, sentence by sentence.
+// simple is a reference implementation that follows docs/formats/chunking.md sentence by sentence.
 func simple(p Params, disk []byte) []Piece {
 	var all []Piece
 	for ; len(disk) > 0; disk = disk[min(len(disk), int(p.Span)):] {
@@ -104,7 +104,7 @@ func simpleCut(p Params, run []byte) int {
 	return n
 }
 
-// hinted is a disk whose source tells of some of the zeros, at any byte.
+// hinted is a Source that reports some runs of zeros as holes, without alignment.
 type hinted struct {
 	*bytes.Reader
 	data [][2]int64
@@ -201,7 +201,7 @@ func TestLengths(t *testing.T) {
 	}
 }
 
-// A byte more in the middle changes the chunk around it and no chunk a few later.
+// Inserting a byte changes only the chunks near it.
 func TestCutsAreFoundAgain(t *testing.T) {
 	r := seeded.Rand(t)
 	p := DefaultParams()
@@ -244,8 +244,8 @@ func TestGearTable(t *testing.T) {
 	}
 }
 
-// goldenDisk is bytes that anyone can make again: SHA-256 of a counter, with a hole in the middle and
-// a short last block of zeros.
+// goldenDisk returns reproducible data: the SHA-256 of a counter, with a hole in the middle and a short last block of
+// zeros.
 func goldenDisk() []byte {
 	var b []byte
 	for i := range uint32(3 << 20 / 32) {

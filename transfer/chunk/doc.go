@@ -1,2 +1,2 @@
-// Package chunk cuts guest bytes by content and finds the holes between them.
+// Package chunk splits guest bytes into content-defined chunks and holes.
 package chunk

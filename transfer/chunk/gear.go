@@ -1,8 +1,7 @@
 package chunk
 
-// gear maps each byte to a random-looking number: entry i is the first eight bytes, little-endian,
-// of the SHA-256 of the ASCII text "loggia gear 1:" and the byte i. It is part of the format: a
-// test derives it again.
+// gear maps each byte to a random-looking number: entry i is the first eight bytes, little-endian, of the SHA-256 of
+// the ASCII text "loggia gear 1:" and the byte i. The table is part of the format, and a test recomputes it.
 var gear = [256]uint64{
 	0x532cbc6a6621818a, 0x517fc32c978f8709, 0x880b8f521bf543f6, 0xc486f5f793526799,
 	0xf003d6c05a2a46bc, 0xdc1990e550573cc0, 0x28ee42d25656f5dd, 0x3dc5d06020c65a9b,

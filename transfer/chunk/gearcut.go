@@ -4,10 +4,10 @@ package chunk
 // bit to the left with each byte.
 const window = 64
 
-// thresholds are the two conditions of normalised chunking (Xia et al., "The Design of Fast
-// Content-Defined Chunking for Data Deduplication Based Storage Systems", IEEE TPDS 2020, level
-// 2): a cut point has a fingerprint below hard before the average length, below easy after it.
-// A number below 2^64/n is as likely as a mask of log2(n) leading bits, and n need be no power of two.
+// thresholds holds the two cut conditions of normalized chunking, level 2 (Xia et al., "The Design of Fast
+// Content-Defined Chunking for Data Deduplication Based Storage Systems", IEEE TPDS 2020). A cut point needs a
+// fingerprint below hard before the average length, and below easy after it. A threshold of 2^64/n matches as often as
+// a mask of log2(n) bits, but n need not be a power of two.
 type thresholds struct{ hard, easy uint64 }
 
 func (p Params) thresholds() thresholds {
@@ -15,8 +15,8 @@ func (p Params) thresholds() thresholds {
 	return thresholds{hard: top / (4 * uint64(p.Average)), easy: top / max(1, uint64(p.Average)/4)}
 }
 
-// cut returns the length of the first chunk of b. b either holds at least p.Max bytes, or all that
-// are left before a hole or the end of the span.
+// cut returns the length of the first chunk of b. b must hold at least p.Max bytes, unless it ends at a hole or at the
+// end of the span.
 func (p *Params) cut(b []byte, t thresholds) int {
 	n := min(len(b), int(p.Max))
 	if n <= int(p.Min) {
@@ -38,15 +38,14 @@ func (p *Params) cut(b []byte, t thresholds) int {
 	return n
 }
 
-// lane is how far one of scan's two fingerprints runs, in bytes.
+// lane is how many bytes each of scan's two fingerprints covers per step.
 const lane = 512
 
-// scan moves the fingerprint over b and returns the index of the first byte after which it is
-// below limit, or -1. fp covers the window bytes before b.
+// scan rolls the fingerprint over b. It returns the index of the first byte after which the fingerprint is below limit,
+// or -1. fp must cover the window bytes before b.
 //
-// One fingerprint is bound by the latency of shift and add, 2 GB/s. Since it depends on no more
-// than its window, a second one can run a lane ahead, which makes 3.4 GB/s; where either of them
-// finds something, both lanes are looked at again in order.
+// The latency of shift and add limits one fingerprint to 2 GB/s. Because it depends only on its window, a second one
+// can run one lane ahead, which gives 3.4 GB/s. If either finds a match, both lanes are rescanned in order.
 func scan(b []byte, fp, limit uint64) (uint64, int) {
 	i := 0
 	for ; i+2*lane <= len(b); i += 2 * lane {
@@ -65,8 +64,7 @@ func scan(b []byte, fp, limit uint64) (uint64, int) {
 	return fp, i + j
 }
 
-// scanLanes says whether a fingerprint in the two lanes of b is below limit, and if not, returns the
-// one after the last byte.
+// scanLanes reports whether any fingerprint in the two lanes of b is below limit. If not, it returns the final one.
 func scanLanes(b []byte, f, limit uint64) (last uint64, found bool) {
 	x, y := b[:lane:lane], b[lane:2*lane:2*lane]
 	var g uint64

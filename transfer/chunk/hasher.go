@@ -5,22 +5,23 @@ import "loggia/internal/digest"
 // Hash returns the id of a chunk with these plain bytes.
 func Hash(b []byte) ID { return digest.Of(b) }
 
-// Hasher computes ids of many chunks, which takes half the time of one by one. It keeps no bytes and is for one goroutine.
+// Hasher computes the ids of many chunks in half the time of hashing them one by one. It does not copy its input and is
+// not safe for concurrent use.
 type Hasher struct {
 	parts [][]byte
 	ids   []ID
 }
 
-// Add notes bytes, which must stay as they are until IDs returns.
+// Add queues b for hashing. b must not change until IDs returns.
 func (h *Hasher) Add(b []byte) { h.parts = append(h.parts, b) }
 
-// Reset forgets what was added.
+// Reset discards the queued input.
 func (h *Hasher) Reset() {
 	clear(h.parts)
 	h.parts = h.parts[:0]
 }
 
-// IDs returns the ids of all that was added since it was last called, in that order. They are valid until it is called again.
+// IDs returns the ids of the inputs added since the last call, in order. The result is valid until the next call.
 func (h *Hasher) IDs() []ID {
 	h.ids = append(h.ids[:0], make([]ID, len(h.parts))...)
 	digest.Sums(h.ids, h.parts)

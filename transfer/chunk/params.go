@@ -6,27 +6,27 @@ import (
 	"math/bits"
 )
 
-// FastCDC1 is the one cutting algorithm so far: docs/formats/chunking.md, version 1.
+// FastCDC1 is the only chunking algorithm: version 1 in docs/formats/chunking.md.
 const FastCDC1 = 1
 
-// MaxChunk bounds every chunk of every parameter set, in bytes: a chunk always fits a frame.
+// MaxChunk is the maximum chunk size in bytes for any parameters. It ensures that a chunk always fits in a frame.
 const MaxChunk = 4 << 20
 
-// ErrParams is returned for parameters that no version of this program cuts with.
+// ErrParams is returned for invalid chunking parameters.
 var ErrParams = errors.New("chunking parameters")
 
-// Params says how guest bytes are cut. Equal bytes and equal Params give equal pieces, for ever:
-// the manifest's root covers them. Lengths are in bytes.
+// Params controls how guest bytes are chunked. The same bytes and Params must give the same pieces in every release,
+// because the manifest root depends on them. Lengths are in bytes.
 type Params struct {
 	Algorithm uint32 // FastCDC1
 	Min       uint32 // shortest chunk, except the last before a hole or the end of a span
-	Average   uint32 // where cutting becomes easy; the mean of the lengths is near it
+	Average   uint32 // length at which the cut condition is relaxed; close to the mean chunk length
 	Max       uint32 // longest chunk
 	HoleBlock uint32 // zeros count as a hole in aligned blocks of this length
-	Span      uint64 // cutting begins anew at each multiple of this guest address
+	Span      uint64 // chunking restarts at each multiple of this guest address
 }
 
-// Validate says whether this program can cut with p; the error is ErrParams.
+// Validate returns ErrParams if p is not supported.
 func (p Params) Validate() error {
 	switch {
 	case p.Algorithm != FastCDC1:
@@ -41,11 +41,11 @@ func (p Params) Validate() error {
 	return nil
 }
 
-// BufferSize is the least length of a Cutter's buffer for p, and a good one is a MiB or more above it.
+// BufferSize returns the minimum size of a Cutter's buffer for p. Add at least 1 MiB for good performance.
 func (p Params) BufferSize() int { return int(p.Max) + int(p.HoleBlock) }
 
-// DefaultParams are what a publisher cuts with: chunks of 24 KiB on average, since the average of
-// cutting comes on top of what Min skips. docs/formats/chunking.md has the measurements.
+// DefaultParams returns the parameters for publishing. Chunks average 24 KiB, which is more than Average because the
+// first Min bytes of each are skipped. docs/formats/chunking.md has the measurements.
 func DefaultParams() Params {
 	return Params{Algorithm: FastCDC1, Min: 6 << 10, Average: 20 << 10, Max: 128 << 10, HoleBlock: 64 << 10, Span: 64 << 20}
 }

@@ -2,10 +2,10 @@ package chunk
 
 import "bytes"
 
-// zeros is compared with; 4 KiB stay in the first-level cache. Nobody writes to it.
+// zeros is a read-only block for comparisons. 4 KiB fits in the L1 cache.
 var zeros [4096]byte
 
-// isZero says whether all of b is zeros. It returns early on most data.
+// isZero reports whether all of b is zeros. It returns early on most data.
 func isZero(b []byte) bool {
 	for len(b) > len(zeros) {
 		if !bytes.Equal(b[:len(zeros)], zeros[:]) {

@@ -7,7 +7,7 @@ import (
 
 const benchLength = 512 << 10
 
-// textLike is compressible to about a third: words of a small vocabulary.
+// textLike returns words from a small vocabulary, which compress to about a third.
 func textLike(n int, seed uint64) []byte {
 	r := rand.New(rand.NewPCG(seed, 1))
 	words := make([][]byte, 512)

@@ -6,11 +6,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Clusters is a Decoder for the clusters of a disk image, whose length is known only rounded up:
-// what follows the first zstd frame is not looked at.
+// Clusters is a Decoder for the compressed clusters of a disk image. Their stored length is rounded up, so it ignores
+// everything after the first zstd frame.
 type Clusters struct{ *Decoder }
 
-// Decompress is Decoder.Decompress of the first zstd frame (RFC 8878) in src.
+// Decompress is like Decoder.Decompress, but decodes only the first zstd frame (RFC 8878) in src.
 func (c Clusters) Decompress(dst, src []byte) ([]byte, error) {
 	n, err := frameLength(src)
 	if err != nil {

@@ -55,7 +55,7 @@ func TestIncompressibleStaysPlain(t *testing.T) {
 	}
 }
 
-// The text between two pictures is what a probe of samples would miss.
+// Text between incompressible data is compressed. A sampling probe would miss it.
 func TestMixedIsCompressed(t *testing.T) {
 	e, _ := pair(t, 1)
 	src := slices.Concat(random(128<<10, 1), textLike(100<<10, 1), random(128<<10, 2))
@@ -88,8 +88,8 @@ func TestCorrupt(t *testing.T) {
 	}
 }
 
-// The RFC 8878 frame of "loggia" as one raw block, written by hand, then the garbage that fills a
-// qcow2 cluster's last sector.
+// The input is an RFC 8878 frame with "loggia" as one raw block, followed by garbage like that in the last sector of a
+// qcow2 cluster.
 func TestClusterIgnoresWhatFollows(t *testing.T) {
 	_, d := pair(t, 1)
 	frame, _ := hex.DecodeString("28b52ffd" + "2006" + "310000" + "6c6f67676961")
@@ -142,7 +142,7 @@ func FuzzDecompress(f *testing.F) {
 	})
 }
 
-// TestRepeatedNoise holds that bytes which look like noise are compressed where they repeat: no look at how often each value comes shows that.
+// Repeated random data is compressed, although its byte frequencies look incompressible.
 func TestRepeatedNoise(t *testing.T) {
 	e, _ := pair(t, 1)
 	for _, period := range []int{997, 10_000, 100_000} {

@@ -7,25 +7,25 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// The reasons why nothing was unpacked.
+// Decompression errors.
 var (
-	// ErrOutput: the input unpacks to more bytes than the caller allows.
+	// ErrOutput means that the output exceeds the caller's limit.
 	ErrOutput = errors.New("decompressed output exceeds its limit")
-	// ErrCorrupt: the input is not what a compressor writes.
+	// ErrCorrupt means that the input is not valid compressed data.
 	ErrCorrupt = errors.New("corrupt compressed data")
-	// ErrTruncated: the input ends before its end.
+	// ErrTruncated means that the input ends prematurely.
 	ErrTruncated = errors.New("compressed data is truncated")
-	// ErrMemory: unpacking needs more memory than the caller allows.
+	// ErrMemory means that decompression needs more memory than the caller allows.
 	ErrMemory = errors.New("decompression needs too much memory")
-	// ErrFeature: the input may be right, but uses what is not undone here.
+	// ErrFeature means that the input may be valid but uses an unsupported feature.
 	ErrFeature = errors.New("unsupported feature of compressed data")
 )
 
-// Decoder unpacks zstd within the limits of its caller. It holds a fixed number of workers and is
-// safe for many goroutines: they wait for a worker.
+// Decoder decompresses zstd data within the caller's limits. It is safe for concurrent use. Calls wait for one of a
+// fixed number of workers.
 type Decoder struct{ dec *zstd.Decoder }
 
-// NewDecoder makes a Decoder with so many workers.
+// NewDecoder returns a Decoder with the given number of workers.
 func NewDecoder(workers int) (*Decoder, error) {
 	if workers < 1 {
 		return nil, fmt.Errorf("decoder of %d workers", workers)
@@ -33,7 +33,7 @@ func NewDecoder(workers int) (*Decoder, error) {
 	dec, err := zstd.NewReader(nil,
 		zstd.WithDecoderConcurrency(workers),
 		zstd.WithDecoderMaxMemory(MaxPlain),
-		zstd.WithDecoderMaxWindow(8<<20), // what RFC 8878 asks of a decoder; no memory is given to it
+		zstd.WithDecoderMaxWindow(8<<20), // the window that RFC 8878 recommends supporting; it is not allocated
 		zstd.WithDecodeAllCapLimit(true),
 		zstd.WithDecoderLowmem(true))
 	if err != nil {
@@ -42,10 +42,9 @@ func NewDecoder(workers int) (*Decoder, error) {
 	return &Decoder{dec: dec}, nil
 }
 
-// Decompress unpacks src into dst's spare capacity, which is the limit of the output (and so is
-// MaxPlain), and returns dst with the output behind it. It never allocates for output; more of it is
-// ErrOutput, anything else wrong is ErrCorrupt. On an error the result is nil and the spare
-// capacity may have been written to.
+// Decompress appends the decompressed src to dst without allocating. It returns ErrOutput if the output exceeds dst's
+// spare capacity or MaxPlain, and ErrCorrupt for invalid input. On error, the result is nil and the spare capacity may
+// have been overwritten.
 func (d *Decoder) Decompress(dst, src []byte) ([]byte, error) {
 	out, err := d.dec.DecodeAll(src, dst)
 	switch {
@@ -58,5 +57,5 @@ func (d *Decoder) Decompress(dst, src []byte) ([]byte, error) {
 	}
 }
 
-// Close gives the workers' memory back. No call may be running or follow.
+// Close frees the workers' memory. The Decoder must not be used during or after the call.
 func (d *Decoder) Close() { d.dec.Close() }

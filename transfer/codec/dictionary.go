@@ -9,8 +9,8 @@ import (
 // dictionaryWindow is the longest distance of a match: enough for a frame and a dictionary of three times its size.
 const dictionaryWindow = 2 << 20
 
-// DictionaryEncoder compresses with zstd at its default level, each input against its own raw dictionary.
-// It holds about 6 MiB and is for one goroutine. The zero value is ready to use.
+// DictionaryEncoder compresses with zstd at its default level, each input against its own raw dictionary. It holds
+// about 6 MiB and is not safe for concurrent use. The zero value is ready to use.
 type DictionaryEncoder struct{ enc *zstd.Encoder }
 
 // Compress appends one zstd frame without a dictionary id to dst. The dictionary has at least 8 bytes.
@@ -42,7 +42,7 @@ func (a *appender) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// DictionaryDecoder reverses DictionaryEncoder. It is for one goroutine. The zero value is ready to use.
+// DictionaryDecoder reverses DictionaryEncoder. It is not safe for concurrent use. The zero value is ready to use.
 type DictionaryDecoder struct{ dec *Decoder }
 
 // Decompress is Decoder.Decompress with a raw dictionary.

@@ -1,3 +1,3 @@
-// Package codec compresses frames and undoes it within limits. It is the only importer of a
-// compression library.
+// Package codec compresses frames and decompresses them within limits. Other packages use compression libraries only
+// through it and its subpackages.
 package codec

@@ -6,19 +6,18 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// MaxPlain bounds what one call compresses or unpacks to, in bytes.
+// MaxPlain is the maximum uncompressed size in one call, in bytes.
 const MaxPlain = 4 << 20
 
-// Encoder compresses with zstd at its fastest level, one job on one core each. It holds a fixed
-// number of workers with their tables, made when first needed, and no input. It is safe for many
-// goroutines: they wait for a worker.
+// Encoder compresses with zstd at its fastest level, on one core per call. It is safe for concurrent use. Calls wait
+// for one of a fixed number of workers, whose tables are allocated on first use. It retains no input.
 //
-// There is no probe for what does not compress: this level finds random bytes out at 16 GB/s, fifty
-// times as fast as it compresses text, and a probe of samples would miss the text between pictures.
+// It does not probe for incompressible data. This level handles random bytes at 16 GB/s, 50 times as fast as text, and
+// a sampling probe would miss text between incompressible parts.
 type Encoder struct{ enc *zstd.Encoder }
 
-// NewEncoder makes an Encoder with so many workers for inputs of up to longest bytes each: the
-// window is sized to it, so that all of an input can refer to all of it.
+// NewEncoder returns an Encoder with the given number of workers, for inputs of up to longest bytes. The match window
+// covers a whole input.
 func NewEncoder(workers, longest int) (*Encoder, error) {
 	if workers < 1 || longest < 1 || longest > MaxPlain {
 		return nil, fmt.Errorf("encoder of %d workers for %d bytes", workers, longest)
@@ -39,9 +38,9 @@ func NewEncoder(workers, longest int) (*Encoder, error) {
 	return &Encoder{enc: enc}, nil
 }
 
-// Compress appends the zstd form of src to dst and returns true, or returns dst as it was and
-// false where less than a sixteenth would be gained: then src is better stored plain. dst does
-// not grow where its capacity is Bound(len(src)) more than its length.
+// Compress appends the compressed src to dst and returns true. If that saves less than 1/16 of the size, it returns dst
+// unchanged and false, and src should be stored uncompressed. It does not reallocate dst if that has Bound(len(src))
+// bytes of spare capacity.
 func (e *Encoder) Compress(dst, src []byte) ([]byte, bool) {
 	if len(src) == 0 || len(src) > MaxPlain {
 		return dst, false
@@ -53,8 +52,8 @@ func (e *Encoder) Compress(dst, src []byte) ([]byte, bool) {
 	return out, true
 }
 
-// Bound is the most bytes that Compress appends for n bytes on the way to its answer.
+// Bound returns the maximum space that Compress uses for n bytes of input, even if it returns false.
 func Bound(n int) int { return n + n>>8 + 64 }
 
-// Close gives the workers' memory back. No call may be running or follow.
+// Close frees the workers' memory. The Encoder must not be used during or after the call.
 func (e *Encoder) Close() error { return e.enc.Close() }

@@ -6,7 +6,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// AppendZstd appends one zstd frame of src to dst, also if src does not compress.
+// AppendZstd appends one zstd frame of src to dst, even if src does not compress.
 func (e *Encoder) AppendZstd(dst, src []byte) []byte { return e.enc.EncodeAll(src, dst) }
 
 // NewGzipWriter returns a gzip writer that holds no memory between writes. Large writes compress best.

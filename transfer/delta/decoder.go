@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/frame"
 )
 
-// Decoder rebuilds chunks from deltas. It holds at most 4 MiB, whatever the input, and is for one goroutine.
+// Decoder rebuilds chunks from deltas. It holds at most 4 MiB, whatever the input, and is not safe for concurrent use.
 // The zero value is ready to use.
 type Decoder struct {
 	zstd       codec.DictionaryDecoder
@@ -19,7 +19,7 @@ type Decoder struct {
 }
 
 // Decode returns the bytes of the chunks refs, each verified against its id. They are valid until the next call.
-// Errors: ErrBase, ErrCorrupt, ErrVersion, ErrLimit, or that of ctx.
+// Errors: ErrBase, ErrCorrupt, ErrVersion, ErrLimit, or ctx's error.
 func (d *Decoder) Decode(ctx context.Context, encoded []byte, refs []chunk.Ref, base Reader) ([]byte, error) {
 	length, similar, payload, err := parse(encoded)
 	if err != nil {
@@ -43,7 +43,7 @@ func (d *Decoder) Decode(ctx context.Context, encoded []byte, refs []chunk.Ref, 
 	if err == nil {
 		return plain, nil
 	}
-	// The base is hashed only to tell whose fault it is.
+	// Hash the base only to find out whether it or the delta is corrupt.
 	if damage := d.verify(similar, d.dictionary[padding:]); damage != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBase, damage)
 	}

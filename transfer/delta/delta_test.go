@@ -153,7 +153,7 @@ func (m nodeMap) put(_ context.Context, id chunk.ID, node []byte) error {
 	return nil
 }
 
-// The disks have no leaves: dividing them must not need any.
+// The test disks store no leaves, because Windows must not read any.
 func TestWindowsOfAFullTebibyteAreBounded(t *testing.T) {
 	const spans, chunksPerSpan = 1 << 14, 2700
 	disk := func(generation func(span int64) int64) delta.Disk {

@@ -8,15 +8,15 @@ import (
 	"loggia/transfer/codec"
 )
 
-// Encoder makes deltas. It holds about 8 MiB and is for one goroutine. The zero value is ready to use.
+// Encoder makes deltas. It holds about 8 MiB and is not safe for concurrent use. The zero value is ready to use.
 type Encoder struct {
 	zstd       codec.DictionaryEncoder
 	dictionary []byte
 }
 
-// Encode appends to dst a delta of the chunks refs, whose bytes are plain. index must be complete, and base reads the
-// chunks that it lists. The delta may be larger than a frame of the same chunks: the caller sends the smaller one.
-// Errors: ErrLimit, ErrBase, or that of ctx.
+// Encode appends to dst a delta of the chunks refs, whose bytes are in plain. index must be complete, and base must be
+// able to read the chunks that it lists. A delta may be larger than a frame of the same chunks, so the caller should
+// send the smaller one. Errors: ErrLimit, ErrBase, or ctx's error.
 func (e *Encoder) Encode(ctx context.Context, dst []byte, index *Index, base Reader, refs []chunk.Ref, plain []byte) (_ []byte, err error) {
 	if len(plain) == 0 || len(plain) > MaxPlain || totalLength(refs) != int64(len(plain)) {
 		return nil, fmt.Errorf("%w: %d bytes for chunks of %d bytes", ErrLimit, len(plain), totalLength(refs))

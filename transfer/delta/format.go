@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// MaxPlain is the most bytes of chunks that one delta holds.
+// MaxPlain is the maximum total size of the chunks in one delta.
 const MaxPlain = 1 << 20
 
 const (
@@ -25,15 +25,15 @@ const (
 	padding       = 8 // zeros that start every dictionary: zstd needs that many bytes
 )
 
-// The reasons why a delta is not encoded or decoded.
+// Errors from encoding and decoding deltas.
 var (
-	// ErrCorrupt: the bytes are no delta, or do not decode to the expected chunks.
+	// ErrCorrupt means that a delta is malformed or does not decode to the expected chunks.
 	ErrCorrupt = errors.New("corrupt delta")
-	// ErrVersion: the delta has a newer format than this program knows.
+	// ErrVersion means that the delta's format is newer than this release supports.
 	ErrVersion = errors.New("unknown delta format version")
-	// ErrLimit: a count or a length exceeds what the format allows.
+	// ErrLimit means thata count or a length exceeds what the format allows.
 	ErrLimit = errors.New("delta limit exceeded")
-	// ErrBase: a chunk of the base is missing, unreadable or damaged.
+	// ErrBase means thata chunk of the base is missing, unreadable or damaged.
 	ErrBase = errors.New("the base of the delta is missing or damaged")
 )
 

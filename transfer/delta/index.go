@@ -29,7 +29,7 @@ const (
 type Index struct {
 	chunks   []chunk.Ref // in disk order
 	entries  []uint64    // fingerprint<<numberBits | position in chunks; sorted once complete
-	sketched int         // chunks
+	sketched int         // number of chunks processed so far
 	buf      []byte
 }
 
@@ -45,7 +45,7 @@ func NewIndex(ctx context.Context, base, target Disk, w Window) (*Index, error) 
 // Complete reports whether the index is ready for an Encoder.
 func (x *Index) Complete() bool { return x.sketched == len(x.chunks) }
 
-// Step reads and sketches the next 4 MiB of the base. After an error (ErrBase, or that of ctx) it can be called again.
+// Step reads and sketches the next 4 MiB of the base. After an error (ErrBase, or ctx's) it can be called again.
 func (x *Index) Step(ctx context.Context, base Reader) error {
 	if x.Complete() {
 		return nil

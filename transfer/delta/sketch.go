@@ -5,7 +5,7 @@ import "slices"
 // Sketches only guide the encoder. They are not part of the format and may change.
 const (
 	sketchSize      = 8
-	sampleBits      = 7 // 1 window in 128 is sampled
+	sampleBits      = 7 // one window in 128 is sampled
 	fingerprintBits = 40
 )
 

@@ -14,7 +14,7 @@ import (
 
 // The limits of a window. They count only spans that differ between the two disks.
 const (
-	windowChunks = 128 << 10 // of either disk: 3 GiB of data at the default chunk size
+	windowChunks = 128 << 10 // per disk; 3 GiB of data at the default chunk size
 	windowSpans  = 1024
 )
 
@@ -84,7 +84,7 @@ func changedSpans(ctx context.Context, base, target Disk, w Window, fn func(span
 
 // replaced lists, in disk order, the chunks that the base has in the changed spans of w and the target does not.
 func replaced(ctx context.Context, base, target Disk, w Window) (refs []chunk.Ref, err error) {
-	seen := map[uint64]struct{}{} // by id prefix: a collision only costs a candidate
+	seen := map[uint64]struct{}{} // keyed by id prefix; a collision only loses a candidate
 	visit := func(d Disk, ref manifest.SpanRef, collect bool) error {
 		if ref.ID.IsZero() {
 			return nil

@@ -1,5 +1,5 @@
-// Package frame writes and reads the unit of compression: some consecutive chunks with a header
-// that says how to undo what was done to them.
+// Package frame encodes and decodes frames, the unit of compression. A frame holds consecutive chunks, and a header
+// that lists the transforms applied to them.
 //
-// The bytes are described in docs/formats/frame.md.
+// docs/formats/frame.md specifies the format.
 package frame

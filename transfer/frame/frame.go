@@ -7,23 +7,23 @@ import (
 	"loggia/transfer/codec"
 )
 
-// Compressor is codec.Encoder, as far as Encode needs it.
+// Compressor is the part of codec.Encoder that Encode uses.
 type Compressor interface {
-	// Compress appends the zstd form of src to dst, or returns dst and false if that does not pay.
+	// Compress appends the compressed src to dst. It returns dst and false if compression saves too little.
 	Compress(dst, src []byte) ([]byte, bool)
 }
 
-// Decompressor is codec.Decoder, as far as Decode needs it.
+// Decompressor is the part of codec.Decoder that Decode uses.
 type Decompressor interface {
-	// Decompress unpacks src into dst's spare capacity, which is the limit.
+	// Decompress appends the decompressed src to dst. The output is limited to dst's spare capacity.
 	Decompress(dst, src []byte) ([]byte, error)
 }
 
-// Bound is the capacity with which Encode of n plain bytes into an empty dst does not allocate.
+// Bound returns the spare capacity that Encode needs to encode n bytes without allocating.
 func Bound(n int) int { return HeaderSize + codec.Bound(n) }
 
-// Encode appends a frame of plain to dst; stored is dst and the frame. enc may be nil: then the
-// payload is plain. The error is ErrLimit where plain is empty or longer than MaxPlain.
+// Encode appends a frame of plain to dst and returns the extended slice. If enc is nil, the payload is not compressed.
+// It returns ErrLimit if plain is empty or longer than MaxPlain.
 func Encode(dst, plain []byte, enc Compressor) (stored []byte, h Header, err error) {
 	if len(plain) == 0 || len(plain) > MaxPlain {
 		return dst, Header{}, fmt.Errorf("%w: %d plain bytes", ErrLimit, len(plain))
@@ -45,13 +45,13 @@ func Encode(dst, plain []byte, enc Compressor) (stored []byte, h Header, err err
 	return stored, h, nil
 }
 
-// Slack is room behind the plain bytes with which they are unpacked faster, in bytes: the decompressor copies 32 at a time, and without
-// that room it minds the end in all of a frame's last 128 KiB.
+// Slack is the number of spare bytes after the output that make decompression faster. The decompressor copies 32 bytes
+// at a time. Without this space, it uses a slower bounds-checked path for a frame's last 128 KiB.
 const Slack = 32
 
-// Decode appends the plain bytes of stored, which is exactly one frame, to dst. dst grows by the
-// plain length that the header declares, at most MaxPlain, and by nothing else; Slack bytes of its capacity behind them may be
-// overwritten. It checks no digest: the frame's id and its chunks are the caller's to check. On an error the result is nil.
+// Decode appends the decoded bytes of stored, which must be exactly one frame, to dst. It appends exactly the length
+// that the header declares, at most MaxPlain, and may overwrite Slack more bytes of dst's capacity. The caller must
+// verify the frame's id and its chunks. On error, the result is nil.
 func Decode(dst, stored []byte, dec Decompressor) ([]byte, error) {
 	if keyed, ok := dec.(keyedDecompressor); ok && IsSealed(stored) {
 		return keyed.decode(dst, stored)
@@ -66,8 +66,8 @@ func Decode(dst, stored []byte, dec Decompressor) ([]byte, error) {
 	return unpack(dst, h, body, dec)
 }
 
-// Open is Decode for who only looks: the plain bytes lie in room, or are those of stored itself where the frame keeps them as
-// they are.
+// Open is like Decode for read-only use, and avoids a copy. The result points into room, or into stored if the frame is
+// not compressed.
 func Open(room, stored []byte, dec Decompressor) ([]byte, error) {
 	h, body, err := open(stored)
 	if err != nil {
@@ -79,7 +79,7 @@ func Open(room, stored []byte, dec Decompressor) ([]byte, error) {
 	return unpack(room[:0], h, body, dec)
 }
 
-// open checks all of a frame but its packed payload, which it returns.
+// open validates a frame, except for a compressed payload, and returns its header and payload.
 func open(stored []byte) (Header, []byte, error) {
 	h, err := ParseHeader(stored)
 	if err != nil {
@@ -98,7 +98,7 @@ func open(stored []byte) (Header, []byte, error) {
 	return h, body, nil
 }
 
-// unpack appends what a packed payload holds to dst.
+// unpack appends the decompressed payload to dst.
 func unpack(dst []byte, h Header, body []byte, dec Decompressor) ([]byte, error) {
 	start := len(dst)
 	end := start + int(h.Plain)

@@ -32,8 +32,8 @@ func random(n int) []byte {
 	return b
 }
 
-// The golden frames of docs/formats/frame.md. What stands here is readable for ever; what a
-// compressor writes may change, so the zstd payload is a raw block written by hand.
+// These are the golden frames of docs/formats/frame.md, which must always stay readable. A compressor's output may
+// change, so the zstd payload is a fixed raw block.
 var golden = map[string]struct {
 	hex, plain, id string
 	header         Header
@@ -163,8 +163,8 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// A later version's header (compressed, then sealed) is parsed, so that a frame can be carried by a
-// node that cannot open it.
+// A header with transforms that Decode does not support still parses, so a node can relay a frame that it cannot
+// decode.
 func TestSealedHeaderIsCarried(t *testing.T) {
 	h := Header{Transforms: []Transform{Zstd, Sealed}, KeyID: 7, Nonce: []byte(strings.Repeat("n", 24)), Plain: 100, Stored: 120}
 	b := append(h.Append(nil), make([]byte, 120-h.Size())...)
@@ -201,8 +201,8 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-// TestSlack holds that a frame unpacks to the same whatever room is behind it, that it overwrites no more than Slack, and that one which
-// unpacks to more than it says is refused with any of it.
+// A frame decodes to the same bytes with any amount of spare capacity, and overwrites at most Slack bytes of it. A
+// frame that is longer than it declares is always rejected.
 func TestSlack(t *testing.T) {
 	e, d := codecs(t)
 	plain := bytes.Repeat([]byte("0123456789abcdefghijklmnopq"), 20_000)
@@ -212,7 +212,7 @@ func TestSlack(t *testing.T) {
 	}
 	longer, _, _ := Encode(nil, append(slices.Clone(plain), "more"...), e)
 	h.Stored = uint32(len(longer))
-	h.Append(longer[:0]) // says what plain is
+	h.Append(longer[:0]) // declares the length of plain
 	for _, slack := range []int{0, 1, Slack - 1, Slack, Slack + 100} {
 		room := bytes.Repeat([]byte{0xa5}, 3+len(plain)+slack)
 		got, err := Decode(room[:3], stored, d)

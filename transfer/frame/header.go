@@ -9,15 +9,14 @@ import (
 	"loggia/internal/digest"
 )
 
-// The bounds and lengths of a frame, in bytes.
+// Limits and sizes of a frame, in bytes.
 const (
 	FormatVersion = 1
 
-	// MaxPlain is the most that a frame unpacks to.
+	// MaxPlain is the maximum uncompressed size of a frame.
 	MaxPlain = 4 << 20
-	// DefaultTarget is the plain length that a writer fills frames up to. Of 256 KiB, 512 KiB and
-	// 1 MiB, each doubling saved 2 % of the stored bytes of Debian images, and a random read unpacks
-	// half of this on average.
+	// DefaultTarget is the uncompressed size up to which writers fill frames. For Debian images, each doubling from 256
+	// KiB to 1 MiB saved 2% of the stored bytes, but a random read decompresses half a frame on average.
 	DefaultTarget = 512 << 10
 
 	// HeaderSize is the length of the header that Encode writes: one transform, no nonce.
@@ -29,44 +28,44 @@ const (
 	magic         = "LgFr"
 )
 
-// The reasons for refusing a frame.
+// Errors for a rejected frame.
 var (
-	// ErrCorrupt: the bytes are no frame, or contradict themselves.
+	// ErrCorrupt means that a frame is malformed or inconsistent.
 	ErrCorrupt = errors.New("corrupt frame")
-	// ErrVersion: the frame says that it is of a format newer than this program knows.
+	// ErrVersion means that the frame's format is newer than this release supports.
 	ErrVersion = errors.New("unknown frame format version")
-	// ErrTransform: the frame needs a transform that this program doesn't know.
+	// ErrTransform means that the frame uses an unsupported transform.
 	ErrTransform = errors.New("unknown frame transform")
-	// ErrLimit: a length is beyond what a frame may have.
+	// ErrLimit means that a length exceeds the format's limits.
 	ErrLimit = errors.New("frame limit exceeded")
 )
 
 // Transform is one step from plain bytes to stored ones. The numbers are part of the format.
 type Transform byte
 
-// The transforms. Plain stands alone.
+// The transforms. Plain cannot be combined with the others.
 const (
 	Plain  Transform = 0
 	Zstd   Transform = 1
 	Sealed Transform = 2 // AES-256-GCM with the domain's data key
 )
 
-// Header is what a frame says of itself.
+// Header is the decoded header of a frame.
 type Header struct {
 	Transforms []Transform // in the order in which they were applied
-	KeyID      uint32      // the data key that sealed it; 0 is none
+	KeyID      uint32      // the data key that encrypted the frame; 0 if none
 	Nonce      []byte
-	Plain      uint32 // bytes when unpacked
+	Plain      uint32 // uncompressed bytes
 	Stored     uint32 // bytes of the whole frame, header included
 }
 
-// Size is the length of the header itself.
+// Size returns the encoded length of the header.
 func (h *Header) Size() int { return fixedSize + len(h.Transforms) + len(h.Nonce) }
 
 // ID returns the id of a frame: the SHA-256 of all its stored bytes.
 func ID(stored []byte) digest.Digest { return digest.Of(stored) }
 
-// Append writes the header's bytes behind dst.
+// Append appends the encoded header to dst.
 func (h *Header) Append(dst []byte) []byte {
 	le := binary.LittleEndian
 	dst = append(dst, magic...)
@@ -80,8 +79,8 @@ func (h *Header) Append(dst []byte) []byte {
 	return append(dst, h.Nonce...)
 }
 
-// ParseHeader reads the header at the begin of stored, which is a frame or the first part of one.
-// It accepts what a later version of this program may know to undo: Decode refuses that.
+// ParseHeader parses the header at the start of stored, which may be an incomplete frame. It accepts unknown
+// transforms, which Decode rejects.
 func ParseHeader(stored []byte) (Header, error) {
 	var h Header
 	le := binary.LittleEndian
@@ -110,7 +109,7 @@ func ParseHeader(stored []byte) (Header, error) {
 	return h, h.check()
 }
 
-// check holds the fields against each other.
+// check validates that the fields are consistent.
 func (h *Header) check() error {
 	if h.Plain > MaxPlain {
 		return fmt.Errorf("%w: decompresses to %d bytes", ErrLimit, h.Plain)
@@ -130,5 +129,5 @@ func (h *Header) check() error {
 	return nil
 }
 
-// maxOverhead is what transforms may add to the plain bytes, the tag of a seal for one.
+// maxOverhead is how many bytes transforms may add to the payload, for example for an authentication tag.
 const maxOverhead = 64

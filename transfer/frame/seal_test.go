@@ -21,7 +21,7 @@ func zeroKey(t testing.TB) *frame.Key {
 	return key
 }
 
-// Only the golden frame decodes. The seeds change and cut it at every byte.
+// Only the golden frame decodes. The seed corpus alters and truncates it at every byte.
 func FuzzSealedFrame(f *testing.F) {
 	golden, _ := hex.DecodeString(sealedGolden)
 	f.Add(golden)

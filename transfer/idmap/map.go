@@ -1,4 +1,4 @@
-// Package idmap is a map by chunk id for many entries.
+// Package idmap provides a compact map keyed by chunk id.
 package idmap
 
 import (
@@ -10,17 +10,18 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Map is a map by chunk id. An id is its own hash, and entries stay where they are when the map grows: so it takes
-// half the time and memory of a built-in map. The zero value is empty and ready. Like a built-in map it may be read by many goroutines
-// while nobody writes.
+// Map is a hash map keyed by chunk id. It takes half the time and memory of a built-in map, because ids are already
+// hashes and entries do not move when it grows. The zero value is an empty map. Concurrent reads are safe if there are
+// no writes.
 //
-// It is a table of slots with linear probing (Knuth, The Art of Computer Programming 3, 6.4, algorithms L and R) over entries in blocks.
+// It is a table of slots with linear probing (Knuth, The Art of Computer Programming 3, 6.4, algorithms L and R). The
+// slots refer to entries that are allocated in blocks.
 type Map[V any] struct {
-	slots  []uint64   // high half: the id's hash; low half: number of its entry, from 1; 0: free. A power of two of them, or none
-	first  []entry[V] // those with the lowest numbers
+	slots  []uint64   // hash<<32 | 1-based entry number, or 0 if free; the length is 0 or a power of two
+	first  []entry[V] // the entries with the lowest numbers
 	blocks [][]entry[V]
-	used   uint32   // entries that were given out
-	free   []uint32 // those that were given back
+	used   uint32   // entry numbers allocated so far
+	free   []uint32 // numbers of deleted entries, for reuse
 }
 
 type entry[V any] struct {
@@ -28,14 +29,15 @@ type entry[V any] struct {
 	value V
 }
 
-// A map begins with a few slots, and room for as many entries as they take; then blockLength entries are made at once.
+// A map starts with minSlots slots and the entries to fill them. Further entries are allocated blockLength at a time.
 const (
 	leastSlots  = 16
 	blockBits   = 9
 	blockLength = 1 << blockBits
 )
 
-// mixer makes the order of slots unknown to who chooses contents: ids that begin alike can be sought, but not such that fall together here.
+// mixer randomizes the slot order. An attacker can search for content whose ids share a prefix, but cannot predict
+// which ids collide here.
 var mixer = rand.Uint64() | 1
 
 func hash(d *chunk.ID) uint64 { return binary.LittleEndian.Uint64(d[:]) * mixer >> 32 }
@@ -50,7 +52,7 @@ func Make[V any](n int) *Map[V] {
 	return m
 }
 
-// Len is the number of entries.
+// Len returnsthe number of entries.
 func (m *Map[V]) Len() int { return int(m.used) - len(m.free) }
 
 func (m *Map[V]) at(number uint32) *entry[V] {
@@ -62,10 +64,10 @@ func (m *Map[V]) at(number uint32) *entry[V] {
 	return &m.blocks[i>>blockBits][i&(blockLength-1)]
 }
 
-// home is where the search for a hash begins.
+// home returns the first slot to probe for a hash.
 func (m *Map[V]) home(h uint64) int { return int(h >> (32 - bits.TrailingZeros(uint(len(m.slots))))) }
 
-// find returns the slot of an id, or the free one where it belongs. There are slots.
+// find returns the slot of an id, or the free slot where it belongs. m.slots must not be empty.
 func (m *Map[V]) find(key *chunk.ID, h uint64) (slot int, e *entry[V]) {
 	mask := len(m.slots) - 1
 	for i := m.home(h); ; i = (i + 1) & mask {
@@ -81,7 +83,7 @@ func (m *Map[V]) find(key *chunk.ID, h uint64) (slot int, e *entry[V]) {
 	}
 }
 
-// Find returns where the value of an id lies; nil: nowhere. The place is as good as one of Place.
+// Find returns a pointer to an id's value, or nil if there is none. The pointer stays valid as long as one from Place.
 func (m *Map[V]) Find(key chunk.ID) *V {
 	if m.slots == nil {
 		return nil
@@ -100,13 +102,14 @@ func (m *Map[V]) Get(key chunk.ID) (value V, ok bool) {
 	return value, false
 }
 
-// Has says whether there is an entry for an id.
+// Has reports whether there is an entry for an id.
 func (m *Map[V]) Has(key chunk.ID) bool { return m.Find(key) != nil }
 
-// Set gives an id a value.
+// Set stores the value for an id.
 func (m *Map[V]) Set(key chunk.ID, value V) { *m.Place(key) = value }
 
-// Place returns where the value of an id lies: a new one is the zero value. The place is good until the entry is deleted or the map is cleared.
+// Place returns a pointer to an id's value, and inserts the zero value if there is none. The pointer is valid until the
+// entry is deleted or the map is cleared.
 func (m *Map[V]) Place(key chunk.ID) *V {
 	if m.full() {
 		m.grow()
@@ -122,7 +125,7 @@ func (m *Map[V]) Place(key chunk.ID) *V {
 	return &e.value
 }
 
-// take returns the number of an entry that nobody has.
+// allocEntry returns the number of an unused entry.
 func (m *Map[V]) take() uint32 {
 	if n := len(m.free); n > 0 {
 		number := m.free[n-1]
@@ -136,10 +139,10 @@ func (m *Map[V]) take() uint32 {
 	return m.used
 }
 
-// full says whether one more entry would leave less than a quarter of the slots free.
+// full reports whether one more entry would leave less than a quarter of the slots free.
 func (m *Map[V]) full() bool { return 4*(m.Len()+1) > 3*len(m.slots) }
 
-// grow doubles the slots. The entries stay.
+// grow doubles the number of slots. The entries do not move.
 func (m *Map[V]) grow() {
 	if m.used == 0 && m.first == nil {
 		m.first = make([]entry[V], leastSlots*3/4)
@@ -173,7 +176,7 @@ func (m *Map[V]) Delete(key chunk.ID) {
 	m.close(slot)
 }
 
-// close frees a slot, and moves those behind it up that would not be found any more.
+// close frees a slot, and shifts back the later slots that probing could otherwise no longer reach.
 func (m *Map[V]) close(gap int) {
 	mask := len(m.slots) - 1
 	for i := (gap + 1) & mask; m.slots[i] != 0; i = (i + 1) & mask {
@@ -194,7 +197,7 @@ func (m *Map[V]) Clear() {
 	m.used, m.free = 0, m.free[:0]
 }
 
-// All goes through the entries, in no order. The map is not to be changed meanwhile.
+// All iterates over the entries in no particular order. The map must not be modified during the iteration.
 func (m *Map[V]) All() iter.Seq2[chunk.ID, V] {
 	return func(yield func(chunk.ID, V) bool) {
 		for _, s := range m.slots {

@@ -10,7 +10,7 @@ import (
 
 func numbered(n uint64) chunk.ID { return chunk.Hash(binary.LittleEndian.AppendUint64(nil, n)) }
 
-// TestMapAgreesWithABuiltInOne does the same to both: few keys that come and go, and many.
+// The same operations on a Map and a built-in map give the same results, for both few and many keys.
 func TestMapAgreesWithABuiltInOne(t *testing.T) {
 	r := seeded.Rand(t)
 	for _, keys := range []uint64{3, 40, 20_000} {
@@ -56,7 +56,8 @@ func TestMapAgreesWithABuiltInOne(t *testing.T) {
 	}
 }
 
-// Ids that fall on one slot are told apart, and those behind one that goes are still found. The last slot is followed by the first.
+// Colliding ids stay distinct, and remain reachable after one of them is deleted. Probing wraps around at the last
+// slot.
 func TestMapWithEqualHashes(t *testing.T) {
 	for _, first := range []uint64{0, 1<<64 - 1} {
 		var m Map[uint64]
@@ -97,7 +98,7 @@ func TestEmptyMap(t *testing.T) {
 	}
 }
 
-// BenchmarkMap holds Map against a built-in map: as many chunks as a disk of 1.2 GB has, put in and looked up.
+// BenchmarkMap compares Map with a built-in map by inserting and looking up the chunks of a 1.2 GB disk.
 func BenchmarkMap(b *testing.B) {
 	ids := make([]chunk.ID, 47_000)
 	for i := range ids {

@@ -1,2 +1,2 @@
-// Package idset holds a map from chunk ids to numbers that may be larger than memory.
+// Package idset provides a map from chunk ids to numbers that spills to disk when it outgrows memory.
 package idset

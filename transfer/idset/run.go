@@ -20,10 +20,10 @@ import (
 const (
 	recordSize  = digest.Size + 8
 	pageRecords = 4096 / recordSize
-	pageSize    = pageRecords * recordSize // bytes of a page: one read of a lookup
+	pageSize    = pageRecords * recordSize // bytes that a lookup reads at once
 )
 
-// run is a sorted file of records: id, value. It never changes.
+// run is an immutable file of (id, value) records, sorted by id.
 type run struct {
 	f      *os.File
 	level  int
@@ -34,7 +34,7 @@ type run struct {
 
 func prefix(id []byte) uint64 { return binary.BigEndian.Uint64(id) }
 
-// get looks in the page that may hold id; where several pages begin with the same eight bytes, in each.
+// get searches the page that may hold id. If several pages start with the same eight bytes, it searches each of them.
 func (r *run) get(id chunk.ID) (uint64, bool, error) {
 	want := prefix(id[:])
 	page := sort.Search(len(r.fences), func(i int) bool { return r.fences[i] >= want })
@@ -84,7 +84,7 @@ func (w *runWriter) add(record []byte) {
 		w.run.fences = append(w.run.fences, prefix(record))
 	}
 	w.run.count++
-	w.w.Write(record) // errors of a bufio.Writer stick until Flush
+	w.w.Write(record) // Flush reports any write error
 }
 
 func (w *runWriter) finish() (*run, error) {
@@ -147,7 +147,7 @@ func (r *run) each(fn func(id chunk.ID) error) error {
 	return err
 }
 
-// mergeRuns makes one run of several, oldest first: of equal ids the newest stays.
+// mergeRuns merges runs, which are given oldest first. For a duplicate id, it keeps the newest value.
 func mergeRuns(dir string, runs []*run) (*run, error) {
 	readers := make([]*reader, len(runs))
 	for i, r := range runs {
@@ -162,7 +162,7 @@ func mergeRuns(dir string, runs []*run) (*run, error) {
 	}
 	for {
 		var least *reader
-		for _, r := range readers { // a later one wins among equals
+		for _, r := range readers { // the newer run wins a tie
 			if r.ok && (least == nil || bytes.Compare(r.record[:digest.Size], least.record[:digest.Size]) <= 0) {
 				least = r
 			}
@@ -178,7 +178,7 @@ func mergeRuns(dir string, runs []*run) (*run, error) {
 	}
 }
 
-// passOver moves every reader beyond id.
+// skipID advances every reader that is at id.
 func passOver(readers []*reader, id [digest.Size]byte) error {
 	for _, r := range readers {
 		if r.ok && bytes.Equal(r.record[:digest.Size], id[:]) {

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// DefaultLimit is the number of entries held in memory: about 16 MiB of them.
+	// DefaultLimit is the number of entries kept in memory, which take about 16 MiB.
 	DefaultLimit = 1 << 18
 	// fanin is how many runs of one level are merged into one of the next. With DefaultLimit the
 	// 16 million chunks of a 1 TiB disk make at most three levels of at most three runs, and every
@@ -21,20 +21,19 @@ const (
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("id set is closed")
 
-// Set maps chunk ids to values. Up to a limit entries lie in memory; beyond it they are spilled to
-// sorted runs in temporary files without a name, of which eight bytes of every 102 entries
-// stay in memory. It is safe for many goroutines.
+// Set maps chunk ids to values. It keeps a limited number of entries in memory and spills the rest to sorted runs in
+// unlinked temporary files. Spilled entries cost 8 bytes of memory per 102. It is safe for concurrent use.
 type Set struct {
 	dir   string
 	limit int
 
 	mu     sync.RWMutex
 	memory idmap.Map[uint64]
-	runs   []*run // oldest first; levels never rise towards the end
+	runs   []*run // oldest first, with non-increasing levels
 	closed bool
 }
 
-// New makes an empty set that spills to dir ("": os.TempDir) beyond limit entries (0: DefaultLimit).
+// New returns an empty set that spills to dir above limit entries. The defaults are os.TempDir and DefaultLimit.
 func New(dir string, limit int) *Set {
 	if limit <= 0 {
 		limit = DefaultLimit
@@ -42,16 +41,14 @@ func New(dir string, limit int) *Set {
 	return &Set{dir: dir, limit: limit}
 }
 
-// Add gives id a value; a later value replaces an earlier one. After an error of the temporary
-// files the set still holds what it held.
+// Add sets or replaces the value of id. If writing a temporary file fails, the set keeps its previous contents.
 func (s *Set) Add(id chunk.ID, value uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.add(id, value)
 }
 
-// AddNew is Add for an id that is not there yet, in one step: it says whether that was so, and
-// else changes nothing.
+// AddNew atomically adds id if it is absent, and reports whether it did.
 func (s *Set) AddNew(id chunk.ID, value uint64) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +71,7 @@ func (s *Set) add(id chunk.ID, value uint64) error {
 	return nil
 }
 
-// Get returns the value of id. The error is of the temporary files, or ErrClosed.
+// Get returns the value of id. It fails with ErrClosed or an error from the temporary files.
 func (s *Set) Get(id chunk.ID) (value uint64, ok bool, err error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -96,8 +93,8 @@ func (s *Set) get(id chunk.ID) (uint64, bool, error) {
 	return 0, false, nil
 }
 
-// Each calls fn for every id, in no order; one that was added again after it was spilled may come twice. Nothing can be added
-// meanwhile, so fn must not wait for who adds. Its error ends the round.
+// Each calls fn for every id in no particular order, and stops at fn's first error. An id that was added again after
+// being spilled may be repeated. Each blocks additions, so fn must not wait for a goroutine that adds.
 func (s *Set) Each(fn func(id chunk.ID) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -117,8 +114,8 @@ func (s *Set) Each(fn func(id chunk.ID) error) error {
 	return nil
 }
 
-// Len is the number of entries; an id added again after it was spilled may count more than once
-// until its runs are merged.
+// Len returns the number of entries; an id added again after it was spilled may count more than once until its runs are
+// merged.
 func (s *Set) Len() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

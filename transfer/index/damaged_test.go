@@ -9,13 +9,14 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// A frame that reaches beyond its pack, or a chunk beyond its frame, is damage to whoever asks for it, alone or behind its neighbours, and to nobody else.
+// A frame that extends beyond its pack, or a chunk beyond its frame, fails single and batch lookups of that data. Other
+// lookups are unaffected.
 func TestWhatReachesTooFarIsDamaged(t *testing.T) {
 	p, ids := together()
-	const bad, stored, plain = 5, 200_000, 20 * 20_000 // of 16 frames, of 20 chunks each
+	const bad, stored, plain = 5, 200_000, 20 * 20_000 // 16 frames of 20 chunks each
 	before, last, behind := ids[bad*20-1], ids[bad*20+19], ids[bad*20+20]
 	for name, c := range map[string]struct {
-		at    int64 // in the frame's record
+		at    int64 // offset in the frame's record
 		value int64
 	}{
 		"frame too far back": {36, p.p.Size - stored + 1},

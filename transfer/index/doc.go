@@ -1,4 +1,4 @@
-// Package index finds the frame that holds a chunk, in immutable sorted segments read by pread.
+// Package index maps chunks to the frames that hold them. It uses immutable sorted segment files, read with pread.
 //
-// The bytes are described in docs/formats/index.md.
+// docs/formats/index.md specifies the format.
 package index

@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// The measures of format version 1 (docs/formats/index.md), in bytes where nothing else is said.
+// Constants of format version 1 (docs/formats/index.md). Sizes are in bytes.
 const (
 	Version    = 1
 	MaxSegment = 64 << 20 // blobstore.MaxObject
@@ -24,16 +24,16 @@ const (
 	chunkSize   = digest.Size + 4
 	lookupSize  = 8
 	maxBits     = 16
-	bucketChunk = 16 // chunks per bucket at most, until maxBits is reached
+	bucketChunk = 16 // maximum average chunks per bucket, until maxBits is reached
 )
 
-// The reasons for refusing a segment.
+// Errors for a rejected segment.
 var (
-	// ErrDamaged: the bytes are no segment, or contradict each other, or have another digest.
+	// ErrDamaged means that a segment is malformed or inconsistent, or does not match its digest.
 	ErrDamaged = errors.New("index segment is damaged")
-	// ErrVersion: the segment is of a version newer than this program knows.
+	// ErrVersion means that the segment's format is newer than this release supports.
 	ErrVersion = errors.New("unknown index version")
-	// ErrLimit: a pack does not fit into a segment.
+	// ErrLimit means that a pack does not fit into a segment.
 	ErrLimit = errors.New("index limit exceeded")
 )
 
@@ -41,7 +41,7 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
 
-// header counts a segment's records; every section's place follows from it.
+// header holds a segment's record counts, which determine the offsets of all sections.
 type header struct {
 	packs, frames, chunks uint32
 }
@@ -77,13 +77,13 @@ func (h header) encode(fanout []uint32) []byte {
 	return b
 }
 
-// checksum covers header and fan-out but the field that holds it.
+// checksum covers the header and the fan-out table, except for the checksum field.
 func checksum(b []byte) uint32 {
 	table := crc32.MakeTable(crc32.Castagnoli)
 	return crc32.Update(crc32.Checksum(b[:20], table), table, b[headerSize:])
 }
 
-// decodeHeader reads the first headerSize bytes of a segment of so many bytes.
+// decodeHeader parses the first headerSize bytes of a segment whose total length is size.
 func decodeHeader(b []byte, size int64) (header, error) {
 	le := binary.LittleEndian
 	if string(b[:4]) != magic {
@@ -99,19 +99,19 @@ func decodeHeader(b []byte, size int64) (header, error) {
 	return h, nil
 }
 
-// bucket is the number of the bucket that id lies in.
+// bucket returns the number of id's bucket.
 func bucket(id chunk.ID, bits int) int {
 	return int(binary.BigEndian.Uint16(id[:]) >> (16 - bits))
 }
 
 func tagOf(id chunk.ID) uint32 { return binary.BigEndian.Uint32(id[2:]) }
 
-// Pack is a pack as a segment lists it.
+// Pack identifies a pack in a segment.
 type Pack struct {
 	Kind  pack.Kind
-	Epoch uint64 // claim epoch of its key
+	Epoch uint64 // lease epoch in its key
 	ID    digest.Digest
-	Size  int64 // of the object
+	Size  int64 // object size in bytes
 }
 
 type packRecord struct {
@@ -162,7 +162,7 @@ func decodeFrame(b []byte) frameRecord {
 		stored: le.Uint32(b[40:]), plain: le.Uint32(b[44:]), first: le.Uint32(b[48:]), chunks: le.Uint32(b[52:])}
 }
 
-// check holds a frame to the bounds of packs and of its segment.
+// check validates a frame record against the limits of packs and the segment's counts.
 func (f frameRecord) check(h header) error {
 	if f.pack >= h.packs || f.chunks == 0 || f.chunks > pack.MaxChunks || uint64(f.first)+uint64(f.chunks) > uint64(h.chunks) ||
 		f.plain == 0 || f.plain > pack.MaxPlain || f.stored == 0 || uint64(f.offset)+uint64(f.stored) > math.MaxInt32 {

@@ -19,7 +19,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// universe is how many chunks there are to choose from.
+// universe is the number of distinct chunks that the tests draw from.
 const universe = 1 << 11
 
 func idOf(n uint64) digest.Digest { return digest.Of(binary.LittleEndian.AppendUint64(nil, n)) }
@@ -89,7 +89,7 @@ func open(t testing.TB, files []File) []*Segment {
 	return out
 }
 
-// checkLocation holds a location against the packs it may point into.
+// checkLocation asserts that loc matches one of the packs.
 func checkLocation(t *testing.T, id chunk.ID, loc Location, packs []listed) {
 	t.Helper()
 	refs, err := loc.Chunks()
@@ -149,7 +149,7 @@ func TestLookupAgreesWithTheDirectories(t *testing.T) {
 						checkLocation(t, id, loc, packs)
 					}
 				}
-				for _, l := range packs { // in the order of a disk, a frame's chunks one after the other
+				for _, l := range packs { // in disk order, so a frame's chunks are consecutive
 					for _, f := range l.dir.Frames {
 						for _, ref := range f.Chunks {
 							loc, ok, err := x.Lookup(ref.ID)
@@ -232,7 +232,7 @@ func TestMergeKeepsEveryPackOnce(t *testing.T) {
 	}
 }
 
-// The golden bytes of format version 1. They never change.
+// The bytes of format version 1 must never change.
 func TestGoldenSegment(t *testing.T) {
 	dir := &pack.Directory{Kind: pack.Data, Frames: []pack.Frame{
 		{ID: idOf(1), Offset: 0, Stored: 100, Plain: 12, Chunks: []chunk.Ref{{ID: idOf(2), Length: 5}, {ID: idOf(3), Length: 7}}},
@@ -255,7 +255,7 @@ func TestGoldenSegment(t *testing.T) {
 		d := idOf(n)
 		return hex.EncodeToString([]byte{d[5], d[4], d[3], d[2]})
 	}
-	// sha256 of 2, 3 and 5 as eight bytes begin with d86e, 35be and f13e: the order is 3, 2, 5.
+	// The SHA-256 of 2, 3 and 5, each as eight bytes, starts with d86e, 35be and f13e, so the order is 3, 2, 5.
 	want := "4c67497801000000" + "01000000" + "02000000" + "03000000" + hex.EncodeToString(b[20:24]) +
 		"00000000" + "03000000" +
 		h(6) + "2211000000000000" + "e8030000" + "00000000" + "02000000" + "70000000" +
@@ -323,7 +323,7 @@ func FuzzSegment(f *testing.F) {
 	some := l.dir.Frames[0].Chunks[0].ID
 	f.Add(b, some[:])
 	f.Fuzz(func(t *testing.T, b, id []byte) {
-		if len(b) >= headerSize { // the checksum is no defence
+		if len(b) >= headerSize { // fix the checksum so that the input reaches the parser
 			if h, err := decodeHeader(b[:headerSize], int64(len(b))); err == nil {
 				binary.LittleEndian.PutUint32(b[20:], checksum(b[:h.packAt()]))
 			}
@@ -352,10 +352,10 @@ func BenchmarkLookup(b *testing.B) {
 	}
 }
 
-// together is a pack of frames that lie together, and their chunks.
+// together returns a pack of adjacent frames and their chunk ids.
 func together() (p listed, ids []chunk.ID) { return togetherFrom(0) }
 
-// togetherFrom is together with other chunks.
+// togetherFrom is like together, but numbers the chunks from first.
 func togetherFrom(first uint64) (p listed, ids []chunk.ID) {
 	p.p = Pack{Kind: pack.Data, Epoch: 1, ID: idOf(1), Size: 8 << 20}
 	p.dir = &pack.Directory{Kind: pack.Data}
@@ -371,7 +371,7 @@ func togetherFrom(first uint64) (p listed, ids []chunk.ID) {
 	return p, ids
 }
 
-// reads counts.
+// reads is an io.ReaderAt that counts its calls.
 type reads struct {
 	io.ReaderAt
 	n int
@@ -379,7 +379,7 @@ type reads struct {
 
 func (r *reads) ReadAt(b []byte, off int64) (int, error) { r.n++; return r.ReaderAt.ReadAt(b, off) }
 
-// Frames that lie together are read together: few reads, and none for the lists of their chunks.
+// Looking up adjacent frames takes few reads, and listing their chunks takes none.
 func TestNeighboursAreReadTogether(t *testing.T) {
 	p, ids := together()
 	s := write(t, 0, p)[0]
@@ -391,14 +391,14 @@ func TestNeighboursAreReadTogether(t *testing.T) {
 		checkLocation(t, ids[i], loc, []listed{p})
 		return nil
 	})
-	// A lookup is four reads, and two more where its room is lost before the chunks are asked for; each window behind it is two, of 2, 4, 8
-	// and 16 frames.
+	// A lookup takes four reads, plus two if its scratch buffer is dropped before Chunks is called. Each following
+	// window (2, 4, 8 and 16 frames) takes two more.
 	if most := 4 + 2 + 2*4; err != nil || found != len(ids) || counted.n > most {
 		t.Errorf("%d of %d chunks in %d reads, at most %d; %v", found, len(ids), counted.n, most, err)
 	}
 }
 
-// A table is found the same in memory and in the file.
+// Lookups give the same results whether the lookup table is cached or read from the file.
 func TestTheTableNeedNotBeHeld(t *testing.T) {
 	r := seeded.Rand(t)
 	var packs []listed
@@ -417,7 +417,7 @@ func TestTheTableNeedNotBeHeld(t *testing.T) {
 		if err != nil || failed != nil || there != too {
 			t.Fatalf("chunk %d: %v %v in memory, %v %v in the file", n, there, err, too, failed)
 		}
-		if there { // in one of several frames each
+		if there { // each may pick a different frame
 			checkLocation(t, idOf(n), a, packs)
 			checkLocation(t, idOf(n), b, packs)
 			some++
@@ -428,7 +428,8 @@ func TestTheTableNeedNotBeHeld(t *testing.T) {
 	}
 }
 
-// What lies together is looked up once in each segment that does not have it: an id that was found around another is asked of nobody.
+// Adjacent chunks cause only one lookup in each segment that lacks them, because an id found next to another is not
+// looked up again.
 func TestSegmentsAreAskedOnceForNeighbours(t *testing.T) {
 	p, ids := together()
 	var indexes []Index
@@ -452,7 +453,7 @@ func TestSegmentsAreAskedOnceForNeighbours(t *testing.T) {
 	}
 }
 
-// A damaged record harms whoever asks for what it lists, and nobody who asks for its neighbours.
+// A corrupt record fails only the lookups of its own chunks, not those of its neighbors.
 func TestADamagedNeighbourIsNotInTheWay(t *testing.T) {
 	p, ids := together()
 	s := write(t, 0, p)[0]
@@ -460,7 +461,7 @@ func TestADamagedNeighbourIsNotInTheWay(t *testing.T) {
 	if _, err := s.ReadAt(b, 0); err != nil {
 		t.Fatal(err)
 	}
-	const bad = 5 // of 16 frames, of 20 chunks each
+	const bad = 5 // out of 16 frames of 20 chunks each
 	binary.LittleEndian.PutUint32(b[s.head.frameAt()+bad*frameSize+52:], 0)
 	s.r = bytes.NewReader(b)
 	for name, c := range map[string]struct {
@@ -475,7 +476,7 @@ func TestADamagedNeighbourIsNotInTheWay(t *testing.T) {
 	}
 }
 
-// BenchmarkLookupAll looks up what a request asks for: the chunks of some frames that lie together.
+// BenchmarkLookupAll looks up the chunks of several adjacent frames, as a typical request does.
 func BenchmarkLookupAll(b *testing.B) {
 	p, ids := together()
 	set := NewSet(write(b, 0, p)[0])
@@ -488,7 +489,7 @@ func BenchmarkLookupAll(b *testing.B) {
 	}
 }
 
-// What a spool holds comes out as it went in, whether it fits into memory or not, and leaves no file.
+// A spool returns its input unchanged, whether or not it fits in memory, and leaves no file behind.
 func TestSpool(t *testing.T) {
 	for _, size := range []int{0, 100, spoolMemory, spoolMemory + 1, 3 * spoolMemory} {
 		dir := t.TempDir()

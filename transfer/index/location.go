@@ -6,27 +6,27 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Location says where a chunk lies. It is a hint until the bytes read there have the frame's id.
+// Location is the position of a chunk in the store. It is only a hint until the bytes read there match FrameID.
 type Location struct {
 	Kind     pack.Kind
-	Epoch    uint64 // claim epoch of the pack's key
+	Epoch    uint64 // lease epoch in the pack's key
 	Pack     digest.Digest
 	PackSize int64
 
 	FrameID     digest.Digest
 	FrameOffset int64  // in the pack
 	FrameStored uint32 // bytes in the pack
-	FramePlain  uint32 // bytes when unpacked
+	FramePlain  uint32 // uncompressed bytes
 
-	PlainOffset uint32 // of the chunk in the unpacked frame
-	Length      uint32 // of the chunk
+	PlainOffset uint32 // chunk's offset in the uncompressed frame
+	Length      uint32 // chunk's length
 
 	source source
 	frame  uint32
-	inPack uint32 // of a segment: the pack's number in it
+	inPack uint32 // the pack's number in its segment, if source is a Segment
 }
 
-// In is the pack that holds the chunk.
+// In returnsthe pack that holds the chunk.
 func (l Location) In() Pack { return Pack{Kind: l.Kind, Epoch: l.Epoch, ID: l.Pack, Size: l.PackSize} }
 
 // source lists the chunks of one of its frames.
@@ -37,14 +37,14 @@ type source interface {
 // Chunks lists everything that the frame holds, in order. The segment must still be open.
 func (l Location) Chunks() ([]chunk.Ref, error) { return l.source.frameChunks(l.frame) }
 
-// Holding returns l with the list of what its frame holds in it: no segment has to stay open for Chunks.
-// refs is not to be changed afterwards.
+// Holding returns a copy of l that carries the frame's chunk list, so Chunks works without an open segment. The caller
+// must not modify refs afterwards.
 func (l Location) Holding(refs []chunk.Ref) Location {
 	l.source, l.frame, l.inPack = known(refs), 0, 0
 	return l
 }
 
-// Of returns l for another chunk of the frame, which Holding has listed.
+// Of returns the location of another chunk in the same frame. l must come from Holding.
 func (l Location) Of(id chunk.ID) Location {
 	if refs, ok := l.source.(known); ok {
 		l.PlainOffset, l.Length, _ = find(id, refs)
@@ -52,12 +52,12 @@ func (l Location) Of(id chunk.ID) Location {
 	return l
 }
 
-// known is the chunks of one frame.
+// known is a source that holds the chunk list of one frame.
 type known []chunk.Ref
 
 func (k known) frameChunks(uint32) ([]chunk.Ref, error) { return k, nil }
 
-// find returns the place of id in a frame's chunks.
+// find returns the offset and length of id among a frame's chunks.
 func find(id chunk.ID, refs []chunk.Ref) (offset, length uint32, ok bool) {
 	for _, ref := range refs {
 		if ref.ID == id {

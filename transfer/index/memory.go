@@ -9,13 +9,13 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Memory is an index of packs that no segment lists yet. It holds about 150 bytes for each chunk:
-// its owner moves the packs into a segment before they are many. It is safe for many goroutines.
+// Memory is an index of packs that no segment lists yet. It uses about 150 bytes per chunk, so its owner must move the
+// packs to a segment before it grows large. It is safe for concurrent use.
 type Memory struct {
 	mu     sync.RWMutex
 	packs  []Listed
 	frames []memoryFrame
-	chunks idmap.Map[uint32] // number of a frame
+	chunks idmap.Map[uint32] // index into frames
 	count  int               // chunks listed
 }
 
@@ -30,10 +30,10 @@ type memoryFrame struct {
 	at   *pack.Frame
 }
 
-// NewMemory makes an empty index.
+// NewMemory returns an empty index.
 func NewMemory() *Memory { return &Memory{} }
 
-// Add lists one pack; dir is not to be changed afterwards.
+// Add indexes one pack. The caller must not modify dir afterwards.
 func (m *Memory) Add(p Pack, dir *pack.Directory) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -48,7 +48,7 @@ func (m *Memory) Add(p Pack, dir *pack.Directory) {
 	m.packs = append(m.packs, Listed{p, dir})
 }
 
-// Chunks is the number of chunks listed.
+// Chunks returnsthe number of chunks listed.
 func (m *Memory) Chunks() int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -5,8 +5,8 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Merge adds the packs of several segments to w, each pack once; keep, where it is not nil, says
-// which. It holds 48 bytes for each pack.
+// Merge adds the packs of several segments to w, without duplicates. If keep is not nil, it selects the packs to add.
+// Merge uses 48 bytes of memory per pack.
 func Merge(w *Writer, keep func(Pack) bool, segments ...*Segment) error {
 	type place struct {
 		epoch uint64

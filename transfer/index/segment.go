@@ -13,32 +13,33 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Segment is an open segment. It is safe for many goroutines, holds the fan-out in memory (at most
-// 256 KiB) and the lookup table where that is no larger than heldTable, and reads everything else when asked.
+// Segment is an open index segment. It keeps the fan-out table in memory (at most 256 KiB), and the lookup table too if
+// that fits in maxCachedTable. Everything else is read on demand. It is safe for concurrent use.
 type Segment struct {
 	r      io.ReaderAt
 	close  func() error
 	head   header
 	fanout []uint32
-	table  []byte    // nil: it is read when asked
-	rooms  sync.Pool // *room
+	table  []byte    // nil if read on demand
+	rooms  sync.Pool // of *scratch
 }
 
-// heldTable is the largest lookup table that is kept in memory, in bytes: of 65,536 chunks, some 2 GB of data. Whoever compares
-// a disk with what is there asks for nearly as many, and of a lookup in vain the read is three quarters.
+// maxCachedTable is the size in bytes of the largest lookup table that is kept in memory. It covers 65,536 chunks, or
+// about 2 GB of data. Comparing a disk with the repository makes about that many lookups, and reading the table would
+// take 75% of the time of each miss.
 const heldTable = 512 << 10
 
-// room is what a lookup reads into: the reader is an interface, so that it would be made anew each time. It keeps the frame that was
-// found last: who looks chunks up in the order of a disk finds most of them there, and reads nothing.
+// scratch holds reusable lookup buffers, which would otherwise escape to the heap through io.ReaderAt on every call. It
+// also caches the last frame found, so most lookups in disk order need no read.
 type room struct {
 	page   [64 * lookupSize]byte
 	record [max(frameSize, packSize)]byte
-	chunks []byte // records of one frame
+	chunks []byte // chunk records of one frame
 	last   lastFrame
-	window []byte // records of frames, and of their chunks
+	window []byte // frame or chunk records, for scanFollowing
 }
 
-// lastFrame is a frame of which room.chunks holds the records; of none where chunks is 0.
+// lastFrame is the frame whose records are in scratch.chunks. It is unset if frame.chunks is 0.
 type lastFrame struct {
 	number uint32
 	frame  frameRecord
@@ -52,9 +53,8 @@ func (s *Segment) room() *room {
 	return new(room)
 }
 
-// Open reads header and fan-out of a segment of size bytes and checks that they fit each other. It
-// does not check the segment's id: that was done when it was fetched (Verify). Close does not
-// close r.
+// Open reads the header and fan-out table of a segment of size bytes and checks their consistency. It does not verify
+// the segment's id, which Verify does at download. Close does not close r.
 func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	if size < headerSize || size > MaxSegment {
 		return nil, damaged("segment of %d bytes", size)
@@ -113,7 +113,7 @@ func OpenFile(path string) (*Segment, error) {
 	return nil, fmt.Errorf("open index segment %s: %w", path, err)
 }
 
-// Verify reads a whole segment and holds it against its id.
+// Verify reads a whole segment and verifies it against id.
 func Verify(r io.Reader, id digest.Digest) error {
 	h := sha256.New()
 	if _, err := io.Copy(h, r); err != nil {
@@ -125,24 +125,24 @@ func Verify(r io.Reader, id digest.Digest) error {
 	return nil
 }
 
-// Close ends the use of the segment; no call may be running or follow.
+// Close closes the segment, which must not be used during or after the call.
 func (s *Segment) Close() error { return s.close() }
 
-// Size is the segment's length in bytes.
+// Size returnsthe segment's length in bytes.
 func (s *Segment) Size() int64 { return s.head.size() }
 
-// ReadAt reads the segment's own bytes, for copying it.
+// ReadAt reads the segment's raw bytes.
 func (s *Segment) ReadAt(b []byte, off int64) (int, error) { return s.r.ReadAt(b, off) }
 
-// Counts says how many packs, frames and chunks the segment lists.
+// Counts returns the numbers of packs, frames and chunks in the segment.
 func (s *Segment) Counts() (packs, frames, chunks int) {
 	return int(s.head.packs), int(s.head.frames), int(s.head.chunks)
 }
 
-// Lookup finds a chunk. Errors: ErrDamaged, or of reading the file.
+// Lookup finds a chunk. It returns ErrDamaged or a read error if it fails.
 func (s *Segment) Lookup(id chunk.ID) (Location, bool, error) { return s.lookup(id, nil) }
 
-// Without is the index of what the segment lists in other packs than those that are bad.
+// Without returns an index of the segment that ignores bad packs.
 func (s *Segment) Without(bad func(Pack) bool) Index { return without{s, bad} }
 
 type without struct {
@@ -153,7 +153,7 @@ type without struct {
 // Lookup implements Index.
 func (w without) Lookup(id chunk.ID) (Location, bool, error) { return w.lookup(id, w.bad) }
 
-// lookup finds a chunk in a pack that is not bad; nil: none is.
+// lookup finds a chunk, skipping the packs for which bad returns true. bad may be nil.
 func (s *Segment) lookup(id chunk.ID, bad func(Pack) bool) (Location, bool, error) {
 	b := bucket(id, s.head.bits())
 	tag := tagOf(id)
@@ -182,7 +182,7 @@ func (s *Segment) lookup(id chunk.ID, bad func(Pack) bool) (Location, bool, erro
 	return Location{}, false, nil
 }
 
-// entries returns n entries of the lookup table, at most a page of them. They are valid until the room is used again.
+// entries returns n entries of the lookup table, at most one page. They are valid until r is reused.
 func (s *Segment) entries(r *room, at, n uint32) ([]byte, error) {
 	if s.table != nil {
 		return s.table[at*lookupSize:][:n*lookupSize], nil
@@ -212,7 +212,7 @@ func (s *Segment) locate(r *room, id chunk.ID, frame uint32) (Location, bool, er
 	return s.inLast(r, id)
 }
 
-// inLast looks for a chunk in the frame that was found last.
+// findInLastFrame looks for a chunk in the most recently found frame.
 func (s *Segment) inLast(r *room, id chunk.ID) (Location, bool, error) {
 	f, p := r.last.frame, r.last.pack
 	offset, length, ok := findIn(r.chunks[:int(f.chunks)*chunkSize], id)
@@ -227,14 +227,15 @@ func (s *Segment) inLast(r *room, id chunk.ID) (Location, bool, error) {
 		PlainOffset: offset, Length: length, source: s, frame: r.last.number, inPack: f.pack}, true, nil
 }
 
-// widest is how many frames behind are read at once at most, and widestChunks how many chunks of theirs unless a single one has more.
+// Limits for one read of scanFollowing. A single frame may exceed maxWindowChunks.
 const (
 	widest       = 64
 	widestChunks = 4 << 10
 )
 
-// behind calls fn for the frames that follow the one of loc in its pack, with their chunks, until it says that it wants no more. They are read
-// together, more of them the further it goes. It stops before one that is damaged: whoever asks for what that holds is told by Lookup, and nobody else.
+// scanFollowing calls fn with each frame after loc in the same pack and its chunks, until fn returns false. It reads
+// the frames in windows of growing size. It stops silently at a corrupt frame, so that only a Lookup of that frame's
+// chunks reports the damage.
 func (s *Segment) behind(loc Location, fn func(loc Location, refs []chunk.Ref) (more bool, err error)) error {
 	r := s.room()
 	defer s.rooms.Put(r)
@@ -272,7 +273,8 @@ func (s *Segment) behind(loc Location, fn func(loc Location, refs []chunk.Ref) (
 	return nil
 }
 
-// following reads the records of n frames from at on, as long as they are of a pack and right, and their chunks follow each other.
+// readFrameRecords reads up to n frame records, starting at number at. It stops at one that is invalid, belongs to
+// another pack or whose chunk records are not contiguous with the previous frame's.
 func (s *Segment) following(r *room, at, n, pack uint32) ([]frameRecord, error) {
 	size := int(n) * frameSize
 	if cap(r.window) < size {
@@ -368,8 +370,8 @@ func decodeChunks(b []byte) []chunk.Ref {
 	return refs
 }
 
-// Packs calls fn for every pack with its directory, in the segment's order. The directory is as
-// the segment has it; its pack's id is not checked against it.
+// Packs calls fn for every pack and its directory, in segment order. The directory comes from the segment and is not
+// verified against the pack's id.
 func (s *Segment) Packs(fn func(Pack, *pack.Directory) error) error {
 	r := s.room()
 	defer s.rooms.Put(r)
@@ -412,7 +414,7 @@ func (s *Segment) directory(r *room, n uint32, p packRecord) (*pack.Directory, e
 	return dir, nil
 }
 
-// readAt fills b; a short file is damage.
+// readAt fills b. A truncated file gives ErrDamaged.
 func readAt(r io.ReaderAt, b []byte, off int64) error {
 	n, err := r.ReadAt(b, off)
 	if n == len(b) {

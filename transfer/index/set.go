@@ -7,17 +7,17 @@ import (
 	"loggia/transfer/idmap"
 )
 
-// Index finds chunks: a Segment, a Memory or a Set.
+// Index looks up chunks. Segment, Memory and Set implement it.
 type Index interface {
 	Lookup(chunk.ID) (Location, bool, error)
 }
 
-// Set is several indexes as one. It is safe for many goroutines if they are.
+// Set combines several indexes. It is safe for concurrent use if they are.
 type Set struct {
 	newest []Index
 }
 
-// NewSet asks the indexes in the order given: the newest first.
+// NewSet returns a Set that searches the indexes in the given order, which should be newest first.
 func NewSet(newest ...Index) *Set { return &Set{newest: newest} }
 
 // Lookup finds a chunk in the newest index that has it.
@@ -30,10 +30,10 @@ func (s *Set) Lookup(id chunk.ID) (Location, bool, error) {
 	return Location{}, false, nil
 }
 
-// LookupAll calls found for every one of ids that the set has, with its place in ids. The rest is absent. Each id is looked up in the order
-// given, in the newest index first; the frame that holds it is looked through for the others, and so are those behind it. So chunks that lie
-// together cost one lookup, whatever the number of indexes, where they are asked for in the order in which they lie. Chunks of what is found
-// reads nothing.
+// LookupAll calls found with the index and location of each id that the set contains. It looks the ids up in order, in
+// the newest index first. After a hit, it scans that frame and the following ones for the other ids. Adjacent chunks
+// that are requested in storage order therefore cost one lookup, however many indexes there are. Calling Chunks on a
+// result needs no read.
 func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) error {
 	if len(s.newest) == 0 {
 		return nil
@@ -60,10 +60,10 @@ func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) e
 	return nil
 }
 
-// asked is what a LookupAll still looks for.
+// batchLookup tracks the ids that a LookupAll call has not found yet.
 type asked struct {
-	places *idmap.Map[int] // the last place of an id
-	before []int           // the place before each of the same id, or -1
+	places *idmap.Map[int] // index of each id's last occurrence
+	before []int           // index of the previous occurrence of the same id, or -1
 	done   []bool
 }
 
@@ -79,7 +79,8 @@ func newAsked(ids []chunk.ID) *asked {
 	return a
 }
 
-// around calls found for all that is still asked for and lies in the frame of loc, or in those behind it, as long as each of them has some.
+// reportFrom calls found for the outstanding ids in the frame of loc. It continues with the following frames until one
+// contains none.
 func (a *asked) around(x Index, loc Location, found func(i int, loc Location) error) error {
 	refs, err := loc.Chunks()
 	if err != nil {
@@ -95,7 +96,7 @@ func (a *asked) around(x Index, loc Location, found func(i int, loc Location) er
 	return s.behind(loc, func(next Location, refs []chunk.Ref) (bool, error) { return a.together(next, refs, found) })
 }
 
-// together calls found for all that is still asked for and lies in a frame, and says whether there was some.
+// reportFrame calls found for the outstanding ids in one frame, and reports whether there were any.
 func (a *asked) together(loc Location, refs []chunk.Ref, found func(i int, loc Location) error) (some bool, err error) {
 	loc = loc.Holding(refs)
 	loc.PlainOffset = 0
@@ -112,7 +113,7 @@ func (a *asked) together(loc Location, refs []chunk.Ref, found func(i int, loc L
 	return some, nil
 }
 
-// Close closes those of the indexes that can be closed.
+// Close closes the indexes that have a Close method.
 func (s *Set) Close() error {
 	var errs []error
 	for _, x := range s.newest {

@@ -16,13 +16,12 @@ import (
 	"loggia/transfer/pack"
 )
 
-// DefaultSegment is the size at which a Writer begins a new segment, in bytes: the chunks of
-// about 10 GiB at an average of 32 KiB.
+// DefaultSegment is the size in bytes at which a Writer starts a new segment. It indexes about 10 GiB of 32 KiB chunks.
 const DefaultSegment = 16 << 20
 
-// Writer makes segments out of packs' directories. It holds 16 bytes for each chunk of the segment
-// that it fills (6 MiB at DefaultSegment, 24 MiB at MaxSegment); of the rest, what is more than spoolMemory lies in temporary files.
-// It is for one goroutine.
+// Writer builds segments from pack directories. It uses 16 bytes of memory per chunk of the current segment (6 MiB at
+// DefaultSegment, 24 MiB at MaxSegment). Other data beyond spoolMemory goes to temporary files. It is not safe for
+// concurrent use.
 type Writer struct {
 	dir   string
 	limit int64
@@ -32,7 +31,7 @@ type Writer struct {
 	keys   []key
 	frames spool
 	chunks spool
-	record []byte // room for one
+	record []byte // reusable encoding buffer
 	done   []File
 }
 
@@ -44,14 +43,14 @@ type File struct {
 	Chunks int
 }
 
-// key is a lookup entry before its place is known.
+// key is a lookup entry before sorting.
 type key struct {
 	prefix uint64 // first eight bytes of the id, big-endian
 	frame  uint32
 }
 
-// NewWriter writes segments of at most limit bytes (0: DefaultSegment) into dir. A single pack that
-// is larger gets a segment of its own.
+// NewWriter returns a Writer that creates segments of at most limit bytes in dir. A limit of 0 means DefaultSegment. A
+// pack that exceeds the limit by itself gets its own segment.
 func NewWriter(dir string, limit int64) *Writer {
 	if limit <= 0 {
 		limit = DefaultSegment
@@ -59,14 +58,14 @@ func NewWriter(dir string, limit int64) *Writer {
 	return &Writer{dir: dir, limit: min(limit, MaxSegment), frames: spool{dir: dir}, chunks: spool{dir: dir}}
 }
 
-// Expect makes room for so many chunks, which saves some time.
+// Expect preallocates memory for the given number of chunks.
 func (w *Writer) Expect(chunks int) {
 	chunks = min(chunks, int(w.limit/(chunkSize+lookupSize)))
 	w.keys = slices.Grow(w.keys, chunks)
 	w.chunks.expect(chunks * chunkSize)
 }
 
-// Add lists one pack. Error: ErrLimit, or of the local files.
+// Add indexes one pack. It returns ErrLimit or a file error.
 func (w *Writer) Add(p Pack, dir *pack.Directory) error {
 	grown := w.head
 	grown.packs++
@@ -111,8 +110,7 @@ func (w *Writer) addFrame(f *pack.Frame) error {
 	return w.chunks.write(b)
 }
 
-// Finish seals the last segment and returns all of them. The files are the caller's. The Writer
-// may be used again.
+// Finish completes the last segment and returns all segments. The caller owns the files. The Writer can be reused.
 func (w *Writer) Finish() ([]File, error) {
 	if w.head.packs > 0 {
 		if err := w.seal(); err != nil {
@@ -139,7 +137,7 @@ func (w *Writer) reset() {
 	w.head, w.packs, w.keys = header{}, nil, w.keys[:0]
 }
 
-// seal writes the segment's file, makes it durable and gives it its name.
+// seal writes the segment to a temporary file, syncs it and renames it to its id.
 func (w *Writer) seal() error {
 	tmp, err := os.CreateTemp(w.dir, ".segment-*")
 	if err != nil {
@@ -167,14 +165,14 @@ func (w *Writer) seal() error {
 
 func (w *Writer) write(f io.Writer) (digest.Digest, error) {
 	slices.SortFunc(w.keys, func(a, b key) int {
-		if c := cmp.Compare(a.prefix, b.prefix); c != 0 { // cmp.Or would compare the frames each time
+		if c := cmp.Compare(a.prefix, b.prefix); c != 0 { // cmp.Or would always evaluate both comparisons
 			return c
 		}
 		return cmp.Compare(a.frame, b.frame)
 	})
 	hash := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(f, hash), 256<<10)
-	out.Write(w.head.encode(w.fanout())) // errors of a bufio.Writer stick until Flush
+	out.Write(w.head.encode(w.fanout())) // Flush reports any write error
 	for _, p := range w.packs {
 		out.Write(p.append(nil))
 	}
@@ -208,14 +206,15 @@ func (w *Writer) fanout() []uint32 {
 	return out
 }
 
-// spoolMemory is how much of a spool lies in memory, in bytes: the chunks of some 1.5 GB.
+// spoolMemory is how many bytes a spool keeps in memory. That covers the chunks of about 1.5 GB of data.
 const spoolMemory = 2 << 20
 
-// spool holds bytes that are written once and read once, the first of them in memory, the rest in a temporary file without a name.
+// spool buffers bytes that are written once and read once. The first spoolMemory bytes stay in memory, and the rest
+// goes to an unlinked temporary file.
 type spool struct {
 	dir  string
 	head []byte
-	f    *os.File // nil: head holds all
+	f    *os.File // nil if everything is in head
 	w    *bufio.Writer
 }
 

@@ -10,8 +10,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// adopt takes over what earlier sessions of this upload left: every pack that is there, and those of
-// their finished spans whose chunks are. Then it makes a checkpoint of its own.
+// adopt takes over the work of this upload's earlier sessions: all their packs, and those finished spans whose chunks
+// still exist. It then writes a checkpoint of its own.
 func (s *Session) adopt(ctx context.Context) error {
 	if len(s.Predecessors) == 0 {
 		return nil
@@ -44,8 +44,8 @@ func (s *Session) adoptCheckpoints(ctx context.Context, epoch uint64) error {
 	})
 }
 
-// adoptSpan takes a finished span over if its leaf can be read and every chunk is still there: what it took
-// from base versions may have gone since. Else the client sends it again.
+// adoptSpan takes over a finished span if its leaf is readable and all its chunks exist. Chunks from base versions may
+// have been collected in the meantime. In that case the client sends the span again.
 func (s *Session) adoptSpan(ctx context.Context, f finished) error {
 	if s.isDone(f.leaf.Span, f.leaf.ID) {
 		return nil

@@ -11,14 +11,14 @@ import (
 	"loggia/transfer/wire"
 )
 
-// arrived is a frame that waits to be hashed. It lies in the batch's buffer.
+// receivedFrame is a frame that has not been hashed yet. Its slices point into the batch's buffer.
 type arrived struct {
 	stored, plain []byte
 	refs          []chunk.Ref
 }
 
-// frame unpacks one frame. One whose chunks are all kept already is passed over; one that came as it is to be stored is held where it lies, as
-// long as another fits behind it: two are hashed in the time of one.
+// frame decodes one frame, or skips it if all its chunks are already stored. An uncompressed frame stays in the buffer
+// while there is space for another, because hashing two frames together takes about as long as hashing one.
 func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	if fresh, err := b.s.anyNew(rec.Refs); err != nil || !fresh {
 		return err
@@ -46,7 +46,7 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	return nil
 }
 
-// parse reads the header and holds the chunks named against it.
+// parse reads the frame header and checks it against the record's chunk list.
 func (s *Session) parse(rec *wire.Record) (frame.Header, error) {
 	h, err := frame.ParseHeader(rec.Data)
 	if err != nil {
@@ -65,13 +65,13 @@ func (s *Session) parse(rec *wire.Record) (frame.Header, error) {
 	return h, nil
 }
 
-// behind is the buffer's memory behind a record that was read into free.
+// freeAfter returns the unused part of b.free after rec, which was read into it.
 func (b *intakeBatch) behind(rec *wire.Record) []byte {
 	return b.free[min(wire.FrameSize(len(rec.Refs), len(rec.Data)), len(b.free)):]
 }
 
-// room makes sure that n bytes are free behind the record, which may come to lie elsewhere: at the begin of the buffer, or, where it is short and
-// unpacks to much, in memory of its own while the buffer is exchanged.
+// ensureSpace makes n bytes available after the record, and may move rec.Data to the start of the buffer to do so. If
+// that is not enough, it switches to a large buffer and keeps the record on the heap during the switch.
 func (b *intakeBatch) room(ctx context.Context, rec *wire.Record, n int) error {
 	if len(b.behind(rec)) >= n {
 		return nil
@@ -89,7 +89,7 @@ func (b *intakeBatch) room(ctx context.Context, rec *wire.Record, n int) error {
 	return nil
 }
 
-// settle hashes the frames that are held and every chunk of them (D3), and keeps them. All of the buffer is free then.
+// verifyHeld hashes the held frames and all their chunks (D3) and stores them. Afterwards the whole buffer is free.
 func (b *intakeBatch) settle(ctx context.Context) error {
 	if len(b.held) == 0 {
 		return nil
@@ -117,7 +117,8 @@ func (b *intakeBatch) settle(ctx context.Context) error {
 	return nil
 }
 
-// keep puts a frame into the repository. ids are its own and those of its chunks, as they are.
+// storeFrame adds a frame to the repository if its chunks match their declared ids. ids holds the computed hashes:
+// first the frame's, then the chunks'.
 func (b *intakeBatch) keep(ctx context.Context, f arrived, ids []chunk.ID) error {
 	for i, ref := range f.refs {
 		if got := ids[1+i]; got != ref.ID {
@@ -133,11 +134,12 @@ func (b *intakeBatch) keep(ctx context.Context, f arrived, ids []chunk.ID) error
 	return b.s.kept(f.refs, int64(len(f.stored)))
 }
 
-// clashCost is what a frame counts that closes a pack before it is full, in bytes: a disk makes next to none, and who means harm could make an object of each.
+// clashCost is the number of bytes charged for a frame that forces a pack to close early. Real disks rarely cause this,
+// but a malicious client could otherwise create one object per frame.
 const clashCost = 1 << 20
 
-// allow counts plain bytes to be kept. A disk that changed while it was sent may bring as much again, more
-// is not of this disk.
+// chargePlain counts uncompressed bytes against the upload's limit. The limit is twice the disk's size, which allows
+// for a disk that changed during the upload.
 func (s *Session) allow(plain int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,7 +150,7 @@ func (s *Session) allow(plain int64) error {
 	return nil
 }
 
-// anyNew says whether a chunk is not kept yet, or there is none.
+// anyNew reports whether refs is empty or contains a chunk that this upload has not stored yet.
 func (s *Session) anyNew(refs []chunk.Ref) (bool, error) {
 	for _, ref := range refs {
 		if own, err := s.repo.owns(ref.ID); err != nil || !own {

@@ -28,8 +28,8 @@ func noise(r *rand.Rand, n int) []byte {
 	return b
 }
 
-// TestMixedDisks publishes what compresses beside what does not, in frames of every length: each comes to lie in the buffer before, behind and
-// instead of the other.
+// TestMixedDisks mixes compressible and incompressible frames of all lengths, so that they share the batch buffer in
+// every order.
 func TestMixedDisks(t *testing.T) {
 	r := seeded.Rand(t)
 	for range 8 {
@@ -55,7 +55,7 @@ func TestMixedDisks(t *testing.T) {
 	}
 }
 
-// unpacker counts how often it unpacks each payload.
+// countingDecoder counts how often it decompresses each payload.
 type unpacker struct {
 	frame.Decompressor
 	mu   sync.Mutex
@@ -69,13 +69,13 @@ func (u *unpacker) Decompress(dst, src []byte) ([]byte, error) {
 	return u.Decompressor.Decompress(dst, src)
 }
 
-// A frame is unpacked once on its way into the repository, also where its batch comes twice; nothing is read back for the commit.
+// A frame is decompressed only once, even if its batch is sent twice. The commit reads nothing back.
 func TestFramesAreUnpackedOnce(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := disk(noise(r, 12<<20))
 	for i := range d {
 		if i%8 > 0 {
-			d[i] = 'x' // so that every frame is packed
+			d[i] = 'x' // so that every frame is compressed
 		}
 	}
 	client := &keepAll{}
@@ -108,7 +108,7 @@ func TestFramesAreUnpackedOnce(t *testing.T) {
 	}
 }
 
-// What came before a frame that is refused, or before the end of a line that broke, is kept.
+// Frames that precede a rejected frame or a broken connection are kept.
 func TestFramesBeforeAFault(t *testing.T) {
 	r := seeded.Rand(t)
 	first, second, third := noise(r, 100_000), noise(r, 100_000), noise(r, 100_000)
@@ -139,7 +139,7 @@ func TestFramesBeforeAFault(t *testing.T) {
 	}
 }
 
-// Who waits for memory, because a frame is longer than most, can be called off.
+// A batch that waits for a large buffer can be canceled.
 func TestWaitForALongFrame(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newRegion(t).config(make(disk, 16<<20), nil)

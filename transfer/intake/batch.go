@@ -13,20 +13,22 @@ import (
 	"loggia/transfer/wire"
 )
 
-// MaxBatch bounds one batch, in bytes.
+// MaxBatch is the maximum size of a batch in bytes.
 const MaxBatch = 8 << 20
 
-// smallBuffer is what a batch is read and unpacked in, in bytes: the usual frames of 512 KiB fit, packed beside what they unpack to, and
-// plain ones by two. It goes on in a large one at the first frame that does not fit. The pool lends so much in one piece.
+// Sizes of the buffer in which a batch is read and decompressed. smallBuffer fits a typical 512 KiB frame in both its
+// compressed and plain form, or two uncompressed frames. A batch switches to largeBuffer at the first frame that does
+// not fit. The pool must be able to provide that much in one allocation.
 const (
 	smallBuffer = wire.MinBuffer + 768<<10
 	largeBuffer = wire.MaxRecord + frame.MaxPlain + frame.Slack
 )
 
-// Batch takes one batch in. It returns when all of it is accepted: checked, and on its way to
-// the store; Durable tells what has arrived there. Batches may come in parallel, in any order, and
-// twice; source tells apart those who send some at the same time, and need not be known. Errors: ErrFrame, ErrLeaf, ErrBatch, ErrTooMuch, ErrPending, ErrClosed, those of package wire, of the reader and
-// of the store.
+// Batch ingests one batch. It returns once all its data is verified and queued for the store. Durable reports how much
+// has been written. Batches may arrive concurrently, in any order and more than once. source distinguishes concurrent
+// senders and may be any value if the sender is unknown.
+//
+// Errors: ErrFrame, ErrLeaf, ErrBatch, ErrTooMuch, ErrPending, ErrClosed, and errors of package wire, r and the store.
 func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 	ctx, leave, err := s.enter(ctx, 1)
 	if err != nil {
@@ -61,24 +63,24 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 			return fmt.Errorf("read batch: %w", err)
 		}
 		if err := b.take(ctx, rec); err != nil {
-			return errors.Join(err, b.settle(ctx)) // what came before is kept
+			return errors.Join(err, b.settle(ctx)) // keep the earlier frames
 		}
 	}
 }
 
-// intakeBatch is one call of Batch. It holds one buffer of the scratch pool at a time.
+// intakeBatch is the state of one Batch call. It holds one scratch buffer at a time.
 type intakeBatch struct {
 	s      *Session
-	lane   uint64 // what came together lies together
+	lane   uint64 // keeps this batch's frames adjacent in a pack
 	r      *wire.Reader
 	buf    *buffer.Buffer
-	free   []byte    // of buf, behind the frames that are held
+	free   []byte    // the part of buf after the held frames
 	held   []arrived // not hashed yet
 	hasher chunk.Hasher
 }
 
-// lend exchanges the buffer for another; the old one goes back first, so that nobody waits for
-// scratch memory while holding some.
+// replaceBuffer switches to a buffer of n bytes. It releases the old one first, because waiting for scratch memory
+// while holding some could deadlock.
 func (b *intakeBatch) lend(ctx context.Context, n int) error {
 	b.release()
 	buf, err := b.s.Scratch.Get(ctx, n)
@@ -90,7 +92,7 @@ func (b *intakeBatch) lend(ctx context.Context, n int) error {
 	return nil
 }
 
-// use has the next record read into mem.
+// use makes the reader put the next record into mem.
 func (b *intakeBatch) use(mem []byte) {
 	b.free = mem
 	b.r.SetBuffer(mem)

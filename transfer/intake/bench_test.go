@@ -27,8 +27,7 @@ func image(b *testing.B, name string) publish.Source {
 	return d
 }
 
-// BenchmarkPublish publishes v1, and v2 after it, into a store on disk: client and node in one process,
-// without the network between them.
+// BenchmarkPublish publishes v1 and then v2 to a filesystem store. Client and node share a process, with no network.
 func BenchmarkPublish(b *testing.B) {
 	v1, v2 := image(b, "v1.raw"), image(b, "v2.raw")
 	b.Run("v1", func(b *testing.B) {

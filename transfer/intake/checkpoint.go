@@ -9,8 +9,8 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// A checkpoint lists spans that were finished since the one before it. It is written after the packs
-// and the segment that hold what it names. Its bytes, integers little-endian:
+// A checkpoint lists the spans finished since the previous one. It is written after the packs
+// and the segment that hold their data. Its format, with little-endian integers, is:
 //
 //	magic "LgUc", version 1 (1 byte), 3 zero bytes
 //	disk length (8), number of spans (4), chunker: algorithm, min, average, max, hole block (4 each), span (8)
@@ -22,7 +22,7 @@ const (
 	checkpointHeader  = 8 + 8 + 4 + 20 + 8
 	checkpointSpan    = 8 + 2*(digest.Size+16)
 
-	// maxCheckpointSpans keeps a checkpoint below 8 MiB; more spans make more checkpoints.
+	// maxCheckpointSpans keeps a checkpoint below 8 MiB. More spans are split over several checkpoints.
 	maxCheckpointSpans = 1 << 16
 )
 
@@ -62,7 +62,7 @@ func (c *checkpoint) encode() []byte {
 	return append(b, sum[:]...)
 }
 
-// decodeCheckpoint reads what encode writes and refuses all else with ErrCheckpoint.
+// decodeCheckpoint parses the output of encode. It returns ErrCheckpoint for any other input.
 func decodeCheckpoint(b []byte) (*checkpoint, error) {
 	le := binary.LittleEndian
 	if len(b) < checkpointHeader+digest.Size || string(b[:4]) != checkpointMagic {

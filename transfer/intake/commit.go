@@ -11,21 +11,22 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Result is what the log's Complete command is made of.
+// Result holds the values for the Raft command Complete.
 type Result struct {
-	Root   digest.Digest // identity of the content
-	Table  digest.Digest // of its frame table
+	Root   digest.Digest // identifies the content
+	Table  digest.Digest // root of the frame table
 	Size   int64         // guest bytes
-	Data   int64         // guest bytes that are no hole
-	Stored int64         // stored bytes of the frames in the table, counted in every span that lists them
-	New    int64         // stored bytes that this upload brought, its predecessors included
+	Data   int64         // guest bytes outside holes
+	Stored int64         // stored size of the table's frames; a frame counts once per span that lists it
+	New    int64         // stored bytes added by this upload, including earlier sessions
 	Index  repository.Tidy
 }
 
-// Commit ends the upload: everything is made durable, the trees are built from the finished spans (a
-// span that was never sent is a hole), and the version record and the segments are written. The same
-// root again gets the same result, until Close. After a refusal the session goes on: the client may send
-// what is missing. Errors: ErrRoot, ErrUnresolved, ErrClosed, and the store's.
+// Commit completes the upload. It makes all data durable, builds the trees from the finished spans and writes the
+// segments and the version record. A span that was never sent is a hole. Until Close, repeating the call with the same
+// root returns the same result. A rejected commit leaves the session open, so the client can send what is missing.
+//
+// Errors: ErrRoot, ErrUnresolved, ErrClosed, and store errors.
 func (s *Session) Commit(ctx context.Context, root digest.Digest) (Result, error) {
 	ctx, leave, err := s.enter(ctx, maxParallel)
 	if err != nil {
@@ -49,7 +50,7 @@ func (s *Session) Commit(ctx context.Context, root digest.Digest) (Result, error
 	return r, nil
 }
 
-// unresolved names a chunk that a leaf still waits for: of the first span, the least.
+// unresolved returns an error if a leaf still waits for a chunk. It names the lowest missing id in the first such span.
 func (s *Session) unresolved() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +72,7 @@ func (s *Session) unresolved() error {
 	return err
 }
 
-// build makes the trees; nothing of them is put unless the root is the client's.
+// build builds the trees. It stores them only if the root matches the client's.
 func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error) {
 	spans := s.finished()
 	discard := func(context.Context, chunk.ID, []byte) error { return nil }
@@ -89,7 +90,7 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 	if err != nil {
 		return Result{}, err
 	}
-	// The spans may not be named in a checkpoint before they are durable, and a successor needs them.
+	// A successor needs the spans in a checkpoint, which may list them only once they are durable.
 	if err := s.checkpointIfDue(ctx, 1); err != nil {
 		return Result{}, err
 	}

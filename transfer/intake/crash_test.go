@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/publish"
 )
 
-// dying is a store that takes so many objects and then no more, as one that a crashed node wrote to.
+// failingStore accepts a fixed number of objects and then fails, which simulates a node crash.
 type dying struct {
 	blobstore.Store
 	left atomic.Int64
@@ -27,7 +27,7 @@ func (d *dying) Put(ctx context.Context, key string, data []byte) error {
 	return d.Store.Put(ctx, key, data)
 }
 
-// A crash between any two writes loses nothing that a successor cannot make good.
+// After a crash between any two writes, a successor can complete the upload.
 func TestCrashBetweenAnyTwoWrites(t *testing.T) {
 	r := seeded.Rand(t)
 	d := denseStart(r, 12<<20)
@@ -77,7 +77,7 @@ func attempt(s *Session, d disk) (publish.Result, error) {
 	return res, err
 }
 
-// After an error of its store a session takes nothing more.
+// After a store error, a session rejects all further data.
 func TestStoreErrorIsFinal(t *testing.T) {
 	store := &dying{Store: memory.New(time.Now, 0)}
 	g := newRegionOn(t, store)

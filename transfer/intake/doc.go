@@ -1,3 +1,3 @@
-// Package intake is the node's half of a publish: it takes batches in, checks every byte of them,
-// and makes a replica that is complete when the log says so.
+// Package intake is the node side of a publish. It receives batches, verifies every byte and builds a replica, which
+// counts as complete once it is committed to the Raft log.
 package intake

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// checkpointIfDue makes a checkpoint where at least so many stored bytes were accepted since the last
-// one. At checkpointEvery it leaves that to another call that is at it; else it waits for its turn.
+// checkpointIfDue writes a checkpoint if at least limit stored bytes were accepted since the last one. If another
+// checkpoint is in progress, a periodic call (limit == checkpointEvery) returns at once and any other call waits.
 func (s *Session) checkpointIfDue(ctx context.Context, limit int64) error {
 	if !s.due(limit) {
 		return nil
@@ -23,19 +23,20 @@ func (s *Session) checkpointIfDue(ctx context.Context, limit int64) error {
 	if !s.due(limit) {
 		return nil
 	}
-	// What was begun is finished also for a client that has gone: it concerns the other batches too.
+	// Finish the checkpoint even if this client disconnects, because it covers other batches too.
 	return s.checkpoint(s.life)
 }
 
-// due says whether so many stored bytes, or any span at a limit of 1, are in no checkpoint.
+// due reports whether at least limit stored bytes were accepted since the last checkpoint. With a limit of 1, a newly
+// finished span is also enough.
 func (s *Session) due(limit int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.accepted-s.listed >= limit || limit == 1 && len(s.fresh) > 0
 }
 
-// checkpoint makes durable what was accepted before the call: packs, then the segment, then the
-// list of finished spans. s.checkpointing is held.
+// checkpoint makes all data accepted before the call durable. It writes the packs, the segment and the list of finished
+// spans, in that order. The caller must hold s.checkpointing.
 func (s *Session) checkpoint(ctx context.Context) error {
 	accepted, spans := s.unlisted()
 	err := s.repo.flush(ctx)
@@ -47,7 +48,7 @@ func (s *Session) checkpoint(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
-		for _, f := range spans { // once more next time
+		for _, f := range spans { // retry in the next checkpoint
 			s.fresh[f.leaf.Span] = struct{}{}
 		}
 		return fmt.Errorf("create checkpoint: %w", err)
@@ -56,7 +57,7 @@ func (s *Session) checkpoint(ctx context.Context) error {
 	return nil
 }
 
-// unlisted takes the spans that are in no checkpoint.
+// takeUnlisted returns the spans that no checkpoint lists yet, and clears that set.
 func (s *Session) unlisted() (accepted int64, spans []finished) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

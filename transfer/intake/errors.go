@@ -8,30 +8,30 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// The reasons for refusing what a client sent, or what an earlier session left. What a refused
-// record held is not kept; records before it in the same batch may be, and hurt nobody.
+// Errors for rejected client data and for invalid leftovers of earlier sessions. A rejected record is not stored.
+// Earlier records of the same batch may be stored, which is harmless.
 var (
-	// ErrFrame: a frame does not unpack to the chunks that it is said to hold.
+	// ErrFrame means that a frame does not decode to its declared chunks.
 	ErrFrame = errors.New("frame content does not match its header")
-	// ErrLeaf: the bytes are no manifest leaf of that span, or it gives a chunk a wrong length.
+	// ErrLeaf means that a manifest leaf is invalid for its span or states a wrong chunk length.
 	ErrLeaf = errors.New("invalid manifest leaf")
-	// ErrBatch: the batch is longer than MaxBatch or holds a record that does not belong in one.
+	// ErrBatch means that a batch exceeds MaxBatch or contains a record of the wrong kind.
 	ErrBatch = errors.New("invalid batch")
-	// ErrTooMuch: the client sent more than the disk can hold.
+	// ErrTooMuch means that the client sent more data than the disk can hold.
 	ErrTooMuch = errors.New("more chunks than the disk holds")
-	// ErrPending: too many leaves wait for chunks that did not come.
+	// ErrPending means that too many leaves are waiting for chunks.
 	ErrPending = errors.New("too many leaves wait for chunks")
-	// ErrUnresolved: a leaf names a chunk that was neither sent nor is in a base version.
+	// ErrUnresolved means that a leaf refers to a chunk that was not sent and is not in a base version.
 	ErrUnresolved = errors.New("chunk was not sent")
-	// ErrRoot: the client's root is not that of what it sent.
+	// ErrRoot means that the client's root does not match the data that it sent.
 	ErrRoot = errors.New("root does not match")
-	// ErrCheckpoint: the bytes are no checkpoint.
+	// ErrCheckpoint means that a checkpoint is malformed.
 	ErrCheckpoint = errors.New("invalid checkpoint")
-	// ErrClosed: the session was closed, or is committed.
+	// ErrClosed means that the session is closed or committed.
 	ErrClosed = errors.New("upload session is closed")
 )
 
-// UnresolvedError says which chunk of which span is missing; it is ErrUnresolved.
+// UnresolvedError identifies a missing chunk and its span. It matches ErrUnresolved.
 type UnresolvedError struct {
 	Span  int64
 	Chunk chunk.ID
@@ -42,10 +42,10 @@ func (e *UnresolvedError) Error() string {
 	return fmt.Sprintf("%v: chunk %s of span %d", ErrUnresolved, e.Chunk, e.Span)
 }
 
-// Is makes the error an ErrUnresolved.
+// Is reports whether target is ErrUnresolved.
 func (e *UnresolvedError) Is(target error) bool { return target == ErrUnresolved }
 
-// RootError says both roots; it is ErrRoot.
+// RootError holds the declared and the computed root. It matches ErrRoot.
 type RootError struct{ Want, Got digest.Digest }
 
 // Error names both roots.
@@ -53,5 +53,5 @@ func (e *RootError) Error() string {
 	return fmt.Sprintf("%v: the client declared %s, but the uploaded data has %s", ErrRoot, e.Want, e.Got)
 }
 
-// Is makes the error an ErrRoot.
+// Is reports whether target is ErrRoot.
 func (e *RootError) Is(target error) bool { return target == ErrRoot }

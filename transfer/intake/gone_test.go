@@ -8,7 +8,8 @@ import (
 	"loggia/transfer/publish"
 )
 
-// TestBaseGoesWhileInterrupted holds that spans whose chunks lay in a base version are sent again where that was deleted and collected since.
+// If a base version is deleted and collected while an upload is interrupted, the spans that used its chunks are sent
+// again.
 func TestBaseGoesWhileInterrupted(t *testing.T) {
 	g, r := newRegion(t), seeded.Rand(t)
 	one := denseStart(r, 4<<20)

@@ -62,7 +62,7 @@ func send(t testing.TB, s *Session, fill func(*batch)) {
 	}
 }
 
-// leafOf cuts one span of a disk.
+// leafOf returns the manifest leaf of one span of a disk.
 func leafOf(t testing.TB, d disk, span int64) []byte {
 	t.Helper()
 	p := smallSpans()
@@ -92,7 +92,7 @@ func leafOf(t testing.TB, d disk, span int64) []byte {
 
 func ref(b []byte) chunk.Ref { return chunk.Ref{ID: chunk.Hash(b), Length: uint32(len(b))} }
 
-// pack makes a frame of some chunks.
+// packed returns a frame that contains the chunks.
 func packed(t testing.TB, chunks ...[]byte) []byte {
 	t.Helper()
 	enc, err := codec.NewEncoder(1, frame.MaxPlain)
@@ -113,7 +113,7 @@ func TestHostileFramesAreRefused(t *testing.T) {
 	a, b := bytes.Repeat([]byte("a"), 10_000), bytes.Repeat([]byte("b"), 20_000)
 	good := packed(t, a, b)
 	bomb := packed(t, bytes.Repeat([]byte("c"), 100_000))
-	bomb[12], bomb[13], bomb[14], bomb[15] = good[12], good[13], good[14], good[15] // says that it unpacks to less
+	bomb[12], bomb[13], bomb[14], bomb[15] = good[12], good[13], good[14], good[15] // understates the plain length
 	flipped := bytes.Clone(good)
 	flipped[len(flipped)-3] ^= 1
 	large := packed(t, make([]byte, 200<<10))
@@ -139,7 +139,7 @@ func TestHostileFramesAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", name, err, ErrFrame)
 		}
 	}
-	// Nothing of all that is kept.
+	// None of the rejected chunks is stored.
 	if n := known(t, s); n != 0 {
 		t.Errorf("%d chunks are known", n)
 	}
@@ -193,7 +193,7 @@ func TestHostileBatchesAreRefused(t *testing.T) {
 	}
 }
 
-// tooLong writes a batch that is too long, of frames that are right.
+// tooLong writes an oversized batch of valid frames.
 func tooLong(b *batch) {
 	d := make([]byte, 100_000)
 	source := rand.NewChaCha8([32]byte{1})
@@ -203,7 +203,7 @@ func tooLong(b *batch) {
 	}
 }
 
-// A leaf that names what was never sent is not part of a version; the refusal names it.
+// A leaf that refers to a chunk that was never sent fails the commit, and the error names the chunk.
 func TestUnresolvedLeafIsNamed(t *testing.T) {
 	g := newRegion(t)
 	d := randomDisk(seeded.Rand(t), 3<<20)
@@ -231,7 +231,7 @@ func TestUnresolvedLeafIsNamed(t *testing.T) {
 	if !named {
 		t.Errorf("chunk %s is not of that span", un.Chunk.Short())
 	}
-	// The session is not lost: what is missing may still come.
+	// The session stays usable, so the missing chunks can still be sent.
 	for _, b := range k.batches {
 		if err := s.Batch(context.Background(), 0, bytes.NewReader(b)); err != nil {
 			t.Fatal(err)
@@ -240,7 +240,7 @@ func TestUnresolvedLeafIsNamed(t *testing.T) {
 	g.check(g.commit(s, sent.Root), d)
 }
 
-// A leaf may lie about the length of a chunk that is there.
+// A leaf that states a wrong length for an existing chunk is rejected.
 func TestLeafWithWrongChunkLength(t *testing.T) {
 	g := newRegion(t)
 	s := g.open(make(disk, 100), nil)
@@ -265,7 +265,7 @@ func TestLeafWithWrongChunkLength(t *testing.T) {
 	}
 }
 
-// stuck is a body that never comes; it ends with its context, as a request's does.
+// blockedBody is a request body whose Read blocks until its context ends.
 type stuck struct{ ctx context.Context }
 
 func (s stuck) Read([]byte) (int, error) {

@@ -13,11 +13,12 @@ import (
 	"loggia/transfer/repository"
 )
 
-// keeper is the repository as this upload sees it: its own frames, and nothing else but nodes.
+// uploadStore is the upload's restricted view of the repository. It exposes only the upload's own data frames, but all
+// tree nodes.
 type keeper struct {
 	repo *repository.Repository
 	view *repository.View
-	w    *repository.Writer // without a View: what it has is this upload's
+	w    *repository.Writer // has no View, so it finds only this upload's chunks
 }
 
 func newKeeper(ctx context.Context, c Config) (*keeper, error) {
@@ -28,12 +29,12 @@ func newKeeper(ctx context.Context, c Config) (*keeper, error) {
 	return &keeper{repo: c.Repository, view: c.View, w: w}, nil
 }
 
-// add keeps a frame that was checked; lane is its batch's.
+// add stores a verified frame in the lane of its batch.
 func (k *keeper) add(ctx context.Context, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
 	return k.w.Add(ctx, pack.Data, lane, stored, id, plain, refs)
 }
 
-// frame names a frame of this upload that holds the chunk.
+// frame returns a frame of this upload that holds the chunk.
 func (k *keeper) frame(id chunk.ID) (manifest.Frame, bool, error) {
 	var at index.Location
 	err := k.w.LookupAll([]chunk.ID{id}, func(_ int, loc index.Location) error {
@@ -54,13 +55,13 @@ func frameAt(loc index.Location) (manifest.Frame, bool, error) {
 	return manifest.Frame{ID: loc.FrameID, Stored: loc.FrameStored, Chunks: refs}, true, nil
 }
 
-// owns says whether the chunk is in a frame of this upload.
+// owns reports whether the chunk is in a frame of this upload.
 func (k *keeper) owns(id chunk.ID) (bool, error) {
 	_, ok, err := k.frame(id)
 	return ok, err
 }
 
-// lacks returns those of refs that are neither in old nor in a frame of this upload. Chunks that lie together cost one lookup.
+// missingChunks returns the refs that are neither in old nor in a frame of this upload. It needs one lookup per frame.
 func (k *keeper) lacks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]struct{}, error) {
 	missing, there := make(map[chunk.ID]struct{}), make(map[chunk.ID]struct{})
 	for _, ref := range refs {
@@ -81,8 +82,8 @@ func (k *keeper) lacks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]st
 	return missing, nil
 }
 
-// addNode keeps a node, unless a live version has it: nodes are made or checked here, so that tells
-// a client nothing.
+// addNode stores a tree node unless a live version already has it. This reveals nothing to the client, because the
+// session has built or verified the node itself.
 func (k *keeper) addNode(ctx context.Context, id chunk.ID, node []byte) error {
 	loc, ok, err := k.view.Lookup(id)
 	if err != nil || ok && loc.Kind == pack.Nodes {
@@ -91,7 +92,7 @@ func (k *keeper) addNode(ctx context.Context, id chunk.ID, node []byte) error {
 	return k.w.PutNode(ctx, id, node)
 }
 
-// node reads a node that addNode kept, in this session or a predecessor.
+// node reads a tree node that addNode stored in this or an earlier session.
 func (k *keeper) node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if own, err := k.w.Has(id); err != nil {
 		return nil, err
@@ -101,8 +102,8 @@ func (k *keeper) node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return k.view.Node(ctx, id)
 }
 
-// flush makes all that was accepted before the call durable, and lists it in a segment. After an error
-// the Writer takes nothing more. There is one call at a time.
+// flush makes all data accepted before the call durable and lists it in a segment. After an error the Writer rejects
+// further data. Calls must not overlap.
 func (k *keeper) flush(ctx context.Context) error {
 	_, err := k.w.Segment(ctx)
 	return err
@@ -114,7 +115,7 @@ func (k *keeper) own(ctx context.Context, fn func(chunk.ID) error) error {
 	if err != nil {
 		return err
 	}
-	v, err := k.repo.Open(ctx, refs) // sees to it that the local files are there
+	v, err := k.repo.Open(ctx, refs) // ensures that the local segment files exist
 	if err != nil {
 		return err
 	}

@@ -12,9 +12,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Known calls fn with the chunks that the client need not send: those of the base versions, and
-// those of this upload that are durable. What was accepted is made durable first, so that a client that
-// comes back sends it no second time. An id may come more than once.
+// Known calls fn for each chunk that the client need not send: those of the base versions and those of this upload. It
+// first makes all accepted data durable, so that a resuming client does not send it again. An id may be repeated.
 func (s *Session) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	ctx, leave, err := s.enter(ctx, 1)
 	if err != nil {
@@ -30,7 +29,7 @@ func (s *Session) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	return s.repo.own(ctx, fn)
 }
 
-// Spans calls fn with the finished spans, in no order.
+// Spans calls fn for each finished span, in no particular order.
 func (s *Session) Spans(ctx context.Context, fn func(manifest.SpanRef) error) error {
 	_, leave, err := s.enter(ctx, 1)
 	if err != nil {
@@ -45,7 +44,7 @@ func (s *Session) Spans(ctx context.Context, fn func(manifest.SpanRef) error) er
 	return nil
 }
 
-// finished returns the spans that are done, in no order.
+// finished returns the finished spans, in no particular order.
 func (s *Session) finished() []finished {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,8 +55,8 @@ func (s *Session) finished() []finished {
 	return list
 }
 
-// learnBases notes the chunks of the base versions that the live index has: what is not there now must
-// be sent, whoever named it. What several of them share is read once. A base only saves bytes: of one that is damaged, what can be read does.
+// loadBases records which chunks of the base versions are in the live index. The client must send all others. Subtrees
+// that several bases share are read once. A base is only an optimization, so unreadable parts of it are skipped.
 func (s *Session) learnBases(ctx context.Context) error {
 	seen := idset.New(s.TempDir, nodesInMemory)
 	defer seen.Close()
@@ -81,7 +80,7 @@ func (s *Session) learnBases(ctx context.Context) error {
 	return nil
 }
 
-// nodesInMemory is how many nodes of base versions are noted in memory, for disks of some 250 GiB.
+// nodesInMemory is how many visited base nodes are tracked in memory. It is enough for disks of about 250 GiB.
 const nodesInMemory = 4 << 10
 
 func (s *Session) learn(refs []chunk.Ref) error {
@@ -97,8 +96,8 @@ func (s *Session) learn(refs []chunk.Ref) error {
 	})
 }
 
-// baseFrame finds a chunk that a base version gives, in the live index. A chunk that the repository
-// holds for others is not found: a client learns of nothing that it may not read.
+// baseFrame looks up a base version's chunk in the live index. It does not find other chunks of the repository, so a
+// client learns nothing about data that it may not read.
 func (s *Session) baseFrame(id chunk.ID) (manifest.Frame, bool, error) {
 	if _, ok, err := s.bases.Get(id); err != nil || !ok {
 		return manifest.Frame{}, false, err

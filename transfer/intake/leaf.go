@@ -9,21 +9,21 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// The bounds of leaves that wait for chunks. A client that sends leaves behind their chunks has as
-// many waiting as it has batches and workers.
+// Limits on leaves that wait for chunks. A client that sends each leaf after its chunks has only about one waiting per
+// batch and worker.
 const (
 	maxPending      = 1024
 	maxPendingBytes = 32 << 20
 )
 
-// pending is a leaf that names chunks which have not come yet.
+// pending is a leaf that refers to chunks that have not arrived yet.
 type pending struct {
 	span    int64
 	node    []byte
 	missing map[chunk.ID]struct{}
 }
 
-// leaf takes the manifest leaf of a span in: it is finished as soon as its last chunk is known.
+// leaf accepts the manifest leaf of a span. The span is finished as soon as all its chunks are known.
 func (s *Session) leaf(ctx context.Context, span int64, node []byte) error {
 	leaf, err := s.decodeLeaf(span, node)
 	if err != nil {
@@ -62,7 +62,7 @@ func (s *Session) isDone(span int64, id chunk.ID) bool {
 	return ok && f.leaf.ID == id
 }
 
-// fromBases says which of refs a base version gives.
+// fromBases returns the refs that a base version provides.
 func (s *Session) fromBases(refs []chunk.Ref) (map[chunk.ID]bool, error) {
 	old := make(map[chunk.ID]bool)
 	for _, ref := range refs {
@@ -77,8 +77,8 @@ func (s *Session) fromBases(refs []chunk.Ref) (map[chunk.ID]bool, error) {
 	return old, nil
 }
 
-// waitFor puts the leaf aside if a chunk is neither in old nor kept yet, and says so. A chunk is
-// kept before kept looks who waits for it, so none is missed.
+// deferLeaf adds the leaf to s.pending if one of its chunks is neither in old nor stored, and reports whether it did.
+// No wake-up is lost, because a chunk is stored before frameStored checks for leaves that wait for it.
 func (s *Session) waitFor(span int64, node []byte, refs []chunk.Ref, old map[chunk.ID]bool) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,7 +101,7 @@ func (s *Session) waitFor(span int64, node []byte, refs []chunk.Ref, old map[chu
 	return true, nil
 }
 
-// forget drops the leaf that waits for a span, if any. s.mu is held.
+// dropPending removes the span's pending leaf, if any. The caller must hold s.mu.
 func (s *Session) forget(span int64) {
 	p, ok := s.pending[span]
 	if !ok {
@@ -128,21 +128,21 @@ func without(spans []int64, span int64) []int64 {
 	return left
 }
 
-// kept counts a frame that the repository took, and finishes the leaves that waited for it.
+// frameStored counts a newly stored frame and finishes the leaves that waited for it.
 func (s *Session) kept(refs []chunk.Ref, stored int64) error {
 	for _, p := range s.resolve(refs, stored) {
 		leaf, err := s.decodeLeaf(p.span, p.node)
 		if err != nil {
 			return err
 		}
-		if err := s.finish(s.life, p.span, leaf, p.node); err != nil { // another request brought the leaf, and was told that it is taken
+		if err := s.finish(s.life, p.span, leaf, p.node); err != nil { // not this request's context: the leaf was accepted in another request
 			return err
 		}
 	}
 	return nil
 }
 
-// resolve takes the leaves that waited for nothing but refs out of the pending ones.
+// resolve marks refs as arrived. It removes and returns the pending leaves that are now complete.
 func (s *Session) resolve(refs []chunk.Ref, stored int64) []*pending {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,7 +163,7 @@ func (s *Session) resolve(refs []chunk.Ref, stored int64) []*pending {
 	return ready
 }
 
-// finish puts a leaf whose chunks are all there, and the table leaf that says in which frames.
+// finish stores a leaf whose chunks all exist, and the table leaf that lists their frames.
 func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, node []byte) error {
 	table, err := manifest.NewTableLeaf(leaf, func(ref chunk.Ref) (manifest.Frame, error) { return s.frameOf(span, ref) })
 	if err != nil {
@@ -188,7 +188,7 @@ func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, n
 	return nil
 }
 
-// frameOf names a frame that holds the chunk: one of this upload, else one of a base version.
+// frameOf returns a frame that holds the chunk. It prefers this upload's frames to those of base versions.
 func (s *Session) frameOf(span int64, ref chunk.Ref) (manifest.Frame, error) {
 	f, ok, err := s.repo.frame(ref.ID)
 	if err == nil && !ok {

@@ -17,8 +17,7 @@ import (
 	"loggia/transfer/publish"
 )
 
-// The longest frames pass, whether they are long in the batch or only when they are unpacked, and
-// small ones behind them.
+// Frames of the maximum size are accepted, compressed or not, and so are small frames that follow them.
 func TestLongestFrames(t *testing.T) {
 	s := newRegion(t).open(make(disk, 16<<20), nil)
 	noise := make([]byte, frame.MaxPlain)
@@ -43,7 +42,7 @@ func TestLongestFrames(t *testing.T) {
 	}
 }
 
-// A client cannot fill the store with chunks that no disk of that length has room for.
+// A client cannot store far more chunks than fit in the declared disk.
 func TestTooManyChunks(t *testing.T) {
 	s := newRegion(t).open(make(disk, 512), nil)
 	piece := make([]byte, 100_000)
@@ -60,7 +59,7 @@ func TestTooManyChunks(t *testing.T) {
 	}
 }
 
-// TestOneFrameCutInManyWays: the same bytes are other chunks each time, and each would get a pack of its own.
+// Sending one frame repeatedly with different chunk boundaries would create a pack each time, so it is limited.
 func TestOneFrameCutInManyWays(t *testing.T) {
 	s := newRegion(t).open(make(disk, 512), nil)
 	piece := make([]byte, 250)
@@ -100,7 +99,7 @@ func TestTooManyPendingLeaves(t *testing.T) {
 	if err := try(t, s, func(b *batch) { b.leaf(maxPending, node) }); !errors.Is(err, ErrPending) {
 		t.Errorf("got %v, want %v", err, ErrPending)
 	}
-	// The same span again takes no further place.
+	// Repeating a span does not count against the limit.
 	send(t, s, func(b *batch) { b.leaf(0, node) })
 }
 
@@ -127,7 +126,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// A base only saves bytes: one that is not there, or whose tree is damaged, is no reason to refuse a disk.
+// A base is only an optimization, so a missing or corrupt base does not fail the upload.
 func TestABaseThatCannotBeRead(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := denseStart(r, 4<<20)

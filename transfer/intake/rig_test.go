@@ -23,14 +23,14 @@ import (
 	"loggia/transfer/wire"
 )
 
-// disk is guest bytes in memory of which nothing is known.
+// disk is an in-memory disk that reports no holes.
 type disk []byte
 
 func (d disk) Size() int64                              { return int64(len(d)) }
 func (d disk) ReadAt(p []byte, off int64) (int, error)  { return bytes.NewReader(d).ReadAt(p, off) }
 func (d disk) NextData(off int64) (int64, int64, error) { return off, d.Size(), nil }
 
-// randomDisk is random runs, some of them repeated, between holes.
+// randomDisk returns a disk of holes and runs of random data, some of them repeated.
 func randomDisk(r *rand.Rand, size int) disk {
 	d := make(disk, size)
 	source := rand.NewChaCha8([32]byte{byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())})
@@ -50,14 +50,14 @@ func randomDisk(r *rand.Rand, size int) disk {
 	return d
 }
 
-// denseStart is a random disk whose first span is no hole.
+// denseStart returns a random disk whose first span has data.
 func denseStart(r *rand.Rand, size int) disk {
 	d := randomDisk(r, size)
 	rand.NewChaCha8([32]byte{byte(r.Uint32())}).Read(d[:100_000])
 	return d
 }
 
-// changed is d with some places overwritten.
+// changed returns a copy of d with some ranges overwritten.
 func changed(r *rand.Rand, d disk, places int) disk {
 	out := bytes.Clone(d)
 	for range places {
@@ -69,14 +69,14 @@ func changed(r *rand.Rand, d disk, places int) disk {
 	return out
 }
 
-// smallSpans make many spans of a small disk.
+// smallSpans returns parameters that split a small disk into many spans.
 func smallSpans() chunk.Params {
 	p := chunk.DefaultParams()
 	p.Span = 1 << 20
 	return p
 }
 
-// region is a repository in a store, and what the log would know of it.
+// region is a repository in a store, plus the cluster state that would describe it.
 type region struct {
 	t     testing.TB
 	store blobstore.Store
@@ -171,7 +171,7 @@ func (g *region) check(res Result, want disk) {
 		at := span * int64(root.Params.Span)
 		for _, e := range leaf.Entries {
 			if !e.Hole() {
-				b, err := v.Node(ctx, e.ID) // which unpacks a frame once, not for each of its chunks
+				b, err := v.Node(ctx, e.ID) // Node caches the decompressed frame
 				if err != nil {
 					return err
 				}

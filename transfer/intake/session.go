@@ -17,42 +17,44 @@ import (
 )
 
 const (
-	// checkpointEvery is how many stored bytes are accepted between two checkpoints: a client that comes back after a crash reads again what it
-	// finished since the last one. It need not send it: packs go to the store as they fill, and a successor adopts them. What a crash loses
-	// is in the Writer's open packs or on its way, 40 MiB and three batches of at most 8 MiB: the 64 MiB that we promise.
+	// checkpointEvery is the number of stored bytes between checkpoints. After a crash, the client reads the spans
+	// finished since the last checkpoint again. It need not send them again, because packs are uploaded as they fill
+	// and the next session adopts them. A crash loses only the open packs (40 MiB) and three batches in flight (8 MiB
+	// each), which is the promised limit of 64 MiB.
 	checkpointEvery = 256 << 20
 
-	// maxParallel bounds the batches in work at once; more wait.
+	// maxParallel limits concurrent batches. Additional ones wait.
 	maxParallel = 16
 
-	// DefaultScratch is the memory for batches in work, in bytes, where the Config has no pool for it.
+	// DefaultScratch is the size in bytes of the scratch pool that is used if Config.Scratch is nil.
 	DefaultScratch = 16 << 20
 )
 
-// Config says what is taken in and where to.
+// Config describes an upload and its destination.
 type Config struct {
 	Repository *repository.Repository
-	// View is the repository's live index: base versions are found in it.
+	// View is the repository's live index, which contains the base versions.
 	View *repository.View
-	// Epoch is the upload's claim; Predecessors are those it supersedes, oldest first.
+	// Epoch is the epoch of the upload's lease. Predecessors are the epochs that it supersedes, oldest first.
 	Epoch        uint64
 	Predecessors []uint64
-	// Skip says which keys a collector has condemned: they are not adopted. nil: none.
+	// Skip reports whether a key is marked for deletion and must not be adopted. It may be nil.
 	Skip func(key string) bool
 
 	Length int64 // guest bytes of the disk
 	Params chunk.Params
 	Bases  []chunk.ID // manifest roots of the versions that the client named and may read
 
-	// Pool is what the packs are made in. Scratch, another pool, is what batches are unpacked in: who
-	// holds scratch memory may wait for a pack, and never the other way round. nil: one of DefaultScratch.
+	// Pool provides memory for packs, and Scratch for decoding batches. They must be different pools: a holder of
+	// scratch memory may wait for a pack, but never the reverse. If Scratch is nil, a pool of DefaultScratch bytes is
+	// used.
 	Pool    *buffer.Pool
 	Scratch *buffer.Pool
 	Decoder frame.Decompressor
-	Encoder frame.Compressor // for nodes; nil: they are stored plain
+	Encoder frame.Compressor // compresses tree nodes; nil stores them uncompressed
 
-	InFlight int    // packs on their way to the store at once; 0: the Writer's default
-	TempDir  string // where sets of ids spill to
+	InFlight int    // concurrent pack uploads; 0 uses the Writer's default
+	TempDir  string // directory for id sets that outgrow memory
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -71,9 +73,9 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-// Session is one upload at one node, under one claim. It is safe for use by many goroutines.
+// Session is one upload on one node, under one lease. It is safe for concurrent use.
 //
-// Lock order: turn, then checkpointing, then mu. No call goes out to the store under mu.
+// Lock order: slots, checkpointing, mu. The store is never called with mu held.
 type Session struct {
 	Config
 	shape manifest.Shape
@@ -83,26 +85,26 @@ type Session struct {
 	life context.Context // ends with Close
 	end  context.CancelFunc
 
-	batches       atomic.Uint64       // begun
-	turn          *semaphore.Weighted // 1 of maxParallel is a batch; all of them commit or close
-	checkpointing *semaphore.Weighted // 1
+	batches       atomic.Uint64       // number of batches started
+	turn          *semaphore.Weighted // a batch takes one of maxParallel; Commit and Close take all
+	checkpointing *semaphore.Weighted // held while a checkpoint is written
 
 	mu           sync.Mutex
 	closed       bool
 	result       *Result              // set by Commit
-	done         map[int64]finished   // spans
-	fresh        map[int64]struct{}   // spans done and in no checkpoint yet; a subset of done
-	pending      map[int64]*pending   // spans
-	pendingBytes int                  // of the nodes in pending
-	waiting      map[chunk.ID][]int64 // spans in pending, by the chunks that they miss
-	accepted     int64                // stored bytes of frames, adopted ones included
-	listed       int64                // accepted as of the last checkpoint
-	plain        int64                // bytes of the chunks of the frames accepted
-	seq          uint64               // of the next checkpoint
+	done         map[int64]finished   // by span
+	fresh        map[int64]struct{}   // spans in done that no checkpoint lists yet
+	pending      map[int64]*pending   // by span
+	pendingBytes int                  // total size of the leaves in pending
+	waiting      map[chunk.ID][]int64 // pending spans, by missing chunk
+	accepted     int64                // stored size of accepted and adopted frames
+	listed       int64                // value of accepted at the last checkpoint
+	plain        int64                // uncompressed size of accepted frames
+	seq          uint64               // number of the next checkpoint
 }
 
-// Open begins a session: it adopts what the predecessors left on the store, and reads which chunks the base
-// versions hold. Nothing runs when no method does.
+// Open starts a session. It adopts what the predecessors left in the store and loads the chunk ids of the base
+// versions. The session does no work between method calls.
 func Open(ctx context.Context, c Config) (*Session, error) {
 	c, err := c.withDefaults()
 	if err != nil {
@@ -114,7 +116,7 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 		done: make(map[int64]finished), fresh: make(map[int64]struct{}),
 		pending: make(map[int64]*pending), waiting: make(map[chunk.ID][]int64),
 	}
-	// A builder refuses lengths and parameters that make no manifest.
+	// NewBuilder validates the length and the parameters.
 	if _, err := manifest.NewBuilder(c.Params, c.Length, nil); err != nil {
 		return nil, err
 	}
@@ -137,16 +139,16 @@ func (s *Session) open(ctx context.Context) error {
 	return s.adopt(ctx)
 }
 
-// Durable is the number of stored bytes of this upload that no restart sends again.
+// Durable returns the number of stored bytes of this upload that need not be sent again after a restart.
 func (s *Session) Durable() int64 {
 	s.mu.Lock()
 	accepted := s.accepted
 	s.mu.Unlock()
-	return max(0, accepted-s.repo.w.Undurable()) // in this order: what was accepted meanwhile counts next time
+	return max(0, accepted-s.repo.w.Undurable()) // accepted is read first, so the result is never too high
 }
 
-// Close ends the session without committing: calls under way fail with ErrClosed, and what is not
-// in a checkpoint may be lost. It returns when nothing runs any more.
+// Close ends the session without committing. Calls in progress fail with ErrClosed, and data since the last checkpoint
+// may be lost. Close returns after all work has stopped.
 func (s *Session) Close() error {
 	s.end()
 	s.turn.Acquire(context.Background(), maxParallel)
@@ -165,7 +167,7 @@ func (s *Session) Close() error {
 	return err
 }
 
-// enter takes n of the turns. The context it returns also ends with the session.
+// acquireSlots takes n slots. It returns a context that also ends with the session, and a function that releases them.
 func (s *Session) enter(ctx context.Context, n int64) (context.Context, func(), error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(s.life, func() { cancel(ErrClosed) })

@@ -10,8 +10,8 @@ import (
 	"loggia/transfer/publish"
 )
 
-// A publish is cut at random points, each time with a session that is never heard of again. The
-// successors send little again and end with the same root.
+// A publish is interrupted at random points, and its session is abandoned each time. The successors resend little data
+// and commit the same root.
 func TestResumeAfterCrashes(t *testing.T) {
 	r := seeded.Rand(t)
 	d := randomDisk(r, 160<<20)
@@ -47,7 +47,7 @@ func TestResumeAfterCrashes(t *testing.T) {
 	}
 	again := sent - plain.SentStored
 	t.Logf("%d crashes, %d MiB sent, %d MiB of them again", crashes, sent>>20, again>>20)
-	// Frames are cut anew around what is known, so a few more bytes are no fault.
+	// Frames are regrouped around known chunks, so allow a few extra bytes.
 	if most := int64(crashes)*64<<20 + plain.SentStored/100; again > most {
 		t.Errorf("sent %d bytes again, want at most %d", again, most)
 	}

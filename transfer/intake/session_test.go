@@ -36,8 +36,7 @@ func TestAllHole(t *testing.T) {
 	g.check(res, d)
 }
 
-// TestSharedBasesAreReadOnce holds that three bases which are nearly equal cost hardly more requests than one, and
-// that the client is told of their chunks without reading them again.
+// Three nearly equal bases cost hardly more requests than one, and Known does not read them again.
 func TestSharedBasesAreReadOnce(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := randomDisk(r, 40<<20)
@@ -78,7 +77,7 @@ func TestBaseVersionIsNotSentAgain(t *testing.T) {
 	}
 }
 
-// What the repository holds for others must be sent by who does not name it, and is not told.
+// Chunks of versions that are not named as bases are not revealed to the client, which must send them.
 func TestChunksOfOthersAreUnknown(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := denseStart(r, 4<<20)
@@ -87,7 +86,7 @@ func TestChunksOfOthersAreUnknown(t *testing.T) {
 	if again.SentPlain != sent.SentPlain || first.Root != second.Root {
 		t.Errorf("first sent %d bytes, then %d", sent.SentPlain, again.SentPlain)
 	}
-	// A leaf alone, whose chunks the repository holds, does not make a version.
+	// A leaf alone is not enough to commit, even though the repository holds its chunks.
 	s := g.open(d, nil)
 	send(t, s, func(b *batch) { b.leaf(0, leafOf(t, d, 0)) })
 	root := digest.Of([]byte("any"))
@@ -122,7 +121,8 @@ func TestCommitIsIdempotent(t *testing.T) {
 	}
 }
 
-// What was accepted goes to the store by itself, without a checkpoint: a crash loses the open packs at most, and a successor finds all else.
+// Accepted data reaches the store without a checkpoint. A crash loses at most the open packs, and a successor finds the
+// rest.
 func TestACrashLosesOpenPacksOnly(t *testing.T) {
 	const openPacks = 5 * 8 << 20
 	g, d := newRegion(t), make(disk, 96<<20)
@@ -158,7 +158,7 @@ func TestACrashLosesOpenPacksOnly(t *testing.T) {
 
 var errCrash = errors.New("crash")
 
-// crash publishes until so many batches are sent.
+// crash publishes until the given number of batches has been sent.
 func crash(g *region, s *Session, d disk, batches int) (stored int64, root digest.Digest, err error) {
 	rem := &remote{s: s, fail: func(sent int) error {
 		if sent >= batches {
@@ -173,7 +173,7 @@ func crash(g *region, s *Session, d disk, batches int) (stored int64, root diges
 	return rem.stored, res.Root, err
 }
 
-// The same session goes on for a client that comes back: it is sent nothing twice that was accepted.
+// A client that reconnects continues the same session and does not resend accepted data.
 func TestClientComesBack(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := randomDisk(r, 40<<20)
@@ -188,7 +188,7 @@ func TestClientComesBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Batches that were accepted are all that counts: those cut by the crash may come again.
+	// Batches that the crash interrupted may be sent again.
 	if again := first + rem.stored - plain.SentStored; again > 4*(2<<20) {
 		t.Errorf("%d bytes were sent again", again)
 	}
@@ -198,7 +198,7 @@ func TestClientComesBack(t *testing.T) {
 func TestCommitAfterCrashBeforeTheLogKnew(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := randomDisk(r, 6<<20)
-	d[0] = 1 // a disk that is one hole has no spans
+	d[0] = 1 // a disk without data has no spans
 	s := g.open(d, nil)
 	sent, err := publish.Run(context.Background(), &remote{s: s}, d, clientOptions())
 	if err != nil {
@@ -264,7 +264,7 @@ func (k *keepAll) Send(_ context.Context, _ int, b []byte) error {
 func (k *keepAll) Known(context.Context, func(chunk.ID) error) error         { return nil }
 func (k *keepAll) Spans(context.Context, func(manifest.SpanRef) error) error { return nil }
 
-// TestSegmentsStayFew: each publish adds one, and the log holds so many and no more.
+// Each publish adds a segment, and the cluster state holds a limited number, so segments must be merged.
 func TestSegmentsStayFew(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	last := map[int]disk{}

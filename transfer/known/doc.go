@@ -1,7 +1,7 @@
-// Package known keeps the manifests of local disk images that were cut or written once, so that a later pull finds what they
-// hold without cutting them again.
+// Package known caches the manifests of local disk images that were published or pulled, so that a later pull can use
+// them as seeds without chunking them again.
 //
-// It is a cache: a file that was changed is another file, what is kept is limited, and whatever is read out of an image by it is
-// hashed. A kept manifest is the line "loggia known 1\n", then records of a node's id (32 bytes), its length (u32, little-endian)
-// and its bytes, in any order, then a record of length 0 whose id is the root's.
+// The cache has a size limit, and modifying an image invalidates its entry. Callers hash every chunk that they read
+// from an image. A manifest file starts with the line "loggia known 1\n". Node records follow in any order: the id
+// (32 bytes), the length (u32, little-endian) and the node. The last record has length 0 and the root's id.
 package known

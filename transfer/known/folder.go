@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	// MaxBytes bounds one manifest: that of some 50 GB of data. Larger images are not known.
+	// MaxBytes is the maximum size of one manifest, enough for about 50 GB of data. Larger images are not cached.
 	MaxBytes = 32 << 20
-	// maxFiles and maxTotal bound what a folder keeps: the images that were used last.
+	// maxFiles and maxTotal limit a folder. The least recently used manifests are removed first.
 	maxFiles = 64
 	maxTotal = 256 << 20
 )
 
-// Folder is where manifests are kept. It may be used by many processes at once.
+// Folder is a directory of cached manifests. Several processes may use it at once.
 type Folder string
 
-// path is where the manifest of the file with that stamp is. A file keeps its manifest when it is renamed.
+// path returns the manifest's path for the file with the given stamp. Renaming the file does not change it.
 func (d Folder) path(s diskformat.Stamp) string {
 	var b []byte
 	for _, v := range []uint64{s.Device, s.Inode, uint64(s.Size), uint64(s.Modified.UnixNano())} {
@@ -36,7 +36,7 @@ func (d Folder) path(s diskformat.Stamp) string {
 	return filepath.Join(string(d), hex.EncodeToString(sum[:16]))
 }
 
-// keep puts a manifest in its place and removes the oldest where there are too many. It does not wait for the disk: nodes are checked when they are read.
+// save writes a manifest and trims the folder. It does not sync, because nodes are verified when they are read.
 func (d Folder) keep(s diskformat.Stamp, b []byte) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (d Folder) keep(s diskformat.Stamp, b []byte) error {
 	return d.trim()
 }
 
-// trim removes what was used longest ago.
+// trim removes the least recently used manifests that exceed the limits.
 func (d Folder) trim() error {
 	entries, err := os.ReadDir(string(d))
 	if err != nil {
@@ -55,7 +55,7 @@ func (d Folder) trim() error {
 	}
 	var files []fs.FileInfo
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && info.Mode().IsRegular() { // one that is gone by now is no trouble
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() { // ignore files that were deleted meanwhile
 			files = append(files, info)
 		}
 	}
@@ -72,7 +72,7 @@ func (d Folder) trim() error {
 	return nil
 }
 
-// used notes that a manifest was of use. It is a hint.
+// used marks a manifest as recently used. Errors are ignored, because this only affects eviction order.
 func (d Folder) used(s diskformat.Stamp) {
 	now := time.Now()
 	_ = os.Chtimes(d.path(s), now, now)

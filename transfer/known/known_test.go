@@ -67,7 +67,7 @@ func stamp(t *testing.T, path string) diskformat.Stamp {
 	return g.Stamp()
 }
 
-// chunks is what a manifest says.
+// chunks returns the offset of each chunk in a manifest.
 func chunks(t *testing.T, m *Manifest) map[chunk.ID]int64 {
 	t.Helper()
 	got := map[chunk.ID]int64{}
@@ -114,7 +114,7 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-// TestKeepNothing: a manifest of which nodes are missing, or that is too large, is not kept.
+// An incomplete or oversized manifest is not cached.
 func TestKeepNothing(t *testing.T) {
 	d := Folder(t.TempDir())
 	whole, part, much := NewRecorder(), NewRecorder(), NewRecorder()
@@ -144,7 +144,7 @@ func TestKeepNothing(t *testing.T) {
 	}
 }
 
-// nodes shows what was put.
+// nodes calls fn for each recorded node.
 func (r *Recorder) nodes(fn func(chunk.ID, []byte) error) error {
 	m, err := parse(appendRecord(bytes.Clone(r.b), chunk.ID{}, nil))
 	if err != nil {
@@ -173,7 +173,7 @@ func TestTrim(t *testing.T) {
 			t.Fatal(err)
 		}
 		if all = append(all, s); k == maxFiles-1 {
-			if _, err := d.Open(all[0]); err != nil { // used: no longer the oldest
+			if _, err := d.Open(all[0]); err != nil { // opening it makes it the most recently used
 				t.Fatal(err)
 			}
 		}
@@ -207,6 +207,6 @@ func FuzzParse(f *testing.F) {
 		if n > len(b) {
 			t.Errorf("%d bytes of nodes out of %d", n, len(b))
 		}
-		_ = m.Chunks(context.Background(), func(chunk.Ref, int64) error { return nil }) // whatever it says, it ends
+		_ = m.Chunks(context.Background(), func(chunk.Ref, int64) error { return nil }) // must terminate for any input
 	})
 }

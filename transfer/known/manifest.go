@@ -14,22 +14,22 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// magic begins a kept manifest, and recordHead is the length of what comes before each node.
+// magic starts a manifest file, and recordHead is the length of the header before each node.
 const (
 	magic      = "loggia known 1\n"
 	recordHead = 32 + 4
 )
 
-// ErrDamaged is returned for what is no kept manifest.
+// ErrDamaged is returned for a malformed manifest file.
 var ErrDamaged = errors.New("damaged manifest of a local image")
 
-// Manifest is one that was kept, in memory.
+// Manifest is a cached manifest that has been loaded into memory.
 type Manifest struct {
 	root  chunk.ID
 	nodes map[chunk.ID][]byte
 }
 
-// Open reads the manifest of the file with that stamp; fs.ErrNotExist says that there is none.
+// Open reads the manifest of the file with the given stamp. It returns fs.ErrNotExist if there is none.
 func (d Folder) Open(s diskformat.Stamp) (*Manifest, error) {
 	f, err := os.Open(d.path(s))
 	if err != nil {
@@ -48,7 +48,7 @@ func (d Folder) Open(s diskformat.Stamp) (*Manifest, error) {
 	return m, nil
 }
 
-// parse refers to b.
+// parse parses a manifest file. The result points into b.
 func parse(b []byte) (*Manifest, error) {
 	if len(b) > MaxBytes {
 		return nil, fmt.Errorf("%w: it is longer than %d bytes", ErrDamaged, MaxBytes)
@@ -77,7 +77,7 @@ func parse(b []byte) (*Manifest, error) {
 // Root returns the root of the manifest.
 func (m *Manifest) Root() chunk.ID { return m.root }
 
-// Chunks calls fn for every chunk and its guest offset, in order of address; every node is checked against the root.
+// Chunks calls fn with every chunk and its guest offset, in address order. It verifies every node against the root.
 func (m *Manifest) Chunks(ctx context.Context, fn func(ref chunk.Ref, at int64) error) error {
 	root, err := manifest.Open(ctx, m, m.root)
 	if err != nil {

@@ -9,21 +9,21 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Recorder takes the nodes of one manifest as they are made or read. It is safe for many goroutines and holds at most MaxBytes:
-// of a larger manifest it keeps nothing.
+// Recorder collects the nodes of one manifest as they are built or read. It discards everything if they exceed
+// MaxBytes. It is safe for concurrent use.
 type Recorder struct {
 	mu   sync.Mutex
 	b    []byte
 	seen map[chunk.ID]bool
-	much bool // too much came
+	much bool // the nodes exceeded MaxBytes
 }
 
-// NewRecorder makes an empty one.
+// NewRecorder returns an empty Recorder.
 func NewRecorder() *Recorder {
 	return &Recorder{b: []byte(magic), seen: make(map[chunk.ID]bool)}
 }
 
-// Put takes a node; it is a manifest.PutFunc and never fails.
+// Put records a node. It is a manifest.PutFunc and never fails.
 func (r *Recorder) Put(_ context.Context, id chunk.ID, node []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -38,8 +38,8 @@ func (r *Recorder) Put(_ context.Context, id chunk.ID, node []byte) error {
 	return nil
 }
 
-// Keep puts the manifest with that root into the folder, for the file with that stamp. A manifest that is too large, or of which
-// nodes are missing, is not kept, which is no error.
+// Keep saves the manifest with the given root in the folder, for the file with the given stamp. It silently skips a
+// manifest that is too large or incomplete.
 func (r *Recorder) Keep(ctx context.Context, d Folder, s diskformat.Stamp, root chunk.ID) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,7 +52,7 @@ func (r *Recorder) Keep(ctx context.Context, d Folder, s diskformat.Stamp, root 
 		return err
 	}
 	if err := m.Chunks(ctx, func(chunk.Ref, int64) error { return nil }); err != nil {
-		return ctx.Err() // spans of an earlier run are not among what was put
+		return ctx.Err() // a resumed publish does not record the spans that it skipped
 	}
 	return d.keep(s, b)
 }

@@ -1,4 +1,5 @@
-// Package lazy reads a remote disk at random. It fetches and verifies chunks on demand and keeps them in a local cache.
+// Package lazy provides random access to a remote disk. It fetches and verifies chunks on demand and keeps them in a
+// local cache.
 package lazy
 
 import (
@@ -88,7 +89,7 @@ type nodeStream struct{ pull.NodeReader }
 // Node implements manifest.Getter.
 func (s nodeStream) Node(context.Context, chunk.ID) ([]byte, error) {
 	node, err := s.Next()
-	if errors.Is(err, io.EOF) { // a walk would take this for the last leaf
+	if errors.Is(err, io.EOF) { // a walk would mistake io.EOF for the end of the tree
 		err = io.ErrUnexpectedEOF
 	}
 	return node, err

@@ -12,7 +12,8 @@ import (
 	"loggia/transfer/pull"
 )
 
-// Limits of concurrent requests. Read-ahead and Fill have their own, so they never use up those of waiting reads.
+// Limits on concurrent requests. Read-ahead and Fill have a separate limit, so they never take slots from blocked
+// reads.
 const (
 	demandRequests     = 8
 	backgroundRequests = 4
@@ -20,14 +21,14 @@ const (
 
 var errOmitted = fmt.Errorf("%w: the response lacks a requested chunk", pull.ErrVerification)
 
-// pending is a chunk from its request until it is in the cache.
+// pending tracks a chunk from its request until it is in the cache.
 type pending struct {
 	done chan struct{}
 	data []byte
 	err  error
 }
 
-// finish sets the result unless there is one. The caller holds Disk.mu.
+// finish sets the result unless it is already set. The caller holds Disk.mu.
 func (p *pending) finish(data []byte, err error) bool {
 	select {
 	case <-p.done:

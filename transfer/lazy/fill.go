@@ -57,5 +57,5 @@ func (d *Disk) fill(ctx context.Context, batch []extent) error {
 		}
 		chunks = append(chunks, chunkcache.Chunk{ID: missing[i].ID, Data: data})
 	}
-	return d.cache.Put(ctx, chunks) // a fetch only logs a failure to store them
+	return d.cache.Put(ctx, chunks) // fetch only logs cache write errors, but Fill must return them
 }

@@ -2,7 +2,8 @@ package lazy
 
 import "sync"
 
-// The guest reads ahead within files. Ours starts only for long sequential runs, such as a boot loader's or a copy's.
+// The guest does its own read-ahead within files. This one starts only for long sequential runs, such as those of a
+// boot loader or a disk copy.
 const (
 	minSequential = 512 << 10
 	maxReadAhead  = 4 << 20

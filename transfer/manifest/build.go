@@ -10,15 +10,15 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Builder makes a manifest out of leaves that come in any order. It holds 56 bytes for each leaf
-// and is safe for use by many goroutines.
+// Builder builds a manifest from leaves that are added in any order. It uses 56 bytes per leaf and is safe for
+// concurrent use.
 type Builder struct {
 	params chunk.Params
 	tree   treeBuilder
 }
 
-// NewBuilder starts the manifest of a disk of length bytes cut with p. Nodes go out through put, from
-// the goroutine of the call that makes them.
+// NewBuilder starts the manifest of a disk of length bytes that is chunked with p. Each method calls put synchronously
+// for the nodes that it creates.
 func NewBuilder(p chunk.Params, length int64, put PutFunc) (*Builder, error) {
 	shape := Shape{Length: length, Span: int64(p.Span)}
 	if err := p.Validate(); err != nil {
@@ -30,8 +30,8 @@ func NewBuilder(p chunk.Params, length int64, put PutFunc) (*Builder, error) {
 	return &Builder{params: p, tree: newTreeBuilder(shape, magicInner, put)}, nil
 }
 
-// AddLeaf encodes and puts the leaf of one span. A span given twice keeps the later leaf.
-// A leaf without a chunk is the same as none.
+// AddLeaf encodes and stores the leaf of one span, replacing any earlier one. A leaf without chunks makes the span a
+// hole.
 func (b *Builder) AddLeaf(ctx context.Context, span int64, leaf *Leaf) (SpanRef, error) {
 	if span < 0 || span >= b.tree.shape.Spans() {
 		return SpanRef{}, invalid("span %d of %d", span, b.tree.shape.Spans())
@@ -51,10 +51,10 @@ func (b *Builder) AddLeaf(ctx context.Context, span int64, leaf *Leaf) (SpanRef,
 	return ref, b.tree.add(ref)
 }
 
-// AddRef adds a leaf that was put before, as AddLeaf returned it: for going on after a restart.
+// AddRef adds a leaf that an earlier AddLeaf stored, for example before a restart.
 func (b *Builder) AddRef(ref SpanRef) error { return b.tree.add(ref) }
 
-// Finish puts the inner nodes and the root node. The Builder can go on afterwards.
+// Finish stores the inner nodes and the root node. The Builder remains usable.
 func (b *Builder) Finish(ctx context.Context) (Root, error) {
 	top, sums, err := b.tree.finish(ctx)
 	if err != nil {
@@ -97,7 +97,7 @@ func (t *treeBuilder) remove(span int64) {
 	delete(t.leaves, span)
 }
 
-// finish puts the inner nodes bottom-up and returns the top.
+// finish stores the inner nodes bottom-up and returns the top node.
 func (t *treeBuilder) finish(ctx context.Context) (chunk.ID, Sums, error) {
 	row := t.sorted()
 	for level := 1; level <= t.shape.Height() && len(row) > 0; level++ {
@@ -123,8 +123,8 @@ func (t *treeBuilder) sorted() []SpanRef {
 	return row
 }
 
-// raise makes the nodes of one level over a sorted row of the level below; Span counts nodes of
-// the row's level.
+// buildLevel builds the nodes of one level from the sorted nodes of the level below. Here, Span is a node's index
+// within its level.
 func (t *treeBuilder) raise(ctx context.Context, level int, row []SpanRef) ([]SpanRef, error) {
 	var up []SpanRef
 	for len(row) > 0 {

@@ -8,31 +8,30 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// cursor goes through a tree's leaves in order without reading them. It holds one inner node of
-// each level.
+// cursor iterates over a tree's leaves in order without reading them. It holds one inner node per level.
 type cursor struct {
 	get   Getter
 	magic string
 	shape Shape
 	top   chunk.ID
 	sums  Sums
-	seen  func(id chunk.ID, node []byte) error // of every inner node read, where not nil
+	seen  func(id chunk.ID, node []byte) error // if not nil, called for each inner node read
 
-	whole   bool // all leaves will be read: they may be prefetched
+	whole   bool // all leaves will be read, so prefetch them
 	started bool
-	from    int64   // spans below it are passed over, or behind
+	from    int64   // spans below this one are skipped or already visited
 	path    []level // inner nodes from the top down
 }
 
 type level struct {
-	number   int   // 1 lies above leaves
+	number   int   // 1 for the parents of leaves
 	base     int64 // first span
 	children []child
 	coming   ahead
 }
 
-// seek makes next return the first leaf whose span is at least span. Forwards it goes on from where it is: only inner nodes that lie
-// between are read.
+// seek makes next return the first leaf at or after span. A forward seek continues from the current position and reads
+// only the inner nodes that it needs.
 func (c *cursor) seek(span int64) {
 	if span < c.from {
 		c.started, c.path = false, nil
@@ -40,7 +39,7 @@ func (c *cursor) seek(span int64) {
 	c.from = span
 }
 
-// next returns the next leaf, or io.EOF. After another error it begins again where it was.
+// next returns the next leaf, or io.EOF. After any other error, the next call retries the same position.
 func (c *cursor) next(ctx context.Context) (SpanRef, error) {
 	ref, err := c.step(ctx)
 	switch {

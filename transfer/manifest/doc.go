@@ -1,6 +1,6 @@
-// Package manifest describes a disk as a Merkle tree of its chunks, and the frames that hold them as a
-// second tree of the same shape.
+// Package manifest describes a disk as a Merkle tree of its chunks. A second tree of the same shape, the frame table,
+// lists the frames that hold them.
 //
-// The bytes are described in docs/formats/manifest.md. A tree is read through a Getter, every node held
-// against its digest and its place, in memory that does not grow with the disk.
+// Trees are read through a Getter, in memory that does not grow with the disk. Every node is verified against its
+// digest and its position in the tree. docs/formats/manifest.md specifies the format.
 package manifest

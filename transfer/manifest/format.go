@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// The measures of format version 1 (docs/formats/manifest.md).
+// Constants and limits of format version 1 (docs/formats/manifest.md).
 const (
 	Version = 1
 
@@ -35,15 +35,15 @@ const (
 	headerSize      = 5 // magic and version
 )
 
-// The reasons for refusing a node or a tree.
+// Errors for a rejected node or tree.
 var (
-	// ErrDamaged: the bytes are not those that the digest names.
+	// ErrDamaged means that a node does not match its digest.
 	ErrDamaged = errors.New("manifest node is damaged")
-	// ErrInvalid: the bytes are no node, or not the one encoding of it, or do not fit their place.
+	// ErrInvalid means that a node is malformed, not canonically encoded or inconsistent with its position in the tree.
 	ErrInvalid = errors.New("invalid manifest")
-	// ErrVersion: the node is of a version newer than this program knows.
+	// ErrVersion means that the node's format is newer than this release supports.
 	ErrVersion = errors.New("unknown manifest version")
-	// ErrLimit: a length or count is beyond what a manifest may have.
+	// ErrLimit means that a length or count exceeds the format's limits.
 	ErrLimit = errors.New("manifest limit exceeded")
 )
 
@@ -51,23 +51,24 @@ func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
 }
 
-// Getter reads nodes by their digests. Node may be called by many goroutines where the caller reads
-// with many; the bytes are not changed by either side. What Node returns is checked here.
+// Getter reads nodes by digest. Node is called concurrently if the caller of this package reads concurrently. Neither
+// side may modify the returned bytes. This package verifies them.
 type Getter interface {
 	Node(ctx context.Context, id chunk.ID) ([]byte, error)
 }
 
-// Prefetcher is a Getter that can bring several nodes with few requests. Walks over whole trees ask it.
+// Prefetcher is a Getter that can load several nodes with few requests. Walks over whole trees use it.
 type Prefetcher interface {
 	Getter
-	// Prefetch makes the first n of ids quick to get, in their order. It may do nothing: then, and where it fails, n is 0, and Node says why.
+	// Prefetch caches a prefix of ids and returns its length. It returns 0 if it does nothing or fails. A later call of
+	// Node reports the error.
 	Prefetch(ctx context.Context, ids []chunk.ID) (n int)
 }
 
-// ahead prefetches the children of one node as a walk comes to them.
+// lookahead prefetches the children of one node ahead of a walk.
 type ahead struct {
-	get  Prefetcher // nil: nothing is prefetched
-	near int        // children that are at hand
+	get  Prefetcher // nil disables prefetching
+	near int        // upcoming children that are already cached
 }
 
 func aheadOf(g Getter) ahead {
@@ -75,7 +76,7 @@ func aheadOf(g Getter) ahead {
 	return ahead{get: p}
 }
 
-// next is told of the child to be read next and of those behind it.
+// next prefetches if needed. left holds the child that is read next and its later siblings.
 func (a *ahead) next(ctx context.Context, left []child) {
 	if a.near--; a.get == nil || a.near >= 0 || len(left) < 2 {
 		return
@@ -87,12 +88,11 @@ func (a *ahead) next(ctx context.Context, left []child) {
 	a.near = max(0, a.get.Prefetch(ctx, ids)-1)
 }
 
-// PutFunc keeps one node under its digest. It may be called with the same node twice. It must not
-// keep a reference to node.
+// PutFunc stores one node under its digest. It may be called twice with the same node, and must not retain node.
 type PutFunc func(ctx context.Context, id chunk.ID, node []byte) error
 
-// Sums counts what lies below a node: in a manifest, data bytes and chunk entries; in a table, the
-// stored bytes and the number of the frames listed, each counted in every span that lists it.
+// Sums holds the totals of a subtree. In a manifest, they are data bytes and chunk entries. In a frame table, they are
+// stored bytes and frames, and a frame counts once per span that lists it.
 type Sums struct {
 	Bytes int64
 	Count int64
@@ -100,26 +100,26 @@ type Sums struct {
 
 func (s Sums) add(o Sums) Sums { return Sums{s.Bytes + o.Bytes, s.Count + o.Count} }
 
-// SpanRef is one leaf's place in a tree.
+// SpanRef identifies the leaf of one span.
 type SpanRef struct {
 	Span int64 // number of the span, from 0
 	ID   chunk.ID
 	Sums
 }
 
-// Shape is what fixes a tree's form: the disk's length and the length of a span, in bytes.
+// Shape holds the disk and span lengths in bytes, which determine the structure of a tree.
 type Shape struct {
 	Length int64
 	Span   int64
 }
 
-// Spans is the number of spans.
+// Spans returnsthe number of spans.
 func (s Shape) Spans() int64 { return (s.Length + s.Span - 1) / s.Span }
 
-// SpanLength is the number of bytes of one span; only the last may be short.
+// SpanLength returns the length of a span in bytes. Only the last one may be short.
 func (s Shape) SpanLength(span int64) int64 { return min(s.Span, s.Length-span*s.Span) }
 
-// Height is the number of levels of inner nodes above the leaves.
+// Height returnsthe number of levels of inner nodes above the leaves.
 func (s Shape) Height() int {
 	h := 0
 	for reach := int64(1); reach < s.Spans(); reach *= Fanout {
@@ -138,10 +138,10 @@ func (s Shape) check() error {
 	return nil
 }
 
-// width is the number of spans below one node of a level; a leaf is level 0.
+// width returns the number of spans under a node of the given level. Leaves are level 0.
 func width(level int) int64 { return 1 << (8 * level) }
 
-// fetch reads a node and holds it against its digest.
+// fetch reads a node and verifies it against its digest.
 func fetch(ctx context.Context, g Getter, id chunk.ID) ([]byte, error) {
 	b, err := g.Node(ctx, id)
 	if err != nil {

@@ -25,8 +25,7 @@ func encodeInner(magic string, level int, children []child) []byte {
 	return b
 }
 
-// decodeInner reads an inner node of the level that its place asks for, whose first span is base and
-// whose sums are want.
+// decodeInner parses an inner node and checks it against the expected level, first span (base) and sums (want).
 func decodeInner(b []byte, magic string, level int, base, spans int64, want Sums) ([]child, error) {
 	children, err := decodeChildren(b, magic, level)
 	if err != nil {
@@ -45,7 +44,7 @@ func decodeInner(b []byte, magic string, level int, base, spans int64, want Sums
 	return children, nil
 }
 
-// decodeChildren checks what the node's own bytes can show.
+// decodeChildren parses an inner node, with only the checks that need no parent.
 func decodeChildren(b []byte, magic string, level int) ([]child, error) {
 	d := decoder{b: b}
 	d.header(magic)

@@ -15,11 +15,11 @@ type Entry struct {
 	Length uint32   // bytes
 }
 
-// Hole says whether the entry is a hole.
+// Hole reports whether the entry is a hole.
 func (e Entry) Hole() bool { return e.ID.IsZero() }
 
-// Leaf lists one span in order of address. A span that is all hole has no leaf. Build one with
-// AddChunk and AddHole; a decoded one is not changed, since it may be shared.
+// Leaf lists the chunks and holes of one span in address order. A span without data has no leaf. Build one with
+// AddChunk and AddHole. Do not modify a decoded leaf, because it may be shared.
 type Leaf struct {
 	Entries []Entry
 }
@@ -29,7 +29,7 @@ func (l *Leaf) AddChunk(ref chunk.Ref) {
 	l.Entries = append(l.Entries, Entry{ID: ref.ID, Length: ref.Length})
 }
 
-// AddHole appends length bytes of hole; a hole before it grows.
+// AddHole appends a hole of length bytes, and merges it with a preceding hole.
 func (l *Leaf) AddHole(length uint32) {
 	if n := len(l.Entries); n > 0 && l.Entries[n-1].Hole() {
 		l.Entries[n-1].Length += length
@@ -54,7 +54,7 @@ func (l *Leaf) Sums() Sums {
 // Distinct returns the leaf's chunks without repetitions, in order of first use.
 func (l *Leaf) Distinct() []chunk.Ref { return l.Numbered().Refs }
 
-// Numbered are a leaf's distinct chunks with their numbers, which frame tables refer to.
+// Numbered holds a leaf's distinct chunks and the numbers by which frame tables refer to them.
 type Numbered struct {
 	Refs    []chunk.Ref // the first is number 1
 	numbers *idmap.Map[uint32]
@@ -75,14 +75,14 @@ func (l *Leaf) Numbered() Numbered {
 	return n
 }
 
-// Of returns the number of a chunk; 0: it is none of the leaf's.
+// Of returns a chunk's number, or 0 if it is not in the leaf.
 func (n Numbered) Of(id chunk.ID) int {
 	number, _ := n.numbers.Get(id)
 	return int(number)
 }
 
-// Encode returns the leaf's bytes, after checking that it is a leaf for a span of length bytes of a
-// disk cut with p. Errors: ErrInvalid, ErrLimit.
+// Encode validates the leaf for a span of length bytes that was chunked with p, and returns its encoding. It fails with
+// ErrInvalid or ErrLimit.
 func (l *Leaf) Encode(p chunk.Params, length int64) ([]byte, error) {
 	if err := l.check(p, length); err != nil {
 		return nil, err
@@ -107,12 +107,12 @@ func (l *Leaf) Encode(p chunk.Params, length int64) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeLeaf reads what Encode writes for the same arguments and refuses all else.
+// DecodeLeaf parses the output of Encode for the same arguments, and rejects any other input.
 func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 	d := decoder{b: b}
 	d.header(magicLeaf)
 	n := d.count(1)
-	if n > (len(d.b)+16)/17 { // no two holes in a row: at least every other entry has an id
+	if n > (len(d.b)+16)/17 { // holes are never adjacent, so at least every other entry has an id
 		d.fail("%d entries announced in %d bytes", n, len(d.b))
 		return nil, d.err
 	}
@@ -142,7 +142,7 @@ func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 	return l, nil
 }
 
-// check holds the leaf to the rules of the format.
+// check validates the leaf against the format's rules.
 func (l *Leaf) check(p chunk.Params, length int64) error {
 	var at int64
 	data, hole := false, false

@@ -174,7 +174,7 @@ func TestSeekSpan(t *testing.T) {
 	at := int64(0)
 	for i := range 200 {
 		from := r.Int64N(700)
-		if i > 100 { // a short way forwards, or to where it is
+		if i > 100 { // a short forward seek, or none
 			from = min(699, at+r.Int64N(4))
 		}
 		want := int64(-1)
@@ -192,7 +192,7 @@ func TestSeekSpan(t *testing.T) {
 	}
 }
 
-// faulty counts the nodes read, and fails where it is told to.
+// faulty is a Getter that counts reads and can be made to fail.
 type faulty struct {
 	Getter
 	reads int
@@ -208,7 +208,7 @@ func (f *faulty) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return f.Getter.Node(ctx, id)
 }
 
-// Who asks for one span after the other reads each inner node once, and an error skips nothing.
+// Seeking to consecutive spans reads each inner node once, and an error does not skip a span.
 func TestSeekForwards(t *testing.T) {
 	r := seeded.Rand(t)
 	st := newNodes()
@@ -217,7 +217,7 @@ func TestSeekForwards(t *testing.T) {
 	it := Leaves(g, d.build(t, r, st))
 	for span := range int64(700) {
 		it.SeekSpan(span)
-		if span == 256 { // the first of another inner node
+		if span == 256 { // the first span of the second inner node
 			g.fails = true
 			if ref, err := it.NextRef(t.Context()); err == nil {
 				t.Fatalf("span %d from a node that cannot be read", ref.Span)
@@ -227,7 +227,7 @@ func TestSeekForwards(t *testing.T) {
 			t.Fatalf("after SeekSpan(%d): %d, %v", span, ref.Span, err)
 		}
 	}
-	// A top, three inner nodes, one that failed, and the top again.
+	// The top node, three inner nodes, the failed read and the top node again.
 	if g.reads != 6 {
 		t.Errorf("%d nodes read to pass 700 spans, want 6", g.reads)
 	}
@@ -264,7 +264,7 @@ func TestDamagedAndMissingNodes(t *testing.T) {
 	}
 }
 
-// What Beginning names is enough to read the first span's leaves, and nothing less is.
+// Beginning returns exactly the nodes needed to read the first span's leaves.
 func TestBeginning(t *testing.T) {
 	r := seeded.Rand(t)
 	for _, spans := range []int64{1, 3, 300, 5000} {

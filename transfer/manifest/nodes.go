@@ -8,11 +8,11 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// NodeFunc is shown one node; bytes are not to be changed.
+// NodeFunc receives one node. It must not modify the bytes.
 type NodeFunc func(id chunk.ID, node []byte) error
 
-// Nodes shows every node of a manifest, the root first, parents before their children, leaves in
-// order of address: what a copy of the manifest needs. A node that the tree uses twice is shown twice.
+// Nodes calls fn for every node of a manifest, which is everything needed to copy it. Parents come before their
+// children, and leaves are in address order. A node that occurs twice in the tree is reported twice.
 func Nodes(ctx context.Context, g Getter, r Root, fn NodeFunc) error {
 	if err := fn(r.ID(), r.Encode()); err != nil {
 		return err
@@ -37,8 +37,8 @@ func Nodes(ctx context.Context, g Getter, r Root, fn NodeFunc) error {
 	}
 }
 
-// Beginning names the nodes on the way to the first leaves of a disk's two trees, those leaves too, parents before their children: what
-// comparing begins with.
+// Beginning returns the nodes on the paths to the first leaves of a disk's manifest and frame table, including those
+// leaves. Parents come before their children. A tree comparison reads these nodes first.
 func Beginning(ctx context.Context, g Getter, root, table chunk.ID) ([]chunk.ID, error) {
 	r, err := Open(ctx, g, root)
 	if err != nil {
@@ -65,8 +65,8 @@ func Beginning(ctx context.Context, g Getter, root, table chunk.ID) ([]chunk.ID,
 	return append(ids, leaf.ID, tableLeaf.ID), nil
 }
 
-// TableNodes shows every node of a frame table in the same way; the continuations of a leaf come
-// before it. It reads the manifest's leaves too, to check the table against them.
+// TableNodes is like Nodes for a frame table. A leaf's continuations come before the leaf. It also reads the manifest's
+// leaves, to validate the table against them.
 func TableNodes(ctx context.Context, g Getter, r Root, t Table, fn NodeFunc) error {
 	if err := fn(t.ID(), t.Encode()); err != nil {
 		return err

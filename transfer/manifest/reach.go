@@ -7,18 +7,19 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Visitor says how trees are gone through. Leaf may be nil.
+// Visitor holds the callbacks of a tree walk. Leaf and Fault may be nil.
 type Visitor struct {
-	// Enter is asked before a node is read; where it says false, the node and all below it are passed over.
+	// Enter is called before a node is read. If it returns false, the node's subtree is skipped.
 	Enter func(id chunk.ID) (bool, error)
-	// Leaf is shown every leaf of a manifest that is read.
+	// Leaf is called for every manifest leaf that is read.
 	Leaf func(*Leaf) error
-	// Fault is told of a node that cannot be read; where it returns nil, the walk goes on beside it. nil: the error ends the walk.
+	// Fault is called for a node that cannot be read. If it returns nil, the walk skips that subtree and continues.
+	// Without Fault, the error ends the walk.
 	Fault func(error) error
 }
 
-// Reach goes through a manifest, parents before their children. What Enter refuses is not read: walking many disks that share most of
-// themselves costs the differences. It returns the root node, which is read in any case.
+// Reach walks a manifest, parents before children, and returns the root node, which it always reads. It does not read
+// subtrees that Enter rejects, so walking many similar disks costs only their differences.
 func Reach(ctx context.Context, g Getter, root chunk.ID, v Visitor) (Root, error) {
 	in, err := v.Enter(root)
 	if err != nil {
@@ -41,8 +42,8 @@ func Reach(ctx context.Context, g Getter, root chunk.ID, v Visitor) (Root, error
 	return r, w.top(ctx, r.Shape(), SpanRef{ID: r.Top, Sums: r.sums()})
 }
 
-// ReachTable goes through the frame table of a manifest in the same way; Enter is asked for the continuations of leaves, too. It reads
-// no leaf of the manifest, so it does not hold the two against each other.
+// ReachTable is like Reach for a manifest's frame table, and also calls Enter for the continuations of leaves. It reads
+// no manifest leaves, so it does not validate the table against them.
 func ReachTable(ctx context.Context, g Getter, r Root, table chunk.ID, v Visitor) error {
 	if in, err := v.Enter(table); err != nil || !in {
 		return err
@@ -77,7 +78,7 @@ func (v *Visitor) fault(err error) error {
 	return v.Fault(err)
 }
 
-// continuations are the nodes that a table leaf names.
+// continuations returns the ids of a table leaf's continuation nodes.
 func continuations(node []byte) ([]chunk.ID, error) {
 	d := decoder{b: node}
 	d.header(magicTableLeaf)
@@ -107,7 +108,7 @@ func (w *reach) top(ctx context.Context, s Shape, ref SpanRef) error {
 	return w.visit(ctx, s.Height(), ref)
 }
 
-// visit is as deep as the tree is high.
+// visit walks a subtree. The tree's height bounds the recursion.
 func (w *reach) visit(ctx context.Context, number int, ref SpanRef) error {
 	if number == 0 {
 		return w.leaf(ref)

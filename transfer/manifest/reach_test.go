@@ -10,7 +10,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// TestReachIsEverything holds that a walk shows every node that a copy of manifest and table needs, and reads nothing twice.
+// A walk visits every node of the manifest and the table, and reads none twice.
 func TestReachIsEverything(t *testing.T) {
 	r := seeded.Rand(t)
 	for spans, extra := range map[int64]int{300: 5, 1: 2000} { // the second has continuations
@@ -72,7 +72,7 @@ func reachesAll(t *testing.T, r *rand.Rand, spans int64, extra int) {
 	}
 }
 
-// TestReachGoesOn holds that a node that is missing ends the walk, or only what is below it, as asked.
+// A missing node ends the whole walk or skips only its subtree, depending on Fault.
 func TestReachGoesOn(t *testing.T) {
 	ctx := context.Background()
 	g := newNodes()

@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// Iterator goes through a manifest's leaves in order of address. It is for one goroutine; it
-// holds at most MaxHeight inner nodes.
+// Iterator iterates over a manifest's leaves in address order. It holds at most MaxHeight inner nodes and is not safe
+// for concurrent use.
 type Iterator struct {
 	get  Getter
 	root Root
@@ -19,10 +19,10 @@ func Leaves(g Getter, r Root) *Iterator {
 	return &Iterator{get: g, root: r, at: cursor{get: g, magic: magicInner, shape: r.Shape(), top: r.Top, sums: r.sums()}}
 }
 
-// SeekSpan moves to the first leaf at or after span, in either direction, reading only the way to it.
+// SeekSpan moves forward or backward to the first leaf at or after span. Only the path to that leaf is read.
 func (it *Iterator) SeekSpan(span int64) { it.at.seek(span) }
 
-// NextRef names the next leaf without reading it, or returns io.EOF. Callers that read leaves in
+// NextRef returns a reference to the next leaf without reading it, or returns io.EOF. Callers that read leaves in
 // parallel use it with ReadLeaf.
 func (it *Iterator) NextRef(ctx context.Context) (SpanRef, error) { return it.at.next(ctx) }
 
@@ -36,7 +36,7 @@ func (it *Iterator) Next(ctx context.Context) (SpanRef, *Leaf, error) {
 	return ref, leaf, err
 }
 
-// ReadLeaf reads the leaf that ref names and holds it against its place.
+// ReadLeaf reads the leaf that ref identifies and validates it against its position in the tree.
 func ReadLeaf(ctx context.Context, g Getter, r Root, ref SpanRef) (*Leaf, error) {
 	leaf, _, err := readLeaf(ctx, g, r, ref)
 	return leaf, err
@@ -57,7 +57,7 @@ func readLeaf(ctx context.Context, g Getter, r Root, ref SpanRef) (*Leaf, []byte
 	return leaf, node, nil
 }
 
-// Walk calls fn for every leaf in order of address. An error of fn ends it and is returned as it is.
+// Walk calls fn for every leaf in address order. It stops at fn's first error and returns it unwrapped.
 func Walk(ctx context.Context, g Getter, r Root, fn func(span int64, leaf *Leaf) error) error {
 	it := Leaves(g, r)
 	it.at.whole = true
@@ -75,16 +75,16 @@ func Walk(ctx context.Context, g Getter, r Root, fn func(span int64, leaf *Leaf)
 	}
 }
 
-// Extent is a piece of a guest range: a hole, or a piece of one chunk.
+// Extent is a guest range that is either a hole or part of one chunk.
 type Extent struct {
 	Offset int64  // guest address
 	Length int64  // bytes, at least 1
-	Entry  Entry  // the whole chunk; a hole's ID is zero and its Length says nothing
-	Skip   uint32 // bytes of the chunk that lie before Offset
+	Entry  Entry  // the whole chunk; for a hole, ID is zero and Length is meaningless
+	Skip   uint32 // offset of the extent within the chunk
 }
 
-// Extents calls fn for the pieces of n guest bytes from off on, in order and without gaps. Holes of
-// neighbouring spans come as several pieces. A range outside the disk is ErrLimit.
+// Extents calls fn for the extents that cover the n guest bytes at off, in order. A hole that crosses spans may be
+// reported as several extents. It returns ErrLimit for a range outside the disk.
 func Extents(ctx context.Context, g Getter, r Root, off, n int64, fn func(Extent) error) error {
 	if off < 0 || n < 0 || off > r.Length-n {
 		return invalidRange(off, n, r.Length)
@@ -121,8 +121,8 @@ func Extents(ctx context.Context, g Getter, r Root, off, n int64, fn func(Extent
 	return nil
 }
 
-// leafExtents gives the pieces of [off, end) that lie in a leaf starting at address at, and returns
-// where it stopped.
+// leafExtents calls fn for the extents of [off, end) in a leaf that starts at address at. It returns the address where
+// it stopped.
 func leafExtents(leaf *Leaf, at, off, end int64, fn func(Extent) error) (int64, error) {
 	for _, e := range leaf.Entries {
 		next := at + int64(e.Length)

@@ -12,24 +12,24 @@ import (
 // RootSize is the length of a root node in bytes.
 const RootSize = 96
 
-// Root is the node that names a disk's content.
+// Root is the root node of a manifest, which identifies a disk's content.
 //
-// Invariants of every decoded Root: Params are valid; 1 <= Length <= MaxLength;
-// Data <= Length; Top is zero exactly where Data and Chunks are 0.
+// Every decoded Root has valid Params, 1 <= Length <= MaxLength and Data <= Length. Top is zero if and only if Data and
+// Chunks are 0.
 type Root struct {
 	Params chunk.Params
 	Length int64    // guest bytes
-	Data   int64    // guest bytes that are no hole
+	Data   int64    // guest bytes outside holes
 	Chunks int64    // chunk entries of all leaves
 	Top    chunk.ID // the topmost inner node, or the only leaf
 }
 
-// Shape is the form of the trees below r.
+// Shape returns the shape of the manifest and its frame table.
 func (r Root) Shape() Shape { return Shape{Length: r.Length, Span: int64(r.Params.Span)} }
 
 func (r Root) sums() Sums { return Sums{Bytes: r.Data, Count: r.Chunks} }
 
-// ID is the identity of the content: the digest of the root node.
+// ID returns the digest of the root node, which identifies the content.
 func (r Root) ID() chunk.ID { return digest.Of(r.Encode()) }
 
 // Encode returns the root node's bytes.
@@ -46,7 +46,7 @@ func (r Root) Encode() []byte {
 	return append(b, r.Top[:]...)
 }
 
-// DecodeRoot reads what Encode writes and refuses all else.
+// DecodeRoot parses the output of Encode and rejects any other input.
 func DecodeRoot(b []byte) (Root, error) {
 	le := binary.LittleEndian
 	d := decoder{b: b}
@@ -92,7 +92,7 @@ func (r Root) check(height int) error {
 	return nil
 }
 
-// Open reads and checks the root node that id names.
+// Open reads and verifies the root node with the given id.
 func Open(ctx context.Context, g Getter, id chunk.ID) (Root, error) {
 	b, err := fetch(ctx, g, id)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 
 var errAbsent = errors.New("node absent")
 
-// nodes is a Getter that counts.
+// nodes is an in-memory Getter that counts reads.
 type nodes struct {
 	mu    sync.Mutex
 	m     map[chunk.ID][]byte
@@ -61,7 +61,7 @@ func randomLeaf(r *rand.Rand, p chunk.Params, length int64) *Leaf {
 	}
 }
 
-// anyLeaf may be nothing but holes.
+// anyLeaf returns a random leaf that may consist only of holes.
 func anyLeaf(r *rand.Rand, p chunk.Params, length int64) *Leaf {
 	l := &Leaf{}
 	for at := int64(0); at < length; {
@@ -81,7 +81,7 @@ func anyLeaf(r *rand.Rand, p chunk.Params, length int64) *Leaf {
 	return l
 }
 
-// disk is a random disk in the dumb form: leaf by span.
+// disk is the reference model of a disk: a map from span to leaf.
 type disk struct {
 	p      chunk.Params
 	length int64

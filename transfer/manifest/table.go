@@ -9,14 +9,14 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Frame is a frame as a table lists it: what it unpacks to. It says nothing of places.
+// Frame describes a frame's content in a frame table. It has no storage location.
 type Frame struct {
 	ID     digest.Digest // SHA-256 of its stored bytes
 	Stored uint32        // length of the stored bytes
-	Chunks []chunk.Ref   // what it unpacks to, in order
+	Chunks []chunk.Ref   // its chunks, in order
 }
 
-// Plain is the frame's unpacked length in bytes.
+// Plain returns the frame's uncompressed length in bytes.
 func (f Frame) Plain() int64 {
 	var n int64
 	for _, c := range f.Chunks {
@@ -25,14 +25,14 @@ func (f Frame) Plain() int64 {
 	return n
 }
 
-// TableLeaf lists the frames that hold one span's chunks. Frame i holds the first distinct chunk of
-// the span that no frame before it holds; together they hold all.
+// TableLeaf lists frames that together hold all chunks of one span. Each frame holds the span's first chunk that no
+// earlier frame holds.
 type TableLeaf struct {
 	Frames []Frame
 }
 
-// NewTableLeaf chooses the frames for a leaf: find names a frame that holds the chunk. It is asked
-// once for each frame needed.
+// NewTableLeaf selects the frames for a leaf. find returns a frame that holds the given chunk, and is called once per
+// frame needed.
 func NewTableLeaf(leaf *Leaf, find func(chunk.Ref) (Frame, error)) (*TableLeaf, error) {
 	covered := make(map[chunk.ID]bool)
 	t := &TableLeaf{}
@@ -64,8 +64,8 @@ func (t *TableLeaf) Sums() Sums {
 	return s
 }
 
-// Encode returns the leaf's node and the continuations that it names, in order. It checks that t is
-// a table for leaf. Errors: ErrInvalid, ErrLimit.
+// Encode validates t against leaf, and returns the table leaf's node and its continuation nodes in order. It fails with
+// ErrInvalid or ErrLimit.
 func (t *TableLeaf) Encode(leaf *Leaf) (node []byte, parts [][]byte, err error) {
 	n := leaf.Numbered()
 	if err := t.check(n); err != nil {
@@ -93,13 +93,13 @@ func (t *TableLeaf) encode(n Numbered) (node []byte, parts [][]byte, err error) 
 	return append(node, runs[0].bytes...), parts, nil
 }
 
-// run is the frames of one node.
+// run holds the encoded frames of one node.
 type run struct {
 	frames int
 	bytes  []byte
 }
 
-// cut deals the frames out to nodes; there is at least one run.
+// splitRuns distributes the frames over nodes. It returns at least one run.
 func cut(frames []Frame, n Numbered) []run {
 	runs := make([]run, 1)
 	var b []byte
@@ -131,7 +131,7 @@ func appendFrame(b []byte, f Frame, n Numbered) []byte {
 	return b
 }
 
-// check holds the table to the rules of the format, n being the leaf's chunks.
+// check validates the table leaf against the format's rules. n holds the manifest leaf's chunks.
 func (t *TableLeaf) check(n Numbered) error {
 	covered := make([]bool, len(n.Refs))
 	next := 0
@@ -152,7 +152,7 @@ func (t *TableLeaf) check(n Numbered) error {
 	return nil
 }
 
-// check also marks which of the leaf's chunks the frame covers.
+// check validates the frame, and marks the leaf's chunks that it holds in covered.
 func (f Frame) check(n Numbered, covered []bool) error {
 	if f.ID.IsZero() || f.Stored == 0 || len(f.Chunks) == 0 {
 		return invalid("frame %s stores %d bytes of %d chunks", f.ID.Short(), f.Stored, len(f.Chunks))
@@ -172,9 +172,8 @@ func (f Frame) check(n Numbered, covered []bool) error {
 	return nil
 }
 
-// DecodeTableLeaf reads a table leaf's node, for which it needs the span's manifest leaf. more names
-// the continuations that hold the rest of the frames: DecodeTablePart reads each. The whole is only
-// checked by ReadTableLeaf.
+// DecodeTableLeaf parses a table leaf's node, given the span's manifest leaf. more lists the continuations that hold
+// the remaining frames; parse each with DecodeTablePart. Only ReadTableLeaf validates the complete table leaf.
 func DecodeTableLeaf(b []byte, leaf *Leaf) (t *TableLeaf, more []chunk.ID, err error) {
 	return decodeTableLeaf(b, leaf.Distinct())
 }
@@ -206,7 +205,7 @@ func decodeTablePart(b []byte, refs []chunk.Ref, t *TableLeaf) error {
 	return d.end()
 }
 
-// frames takes a counted list of frames. A frame is at least 35 bytes.
+// frames reads a count and that many frames. A frame takes at least 35 bytes.
 func (d *decoder) frames(refs []chunk.Ref, t *TableLeaf) {
 	for range d.count(digest.Size + 3) {
 		f := Frame{ID: d.digest()}

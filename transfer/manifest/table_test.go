@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// framer puts every chunk in a frame with its neighbours and some strangers.
+// framer puts each chunk in a frame with its neighbors and some unrelated chunks.
 type framer struct {
 	r     *rand.Rand
 	extra int
@@ -64,7 +64,7 @@ func TestTableGivesBackWhatWasPut(t *testing.T) {
 	for _, spans := range []int64{1, 300} {
 		for _, extra := range []int{0, 5, 2000} {
 			if extra > 5 && spans > 1 {
-				continue // slow, and shows nothing more
+				continue // slow, and adds no coverage
 			}
 			d := randomDisk(r, spans, 0.1)
 			if d.leaves[0] == nil {
@@ -164,8 +164,8 @@ func TestTableOfAnotherSpanIsRefused(t *testing.T) {
 	}
 }
 
-// A chunk that the leaf holds must be given by its number: the inline form is another encoding of the
-// same table, and is refused.
+// A chunk of the manifest leaf must be encoded by its number. The inline form would be a second encoding of the same
+// table, so it is rejected.
 func TestTableHasOneEncoding(t *testing.T) {
 	leaf := &Leaf{}
 	leaf.AddChunk(chunk.Ref{ID: idOf(1), Length: 10})

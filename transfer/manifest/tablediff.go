@@ -5,17 +5,19 @@ import (
 	"slices"
 )
 
-// Pair is a manifest and its frame table. The zero Pair is a disk of which nothing is known.
+// Pair is a manifest and its frame table. The zero Pair stands for no disk.
 type Pair struct {
 	Root  Root
 	Table Table
 }
 
-// TableDiff calls changed for every span of after at which one of its two leaves is not that of before, in order of address, and
-// equal for every run of spans, holes among them, in which both leaves are those of before, with the table's sums of it: together they make
-// those of the whole table. Subtrees that are equal in both trees are not read, so the cost follows the difference. Spans that only before has
-// are passed over.
-// ErrInvalid: spans of another length, or one tree of after has a leaf where the other has none. Errors of the functions end it.
+// TableDiff compares two disks in address order. It calls changed for each span of after whose manifest leaf or table
+// leaf differs from before. It calls equal for each run of spans, possibly including holes, in which both leaves are
+// the same, with the run's table sums. The sums of all calls add up to those of after's table.
+//
+// Equal subtrees are not read, so the cost is proportional to the difference. Spans that only before has are skipped.
+// An error from changed ends the comparison. TableDiff returns ErrInvalid if the span lengths differ, or if only one of
+// after's trees has a leaf for some span.
 func TableDiff(ctx context.Context, g Getter, before, after Pair, changed func(leaf, table SpanRef) error, equal func(first, spans int64, sums Sums)) error {
 	level := after.Root.Shape().Height()
 	d := tableDiffer{get: g, before: before, after: after, changed: changed, equal: equal}
@@ -30,7 +32,7 @@ func TableDiff(ctx context.Context, g Getter, before, after Pair, changed func(l
 	return d.diff(ctx, level, 0, old, after.top())
 }
 
-// pairAt is a place in both trees of a Pair; both halves are nil at a hole.
+// pairAt holds the nodes at one position in both trees of a Pair. Both are nil at a hole.
 type pairAt struct{ leaf, table *half }
 
 func (p Pair) top() pairAt {
@@ -77,12 +79,12 @@ func (d *tableDiffer) diff(ctx context.Context, level int, base int64, a, b pair
 	return nil
 }
 
-// same says whether nothing differs below two places.
+// same reports whether both subtrees of a and b are identical.
 func (a pairAt) same(b pairAt) bool {
 	return a.leaf != nil && a.table != nil && a.leaf.level == b.leaf.level && a.leaf.id == b.leaf.id && a.table.id == b.table.id
 }
 
-// below are the places below one, by slot.
+// childPairs holds the children of a pairAt, by slot.
 type below struct{ leaf, table map[byte]*half }
 
 func (b below) at(slot byte) pairAt { return pairAt{b.leaf[slot], b.table[slot]} }
@@ -96,7 +98,7 @@ func (d *tableDiffer) children(ctx context.Context, p Pair, level int, base int6
 	return below{leaf, table}, err
 }
 
-// half is one side's node at a place, or nil where the place is a hole.
+// treeNode is a node of one tree and its level. A nil *treeNode is a hole.
 type half struct {
 	level int
 	child
@@ -109,7 +111,7 @@ func topAt(r Root) *half {
 	return &half{level: r.Shape().Height(), child: child{id: r.Top, sums: r.sums()}}
 }
 
-// readChildren returns the nodes below h by slot. A tree lower than level lies in slot 0.
+// readChildren returns the children of h by slot. If h's tree is lower than level, h itself is returned in slot 0.
 func readChildren(ctx context.Context, g Getter, magic string, shape func() Shape, level int, base int64, h *half) (map[byte]*half, error) {
 	if h == nil {
 		return nil, nil

@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// checkTableDiff holds TableDiff against a walk of both disks.
+// checkTableDiff compares the result of TableDiff with a full walk of both disks.
 func checkTableDiff(t *testing.T, st *nodes, before, after Pair, a, b map[int64][2]chunk.ID) {
 	t.Helper()
 	want := make(map[int64][2]chunk.ID)
@@ -53,7 +53,7 @@ func checkTableDiff(t *testing.T, st *nodes, before, after Pair, a, b map[int64]
 	}
 }
 
-// leavesOf names the leaves of both trees by span.
+// leavesOf returns the leaf ids of both trees by span.
 func leavesOf(t *testing.T, st *nodes, p Pair) map[int64][2]chunk.ID {
 	t.Helper()
 	out := make(map[int64][2]chunk.ID)
@@ -73,7 +73,7 @@ func TestTableDiffAgreesWithAWalk(t *testing.T) {
 		a := randomDisk(r, 1+r.Int64N(400), 0.3)
 		a.leaves[0] = randomLeaf(r, a.p, min(int64(a.p.Span), a.length))
 		b := disk{p: a.p, length: a.length, leaves: maps.Clone(a.leaves)}
-		if r.IntN(2) == 0 { // another length, and perhaps another height
+		if r.IntN(2) == 0 { // a different length, and possibly height
 			b = randomDisk(r, 1+r.Int64N(400), 0.1)
 			for s, l := range a.leaves {
 				if (s+1)*int64(a.p.Span) <= min(b.length, a.length) {
@@ -86,7 +86,7 @@ func TestTableDiffAgreesWithAWalk(t *testing.T) {
 			s := r.Int64N((b.length + int64(b.p.Span) - 1) / int64(b.p.Span))
 			b.leaves[s] = randomLeaf(r, b.p, min(int64(b.p.Span), b.length-s*int64(b.p.Span)))
 		}
-		// Half of the time the same chunks lie in other frames: then the tables alone differ.
+		// In half of the cases the same chunks are in different frames, so only the tables differ.
 		f := &framer{r: r, extra: 2, of: make(map[chunk.ID]Frame)}
 		before, after := Pair{Root: a.build(t, r, st)}, Pair{Root: b.build(t, r, st)}
 		before.Table, _ = buildTable(t, st, a, before.Root, f)
@@ -101,7 +101,8 @@ func TestTableDiffAgreesWithAWalk(t *testing.T) {
 	}
 }
 
-// huge makes two versions of a disk of 1 TiB with data in every so-and-so-many-th of its 16,384 spans, which differ in so many spans.
+// huge builds two versions of a 1 TiB disk (16,384 spans). every is the interval between spans with data, and differ is
+// the number of spans that differ.
 func huge(t testing.TB, r *rand.Rand, st *nodes, every int64, differ int) (before, after Pair) {
 	t.Helper()
 	p := chunk.DefaultParams()
@@ -171,7 +172,7 @@ func TestTableDiffCostFollowsTheDifference(t *testing.T) {
 	if n := reads(after, after, 0); n != 0 {
 		t.Errorf("%d nodes read of equal disks", n)
 	}
-	// Two trees of two disks: their tops, and one node of level 1 for each span.
+	// Each of the four trees costs its top node, plus one level 1 node per differing span.
 	if n, most := reads(before, after, differ), 4+4*differ; n > most {
 		t.Errorf("%d nodes read for %d spans, want at most %d", n, differ, most)
 	}
@@ -196,7 +197,7 @@ func TestTableDiffRefusesTreesThatDoNotFit(t *testing.T) {
 	}
 }
 
-// BenchmarkTableDiff compares two versions of a disk of 1 TiB: nodes/op follow the difference.
+// BenchmarkTableDiff compares two versions of a 1 TiB disk. nodes/op should grow with the difference.
 func BenchmarkTableDiff(b *testing.B) {
 	for _, differ := range []int{1, 16, 256, 4096} {
 		b.Run(strconv.Itoa(differ)+" of 16384 spans", func(b *testing.B) {

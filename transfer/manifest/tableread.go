@@ -8,7 +8,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// TableIterator goes through a manifest and its table side by side. It is for one goroutine.
+// TableIterator iterates over a manifest and its frame table together. It is not safe for concurrent use.
 type TableIterator struct {
 	get   Getter
 	root  Root
@@ -31,8 +31,8 @@ func (it *TableIterator) SeekSpan(span int64) {
 	it.table.seek(span)
 }
 
-// NextRefs names the next span's leaves in both trees without reading them, or returns io.EOF.
-// ErrInvalid: one tree has a leaf where the other has none.
+// NextRefs returns references to the next span's leaves in both trees without reading them, or io.EOF. It returns
+// ErrInvalid if only one tree has a leaf for a span.
 func (it *TableIterator) NextRefs(ctx context.Context) (leaf, table SpanRef, err error) {
 	leaf, err = it.leaf.next(ctx)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -78,14 +78,14 @@ func WalkTable(ctx context.Context, g Getter, r Root, t Table, fn func(span int6
 	}
 }
 
-// ReadTableLeaf reads the table leaf that ref names with its continuations, for the span whose
-// manifest leaf has the chunks n, and holds it to every rule of the format.
+// ReadTableLeaf reads the table leaf that ref identifies, with its continuations, and validates it fully. n holds the
+// chunks of the span's manifest leaf.
 func ReadTableLeaf(ctx context.Context, g Getter, ref SpanRef, n Numbered) (*TableLeaf, error) {
 	t, _, err := readTableLeaf(ctx, g, ref, n, nil)
 	return t, err
 }
 
-// readTableLeaf shows every node that it reads to seen, where that is not nil.
+// readTableLeaf is like ReadTableLeaf, and also passes each continuation to seen if that is not nil.
 func readTableLeaf(ctx context.Context, g Getter, ref SpanRef, n Numbered, seen func(chunk.ID, []byte) error) (*TableLeaf, []byte, error) {
 	node, err := fetch(ctx, g, ref.ID)
 	if err != nil {
@@ -115,7 +115,7 @@ func readTableLeaf(ctx context.Context, g Getter, ref SpanRef, n Numbered, seen 
 	return t, node, t.checkCoded(n, node)
 }
 
-// checkCoded holds the table to the rules and the bytes to the one encoding of it.
+// checkCoded validates the table leaf and checks that node is its canonical encoding.
 func (t *TableLeaf) checkCoded(n Numbered, node []byte) error {
 	if err := t.check(n); err != nil {
 		return err

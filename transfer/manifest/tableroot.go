@@ -14,12 +14,12 @@ const TableRootSize = 88
 // Table is the root node of a frame table.
 type Table struct {
 	Root   chunk.ID // the manifest that it belongs to
-	Stored int64    // stored bytes of the frames listed, each counted in every span that lists it
+	Stored int64    // stored size of the listed frames; a frame counts once per span that lists it
 	Frames int64    // frames listed, counted in the same way
-	Top    chunk.ID // zero where the disk is a hole
+	Top    chunk.ID // zero if the disk has no data
 }
 
-// ID is the digest that is committed beside the root.
+// ID returns the table's digest, which is committed together with the manifest root.
 func (t Table) ID() chunk.ID { return digest.Of(t.Encode()) }
 
 func (t Table) sums() Sums { return Sums{Bytes: t.Stored, Count: t.Frames} }
@@ -33,7 +33,7 @@ func (t Table) Encode() []byte {
 	return append(b, t.Top[:]...)
 }
 
-// DecodeTable reads what Encode writes and refuses all else.
+// DecodeTable parses the output of Encode and rejects any other input.
 func DecodeTable(b []byte) (Table, error) {
 	d := decoder{b: b}
 	d.header(magicTable)
@@ -54,7 +54,7 @@ func DecodeTable(b []byte) (Table, error) {
 	return t, nil
 }
 
-// OpenTable reads the table that id names, which must belong to r.
+// OpenTable reads the table with the given id and checks that it belongs to r.
 func OpenTable(ctx context.Context, g Getter, id chunk.ID, r Root) (Table, error) {
 	b, err := fetch(ctx, g, id)
 	if err != nil {
@@ -67,19 +67,19 @@ func OpenTable(ctx context.Context, g Getter, id chunk.ID, r Root) (Table, error
 	return t, err
 }
 
-// TableBuilder makes a frame table out of leaves that come in any order. It holds 56 bytes for
-// each leaf and is safe for use by many goroutines.
+// TableBuilder builds a frame table from leaves that are added in any order. It uses 56 bytes per leaf and is safe for
+// concurrent use.
 type TableBuilder struct {
 	root Root
 	tree treeBuilder
 }
 
-// NewTableBuilder starts the table of manifest r; nodes go out through put.
+// NewTableBuilder starts the frame table of manifest r. It stores nodes with put.
 func NewTableBuilder(r Root, put PutFunc) *TableBuilder {
 	return &TableBuilder{root: r, tree: newTreeBuilder(r.Shape(), magicTableInner, put)}
 }
 
-// AddLeaf encodes and puts the table leaf of one span, whose manifest leaf is leaf.
+// AddLeaf encodes and stores the table leaf t of one span. leaf is the span's manifest leaf.
 func (b *TableBuilder) AddLeaf(ctx context.Context, span int64, leaf *Leaf, t *TableLeaf) (SpanRef, error) {
 	node, parts, err := t.Encode(leaf)
 	if err != nil {
@@ -94,11 +94,11 @@ func (b *TableBuilder) AddLeaf(ctx context.Context, span int64, leaf *Leaf, t *T
 	return ref, b.tree.add(ref)
 }
 
-// AddRef adds a leaf that was put before, as AddLeaf returned it.
+// AddRef adds a leaf that an earlier AddLeaf stored.
 func (b *TableBuilder) AddRef(ref SpanRef) error { return b.tree.add(ref) }
 
-// Finish puts the inner nodes and the root node. That every span of the manifest has its leaf is the
-// caller's promise; WalkTable checks it.
+// Finish stores the inner nodes and the root node. The caller must have added a table leaf for every manifest leaf.
+// Finish does not check that, but WalkTable does.
 func (b *TableBuilder) Finish(ctx context.Context) (Table, error) {
 	top, sums, err := b.tree.finish(ctx)
 	if err != nil {

@@ -6,8 +6,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// decoder takes fields off the front of a node. The first fault sticks, and every later call
-// returns zero.
+// decoder reads the fields of a node in sequence. It keeps the first error, after which every call returns zero.
 type decoder struct {
 	b   []byte
 	err error
@@ -20,7 +19,7 @@ func (d *decoder) fail(format string, args ...any) {
 	}
 }
 
-// header takes magic and version.
+// header reads and checks the magic and the version.
 func (d *decoder) header(magic string) {
 	if len(d.b) > MaxNode {
 		d.fail("node of %d bytes", len(d.b))
@@ -59,7 +58,7 @@ func (d *decoder) digest() (id digest.Digest) {
 	return id
 }
 
-// uvarint takes an unsigned LEB128 in its shortest form.
+// uvarint reads an unsigned LEB128, which must be in its shortest form.
 func (d *decoder) uvarint() uint64 {
 	if d.err != nil {
 		return 0
@@ -73,8 +72,8 @@ func (d *decoder) uvarint() uint64 {
 	return v
 }
 
-// count takes a number of items of at least size bytes each, so that memory given to them is
-// bounded by the node's own length.
+// count reads the number of items that follow, each of at least size bytes. It rejects counts that cannot fit in the
+// node, which bounds allocations.
 func (d *decoder) count(size int) int {
 	v := d.uvarint()
 	if v > uint64(len(d.b)/size) {
@@ -84,7 +83,7 @@ func (d *decoder) count(size int) int {
 	return int(v)
 }
 
-// sum takes a sum, which is at least 1 and small enough that 256 of them can be added.
+// sum reads a sum. It must be at least 1, and small enough that adding 256 of them cannot overflow.
 func (d *decoder) sum() int64 {
 	v := d.uvarint()
 	if d.err == nil && (v == 0 || v > 1<<54) {
@@ -94,7 +93,7 @@ func (d *decoder) sum() int64 {
 	return int64(v)
 }
 
-// end is the first fault, or that bytes are left over.
+// end returns the first error, or an error if unread bytes remain.
 func (d *decoder) end() error {
 	if d.err == nil && len(d.b) > 0 {
 		d.fail("%d bytes left over", len(d.b))

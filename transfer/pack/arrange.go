@@ -7,14 +7,14 @@ import (
 	"loggia/internal/digest"
 )
 
-// Arranged says whether the frames lie as Arrange would lay them.
+// Arranged reports whether the frames are already sorted by lane.
 func (b *Builder) Arranged() bool { return slices.IsSortedFunc(b.dir.Frames, b.byLane) }
 
 func (b *Builder) byLane(x, y Frame) int { return cmp.Compare(b.seen[x.ID], b.seen[y.ID]) }
 
-// Arrange ends Add: it copies the frames into room, where those of the same lane come to lie side by side, the lowest lane
-// first, and within a lane as they came. The Builder goes on in room, whose capacity is that of New's buffer, and leaves
-// that buffer alone. It returns where the frames lie then.
+// Arrange copies the frames into room, sorted by lane and otherwise in their original order, and returns their new
+// offsets. room must have the same capacity as the buffer given to New, and replaces it. Add must not be called
+// afterwards.
 func (b *Builder) Arrange(room []byte) map[digest.Digest]int64 {
 	frames := b.dir.Frames
 	slices.SortStableFunc(frames, b.byLane)

@@ -10,7 +10,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// TestArrange holds that frames lie by lane, within one as they came, and that the pack that comes of it is whole.
+// Arrange sorts frames stably by lane, and the resulting pack is valid.
 func TestArrange(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 7))
 	for _, lanes := range []uint64{1, 3, 40} {
@@ -29,7 +29,7 @@ func TestArrange(t *testing.T) {
 			t.Errorf("%d lanes: arranged %t", lanes, b.Arranged())
 		}
 		moved := b.Arrange(make([]byte, 1<<20))
-		clear(old) // nobody needs it now
+		clear(old) // the old buffer must no longer be used
 		if !b.Arranged() {
 			t.Errorf("%d lanes: not arranged", lanes)
 		}
@@ -60,7 +60,7 @@ func TestArrange(t *testing.T) {
 	}
 }
 
-// BenchmarkArrange is of the pack of three batches that came at once.
+// BenchmarkArrange sorts a pack with the frames of three concurrent batches.
 func BenchmarkArrange(b *testing.B) {
 	const size, frame = 8 << 20, 128 << 10
 	buf, spare, stored := make([]byte, size), make([]byte, size), make([]byte, frame)

@@ -8,24 +8,23 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Builder fills one buffer with one pack. It is for one goroutine and one pack.
+// Builder builds a single pack in a buffer. It is not safe for concurrent use.
 type Builder struct {
 	buf    []byte
 	target int
 	chunks int
 	dir    Directory
-	seen   map[digest.Digest]uint64 // lanes of frames
+	seen   map[digest.Digest]uint64 // lane of each frame
 }
 
-// New starts a pack in buf, whose capacity bounds the whole object; the bytes in it are
-// overwritten. The pack counts as full once its frames reach target bytes: the frames before the
-// last one are below it, and the last one may be refused by Fits.
+// New starts a pack that overwrites buf. The capacity of buf limits the whole object. target limits the total size of
+// the frames, except that a single frame may exceed it.
 func New(buf []byte, kind Kind, target int) *Builder {
 	return &Builder{buf: buf[:0], target: target, dir: Directory{Kind: kind}, seen: make(map[digest.Digest]uint64)}
 }
 
-// Fits says whether a frame of so many stored bytes and chunks can be added. The first frame may
-// be larger than the target, if the buffer holds it.
+// Fits reports whether a frame with the given stored size and number of chunks can be added. The first frame may exceed
+// the target if it fits in the buffer.
 func (b *Builder) Fits(stored, chunks int) bool {
 	frames := len(b.dir.Frames)
 	if frames > 0 && len(b.buf)+stored > b.target {
@@ -35,10 +34,9 @@ func (b *Builder) Fits(stored, chunks int) bool {
 	return whole <= int64(min(cap(b.buf), MaxObject)) && frames < MaxFrames && b.chunks+chunks <= MaxChunks
 }
 
-// Add copies a frame into the pack and remembers what it holds. stored is the whole frame, id its
-// SHA-256, plain its unpacked length, chunks what it unpacks to. A frame that the pack holds
-// already is not added again: see Clashes. Frames that are likely to be read together have the same lane: see Arrange.
-// ErrLimit means that Fits would have said no; then nothing changed.
+// Add copies a frame into the pack and records its chunks. stored is the whole frame, id its SHA-256 and plain its
+// uncompressed length. A frame that is already in the pack is ignored (see Clashes). Give frames the same lane if they
+// are likely to be read together (see Arrange). If the frame does not fit, Add returns ErrLimit and changes nothing.
 func (b *Builder) Add(lane uint64, stored []byte, id digest.Digest, plain uint32, chunks []chunk.Ref) error {
 	if _, twice := b.seen[id]; twice {
 		return nil
@@ -57,7 +55,8 @@ func (b *Builder) Add(lane uint64, stored []byte, id digest.Digest, plain uint32
 	return nil
 }
 
-// Clashes says whether the pack holds a frame with that id of other chunks: the same bytes may be cut in two ways, and a pack lists a frame once. Such a frame belongs in another pack.
+// Clashes reports whether the pack holds a frame with the same id but different chunks. The same bytes can be chunked
+// in two ways, but a pack lists each frame once, so such a frame must go into another pack.
 func (b *Builder) Clashes(id digest.Digest, chunks []chunk.Ref) bool {
 	if _, twice := b.seen[id]; !twice {
 		return false
@@ -65,14 +64,14 @@ func (b *Builder) Clashes(id digest.Digest, chunks []chunk.Ref) bool {
 	return !slices.ContainsFunc(b.dir.Frames, func(f Frame) bool { return f.ID == id && slices.Equal(f.Chunks, chunks) })
 }
 
-// Last is the frame that was added last. Its chunks are not to be changed.
+// Last returns the most recently added frame. The caller must not modify its chunks.
 func (b *Builder) Last() Frame { return b.dir.Frames[len(b.dir.Frames)-1] }
 
-// Len is the number of bytes of frames so far.
+// Len returns the total size of the frames so far.
 func (b *Builder) Len() int { return len(b.buf) }
 
-// Finish writes the directory and the trailer. The object lies in the Builder's buffer, the
-// Directory is the caller's. A pack without frames is ErrCorrupt.
+// Finish appends the directory and the trailer. object points into the Builder's buffer, and the caller owns dir. It
+// returns ErrCorrupt for a pack without frames.
 func (b *Builder) Finish() (id digest.Digest, object []byte, dir *Directory, err error) {
 	if len(b.dir.Frames) == 0 {
 		return id, nil, nil, fmt.Errorf("%w: no frames", ErrCorrupt)

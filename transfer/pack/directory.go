@@ -8,7 +8,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Kind says what a pack's chunks are.
+// Kind is the type of a pack's chunks.
 type Kind byte
 
 // The kinds of packs. Their letters are also the first part of a pack's key.
@@ -17,7 +17,7 @@ const (
 	Nodes Kind = 'm' // manifest nodes and frame tables
 )
 
-// The bounds of one pack. A directory beyond any of them is refused before memory is given to it.
+// Limits of one pack. A directory that exceeds them is rejected before memory is allocated for it.
 const (
 	FormatVersion = 1
 
@@ -27,7 +27,7 @@ const (
 	MaxPlain  = 4 << 20 // plain bytes of a frame, the same bound as frame.MaxPlain
 	MinStored = 22      // bytes of the smallest frame: its header and one byte
 
-	// TrailerSize is the length of what follows the directory.
+	// TrailerSize is the length of the trailer that follows the directory.
 	TrailerSize = 20
 
 	directoryHeaderSize = 16
@@ -35,15 +35,15 @@ const (
 	chunkEntrySize      = digest.Size + 4
 )
 
-// The reasons for refusing a pack.
+// Errors for a rejected pack.
 var (
-	// ErrCorrupt: the bytes are no pack, or were changed, or contradict each other.
+	// ErrCorrupt means that a pack is malformed, altered or inconsistent.
 	ErrCorrupt = errors.New("corrupt pack")
-	// ErrVersion: the pack says that it is of a format newer than this program knows.
+	// ErrVersion means that the pack's format is newer than this release supports.
 	ErrVersion = errors.New("unknown pack format version")
-	// ErrLimit: a count or a length is beyond what a pack may have.
+	// ErrLimit means that a count or length exceeds the format's limits.
 	ErrLimit = errors.New("pack limit exceeded")
-	// ErrMismatch: the directory is whole, but it is not the one that the pack's id names.
+	// ErrMismatch means that the directory is valid but does not match the pack's id.
 	ErrMismatch = errors.New("pack id mismatch")
 )
 
@@ -56,22 +56,22 @@ type Directory struct {
 	Frames []Frame
 }
 
-// Frame is one frame's place in a pack, and the chunks that it unpacks to, in order.
+// Frame holds a frame's position in a pack and its chunks, in order.
 //
-// Invariants: at least one chunk; the lengths of Chunks add up to Plain; MinStored <= Stored;
-// 0 < Plain <= MaxPlain. A chunk may occur more than once in a pack: each place is as good.
+// Invariants: there is at least one chunk, the lengths of Chunks add up to Plain, MinStored <= Stored and 0 < Plain <=
+// MaxPlain. A chunk may occur more than once in a pack, and any occurrence can be used.
 type Frame struct {
 	ID     digest.Digest // SHA-256 of the Stored bytes, header included
-	Offset int64         // where the frame begins in the object; follows from the lengths before it
+	Offset int64         // offset in the object; the sum of the earlier frames' lengths
 	Stored uint32        // bytes in the object, header included
-	Plain  uint32        // bytes when unpacked
+	Plain  uint32        // uncompressed bytes
 	Chunks []chunk.Ref
 }
 
-// End is the offset of the first byte after the frame.
+// End returnsthe offset of the first byte after the frame.
 func (f Frame) End() int64 { return f.Offset + int64(f.Stored) }
 
-// DataSize is the number of bytes that the frames occupy: where the directory begins.
+// DataSize returns the total size of the frames, which is also the directory's offset.
 func (d *Directory) DataSize() int64 {
 	if len(d.Frames) == 0 {
 		return 0
@@ -79,19 +79,19 @@ func (d *Directory) DataSize() int64 {
 	return d.Frames[len(d.Frames)-1].End()
 }
 
-// Size is the length of the whole object.
+// Size returnsthe length of the whole object.
 func (d *Directory) Size() int64 {
 	return d.DataSize() + directorySize(len(d.Frames), d.Chunks()) + TrailerSize
 }
 
-// ID is the pack's id: the SHA-256 of the directory's bytes. Since the directory holds the
-// SHA-256 and the length of every frame, it fixes every byte of the object.
+// ID returns the pack's id, the SHA-256 of the encoded directory. The directory holds the SHA-256 and length of every
+// frame, so the id determines every byte of the object.
 func (d *Directory) ID() digest.Digest { return ID(d.Append(nil)) }
 
 // ID returns the id of the pack whose directory has these bytes.
 func ID(directory []byte) digest.Digest { return digest.Of(directory) }
 
-// Chunks is how many chunks all frames hold.
+// Chunks returns the number of chunks in all frames.
 func (d *Directory) Chunks() int {
 	n := 0
 	for i := range d.Frames {
@@ -104,7 +104,7 @@ func directorySize(frames, chunks int) int64 {
 	return directoryHeaderSize + int64(frames)*frameEntrySize + int64(chunks)*chunkEntrySize
 }
 
-// check holds the frame to the invariants that need no neighbour.
+// check validates the invariants that involve only this frame.
 func (f *Frame) check() error {
 	switch {
 	case f.Stored < MinStored:

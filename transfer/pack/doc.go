@@ -1,4 +1,4 @@
-// Package pack lays frames back to back in one object that ends in its own directory.
+// Package pack stores frames back to back in one object, followed by a directory that lists them.
 //
-// The bytes are described in docs/formats/pack.md.
+// docs/formats/pack.md specifies the format.
 package pack

@@ -10,7 +10,7 @@ const (
 	trailerMagic   = "LgPackV\n"
 )
 
-// Append writes the directory's bytes behind dst.
+// Append appends the encoded directory to dst.
 func (d *Directory) Append(dst []byte) []byte {
 	le := binary.LittleEndian
 	dst = append(dst, directoryMagic...)
@@ -33,7 +33,7 @@ func (d *Directory) Append(dst []byte) []byte {
 	return dst
 }
 
-// appendTrailer writes what follows the directory.
+// appendTrailer appends the trailer that follows the directory.
 func appendTrailer(dst, directory []byte) []byte {
 	le := binary.LittleEndian
 	start := len(dst)
@@ -43,8 +43,8 @@ func appendTrailer(dst, directory []byte) []byte {
 	return append(dst, trailerMagic...)
 }
 
-// checksum is the CRC-32C of the directory and the trailer's first eight bytes. It tells damage
-// from malice cheaply; only the id proves anything.
+// checksum returns the CRC-32C of the directory and the trailer's first eight bytes. It cheaply detects accidental
+// corruption. Only the id protects against tampering.
 func checksum(directory, head []byte) uint32 {
 	table := crc32.MakeTable(crc32.Castagnoli)
 	return crc32.Update(crc32.Checksum(directory, table), table, head)

@@ -57,7 +57,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// sample makes a pack of so many frames of random bytes.
+// sample returns a pack with the given number of random frames.
 func sample(t testing.TB, frames int) (digest.Digest, []byte, *Directory) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(uint64(frames), 1))
@@ -131,7 +131,7 @@ func TestReadDirectory(t *testing.T) {
 	}
 }
 
-// Every tail, however short, says how much more is needed, and that is enough.
+// For any tail, however short, ParseDirectory asks for a length that leads to success.
 func TestNeedConverges(t *testing.T) {
 	_, object, want := sample(t, 20)
 	size := int64(len(object))
@@ -156,7 +156,7 @@ func TestNeedConverges(t *testing.T) {
 	}
 }
 
-// reseal gives a changed directory a right checksum, so that what is behind it is reached.
+// reseal fixes the checksum of an altered directory, so that the later checks are reached.
 func reseal(object []byte) []byte {
 	body, trailer := object[:len(object)-TrailerSize], object[len(object)-TrailerSize:]
 	n := int(binary.LittleEndian.Uint32(trailer))
@@ -253,7 +253,7 @@ func TestBuilderLimits(t *testing.T) {
 	}
 }
 
-// Finish never outgrows the buffer it was given: what Fits has promised holds to the last byte.
+// Finish never exceeds the buffer if Fits accepted every frame.
 func TestBuilderFillsItsBuffer(t *testing.T) {
 	for size := 202; size < 2000; size += 13 {
 		buf := make([]byte, size)
@@ -316,7 +316,7 @@ func BenchmarkParseDirectory(b *testing.B) {
 	}
 }
 
-// An 8 MiB pack of frames as they come from Debian images.
+// BenchmarkBuild builds an 8 MiB pack of frames that are typical of Debian images.
 func BenchmarkBuild(b *testing.B) {
 	stored := make([]byte, 180<<10)
 	refs := make([]chunk.Ref, 20)

@@ -9,14 +9,13 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// FirstRead is how many bytes of an object's end ReadDirectory asks for at first: enough for the
-// directory of a usual pack (about 1,500 chunks).
+// FirstRead is how many bytes ReadDirectory first reads from the end of an object. It covers the directory of a typical
+// pack (about 1,500 chunks).
 const FirstRead = 64 << 10
 
-// ParseDirectory reads the directory out of tail, the last bytes of an object of objectSize bytes.
-// Where tail is too short, dir is nil and need is the length of the tail that will do, which
-// is never more than objectSize. It does not check the pack's id: use ReadDirectory, or compare
-// dir.ID().
+// ParseDirectory parses the directory from tail, the last bytes of an object of objectSize bytes. If tail is too short,
+// dir is nil and need is the tail length to retry with, at most objectSize. It does not verify the pack's id: use
+// ReadDirectory, or compare dir.ID().
 func ParseDirectory(tail []byte, objectSize int64) (dir *Directory, need int64, err error) {
 	if objectSize > MaxObject {
 		return nil, 0, fmt.Errorf("%w: object of %d bytes", ErrLimit, objectSize)
@@ -68,8 +67,8 @@ func parseTrailer(t []byte) (int64, error) {
 	return size, nil
 }
 
-// Decode reads a directory from exactly its own bytes, as Append writes them. Memory is bounded
-// by len(b): the counts are held against it first.
+// Decode parses b, which must be exactly the output of Append. It checks the counts against len(b) first, which bounds
+// allocations.
 func Decode(b []byte) (*Directory, error) {
 	le := binary.LittleEndian
 	if len(b) < directoryHeaderSize || string(b[:4]) != directoryMagic {
@@ -109,7 +108,7 @@ func decodeChunks(b []byte, n int) []chunk.Ref {
 	return refs
 }
 
-// decodeFrames fills d.Frames and deals the chunks out to them, all of them.
+// decodeFrames fills d.Frames and assigns refs to them. No ref may be left over.
 func (d *Directory) decodeFrames(b []byte, refs []chunk.Ref) error {
 	le := binary.LittleEndian
 	seen := make(map[digest.Digest]struct{}, len(d.Frames))
@@ -142,9 +141,8 @@ func (d *Directory) decodeFrames(b []byte, refs []chunk.Ref) error {
 	return nil
 }
 
-// ReadDirectory reads the directory of the pack named id, an object of size bytes, in at most two
-// calls of get, which returns exactly n bytes at off. The directory is the one that id names, or
-// the error is ErrMismatch; errors of get are wrapped.
+// ReadDirectory reads the directory of the pack with the given id and size, in at most two calls of get. get must
+// return exactly n bytes at off, and its errors are wrapped. A directory that does not match id gives ErrMismatch.
 func ReadDirectory(ctx context.Context, id digest.Digest, size int64, get func(ctx context.Context, off, n int64) ([]byte, error)) (*Directory, error) {
 	need := min(FirstRead, size)
 	for range 3 {

@@ -13,7 +13,7 @@ type batch struct {
 	buf    []byte
 	w      *wire.Writer
 	stored int64 // stored bytes of the frames in it
-	worker int   // whose it is
+	worker int   // the worker that fills it
 }
 
 func newBatch(mem []byte) *batch {
@@ -27,7 +27,7 @@ func (b *batch) reset() {
 	b.w.Reset(b)
 }
 
-// Write appends to the buffer, which fits has made sure of.
+// Write appends to the buffer. Callers check for space with fits first.
 func (b *batch) Write(p []byte) (int, error) {
 	if len(p) > cap(b.buf)-len(b.buf) {
 		return 0, fmt.Errorf("batch of %d bytes is full", cap(b.buf))
@@ -36,7 +36,7 @@ func (b *batch) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// fits says whether a record of so many bytes can be added and the end behind it.
+// fits reports whether there is space for a record of the given size and the end marker.
 func (b *batch) fits(record int) bool {
 	return b.w.Size()+int64(record)+wire.EndSize <= int64(cap(b.buf))
 }
@@ -50,10 +50,10 @@ func (b *batch) frame(refs []chunk.Ref, stored []byte) error {
 
 func (b *batch) leaf(span int64, node []byte) error { return b.w.Leaf(span, node) }
 
-// maxRefs is the most chunks that a worker puts in one frame.
+// maxRefs returns the maximum number of chunks that a worker puts in one frame.
 func (o Options) maxRefs() int { return min(wire.MaxRefs, o.Frame/int(o.Params.Min)+1) }
 
-// leastBatch is the shortest batch that holds every frame and every leaf.
+// minBatch returns the smallest batch size that fits any frame and any leaf.
 func (o Options) leastBatch() int {
 	record := max(wire.FrameSize(o.maxRefs(), storedBound(o.Frame)), wire.LeafSize(manifest.MaxNode))
 	return wire.HeaderSize + record + wire.EndSize

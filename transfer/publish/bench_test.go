@@ -13,14 +13,14 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// discard is a Remote that takes everything and knows nothing.
+// discard is a Remote that accepts everything and has no known chunks.
 type discard struct{}
 
 func (discard) Known(context.Context, func(chunk.ID) error) error         { return nil }
 func (discard) Spans(context.Context, func(manifest.SpanRef) error) error { return nil }
 func (discard) Send(context.Context, int, []byte) error                   { return nil }
 
-// image opens v1.raw of the folder that LOGGIA_IMAGES names, or makes a disk in memory.
+// image opens v1.raw in the directory LOGGIA_IMAGES, or generates a disk in memory.
 func image(b *testing.B) Source {
 	dir := os.Getenv("LOGGIA_IMAGES")
 	if dir == "" {

@@ -1,3 +1,3 @@
-// Package publish is the client's half of a publish: it reads a disk, cuts it, and sends what the
-// node does not hold.
+// Package publish is the client side of a publish. It reads a disk, splits it into chunks and sends those that the node
+// does not have.
 package publish

@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// tardy says what it knows only once something of the disk was read.
+// slowRemote delays its response to Known until part of the disk has been read.
 type tardy struct {
 	*collector
 	read <-chan struct{}
@@ -31,7 +31,7 @@ func (d *tardy) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	return d.collector.Known(ctx, fn)
 }
 
-// tardyWith makes a collector tardy, and has a run with opts tell it when so many bytes were read.
+// newSlowRemote wraps c, and sets up opts to release Known once the given number of bytes has been read.
 func tardyWith(c *collector, opts *Options, least int64) *tardy {
 	read := make(chan struct{})
 	var once sync.Once
@@ -43,7 +43,7 @@ func tardyWith(c *collector, opts *Options, least int64) *tardy {
 	return &tardy{collector: c, read: read}
 }
 
-// What is cut before the node has spoken is sent like all else: what the node knows is not, and no chunk twice.
+// Chunks that are read before Known returns are deduplicated like all others.
 func TestADiskIsReadEarly(t *testing.T) {
 	r := seeded.Rand(t)
 	disk := sparseDisk(r, 24<<20)
@@ -96,7 +96,7 @@ func TestADiskIsReadEarly(t *testing.T) {
 	}
 }
 
-// A node that refuses ends the run, whatever was read by then.
+// An error from Known ends the run, however much has been read.
 func TestRefusedWhileReading(t *testing.T) {
 	opts := testOptions()
 	opts.Early = 3
@@ -108,7 +108,7 @@ func TestRefusedWhileReading(t *testing.T) {
 	whole(t, opts.Pool)
 }
 
-// What was cut early and has changed since is not sent.
+// Data that was read early and has changed since is not sent.
 func TestChangedSinceItWasCut(t *testing.T) {
 	opts := testOptions()
 	opts.Early, opts.Workers = 100, 1

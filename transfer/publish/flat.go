@@ -13,8 +13,8 @@ import (
 // flatBuffer is the length of the reads of the flat digest.
 const flatBuffer = 1 << 20
 
-// flat computes the SHA-256 of the whole disk. It is serial, so it runs beside the rest, reads for
-// itself (from the page cache, mostly) and fills holes with zeros without reading them.
+// flat computes the SHA-256 of the whole disk. That cannot be parallelized, so it runs alongside the workers and does
+// its own reads, mostly from the page cache. It hashes holes as zeros without reading them.
 func flat(ctx context.Context, src Source, buf []byte) (digest.Digest, error) {
 	h := sha256.New()
 	size := src.Size()

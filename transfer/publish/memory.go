@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// arena deals out one piece of the pool's memory.
+// arena splits one pool allocation into smaller buffers.
 type arena struct{ free []byte }
 
 // take returns n bytes of the arena, which the caller has made large enough.
@@ -15,13 +15,13 @@ func (a *arena) take(n int) []byte {
 	return b
 }
 
-// cutBuffer is the length of a cutter's buffer: reads of about a MiB.
+// cutBuffer returns the size of a cutter's buffer, which allows reads of about 1 MiB.
 func (o Options) cutBuffer() int { return o.Params.BufferSize() + 1<<20 }
 
-// batches is the number of batches: one being filled by each worker, the others on their way.
+// batches returns the number of batches: one per worker, plus those in flight.
 func (o Options) batches() int { return o.Workers + o.InFlight }
 
-// need is the memory of a run in bytes.
+// memoryNeeded returns the memory that a run uses, in bytes.
 func (o Options) need(send bool) int {
 	n := o.Workers * o.cutBuffer()
 	if send {
@@ -33,7 +33,7 @@ func (o Options) need(send bool) int {
 	return n
 }
 
-// memory takes what a run needs from the pool, and how to give it back.
+// memory acquires all the memory of a run from the pool.
 func (r *run) memory(ctx context.Context) (mem *arena, release func(), err error) {
 	b, err := r.opts.Pool.Get(ctx, r.opts.need(r.remote != nil))
 	if err != nil {

@@ -13,86 +13,87 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// MaxBatch bounds a batch, in bytes: what a node takes in one request.
+// MaxBatch is the maximum size in bytes of a batch, which a node receives in one request.
 const MaxBatch = 8 << 20
 
-// Remote is one upload at one node. Known is called first, then Spans; where Options.Early is set the disk is read meanwhile. Its errors end Run and are returned wrapped; nothing is tried
-// again here: the caller opens the upload again, there or at another node, and calls Run anew, which then
-// sends only what is not durable.
+// Remote is one upload on one node. Run calls Known and then Spans. If Options.Early is set, it reads the disk
+// meanwhile.
+//
+// An error from Remote ends Run, which wraps it and does not retry. The caller can reopen the upload on any node and
+// call Run again, which then sends only what is not durable.
 type Remote interface {
 	// Known calls fn with the ids of the chunks that need not be sent.
 	Known(ctx context.Context, fn func(chunk.ID) error) error
-	// Spans calls fn with the spans that are finished, which need not even be read.
+	// Spans calls fn for each finished span. Run does not read those spans.
 	Spans(ctx context.Context, fn func(manifest.SpanRef) error) error
-	// Send sends a batch, a stream of package wire, and returns when the node has accepted it.
-	// It is called by several goroutines and keeps no reference to batch. worker, from 0 on, tells batches apart that are made at the
-	// same time of different parts of the disk: those of one follow each other.
+	// Send sends a batch in the format of package wire, and returns once the node has accepted it. It is called
+	// concurrently and must not retain batch. worker is the 0-based number of the worker that built the batch. Batches
+	// of one worker hold consecutive data, while different workers read different parts of the disk.
 	Send(ctx context.Context, worker int, batch []byte) error
 }
 
-// Source is the guest bytes of a disk; diskformat.Disk is one. Its methods are called by many
-// goroutines. Where it also has a method Check() error, that is called after each span and at the
-// end: its error says that the disk changed while it was read.
+// Source provides the guest bytes of a disk, as diskformat.Disk does. Its methods are called concurrently. If it also
+// has a method Check() error, that is called after each span and at the end. It should fail if the disk has changed.
 type Source interface {
 	io.ReaderAt
 	// NextData returns the first run of bytes at or after off that may hold data.
 	NextData(off int64) (start, end int64, err error)
-	// Size is the disk's length in bytes.
+	// Size returnsthe disk's length in bytes.
 	Size() int64
 }
 
-// Options say how to publish. The zero value of a field is its default.
+// Options configures a publish. A zero field selects its default.
 type Options struct {
-	Params   chunk.Params // how to cut: chunk.DefaultParams
-	Pool     *buffer.Pool // where all buffers come from, at once; required
-	Workers  int          // spans in work at once: one per CPU, at least 2, as far as three quarters of Pool reach
-	InFlight int          // batches on their way at once: 3
-	Batch    int          // bytes of a batch, at most MaxBatch: 4 MiB
-	Frame    int          // plain bytes of a frame, at most frame.MaxPlain: 512 KiB
-	TempDir  string       // where sets of ids spill to that do not fit in memory: os.TempDir
+	Params   chunk.Params // chunker parameters; default chunk.DefaultParams
+	Pool     *buffer.Pool // provides all buffers in one allocation; required
+	Workers  int          // concurrent spans; default one per CPU within 75% of Pool, at least 2
+	InFlight int          // batches in flight; default 3
+	Batch    int          // bytes per batch, at most MaxBatch; default 4 MiB
+	Frame    int          // uncompressed bytes per frame, at most frame.MaxPlain; default 512 KiB
+	TempDir  string       // directory for id sets that outgrow memory; default os.TempDir
 	SHA256   bool         // also compute the flat digest of the whole disk
-	// Early is how many spans each worker may cut before Remote has said what it knows. What is to be sent of them is read again then, so this is for a disk
-	// that is at hand: 0.
+	// Early is how many spans each worker may chunk before Remote.Known and Remote.Spans have returned. Their new
+	// chunks are then read a second time, so use it only for a disk that is cheap to read. The default is 0.
 	Early int
 
-	// Nodes, where it is set, is given the manifest's nodes, by several goroutines, but for those of spans that an earlier Run has
-	// finished.
+	// Nodes, if set, receives the manifest's nodes, except the leaves of spans that an earlier Run finished. It is
+	// called concurrently.
 	Nodes manifest.PutFunc
 
-	// Progress is told now and then, by one goroutine at a time, and must be quick.
+	// Progress, if set, is called periodically and must return quickly. Calls do not overlap.
 	Progress func(Progress)
 }
 
-// Progress says how far a publish is. Numbers never fall.
+// Progress reports how far a publish has come. The numbers never decrease.
 type Progress struct {
-	BytesRead  int64 // guest bytes done with, holes and finished spans included
-	DataBytes  int64 // of these, bytes that are no hole
+	BytesRead  int64 // guest bytes processed, including holes and finished spans
+	DataBytes  int64 // the part of BytesRead outside holes
 	SentStored int64 // stored bytes of frames that the node has accepted
 	Total      int64 // guest bytes of the disk
 
 	// Holes take no time, so these two predict the remaining time better than BytesRead and Total.
 	Allocated     int64 // guest bytes that the source does not report as holes
-	AllocatedRead int64 // of these, bytes done
+	AllocatedRead int64 // the part of Allocated that has been processed
 }
 
-// Result says what a disk is, and what it took to send it.
+// Result describes a published disk and the data that was sent for it.
 type Result struct {
-	Root     digest.Digest // identity of the content
-	Manifest manifest.Root // the node that Root names
+	Root     digest.Digest // identifies the content
+	Manifest manifest.Root // the decoded root node
 	Size     int64         // guest bytes
-	Data     int64         // guest bytes that are no hole
-	SHA256   digest.Digest // of the whole disk, where asked for
+	Data     int64         // guest bytes outside holes
+	SHA256   digest.Digest // digest of the whole disk, if Options.SHA256 is set
 
 	Skipped    int64 // data bytes in spans that were finished already
-	SentPlain  int64 // bytes of chunks sent
-	SentStored int64 // the same as stored bytes of frames
+	SentPlain  int64 // uncompressed bytes of the chunks sent
+	SentStored int64 // stored bytes of the frames sent
 	SentFrames int64
 	SentChunks int64
 	SentLeaves int64
 	SentWire   int64 // bytes of the batches
 }
 
-// withDefaults fills in what is zero and refuses what cannot be.
+// withDefaults fills in the defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
 	if o.Params == (chunk.Params{}) {
 		o.Params = chunk.DefaultParams()
@@ -125,7 +126,7 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// affordable is the default number of workers.
+// defaultWorkers returns the default for Options.Workers.
 func (o Options) affordable() int {
 	o.Workers = max(2, runtime.GOMAXPROCS(0))
 	for o.Pool != nil && o.Workers > 2 && int64(o.need(true)) > o.Pool.Budget()/4*3 {

@@ -5,7 +5,7 @@ import (
 	"loggia/transfer/frame"
 )
 
-// packer gathers the new chunks of a span into one frame at a time, for one worker.
+// packer collects one worker's new chunks into frames, one frame at a time.
 type packer struct {
 	enc    frame.Compressor
 	refs   []chunk.Ref
@@ -22,17 +22,17 @@ func newPacker(o Options, enc frame.Compressor, mem *arena) *packer {
 	}
 }
 
-// storedBound is the room that a frame of so many plain bytes needs while it is made.
+// storedBound returns the buffer size needed to encode a frame of the given uncompressed length.
 func storedBound(plain int) int { return frame.Bound(plain) }
 
 func (p *packer) empty() bool { return len(p.plain) == 0 }
 
-// fits says whether a chunk of n bytes may join those gathered.
+// fits reports whether the current frame has space for a chunk of n bytes.
 func (p *packer) fits(n int) bool {
 	return len(p.plain)+n <= cap(p.plain) && len(p.refs) < cap(p.refs)
 }
 
-// add takes a chunk in and returns the room for its bytes.
+// add appends a chunk and returns the slice that the caller must fill with its bytes.
 func (p *packer) add(ref chunk.Ref) []byte {
 	p.refs = append(p.refs, ref)
 	at := len(p.plain)
@@ -40,7 +40,7 @@ func (p *packer) add(ref chunk.Ref) []byte {
 	return p.plain[at:]
 }
 
-// seal returns the frame of what was gathered; it is valid until the next seal.
+// seal encodes the collected chunks as a frame, which is valid until the next call.
 func (p *packer) seal() ([]byte, error) {
 	stored, _, err := frame.Encode(p.stored[:0], p.plain, p.enc)
 	return stored, err

@@ -5,14 +5,14 @@ import (
 	"sync"
 )
 
-// meter adds up what was done and tells whoever asked.
+// meter accumulates progress and reports it to the callback.
 type meter struct {
 	mu   sync.Mutex
 	now  Progress
 	tell func(Progress)
 }
 
-// add counts and tells; fn is never called by two goroutines at once.
+// add adds d to the totals and reports them. Calls of the callback never overlap.
 func (m *meter) add(d Progress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

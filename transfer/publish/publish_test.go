@@ -95,7 +95,7 @@ func TestRunDoesNotReadFinishedSpans(t *testing.T) {
 		}
 		again.spans = append(again.spans, manifest.SpanRef{Span: span, ID: digest.Of(node), Sums: leaf.Sums()})
 	}
-	// The bytes of the finished spans are gone: only their names are left.
+	// The disk is now all zeros, so reading a finished span would change the root.
 	res, err := Run(context.Background(), again, &memory{make([]byte, disk.Size())}, opts)
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +116,8 @@ func (c *compressor) Compress(dst, src []byte) ([]byte, bool) {
 	return c.Compressor.Compress(dst, src)
 }
 
-// What is new is compressed once, without a trial before; what was seen before is not. The worker is as pipeline has it.
+// New data is compressed exactly once, with no trial run, and duplicate data not at all. The worker is set up as in
+// pipeline.
 func TestNewBytesAreCompressedOnce(t *testing.T) {
 	opts := testOptions()
 	opts.Workers = 1
@@ -201,7 +202,7 @@ func (b *blocked) Send(ctx context.Context, _ int, _ []byte) error {
 	return ctx.Err()
 }
 
-// In a bubble of synctest a goroutine that is left behind is a failure.
+// synctest fails the test if a goroutine leaks.
 func TestCancelLeavesNothing(t *testing.T) {
 	disk := sparseDisk(seeded.Rand(t), 32<<20)
 	bubble.Test(t, func(t *testing.T) {
@@ -219,7 +220,7 @@ func TestCancelLeavesNothing(t *testing.T) {
 	})
 }
 
-// changing is a disk that says after some spans that it changed.
+// changing is a disk whose Check fails after a number of calls.
 type changing struct {
 	*memory
 	left atomic.Int64
@@ -244,7 +245,7 @@ func TestChangedSource(t *testing.T) {
 	whole(t, opts.Pool)
 }
 
-// short is a disk that ends before its size.
+// short is a disk that has fewer bytes than its Size reports.
 type short struct{ *memory }
 
 func (s short) Size() int64 { return s.memory.Size() + 1<<20 }

@@ -58,7 +58,7 @@ func sparseDisk(r *rand.Rand, size int) *memory {
 		n := min(1+r.IntN(3<<20), size-at)
 		switch r.IntN(4) {
 		case 0: // hole
-		case 1: // something seen before
+		case 1: // repeated data
 			copy(b[at:at+n], old)
 		default:
 			fill(r, b[at:at+n])
@@ -79,7 +79,7 @@ func fill(r *rand.Rand, b []byte) {
 	}
 }
 
-// collector is a Remote that unpacks all it is sent.
+// collector is a Remote that decodes and keeps everything it receives.
 type collector struct {
 	mu     sync.Mutex
 	chunks map[chunk.ID][]byte
@@ -88,7 +88,7 @@ type collector struct {
 
 	known []chunk.ID
 	spans []manifest.SpanRef
-	fail  func(sent int) error // asked before each batch
+	fail  func(sent int) error // called before each batch
 	sent  int
 }
 
@@ -175,7 +175,7 @@ func (c *collector) frame(rec wire.Record) error {
 	return nil
 }
 
-// rebuild makes the disk again from what was sent.
+// rebuild reconstructs the disk from the received data.
 func (c *collector) rebuild(t testing.TB, p chunk.Params, size int64) []byte {
 	t.Helper()
 	out := make([]byte, size)
@@ -200,7 +200,7 @@ func (c *collector) rebuild(t testing.TB, p chunk.Params, size int64) []byte {
 	return out
 }
 
-// smallSpans make many spans of a small disk.
+// smallSpans returns parameters that split a small disk into many spans.
 func smallSpans() chunk.Params {
 	p := chunk.DefaultParams()
 	p.Span = 1 << 20
@@ -220,7 +220,7 @@ func wantRoot(t testing.TB, p chunk.Params, m *memory) digest.Digest {
 	return res.Root
 }
 
-// whole fails the test if a buffer was not given back.
+// assertReleased fails the test if a buffer was not returned to the pool.
 func whole(t testing.TB, p *buffer.Pool) {
 	t.Helper()
 	if n := p.Lent(); n != 0 {

@@ -14,12 +14,11 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Run sends what the node does not hold of the disk and returns its root. Workers take spans, cut and
-// hash them, and compress the chunks that are new into batches; senders send these. The memory is taken from
-// the pool in one piece before a byte is read, so that many publishes can share a pool without
-// waiting for each other half-way. When Run returns, all its goroutines have ended.
+// Run sends the parts of the disk that the node does not have, and returns the disk's root. Workers chunk and hash
+// spans and compress the new chunks into batches, which senders transmit. Run acquires all its memory before the first
+// read, so publishes that share a pool cannot deadlock. All its goroutines have stopped when it returns.
 //
-// A nil error means that the node has accepted everything: the caller commits the root next.
+// A nil error means that the node has accepted everything. The caller then commits the root.
 func Run(ctx context.Context, remote Remote, src Source, opts Options) (Result, error) {
 	opts, err := opts.withDefaults()
 	if err != nil {
@@ -34,7 +33,7 @@ func Run(ctx context.Context, remote Remote, src Source, opts Options) (Result, 
 	return r.run(ctx)
 }
 
-// Root computes what Run would, and sends nothing.
+// Root computes the same root as Run without sending anything.
 func Root(ctx context.Context, src Source, opts Options) (Result, error) {
 	opts, err := opts.withDefaults()
 	if err != nil {
@@ -55,8 +54,8 @@ type run struct {
 	src     Source
 	check   func() error
 	shape   manifest.Shape
-	remote  Remote        // nil: nothing is sent
-	learned chan struct{} // closed once known and done are what the node has said
+	remote  Remote        // nil if nothing is sent
+	learned chan struct{} // closed once known and done hold the node's response
 	known   *idset.Set    // chunks that need not be sent: known to the node, or taken by a worker
 	done    map[int64]manifest.SpanRef
 	builder *manifest.Builder
@@ -98,7 +97,7 @@ func newRun(src Source, opts Options) (*run, error) {
 	return r, nil
 }
 
-// learn asks the node what need not be sent.
+// loadKnown requests the known chunks and the finished spans from the node.
 func (r *run) learn(ctx context.Context) error {
 	if err := r.remote.Known(ctx, func(id chunk.ID) error { return r.known.Add(id, 0) }); err != nil {
 		return fmt.Errorf("list known chunks: %w", err)
@@ -110,7 +109,7 @@ func (r *run) learn(ctx context.Context) error {
 	return nil
 }
 
-// finished notes a span that need not be read.
+// finished records a span that need not be read.
 func (r *run) finished(ref manifest.SpanRef) error {
 	if err := r.builder.AddRef(ref); err != nil {
 		return err
@@ -186,7 +185,7 @@ func (r *run) flat(ctx context.Context, g *errgroup.Group, buf []byte) {
 	})
 }
 
-// send starts the senders and gives the batches out.
+// send allocates the batches and starts the senders.
 func (r *run) send(ctx context.Context, g *errgroup.Group, mem *arena) {
 	for range r.opts.batches() {
 		r.empty <- newBatch(mem.take(r.opts.Batch))

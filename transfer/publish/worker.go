@@ -11,28 +11,28 @@ import (
 	"loggia/transfer/wire"
 )
 
-// worker takes spans until there are none left. It reads, cuts, hashes and compresses in one
-// goroutine: each of these is bound by the CPU, and another worker has the other one.
+// worker processes spans until none are left. It reads, chunks, hashes and compresses in one goroutine, because all
+// these steps are CPU-bound and other workers use the other cores.
 type worker struct {
 	*run
 	cutter *chunk.Cutter
 	packer *packer
-	number int     // among workers
-	out    *batch  // nil where nothing is sent
-	held   []*part // in order; the last one may be in work
-	spare  *part   // for the next span
+	number int     // index of this worker
+	out    *batch  // batch being filled; may be nil
+	held   []*part // unsent spans in order; the last may be incomplete
+	spare  *part   // reused for the next span
 }
 
-// part is a span as it is cut.
+// spanState is a span that is being chunked or waits to be sent.
 type part struct {
 	span  int64
 	leaf  manifest.Leaf
-	early bool   // it was begun before it was known what is to be sent
-	late  []late // chunks that were cut by then
-	done  bool   // it turned out to be finished
+	early bool   // started before the known chunks were loaded
+	late  []late // chunks found before the known chunks were loaded
+	done  bool   // the node already has this span
 }
 
-// late is a chunk that lies at an offset of the disk.
+// deferredChunk is a chunk and its disk offset, so that it can be read again.
 type late struct {
 	ref chunk.Ref
 	at  int64
@@ -71,7 +71,7 @@ func (w *worker) work(ctx context.Context) error {
 	return w.handOver(ctx)
 }
 
-// wait waits until it is known what is to be sent.
+// wait blocks until the known chunks and finished spans are loaded.
 func (w *worker) wait(ctx context.Context) error {
 	select {
 	case <-w.learned:
@@ -81,7 +81,7 @@ func (w *worker) wait(ctx context.Context) error {
 	}
 }
 
-// knows says whether it is known by now.
+// isKnownLoaded is the non-blocking form of wait.
 func (w *worker) knows() bool {
 	select {
 	case <-w.learned:
@@ -91,7 +91,7 @@ func (w *worker) knows() bool {
 	}
 }
 
-// span works one span off, or holds it until it is known what is to be sent.
+// span chunks one span. It sends the span, or holds it if the known chunks are not loaded yet.
 func (w *worker) span(ctx context.Context, span int64) error {
 	start, length := span*w.shape.Span, w.shape.SpanLength(span)
 	early := !w.knows()
@@ -129,7 +129,7 @@ func (w *worker) span(ctx context.Context, span int64) error {
 	return w.settle(ctx)
 }
 
-// begin holds a new part.
+// begin appends a new span to w.held.
 func (w *worker) begin(span int64, early bool) *part {
 	p := w.spare
 	if p == nil {
@@ -141,7 +141,7 @@ func (w *worker) begin(span int64, early bool) *part {
 	return p
 }
 
-// chunk notes a chunk, and packs it where it is new.
+// chunk adds a chunk to the leaf, and packs it if it is new.
 func (w *worker) chunk(ctx context.Context, p *part, c late, data []byte) error {
 	p.leaf.AddChunk(c.ref)
 	if w.remote == nil {
@@ -165,7 +165,7 @@ func (w *worker) chunk(ctx context.Context, p *part, c late, data []byte) error 
 	})
 }
 
-// settle sends what is held.
+// sendHeld waits for the known chunks and then sends all held spans.
 func (w *worker) settle(ctx context.Context) error {
 	if err := w.wait(ctx); err != nil || len(w.held) == 0 {
 		return err
@@ -179,7 +179,7 @@ func (w *worker) settle(ctx context.Context) error {
 	return w.finish(ctx, last)
 }
 
-// catchUp sends the parts that are held but for the last, and of that what was cut before it was known what is to be sent.
+// catchUp sends all held spans but the last, and packs the deferred chunks of the last.
 func (w *worker) catchUp(ctx context.Context) error {
 	for {
 		p := w.held[0]
@@ -196,7 +196,7 @@ func (w *worker) catchUp(ctx context.Context) error {
 	}
 }
 
-// again reads the late chunks of a part that are new, and packs them.
+// packDeferred reads a span's deferred chunks again and packs those that are new.
 func (w *worker) again(ctx context.Context, p *part) error {
 	if !p.early {
 		return nil
@@ -210,7 +210,7 @@ func (w *worker) again(ctx context.Context, p *part) error {
 			if n, err := w.src.ReadAt(b, c.at); n < len(b) {
 				return fmt.Errorf("read %d bytes at %d again: %w", len(b), c.at, err)
 			}
-			return w.check() // that they are what was hashed
+			return w.check() // the bytes must be unchanged since they were hashed
 		}); err != nil {
 			return err
 		}
@@ -218,7 +218,7 @@ func (w *worker) again(ctx context.Context, p *part) error {
 	return nil
 }
 
-// pack takes a chunk into the frame that is being made, where it is new: fill writes its bytes there.
+// pack adds a chunk to the current frame if it is new. fill writes the chunk's bytes into the frame.
 func (w *worker) pack(ctx context.Context, ref chunk.Ref, fill func([]byte) error) error {
 	if fresh, err := w.known.AddNew(ref.ID, 0); err != nil || !fresh {
 		return err
@@ -231,7 +231,7 @@ func (w *worker) pack(ctx context.Context, ref chunk.Ref, fill func([]byte) erro
 	return fill(w.packer.add(ref))
 }
 
-// flush compresses the chunks gathered into one frame of the batch.
+// flush compresses the collected chunks into a frame and adds it to the batch.
 func (w *worker) flush(ctx context.Context) error {
 	if w.packer.empty() {
 		return nil
@@ -287,7 +287,7 @@ func (w *worker) finish(ctx context.Context, p *part) error {
 	return w.out.leaf(p.span, node)
 }
 
-// room makes sure that a record of so many bytes fits the worker's batch.
+// ensureSpace gives the worker a batch with space for a record of the given size.
 func (w *worker) room(ctx context.Context, record int) error {
 	if w.out != nil {
 		if w.out.fits(record) {
@@ -306,7 +306,7 @@ func (w *worker) room(ctx context.Context, record int) error {
 	}
 }
 
-// handOver ends the worker's batch and gives it to a sender.
+// submitBatch ends the worker's batch and passes it to a sender.
 func (w *worker) handOver(ctx context.Context) error {
 	b := w.out
 	if b == nil || b.empty() {

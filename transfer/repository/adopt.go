@@ -15,22 +15,23 @@ import (
 	"loggia/transfer/pack"
 )
 
-// directories bounds the directories read at once.
+// parallelDirectoryReads limits concurrent reads of pack directories.
 const directories = 8
 
-// Adopted says what a successor found.
+// Adopted counts what Adopt found.
 type Adopted struct {
 	Packs  int
 	Chunks int64
 	Stored int64 // bytes of the frames
-	Bad    int   // objects that are no pack of that name: left alone
+	Bad    int   // objects that are not valid packs for their key; they are left untouched
 }
 
-// Adopt takes over the packs of the epochs that this claim supersedes: their chunks count as there,
-// and Segment lists them. A pack counts if its directory has the digest that its key says and its object
-// the length that the directory says; what is in its frames was verified before they were packed, and readers
-// check it. skip, where it is not nil, says which keys are condemned. A listing that lacks a pack
-// costs only that the chunks are sent again.
+// Adopt takes over the packs of the epochs that this lease supersedes. Their chunks then count as present, and Segment
+// lists them. A pack is adopted if its directory matches the digest in its key and its size matches the directory.
+// Frames are not read: they were verified before packing, and readers verify them again.
+//
+// skip, if not nil, reports whether a key is marked for deletion. If the store's listing omits a pack, its chunks are
+// merely sent again.
 func (w *Writer) Adopt(ctx context.Context, epochs []uint64, skip func(key string) bool) (Adopted, error) {
 	var total Adopted
 	for _, epoch := range epochs {
@@ -87,7 +88,7 @@ func (w *Writer) adoptPacks(ctx context.Context, kind pack.Kind, epoch uint64, s
 	return found, w.spillIfLarge()
 }
 
-// adoptPack reads one directory. What is wrong with the object is no error: it is not adopted.
+// adoptPack reads one pack's directory. An invalid pack is counted as Bad and is not an error.
 func (w *Writer) adoptPack(ctx context.Context, kind pack.Kind, epoch uint64, info blobstore.Info) (Adopted, error) {
 	id, err := name(info.Key, w.repo.Keys.Packs(kind, epoch))
 	if err != nil {
@@ -123,8 +124,8 @@ func (w *Writer) spillIfLarge() error {
 	return w.spill(nil)
 }
 
-// ReadDirectory reads the directory of a pack of size bytes and holds it against the pack's id.
-// Errors: ErrDamaged, ErrMissing, or the store's.
+// ReadDirectory reads a pack's directory and verifies it against the pack's id. It returns ErrDamaged, ErrMissing or a
+// store error.
 func (r *Repository) ReadDirectory(ctx context.Context, p index.Pack) (*pack.Directory, error) {
 	return r.readDirectory(ctx, r.Keys.Pack(p.Kind, p.Epoch, p.ID), p.ID, p.Size)
 }

@@ -29,7 +29,7 @@ func encode(t testing.TB, g *rig, plain []byte) []byte {
 
 var errCrash = errors.New("crash")
 
-// A successor sends again only what was not durable when its predecessor died, wherever that was.
+// Wherever a writer crashes, its successor resends only what was not durable.
 func TestSuccessorAdopts(t *testing.T) {
 	for crash := range int64(6) {
 		g := newRig(t)
@@ -122,8 +122,8 @@ func TestAdoptPassesOverWhatIsNoPack(t *testing.T) {
 	put(dir+"not-a-digest", whole)
 	put(dir+digest.Of([]byte("x")).String(), whole)                                                 // another pack's bytes
 	put(g.repo.Keys.Packs(pack.Nodes, 1)+strings.TrimPrefix(packs[0], dir), whole)                  // another kind
-	put(packs[1], append(bytes.Clone(mustRead(t, g, packs[1])), 0))                                 // a byte more
-	put(packs[2], flip(mustRead(t, g, packs[2]), len(mustRead(t, g, packs[2]))-pack.TrailerSize-3)) // its directory
+	put(packs[1], append(bytes.Clone(mustRead(t, g, packs[1])), 0))                                 // one extra byte
+	put(packs[2], flip(mustRead(t, g, packs[2]), len(mustRead(t, g, packs[2]))-pack.TrailerSize-3)) // corrupt directory
 
 	next := g.writer(t, 2, nil)
 	found, err := next.Adopt(t.Context(), []uint64{1}, func(key string) bool { return key == packs[3] })
@@ -156,7 +156,7 @@ func flip(b []byte, at int) []byte {
 	return b
 }
 
-// finished writes some frames and returns what the log would know.
+// finished writes some frames and returns them with the segments that would be committed.
 func finished(t *testing.T, g *rig) ([]made, []SegmentRef) {
 	t.Helper()
 	w := g.writer(t, 1, nil)
@@ -219,7 +219,7 @@ func TestDamagedPack(t *testing.T) {
 	}
 }
 
-// A frame that is what its id says, but whose chunks are not what the index says, is damage too.
+// A frame that matches its id but whose chunks do not match the index is also reported as damaged.
 func TestFrameWithOtherChunks(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 1, nil)
@@ -246,7 +246,7 @@ func TestDamagedSegment(t *testing.T) {
 	if err := os.Truncate(local, 100); err != nil {
 		t.Fatal(err)
 	}
-	holds(t, open(t, g.repo, refs), frames) // fetched anew
+	holds(t, open(t, g.repo, refs), frames) // downloaded again
 
 	b, err := os.ReadFile(local)
 	if err != nil {
@@ -255,7 +255,7 @@ func TestDamagedSegment(t *testing.T) {
 	if err := os.WriteFile(local, flip(b, len(b)/2), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	next, err := New(g.repo.Options) // as another process does
+	next, err := New(g.repo.Options) // simulates another process
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,14 +2,14 @@ package repository
 
 import "sync"
 
-// arranging is the one piece of memory into which packs are arranged, a millisecond or two for each: what a pack leaves is
-// the next one's.
+// arranging holds the single spare buffer into which packs are reordered, which takes 1 to 2 ms each. A pack's old
+// buffer becomes the next spare.
 var arranging struct {
 	sync.Mutex
 	spare []byte
 }
 
-// arrange lays the frames of a pack that goes on its way by lane. The Writer's mu is held.
+// arrange sorts the pack's frames by lane before upload. The caller must hold the Writer's mu.
 func (p *openPack) arrange() {
 	if p.builder.Arranged() {
 		return

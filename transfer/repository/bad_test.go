@@ -8,7 +8,8 @@ import (
 	"loggia/transfer/pack"
 )
 
-// What lies in a bad pack is found in another one where that has it, also where it is looked for together with what only the bad one has.
+// A chunk of a bad pack is found in another pack that has it, even in a batch lookup with chunks that only the bad pack
+// has.
 func TestBadPacks(t *testing.T) {
 	r := newRig(t)
 	frames := r.frames(t, 6, 4, 1000)

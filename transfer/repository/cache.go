@@ -12,29 +12,31 @@ import (
 )
 
 const (
-	// DefaultNodes is the size of a NodeCache that serves a process, in bytes: both trees of some versions that were just written, or are being read.
+	// DefaultNodes is the size in bytes of a process-wide NodeCache. It fits both trees of a few recently used
+	// versions.
 	DefaultNodes = 12 << 20
-	// ownNodes is the size of that which a View or a Writer has for itself where its repository has none.
+	// privateCacheSize is the size of the cache that a View or Writer creates if its repository has none.
 	ownNodes = 7 << 20
-	// windowSize is what is read of a pack of nodes at once, in bytes: the root, the way to a leaf and its neighbours were written one
-	// after another, and are asked for one after another.
+	// windowSize is how many bytes of a node pack are read at once. Reading ahead pays off because the root, the path
+	// to a leaf and the neighboring leaves are both written and requested in sequence.
 	windowSize = 1 << 20
 )
 
-// NodeCache keeps what was read or written of trees last, up to a number of bytes. One serves all repositories of a process, so trees take no
-// more memory where there are many; what one domain has of it no other can see. It is safe for many goroutines.
+// NodeCache is an LRU cache of tree data with a size limit in bytes. All repositories of a process share one, so memory
+// use does not grow with their number. Entries of one domain are invisible to the others. It is safe for concurrent
+// use.
 type NodeCache struct {
 	limit int
 
 	mu     sync.Mutex
 	size   int
-	recent *list.List // of *cached, the last used in front
+	recent *list.List // of *cached, most recently used first
 	held   map[cacheKey]*list.Element
 }
 
-// cacheKey names something by what it is: within a repository the same name is always the same bytes.
+// cacheKey is a content address. Within a repository, a key always refers to the same bytes.
 type cacheKey struct {
-	repo string // its keys' prefix
+	repo string // the repository's key prefix
 	kind cacheKind
 	id   digest.Digest
 }
@@ -42,24 +44,24 @@ type cacheKey struct {
 type cacheKind byte
 
 const (
-	plainFrame  cacheKind = iota // a frame as it unpacks, by its id
-	singleNode                   // a node, by its chunk's id
-	writtenPack                  // a pack of nodes as it was written, by its id
-	readWindow                   // a range of one as the store gave it, which may be damaged
+	plainFrame  cacheKind = iota // a decompressed frame, by frame id
+	singleNode                   // a node, by chunk id
+	writtenPack                  // a node pack as it was written, by pack id
+	readWindow                   // a range of a node pack as read from the store; not verified
 )
 
 type cached struct {
 	key cacheKey
-	off int64 // of a range
+	off int64 // offset in the pack, for a readWindow
 	b   []byte
 }
 
-// NewNodeCache makes a cache of so many bytes.
+// NewNodeCache returns a cache that holds up to limit bytes.
 func NewNodeCache(limit int) *NodeCache {
 	return &NodeCache{limit: limit, recent: list.New(), held: make(map[cacheKey]*list.Element)}
 }
 
-// get returns what is there, or the zero value. Its bytes never change.
+// get returns the entry for k, or the zero value. An entry's bytes never change.
 func (c *NodeCache) get(k cacheKey) cached {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -71,7 +73,7 @@ func (c *NodeCache) get(k cacheKey) cached {
 	return *e.Value.(*cached)
 }
 
-// put keeps x in the place of what has its name. What was used last stays, however long it is.
+// put adds or replaces an entry. The newest entry is never evicted, even if it exceeds the limit.
 func (c *NodeCache) put(x cached) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -92,7 +94,7 @@ func (c *NodeCache) drop(e *list.Element) {
 	c.size -= len(x.b)
 }
 
-// within returns the n bytes of a pack that begin at off; nil: not all of them are in the range.
+// within returns the n bytes at pack offset off, or nil if x does not cover all of them.
 func (x cached) within(off, n int64) []byte {
 	lo := off - x.off
 	if lo < 0 || lo+n > int64(len(x.b)) {
@@ -101,7 +103,7 @@ func (x cached) within(off, n int64) []byte {
 	return x.b[lo : lo+n : lo+n]
 }
 
-// cache is what a View or a Writer keeps nodes in.
+// cache returns the node cache for a new View or Writer.
 func (r *Repository) cache() *NodeCache {
 	if r.Nodes != nil {
 		return r.Nodes
@@ -113,7 +115,7 @@ func (r *Repository) cacheKey(k cacheKind, id digest.Digest) cacheKey {
 	return cacheKey{r.Keys.Prefix(), k, id}
 }
 
-// node returns a chunk of the frame of loc, checked.
+// node returns a verified chunk from the frame at loc.
 func (c *NodeCache) node(ctx context.Context, r *Repository, loc index.Location, id chunk.ID) ([]byte, error) {
 	k := r.cacheKey(plainFrame, loc.FrameID)
 	plain := c.get(k).b
@@ -127,7 +129,7 @@ func (c *NodeCache) node(ctx context.Context, r *Repository, loc index.Location,
 	return cut(plain, id, loc.PlainOffset, loc.Length)
 }
 
-// read unpacks a frame. One of nodes brings what lies around it along.
+// read returns a decompressed frame. For a node frame, it also reads and caches the surrounding window of the pack.
 func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location) ([]byte, error) {
 	if loc.Kind != pack.Nodes || loc.FrameStored > windowSize {
 		return r.plainFrame(ctx, loc)
@@ -142,7 +144,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	w = w.moved(loc)
 	w.key = r.cacheKey(readWindow, loc.Pack)
 	if err := r.readRange(ctx, loc, w.off, w.b); err != nil {
-		return r.plainFrame(ctx, loc) // what lies around it may be gone
+		return r.plainFrame(ctx, loc) // the rest of the window may be missing
 	}
 	c.put(w)
 	stored := within(w)
@@ -152,7 +154,8 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	return r.unpack(ctx, loc, stored)
 }
 
-// moved is the range to be read for a frame that does not lie in x: onwards from there where x came before, else around it.
+// nextWindow returns the range to read for a frame outside x. It starts at the frame if x precedes it, which suggests a
+// sequential read. Otherwise it surrounds the frame.
 func (x cached) moved(loc index.Location) cached {
 	off := loc.FrameOffset
 	if x.b == nil || off < x.off {
@@ -162,14 +165,14 @@ func (x cached) moved(loc index.Location) cached {
 	return cached{off: off, b: make([]byte, min(windowSize, loc.PackSize-off))}
 }
 
-// remember keeps a pack of nodes that was just written: who copies or reads the version asks for all of it, mostly at once.
+// cachePack caches a newly written node pack, because replication or a reader usually requests all of it right away.
 func (r *Repository) remember(kind pack.Kind, id digest.Digest, object []byte) {
 	if r.Nodes != nil && kind == pack.Nodes {
 		r.Nodes.put(cached{key: r.cacheKey(writtenPack, id), b: append([]byte(nil), object...)})
 	}
 }
 
-// remembered fills b from the pack of loc where that part of it is in memory.
+// readCached fills b from the cached pack of loc and reports whether that range was cached.
 func (r *Repository) remembered(loc index.Location, off int64, b []byte) bool {
 	if r.Nodes == nil || loc.Kind != pack.Nodes {
 		return false

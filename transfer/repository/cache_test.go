@@ -37,7 +37,7 @@ func (g *rig) tree(t *testing.T, r *Repository, epoch uint64, n int) (ids []chun
 	return ids, nodes, live
 }
 
-// with is the rig's repository, or that of another domain in the same store, with a cache.
+// with returns a repository of the given domain in the rig's store that uses cache c.
 func (g *rig) with(t *testing.T, c *NodeCache, domain string) *Repository {
 	t.Helper()
 	o := g.repo.Options
@@ -53,8 +53,8 @@ func (g *rig) with(t *testing.T, c *NodeCache, domain string) *Repository {
 	return r
 }
 
-// TestNodesJustWritten holds that nobody reads from the store what was just written, one by one or together; and that who looks after the store
-// does, by way of Over.
+// Newly written nodes are served from the cache, singly or in a batch. A repository returned by Over, as scrubs use it,
+// reads the store instead.
 func TestNodesJustWritten(t *testing.T) {
 	g := newRig(t)
 	r := g.with(t, NewNodeCache(DefaultNodes), "ab")
@@ -90,7 +90,7 @@ func TestNodesJustWritten(t *testing.T) {
 	}
 }
 
-// TestRepairedNodes holds that what the store gave wrongly is not remembered: once it is repaired it is read again.
+// Corrupt data from the store is not served from the cache after a repair.
 func TestRepairedNodes(t *testing.T) {
 	g := newRig(t)
 	ids, nodes, live := g.tree(t, g.repo, 1, 3)
@@ -119,7 +119,7 @@ func TestRepairedNodes(t *testing.T) {
 	}
 }
 
-// TestNodeCacheIsOneForAll holds that the memory does not grow with the number of repositories.
+// The cache's memory does not grow with the number of repositories.
 func TestNodeCacheIsOneForAll(t *testing.T) {
 	g := newRig(t)
 	const limit = 4 << 20

@@ -22,11 +22,11 @@ var storedFrames = sync.Pool{New: func() any { return new([]byte) }}
 // ChunkReader reads scattered chunks of a view, and is safe for concurrent use.
 type ChunkReader struct {
 	View   *View
-	Frames *NodeCache // keeps decompressed frames; some MiB save most reads
+	Frames *NodeCache // keeps decompressed frames; a few MiB save most reads
 }
 
-// ReadChunks fills dst with the chunks, one after the other. It verifies the frames, but not each chunk.
-// Errors: ErrMissing, ErrDamaged, or the store's.
+// ReadChunks fills dst with the chunks, one after the other. It verifies the frames, but not each chunk. It returns
+// ErrMissing, ErrDamaged or a store error.
 func (c ChunkReader) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byte) error {
 	type part struct {
 		offset uint32

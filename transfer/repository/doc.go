@@ -1,7 +1,7 @@
-// Package repository keeps the packs of one domain and one replica slot in one store.
+// Package repository stores the packs of one domain and one replica slot in one store.
 //
-// Keys and small objects are described in docs/formats/repository.md. Readers rely on the live segments
-// that their caller names (from the log) and writers on those and their own; nothing is concluded from a
-// listing but that a successor may adopt what it finds. Keys that a collector has condemned are left
-// out of the live segments by whoever names them, and of Adopt by its skip function.
+// docs/formats/repository.md describes the keys and small objects. Readers rely on the live segments that the caller
+// takes from the cluster state. Writers rely on those and on their own segments. Store listings are used only to find
+// objects that a successor can adopt. The caller excludes keys that are marked for deletion, both from the live
+// segments and, through the skip function, from Adopt.
 package repository

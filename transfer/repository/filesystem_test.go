@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// The same on files: two writers, one adopting from the other, and a view of both.
+// Two writers on a filesystem store, where one adopts from the other, and a view of both.
 func TestOnFilesystem(t *testing.T) {
 	g := newRig(t)
 	store, err := filesystem.Open(t.TempDir(), filesystem.Options{})

@@ -11,14 +11,14 @@ import (
 	"loggia/transfer/index"
 )
 
-// LookupAll calls found for every one of ids that Has knows, nodes that are not in a frame yet aside, with its place in
-// ids. The locations may be used as long as one likes: what they name may be gone by then, which reading says. Those of frames that
-// are in no pack yet can be read by this Writer only.
+// LookupAll calls found with the index and location of each id that Has would find, except for nodes that are not in a
+// frame yet. The locations stay usable indefinitely, but a read fails if the data has since been deleted. Only this
+// Writer can read a frame whose pack is not durable yet.
 func (w *Writer) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) error) error {
-	type frame struct{ pack, id digest.Digest } // the same bytes may be cut in another way in another pack
-	chunks := map[frame][]chunk.Ref{}           // of frames seen
+	type frame struct{ pack, id digest.Digest } // another pack may split the same frame into different chunks
+	chunks := map[frame][]chunk.Ref{}           // chunk lists of the frames seen so far
 	each := func(i int, loc index.Location) error {
-		if loc.Pack.IsZero() { // it has its chunks with it
+		if loc.Pack.IsZero() { // a pending location already carries its chunk list
 			return found(i, loc)
 		}
 		refs, ok := chunks[frame{loc.Pack, loc.FrameID}]
@@ -39,8 +39,8 @@ func (w *Writer) LookupAll(ids []chunk.ID, found func(i int, loc index.Location)
 	return w.opts.View.LookupAll(absent, func(i int, loc index.Location) error { return each(at[i], loc) })
 }
 
-// lookupOwn finds what this Writer accepted or adopted; at are the places of what is absent. No segment
-// is closed meanwhile.
+// lookupOwn finds the chunks that this Writer accepted or adopted. It returns the other ids and their indexes in ids.
+// It holds w.mu, so no segment is closed during the call.
 func (w *Writer) lookupOwn(ids []chunk.ID, each func(i int, loc index.Location) error) (absent []chunk.ID, at []int, err error) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
@@ -69,8 +69,8 @@ func (w *Writer) lookupOwn(ids []chunk.ID, each func(i int, loc index.Location) 
 	return absent, at, nil
 }
 
-// ReadFrame is Repository.ReadFrame for a location of LookupAll, whether its frame is in a pack by now or
-// not. ErrMissing: the Writer has ended and the frame with it.
+// ReadFrame is like Repository.ReadFrame for a location from LookupAll, whether or not its pack is durable. It returns
+// ErrMissing if the Writer has stopped and dropped the frame.
 func (w *Writer) ReadFrame(ctx context.Context, loc index.Location, buf []byte) ([]byte, error) {
 	if !loc.Pack.IsZero() {
 		return w.repo.ReadFrame(ctx, loc, buf)
@@ -82,7 +82,7 @@ func (w *Writer) ReadFrame(ctx context.Context, loc index.Location, buf []byte) 
 	return w.repo.ReadFrame(ctx, durable, buf)
 }
 
-// readPending copies a frame out of an open pack, or says where it lies by now.
+// readPending copies a frame out of an open pack. If the pack has become durable, it returns the new location instead.
 func (w *Writer) readPending(loc index.Location, buf []byte) (stored []byte, durable index.Location, err error) {
 	refs, err := loc.Chunks()
 	if err != nil {
@@ -106,8 +106,8 @@ func (w *Writer) readPending(loc index.Location, buf []byte) (stored []byte, dur
 	return nil, durable, fmt.Errorf("%w: frame %s is no longer buffered", ErrMissing, loc.FrameID.Short())
 }
 
-// ReadFrames is Repository.ReadFrames for locations of LookupAll. Frames that are in no pack yet come first, one by
-// one, through a buffer of the Repository's pool, and with no room.
+// ReadFrames is like Repository.ReadFrames for locations from LookupAll. Frames in open packs are passed to fn first,
+// one at a time, in a buffer from the Repository's pool and with a nil room argument.
 func (w *Writer) ReadFrames(ctx context.Context, locs []index.Location, o ReadOptions, fn UseFrame) error {
 	durable, most := make([]index.Location, 0, len(locs)), 0
 	var pending []index.Location
@@ -128,7 +128,7 @@ func (w *Writer) ReadFrames(ctx context.Context, locs []index.Location, o ReadOp
 	return w.repo.ReadFrames(ctx, append(durable, late...), o, fn)
 }
 
-// readAllPending returns where those lie that have gone into a pack meanwhile.
+// readAllPending passes the frames in open packs to fn. It returns the locations of those that have become durable.
 func (w *Writer) readAllPending(ctx context.Context, pending []index.Location, most int, fn UseFrame) (late []index.Location, err error) {
 	if len(pending) == 0 {
 		return nil, nil
@@ -144,7 +144,7 @@ func (w *Writer) readAllPending(ctx context.Context, pending []index.Location, m
 			return nil, err
 		}
 		if stored == nil {
-			// The reader knows the frame by the id, which is the same.
+			// The caller identifies the frame by its id, which has not changed.
 			late = append(late, durable)
 			continue
 		}

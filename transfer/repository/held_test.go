@@ -12,8 +12,8 @@ import (
 	"loggia/transfer/pack"
 )
 
-// What a Writer holds can be sent at any moment: before its pack is durable, after, and when it was found before and is
-// read after.
+// A Writer's frames are readable before and after their pack becomes durable, even if that happens between the lookup
+// and the read.
 func TestHeldFramesAreReadWhereverTheyAre(t *testing.T) {
 	r := newRig(t)
 	w := r.writer(t, 1, nil)
@@ -100,7 +100,7 @@ func TestHeldFramesAreReadWhereverTheyAre(t *testing.T) {
 	}
 }
 
-// inPacks keeps locations in packs: these outlive the Writer.
+// inPacks returns the locations in durable packs, which outlive the Writer.
 func inPacks(locs []index.Location) (durable []index.Location) {
 	for _, loc := range locs {
 		if !loc.Pack.IsZero() {

@@ -19,17 +19,17 @@ const (
 	maxIdentity    = 4 << 10 // bytes
 )
 
-// The reasons for not touching a store.
+// Errors that prevent the use of a store.
 var (
-	// ErrNoIdentity: the store has no identity; a new one may be written.
+	// ErrNoIdentity means that the store has no identity yet, so one may be written.
 	ErrNoIdentity = errors.New("store has no loggia.json")
-	// ErrIdentity: the store belongs to somebody else, or to an older generation of the cluster.
+	// ErrIdentity means that the store belongs to another owner or to another generation of the cluster.
 	ErrIdentity = errors.New("store belongs to another owner")
-	// ErrIdentityFormat: loggia.json cannot be read by this program.
+	// ErrIdentityFormat means that this release cannot parse loggia.json.
 	ErrIdentityFormat = errors.New("unreadable loggia.json")
 )
 
-// Identity says whose a store is. Cluster, Region and Store are UUIDs.
+// Identity identifies the owner of a store. Cluster, Region and Store are UUIDs.
 type Identity struct {
 	Cluster    string `json:"cluster"`
 	Generation uint64 `json:"generation"`
@@ -42,7 +42,7 @@ type identityObject struct {
 	Identity
 }
 
-// ReadIdentity says whose the store is. Errors: ErrNoIdentity, ErrIdentityFormat, or the store's.
+// ReadIdentity returns the store's identity. It returns ErrNoIdentity, ErrIdentityFormat or a store error.
 func ReadIdentity(ctx context.Context, s blobstore.Store) (Identity, error) {
 	b, err := readAll(ctx, s, IdentityKey, maxIdentity)
 	if errors.Is(err, blobstore.ErrNotFound) {
@@ -72,9 +72,9 @@ func ReadIdentity(ctx context.Context, s blobstore.Store) (Identity, error) {
 	return o.Identity, nil
 }
 
-// WriteIdentity makes a store ours. One that has another identity is left alone (ErrIdentity), but
-// that a greater generation of the same store replaces a smaller one. Of several that write to a new store one
-// succeeds, if the store keeps conditions.
+// WriteIdentity records the owner of a store. It replaces only an older generation of the same identity, and returns
+// ErrIdentity for any other existing one. If the store supports conditional puts, only one of several concurrent
+// writers to a new store succeeds.
 func WriteIdentity(ctx context.Context, s blobstore.Store, id Identity) error {
 	have, err := ReadIdentity(ctx, s)
 	put := s.Put
@@ -102,7 +102,7 @@ func WriteIdentity(ctx context.Context, s blobstore.Store, id Identity) error {
 	return nil
 }
 
-// putFirst puts an object that is not there; ErrIdentity: somebody was faster.
+// putFirst creates an object, conditionally if the store supports that. It returns ErrIdentity if the object exists.
 func putFirst(ctx context.Context, s blobstore.Store, key string, data []byte) error {
 	c, ok := s.(blobstore.ConditionalPutter)
 	if !ok {
@@ -119,8 +119,8 @@ func putFirst(ctx context.Context, s blobstore.Store, key string, data []byte) e
 	return nil
 }
 
-// CheckIdentity returns nil where the store is the one that is wanted. Errors: ErrNoIdentity,
-// ErrIdentity, ErrIdentityFormat, or the store's.
+// CheckIdentity returns nil if the store has the expected identity. Otherwise it returns ErrNoIdentity, ErrIdentity,
+// ErrIdentityFormat or a store error.
 func CheckIdentity(ctx context.Context, s blobstore.Store, want Identity) error {
 	have, err := ReadIdentity(ctx, s)
 	if err != nil {

@@ -10,13 +10,13 @@ import (
 	"loggia/transfer/pack"
 )
 
-// ErrKey is returned for a key or prefix that no repository has.
+// ErrKey is returned for a malformed key or prefix.
 var ErrKey = errors.New("invalid repository key")
 
-// Keys makes the keys of one repository.
+// Keys builds the object keys of one repository.
 type Keys struct{ prefix string }
 
-// NewKeys makes the keys of a domain's slot. domain is a digest or UUID in lower-case hex.
+// NewKeys returns the Keys for a domain and slot. domain is a digest or UUID in lower-case hex.
 func NewKeys(domain string, slot int) (Keys, error) {
 	if len(domain) < 8 || len(domain) > 80 || slot < 0 || strings.Trim(domain, "0123456789abcdef-") != "" ||
 		strings.HasPrefix(domain, "-") {
@@ -30,37 +30,37 @@ func NewKeys(domain string, slot int) (Keys, error) {
 	return Keys{prefix: domain + "/" + strconv.Itoa(slot) + "/"}, nil
 }
 
-// Prefix is what all keys of the repository begin with.
+// Prefix returns the common prefix of the repository's keys.
 func (k Keys) Prefix() string { return k.prefix }
 
-// Pack is the key of a pack.
+// Pack returnsthe key of a pack.
 func (k Keys) Pack(kind pack.Kind, epoch uint64, id digest.Digest) string {
 	return k.Packs(kind, epoch) + id.String()
 }
 
-// Packs is what the keys of one epoch's packs of one kind begin with.
+// Packs returns the key prefix of one epoch's packs of one kind.
 func (k Keys) Packs(kind pack.Kind, epoch uint64) string { return k.under(byte(kind), epoch) }
 
-// Segment is the key of an index segment.
+// Segment returnsthe key of an index segment.
 func (k Keys) Segment(epoch uint64, id digest.Digest) string { return k.Segments(epoch) + id.String() }
 
-// Segments is what the keys of one epoch's segments begin with.
+// Segments returns the key prefix of one epoch's segments.
 func (k Keys) Segments(epoch uint64) string { return k.under('i', epoch) }
 
-// Version is the key of a version record.
+// Version returnsthe key of a version record.
 func (k Keys) Version(epoch uint64, root digest.Digest) string {
 	return k.under('v', epoch) + root.String()
 }
 
-// Checkpoint is the key of an upload's checkpoint.
+// Checkpoint returnsthe key of an upload's checkpoint.
 func (k Keys) Checkpoint(epoch, seq uint64) string {
 	return k.Checkpoints(epoch) + fmt.Sprintf("%016x", seq)
 }
 
-// Checkpoints is what the keys of one epoch's checkpoints begin with.
+// Checkpoints returns the key prefix of one epoch's checkpoints.
 func (k Keys) Checkpoints(epoch uint64) string { return k.under('u', epoch) }
 
-// Condemned is the key of a collector's list.
+// Condemned returns the key of a garbage collector's list of objects marked for deletion.
 func (k Keys) Condemned(epoch uint64, id digest.Digest) string {
 	return k.under('g', epoch) + id.String()
 }
@@ -69,7 +69,7 @@ func (k Keys) under(kind byte, epoch uint64) string {
 	return k.prefix + fmt.Sprintf("%c/%016x/", kind, epoch)
 }
 
-// name is the digest that ends a key below dir.
+// name parses the digest that follows dir in key.
 func name(key, dir string) (digest.Digest, error) {
 	rest, ok := strings.CutPrefix(key, dir)
 	if !ok {

@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// The layout of version 1. It never changes.
+// The key layout of format version 1 must never change.
 func TestGoldenKeys(t *testing.T) {
 	k, err := NewKeys("0b6e3f5c-58a4-4d26-9f3e-0d8a1f2b3c4d", 2)
 	if err != nil {

@@ -2,22 +2,23 @@ package repository
 
 import "loggia/transfer/pack"
 
-// Lanes come in blocks of laneBlock to the packs of data that are filled at once: what two sources bring at the same time does not lie
-// in turn, and is read again with fewer requests. More packs would take more memory. A copy's lanes are its pieces: a block is some 8 MiB
-// that are neighbours on the disk, about what one request for it brings.
+// A Writer fills dataStreams data packs at once and assigns lanes to them in blocks of laneBlock. This keeps frames
+// from two concurrent sources from being interleaved, so reading them back takes fewer requests. More packs would need
+// more memory. Replication uses one lane per piece, so a block is about 8 MiB of adjacent disk data, roughly one
+// request.
 const (
 	laneBlock = 4
 	atOnce    = 2
 )
 
-// Lane is for frames that a source brings n-th, where several bring some at once: in a pack those of one source lie in their order, and an
-// even and an odd source fill packs of their own.
+// Lane returns the lane for the nth group of frames from one of several concurrent sources. Frames of one source keep
+// their order within a pack. Even and odd sources fill separate packs.
 func Lane(source int, n uint64) uint64 { return (n*atOnce + uint64(source)%atOnce) * laneBlock }
 
-// stream is what goes into one pack after the other.
+// stream identifies a sequence of packs that are filled one after another.
 type stream struct {
 	kind pack.Kind
-	n    uint64 // below atOnce; 0 but for data
+	n    uint64 // less than dataStreams; 0 for node packs
 }
 
 func streamOf(kind pack.Kind, lane uint64) stream {
@@ -27,8 +28,8 @@ func streamOf(kind pack.Kind, lane uint64) stream {
 	return stream{kind, lane / laneBlock % atOnce}
 }
 
-// into returns the pack that takes the stream's frames; nil: there is none, and one is to be opened. Little data is one pack, and so it is
-// where memory is short. w.mu is held.
+// fillingPack returns the pack for the stream's frames, or nil if one must be opened. The data streams share a pack
+// until the first one has been sent, and whenever memory is low. The caller must hold w.mu.
 func (w *Writer) into(s stream) *openPack {
 	p := w.filling[s]
 	if p == nil && s.kind == pack.Data && (!w.apart || w.opts.Pool.Lent() > w.opts.Pool.Budget()-2*dataBuffer) {

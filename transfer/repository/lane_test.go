@@ -10,7 +10,8 @@ import (
 	"loggia/transfer/pack"
 )
 
-// What two sources bring in turns comes to lie apart, once there is more than a pack of it and memory for two.
+// Interleaved frames from two sources go to separate packs, once there is more than one pack of data and enough memory
+// for two.
 func TestSourcesFillPacksOfTheirOwn(t *testing.T) {
 	for name, c := range map[string]struct {
 		memory int64
@@ -23,7 +24,7 @@ func TestSourcesFillPacksOfTheirOwn(t *testing.T) {
 			g := newRig(t)
 			g.pool = buffer.New(c.memory)
 			w := g.writer(t, 7, nil)
-			frames := g.frames(t, 400, 4, 80_000) // some 40 MB
+			frames := g.frames(t, 400, 4, 80_000) // about 40 MB
 			source := map[digest.Digest]int{}
 			var ids []chunk.ID
 			for i, m := range frames {
@@ -62,7 +63,7 @@ func TestSourcesFillPacksOfTheirOwn(t *testing.T) {
 	}
 }
 
-// Neighbouring lanes of a source are in one pack, and its order there is that of the lanes.
+// Adjacent lanes of one source share a pack and keep their order in it.
 func TestLane(t *testing.T) {
 	for source := range 4 {
 		for n := range uint64(100) {
@@ -80,7 +81,7 @@ func TestLane(t *testing.T) {
 	}
 }
 
-// Hasten sends packs that are worth it without waiting for more, and leaves those that are not.
+// Hasten uploads packs that are full enough and leaves the others open.
 func TestHasten(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 7, nil)
@@ -91,7 +92,7 @@ func TestHasten(t *testing.T) {
 		bytes += len(frames[n].stored)
 		n++
 	}
-	sent := func() int { // or on its way
+	sent := func() int { // includes uploads in progress
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return len(w.recent.All()) + len(w.open) - len(w.filling)
@@ -114,5 +115,5 @@ func TestHasten(t *testing.T) {
 	}
 	holds(t, open(t, g.repo, refs), frames[:n+1])
 	w.Close()
-	w.Hasten() // of one that is closed does nothing
+	w.Hasten() // does nothing after Close
 }

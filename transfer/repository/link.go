@@ -10,8 +10,8 @@ import (
 	"loggia/transfer/index"
 )
 
-// Link makes a link to n bytes of a pack, from the frame of loc on: to nothing else of it. Whoever has it can read them for
-// life. The error is errors.ErrUnsupported where the store gives no links.
+// Link returns a presigned URL for exactly n bytes of a pack, starting at the frame of loc. Anyone who has the URL can
+// read those bytes until life has elapsed. It returns errors.ErrUnsupported if the store cannot presign URLs.
 func (r *Repository) Link(ctx context.Context, loc index.Location, n int64, life time.Duration) (blobstore.Link, error) {
 	l, ok := blobstore.LinkerOf(r.Store)
 	if !ok {

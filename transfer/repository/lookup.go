@@ -10,7 +10,7 @@ import (
 	"loggia/transfer/index"
 )
 
-// Has says whether the chunk is there: accepted by Add, adopted, or in the View.
+// Has reports whether the chunk was accepted by Add, was adopted or is in the View.
 func (w *Writer) Has(id chunk.ID) (bool, error) {
 	if ok, err := w.HasOwn(id); ok || err != nil || w.opts.View == nil {
 		return ok, err
@@ -18,7 +18,7 @@ func (w *Writer) Has(id chunk.ID) (bool, error) {
 	return w.opts.View.Has(id)
 }
 
-// HasOwn says whether the chunk was accepted by Add or adopted.
+// HasOwn reports whether the chunk was accepted by Add or adopted.
 func (w *Writer) HasOwn(id chunk.ID) (bool, error) {
 	if w.nodes.has(id) {
 		return true, nil
@@ -32,8 +32,8 @@ func (w *Writer) HasOwn(id chunk.ID) (bool, error) {
 	return ok, err
 }
 
-// Lookup says where a chunk lies that is durable: in a pack of this Writer, an adopted one, or in the
-// View. Its Chunks can be asked for until the next call of Segment.
+// Lookup returns the location of a durable chunk in a written pack, an adopted pack or the View. The location's Chunks
+// method is valid until the next call of Segment.
 func (w *Writer) Lookup(id chunk.ID) (index.Location, bool, error) {
 	loc, ok, err := w.own(id)
 	if ok || err != nil || w.opts.View == nil {
@@ -42,14 +42,14 @@ func (w *Writer) Lookup(id chunk.ID) (index.Location, bool, error) {
 	return w.opts.View.Lookup(id)
 }
 
-// own looks among the Writer's durable packs, newest first.
+// own searches the Writer's durable packs, newest first.
 func (w *Writer) own(id chunk.ID) (index.Location, bool, error) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
 	return w.ownLocked(id)
 }
 
-// ownLocked is own for whoever holds w.mu, also for reading.
+// ownLocked is like own, but the caller must hold w.mu for reading or writing.
 func (w *Writer) ownLocked(id chunk.ID) (index.Location, bool, error) {
 	if w.closed {
 		return index.Location{}, false, ErrClosed
@@ -70,7 +70,7 @@ func (w *Writer) ownLocked(id chunk.ID) (index.Location, bool, error) {
 	return index.Location{}, false, nil
 }
 
-// ReadChunk reads and checks one chunk, durable or not. Errors: ErrMissing, ErrDamaged, or the store's.
+// ReadChunk reads and verifies one chunk, durable or not. It returns ErrMissing, ErrDamaged or a store error.
 func (w *Writer) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return w.read(ctx, id, func(loc index.Location) ([]byte, error) {
 		plain, err := w.repo.plainFrame(ctx, loc)
@@ -81,7 +81,7 @@ func (w *Writer) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
 	})
 }
 
-// Node is ReadChunk for nodes of trees, with a cache; it makes Writer a manifest.Getter.
+// Node is like ReadChunk for tree nodes, and uses a cache. It implements manifest.Getter.
 func (w *Writer) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if b := w.nodes.get(id); b != nil {
 		return b, nil

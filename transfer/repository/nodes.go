@@ -14,27 +14,27 @@ import (
 	"loggia/transfer/pack"
 )
 
-// nodeFrame is the plain length at which a frame of nodes is closed: small, since a node is mostly
-// read alone and nodes hardly compress.
+// nodeFrame is the uncompressed size at which a frame of nodes is closed. It is small because nodes are usually read
+// singly and hardly compress.
 const nodeFrame = 256 << 10
 
 // nodeFramer gathers nodes into frames.
 type nodeFramer struct {
 	w    *Writer
-	turn *semaphore.Weighted // 1: held by whoever adds or seals; before mu
+	turn *semaphore.Weighted // held while adding or sealing; acquire before mu
 
-	mu    sync.Mutex // guards what follows; never held while waiting
+	mu    sync.Mutex // guards the fields below; never held while blocking
 	plain []byte
 	refs  []chunk.Ref
-	at    map[chunk.ID][2]int // begin and end in plain
+	at    map[chunk.ID][2]int // start and end offsets in plain
 }
 
 func newNodeFramer(w *Writer) *nodeFramer {
 	return &nodeFramer{w: w, turn: semaphore.NewWeighted(1), at: make(map[chunk.ID][2]int)}
 }
 
-// PutNode keeps one node of a tree under its digest, unless it is there already. It is a
-// manifest.PutFunc. The node is durable after Flush.
+// PutNode stores a tree node under its digest unless it already exists. The node is durable after Flush. PutNode is a
+// manifest.PutFunc.
 func (w *Writer) PutNode(ctx context.Context, id chunk.ID, node []byte) error {
 	if digest.Of(node) != id {
 		return fmt.Errorf("%w: node %s", ErrDamaged, id.Short())
@@ -66,7 +66,7 @@ func (n *nodeFramer) add(ctx context.Context, id chunk.ID, node []byte) error {
 	return nil
 }
 
-// seal makes a frame of what was gathered. n.turn is held.
+// seal turns the collected nodes into a frame. The caller must hold n.writing.
 func (n *nodeFramer) seal(ctx context.Context) error {
 	if len(n.plain) == 0 {
 		return nil

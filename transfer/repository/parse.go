@@ -9,15 +9,15 @@ import (
 	"loggia/internal/digest"
 )
 
-// Object is what a key of a repository says.
+// Object is a parsed repository key.
 type Object struct {
 	Kind  byte // the letter: p, m, i, v, u or g
 	Epoch uint64
-	ID    digest.Digest // of a checkpoint: zero
-	Seq   uint64        // of a checkpoint
+	ID    digest.Digest // zero for a checkpoint
+	Seq   uint64        // set only for a checkpoint
 }
 
-// Parse reads a key that one of the other methods wrote. All else is ErrKey.
+// Parse parses a key built by one of the other methods. It returns ErrKey for any other string.
 func (k Keys) Parse(key string) (Object, error) {
 	rest, ok := strings.CutPrefix(key, k.prefix)
 	parts := strings.Split(rest, "/")
@@ -39,7 +39,7 @@ func (k Keys) Parse(key string) (Object, error) {
 	return o, nil
 }
 
-// Of is the key of an object.
+// Of returnsthe key of an object.
 func (k Keys) Of(o Object) string {
 	if o.Kind == 'u' {
 		return k.Checkpoint(o.Epoch, o.Seq)

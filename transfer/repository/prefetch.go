@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// nodesAhead is the plain bytes of nodes that Prefetch brings at once.
+	// maxPrefetchBytes limits the uncompressed size of the nodes in one Prefetch call.
 	nodesAhead = 2 << 20
-	// mostAhead is how many they are at most.
+	// maxPrefetchNodes limits their number.
 	mostAhead = 128
 )
 
-// Prefetch implements manifest.Prefetcher: the frames of many nodes are read together, neighbours with one request. A tree that changed a
-// little each night lies in as many packs.
+// Prefetch implements manifest.Prefetcher. It reads the frames of many nodes concurrently, and adjacent frames in one
+// request. This matters because the tree of a nightly build can be spread over one pack per night.
 func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 	ids, locs := v.near(ids)
 	wanted := make(map[digest.Digest][]int, len(locs))
@@ -32,7 +32,7 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 		}
 		wanted[loc.FrameID] = append(wanted[loc.FrameID], i)
 	}
-	if len(read) < 2 { // Node does as well
+	if len(read) < 2 { // no faster than Node
 		return len(ids)
 	}
 	err := v.ReadFrames(ctx, read, ReadOptions{}, func(loc index.Location, stored, _ []byte) error {
@@ -55,7 +55,7 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 	return len(ids)
 }
 
-// near returns the first ids that Prefetch may bring, and where they lie.
+// locatePrefix returns the longest prefix of ids that exists and fits the prefetch limits, with the locations.
 func (v *View) near(ids []chunk.ID) ([]chunk.ID, []index.Location) {
 	ids = ids[:min(len(ids), mostAhead)]
 	locs, there := make([]index.Location, len(ids)), make([]bool, len(ids))

@@ -11,8 +11,8 @@ import (
 	"loggia/transfer/pack"
 )
 
-// TestPrefetch holds that nodes which lie in several packs are at hand with a request for each pack, and right; and that a damaged pack is
-// nobody's fault but its own.
+// Prefetch loads nodes from several packs correctly with one request per pack. A corrupt pack affects only its own
+// nodes.
 func TestPrefetch(t *testing.T) {
 	g := newRig(t)
 	var live []SegmentRef
@@ -81,8 +81,7 @@ func TestPrefetch(t *testing.T) {
 	}
 }
 
-// TestNodesNearby holds that nodes of one pack, asked for one by one, come with a request for each MiB, and that what
-// lies around a node does it no harm.
+// Reading the nodes of one pack one by one takes one request per MiB. Damage next to a node does not affect it.
 func TestNodesNearby(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 1, nil)

@@ -9,11 +9,13 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// randomCache is the plain bytes of frames that a Random keeps: what a few readers of neighbouring bytes are at.
+// randomCache is the size in bytes of a Random's cache of decompressed frames. It is enough for a few sequential
+// readers.
 const randomCache = 8 << 20
 
-// Random reads the guest bytes of one disk at random; holes are zeros. Every chunk is checked before a byte of it is given (D10). It is safe for
-// many goroutines, and ends with the context it was made with and with its View.
+// Random provides random access to the guest bytes of one disk. Holes read as zeros. Every chunk is verified before any
+// of its bytes are returned (D10). It is safe for concurrent use, and valid until its context ends or its View is
+// closed.
 type Random struct {
 	ctx    context.Context
 	view   *View
@@ -21,7 +23,7 @@ type Random struct {
 	frames *NodeCache
 }
 
-// Random opens the disk with a manifest root that the view holds whole.
+// Random opens the disk with the given manifest root. The view must contain the complete disk.
 func (v *View) Random(ctx context.Context, root chunk.ID) (*Random, error) {
 	r, err := manifest.Open(ctx, v, root)
 	if err != nil {
@@ -30,10 +32,10 @@ func (v *View) Random(ctx context.Context, root chunk.ID) (*Random, error) {
 	return &Random{ctx: ctx, view: v, root: r, frames: NewNodeCache(randomCache)}, nil
 }
 
-// Size is the length in bytes.
+// Size returnsthe length in bytes.
 func (r *Random) Size() int64 { return r.root.Length }
 
-// ReadAt implements io.ReaderAt. Errors: ErrMissing, ErrDamaged, or the store's.
+// ReadAt implements io.ReaderAt. It returns ErrMissing, ErrDamaged or a store error.
 func (r *Random) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 {
 		return 0, fmt.Errorf("read disk at %d: negative", off)

@@ -14,24 +14,28 @@ import (
 )
 
 const (
-	// ReadGap is how many unwanted bytes are read to save a request: at 650 requests/s and some
-	// 900 MB/s of a local store, a request costs about a MiB; over a network a quarter of it does.
+	// ReadGap is the largest gap between frames that is read through to save a request. On a local store with 650
+	// requests/s and 900 MB/s, a request costs as much as about 1 MiB. Over a network, it costs about 256 KiB.
 	ReadGap = 256 << 10
-	// readSpan bounds one buffer, in bytes; a request goes on from one to the next. Where many read at once it is less, down to one frame:
-	// an answer over a slow or long way holds its buffers while it waits for the way, and others have to have some, too.
+	// readSpan is the maximum size of one read buffer. A request can fill several buffers in sequence. With many
+	// concurrent readers, buffers shrink to as little as one frame, because a response to a slow client holds its
+	// buffers for a long time and must not starve the others.
 	readSpan = 4 << 20
-	// readShare is the part of the pool's free memory that one reader takes at most.
+	// readShare limits one reader to 1/readShare of the pool's free memory.
 	readShare = 4
 	// readAhead is how many buffers are being filled or used at once.
 	readAhead = 4
 )
 
-// ReadFrames reads the frames of many locations with few requests: each frame once, in order of
-// place, neighbours with one request. fn is called by one goroutine at a time; stored is valid until it
-// returns, and its id was checked unless o says otherwise. Memory: up to readAhead buffers from the pool, taken together before
-// the first request, of at most 4 MiB each, together a quarter of what the pool has free, but never less than the longest frame; and o.Room.
-// Where fn waits for memory of another pool user, that user must not wait for this one's: give readers and writers pools of their own.
-// Errors: fn's own, ErrDamaged, ErrMissing, or the store's.
+// ReadFrames reads the frames at locs with few requests. It reads each frame once, in storage order, and adjacent
+// frames in one request. Calls of fn do not overlap. stored is valid until fn returns, and has been verified against
+// its id unless o.Unchecked exempts it.
+//
+// ReadFrames acquires all its memory from the pool before the first request: o.Room plus up to readAhead buffers of at
+// most 4 MiB. The buffers use at most 25% of the pool's free memory, but always fit the longest frame. To avoid a
+// deadlock when fn waits for memory, give readers and writers separate pools.
+//
+// It returns fn's error, ErrDamaged, ErrMissing or a store error.
 func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o ReadOptions, fn UseFrame) error {
 	share := (r.Pool.Budget() - r.Pool.Lent()) / readShare
 	spans := coalesce(locs, min(readSpan, share))
@@ -57,17 +61,18 @@ func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o Re
 	})
 }
 
-// ReadOptions say how frames are read. The zero value checks each and lends no room.
+// ReadOptions configures ReadFrames. The zero value verifies every frame and provides no scratch space.
 type ReadOptions struct {
-	Room int // bytes that are lent to work in, the same at each call
-	// Unchecked names frames whose ids are not computed: who takes their bytes checks what it takes. nil: none.
+	Room int // bytes of scratch space for the callback; every call gets the same memory
+	// Unchecked, if not nil, reports whether to skip verifying a frame. The consumer must then verify the bytes that it
+	// uses.
 	Unchecked func(index.Location) bool
 }
 
-// UseFrame uses a frame that was read, and has room to work in, of the size that was asked for, or none.
+// UseFrame receives a frame that was read. room is scratch space of ReadOptions.Room bytes, or nil.
 type UseFrame func(loc index.Location, stored, room []byte) error
 
-// fetched is a span on its way; ready is closed when it is there.
+// fetched is a span that is being read. ready is closed once buf is filled.
 type fetched struct {
 	span  span
 	buf   []byte
@@ -76,7 +81,7 @@ type fetched struct {
 
 // readSpans reads n spans ahead and uses them in order.
 func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Buffer, n, most int, fn UseFrame) error {
-	defer mem.Release() // after every reader has ended
+	defer mem.Release() // after all readers have stopped
 	free := make(chan []byte, n)
 	for i := range n {
 		free <- mem.Bytes()[i*most : (i+1)*most]
@@ -113,8 +118,8 @@ func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Bu
 	return g.Wait()
 }
 
-// give gives every span of a run a buffer when there is one, has it read, and tells who uses it; both have room for as many as there are
-// buffers.
+// assignBuffers waits for a free buffer for each span of a run, and sends the span to both the reader and the consumer.
+// Both channels have capacity for all buffers, so the sends do not block.
 func give(ctx context.Context, run []span, free <-chan []byte, read, use chan<- fetched) error {
 	for _, s := range run {
 		f := fetched{span: s, ready: make(chan struct{})}
@@ -140,18 +145,19 @@ func useSpan(s span, buf, room []byte, fn UseFrame) error {
 	return nil
 }
 
-// span is some frames of one pack in order, read into one buffer.
+// span is a sorted list of frames of one pack that are read into one buffer.
 type span []index.Location
 
 func (s span) length() int { return int(s.end() - s[0].FrameOffset) }
 
-// end is where the pack goes on behind it.
+// end returns the pack offset after the span's last frame.
 func (s span) end() int64 {
 	last := s[len(s)-1]
 	return last.FrameOffset + int64(last.FrameStored)
 }
 
-// coalesce sorts locations by place, drops repeated frames and joins neighbours, up to limit bytes.
+// coalesce sorts locations by pack and offset, drops duplicate frames and groups nearby ones into spans of up to limit
+// bytes.
 func coalesce(locs []index.Location, limit int64) []span {
 	locs = slices.Clone(locs)
 	slices.SortFunc(locs, func(a, b index.Location) int {

@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// readPatience is how long a request may wait for a buffer to go on into: it has one of the store's connections and a place among its
-// requests. Who uses frames that slowly is read for with a request for each span.
+// bufferWaitTimeout is how long an open request may wait for its next buffer, since it occupies a connection and a
+// request slot of the store. After a timeout, the reader uses one request per span.
 const readPatience = 100 * time.Millisecond
 
-// reading reads spans that lie one behind the other in a pack, each into a buffer of its own, with one request for all. So a request is as long
-// as a pack may be, and its memory as short as one likes.
+// rangeReader reads consecutive spans of a pack with one request, each span into its own buffer. A request can thus
+// cover a whole pack while using little memory.
 type reading struct {
 	r    *Repository
-	next chan fetched // those of its spans that have a buffer, in order; closed behind the last
-	end  int64        // of the last span
+	next chan fetched // spans that have a buffer, in order; closed after the last one
+	end  int64        // end offset of the last span
 	body io.ReadCloser
-	at   int64 // where body is, in the pack
+	at   int64 // current offset of body in the pack
 	each bool  // one request for each span
 }
 
-// follows says whether one request may go on from a to b.
+// follows reports whether one request can cover both a and b.
 func follows(a, b span) bool {
 	gap := b[0].FrameOffset - a.end()
 	return samePack(a[0], b[0]) && gap >= 0 && gap <= ReadGap
 }
 
-// runs cuts spans, which are in order of place, into runs of which each is one request.
+// runs splits sorted spans into runs that need one request each.
 func runs(spans []span) (all [][]span) {
 	for i, s := range spans {
 		if i == 0 || !follows(spans[i-1], s) {
@@ -39,7 +39,7 @@ func runs(spans []span) (all [][]span) {
 	return all
 }
 
-// read fills what comes through next until that is closed.
+// read fills the spans from s.next until that channel is closed.
 func (s *reading) read(ctx context.Context) error {
 	defer s.stop()
 	for {
@@ -54,7 +54,7 @@ func (s *reading) read(ctx context.Context) error {
 	}
 }
 
-// take waits for the next span, with the request for a moment only.
+// nextSpan waits for the next span. It closes the open request if that takes longer than bufferWaitTimeout.
 func (s *reading) take() (f fetched, ok bool) {
 	if s.body != nil {
 		t := time.NewTimer(readPatience)
@@ -84,12 +84,12 @@ func (s *reading) fill(ctx context.Context, f fetched) error {
 	if err == nil || !errors.Is(err, ErrDamaged) {
 		return err
 	}
-	s.stop() // a pack that is too short may hold this span all the same
+	s.stop() // a truncated pack may still contain this span
 	s.each = true
 	return s.r.readRange(ctx, f.span[0], off, b)
 }
 
-// goOn reads a span with the request that is under way, or with the first.
+// continueRequest reads a span from the open request, and opens one if there is none.
 func (s *reading) goOn(ctx context.Context, f fetched, off int64, b []byte) (err error) {
 	key := s.r.packKey(f.span[0])
 	if s.body == nil {
@@ -110,10 +110,10 @@ func (s *reading) goOn(ctx context.Context, f fetched, off int64, b []byte) (err
 	return nil
 }
 
-// stop ends the request that is under way.
+// stop closes the open request, if any.
 func (s *reading) stop() {
 	if s.body != nil {
-		_ = s.body.Close() // what it had to give was read
+		_ = s.body.Close() // the needed bytes have been read
 		s.body = nil
 	}
 }

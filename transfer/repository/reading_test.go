@@ -17,7 +17,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// counting counts what is read of a store.
+// counting is a store that counts reads.
 type counting struct {
 	blobstore.Store
 	gets, open atomic.Int64
@@ -43,8 +43,8 @@ func (c *counted) Close() error {
 	return c.ReadCloser.Close()
 }
 
-// neighbours writes frames, of which all may be chosen, and returns where they lie, the packs that they lie in, and a repository that lends so little that one buffer holds few
-// of them.
+// neighbours writes adjacent frames and returns their locations and packs. The returned repository has such a small
+// pool that a buffer holds only a few frames.
 func neighbours(t *testing.T) (locs []index.Location, packs map[digest.Digest]index.Location, little *Repository, store *counting) {
 	t.Helper()
 	g := newRig(t)
@@ -99,7 +99,7 @@ func TestOneRequestForAPack(t *testing.T) {
 	}
 }
 
-// TestNoRequestWaitsForLong uses frames slowly: meanwhile nothing of the store is held.
+// A slow consumer does not keep a store request open.
 func TestNoRequestWaitsForLong(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		locs, packs, r, store := neighbours(t)
@@ -122,7 +122,7 @@ func TestNoRequestWaitsForLong(t *testing.T) {
 	})
 }
 
-// TestOneRequestAtATime reads from a store that takes no more.
+// TestOneRequestAtATime reads from a store that allows only one concurrent request.
 func TestOneRequestAtATime(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		locs, _, r, store := neighbours(t)
@@ -138,7 +138,7 @@ func TestOneRequestAtATime(t *testing.T) {
 	})
 }
 
-// TestShortPack reads a pack whose end is gone: what lies before it comes all the same.
+// The frames before the end of a truncated pack are still read.
 func TestShortPack(t *testing.T) {
 	locs, packs, r, store := neighbours(t)
 	first := coalesce(locs, 1<<40)[0]

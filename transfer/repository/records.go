@@ -13,11 +13,11 @@ import (
 
 const (
 	recordFormat  = 1
-	maxRecord     = 1 << 20 // bytes of a version record
-	maxCheckpoint = 8 << 20 // bytes of a checkpoint
+	maxRecord     = 1 << 20 // maximum bytes of a version record
+	maxCheckpoint = 8 << 20 // maximum bytes of a checkpoint
 )
 
-// Version is what a rebuild needs to know of one disk in a repository.
+// Version holds the information needed to recover one disk from a repository.
 type Version struct {
 	Root     digest.Digest
 	Table    digest.Digest
@@ -40,8 +40,8 @@ type segmentObject struct {
 	Chunks int64         `json:"chunks"`
 }
 
-// Finish makes everything durable in its order: packs, segments, version record. What it returns
-// is what the log is told next: the Writer's segments, which list every pack that it wrote or adopted.
+// Finish writes the remaining packs, the segments and the version record, in that order. It returns the segments to
+// commit to the Raft log. They list every pack that the Writer wrote or adopted.
 func (w *Writer) Finish(ctx context.Context, root, table digest.Digest, length int64) ([]SegmentRef, error) {
 	refs, err := w.Segment(ctx)
 	if err != nil {
@@ -50,7 +50,7 @@ func (w *Writer) Finish(ctx context.Context, root, table digest.Digest, length i
 	return refs, w.PutVersion(Version{Root: root, Table: table, Length: length, Segments: refs})
 }
 
-// PutVersion writes a version record under this Writer's epoch. What it names is durable before.
+// PutVersion writes a version record under the Writer's epoch. Everything that it refers to must already be durable.
 func (w *Writer) PutVersion(v Version) error {
 	b, err := v.encode()
 	if err != nil {
@@ -96,7 +96,7 @@ func decodeVersion(b []byte) (Version, error) {
 	return v, nil
 }
 
-// Version reads a version record. Errors: ErrMissing, ErrDamaged, or the store's.
+// Version reads a version record. It returns ErrMissing, ErrDamaged or a store error.
 func (r *Repository) Version(ctx context.Context, epoch uint64, root digest.Digest) (Version, error) {
 	key := r.Keys.Version(epoch, root)
 	r.requests.Add(1)
@@ -116,8 +116,8 @@ func (r *Repository) Version(ctx context.Context, epoch uint64, root digest.Dige
 	return v, err
 }
 
-// PutCheckpoint keeps a checkpoint of the upload under this Writer's epoch. What it names was made
-// durable before (Segment). A number is used once.
+// PutCheckpoint writes an upload checkpoint under the Writer's epoch. Call Segment first, so that everything it refers
+// to is durable. A sequence number must not be reused.
 func (w *Writer) PutCheckpoint(ctx context.Context, seq uint64, data []byte) error {
 	if len(data) > maxCheckpoint {
 		return fmt.Errorf("write checkpoint: %w: %d bytes", errTooLong, len(data))

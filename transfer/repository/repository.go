@@ -19,17 +19,17 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// The reasons why a chunk cannot be had. They are looked for in a repository that says it holds it:
-// repair is called for.
+// Errors for a chunk that a repository should contain but cannot return. Both call for a repair.
 var (
-	// ErrMissing: no live segment knows the chunk, or the pack that it names is gone (then
-	// blobstore.ErrNotFound is in the error too).
+	// ErrMissing means that no live segment lists the chunk, or that its pack does not exist. In the second case the
+	// error also matches blobstore.ErrNotFound.
 	ErrMissing = errors.New("chunk is missing")
-	// ErrDamaged: stored bytes are not what their digest says.
+	// ErrDamaged means that stored bytes do not match their digest.
 	ErrDamaged = errors.New("stored data is damaged")
 )
 
-// Unreadable says whether an error of reading a tree is about its content, which is not there or not what it should be, and not about the store.
+// Unreadable reports whether an error from reading a tree is due to missing or invalid data, and not to a store
+// failure.
 func Unreadable(err error) bool {
 	for _, bad := range []error{ErrMissing, ErrDamaged, manifest.ErrDamaged, manifest.ErrInvalid, manifest.ErrLimit, manifest.ErrVersion} {
 		if errors.Is(err, bad) {
@@ -39,22 +39,23 @@ func Unreadable(err error) bool {
 	return false
 }
 
-// Options are what a Repository is made of.
+// Options configures a Repository.
 type Options struct {
-	Store blobstore.Store // with its decorators: nothing is tried again here
+	Store blobstore.Store // including its decorators; this package does not retry
 	Keys  Keys
-	// Cache is the directory of the local segment files, of this repository alone. It is made if
-	// it is not there, and can be lost.
+	// Cache is the directory for this repository's local segment files and must not be shared. It is created if needed,
+	// and losing it is safe.
 	Cache   string
-	Pool    *buffer.Pool       // lends the buffers of reads
-	Decoder frame.Decompressor // unpacks frames
-	// Nodes keeps trees in memory, for all repositories that have it. nil: each View and each Writer keeps some of what it reads.
+	Pool    *buffer.Pool       // provides read buffers
+	Decoder frame.Decompressor // decompresses frames
+	// Nodes is a tree cache that several repositories can share. If it is nil, each View and Writer has a small private
+	// one.
 	Nodes *NodeCache
-	// Encryption supplies the key of the data frames. nil: they are not encrypted.
+	// Encryption supplies the key of the data frames. If it is nil, they are not encrypted.
 	Encryption KeySource
 }
 
-// Validate says what is missing.
+// Validate returns an error if a required option is missing.
 func (o Options) Validate() error {
 	if o.Store == nil || o.Keys == (Keys{}) || o.Cache == "" || o.Pool == nil || o.Decoder == nil {
 		return errors.New("repository needs a store, keys, a cache directory, a pool and a decoder")
@@ -62,22 +63,22 @@ func (o Options) Validate() error {
 	return nil
 }
 
-// Repository reads and writes one repository. It is safe for many goroutines and needs no closing.
-// There is one for each cache directory.
+// Repository reads and writes one repository. It is safe for concurrent use and need not be closed. Create only one per
+// cache directory.
 type Repository struct {
 	Options
 	requests atomic.Int64
 	local    *local
 }
 
-// local is what is known of the cache directory.
+// local tracks the state of the cache directory.
 type local struct {
 	mu      sync.Mutex
 	writers map[string]bool        // directories of open Writers
-	sound   map[digest.Digest]bool // segments whose files this process has read as a whole
+	sound   map[digest.Digest]bool // segments whose files this process has verified
 }
 
-// New makes a Repository; it touches nothing but the cache directory.
+// New returns a Repository. It creates the cache directory and does not access the store.
 func New(o Options) (*Repository, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -88,18 +89,19 @@ func New(o Options) (*Repository, error) {
 	return &Repository{Options: o, local: &local{writers: make(map[string]bool), sound: make(map[digest.Digest]bool)}}, nil
 }
 
-// Over returns the same repository with its requests going to another decorator of its store, as to a slower one.
-// Both share the cache directory. What it says of the store it has from there: nothing is remembered.
+// Over returns the same repository with its requests sent through s, which is another wrapper of the same store, such
+// as a rate-limited one. The result shares the cache directory but not the node cache, so its reads reflect what is
+// actually in the store.
 func (r *Repository) Over(s blobstore.Store) *Repository {
 	o := r.Options
 	o.Store, o.Nodes = s, nil
 	return &Repository{Options: o, local: r.local}
 }
 
-// Requests is the number of requests made to the store so far; a listing counts once.
+// Requests returns the number of store requests so far. A listing counts as one.
 func (r *Repository) Requests() int64 { return r.requests.Load() }
 
-// SegmentRef names an index segment, as the log does.
+// SegmentRef identifies an index segment in the same way as the cluster state does.
 type SegmentRef struct {
 	Epoch  uint64
 	ID     digest.Digest
@@ -107,8 +109,8 @@ type SegmentRef struct {
 	Chunks int64
 }
 
-// ReadFrame reads the frame that loc points into, into buf where that is large enough, and checks
-// its id. Errors: ErrDamaged, ErrMissing, or the store's.
+// ReadFrame reads the frame at loc and verifies its id. It uses buf if that is large enough. It returns ErrDamaged,
+// ErrMissing or a store error.
 func (r *Repository) ReadFrame(ctx context.Context, loc index.Location, buf []byte) ([]byte, error) {
 	if cap(buf) < int(loc.FrameStored) {
 		buf = make([]byte, loc.FrameStored)
@@ -149,7 +151,7 @@ func (r *Repository) readRange(ctx context.Context, loc index.Location, off int6
 	return nil
 }
 
-// readError says what the failure to read a pack means.
+// readError maps a failed pack read to ErrMissing or ErrDamaged where one of them applies.
 func readError(key string, err error) error {
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound):
@@ -161,7 +163,7 @@ func readError(key string, err error) error {
 	return fmt.Errorf("read pack %s: %w", key, err)
 }
 
-// plainFrame reads and unpacks the frame of loc.
+// plainFrame reads and decodes the frame of loc.
 func (r *Repository) plainFrame(ctx context.Context, loc index.Location) ([]byte, error) {
 	buf, err := r.Pool.Get(ctx, int(loc.FrameStored))
 	if err != nil {
@@ -188,7 +190,7 @@ func (r *Repository) unpack(ctx context.Context, loc index.Location, stored []by
 	return plain, nil
 }
 
-// cut takes a chunk out of an unpacked frame and checks it.
+// extractChunk returns a verified chunk from a decompressed frame.
 func cut(plain []byte, id chunk.ID, offset, length uint32) ([]byte, error) {
 	if uint64(offset)+uint64(length) > uint64(len(plain)) {
 		return nil, fmt.Errorf("%w: chunk %s beyond its frame", ErrDamaged, id.Short())

@@ -27,8 +27,9 @@ func (w *Writer) Packs(ctx context.Context, fn func(index.Pack, *pack.Directory)
 	return nil
 }
 
-// Rewrite makes segments that list the packs of some live segments of a view (by number in its Refs) but those that keep refuses, and
-// everything that this Writer's own segments list. It returns what the log is told: segments to add and live ones to remove. Call it after Segment.
+// Rewrite merges the Writer's segments with the live segments of v whose indexes in v.Refs are given in which. It omits
+// the packs for which keep returns false. It returns the segments to add to and remove from the cluster state. Call it
+// after Segment.
 func (w *Writer) Rewrite(ctx context.Context, v *View, which []int, keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
 	if err := w.indexing.Acquire(ctx, 1); err != nil {
 		return nil, nil, err
@@ -57,7 +58,7 @@ func (w *Writer) Rewrite(ctx context.Context, v *View, which []int, keep func(in
 	return add, remove, err
 }
 
-// uploadFiles uploads finished segments; their files become the cached ones.
+// uploadFiles uploads finished segments and moves their files into the cache.
 func (w *Writer) uploadFiles(ctx context.Context, files []index.File) (refs []SegmentRef, err error) {
 	made, err := openLocal(files)
 	if err != nil {
@@ -73,7 +74,7 @@ func (w *Writer) uploadFiles(ctx context.Context, files []index.File) (refs []Se
 		if err := w.uploadSegment(ctx, ref, s.open); err != nil {
 			return nil, err
 		}
-		// Readers would fetch it otherwise.
+		// Cache the file so that readers need not download it.
 		if os.Rename(s.file.Path, w.repo.segmentPath(ref.ID)) == nil {
 			w.repo.isSound(ref.ID)
 		}
@@ -82,7 +83,7 @@ func (w *Writer) uploadFiles(ctx context.Context, files []index.File) (refs []Se
 	return refs, nil
 }
 
-// PutCondemned keeps a collector's list under this Writer's epoch and returns its digest.
+// PutCondemned writes a list of objects marked for deletion under the Writer's epoch and returns its digest.
 func (w *Writer) PutCondemned(ctx context.Context, list []byte) (digest.Digest, error) {
 	id := digest.Of(list)
 	if err := ctx.Err(); err != nil {

@@ -19,15 +19,15 @@ import (
 	"loggia/transfer/pack"
 )
 
-// watched is a store that remembers the order of its keys, fails by rule, and holds that no key changes its bytes (D4), also where a Put fails or
-// a Delete lies between. Tests that damage objects write to the Store below.
+// watched is a store that records the order of puts and can inject failures. It asserts that a key's content never
+// changes (D4), even after a failed Put or a Delete. Tests that corrupt objects write to the embedded Store.
 type watched struct {
 	blobstore.Store
 	t    testing.TB
 	mu   sync.Mutex
 	puts []string
-	held map[string]digest.Digest // what each key was given first
-	fail func(key string) error   // of Put
+	held map[string]digest.Digest // digest of the first content of each key
+	fail func(key string) error   // injects Put failures
 }
 
 func (s *watched) Put(ctx context.Context, key string, data []byte) error {
@@ -101,7 +101,7 @@ func (g *rig) writer(t testing.TB, epoch uint64, v *View) *Writer {
 	return w
 }
 
-// made is a frame with what it unpacks to.
+// testFrame is a frame and its decoded content.
 type made struct {
 	stored []byte
 	id     digest.Digest
@@ -155,7 +155,7 @@ type chunkReader interface {
 	ReadChunk(context.Context, chunk.ID) ([]byte, error)
 }
 
-// holds checks that every chunk of the frames is there with its bytes.
+// assertContains checks that r returns the right bytes for every chunk of the frames.
 func holds(t testing.TB, r chunkReader, frames []made) {
 	t.Helper()
 	for _, m := range frames {

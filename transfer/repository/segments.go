@@ -19,16 +19,16 @@ import (
 	"loggia/transfer/index"
 )
 
-// Names in the cache directory that are no segments.
+// Name prefixes of temporary entries in the cache directory.
 const (
 	writerPrefix = ".writer-"
 	fetchPrefix  = ".fetch-"
 )
 
-// fetches bounds the segments fetched at once.
+// parallelFetches limits concurrent segment downloads.
 const fetches = 4
 
-// openSegments opens the local files of refs in their order and fetches those that are not there.
+// openSegments opens the local files of refs, in the same order, and downloads the missing ones.
 func (r *Repository) openSegments(ctx context.Context, refs []SegmentRef) ([]*index.Segment, error) {
 	segments := make([]*index.Segment, len(refs))
 	g, gctx := errgroup.WithContext(ctx)
@@ -56,8 +56,8 @@ func closeSegments(segments []*index.Segment) error {
 	return errors.Join(errs...)
 }
 
-// openSegment opens the local file, which was verified before it got its name, and is once more by each process: disks forget. One that is damaged is fetched
-// anew, once.
+// openSegment opens a segment's local file. The file was verified on download, and each process verifies it again to
+// detect disk corruption. A missing or corrupt file is downloaded once.
 func (r *Repository) openSegment(ctx context.Context, ref SegmentRef) (*index.Segment, error) {
 	path := r.segmentPath(ref.ID)
 	if info, err := os.Stat(path); err == nil && (ref.Size == 0 || info.Size() == ref.Size) {
@@ -78,7 +78,8 @@ func (r *Repository) openSegment(ctx context.Context, ref SegmentRef) (*index.Se
 	return s, err
 }
 
-// sound reads a local file once in the life of the process and holds it against its id: what lookups find in it goes into other segments, too.
+// verifyOnce verifies a local segment file against its id, once per process. Undetected corruption would spread,
+// because lookup results are copied into other segments.
 func (r *Repository) sound(s *index.Segment, id digest.Digest) error {
 	r.local.mu.Lock()
 	known := r.local.sound[id]
@@ -93,15 +94,14 @@ func (r *Repository) sound(s *index.Segment, id digest.Digest) error {
 	return nil
 }
 
-// isSound notes that a local file is what its id says.
+// markVerified records that a local segment file matches its id.
 func (r *Repository) isSound(id digest.Digest) {
 	r.local.mu.Lock()
 	defer r.local.mu.Unlock()
 	r.local.sound[id] = true
 }
 
-// fetchSegment copies a segment to a local file and gives the file its name when it is verified and
-// durable.
+// fetchSegment downloads a segment to a temporary file, and renames it to path once it is verified and synced.
 func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path string) error {
 	key := r.Keys.Segment(ref.Epoch, ref.ID)
 	r.requests.Add(1)
@@ -114,7 +114,7 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 	if err != nil {
 		return fmt.Errorf("cache index segment: %w", err)
 	}
-	defer os.Remove(tmp.Name()) // without effect once it is renamed
+	defer os.Remove(tmp.Name()) // does nothing after the rename
 	defer tmp.Close()
 	hash := sha256.New()
 	if _, err := io.Copy(io.MultiWriter(tmp, hash), io.LimitReader(body, index.MaxSegment+1)); err != nil {
@@ -133,7 +133,7 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 	return nil
 }
 
-// old says whether no fetch can still be writing the file.
+// isAbandoned reports whether a temporary file is too old to belong to a running download.
 func old(f os.DirEntry) bool {
 	info, err := f.Info()
 	return err == nil && time.Since(info.ModTime()) > 24*time.Hour
@@ -149,8 +149,8 @@ func segmentError(key string, err error) error {
 	return fmt.Errorf("fetch index segment %s: %w", key, err)
 }
 
-// Prune removes the local files of segments that are not in keep, and what Writers of an earlier
-// process left. Views that have files open go on. It does not touch the store.
+// Prune removes the local files of segments that are not in keep, and temporary files left by an earlier process. Open
+// Views keep working. It does not access the store.
 func (r *Repository) Prune(keep []SegmentRef) error {
 	live, ids := make(map[string]bool, len(keep)), make(map[digest.Digest]bool, len(keep))
 	for _, ref := range keep {

@@ -10,21 +10,20 @@ import (
 )
 
 const (
-	tidyAt   = 4   // so many small segments are worth making one
-	tidyMost = 200 // so many are made one at once: the log takes 256 changes in a command, and the next Writer goes on
+	tidyAt   = 4   // minimum number of small segments worth merging
+	tidyMost = 200 // limit per merge, as a Raft command takes 256 changes; the next Writer merges the rest
 )
 
-// Tidy is what the log is told of a Writer's work.
+// Tidy is the change to the live segments that commits a Writer's work.
 type Tidy struct {
 	Own    []SegmentRef    // the Writer's segments
-	Add    []SegmentRef    // the same, with small live ones merged into them
-	Remove []digest.Digest // the live ones that Add supersedes: if one is not live any more, somebody else has merged it, and Own is what to add
+	Add    []SegmentRef    // Own merged with small live segments
+	Remove []digest.Digest // live segments that Add replaces; if another writer has already merged one, commit Own instead
 }
 
-// Tidy keeps the live segments few: every publish and every copy adds one, and each costs every lookup a
-// read. Of the live segments of a view, those that are not much larger than
-// the Writer's own are merged with them (so that each byte is merged a logarithmic number of times).
-// Replaced objects stay on the store until the collector comes. Call it after Finish.
+// Tidy limits the number of live segments. Every publish and replication adds one, and each adds a read to every
+// lookup. Tidy merges the Writer's segments with the live ones that are not much larger, so each byte is merged a
+// logarithmic number of times. Replaced segments stay in the store until garbage collection. Call it after Finish.
 func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, error) {
 	picked := pick(own, live.refs)
 	if len(picked)+len(own) < tidyAt {
@@ -58,8 +57,8 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 	return out, err
 }
 
-// pick returns which live segments to merge with own: from the smallest on, while each is at most twice
-// what has been gathered.
+// pick returns the indexes of the live segments to merge with own. It starts with the smallest and continues while the
+// next is at most twice the total so far.
 func pick(own, live []SegmentRef) []int {
 	var sum int64
 	for _, s := range own {

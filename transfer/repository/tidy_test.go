@@ -34,7 +34,7 @@ func TestPickTakesWhatIsNotMuchLarger(t *testing.T) {
 	}
 }
 
-// An index that was never merged gets fewer segments with each publish, within what the log takes at once.
+// An index that was never merged shrinks with each publish, within the size limit of a Raft command.
 func TestPickGoesOn(t *testing.T) {
 	var live []SegmentRef
 	for i := range 1024 {

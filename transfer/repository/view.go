@@ -10,20 +10,19 @@ import (
 	"loggia/transfer/pack"
 )
 
-// View reads what one list of live segments knows. It is safe for many goroutines.
+// View reads the chunks that a fixed list of live segments indexes. It is safe for concurrent use.
 type View struct {
 	*Repository
-	refs     []SegmentRef     // as Open was given them
-	segments []*index.Segment // of refs, in their order
+	refs     []SegmentRef     // as passed to Open
+	segments []*index.Segment // in the order of refs
 	set      *index.Set
-	rest     *index.Set // where what set lacks is looked for; nil: nowhere
+	rest     *index.Set // fallback for chunks that are not in set; may be nil
 	nodes    *NodeCache
 }
 
-// Open fetches what it lacks of the segments and opens them; the newest come first. Callers name
-// only what the log says is live: a key that a collector has condemned is in no segment that they
-// name, and so it counts as absent here.
-// Errors: ErrMissing, ErrDamaged, or the store's.
+// Open opens the segments, which are listed newest first, and downloads those that are not cached. Callers pass only
+// segments that are live in the cluster state. Those list no pack that is marked for deletion, so such packs count as
+// absent. It returns ErrMissing, ErrDamaged or a store error.
 func (r *Repository) Open(ctx context.Context, live []SegmentRef) (*View, error) {
 	segments, err := r.openSegments(ctx, live)
 	if err != nil {
@@ -36,7 +35,8 @@ func (r *Repository) Open(ctx context.Context, live []SegmentRef) (*View, error)
 	return &View{Repository: r, refs: slices.Clone(live), segments: segments, set: index.NewSet(indexes...), nodes: r.cache()}, nil
 }
 
-// Without returns a view that knows of no bad pack: a chunk is there if another one has it. It is open as long as v is, and not to be closed.
+// Without returns a view that ignores bad packs, so it finds a chunk only if another pack has it. The result is valid
+// while v is open and must not be closed.
 func (v *View) Without(bad func(index.Pack) bool) *View {
 	good := make([]index.Index, len(v.segments))
 	for i, s := range v.segments {
@@ -47,15 +47,15 @@ func (v *View) Without(bad func(index.Pack) bool) *View {
 	return &out
 }
 
-// Avoiding is Without, but what no other pack has is found in bad ones.
+// Avoiding is like Without, but falls back to bad packs for chunks that no other pack has.
 func (v *View) Avoiding(bad func(index.Pack) bool) *View {
 	out := v.Without(bad)
 	out.rest = v.set
 	return out
 }
 
-// Places calls fn for the packs that hold a chunk, for some more than once. Writers that took in the same bytes at once stored them twice, and frames travel
-// with chunks that the target has.
+// Places calls fn for each pack that holds a chunk, possibly more than once. A chunk can be in several packs, because
+// concurrent writers may store the same data and replicated frames may include chunks that the target already has.
 func (v *View) Places(id chunk.ID, fn func(index.Pack)) error {
 	_, _, err := v.Without(func(p index.Pack) bool {
 		fn(p)
@@ -64,13 +64,14 @@ func (v *View) Places(id chunk.ID, fn func(index.Pack)) error {
 	return err
 }
 
-// Close closes the segments. No call may be running or follow, nor of a Location that came from v.
+// Close closes the segments. The view and its Locations must not be used during or after the call.
 func (v *View) Close() error { return closeSegments(v.segments) }
 
-// Refs names the live segments, as Open was given them.
+// Refs returns the live segments as they were passed to Open.
 func (v *View) Refs() []SegmentRef { return slices.Clone(v.refs) }
 
-// Packs calls fn for every pack of every live segment, by number in Refs; what two segments list comes twice.
+// Packs calls fn for every pack of every live segment, with the segment's index in Refs. A pack that two segments list
+// is reported twice.
 func (v *View) Packs(fn func(segment int, p index.Pack, dir *pack.Directory) error) error {
 	for i, s := range v.segments {
 		if err := s.Packs(func(p index.Pack, dir *pack.Directory) error { return fn(i, p, dir) }); err != nil {
@@ -80,7 +81,7 @@ func (v *View) Packs(fn func(segment int, p index.Pack, dir *pack.Directory) err
 	return nil
 }
 
-// Lookup says where a chunk lies.
+// Lookup returns the location of a chunk.
 func (v *View) Lookup(id chunk.ID) (index.Location, bool, error) {
 	loc, ok, err := v.set.Lookup(id)
 	if ok || err != nil || v.rest == nil {
@@ -89,7 +90,7 @@ func (v *View) Lookup(id chunk.ID) (index.Location, bool, error) {
 	return v.rest.Lookup(id)
 }
 
-// LookupAll calls found for every one of ids that the view knows.
+// LookupAll calls found for each id that the view contains.
 func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) error) error {
 	if v.rest == nil {
 		return v.set.LookupAll(ids, found)
@@ -111,13 +112,13 @@ func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) e
 	return v.rest.LookupAll(left, func(i int, loc index.Location) error { return found(at[i], loc) })
 }
 
-// Has says whether the view knows the chunk.
+// Has reports whether the view contains the chunk.
 func (v *View) Has(id chunk.ID) (bool, error) {
 	_, ok, err := v.Lookup(id)
 	return ok, err
 }
 
-// Missing returns those of ids that the view does not know, in their order.
+// Missing returns the ids that the view does not contain, in their original order.
 func (v *View) Missing(ids []chunk.ID) ([]chunk.ID, error) {
 	there := make([]bool, len(ids))
 	if err := v.LookupAll(ids, func(i int, _ index.Location) error {
@@ -135,7 +136,7 @@ func (v *View) Missing(ids []chunk.ID) ([]chunk.ID, error) {
 	return missing, nil
 }
 
-// ReadChunk reads and checks one chunk. Errors: ErrMissing, ErrDamaged, or the store's.
+// ReadChunk reads and verifies one chunk. It returns ErrMissing, ErrDamaged or a store error.
 func (v *View) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
 	loc, err := locate(v, id)
 	if err != nil {
@@ -148,8 +149,8 @@ func (v *View) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return cut(plain, id, loc.PlainOffset, loc.Length)
 }
 
-// Node is ReadChunk for nodes of trees: the frames read last stay in memory, since neighbours lie
-// together. It makes View a manifest.Getter. The bytes are not to be changed.
+// Node is like ReadChunk for tree nodes, and implements manifest.Getter. It caches recently read frames, because
+// neighboring nodes are stored together. The caller must not modify the result.
 func (v *View) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if b := v.nodes.get(v.cacheKey(singleNode, id)).b; b != nil {
 		return b, nil

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// dataBuffer and nodeBuffer are the most bytes of a pack; what is kept for its directory is
-	// enough for 5,000 chunks. A pack with more of them is closed earlier.
+	// dataBuffer and nodeBuffer are the maximum pack sizes. directoryRoom of that is reserved for the directory, which
+	// is enough for 5,000 chunks. A pack with more chunks is closed earlier.
 	dataBuffer    = 8 << 20
 	nodeBuffer    = 5 << 20 // holds a frame of frame.MaxPlain
 	directoryRoom = 256 << 10
@@ -32,77 +32,77 @@ const (
 	// spillChunks is how many chunks of durable packs are indexed in memory (about 10 MB) before
 	// they move to a local segment file.
 	spillChunks = 1 << 16
-	// idlePack is how long a pack that nothing is added to keeps its buffer while the pool is short.
+	// idlePack is how long an idle pack may keep its buffer while the pool is low.
 	idlePack = 2 * time.Second
 )
 
 // ErrClosed is returned by a Writer that was closed.
 var ErrClosed = errors.New("repository writer is closed")
 
-// WriterOptions say how to write.
+// WriterOptions configures a Writer.
 type WriterOptions struct {
-	// Epoch is the claim's, under which every key of this Writer lies. No two Writers ever have
-	// the same one, and a Writer that failed is not followed by another of its epoch.
+	// Epoch is the lease epoch that is part of all the Writer's keys. It must never be reused, even after a Writer
+	// fails.
 	Epoch uint64
-	// View is what is live; the Writer looks chunks up there too. It may be nil, is not closed
-	// by the Writer, and stays open until the Writer is closed.
+	// View is the live index, which lookups also search. It may be nil. The caller must keep it open until the Writer
+	// is closed, and then close it.
 	View *View
-	// Pool lends the buffers of packs. Where frames come out of ReadFrames or another holder of pool
-	// memory, it is another pool than theirs, or both may wait for each other.
+	// Pool provides the pack buffers. If frames come from ReadFrames or another holder of pool memory, it must be a
+	// different pool than theirs, or the two can deadlock.
 	Pool     *buffer.Pool
-	InFlight int              // uploads at once: 3
-	Encoder  frame.Compressor // for nodes that come through PutNode; nil stores them plain
+	InFlight int              // concurrent uploads; the default is 3
+	Encoder  frame.Compressor // compresses nodes from PutNode; nil stores them uncompressed
 }
 
-// Writer fills packs under one claim. It is safe for many goroutines. After an error of the store
-// every later call returns it: what was not durable is lost, and a successor adopts the rest.
+// Writer fills and uploads packs under one lease. It is safe for concurrent use. A store error is final, and every
+// later call returns it. Data that was not durable is then lost, and a successor adopts the rest.
 //
-// Order on the store: packs, then the segments that list them, then the version record.
+// Objects are written in this order: packs, the segments that list them, the version record.
 type Writer struct {
 	repo   *Repository
 	opts   WriterOptions
-	ctx    context.Context // of uploads; ends with the first error or Close
+	ctx    context.Context // for uploads; canceled by the first error or Close
 	cancel context.CancelCauseFunc
 	slots  chan struct{} // one for each open pack
 	turn   chan struct{} // held while a pack is opened
 	work   sync.WaitGroup
 	cache  *NodeCache
 	nodes  *nodeFramer
-	dir    string // of local segment files
+	dir    string // directory for local segment files
 
-	indexing *semaphore.Weighted // 1: held while segments are written; before mu
+	indexing *semaphore.Weighted // held while segments are written; acquire before mu
 
 	mu       sync.RWMutex
 	filling  map[stream]*openPack
-	apart    bool                   // a pack of data was full: from now on streams have packs of their own
-	open     map[*openPack]struct{} // filling or on their way
+	apart    bool                   // set once a data pack has been sent; each stream then fills its own pack
+	open     map[*openPack]struct{} // being filled or uploaded
 	pending  idmap.Map[place]       // chunks of open packs
 	recent   *index.Memory          // durable packs that no segment lists
-	local    []localSegment         // packs in local files only, oldest first
+	local    []localSegment         // segments that are not uploaded yet, oldest first
 	uploaded []ownSegment           // oldest first
 	closed   bool
 
 	stats struct{ frames, plain, stored, clashes, packs, objects, bytes atomic.Int64 }
 }
 
-// openPack is a pack that is not durable yet. Its fields and the bytes of its buffer are guarded by the Writer's mu; nothing of
-// them is changed once it is on its way.
+// openPack is a pack that is not durable yet. The Writer's mu guards its fields and its buffer. The contents do not
+// change once the upload has started.
 type openPack struct {
 	stream
 	buf     *buffer.Buffer
 	builder *pack.Builder
 	frames  []pack.Frame
-	last    time.Time     // of the last Add
+	last    time.Time     // time of the last Add
 	done    chan struct{} // closed when it is durable or has failed
 
-	// Set when it goes on its way.
+	// These fields are set when the upload starts.
 	as     index.Pack
 	dir    *pack.Directory
-	object []byte // of buf
+	object []byte // points into buf
 	listed bool   // a local segment lists it already
 }
 
-// place is a frame of an open pack.
+// frameRef identifies a frame in an open pack.
 type place struct {
 	pack  *openPack
 	frame int
@@ -120,13 +120,13 @@ type ownSegment struct {
 
 // Stats counts what a Writer did.
 type Stats struct {
-	Frames, PlainBytes, StoredBytes int64 // of frames accepted
-	Clashes                         int64 // packs that were closed early, for a frame that they had with other chunks
+	Frames, PlainBytes, StoredBytes int64 // totals of accepted frames
+	Clashes                         int64 // packs closed early because they held the same frame with different chunk boundaries
 	Packs                           int64 // durable
 	Objects, ObjectBytes            int64 // durable, of all kinds
 }
 
-// NewWriter starts a Writer, which is to be closed. Uploads end with ctx.
+// NewWriter starts a Writer, which the caller must close. Canceling ctx aborts its uploads.
 func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, error) {
 	if o.Pool == nil {
 		return nil, errors.New("repository writer needs a pool")
@@ -147,15 +147,16 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 	return w, nil
 }
 
-// Epoch is the claim epoch of the Writer's keys.
+// Epoch returns the lease epoch in the Writer's keys.
 func (w *Writer) Epoch() uint64 { return w.opts.Epoch }
 
-// Add takes a frame whose chunks were verified: stored is the whole frame, id its SHA-256, plain its
-// unpacked length. Frames that are likely to be read together have the same lane, or neighbouring ones: they come to lie side by side. See Lane.
-// It waits for memory and for uploads, and keeps no reference to stored. When it
-// returns the chunks can be looked up and read; they are durable after Flush. A frame that is too
-// large for a pack is pack.ErrLimit and one that contradicts itself pack.ErrCorrupt: then the Writer goes on.
-// An encrypted repository encrypts a data frame that is not encrypted yet, and ignores its id.
+// Add adds a frame whose chunks the caller has verified. stored is the whole frame, id its SHA-256 and plain its
+// uncompressed length. Frames in the same or adjacent lanes are stored together, so use such lanes for frames that are
+// likely to be read together (see Lane).
+//
+// Add may block on memory and uploads, and does not retain stored. The chunks are readable when it returns, and durable
+// after Flush. It returns pack.ErrLimit for an oversized frame and pack.ErrCorrupt for an inconsistent one. Neither
+// stops the Writer. An encrypted repository encrypts a data frame that is not encrypted yet, and ignores id.
 func (w *Writer) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
 	if w.repo.Encryption != nil && kind == pack.Data && !frame.IsSealed(stored) {
 		return w.sealAndAdd(ctx, lane, stored, plain, refs)
@@ -171,7 +172,8 @@ func (w *Writer) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []
 	}
 }
 
-// tryAdd adds to the pack that is being filled. Where that is full, it goes on its way.
+// tryAdd adds the frame to the pack being filled and reports whether it did. If that pack is full, it starts the
+// upload.
 func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) (bool, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -259,7 +261,8 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 	return nil
 }
 
-// memory lends that of a pack. While it waits for it the Writer holds none that others may wait for: what is filled in part goes on its way.
+// allocate returns a buffer for a pack. Before blocking, it uploads all partly filled packs, so that the Writer does
+// not hold memory that others are waiting for.
 func (w *Writer) memory(ctx context.Context, size int) (*buffer.Buffer, error) {
 	if buf := w.opts.Pool.Try(size); buf != nil {
 		return buf, nil
@@ -272,7 +275,7 @@ func (w *Writer) memory(ctx context.Context, size int) (*buffer.Buffer, error) {
 	return w.opts.Pool.Get(ctx, size)
 }
 
-// failed is the error that ended the Writer. w.mu is held.
+// failed returns the error that stopped the Writer, if any. The caller must hold w.mu.
 func (w *Writer) failed() error {
 	if w.closed {
 		return ErrClosed
@@ -280,7 +283,7 @@ func (w *Writer) failed() error {
 	return context.Cause(w.ctx)
 }
 
-// send takes a pack with frames out of filling and uploads it. w.mu is held.
+// send removes a non-empty pack from w.filling and starts its upload. The caller must hold w.mu.
 func (w *Writer) send(p *openPack) {
 	delete(w.filling, p.stream)
 	w.apart = w.apart || p.kind == pack.Data
@@ -316,7 +319,7 @@ func (w *Writer) upload(p *openPack) {
 	}
 }
 
-// drop forgets an open pack, its bytes and its pending chunks. w.mu is held.
+// drop releases an open pack's buffer and slot and removes its pending chunks. The caller must hold w.mu.
 func (w *Writer) drop(p *openPack) {
 	for _, f := range p.frames {
 		for _, ref := range f.Chunks {
@@ -350,7 +353,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	return w.await(ctx, sent)
 }
 
-// sendAll sends everything on its way that was added before the call, and returns all packs that are.
+// sendAll starts uploading everything added before the call, and returns all packs that are being uploaded.
 func (w *Writer) sendAll(ctx context.Context) ([]*openPack, error) {
 	if err := w.nodes.flush(ctx); err != nil {
 		return nil, err
@@ -364,7 +367,7 @@ func (w *Writer) sendAll(ctx context.Context) ([]*openPack, error) {
 	return slices.Collect(maps.Keys(w.open)), nil
 }
 
-// sendFilling leaves no pack that is being filled. w.mu is held.
+// sendFilling uploads all packs that are being filled and drops the empty ones. The caller must hold w.mu.
 func (w *Writer) sendFilling() {
 	for s, p := range w.filling {
 		if len(p.frames) > 0 {
@@ -390,7 +393,7 @@ func (w *Writer) await(ctx context.Context, sent []*openPack) error {
 	return w.failed()
 }
 
-// Undurable is the number of stored bytes of frames of data that are in open packs.
+// Undurable returns the stored size of the data frames in open packs.
 func (w *Writer) Undurable() int64 {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
@@ -406,10 +409,11 @@ func (w *Writer) Undurable() int64 {
 	return n
 }
 
-// worthSending is the least of a pack's bytes for which Hasten makes a request.
+// minEarlyPack is the minimum size of a pack that Hasten uploads.
 const worthSending = dataBuffer / 4
 
-// Hasten sends packs on their way that are full enough, as little more will come: so it is not them that Flush waits for at the end. It does not wait.
+// Hasten starts uploading the packs that are full enough, and does not wait. Call it when little data remains, so that
+// the final Flush has less to wait for.
 func (w *Writer) Hasten() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -423,8 +427,8 @@ func (w *Writer) Hasten() {
 	}
 }
 
-// releaseIdle sends packs that nobody adds to, while the pool is short of memory: whoever waits for
-// it then waits for uploads only.
+// releaseIdle uploads idle packs while the pool is low. Goroutines that wait for memory then depend only on uploads
+// finishing.
 func (w *Writer) releaseIdle() {
 	tick := time.NewTicker(idlePack / 2)
 	defer tick.Stop()
@@ -433,7 +437,7 @@ func (w *Writer) releaseIdle() {
 		case <-w.ctx.Done():
 			return
 		case now := <-tick.C:
-			if w.opts.Pool.Budget()-w.opts.Pool.Lent() >= index.DefaultSegment { // the most that anybody waits for
+			if w.opts.Pool.Budget()-w.opts.Pool.Lent() >= index.DefaultSegment { // the largest allocation that anyone waits for
 				continue
 			}
 			w.mu.Lock()
@@ -447,15 +451,15 @@ func (w *Writer) releaseIdle() {
 	}
 }
 
-// Stats says what was done so far.
+// Stats returns the Writer's counters.
 func (w *Writer) Stats() Stats {
 	s := &w.stats
 	return Stats{Frames: s.frames.Load(), PlainBytes: s.plain.Load(), StoredBytes: s.stored.Load(),
 		Clashes: s.clashes.Load(), Packs: s.packs.Load(), Objects: s.objects.Load(), ObjectBytes: s.bytes.Load()}
 }
 
-// Close ends uploads, waits for them and frees memory and local files. What Flush did not make
-// durable is dropped. The segments that were uploaded stay in the cache directory.
+// Close aborts uploads, waits for them to stop and frees memory and temporary files. Data that was not flushed is lost.
+// Uploaded segments stay in the cache directory.
 func (w *Writer) Close() error {
 	w.cancel(ErrClosed)
 	w.mu.Lock()
@@ -463,7 +467,7 @@ func (w *Writer) Close() error {
 	w.mu.Unlock()
 	w.work.Wait()
 	if err := w.indexing.Acquire(context.Background(), 1); err != nil {
-		return err // never
+		return err // cannot happen
 	}
 	defer w.indexing.Release(1)
 	w.mu.Lock()

@@ -31,7 +31,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	var wg sync.WaitGroup
 	for part := range slices.Chunk(frames, 50) {
 		wg.Go(func() {
-			for i, m := range part { // lanes are dealt out so that packs are arranged while they are read
+			for i, m := range part { // varying lanes make packs get reordered while they are read
 				if err := w.Add(t.Context(), pack.Data, uint64(i%3), m.stored, m.id, uint32(len(m.plain)), m.refs); err != nil {
 					t.Error(err)
 				}
@@ -65,7 +65,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 	checkOrder(t, g.store.puts)
 }
 
-// checkOrder: packs, then segments, then the version record.
+// checkOrder asserts that packs were written first, then segments, then the version record.
 func checkOrder(t *testing.T, puts []string) {
 	t.Helper()
 	last := 0
@@ -263,7 +263,7 @@ func TestManyCheckpointsLeaveFewSegments(t *testing.T) {
 	holds(t, open(t, g.repo, refs), all)
 }
 
-// The index lists packs that are still on their way, and is in the store only behind them.
+// The index is built while its packs are still uploading, but is written to the store only after them.
 func TestIndexIsMadeWhilePacksGo(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
@@ -302,7 +302,7 @@ func TestIndexIsMadeWhilePacksGo(t *testing.T) {
 	})
 }
 
-// A segment that lists a pack which never came is not written.
+// A segment is not written if one of its packs failed to upload.
 func TestNoSegmentOfPacksThatFail(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 9, nil)
@@ -321,7 +321,7 @@ func TestNoSegmentOfPacksThatFail(t *testing.T) {
 	if _, err := w.Segment(t.Context()); !errors.Is(err, blobstore.ErrFull) {
 		t.Errorf("Segment: %v, want ErrFull", err)
 	}
-	if err := w.Close(); err != nil { // other packs may still be on their way
+	if err := w.Close(); err != nil { // other packs may still be uploading
 		t.Fatal(err)
 	}
 	if slices.ContainsFunc(g.store.puts, func(key string) bool { return strings.Contains(key, "/i/") }) {
@@ -329,7 +329,7 @@ func TestNoSegmentOfPacksThatFail(t *testing.T) {
 	}
 }
 
-// Frames come while segments are made: nothing is ever out of sight, and every pack is listed once.
+// While frames are added during Segment calls, every chunk stays visible and every pack is listed once.
 func TestSegmentsWhileFramesCome(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 9, nil)
@@ -441,7 +441,7 @@ func TestFailedUploadEndsTheWriter(t *testing.T) {
 	}
 }
 
-// Two writers that share a pool too small for both do not wait for each other for ever.
+// Two writers do not deadlock on a pool that is too small for both.
 func TestIdlePackGivesItsMemoryBack(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
@@ -470,7 +470,7 @@ func TestIdlePackGivesItsMemoryBack(t *testing.T) {
 	})
 }
 
-// TestWhoWaitsForMemoryHoldsNone: there is room for some packs of data, and none is left for the nodes that each of the writers needs in the end.
+// The writers' data packs fill the pool, and each writer then needs more memory for a node pack.
 func TestWhoWaitsForMemoryHoldsNone(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)

@@ -10,12 +10,13 @@ import (
 	"loggia/transfer/index"
 )
 
-// mergeAt is how many small segments of its own a Writer has before it makes them one: a checkpoint
-// for every 64 MiB leaves many, and every one costs each lookup a read.
+// mergeAt is the number of small segments above which a Writer merges its own. Every checkpoint adds one, and each adds
+// a read to every lookup.
 const mergeAt = 8
 
-// Segment makes everything that was added before the call durable, lists it in segments, and what was adopted too, and returns every
-// segment of this Writer that counts, the oldest first. The index is made while the last packs are on their way, and written behind them.
+// Segment makes everything added before the call durable and lists it in segments, together with the adopted packs. It
+// returns all current segments of this Writer, oldest first. The segments are built while the last packs upload, and
+// are written after them.
 func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 	if err := w.indexing.Acquire(ctx, 1); err != nil {
 		return nil, err
@@ -47,8 +48,8 @@ func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 	return refs, nil
 }
 
-// gather makes few segments out of the local ones and, when they are many, the small own ones, which it returns: those are superfluous
-// once the local ones are there. w.indexing is held.
+// gather merges the local segments. If there are many small uploaded segments, it includes and returns them. They
+// become obsolete once the merged segments are uploaded. The caller must hold w.indexing.
 func (w *Writer) gather() (replaced []ownSegment, err error) {
 	w.mu.Lock()
 	local, small := w.local, w.small()
@@ -65,7 +66,7 @@ func (w *Writer) gather() (replaced []ownSegment, err error) {
 	return small, w.merge(local, small)
 }
 
-// small returns the own segments that are worth merging. w.mu is held.
+// small returns the uploaded segments that are worth merging. The caller must hold w.mu.
 func (w *Writer) small() []ownSegment {
 	var small []ownSegment
 	for _, s := range w.uploaded {
@@ -76,7 +77,7 @@ func (w *Writer) small() []ownSegment {
 	return small
 }
 
-// merge makes the local segments anew, and lists in them what the small own ones do. w.indexing is held.
+// merge replaces the local segments with new ones that also list the packs of small. The caller must hold w.indexing.
 func (w *Writer) merge(local []localSegment, small []ownSegment) error {
 	var all []*index.Segment
 	for _, s := range local {
@@ -119,7 +120,7 @@ func contains(segments []localSegment, id digest.Digest) bool {
 	return false
 }
 
-// publish uploads the local segments; replaced are the own ones that they make superfluous. w.indexing is held.
+// publish uploads the local segments and drops the segments that they replace. The caller must hold w.indexing.
 func (w *Writer) publish(ctx context.Context, replaced []ownSegment) error {
 	w.mu.Lock()
 	local := w.local
@@ -130,7 +131,8 @@ func (w *Writer) publish(ctx context.Context, replaced []ownSegment) error {
 		if err := w.uploadSegment(ctx, ref, s.open); err != nil {
 			return err
 		}
-		// Readers would fetch it otherwise; after a failure half-way it may be there already.
+		// Cache the file so that readers need not download it. It may already be there after an earlier partial
+		// failure.
 		_ = os.Rename(s.file.Path, w.repo.segmentPath(ref.ID))
 		done = append(done, ownSegment{ref: ref, open: s.open})
 	}
@@ -169,10 +171,10 @@ func (w *Writer) uploadSegment(ctx context.Context, ref SegmentRef, s *index.Seg
 	return nil
 }
 
-// spillAside bounds the memory of the index; a failure ends the Writer.
+// spillInBackground moves the in-memory index to disk if it is too large. A failure stops the Writer.
 func (w *Writer) spillAside() {
 	if w.indexing.Acquire(w.ctx, 1) != nil {
-		return // it has ended
+		return // the Writer has stopped
 	}
 	defer w.indexing.Release(1)
 	w.mu.Lock()
@@ -186,7 +188,8 @@ func (w *Writer) spillAside() {
 	}
 }
 
-// spill moves the packs indexed in memory to local segment files, and lists there what is on its way. w.indexing is held.
+// spill moves the in-memory index to local segment files, which also list the packs in sent that are still uploading.
+// The caller must hold w.indexing.
 func (w *Writer) spill(sent []*openPack) error {
 	w.mu.Lock()
 	all := w.recent.All()
@@ -226,7 +229,7 @@ func (w *Writer) spill(sent []*openPack) error {
 	for _, p := range sent {
 		p.listed = true
 	}
-	// Others that became durable meanwhile stay in memory.
+	// Packs that became durable in the meantime stay in memory.
 	meanwhile := w.recent.All()
 	w.recent = index.NewMemory()
 	for _, p := range meanwhile {

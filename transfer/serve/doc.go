@@ -1,2 +1,2 @@
-// Package serve is what the holder of a disk does for whoever asks for chunks and trees of it.
+// Package serve responds to requests for the chunks and trees of stored disks.
 package serve

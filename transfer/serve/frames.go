@@ -12,47 +12,46 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Options say how chunks are sent.
+// Options configures how chunks are sent.
 type Options struct {
-	Pool    *buffer.Pool       // lends the memory in which chunks are framed anew
-	Decoder frame.Decompressor // unpacks frames of which a part is wanted
-	Encoder frame.Compressor   // compresses what is framed anew; nil stores it plain
-	// Whole says whether the reader may have every chunk of a frame, and so the frame as it is
-	// stored. nil: yes.
+	Pool    *buffer.Pool       // provides memory for reframing chunks
+	Decoder frame.Decompressor // decompresses frames that are only partly requested
+	Encoder frame.Compressor   // compresses new frames; nil leaves them uncompressed
+	// Whole reports whether the client may read every chunk of a frame, so that the frame can be sent as stored. If
+	// Whole is nil, every frame can.
 	Whole func(refs []chunk.Ref) bool
-	// Unchecked sends frames that go out as they are stored without a look at their ids: who asks checks each, and asks without this
-	// for what was wrong. It saves a hash of all that is sent.
+	// Unchecked skips verifying the frames that are sent as stored, which saves hashing them. The client must verify
+	// each one, and request corrupt ones again without this option.
 	Unchecked bool
-	// Damaged is told of frames that the repository should have and cannot give: repair is called
-	// for. nil: nobody is told.
+	// Damaged, if not nil, is called for each missing or corrupt frame, so that it can be repaired.
 	Damaged func(error)
 	// KeepSealed sends whole encrypted frames as they are stored, for a receiver that has the key.
 	KeepSealed bool
 }
 
-// Holding is where chunks are sent from: a repository.View, or a repository.Writer with what it has so far.
+// Holding is a source of chunks: a repository.View, or a repository.Writer with the data that it has so far.
 type Holding interface {
-	// LookupAll calls found for every one of ids that is there, with its place in ids.
+	// LookupAll calls found with the index and location of each id that exists.
 	LookupAll(ids []chunk.ID, found func(i int, loc index.Location) error) error
-	// ReadFrames and ReadFrame read what LookupAll found, as Repository's do.
+	// ReadFrames and ReadFrame read locations from LookupAll, like the methods of repository.Repository.
 	ReadFrames(ctx context.Context, locs []index.Location, o repository.ReadOptions, fn repository.UseFrame) error
 	ReadFrame(ctx context.Context, loc index.Location, buf []byte) ([]byte, error)
 }
 
-// FrameWriter takes what is sent; wire.Writer is one. It keeps no reference to its arguments.
+// FrameWriter receives the response, as wire.Writer does. It must not retain its arguments.
 type FrameWriter interface {
 	Frame(refs []chunk.Ref, stored []byte) error
 	Missing(ids []chunk.ID) error
 }
 
-// Frames sends frames that together hold the wanted chunks, and the ids of those that are not there or
-// cannot be read, which it also returns. A frame of which at least half of the plain bytes is wanted
-// goes out as it is stored; of the others the wanted chunks are framed anew, neighbours together.
-// Every frame has the id that the index says, unless Options.Unchecked, and every chunk framed anew its own.
+// Frames sends frames that together hold the wanted chunks. It also sends and returns the ids of chunks that are absent
+// or unreadable. A frame is sent as stored if at least half of its uncompressed bytes are wanted. Wanted chunks of
+// other frames are reframed, with neighbors kept together. Stored frames are verified against their ids unless
+// Options.Unchecked is set. Reframed chunks are always verified.
 //
-// Memory: that of ReadFrames first, with room for what is framed anew; then, for what could not be done so, one piece of Options.Pool of
-// at most a few MiB, never both at once, so that both may be of the same pool.
-// Errors: of w, of the store, or of ctx.
+// Frames first uses the memory of ReadFrames, including space for reframing. For any remaining frames, it then takes a
+// few MiB from Options.Pool. It never holds both at once, so they can come from the same pool. Errors come from w, the
+// store or ctx.
 func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameWriter) (missing []chunk.ID, err error) {
 	pieces, absent, err := locate(v, want)
 	if err != nil {
@@ -80,7 +79,7 @@ func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameW
 	return missing, err
 }
 
-// sender answers one request.
+// sender produces the response to one request.
 type sender struct {
 	Options
 	view Holding
@@ -88,9 +87,9 @@ type sender struct {
 	key  *frame.Key // nil if the repository is not encrypted
 }
 
-// sendTogether sends the pieces with few requests: neighbours are read at once, whether they go out as they are stored or are framed
-// anew. It returns those that are left to be read one by one, a few at once: parts that lie alone, those that there is no room to unpack,
-// and all that come after damage.
+// sendCoalesced reads adjacent frames with few requests and sends them, as stored or reframed. It returns the frames
+// that must be read individually: isolated partial frames, those for which reframing lacked memory, and all that follow
+// a corrupt one.
 func (s *sender) sendTogether(ctx context.Context, pieces []*piece) (left []*piece, err error) {
 	var locs []index.Location
 	byFrame := make(map[chunk.ID]*piece, len(pieces))
@@ -101,7 +100,7 @@ func (s *sender) sendTogether(ctx context.Context, pieces []*piece) (left []*pie
 			byFrame[p.loc.FrameID] = p
 		}
 	}
-	var refused error // by the writer
+	var refused error
 	o := repository.ReadOptions{Room: anew.most(), Unchecked: func(loc index.Location) bool {
 		return s.Unchecked || byFrame[loc.FrameID].refs == nil // framer.use checks the chunks
 	}}
@@ -130,7 +129,8 @@ func (s *sender) sendTogether(ctx context.Context, pieces []*piece) (left []*pie
 	return left, nil
 }
 
-// beside says whether a piece, of all in order of place, is read in one request with the one before it or behind it.
+// hasNeighbor reports whether pieces[i] can be read in one request with the previous or next frame. pieces must be in
+// storage order.
 func beside(pieces []*piece, i int) bool {
 	near := func(a, b index.Location) bool {
 		return a.Kind == b.Kind && a.Epoch == b.Epoch && a.Pack == b.Pack && b.FrameOffset-a.FrameOffset-int64(a.FrameStored) <= repository.ReadGap
@@ -138,20 +138,21 @@ func beside(pieces []*piece, i int) bool {
 	return i > 0 && near(pieces[i-1].loc, pieces[i].loc) || i+1 < len(pieces) && near(pieces[i].loc, pieces[i+1].loc)
 }
 
-// roomShare is the part of the pool within which the longest frame and the room to frame its chunks anew must lie, to be lent together.
+// Frames are reframed during a coalesced read only if the longest frame and the reframing space together fit in
+// 1/roomShare of the pool.
 const roomShare = 4
 
-// gathering frames parts anew while frames are read. Its chunks are out when the last piece was taken.
+// inlineReframer reframes chunks while ReadFrames delivers their frames. It flushes after the last frame.
 type gathering struct {
 	*sender
 	need
-	framer *framer  // nil before the first
-	left   int      // pieces to come
-	taken  []*piece // not yet sent
+	framer *framer  // nil until the first frame
+	left   int      // frames still expected
+	taken  []*piece // frames whose chunks are not all sent yet
 }
 
-// anew looks for the pieces that are to be framed anew and lie beside others. There are none where the room for them, and the longest
-// frame, are more than is to be lent together.
+// newInlineReframer counts the partial frames that have a neighbor. It counts none if reframing them would exceed the
+// roomShare limit.
 func (s *sender) anew(pieces []*piece) *gathering {
 	g := &gathering{sender: s, need: s.need(pieces)}
 	g.slots = 0
@@ -166,7 +167,7 @@ func (s *sender) anew(pieces []*piece) *gathering {
 	return g
 }
 
-// most is the room that is needed, before the first piece.
+// scratchSize returns the scratch space to request from ReadFrames. Call it before the first frame.
 func (g *gathering) most() int {
 	if g.left == 0 {
 		return 0
@@ -174,7 +175,8 @@ func (g *gathering) most() int {
 	return g.room()
 }
 
-// take gathers what is wanted of a frame, where there is room. A frame that is damaged is left. The error is the writer's.
+// take collects the wanted chunks of a frame, if it has scratch space. It leaves a corrupt frame unsent. It returns
+// only write errors.
 func (g *gathering) take(p *piece, stored, room []byte) error {
 	g.left--
 	if g.framer == nil && len(room) >= g.room() {
@@ -198,7 +200,7 @@ func (g *gathering) take(p *piece, stored, room []byte) error {
 	return nil
 }
 
-// damage says whether an error concerns one frame only.
+// isDamage reports whether an error affects only one frame.
 func damage(err error) bool {
 	return errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrMissing)
 }

@@ -7,27 +7,27 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Local is a repository of the same node as a source of package replicate: nothing goes over a wire.
+// Local is a replication source that reads a repository on the same node, without the network.
 type Local struct {
 	View    *repository.View
 	Options Options
-	Label   string // for people
+	Label   string // display name
 }
 
 // Name implements replicate.Single.
 func (l Local) Name() string { return l.Label }
 
-// Fetch implements replicate.Single. fn is called by one goroutine at a time.
+// Fetch implements replicate.Single. Calls of fn do not overlap.
 func (l Local) Fetch(ctx context.Context, want []chunk.ID, fn func(stored []byte, refs []chunk.Ref) error) (missing []chunk.ID, err error) {
 	l.Options.KeepSealed = true
 	return Frames(ctx, l.View, want, l.Options, handOver(fn))
 }
 
-// handOver is a FrameWriter that calls a function.
+// frameFunc is a FrameWriter that calls a function.
 type handOver func(stored []byte, refs []chunk.Ref) error
 
 // Frame implements FrameWriter.
 func (h handOver) Frame(refs []chunk.Ref, stored []byte) error { return h(stored, refs) }
 
-// Missing implements FrameWriter: Frames returns the ids as well.
+// Missing implements FrameWriter. It does nothing, because Frames also returns the ids.
 func (h handOver) Missing([]chunk.ID) error { return nil }

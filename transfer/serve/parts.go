@@ -13,11 +13,11 @@ import (
 	"loggia/transfer/wire"
 )
 
-// readers is how many frames are read at once where they are read one by one.
+// parallelReads limits concurrent reads of individual frames.
 const readers = 4
 
-// sendParts reads pieces one by one, a few at once, and sends what is wanted of them. It returns the
-// chunks of those that cannot be read.
+// sendParts reads frames individually, a few at a time, and sends their wanted chunks. It returns the wanted chunks of
+// unreadable frames.
 func (s *sender) sendParts(ctx context.Context, pieces []*piece) (lost []chunk.ID, err error) {
 	if len(pieces) == 0 {
 		return nil, nil
@@ -49,7 +49,7 @@ func (s *sender) sendParts(ctx context.Context, pieces []*piece) (lost []chunk.I
 	return lost, f.flush()
 }
 
-// lose tells of damage and returns what it costs.
+// reportLost reports a damaged frame and returns its wanted chunks.
 func (s *sender) lose(p *piece, err error) (ids []chunk.ID) {
 	if s.Damaged != nil {
 		s.Damaged(err)
@@ -60,12 +60,12 @@ func (s *sender) lose(p *piece, err error) (ids []chunk.ID) {
 	return ids
 }
 
-// need is the memory for the parts, in bytes.
+// memoryPlan holds the buffer sizes for reframing, in bytes.
 type need struct {
 	slots  int // frames read at once
-	stored int // of the longest frame
-	plain  int // of the longest frame to unpack, with frame.Slack
-	gather int // of a frame made anew
+	stored int // longest stored frame
+	plain  int // longest frame to decompress, plus frame.Slack
+	gather int // uncompressed size of a new frame
 }
 
 func (s *sender) need(pieces []*piece) need {
@@ -91,19 +91,19 @@ func (s *sender) need(pieces []*piece) need {
 
 func (n need) total() int { return n.slots*n.stored + n.room() }
 
-// room is for what is unpacked, gathered and framed.
+// room returns the space needed to decompress a frame, collect chunks and encode them.
 func (n need) room() int { return n.plain + n.gather + frame.Bound(n.gather) }
 
-// framer makes frames of chunks, in memory that was lent.
+// framer builds new frames from chunks, in memory from the pool.
 type framer struct {
 	*sender
 	slots   [][]byte
-	plain   []byte // room of the frame that is unpacked
+	plain   []byte // buffer for the decompressed source frame
 	gather  []byte // chunks of the next frame
 	refs    []chunk.Ref
-	stored  []byte // room of the frame that is sent
+	stored  []byte // buffer for the outgoing frame
 	hasher  chunk.Hasher
-	refused error // by the writer; final
+	refused error // error from the FrameWriter; ends the response
 }
 
 func (n need) framer(s *sender, mem []byte) *framer {
@@ -136,8 +136,8 @@ func (f *framer) read(ctx context.Context, round []*piece) ([]error, error) {
 	return errs, g.Wait()
 }
 
-// use sends a frame, or gathers what is wanted of it. The error says that the frame is not what the
-// index promises; then nothing of it was used. What the writer says is in refused.
+// use sends a frame whole or collects its wanted chunks. It returns an error if the frame does not match the index, and
+// then uses none of it. Write errors are stored in f.writeErr.
 func (f *framer) use(p *piece, stored []byte) error {
 	if p.refs != nil {
 		var corrupt error
@@ -148,7 +148,7 @@ func (f *framer) use(p *piece, stored []byte) error {
 	if err != nil {
 		return fmt.Errorf("%w: frame %s: %w", repository.ErrDamaged, p.loc.FrameID.Short(), err)
 	}
-	f.hasher.Reset() // of a frame that was too short
+	f.hasher.Reset() // discard input left by a frame that was too short
 	for _, c := range p.want {
 		if uint64(c.offset)+uint64(c.length) > uint64(len(plain)) {
 			return fmt.Errorf("%w: chunk %s of frame %s", repository.ErrDamaged, c.id.Short(), p.loc.FrameID.Short())
@@ -179,7 +179,7 @@ func (f *framer) add(id chunk.ID, data []byte) error {
 	return nil
 }
 
-// flush sends what was gathered.
+// flush sends the collected chunks as one frame.
 func (f *framer) flush() error {
 	if len(f.refs) == 0 {
 		return nil

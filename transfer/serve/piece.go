@@ -10,22 +10,22 @@ import (
 	"loggia/transfer/wire"
 )
 
-// piece is a frame and the chunks of it that are wanted.
+// frameRequest is a frame and the chunks that are wanted from it.
 type piece struct {
 	loc  index.Location
 	want []part      // in order of offset
-	refs []chunk.Ref // all its chunks, where it is sent whole; nil otherwise
+	refs []chunk.Ref // all its chunks if it is sent whole, otherwise nil
 	sent bool
 }
 
-// part is one chunk in an unpacked frame.
+// wantedChunk is one chunk in a decompressed frame.
 type part struct {
 	id             chunk.ID
 	offset, length uint32
 }
 
-// locate finds the frames of the wanted chunks, in order of place, and returns what the view lacks.
-// It holds about 100 bytes for each chunk.
+// locate returns the frames of the wanted chunks in storage order, and the ids that v lacks. It uses about 100 bytes
+// per chunk.
 func locate(v Holding, want []chunk.ID) (pieces []*piece, absent []chunk.ID, err error) {
 	byFrame := make(map[chunk.ID]*piece)
 	there := make([]bool, len(want))
@@ -63,7 +63,8 @@ func comparePlaces(a, b *piece) int {
 		bytes.Compare(a.loc.Pack[:], b.loc.Pack[:]), cmp.Compare(a.loc.FrameOffset, b.loc.FrameOffset))
 }
 
-// holds says whether all that is wanted of a frame is among refs. The same bytes may be cut in another way in another pack, and some of what is wanted may have been found there.
+// holds reports whether refs includes all wanted chunks of the frame. It may not, because another pack can split the
+// same frame differently, and some of the wanted chunks may have been found there.
 func (p *piece) holds(refs []chunk.Ref) bool {
 	at := uint32(0)
 	want := p.want
@@ -76,8 +77,8 @@ func (p *piece) holds(refs []chunk.Ref) bool {
 	return len(want) == 0
 }
 
-// decide chooses the pieces that go out whole: where half is wanted, framing anew would cost more
-// than it saves.
+// selectWhole marks the frames to send as stored. If at least half of a frame is wanted, reframing costs more than it
+// saves.
 func (o Options) decide(pieces []*piece) error {
 	for _, p := range pieces {
 		var wanted uint64

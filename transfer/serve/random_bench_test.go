@@ -11,7 +11,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// BenchmarkRandom reads a stored disk as a link is read (from one end to the other, 32 KiB at a time) and as a boot reads (4 KiB anywhere), beside a plain file of the same bytes.
+// BenchmarkRandom reads a stored disk like a URL download (sequentially, 32 KiB at a time) and like a boot (4 KiB at
+// random offsets). A plain file with the same bytes is the baseline.
 func BenchmarkRandom(b *testing.B) {
 	rnd := rand.New(rand.NewPCG(1, 17))
 	disk := servetest.NewDisk(rnd, 64<<20)

@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// TestRandom reads stored disks at random, by many readers at once, and holds every byte against what was published.
+// Concurrent random reads of a stored disk return exactly the published bytes.
 func TestRandom(t *testing.T) {
 	rnd := servetest.Random(t)
 	store := servetest.Memory()
@@ -67,7 +67,7 @@ func TestRandom(t *testing.T) {
 	}
 }
 
-// TestRandomDamaged: a store that lost or changed bytes gives an error, and never other bytes (D10).
+// Missing or corrupt data in the store causes an error, never wrong bytes (D10).
 func TestRandomDamaged(t *testing.T) {
 	rnd := servetest.Random(t)
 	store := servetest.Memory()

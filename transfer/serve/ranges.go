@@ -11,23 +11,23 @@ import (
 	"loggia/transfer/wire"
 )
 
-// The bounds of ranges that are read from a store without us. A request costs about as much as a MiB.
+// Limits on the ranges that clients read directly from the store. A request costs about as much as reading 1 MiB.
 const (
-	MaxRanges   = 256       // of one answer
-	rangeTarget = 8 << 20   // bytes up to which neighbours are joined: a pack; what a connection that breaks costs
-	rangeLeast  = 128 << 10 // bytes below which a range is left to us, who join it with others over gaps
+	MaxRanges   = 256       // per response
+	rangeTarget = 8 << 20   // adjacent frames are joined up to this size, which bounds the cost of a broken connection
+	rangeLeast  = 128 << 10 // shorter ranges go through the node, which can read across gaps
 )
 
-// Range is whole frames that follow each other in a pack without a gap, so that who reads it gets nothing else.
+// Range is a contiguous run of whole frames in a pack, so reading it reveals no other data.
 type Range struct {
-	First  index.Location // of the first frame
-	Length int64          // bytes of all
+	First  index.Location // location of the first frame
+	Length int64          // total bytes
 	Frames []wire.RangeFrame
 }
 
-// Ranges finds what of the wanted chunks a reader may fetch from the store by itself: frames of which at least half is wanted
-// and of which it may read every chunk, as may says. It returns at most MaxRanges, the longest where there are more, in
-// order of place; what they do not hold is left to Frames.
+// Ranges returns the ranges that a client can read directly from the store to get the wanted chunks. A frame qualifies
+// if at least half of it is wanted and may allows all its chunks. The result is in storage order and limited to the
+// longest MaxRanges ranges. Use Frames for the remaining chunks.
 func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error) {
 	pieces, _, err := locate(v, want)
 	if err != nil {
@@ -55,7 +55,7 @@ func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error
 	return longest(slices.DeleteFunc(ranges, func(r Range) bool { return r.Length < rangeLeast })), nil
 }
 
-// Beside returns what of the wanted chunks no range holds.
+// Beside returns the wanted chunks that are in none of the ranges.
 func Beside(ranges []Range, want []chunk.ID) []chunk.ID {
 	held := idmap.Make[bool](len(want))
 	for _, x := range ranges {
@@ -64,7 +64,7 @@ func Beside(ranges []Range, want []chunk.ID) []chunk.ID {
 	return slices.DeleteFunc(slices.Clone(want), func(id chunk.ID) bool { return held.Has(id) })
 }
 
-// takes says whether a frame lies right behind the range, and there is room.
+// canAppend reports whether a frame directly follows the range and fits within rangeTarget.
 func (r *Range) takes(loc index.Location) bool {
 	f := r.First
 	return f.Kind == loc.Kind && f.Epoch == loc.Epoch && f.Pack == loc.Pack && f.FrameOffset+r.Length == loc.FrameOffset &&
@@ -82,7 +82,7 @@ func longest(ranges []Range) []Range {
 	}
 	slices.Sort(lengths)
 	rest := lengths[len(lengths)-MaxRanges:]
-	least, ties := rest[0], 0 // of which there is room for so many
+	least, ties := rest[0], 0 // ties: how many ranges of length least to keep
 	for ties < len(rest) && rest[ties] == least {
 		ties++
 	}

@@ -16,7 +16,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// asksOf asks for every chunk of some spans.
+// asksOf returns requests for all chunks of some spans.
 func asksOf(t *testing.T, v *repository.View, d intake.Result) (asks []Ask) {
 	t.Helper()
 	root, err := manifest.Open(t.Context(), v, d.Root)
@@ -37,8 +37,8 @@ func asksOf(t *testing.T, v *repository.View, d intake.Result) (asks []Ask) {
 	return asks
 }
 
-// TestRangesHoldOnlyWhatMayBeRead reads each range from the store as a client does, and finds there nothing but chunks of the spans
-// that were named, though packs and frames hold chunks of another version, too.
+// Ranges read from the store contain only chunks of the requested spans, although the packs and frames also hold chunks
+// of another version.
 func TestRangesHoldOnlyWhatMayBeRead(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
@@ -122,7 +122,7 @@ func checkRange(t *testing.T, g *servetest.Region, x Range, may func(chunk.ID) b
 	}
 }
 
-// TestForeignChunk: one chunk that may not be read keeps its frame out, and parts the range there.
+// One unauthorized chunk excludes its frame and splits the range there.
 func TestForeignChunk(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
@@ -167,7 +167,7 @@ func TestWanted(t *testing.T) {
 	}
 }
 
-// TestForeignChunksStay: of a frame that holds another version's chunks, a reader who may not have those gets its own, framed anew.
+// If a frame also holds unauthorized chunks of another version, the client gets only its own chunks, reframed.
 func TestForeignChunksStay(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
@@ -224,7 +224,7 @@ func TestForeignChunksStay(t *testing.T) {
 	}
 }
 
-// TestLongestRanges: where there are too many, the longest stay, in order.
+// If there are too many ranges, the longest are kept, in order.
 func TestLongestRanges(t *testing.T) {
 	r := servetest.Random(t)
 	var all []Range
@@ -251,7 +251,7 @@ func TestLongestRanges(t *testing.T) {
 	}
 }
 
-// What is wanted is in ranges or beside them, and nothing is in both.
+// Every wanted chunk is either in a range or returned by Beside, never both.
 func TestBesideRanges(t *testing.T) {
 	g := servetest.New(t, servetest.Memory())
 	d := g.Publish(servetest.NewDisk(servetest.Random(t), 8<<20), servetest.Params())

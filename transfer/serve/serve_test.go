@@ -37,7 +37,7 @@ func options(g *servetest.Region) Options {
 	return Options{Pool: g.Reads, Decoder: g.Decoder, Encoder: g.Encoder}
 }
 
-// received is a FrameWriter that checks and remembers.
+// received is a FrameWriter that verifies and records what it gets.
 type received struct {
 	t       *testing.T
 	dec     *codec.Decoder
@@ -159,7 +159,7 @@ func TestFramesThatMayNotBeSentWhole(t *testing.T) {
 		memory, requests int64
 	}{
 		"read together": {32 << 20, 8},
-		"read each":     {4 << 20, 40}, // no room to unpack in beside what is read
+		"read each":     {4 << 20, 40}, // too little memory to reframe during a coalesced read
 	} {
 		o := options(g)
 		o.Whole = func([]chunk.Ref) bool { return false }
@@ -175,7 +175,7 @@ func TestFramesThatMayNotBeSentWhole(t *testing.T) {
 	}
 }
 
-// gathered says whether what was wanted came, and nothing else, in few frames.
+// gathered asserts that exactly the wanted chunks arrived, in few frames.
 func gathered(t *testing.T, d intake.Result, want []chunk.ID, got *received) {
 	t.Helper()
 	for _, id := range want {
@@ -207,7 +207,7 @@ func eachPack(t *testing.T, g *servetest.Region, fn func(key string)) {
 	}
 }
 
-// spoil changes a byte of the frame of a chunk in its store.
+// corruptFrame changes one stored byte of the frame that holds a chunk.
 func spoil(t *testing.T, g *servetest.Region, v *repository.View, id chunk.ID) index.Location {
 	t.Helper()
 	loc, ok, err := v.Lookup(id)
@@ -222,7 +222,7 @@ func spoil(t *testing.T, g *servetest.Region, v *repository.View, id chunk.ID) i
 			}
 			b, _ := io.ReadAll(body)
 			body.Close()
-			b[loc.FrameOffset+int64(loc.FrameStored)/2] ^= 1 // in a frame: a directory is not read for this
+			b[loc.FrameOffset+int64(loc.FrameStored)/2] ^= 1 // inside the frame, since the directory is not read
 			if err := g.Store.Put(t.Context(), key, b); err != nil {
 				t.Fatal(err)
 			}
@@ -271,7 +271,7 @@ func TestDamagedFramesAreMissing(t *testing.T) {
 	}
 }
 
-// A length that lies, with the id of the bytes that there are, is damage.
+// A chunk whose length exceeds its frame is damaged, even if its id matches the bytes that exist.
 func TestChunkThatEndsBehindItsFrame(t *testing.T) {
 	plain := bytes.Repeat([]byte("frame"), 20)
 	stored, _, err := frame.Encode(nil, plain, nil)
@@ -285,7 +285,7 @@ func TestChunkThatEndsBehindItsFrame(t *testing.T) {
 	}
 }
 
-// asStored keeps the ids of the bytes that it gets.
+// asStored is a FrameWriter that records the hash of each frame.
 type asStored map[chunk.ID]bool
 
 func (a asStored) Frame(_ []chunk.Ref, stored []byte) error {
@@ -295,7 +295,7 @@ func (a asStored) Frame(_ []chunk.Ref, stored []byte) error {
 
 func (a asStored) Missing([]chunk.ID) error { return nil }
 
-// What is framed anew is checked even for a reader that looks at every frame itself: it could not tell what was wrong.
+// Reframed chunks are verified even with Unchecked, because the client could not tell which stored frame was corrupt.
 func TestUncheckedFramesGoOutAsTheyAreStored(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
@@ -394,7 +394,8 @@ func TestTreeAndWanted(t *testing.T) {
 	}
 }
 
-// Who asks for a disk's root gets in one frame what it would ask for next; who asks for anything else gets that alone.
+// A request for a disk's root also gets the nodes that would be requested next, in one frame. Other requests get no
+// extra nodes.
 func TestBeginning(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
@@ -431,7 +432,8 @@ func TestBeginning(t *testing.T) {
 	}
 }
 
-// TestSameBytesCutInTwoWays: two frames have the same bytes, and so one id, and other chunks. All of them are there, and come when they are asked for.
+// Two frames with the same bytes, and so the same id, can have different chunk boundaries. The chunks of both are
+// served.
 func TestSameBytesCutInTwoWays(t *testing.T) {
 	g := servetest.New(t, servetest.Memory())
 	plain := servetest.NewDisk(servetest.Random(t), 3000)

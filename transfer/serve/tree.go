@@ -12,12 +12,12 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// NodeWriter takes the nodes of a tree; wire.Writer is one. It keeps no reference to node.
+// NodeWriter receives the nodes of a tree, as wire.Writer does. It must not retain node.
 type NodeWriter interface {
 	Node(node []byte) error
 }
 
-// Tree sends every node of a manifest in the order of manifest.Nodes, each checked.
+// Tree sends every node of a manifest, verified, in the order of manifest.Nodes.
 func Tree(ctx context.Context, g manifest.Getter, root chunk.ID, w NodeWriter) error {
 	r, err := manifest.Open(ctx, g, root)
 	if err != nil {
@@ -30,9 +30,11 @@ func Tree(ctx context.Context, g manifest.Getter, root chunk.ID, w NodeWriter) e
 	return nil
 }
 
-// Beginning answers who asks for the root of a disk: it sends what comparing begins with (manifest.Beginning) in one frame, as far as that fits in one, since
-// it would be asked for next, and each level would cost a round trip. It returns what is left of want; that is all of it where the root is not asked for or
-// the nodes cannot be read: what is wrong comes out the ordinary way. The error is of w, or of ctx.
+// Beginning handles a request that includes a disk's root. It sends as many nodes of manifest.Beginning as fit in one
+// frame, because the client would request them next, at one round trip per level.
+//
+// It returns the ids in want that it did not send. That is all of them if want lacks the root or the nodes are
+// unreadable, in which case Frames reports the problem. Errors come from w or ctx.
 func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, want []chunk.ID, o Options, w FrameWriter) (left []chunk.ID, err error) {
 	if !slices.Contains(want, root) {
 		return want, nil
@@ -70,22 +72,22 @@ func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, wan
 	return slices.DeleteFunc(slices.Clone(want), func(id chunk.ID) bool { return sent[id] }), w.Frame(refs, stored)
 }
 
-// ErrNotInDisk is returned for a chunk that is not in the span that a reader names.
+// ErrNotInDisk is returned for a chunk that is not in the span that the client specified.
 var ErrNotInDisk = errors.New("chunk is not in the disk")
 
-// Ask is what a reader of a disk asks for: chunks of one span.
+// Ask is a client's request for chunks of one span.
 type Ask struct {
 	Span int64
 	IDs  []chunk.ID
 }
 
-// MaxSpans bounds the spans whose chunks one call of Wanted keeps in memory: some 50 bytes for each.
+// MaxSpans limits the spans whose chunk ids one Wanted call keeps in memory, at about 50 bytes per chunk.
 const MaxSpans = 32
 
-// Wanted checks that each chunk asked for is in the span that is named, since a reader may only read
-// chunks of the disk that it may read. It returns the ids without repetitions, in order of asking, and what says of any chunk
-// whether the reader may read it for sure: those of the first MaxSpans spans that it names. The error is
-// ErrNotInDisk, also for a span that the disk has not, or that of reading the manifest.
+// Wanted checks that each requested chunk is in its stated span, because a client may read only chunks of the disk that
+// it is authorized for. It returns the distinct ids in request order. may reports whether a chunk is known to be
+// authorized, which is true for all chunks of the first MaxSpans requested spans. The error is ErrNotInDisk, also for a
+// span that does not exist, or an error from reading the manifest.
 func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root, asks []Ask) (ids []chunk.ID, may func(chunk.ID) bool, err error) {
 	it := manifest.Leaves(g, root)
 	seen := make(map[chunk.ID]struct{})
@@ -116,7 +118,7 @@ func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root, asks []A
 	}, nil
 }
 
-// OnlyThose makes an Options.Whole of what says which chunks a reader may have.
+// OnlyThose turns a per-chunk permission check into an Options.Whole function.
 func OnlyThose(may func(chunk.ID) bool) func(refs []chunk.Ref) bool {
 	return func(refs []chunk.Ref) bool {
 		return !slices.ContainsFunc(refs, func(r chunk.Ref) bool { return !may(r.ID) })

@@ -1,6 +1,6 @@
-// Package wire is the stream of records in which frames, manifest nodes and lists of chunks travel
-// between clients and nodes.
+// Package wire implements the record stream that carries frames, manifest nodes and chunk lists between clients and
+// nodes.
 //
-// The bytes are described in docs/formats/wire.md. A stream carries no proof: whoever reads it hashes
-// what it is given.
+// docs/formats/wire.md specifies the format. A stream has no integrity protection of its own, so the receiver must hash
+// what it gets.
 package wire

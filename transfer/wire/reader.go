@@ -13,16 +13,16 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Reader reads one stream, record by record, into its caller's buffer. It reads not one byte
-// beyond the end record, so streams may follow each other. It is for one goroutine.
+// Reader reads one stream, record by record, into the caller's buffer. It never reads past the end record, so streams
+// can be concatenated. It is not safe for concurrent use.
 type Reader struct {
-	// Grow, where it is set, is asked for a buffer of at least n bytes when a record does not fit
-	// the one at hand, which the Reader then lets go. n is at most MaxRecord.
+	// Grow, if set, is called when a record does not fit in the current buffer. It returns a replacement of at least n
+	// bytes, where n is at most MaxRecord.
 	Grow func(n int) ([]byte, error)
 
 	r       io.Reader
 	buf     []byte
-	own     bool // buf was not given
+	own     bool // the Reader allocates buf itself
 	head    [recordHeaderSize]byte
 	begun   bool
 	records uint64
@@ -34,16 +34,16 @@ type Reader struct {
 	spans []manifest.SpanRef
 }
 
-// NewReader reads from r into buf, which bounds the records that are accepted: MaxRecord holds
-// them all, less than MinBuffer is refused by Next. Where buf is nil the Reader makes as much as records need, up to MinBuffer.
+// NewReader returns a Reader that reads from r into buf. The size of buf limits the records: MaxRecord fits all of
+// them, and Next rejects a buffer below MinBuffer. If buf is nil, the Reader allocates as needed, up to MinBuffer.
 func NewReader(r io.Reader, buf []byte) *Reader { return &Reader{r: r, buf: buf, own: buf == nil} }
 
-// SetBuffer makes the next Next read into buf; the last record's Data stays in the old buffer.
+// SetBuffer makes later calls of Next read into buf. The last record's Data stays in the old buffer.
 func (r *Reader) SetBuffer(buf []byte) { r.buf, r.own = buf, false }
 
-// Next returns the next record, io.EOF behind a whole stream, and a *RemoteError where the other side
-// ended it with an error. Other errors are ErrTruncated, ErrCorrupt, ErrVersion, ErrLimit or those of
-// the underlying reader. An error is final.
+// Next returns the next record. It returns io.EOF after a complete stream, and a *RemoteError if the sender ended it
+// with an error. Other errors are ErrTruncated, ErrCorrupt, ErrVersion, ErrLimit or come from the underlying reader.
+// All errors are final.
 func (r *Reader) Next() (Record, error) {
 	if r.err != nil {
 		return Record{}, r.err
@@ -86,7 +86,7 @@ func (r *Reader) next() (Record, error) {
 	return rec, err
 }
 
-// room makes sure that a record of n bytes fits the buffer.
+// ensureSpace makes the buffer large enough for a record of n bytes.
 func (r *Reader) room(k Kind, n int) error {
 	if r.own && n > len(r.buf) {
 		r.buf = make([]byte, min(max(n, 2*len(r.buf)), MinBuffer))
@@ -122,7 +122,7 @@ func (r *Reader) begin() error {
 	return nil
 }
 
-// full fills b.
+// readFull fills b, or returns ErrTruncated if the stream ends first.
 func (r *Reader) full(b []byte) error {
 	if _, err := io.ReadFull(r.r, b); err != nil {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -133,7 +133,7 @@ func (r *Reader) full(b []byte) error {
 	return nil
 }
 
-// checkLength refuses a record by its length alone, before it is read.
+// checkLength validates a record's length before its payload is read.
 func checkLength(k Kind, n int64) error {
 	var low, high, unit int64 = 1, MaxRecord, 1
 	switch k {
@@ -211,7 +211,7 @@ func (r *Reader) frame(b []byte) (Record, error) {
 	return Record{Kind: KindFrame, Refs: r.refs, Data: refs[size:]}, nil
 }
 
-// appendRefs reads whole references.
+// appendRefs decodes the chunk references in b and appends them.
 func appendRefs(to []chunk.Ref, b []byte) []chunk.Ref {
 	to = slices.Grow(to, len(b)/refSize)
 	for ; len(b) > 0; b = b[refSize:] {
@@ -279,7 +279,7 @@ func parseRange(b []byte) (Record, error) {
 	return Record{Kind: KindRange, Range: out}, nil
 }
 
-// end is io.EOF where the counts are right.
+// end checks the counts in the end record, and returns io.EOF if they match.
 func (r *Reader) end(b []byte) error {
 	records, bytes := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])
 	if records != r.records || bytes != r.bytes {

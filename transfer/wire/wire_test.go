@@ -60,7 +60,7 @@ func all(r *Reader) ([]Record, error) {
 		rec.Data = append([]byte(nil), rec.Data...)
 		rec.IDs = append([]chunk.ID(nil), rec.IDs...)
 		rec.Spans = append([]manifest.SpanRef(nil), rec.Spans...)
-		// Store and Range are the caller's.
+		// Store and Range do not point into the Reader's buffer.
 		out = append(out, rec)
 	}
 }
@@ -95,7 +95,7 @@ func TestRoundTrip(t *testing.T) {
 		{Kind: KindStore, Store: Store{Origin: "https://s3.a.example:9000", CA: "-----BEGIN", Life: 5 * time.Minute}},
 		{Kind: KindRange, Range: Range{Path: "/bucket/key?signature", Offset: 1 << 40, Frames: []RangeFrame{{Stored: 9, Refs: []chunk.Ref{{ID: a, Length: 1}}}, {Stored: 8}}}},
 	}
-	// Two streams behind each other: the first reader must leave the second alone.
+	// With two concatenated streams, the first reader must not consume any of the second.
 	both := bytes.NewReader(append(sample(t), sample(t)...))
 	for _, buf := range [][]byte{make([]byte, MinBuffer), nil} {
 		got, err := all(NewReader(iotest.OneByteReader(both), buf))
@@ -239,7 +239,7 @@ func FuzzReader(f *testing.F) {
 		if err != io.EOF {
 			return
 		}
-		// A whole stream written again is the same stream, where lists were not split.
+		// Rewriting a complete stream gives the same bytes, unless its lists were split.
 		var out bytes.Buffer
 		w := NewWriter(&out)
 		for _, r := range recs {

@@ -11,8 +11,8 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Writer writes one stream. It does not buffer: each record is one or two calls of Write. It is
-// for one goroutine. After an error of the underlying writer every call returns that error.
+// Writer writes one stream. It does not buffer, and each record takes one or two calls of Write. After an error from
+// the underlying writer, every call returns that error. It is not safe for concurrent use.
 type Writer struct {
 	w       io.Writer
 	scratch []byte
@@ -23,13 +23,13 @@ type Writer struct {
 	err     error
 }
 
-// NewWriter writes to w; the stream's header goes out with the first record.
+// NewWriter returns a Writer that writes to w. The stream header is written with the first record.
 func NewWriter(w io.Writer) *Writer { return &Writer{w: w} }
 
-// Reset makes the Writer begin a new stream on w.
+// Reset starts a new stream on the given writer.
 func (w *Writer) Reset(to io.Writer) { *w = Writer{w: to, scratch: w.scratch[:0]} }
 
-// Frame writes a frame and the chunks it unpacks to; no chunks where the receiver knows them.
+// Frame writes a frame and its chunk list. refs may be empty if the receiver already has the list.
 func (w *Writer) Frame(refs []chunk.Ref, stored []byte) error {
 	if len(refs) > MaxRefs || len(stored) == 0 || FrameSize(len(refs), len(stored))-recordHeaderSize > MaxRecord {
 		return fmt.Errorf("%w: frame of %d bytes and %d chunks", ErrLimit, len(stored), len(refs))
@@ -46,7 +46,7 @@ func writeRefs(b []byte, refs []chunk.Ref) []byte {
 	return b
 }
 
-// Store says where the ranges behind it are read from.
+// Store writes the store that the following ranges refer to.
 func (w *Writer) Store(s Store) error {
 	if s.Origin == "" || len(s.Origin) > MaxOrigin || len(s.CA) > MaxCA || s.Life < 0 || s.Life/time.Second > math.MaxUint32 {
 		return fmt.Errorf("%w: store with an origin of %d bytes and a CA of %d", ErrLimit, len(s.Origin), len(s.CA))
@@ -56,7 +56,7 @@ func (w *Writer) Store(s Store) error {
 	return w.write(KindStore, append(append(b, s.Origin...), s.CA...), nil)
 }
 
-// Range writes a link to frames.
+// Range writes a presigned URL for some frames.
 func (w *Writer) Range(r Range) error {
 	if r.Path == "" || len(r.Path) > MaxPath || r.Offset < 0 || len(r.Frames) == 0 || r.Offset+r.Length() < 0 {
 		return fmt.Errorf("%w: range of %d frames at %d with a path of %d bytes", ErrLimit, len(r.Frames), r.Offset, len(r.Path))
@@ -96,7 +96,7 @@ func (w *Writer) Leaf(span int64, node []byte) error {
 // Chunks writes ids of chunks, in as many records as they need.
 func (w *Writer) Chunks(ids []chunk.ID) error { return w.ids(KindChunks, ids) }
 
-// Missing writes ids of what was asked for and is not there, in as many records as they need.
+// Missing writes requested ids that are not available, in as many records as needed.
 func (w *Writer) Missing(ids []chunk.ID) error { return w.ids(KindMissing, ids) }
 
 func (w *Writer) ids(k Kind, ids []chunk.ID) error {
@@ -134,7 +134,7 @@ func (w *Writer) Spans(spans []manifest.SpanRef) error {
 	return nil
 }
 
-// Error ends the stream with a reason. A longer text is cut.
+// Error ends the stream with an error. text is truncated to MaxText.
 func (w *Writer) Error(code, text string) error {
 	if len(code) == 0 || len(code) > maxCode {
 		return fmt.Errorf("%w: error code of %d bytes", ErrLimit, len(code))
@@ -146,7 +146,7 @@ func (w *Writer) Error(code, text string) error {
 	return err
 }
 
-// End ends the stream: without it the reader takes the stream for truncated.
+// End ends the stream. Without it, the reader reports the stream as truncated.
 func (w *Writer) End() error {
 	b := binary.LittleEndian.AppendUint64(w.begin(), w.records)
 	err := w.write(KindEnd, binary.LittleEndian.AppendUint64(b, w.bytes), nil)
@@ -154,7 +154,7 @@ func (w *Writer) End() error {
 	return err
 }
 
-// Size is the number of bytes that the stream has so far, its header included.
+// Size returns the length of the stream so far, including its header.
 func (w *Writer) Size() int64 {
 	if !w.begun {
 		return HeaderSize
@@ -171,7 +171,7 @@ func (w *Writer) begin() []byte {
 	return w.scratch[:room]
 }
 
-// write sends a record whose payload is head, as begin gave it and more, and then tail.
+// write sends a record. head is the slice from begin, with the first part of the payload appended. tail is the rest.
 func (w *Writer) write(k Kind, head, tail []byte) error {
 	if w.ended {
 		return ErrEnded

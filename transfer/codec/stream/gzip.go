@@ -15,7 +15,7 @@ import (
 const (
 	firmwareMagic   = "FWx0"
 	firmwareTrailer = 16
-	maxFirmware     = 1 << 20 // bytes of all blocks
+	maxFirmware     = 1 << 20 // limit on the total bytes of all blocks
 )
 
 var errTrailingData = errors.New("unexpected data after the end of the gzip stream")

@@ -14,10 +14,10 @@ import (
 	"loggia/transfer/codec/xz"
 )
 
-// Kind is a way to compress a file.
+// Kind is a file compression format.
 type Kind string
 
-// The kinds. None is a file that is not compressed, as far as its begin tells.
+// The supported formats. None means that the file starts with no known signature.
 const (
 	None  Kind = ""
 	XZ    Kind = "xz"
@@ -27,17 +27,17 @@ const (
 	LZ4   Kind = "lz4"
 )
 
-// HeadSize is how many bytes of a file's begin Detect wants to see.
+// HeadSize is how many leading bytes of a file Detect needs.
 const HeadSize = 18
 
-// Bounds of what a file may ask for, in bytes: what the tools write at their highest ordinary level, and
-// for zstd what its tool undoes without being told to (--long=27).
+// Memory limits in bytes. They cover the tools' highest regular compression levels and, for zstd, everything that the
+// tool decompresses without extra flags (--long=27).
 const (
 	maxDict   = 64 << 20
 	maxWindow = 128 << 20
 )
 
-// Detect finds the kind by the signature at a file's begin, never by its name.
+// Detect identifies the format by the signature at the start of a file.
 func Detect(head []byte) Kind {
 	switch {
 	case bytes.HasPrefix(head, []byte(xz.Magic)):
@@ -56,17 +56,16 @@ func Detect(head []byte) Kind {
 	return None
 }
 
-// Reader unpacks a file: all members, streams or frames that it holds, to its very end. Trailing data is an
-// error, except for zero padding, and firmware trailers after gzip.
-// Errors are codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature,
-// codec.ErrTruncated, or wrap one of the file's reader. It is for one goroutine; Close gives its memory back and leaves the file open.
+// Reader decompresses all members, streams or frames of a file. Trailing data is an error, except for zero padding, and
+// firmware trailers after gzip. Errors are codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature, codec.ErrTruncated or a
+// wrapped error from the underlying reader. It is not safe for concurrent use.
 type Reader struct {
 	r     io.Reader
 	from  *source
 	close func()
 }
 
-// NewReader unpacks r, which is of that kind, from its begin.
+// NewReader returns a Reader that decompresses r, which must be at the start of a file of the given kind.
 func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 	src := &source{r: r}
 	out := &Reader{from: src, close: func() {}}
@@ -107,23 +106,24 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Packed is the number of bytes of the file that have been read so far.
+// Packed returns the number of compressed bytes read so far.
 func (r *Reader) Packed() int64 { return r.from.n }
 
-// Close gives the memory back.
+// Close frees the Reader's memory. It does not close the underlying reader.
 func (r *Reader) Close() error {
 	r.close()
 	return nil
 }
 
-// refuse gives an error its kind. One of the file's reader goes before all that followed from it.
+// classify maps a decoder error to one of package codec. An error from the underlying reader takes precedence, since it
+// caused the other.
 func (r *Reader) refuse(err error) error {
 	switch {
 	case r.from.err != nil:
-		return fmt.Errorf("read compressed file: %w", r.from.err) // wrapped: it may be an ErrUnexpectedEOF, too
+		return fmt.Errorf("read compressed file: %w", r.from.err) // wrapped, because it may itself be io.ErrUnexpectedEOF
 	case errors.Is(err, codec.ErrCorrupt) || errors.Is(err, codec.ErrMemory) || errors.Is(err, codec.ErrFeature):
 		return err
-	case errors.Is(err, io.ErrUnexpectedEOF) || err == io.EOF: // EOF: in the first header
+	case errors.Is(err, io.ErrUnexpectedEOF) || err == io.EOF: // io.EOF occurs in the first header
 		return codec.ErrTruncated
 	case errors.Is(err, zstd.ErrWindowSizeExceeded):
 		return fmt.Errorf("%w: zstd: window must be at most %d bytes; decompress it with zstd -d --long=31", codec.ErrMemory, maxWindow)
@@ -133,7 +133,7 @@ func (r *Reader) refuse(err error) error {
 	return fmt.Errorf("%w: %w", codec.ErrCorrupt, err)
 }
 
-// source counts the bytes that are read and keeps the first error that is no end.
+// source counts the bytes read and keeps the first error other than io.EOF.
 type source struct {
 	r   io.Reader
 	n   int64

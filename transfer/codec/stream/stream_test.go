@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/codec"
 )
 
-// pack runs the tool of a kind.
+// pack compresses plain with the command-line tool for kind.
 func pack(t testing.TB, kind Kind, plain []byte, args ...string) []byte {
 	t.Helper()
 	cmd := exec.Command(string(kind), append([]string{"-c"}, args...)...)
@@ -49,7 +49,7 @@ func text(n int) []byte {
 	return b[:n]
 }
 
-// TestTools unpacks what the tools write with every option that changes the form.
+// TestTools decompresses the tools' output for every option that affects the format.
 func TestTools(t *testing.T) {
 	plain := text(400 << 10)
 	for _, test := range []struct {
@@ -134,7 +134,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestSourceFails: a file that cannot be read is not a damaged one.
+// A read error is not reported as corruption.
 func TestSourceFails(t *testing.T) {
 	for _, broken := range []error{errors.New("broken"), io.ErrUnexpectedEOF} {
 		testSourceFails(t, broken)

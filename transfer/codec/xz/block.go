@@ -11,25 +11,25 @@ import (
 	"loggia/transfer/codec"
 )
 
-// errIndex: there is an index where a block could be.
+// errIndex means that the stream's index follows instead of another block.
 var errIndex = errors.New("index")
 
-// lzma2Filter is the one filter that is undone here. Those for machine code are not used for disks.
+// lzma2Filter is the only supported filter. The filters for machine code are not used for disks.
 const lzma2Filter = 0x21
 
-// block is a block's header and what has been unpacked of it.
+// block holds a block's header and its decoding progress.
 type block struct {
-	header int64 // bytes
-	start  int64 // where in the file its compressed bytes begin
-	packed int64 // compressed bytes; below 0: the header does not say
-	plain  int64 // unpacked bytes, likewise
+	header int64 // header size in bytes
+	start  int64 // file offset of the compressed data
+	packed int64 // compressed size; negative if the header omits it
+	plain  int64 // uncompressed size; negative if the header omits it
 	dict   int
 
 	got int64
 	sum hash.Hash // nil without a check
 }
 
-// took counts bytes that were unpacked.
+// addOutput counts and checksums decompressed bytes.
 func (b *block) took(p []byte) error {
 	b.got += int64(len(p))
 	if b.plain >= 0 && b.got > b.plain {
@@ -41,7 +41,7 @@ func (b *block) took(p []byte) error {
 	return nil
 }
 
-// readBlockHeader reads a header, or returns errIndex after the byte that begins an index.
+// readBlockHeader reads a block header. If it finds the first byte of an index instead, it returns errIndex.
 func readBlockHeader(in *counted, maxDict int) (*block, error) {
 	h := make([]byte, 1, 1024)
 	if _, err := io.ReadFull(in, h); err != nil {
@@ -62,7 +62,7 @@ func readBlockHeader(in *counted, maxDict int) (*block, error) {
 	return b, b.decode(h[1], fields{b: h[2:end]}, maxDict)
 }
 
-// decode decodes the header's fields behind its flags.
+// decode parses the header fields that follow the flags.
 func (b *block) decode(flags byte, f fields, maxDict int) error {
 	if flags&0x3c != 0 {
 		return fmt.Errorf("%w: xz: block flags %#02x", codec.ErrFeature, flags)
@@ -103,10 +103,10 @@ func dictSize(b byte) int64 {
 	return (2 | int64(b)&1) << (b/2 + 11)
 }
 
-// fields reads numbers of a header.
+// fields reads the varints of a header.
 type fields struct {
 	b   []byte
-	bad bool // there are none, or one is malformed
+	bad bool // a number was missing or malformed
 }
 
 // number reads a number of at most 63 bits, seven bits a byte.

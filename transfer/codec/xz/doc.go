@@ -1,2 +1,2 @@
-// Package xz unpacks .xz files as a stream, in bounded memory.
+// Package xz decompresses .xz files as a stream, in bounded memory.
 package xz

@@ -8,8 +8,7 @@ import (
 	"io"
 )
 
-// records holds the lengths of a stream's blocks against its index in a few bytes of memory: both are
-// hashed.
+// records checks a stream's block sizes against its index in constant memory, by hashing both.
 type records struct {
 	open bool // a stream has begun
 	n    int64
@@ -18,7 +17,7 @@ type records struct {
 
 func newRecords() records { return records{open: true, sum: sha256.New()} }
 
-// add counts a block: its bytes in the file without padding, and unpacked.
+// add records a block's stored size, without padding, and its uncompressed size.
 func (r *records) add(stored, plain int64) {
 	r.n++
 	addRecord(r.sum, stored, plain)
@@ -31,7 +30,7 @@ func addRecord(h hash.Hash, stored, plain int64) {
 	h.Write(b[:])
 }
 
-// readIndex reads an index behind its first byte and returns its length.
+// readIndex reads and checks an index whose first byte was already read, and returns its length.
 func (r *records) readIndex(in *counted) (int64, error) {
 	start := in.n - 1
 	x := &indexReader{in: in, crc: crc32.NewIEEE()}
@@ -64,7 +63,7 @@ func (r *records) readIndex(in *counted) (int64, error) {
 	return in.n - start, nil
 }
 
-// indexReader reads an index's bytes; err is the first that occurs.
+// indexReader reads the bytes of an index and keeps the first error.
 type indexReader struct {
 	in  io.Reader
 	crc hash.Hash32

@@ -5,7 +5,7 @@ const (
 	states        = 12
 	posStates     = 1 << 4
 	literalProbs  = 0x300
-	maxLiteral    = 4 // lc + lp, of LZMA2
+	maxLiteral    = 4 // maximum of lc + lp in LZMA2
 	fullDistances = 128
 	endPosModel   = 14
 	minMatch      = 2
@@ -42,7 +42,7 @@ type lzma struct {
 	rc         rangeDecoder
 	lc, lp, pb uint
 	state      uint32
-	rep        [4]uint32 // distances of the last matches, less one
+	rep        [4]uint32 // distances of the last matches, minus 1
 
 	isMatch, isRep0Long              [states][posStates]prob
 	isRep, isRepG0, isRepG1, isRepG2 [states]prob
@@ -53,7 +53,7 @@ type lzma struct {
 	literal                          [literalProbs << maxLiteral]prob
 }
 
-// setProperties takes a properties byte, if LZMA2 allows it.
+// setProperties applies a properties byte and reports whether it is valid in LZMA2.
 func (d *lzma) setProperties(b byte) bool {
 	lc, rest := uint(b%9), uint(b/9)
 	lp, pb := rest%5, rest/5
@@ -64,7 +64,7 @@ func (d *lzma) setProperties(b byte) bool {
 	return true
 }
 
-// reset forgets everything but the properties.
+// reset clears all state except the properties.
 func (d *lzma) reset() {
 	d.state, d.rep = 0, [4]uint32{}
 	for i := range states {
@@ -81,8 +81,8 @@ func (d *lzma) reset() {
 	d.repLen.reset()
 }
 
-// decode fills w[at:] from the compressed bytes of one chunk. What a match refers to lies in w, at most
-// dict bytes back. It says whether all went well.
+// decode fills w[at:] from the compressed bytes of one chunk, and reports whether they were valid. Matches may refer to
+// at most dict earlier bytes of w.
 func (d *lzma) decode(w []byte, at, dict int, in []byte) bool {
 	if !d.rc.start(in) {
 		return false
@@ -130,7 +130,7 @@ func (d *lzma) decodeLiteral(w []byte, at int) byte {
 	context := (uint(at)&(1<<d.lp-1))<<d.lc | before>>(8-d.lc)
 	p := d.literal[literalProbs*context:][:literalProbs]
 	symbol := uint32(1)
-	if d.state >= 7 { // after a match: as long as the byte is like the one that would have continued it
+	if d.state >= 7 { // after a match, use the predicted byte as context until a bit differs
 		matched := uint32(w[at-int(d.rep[0])-1])
 		for symbol < 0x100 {
 			matched <<= 1
@@ -153,7 +153,7 @@ func (d *lzma) decodeLiteral(w []byte, at int) byte {
 	return byte(symbol)
 }
 
-// next is the state after something that is no literal: one after a literal, one after all else.
+// next sets the state after a match, depending on whether the previous symbol was a literal.
 func (d *lzma) next(afterLiteral, otherwise uint32) {
 	if d.state < 7 {
 		d.state = afterLiteral
@@ -162,7 +162,7 @@ func (d *lzma) next(afterLiteral, otherwise uint32) {
 	}
 }
 
-// match decodes a match: its distance becomes rep[0], its length is returned.
+// match decodes a match, stores its distance in rep[0] and returns its length.
 func (d *lzma) match(posState int) int {
 	rc, s := &d.rc, d.state
 	if rc.bit(&d.isRep[s]) == 0 {
@@ -196,7 +196,7 @@ func (d *lzma) rotate(s uint32) {
 	d.rep[0] = found
 }
 
-// distance decodes the distance of a match of n bytes, less one.
+// distance decodes the distance, minus 1, of a match of n bytes.
 func (d *lzma) distance(n int) uint32 {
 	rc := &d.rc
 	slot := rc.tree(d.posSlot[min(n-minMatch, 3)][:], 6)

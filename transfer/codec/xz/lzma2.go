@@ -5,26 +5,25 @@ import (
 	"io"
 )
 
-// Bounds of LZMA2's chunks, in bytes.
+// Maximum sizes of an LZMA2 chunk, in bytes.
 const (
-	maxChunk  = 2 << 20  // unpacked
-	maxPacked = 64 << 10 // compressed, also the most that is stored plain
+	maxChunk  = 2 << 20  // uncompressed
+	maxPacked = 64 << 10 // compressed, or stored without compression
 )
 
-// lzma2 unpacks the chunks of one block after the other. Its window holds what matches may refer to,
-// and what the caller has not taken yet.
+// lzma2 decompresses the chunks of a block in sequence. Its window holds the match history and the unread output.
 type lzma2 struct {
 	in     io.Reader
-	dict   int    // the most bytes that a match lies back
-	window []byte // it grows with what is unpacked, to at most dict + max(dict/2, 2*maxChunk)
-	taken  int    // of window, by the caller
+	dict   int    // maximum match distance
+	window []byte // grows with the output, up to dict + max(dict/2, 2*maxChunk)
+	taken  int    // bytes of window that the caller has read
 	lzma   lzma
 	packed [maxPacked]byte
 
 	needDict, needProps bool
 }
 
-// start begins a block. Nothing is left of the one before.
+// start resets the decoder for a new block.
 func (d *lzma2) start(in io.Reader, dict int) {
 	d.in, d.dict = in, dict
 	d.window, d.taken = d.window[:0], 0
@@ -43,7 +42,7 @@ func (d *lzma2) read() ([]byte, error) {
 	return out, nil
 }
 
-// chunk unpacks the next chunk into the window, from which all has been taken.
+// chunk decodes the next chunk into the window. All earlier output must have been read.
 func (d *lzma2) chunk() error {
 	var h [6]byte
 	if _, err := io.ReadFull(d.in, h[:1]); err != nil {
@@ -67,7 +66,7 @@ func (d *lzma2) chunk() error {
 	return d.compressed(control, h[:])
 }
 
-// plain takes a chunk that is stored as it is.
+// plain reads an uncompressed chunk.
 func (d *lzma2) plain(h []byte) error {
 	if _, err := io.ReadFull(d.in, h[:2]); err != nil {
 		return cut(err)
@@ -78,7 +77,7 @@ func (d *lzma2) plain(h []byte) error {
 	return cut(err)
 }
 
-// compressed unpacks a chunk of LZMA.
+// compressed decodes an LZMA chunk.
 func (d *lzma2) compressed(control byte, h []byte) error {
 	length := 4
 	if control >= 0xc0 {
@@ -111,8 +110,8 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 	return nil
 }
 
-// room makes place for n more bytes at the window's end and returns where. What no match can reach
-// any more leaves the window, in multiples of 16: the model looks at the low four bits of positions.
+// extend grows the window by n bytes and returns their offset. It discards bytes that no match can reach, in multiples
+// of 16, because the model depends on the low four bits of a position.
 func (d *lzma2) room(n int) int {
 	limit := d.dict + max(d.dict/2, 2*maxChunk)
 	if len(d.window)+n > limit {
@@ -135,7 +134,7 @@ func (d *lzma2) room(n int) int {
 	return at
 }
 
-// cut is the error for an input that ends too early.
+// noEOF turns io.EOF into io.ErrUnexpectedEOF.
 func cut(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF

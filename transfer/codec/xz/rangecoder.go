@@ -6,7 +6,7 @@ type prob uint16
 const (
 	probBits = 11
 	probInit = 1 << (probBits - 1)
-	probMove = 5 // the part of the distance that a probability moves with each bit: a 32nd
+	probMove = 5 // each bit moves its probability 1/32 of the way toward it
 	topValue = 1 << 24
 )
 
@@ -18,13 +18,13 @@ func resetProbs(p []prob) {
 
 // rangeDecoder decodes bits from the compressed bytes of one chunk.
 type rangeDecoder struct {
-	in   []byte // what is not read yet
+	in   []byte // unread input
 	rng  uint32
 	code uint32
-	over bool // more was read than there is
+	over bool // the decoder read past the end of the input
 }
 
-// start begins a chunk's bytes and says whether they can be any.
+// start initializes the decoder for a chunk, and reports whether the chunk's first bytes are valid.
 func (d *rangeDecoder) start(in []byte) bool {
 	if len(in) < 5 || in[0] != 0 {
 		return false
@@ -33,7 +33,7 @@ func (d *rangeDecoder) start(in []byte) bool {
 	return true
 }
 
-// ended says whether exactly the chunk's bytes were read.
+// ended reports whether decoding consumed exactly the chunk's bytes.
 func (d *rangeDecoder) ended() bool { return !d.over && len(d.in) == 0 && d.code == 0 }
 
 func (d *rangeDecoder) fill() {
@@ -47,7 +47,7 @@ func (d *rangeDecoder) fill() {
 	d.in = d.in[1:]
 }
 
-// bit decodes a bit of this probability, and moves the probability.
+// bit decodes one bit with probability *p and updates *p.
 func (d *rangeDecoder) bit(p *prob) uint32 {
 	bound := d.rng >> probBits * uint32(*p)
 	var b uint32
@@ -72,7 +72,7 @@ func (d *rangeDecoder) direct(n uint32) uint32 {
 	for ; n > 0; n-- {
 		d.rng >>= 1
 		d.code -= d.rng
-		less := -(d.code >> 31) // all ones if code was below
+		less := -(d.code >> 31) // all ones if the subtraction underflowed
 		d.code += d.rng & less
 		out = out<<1 + less + 1
 		if d.rng < topValue {
@@ -82,8 +82,8 @@ func (d *rangeDecoder) direct(n uint32) uint32 {
 	return out
 }
 
-// walk decodes bits from node m of a tree on, the highest first, until it is at limit or beyond, and
-// returns where. It is bit in a loop, with the state in registers: most of the time is spent here.
+// walk decodes bits down a probability tree from node m, most significant first, and returns the first node at or above
+// limit. It inlines bit to keep the state in registers, because this is the hottest loop.
 func (d *rangeDecoder) walk(p []prob, m, limit uint32) uint32 {
 	rng, code := d.rng, d.code
 	for m < limit {

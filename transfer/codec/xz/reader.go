@@ -13,27 +13,26 @@ import (
 	"loggia/transfer/codec"
 )
 
-// Magic is how every .xz file begins.
+// Magic is the signature at the start of every .xz file.
 const Magic = "\xfd7zXZ\x00"
 
-// Reader unpacks the streams of a file one after the other ("The .xz File Format", version 1.2.1).
-// All checks are checked before io.EOF is returned: of the headers, of the blocks' bytes, and of the
-// index at a stream's end.
+// Reader decompresses the streams of a file in sequence ("The .xz File Format", version 1.2.1). It verifies the
+// checksums of all headers, blocks and indexes before it returns io.EOF.
 type Reader struct {
 	in      *counted
 	maxDict int
 	dec     lzma2
-	left    []byte // unpacked and not read yet
-	err     error  // kept
+	left    []byte // unread output
+	err     error  // returned by all later reads
 
 	block   *block // nil between blocks
-	check   byte   // kind of check of this stream's blocks
+	check   byte   // checksum type of this stream's blocks
 	records records
 }
 
-// NewReader makes a Reader that takes dictionaries of up to maxDict bytes; its memory is at most
-// twice that and 5 MiB. Errors of reading are codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature,
-// io.ErrUnexpectedEOF where the file was cut off, and those of r.
+// NewReader returns a Reader that accepts dictionaries of up to maxDict bytes. It uses at most twice that plus 5 MiB.
+// Read returns codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature, io.ErrUnexpectedEOF for a truncated file, or r's
+// error.
 func NewReader(r io.Reader, maxDict int) *Reader {
 	return &Reader{in: &counted{r: bufio.NewReaderSize(r, 128<<10)}, maxDict: maxDict}
 }
@@ -63,7 +62,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return 0, r.err
 }
 
-// next goes on until there are bytes in left, or to the next part of the file.
+// next decodes more output into r.left, or advances to the next part of the file.
 func (r *Reader) next() error {
 	if r.block == nil {
 		return r.nextBlock()
@@ -129,7 +128,7 @@ func (r *Reader) startStream() error {
 	return nil
 }
 
-// endBlock reads the padding and the check behind a block's bytes.
+// endBlock reads the padding and the checksum that follow a block's data.
 func (r *Reader) endBlock() error {
 	b := r.block
 	r.block = nil
@@ -175,7 +174,7 @@ func (r *Reader) endStream() error {
 	return nil
 }
 
-// The kinds of checks.
+// Checksum types.
 const (
 	checkNone   = 0
 	checkCRC32  = 1
@@ -197,7 +196,7 @@ func checkLength(kind byte) int {
 	return -1
 }
 
-// crc64Table is of the polynomial that all checks of that kind have.
+// crc64Table uses the polynomial that the format specifies.
 var crc64Table = crc64.MakeTable(crc64.ECMA)
 
 func newSum(kind byte) hash.Hash {
@@ -212,7 +211,7 @@ func newSum(kind byte) hash.Hash {
 	return nil
 }
 
-// checkBytes is a sum as it lies in the file.
+// checkBytes returns a checksum in the byte order of the file.
 func checkBytes(kind byte, sum hash.Hash) []byte {
 	switch kind {
 	case checkCRC32:

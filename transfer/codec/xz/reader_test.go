@@ -20,7 +20,7 @@ import (
 
 const maxDict = 64 << 20
 
-// mixed is text, zeros, random bytes and repetitions from far back.
+// mixed returns a mix of text, zeros, random bytes and long-distance repeats.
 func mixed(rnd *rand.Rand, n int) []byte {
 	b := make([]byte, 0, n+100_000)
 	for len(b) < n {
@@ -44,7 +44,7 @@ func mixed(rnd *rand.Rand, n int) []byte {
 	return b[:n]
 }
 
-// pack runs the oracle.
+// pack compresses plain with the xz tool.
 func pack(t testing.TB, plain []byte, args ...string) []byte {
 	t.Helper()
 	cmd := exec.Command("xz", append([]string{"-c", "--format=xz"}, args...)...)
@@ -62,7 +62,7 @@ func unpack(packed []byte) ([]byte, error) {
 	return io.ReadAll(NewReader(bytes.NewReader(packed), maxDict))
 }
 
-// TestAgainstXZ unpacks what xz wrote with every option that changes the bytes.
+// TestAgainstXZ decompresses xz's output for every option that affects the format.
 func TestAgainstXZ(t *testing.T) {
 	rnd := seeded.Rand(t)
 	plain := mixed(rnd, 400<<10)
@@ -86,7 +86,7 @@ func TestAgainstXZ(t *testing.T) {
 	}
 }
 
-// TestStreams: several streams, with padding between and behind them, are one file.
+// Several streams with padding between and after them decode as one file.
 func TestStreams(t *testing.T) {
 	a, b := pack(t, []byte("one "), "--check=crc32"), pack(t, []byte("two"), "--check=sha256")
 	for _, pad := range []int{0, 4, 64} {
@@ -103,7 +103,7 @@ func TestStreams(t *testing.T) {
 	}
 }
 
-// TestDamage: a file that was cut or changed anywhere is refused, or gives the same bytes; nothing else.
+// A truncated or altered file is either rejected or decodes to the original bytes.
 func TestDamage(t *testing.T) {
 	rnd := seeded.Rand(t)
 	plain := mixed(rnd, 1_000)
@@ -174,7 +174,7 @@ func stream(a, b byte) []byte {
 	return binary.LittleEndian.AppendUint32(append([]byte(Magic), a, b), crc32.ChecksumIEEE([]byte{a, b}))
 }
 
-// TestWindow: matches reach back over the whole dictionary, and the window stays bounded.
+// Matches can reach across the whole dictionary, and the window stays bounded.
 func TestWindow(t *testing.T) {
 	rnd := seeded.Rand(t)
 	unit := make([]byte, 250_000)
@@ -212,7 +212,7 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// FuzzBlock decodes chunks with a header and checks that are right, which chance never finds.
+// FuzzBlock wraps the input in a valid header with valid checksums, which random mutation would never produce.
 func FuzzBlock(f *testing.F) {
 	packed := pack(f, []byte(strings.Repeat("some text, and more of it; ", 20)), "--lzma2=dict=4KiB")
 	f.Add(packed[24 : len(packed)-40])

@@ -10,26 +10,26 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// Random returns random numbers that follow from the test's seed.
+// Random returns a random number generator seeded from the test's seed.
 func Random(t testing.TB) *rand.Rand {
 	t.Helper()
 	return rand.New(rand.NewPCG(seeded.Seed(t), 17))
 }
 
-// Disk is guest bytes in memory of which nothing is known.
+// Disk is an in-memory disk that reports no holes.
 type Disk []byte
 
-// Size is the disk's length in bytes.
+// Size returnsthe disk's length in bytes.
 func (d Disk) Size() int64 { return int64(len(d)) }
 
 // ReadAt implements io.ReaderAt.
 func (d Disk) ReadAt(p []byte, off int64) (int, error) { return bytes.NewReader(d).ReadAt(p, off) }
 
-// NextData says that everything may be data.
+// NextData reports the rest of the disk as data.
 func (d Disk) NextData(off int64) (start, end int64, err error) { return off, d.Size(), nil }
 
-// NewDisk makes random runs, some of them repeated, between holes. The first MiB is never a hole, but all the rest may be: a test that counts on
-// what is stored takes [Solid].
+// NewDisk returns a disk of holes and runs of random data, some of them repeated. Only the first MiB is guaranteed to
+// have data, so a test that depends on the stored size should use [Solid].
 func NewDisk(r *rand.Rand, size int) Disk {
 	d := make(Disk, size)
 	var old []byte
@@ -49,7 +49,7 @@ func NewDisk(r *rand.Rand, size int) Disk {
 	return d
 }
 
-// Solid makes a disk without holes or repeats, which takes half of its size in a store at least.
+// Solid returns a disk without holes or repeats. It takes at least half its size in a store.
 func Solid(r *rand.Rand, size int) Disk {
 	d := make(Disk, size)
 	for run := range slices.Chunk(d, 1<<20) {
@@ -58,7 +58,7 @@ func Solid(r *rand.Rand, size int) Disk {
 	return d
 }
 
-// fill writes bytes of which some halves compress.
+// fill writes random bytes. In half of the calls, they are compressible to 50%.
 func fill(r *rand.Rand, b []byte) {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], r.Uint64())
@@ -70,7 +70,7 @@ func fill(r *rand.Rand, b []byte) {
 	}
 }
 
-// Change returns d with some places overwritten, and one part moved by some bytes.
+// Change returns a copy of d with some ranges overwritten and one range shifted by a few bytes.
 func Change(r *rand.Rand, d Disk, places int) Disk {
 	out := bytes.Clone(d)
 	for range places {

@@ -12,8 +12,8 @@ import (
 	"loggia/transfer/publish"
 )
 
-// Images returns two versions of an image: v1.raw and v2.raw of the folder LOGGIA_IMAGES, or disks made
-// of random bytes where that is not set.
+// Images returns two versions of an image: v1.raw and v2.raw in the directory LOGGIA_IMAGES, or random disks if that
+// variable is not set.
 func Images(b *testing.B) (v1, v2 publish.Source) {
 	b.Helper()
 	dir := os.Getenv("LOGGIA_IMAGES")
@@ -33,7 +33,7 @@ func Images(b *testing.B) (v1, v2 publish.Source) {
 	return open("v1.raw"), open("v2.raw")
 }
 
-// Folder is a store in a folder of the test.
+// Folder returns a filesystem store in a temporary directory.
 func Folder(t testing.TB) blobstore.Store {
 	t.Helper()
 	s, err := filesystem.Open(t.TempDir(), filesystem.Options{})

@@ -1,4 +1,4 @@
-// Package servetest makes regions that hold published disks, for tests of what reads and copies them.
+// Package servetest creates regions with published disks, for tests of code that reads or replicates them.
 package servetest
 
 import (
@@ -22,31 +22,31 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Region is a repository in a store, with the memory of a node, and what the log would know of it.
+// Region is a repository in a store, with a node's buffer pools and the cluster state that would describe it.
 type Region struct {
 	t       testing.TB
 	Store   blobstore.Store
 	Repo    *repository.Repository
-	Packs   *buffer.Pool // of writers
-	Reads   *buffer.Pool // of what is read to be sent
-	Scratch *buffer.Pool // of what is received
+	Packs   *buffer.Pool // for writers
+	Reads   *buffer.Pool // for data being sent
+	Scratch *buffer.Pool // for data being received
 	Decoder *codec.Decoder
 	Encoder *codec.Encoder
 	Live    []repository.SegmentRef
-	Damaged []digest.Digest // ids of packs that are known to be: what they have counts as absent
-	Epoch   uint64          // of the last claim
+	Damaged []digest.Digest // ids of damaged packs, whose chunks count as absent
+	Epoch   uint64          // epoch of the last lease
 }
 
-// Memory is a store that is lost with the test.
+// Memory returns an in-memory store.
 func Memory() blobstore.Store { return memory.New(time.Now, 0) }
 
-// New makes a region without disks. When the test ends, all memory has to be given back.
+// New returns an empty region. The test fails if any pool memory is still in use when it ends.
 func New(t testing.TB, store blobstore.Store) *Region {
 	t.Helper()
 	return In(t, store, "0123456789abcdef", 0)
 }
 
-// In is New with the place of the repository in its store.
+// In is like New, with a given domain and slot for the repository.
 func In(t testing.TB, store blobstore.Store, domain string, slot int) *Region {
 	t.Helper()
 	g := &Region{t: t, Store: store, Packs: buffer.New(45 << 20), Reads: buffer.New(10 << 20), Scratch: buffer.New(12 << 20)}
@@ -70,7 +70,8 @@ func In(t testing.TB, store blobstore.Store, domain string, slot int) *Region {
 	return g
 }
 
-// Node returns the region as another node of it sees it, with memory of its own for what it sends: nobody waits there for what slow readers hold here.
+// Node returns the region as seen from another node. That node has its own read pool, so slow readers of g do not block
+// it.
 func (g *Region) Node() *Region {
 	g.t.Helper()
 	n := *g
@@ -88,7 +89,7 @@ func (g *Region) must(err error) {
 	}
 }
 
-// View opens what is live. It is closed when the test ends.
+// View opens the live segments. The view is closed when the test ends.
 func (g *Region) View() *repository.View {
 	g.t.Helper()
 	v, err := g.Repo.Open(context.Background(), g.Live)
@@ -97,7 +98,7 @@ func (g *Region) View() *repository.View {
 	return v.Without(func(p index.Pack) bool { return slices.Contains(g.Damaged, p.ID) })
 }
 
-// Writer begins a claim that adopts what others left. It is closed when the test ends, if not before.
+// Writer starts a Writer under a new epoch and adopts the given epochs. It is closed when the test ends, if not before.
 func (g *Region) Writer(v *repository.View, adopt ...uint64) *repository.Writer {
 	g.t.Helper()
 	g.Epoch++
@@ -151,7 +152,7 @@ func (r remote) Send(ctx context.Context, worker int, batch []byte) error {
 	return r.Batch(ctx, worker, bytes.NewReader(batch))
 }
 
-// Check reads a disk back from the region, its table too, and compares it.
+// Check reads a disk and its frame table back from the region, and compares the disk with want.
 func (g *Region) Check(d intake.Result, want Disk) {
 	g.t.Helper()
 	ctx, v := context.Background(), g.View()
@@ -164,7 +165,7 @@ func (g *Region) Check(d intake.Result, want Disk) {
 		at := span * int64(root.Params.Span)
 		for _, e := range leaf.Entries {
 			if !e.Hole() {
-				b, err := v.Node(ctx, e.ID) // which unpacks a frame once, not for each of its chunks
+				b, err := v.Node(ctx, e.ID) // Node caches the decompressed frame
 				if err != nil {
 					return err
 				}
