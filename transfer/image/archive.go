@@ -65,7 +65,7 @@ func (m *member) wrap(err error) error {
 type archive struct {
 	files   map[string]*member // regular files; as in tar, the last of several with one name wins
 	entries int
-	foreign foreign // set if the names show that this is no archive of disks
+	foreign foreign // set if the member names show that the archive holds no disks
 }
 
 func isArchive(head []byte) bool { return isTar(head) || isZip(head) }

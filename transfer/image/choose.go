@@ -12,11 +12,11 @@ import (
 	"loggia/transfer/codec/stream"
 )
 
-// metadataExtensions are those of binary files that accompany disks. Text is recognized by content.
+// metadataExtensions lists the extensions of binary files that accompany disks. Text files are recognized by content.
 var metadataExtensions = []string{".nvram", ".fd", ".sig", ".gpg", ".cert", ".ds_store", ".vmcx", ".vmrs", ".vmgs", ".vmem"}
 
-// identifyArchive recognizes an archive that holds no disk by the name of one member. Such archives
-// can contain files that look like disks, for example boot/grub/boot.img.
+// identifyArchive uses a member's name to recognize an archive that holds no disk. Such archives can contain files that
+// look like disks, for example boot/grub/boot.img.
 func identifyArchive(name string) (foreign, bool) {
 	_, belowTop, _ := strings.Cut(name, "/")
 	for _, name := range []string{name, belowTop} {
@@ -32,7 +32,7 @@ func identifyArchive(name string) (foreign, bool) {
 	return foreign{}, false
 }
 
-// choose returns the members to read as disks. If wanted may be in a nested archive, it is returned too.
+// choose returns the members to read as disks. It also returns wanted if that may be inside a nested archive.
 func (l *loader) choose(ctx context.Context, a *archive, wanted string) (_ []*member, stillWanted string, _ error) {
 	if m := a.files[cleanName(wanted)]; m != nil && wanted != "" {
 		noteCapacities(a)
@@ -63,8 +63,8 @@ func isArchiveName(name string) bool {
 	return slices.Contains([]string{".ova", ".tar", ".tgz", ".txz", ".zip", ".box"}, diskExtension(name))
 }
 
-// candidates returns the members that are disks by content or name, and those that could be disks and are too large
-// to be metadata. The extents of a VMDK do not count.
+// candidates returns the members that are disks by content or name, and unidentified members that are too large to be
+// metadata. It omits the extent files of a VMDK.
 func (a *archive) candidates(ctx context.Context) ([]*member, error) {
 	var disks, packed, unknown, others []*member
 	extents := map[*member]bool{}

@@ -17,7 +17,7 @@ import (
 	"loggia/transfer/image"
 )
 
-// TestContainers needs no tools. The tests tagged full read what the real ones write.
+// TestContainers needs no external tools. The tests tagged full read the output of the real tools.
 func TestContainers(t *testing.T) {
 	must := func(_ int, err error) {
 		if err != nil {

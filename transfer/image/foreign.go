@@ -100,7 +100,7 @@ func identify(head []byte) (foreign, bool) {
 	return textFile, isText(head)
 }
 
-// identifyFile is identify for a whole file. A disk may start with text, so it samples the rest too.
+// identifyFile is like identify, but also samples the rest of the file, because a disk may start with text.
 func identifyFile(src diskformat.Source, head []byte) (foreign, bool, error) {
 	kind, found := identify(head)
 	if !found || kind != textFile {

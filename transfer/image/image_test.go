@@ -64,7 +64,8 @@ func readAll(d diskformat.Disk) ([]byte, error) {
 	return b, err
 }
 
-// TestEveryFormatInEveryWrapper opens what qemu-img and the tools made, under a name that says nothing.
+// TestEveryFormatInEveryWrapper opens the output of qemu-img and the compressors, under a name that gives no hint of
+// the format.
 func TestEveryFormatInEveryWrapper(t *testing.T) {
 	dir := t.TempDir()
 	raw := filepath.Join(dir, "raw")
@@ -114,7 +115,7 @@ func TestEveryFormatInEveryWrapper(t *testing.T) {
 	}
 }
 
-// TestHoles: what unpacks to zeros takes no room, and is known as a hole.
+// Decompressed zeros take no scratch space and are reported as holes.
 func TestHoles(t *testing.T) {
 	dir := t.TempDir()
 	raw := filepath.Join(dir, "raw")
@@ -183,7 +184,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestBomb: a small file that unpacks to far more than is allowed ends at the limit.
+// Decompression of a bomb stops at the size limit.
 func TestBomb(t *testing.T) {
 	bomb := run(t, "sh", "-c", "head -c 1000000000 /dev/zero | zstd -c")
 	var most int64

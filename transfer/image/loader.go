@@ -41,7 +41,7 @@ type file struct {
 	sibling func(name string) (diskformat.Source, error) // opens a VMDK extent; nil if there can be none
 	scratch *scratch                                     // set if it holds only this file
 
-	capacity               float64 // see member
+	capacity               float64 // see member.capacity
 	compressions, archives int     // layers around the file
 }
 
@@ -155,7 +155,7 @@ func (l *loader) verify(ctx context.Context, src diskformat.Source, want checksu
 	return nil
 }
 
-// track reports the progress of a pass over size bytes of r; 0 is an unknown size.
+// track wraps r to report the progress of reading size bytes. A size of 0 means unknown.
 func (l *loader) track(ctx context.Context, r io.Reader, size int64) io.Reader {
 	l.total = l.done + size
 	return &watchedReader{ctx: ctx, r: r, count: func(n int) {

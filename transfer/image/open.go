@@ -19,7 +19,7 @@ type Options struct {
 	Format diskformat.Format
 	// MaxSize limits the guest's disk, in bytes; 0 means diskformat.DefaultMaxSize.
 	MaxSize int64
-	// MaxFile limits an unpacked file, in bytes; 0 means what a disk of MaxSize may need.
+	// MaxFile limits an unpacked file, in bytes; 0 means the largest file that a disk of MaxSize can need.
 	MaxFile int64
 	// AsIs turns off unpacking and the checks for files that are not a complete disk. Disk formats are
 	// still decoded. With Member it applies to that member.
@@ -34,7 +34,7 @@ type Options struct {
 	Zstd diskformat.Decompressor
 	// TempDir is the directory for scratch files; "" is the system's.
 	TempDir string
-	// Room limits the scratch space in bytes; 0 means no limit. Zeros need none.
+	// Room limits the scratch space in bytes; 0 means no limit. Runs of zeros take no space.
 	Room int64
 	// Progress reports the bytes read for checksums and unpacking. total grows with each further pass,
 	// and is 0 while a stream is read.
@@ -195,7 +195,7 @@ func (l *loader) openExtent(descriptor, name string) (diskformat.Source, error) 
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, refuse(diskformat.ErrExternal, "not found next to the descriptor")
 	case err != nil:
-		return nil, refuse(diskformat.ErrExternal, "%v", errors.Unwrap(err)) // without the unquoted name
+		return nil, refuse(diskformat.ErrExternal, "%v", errors.Unwrap(err)) // omit the path, which is untrusted and unquoted
 	case !info.Mode().IsRegular():
 		return nil, refuse(diskformat.ErrExternal, "must be a regular file, not a link or device")
 	}

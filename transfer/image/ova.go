@@ -51,8 +51,8 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 	return disks, nil
 }
 
-// noteCapacities sets the capacity of the members that are disks of an OVA, for a user who picks one by name. That is
-// also the way past an invalid descriptor, so its errors and warnings are dropped.
+// noteCapacities sets the capacity of an OVA's disks when the user picks one with --member. That flag is also the
+// workaround for an invalid descriptor, so errors and warnings are dropped.
 func noteCapacities(a *archive) {
 	if descriptors := a.withExtension(".ovf"); len(descriptors) == 1 {
 		_, _ = new(loader).ovfDisks(a, descriptors[0])

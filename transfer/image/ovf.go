@@ -80,7 +80,7 @@ func (e *ovfEnvelope) diskAddresses() map[string][]int {
 	for position, drive := range items {
 		id := path.Base(strings.TrimSpace(drive.HostResource))
 		if len(addresses[id]) != 1 {
-			continue // no disk, or one that is attached twice
+			continue // not a disk, or a disk that is already attached
 		}
 		var controller ovfItem
 		parent := strings.TrimSpace(drive.Parent)

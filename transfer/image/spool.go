@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// holeBlock is the unit in which zeros are left out of the file: the unit of holes of disks.
+	// holeBlock is the granularity of holes in a scratch file. It matches the hole granularity of disks.
 	holeBlock = 64 << 10
 	// batch is how many bytes are written at once.
 	batch = 16 * holeBlock
@@ -128,7 +128,7 @@ func (l *loader) appendTo(s *scratch, b []byte) error {
 	return nil
 }
 
-// nextRun is the length of the blocks at the begin of b that are alike: all holes, or none.
+// nextRun returns the length of the leading blocks of b that are either all holes or all data.
 func nextRun(b []byte) (n int, hole bool) {
 	hole = isHole(b)
 	for n < len(b) && isHole(b[n:]) == hole {
@@ -137,7 +137,7 @@ func nextRun(b []byte) (n int, hole bool) {
 	return n, hole
 }
 
-// isHole looks at the first block.
+// isHole reports whether the first block of b is all zeros.
 func isHole(b []byte) bool {
 	b = b[:min(len(b), holeBlock)]
 	return bytes.Equal(b, zeros[:len(b)])

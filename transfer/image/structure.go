@@ -85,7 +85,7 @@ func readGPT(b []byte, sector uint64) (structure, bool) {
 	}
 	gpt := structure{name: "GPT partition table", end: int64(2 * sector), backupEnd: byteCount(le.Uint64(header[32:])+1, sector)}
 	at, count, size := byteCount(le.Uint64(header[72:]), sector), int64(le.Uint32(header[80:])), int64(le.Uint32(header[84:]))
-	if size < 128 || count > (headSize-at)/size { // the entries are out of view: assume that they fill the disk
+	if size < 128 || count > (headSize-at)/size { // the entries lie beyond b, so assume that the partitions fill the disk
 		gpt.end = byteCount(le.Uint64(header[48:])+1, sector)
 		return gpt, true
 	}

@@ -53,8 +53,8 @@ func indexZip(src diskformat.Source, a *archive) error {
 	return nil
 }
 
-// zipSource limits the memory that archive/zip uses for the directory. It also remembers read errors,
-// which are worth a retry, unlike damage.
+// zipSource limits the memory that archive/zip uses for the directory. It also remembers read errors, so that they are
+// not reported as a damaged archive.
 type zipSource struct {
 	src       diskformat.Source
 	indexing  bool

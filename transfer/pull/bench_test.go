@@ -9,8 +9,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// BenchmarkPull pulls v1, v2 with v1 at hand, and v2 alone, from a store on disk: node and client in one
-// process. MB/s are of guest data.
+// BenchmarkPull pulls v1, v2 with v1 as the seed, and v2 without a seed from a filesystem store. Node and client share
+// a process. MB/s refers to guest data.
 func BenchmarkPull(b *testing.B) {
 	d1, d2 := servetest.Images(b)
 	g := servetest.New(b, servetest.Folder(b))

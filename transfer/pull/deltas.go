@@ -12,18 +12,18 @@ import (
 
 // DeltaSource is a Source that can send deltas against a seed.
 type DeltaSource interface {
-	// FetchDeltas is Fetch without checks, but any frame may be a delta. seed is the root that the seed has as a disk,
-	// or zero if that is not known. The source chooses the base.
+	// FetchDeltas is like Fetch with checked false, but may send a delta in place of any frame. seed is the seed's
+	// manifest root, or zero if that is unknown. The source chooses the base.
 	FetchDeltas(ctx context.Context, seed chunk.ID, want []Want, fn func(stored []byte, refs []chunk.Ref) error) error
 }
 
-// DeltaMode says when a seeded pull asks for deltas.
+// DeltaMode controls when a seeded pull requests deltas.
 type DeltaMode int
 
 // The modes. In every mode, a pull falls back to frames if the seed does not have the base's chunks.
 const (
 	DeltasNever DeltaMode = iota
-	DeltasAuto            // while the link is slow
+	DeltasAuto            // while the network is slow
 	DeltasAlways
 )
 
@@ -31,11 +31,11 @@ const (
 type deltas struct {
 	source DeltaSource
 	policy *deltapolicy.Policy
-	root   chunk.ID // of the seed
+	root   chunk.ID // the seed's manifest root
 	base   delta.FileReader
 
 	wire                    atomic.Int64 // bytes of deltas
-	frameStored, framePlain atomic.Int64 // of the frames so far
+	frameStored, framePlain atomic.Int64 // totals of the frames received so far
 }
 
 // newDeltas returns nil if the pull cannot use deltas. The caller fills in the seed's root and chunks.
@@ -56,7 +56,8 @@ func (d *deltas) saved(encoded, plain int) int {
 	return max(1, int(ratio*float64(plain))-encoded)
 }
 
-// fetchAdaptively fetches the job in the encoding that the policy chooses, and starts over with the rest when that changes.
+// fetchAdaptively fetches the job as frames or deltas, as the policy decides. If the policy switches, it requests the
+// remaining chunks again.
 func (f *fetcher) fetchAdaptively(ctx context.Context) error {
 	for f.left > 0 {
 		attempt, request := f.deltas.policy.Begin(ctx)
@@ -64,7 +65,7 @@ func (f *fetcher) fetchAdaptively(ctx context.Context) error {
 		if f.request = request; request.Deltas {
 			err = f.fromDeltas(attempt)
 		}
-		if err == nil && f.left > 0 { // also the chunks of deltas that could not be decoded
+		if err == nil && f.left > 0 { // includes the chunks of deltas that could not be decoded
 			err = f.fetchFrames(attempt, f.rest())
 		}
 		switched := errors.Is(context.Cause(attempt), deltapolicy.ErrSwitched)
@@ -76,7 +77,7 @@ func (f *fetcher) fetchAdaptively(ctx context.Context) error {
 	return nil
 }
 
-// fromDeltas leaves the chunks that it could not verify wanted.
+// fromDeltas fetches the job as deltas. Chunks that fail verification stay wanted.
 func (f *fetcher) fromDeltas(ctx context.Context) error {
 	f.waste = 0
 	for _, want := range f.rest() {
@@ -109,7 +110,7 @@ func (f *fetcher) placeDelta(ctx context.Context, encoded []byte, refs []chunk.R
 	return f.deltas.saved(len(encoded), len(plain)), f.placePlain(plain, refs)
 }
 
-// receiveFrame is place, measured for the policy.
+// receiveFrame calls place and records the measurements that the delta policy needs.
 func (f *fetcher) receiveFrame(stored []byte, refs []chunk.Ref) error {
 	if f.deltas == nil {
 		return f.place(stored, refs)

@@ -15,7 +15,7 @@ import (
 	"loggia/diskformat"
 )
 
-// loop makes a file that holds these bytes a block device until the test ends, or its process. That takes root.
+// loop returns a loop device with the given contents, which exists until the test or its process ends. It needs root.
 func loop(t *testing.T, b []byte) string {
 	t.Helper()
 	control, err := os.Open("/dev/loop-control")
@@ -41,20 +41,21 @@ func loop(t *testing.T, b []byte) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// The kernel detaches it with the last who closes it.
+		// The kernel detaches the device when its last descriptor is closed.
 		err = unix.IoctlLoopConfigure(int(dev.Fd()), &unix.LoopConfig{Fd: uint32(behind.Fd()), Info: unix.LoopInfo64{Flags: unix.LO_FLAGS_AUTOCLEAR}})
 		if err == nil {
 			t.Cleanup(func() { _ = dev.Close() })
 			return dev.Name()
 		}
 		_ = dev.Close()
-		if !errors.Is(err, unix.EBUSY) { // another was faster
+		if !errors.Is(err, unix.EBUSY) { // EBUSY: another process took this device first
 			t.Fatalf("%s: %v", dev.Name(), err)
 		}
 	}
 }
 
-// TestBlockDevice pulls to a real one: over other bytes, then over an older disk that is the seed, and not while somebody else has it.
+// TestBlockDevice pulls to a real device, first over unrelated data and then over an older disk that is also the seed.
+// A device that is in use is rejected.
 func TestBlockDevice(t *testing.T) {
 	both := newGenerations(t)
 	g := both.to(t, both.v1, both.old)

@@ -7,11 +7,11 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// fromDirect takes of the job what can be had past the source. Bytes that are not what was asked for are left to the source; what
-// is returned concerns the output, or ctx.
+// fromDirect fetches as much of the job as possible directly from the store. Chunks that fail verification are left for
+// the source. It returns only output errors and ctx's error.
 func (f *fetcher) fromDirect(ctx context.Context, want []Want) error {
 	var own error
-	_ = f.o.Direct.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { // the source gives what it did not
+	_ = f.o.Direct.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { // the source supplies whatever is missing
 		f.wire.Add(int64(len(stored)))
 		f.direct.Add(int64(len(stored)))
 		err := f.receiveFrame(stored, refs)
@@ -30,7 +30,7 @@ func (f *fetcher) fromDirect(ctx context.Context, want []Want) error {
 	return ctx.Err()
 }
 
-// rest is what is left of the job, in requests of the size that the source is asked for.
+// remaining returns the job's outstanding chunks, split into requests of the size used for the source.
 func (f *fetcher) rest() (requests [][]Want) {
 	part := newJob(sourceLimit(f.wire.Load(), f.fetched.Load()))
 	for _, w := range f.job.want {

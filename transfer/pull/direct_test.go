@@ -13,12 +13,12 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// byRanges is the way past a node: it reads ranges from the store, as links would.
+// byRanges is a Direct that reads ranges from the store, as presigned URLs would.
 type byRanges struct {
 	g      *servetest.Region
 	n      *node
 	alter  func(stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error
-	err    error // at the end of each call
+	err    error // returned at the end of each call
 	frames atomic.Int64
 }
 
@@ -65,7 +65,7 @@ func (d *byRanges) read(ctx context.Context, x serve.Range, fn func([]byte, []ch
 	return nil
 }
 
-// direct makes a rig whose pulls go past the node.
+// direct returns a rig whose pulls read directly from the store.
 func direct(t *testing.T) (*rig, *node, *byRanges, Options) {
 	t.Helper()
 	g := newRig(t, 20<<20+512)
@@ -93,16 +93,16 @@ func TestDirect(t *testing.T) {
 	}
 }
 
-// TestDirectFallsBack: what the way past the node does not give, or gives wrongly, comes through the node, and no more than that.
+// Exactly the chunks that direct reads omit or corrupt are fetched through the node.
 func TestDirectFallsBack(t *testing.T) {
 	broken := errors.New("the store is gone")
-	nth := 0 // of all frames of a case
+	nth := 0 // counts the frames of one case
 	published := newRig(t, 20<<20+512)
-	part := published.d.New / 2 // stored bytes that come before the way fails for good
+	part := published.d.New / 2 // stored bytes delivered before direct reads fail permanently
 	for name, c := range map[string]struct {
 		alter func(stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error
 		err   error
-		least float64 // share of the wire that is direct
+		least float64 // fraction of the transferred bytes that is direct
 		most  float64
 	}{
 		"nothing": {func([]byte, []chunk.Ref, func([]byte, []chunk.Ref) error) error { return broken }, nil, 0, 0},
@@ -146,7 +146,7 @@ func TestDirectFallsBack(t *testing.T) {
 			if share := float64(p.Direct) / float64(p.Wire); share < c.least || share > c.most {
 				t.Errorf("%+v: a share of %.2f, want %.2f to %.2f", p, share, c.least, c.most)
 			}
-			// Frames at the borders of requests come with both, and on a busy machine requests are small.
+			// A frame at the boundary of two requests is sent for both, and requests are small on a busy machine.
 			if p.Done() != p.Total || p.Wire-p.Direct > g.d.New+g.d.New/2 {
 				t.Errorf("%+v: more than once through the node", p)
 			}
@@ -154,7 +154,7 @@ func TestDirectFallsBack(t *testing.T) {
 	}
 }
 
-// TestDirectFlood: a way past the node that sends without end what nobody wants is left.
+// A direct read that sends unwanted data endlessly is abandoned.
 func TestDirectFlood(t *testing.T) {
 	g, n, d, o := direct(t)
 	o.InFlight = 1
@@ -176,7 +176,7 @@ func TestDirectFlood(t *testing.T) {
 	}
 }
 
-// TestDirectFailures: what concerns the output or the caller ends the pull.
+// An output error or a cancellation ends the pull.
 func TestDirectFailures(t *testing.T) {
 	t.Run("canceled", func(t *testing.T) {
 		g, n, d, o := direct(t)

@@ -1,2 +1,2 @@
-// Package pull writes a disk out as a sparse file and verifies every byte of it.
+// Package pull downloads a disk into a sparse file and verifies every byte.
 package pull

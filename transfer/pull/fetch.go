@@ -12,34 +12,34 @@ import (
 	"loggia/transfer/frame"
 )
 
-// errUseless ends a request whose answer is not what was asked for.
+// errUnexpectedData ends a request whose response contains too much unwanted data.
 var errUseless = errors.New("the source sent unexpected data")
 
-// fetcher holds one request and one frame's plain bytes.
+// fetcher fetches one job at a time and holds the buffer for one decoded frame.
 type fetcher struct {
 	*puller
 	job   *job
-	left  int    // chunks of the job that have not come
-	waste int64  // stored bytes since something wanted came
-	plain []byte // room for the next one
+	left  int    // chunks of the job that have not arrived
+	waste int64  // stored bytes received since the last wanted chunk
+	plain []byte // buffer for decoding frames
 	runs  []run
 
 	memory []byte // if set, chunks are placed here instead of in the output
 
 	hasher chunk.Hasher
 
-	// Only if the pull may use deltas.
+	// These fields are used only if the pull may use deltas.
 	request      *deltapolicy.Request
 	deltaDecoder delta.Decoder
 }
 
-// run is bytes of plain and where they go: neighbours in both, so that they are one write.
+// run is a range of a decoded frame that is also contiguous on the disk, so it takes one write.
 type run struct {
 	lo, hi int
 	at     int64
 }
 
-// fetchJobs fetches what is missing until there is nothing more.
+// fetchJobs fetches jobs until the channel is closed.
 func (p *puller) fetchJobs(ctx context.Context, jobs <-chan *job) error {
 	f := &fetcher{puller: p, plain: make([]byte, 0, frame.DefaultTarget+frame.Slack)}
 	for job := range jobs {
@@ -59,7 +59,7 @@ func (f *fetcher) fetch(ctx context.Context, j *job) error {
 	return f.fetchFrames(ctx, [][]Want{j.want})
 }
 
-// fetchFrames fetches all that is left of the job, which requests list.
+// fetchFrames fetches the job's outstanding chunks, which are listed in requests.
 func (f *fetcher) fetchFrames(ctx context.Context, requests [][]Want) error {
 	if f.o.Direct != nil {
 		if err := f.fromDirect(ctx, slices.Concat(requests...)); err != nil {
@@ -82,7 +82,7 @@ func (f *fetcher) fetchFrames(ctx context.Context, requests [][]Want) error {
 
 func (f *fetcher) begin(j *job) { f.job, f.left, f.waste = j, j.chunks.Len(), 0 }
 
-// wants returns a chunk of the job that has not come; nil: it has, or is none.
+// wants returns the job's entry for a chunk, or nil if the chunk has arrived or is not in the job.
 func (f *fetcher) wants(id chunk.ID) *wanted {
 	if c := f.job.chunks.Find(id); c != nil && !c.came {
 		return c
@@ -90,7 +90,7 @@ func (f *fetcher) wants(id chunk.ID) *wanted {
 	return nil
 }
 
-// fromSource fetches what is wanted, all of it. ErrVerification: something came wrong.
+// fromSource sends the requests to the source. It returns ErrVerification if the response is corrupt.
 func (f *fetcher) fromSource(ctx context.Context, requests [][]Want, checked bool) error {
 	f.waste = 0
 	for _, want := range requests {
@@ -110,8 +110,8 @@ func (f *fetcher) fromSource(ctx context.Context, requests [][]Want, checked boo
 	return nil
 }
 
-// place unpacks a frame, checks the chunks that are wanted, and writes them where they belong. After an error all that the
-// frame was to bring is still wanted.
+// place decodes a frame, verifies the wanted chunks and writes them to their offsets. After an error, all of them are
+// still wanted.
 func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 	if !f.useful(refs) {
 		if f.waste += int64(len(stored)); f.waste > f.job.wasteLimit() {
@@ -125,12 +125,12 @@ func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 		return fmt.Errorf("%w: %w", ErrVerification, err)
 	}
 	if cap(b) > cap(f.plain) && (len(b) > len(stored) || &b[0] != &stored[len(stored)-len(b)]) {
-		f.plain = b // it has grown to what it needs, at most frame.MaxPlain, and is not the source's
+		f.plain = b // keep the grown buffer (at most frame.MaxPlain), which does not alias stored
 	}
 	return f.placePlain(b, refs)
 }
 
-// placePlain is place for the decoded bytes of a frame or delta.
+// placePlain is like place for the decoded bytes of a frame or delta.
 func (f *fetcher) placePlain(b []byte, refs []chunk.Ref) (err error) {
 	came, err := f.check(b, refs)
 	defer func() {
@@ -147,10 +147,11 @@ func (f *fetcher) placePlain(b []byte, refs []chunk.Ref) (err error) {
 	return f.keep(b, came)
 }
 
-// check hashes the chunks of plain that are wanted and plans where they go. They came, and are wanted no more, even where there is an error.
+// check verifies the wanted chunks in plain and plans their writes. It marks the returned chunks as received, even on
+// error.
 func (f *fetcher) check(plain []byte, refs []chunk.Ref) (came []chunk.ID, err error) {
 	f.runs = f.runs[:0]
-	f.hasher.Reset() // of a frame that ended too early
+	f.hasher.Reset() // discard input left by a frame that was too short
 	lo := 0
 	for _, ref := range refs {
 		if int64(ref.Length) > int64(len(plain)-lo) {
@@ -180,7 +181,7 @@ func (f *fetcher) check(plain []byte, refs []chunk.Ref) (came []chunk.ID, err er
 	return came, nil
 }
 
-// plan adds a run to those that will be written, or to its neighbour.
+// plan queues a run for writing, and merges it with the previous one if they are adjacent.
 func (f *fetcher) plan(r run) {
 	if n := len(f.runs); n > 0 {
 		if l := &f.runs[n-1]; l.hi == r.lo && l.at+int64(l.hi-l.lo) == r.at {
@@ -191,7 +192,7 @@ func (f *fetcher) plan(r run) {
 	f.runs = append(f.runs, r)
 }
 
-// keep writes the runs of plain, which hold the chunks that came, all verified.
+// writeRuns writes the planned runs of plain and records the offsets of the received chunks, which must be verified.
 func (f *fetcher) keep(plain []byte, came []chunk.ID) error {
 	if f.memory != nil {
 		for _, r := range f.runs {

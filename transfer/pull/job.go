@@ -7,29 +7,30 @@ import (
 	"loggia/transfer/idmap"
 )
 
-// jobStored bounds the stored bytes that one request asks for, as far as what came so far tells: the requests in flight end at about the
-// same time. Smaller requests would halve more frames at their borders. jobPlain bounds the plain ones.
+// jobStored limits the stored bytes of one request, estimated from the compression ratio so far, so that concurrent
+// requests finish at about the same time. Smaller requests would split more frames at their boundaries. jobPlain limits
+// the uncompressed bytes.
 const (
 	jobStored = 16 << 20
 	jobPlain  = 32 << 20
-	jobDirect = 64 << 20 // of plain bytes, where chunks are looked for past the source
+	jobDirect = 64 << 20 // limit on uncompressed bytes with direct reads
 )
 
-// job is some chunks that nobody here has, mostly of one span.
+// job is a set of chunks to fetch, mostly from one span.
 type job struct {
 	want   []Want
 	chunks idmap.Map[wanted]
 	plain  int64 // bytes of the chunks, each counted once
-	limit  int64 // of plain, from which on it is full
+	limit  int64 // the job is full when plain reaches this
 }
 
-// wanted is a chunk of a job and where it belongs.
+// wanted is a chunk of a job and its offsets on the disk.
 type wanted struct {
 	length uint32
 	came   bool
 	placed bool
-	first  int64   // guest offset, where it is placed
-	others []int64 // more of them; most chunks have none
+	first  int64   // first guest offset, valid if placed is set
+	others []int64 // further offsets; most chunks have none
 }
 
 func (w *wanted) place(at int64) {
@@ -42,8 +43,8 @@ func (w *wanted) place(at int64) {
 
 func newJob(limit int64) *job { return &job{limit: limit} }
 
-// jobLimit is where a job is full. Where chunks are looked for past the source, and some came so, a job is several requests,
-// and the fewer borders there are the more neighbours are one request.
+// jobLimit returns the size at which a job is full. Jobs are larger while direct reads work. Such a job takes several
+// requests anyway, and fewer job boundaries let more adjacent frames share a request.
 func (p *puller) jobLimit() int64 {
 	if p.o.Direct != nil && (p.direct.Load() > 0 || p.wire.Load() == 0) {
 		return jobDirect
@@ -51,7 +52,8 @@ func (p *puller) jobLimit() int64 {
 	return sourceLimit(p.wire.Load(), p.fetched.Load())
 }
 
-// sourceLimit is where a request to the source is full, where so many stored bytes gave so many plain ones.
+// sourceLimit returns the uncompressed size of a full request to the source, given the stored and uncompressed bytes
+// received so far.
 func sourceLimit(wire, plain int64) int64 {
 	if wire <= 0 || plain <= wire {
 		return jobStored
@@ -59,7 +61,7 @@ func sourceLimit(wire, plain int64) int64 {
 	return int64(min(jobPlain, float64(jobStored)*float64(plain)/float64(wire)))
 }
 
-// add asks for a chunk of a span, once however often it occurs.
+// add adds a chunk of a span and its offsets. A repeated chunk is requested only once.
 func (j *job) add(span int64, ref chunk.Ref, places ...int64) {
 	c := j.chunks.Find(ref.ID)
 	if c == nil {
@@ -79,7 +81,7 @@ func (j *job) add(span int64, ref chunk.Ref, places ...int64) {
 
 func (j *job) full() bool { return j.plain >= j.limit }
 
-// take adds all of another job.
+// merge adds all chunks of another job.
 func (j *job) take(o *job) {
 	for _, w := range o.want {
 		for _, id := range w.IDs {
@@ -91,11 +93,11 @@ func (j *job) take(o *job) {
 	}
 }
 
-// wasteLimit is how many stored bytes may come in a row of which nothing is wanted: a source that tries
-// again after a break may repeat what came before it, and do so a few times.
+// wasteLimit returns how many consecutive unwanted stored bytes are tolerated. A source that retries a broken request
+// may repeat its earlier data several times.
 func (j *job) wasteLimit() int64 { return 16*j.plain + 16<<20 }
 
-// gather joins small jobs as long as nobody is free to fetch them.
+// gather merges small jobs while all fetchers are busy.
 func gather(ctx context.Context, in <-chan *job, out chan<- *job) error {
 	var next *job
 	for in != nil || next != nil {

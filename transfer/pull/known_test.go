@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/known"
 )
 
-// remembered pulls a disk and returns what is known of it afterwards.
+// remembered pulls a disk and returns its cached manifest.
 func remembered(t *testing.T, g *rig) *known.Manifest {
 	t.Helper()
 	nodes, dir := known.NewRecorder(), known.Folder(t.TempDir())
@@ -31,7 +31,7 @@ func remembered(t *testing.T, g *rig) *known.Manifest {
 	return m
 }
 
-// TestKnownSeed takes from a seed by what is known of it, and only what is still there.
+// A pull uses the seed's cached manifest, but takes only the chunks that still match it.
 func TestKnownSeed(t *testing.T) {
 	both := newGenerations(t)
 	old, v2 := both.old, both.v2
@@ -61,7 +61,7 @@ func TestKnownSeed(t *testing.T) {
 	}
 }
 
-// failing knows half of something.
+// failing is a cached manifest that fails partway through.
 type failing struct{ *known.Manifest }
 
 func (f failing) Chunks(ctx context.Context, fn func(chunk.Ref, int64) error) error {
@@ -74,7 +74,7 @@ func (f failing) Chunks(ctx context.Context, fn func(chunk.Ref, int64) error) er
 	})
 }
 
-// TestKnownFails cuts the seed where what is known of it is damaged.
+// The seed is chunked if its cached manifest is damaged.
 func TestKnownFails(t *testing.T) {
 	g := newRig(t, 16<<20)
 	m := remembered(t, g)

@@ -7,13 +7,13 @@ import (
 	"loggia/diskformat"
 )
 
-// errInPlace: a device is written in place, and only with the guest's bytes as they are.
+// errInPlace is returned for a block device, which is written in place and therefore only as a raw disk.
 var errInPlace = fmt.Errorf("%w: a block device supports only the raw format", ErrOutput)
 
-// errBoth is a fault of this program.
+// errLayoutAndRepack indicates a programming error in the caller.
 var errBoth = errors.New("a pull has a layout or repacks, not both")
 
-// layout makes the layout that was asked for, or none.
+// layout returns the requested output layout, or nil for a raw disk.
 func (p *puller) layout() (diskformat.Layout, error) {
 	if p.o.Layout == nil {
 		return nil, nil
@@ -31,7 +31,7 @@ func (p *puller) layout() (diskformat.Layout, error) {
 	return l, nil
 }
 
-// add tells the layout of a span's data. All of a unit is known before any of it is written.
+// add registers a span's data with the layout. All data of a layout unit is registered before any of it is written.
 func (p *puller) add(s span) error {
 	if p.out.layout == nil {
 		return nil

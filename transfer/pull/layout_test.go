@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// newLayoutRig is a disk of spans as publishers make them.
+// newLayoutRig returns a rig whose disk has spans of the default size.
 func newLayoutRig(t *testing.T, size int) *rig {
 	t.Helper()
 	g := &rig{t: t, g: servetest.New(t, servetest.Memory()), disk: servetest.NewDisk(servetest.Random(t), size), out: filepath.Join(t.TempDir(), "disk")}
@@ -49,8 +49,8 @@ func (g *rig) checkImage(format diskformat.Format) {
 
 var outputs = map[diskformat.Output]diskformat.Format{diskformat.OutputQCOW2: diskformat.QCOW2, diskformat.OutputVHD: diskformat.VHD, diskformat.OutputVHDDynamic: diskformat.VHD}
 
-// TestLayouts pulls as each format, anew, over a seed, and after a pull that was killed and whose
-// unfinished file was overwritten with junk: always the same bytes come.
+// Each output format holds the same disk after a fresh pull, a seeded pull, and a resumed pull whose unfinished file
+// was corrupted.
 func TestLayouts(t *testing.T) {
 	for o, format := range outputs {
 		t.Run(string(o), func(t *testing.T) {
@@ -80,7 +80,7 @@ func TestLayouts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if o == diskformat.OutputVHD && !bytes.Equal(first, second) { // the others have bytes that nobody reads
+			if o == diskformat.OutputVHD && !bytes.Equal(first, second) { // the other formats contain unused bytes that may differ
 				t.Error("two pulls wrote other files")
 			}
 			if len(first) != len(second) {
@@ -90,7 +90,7 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
-// interrupt pulls a part and spoils some of it.
+// interrupt pulls part of the disk and corrupts some of the unfinished file.
 func (g *rig) interrupt(n *node, o diskformat.Output) {
 	g.t.Helper()
 	broke := errors.New("killed")
@@ -122,7 +122,7 @@ func (g *rig) interrupt(n *node, o diskformat.Output) {
 }
 
 func TestLayoutRefused(t *testing.T) {
-	g := newRig(t, 4<<20) // of spans of 1 MiB
+	g := newRig(t, 4<<20) // with 1 MiB spans
 	if _, err := Run(t.Context(), newNode(g.g, g.d), g.layout(diskformat.OutputVHDDynamic)); err == nil {
 		t.Error("blocks longer than spans were taken")
 	}
@@ -137,8 +137,8 @@ func TestLayoutRefused(t *testing.T) {
 	g.unfinished(0)
 }
 
-// TestRepack writes the whole disk anew before it takes its name; one that fails leaves the old file and
-// the unfinished one.
+// Repack rewrites the disk before it gets its final name. A failed repack keeps both the old file and the unfinished
+// one.
 func TestRepack(t *testing.T) {
 	g := newRig(t, 8<<20)
 	if err := os.WriteFile(g.out, []byte("older"), 0o600); err != nil {

@@ -8,7 +8,8 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// An unfinished file that has filled the disk must go before the next pull writes, unless that pull resumes it.
+// An unfinished file may have filled the disk, so it is removed before the next pull writes, unless that pull resumes
+// it.
 func TestLeftoversGoBeforeAPullWrites(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "disk.raw")
 	interrupted := func(root byte) *output {

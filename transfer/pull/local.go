@@ -6,7 +6,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// lookLocally puts in place what the unfinished file or this pull already has, and passes the rest on.
+// resolveLocally reuses the chunks that the output or the seed already has, and sends the others to missing.
 func (p *puller) lookLocally(ctx context.Context, spans <-chan span, missing chan<- *job) error {
 	l := &local{puller: p, buf: make([]byte, max(stretchSize, p.root.Params.Max))}
 	for s := range spans {
@@ -18,10 +18,10 @@ func (p *puller) lookLocally(ctx context.Context, spans <-chan span, missing cha
 	return nil
 }
 
-// local looks for chunks in what is at hand. It is for one goroutine.
+// local finds chunks in the output and the seed. It is not safe for concurrent use.
 type local struct {
 	*puller
-	buf     []byte // room for the longest chunk, and for a stretch
+	buf     []byte // fits the longest chunk or a seed extent
 	stretch stretch
 	hasher  chunk.Hasher
 }
@@ -68,14 +68,15 @@ func pass(ctx context.Context, j *job, missing chan<- *job) error {
 	}
 }
 
-// look puts one chunk in place at guest offset at, if it can be had here, now or with others of its stretch; otherwise it is given to missing.
+// resolveChunk handles the chunk at guest offset at. It reuses a copy in the output if there is one, and otherwise
+// calls queueFromSeed.
 func (l *local) look(ref chunk.Ref, at int64, missing func(ref chunk.Ref, at int64)) error {
 	off, ok, err := l.done.Get(ref.ID)
 	if err != nil {
 		return err
 	}
 	if ok && int64(off) == at {
-		return nil // this run has checked and written it
+		return nil // this run has already verified and written it
 	}
 	b := l.buf[:ref.Length]
 	if l.out.used && l.out.holds(b, ref.ID, at) {
@@ -92,7 +93,7 @@ func (l *local) look(ref chunk.Ref, at int64, missing func(ref chunk.Ref, at int
 	return l.lookAhead(ahead{ref, at, ok}, missing)
 }
 
-// lookAhead adds a chunk to the stretch where the seed is said to hold it.
+// queueFromSeed adds a chunk to the current extent if the seed's manifest lists it. Otherwise it calls missing.
 func (l *local) lookAhead(c ahead, missing func(ref chunk.Ref, at int64)) error {
 	if l.seed == nil {
 		missing(c.Ref, c.at)

@@ -24,22 +24,22 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// output is the file that is written: an unfinished one beside the final name, or a device.
+// output is the target of a pull: an unfinished file next to the final name, or a block device.
 type output struct {
 	file    *os.File
-	name    string // where it goes at the end; "" for a device
+	name    string // final name; empty for a device
 	partial string
-	packed  string            // what takes the name in its place; "" before repack
-	layout  diskformat.Layout // nil: guest bytes lie where they are on the disk
-	used    bool              // there were bytes in it before, right ones or wrong ones
-	mode    fs.FileMode       // at the end; until then it is its owner's
+	packed  string            // the repacked file that gets the final name; empty before repack
+	layout  diskformat.Layout // nil for a raw disk
+	used    bool              // the file had earlier contents, which may be wrong
+	mode    fs.FileMode       // final mode; the file has partialMode until then
 
 	turn    sync.Mutex // held while writing
 	settler settler
 }
 
-// openOutput opens what to write. The unfinished file's name is made of the root, so that an earlier
-// pull of the same content is found again.
+// openOutput opens the target of a pull. The unfinished file's name includes the root, so a later pull of the same
+// content can resume it.
 func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout, sparse bool) (*output, error) {
 	o := &output{name: name, layout: layout}
 	st, err := os.Stat(name)
@@ -76,7 +76,7 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 	return o, o.openPartial(size, sparse)
 }
 
-// minSparseSaving is the least number of bytes that the sparse attribute must save.
+// minSparseSaving is the minimum number of bytes that the sparse attribute must save.
 const minSparseSaving = 64 << 20
 
 // wantSparse reports whether an output with that many bytes of holes gets the sparse attribute on Windows. Hyper-V and
@@ -86,9 +86,9 @@ func wantSparse(name string, layout diskformat.Layout, holes int64) bool {
 	return layout == nil && !mountable && holes >= minSparseSaving
 }
 
-// pointed follows links to a file that is still to be made.
+// followLinks resolves symbolic links to a file that does not exist yet.
 func pointed(name string) (string, error) {
-	for range 40 { // as many as Linux follows
+	for range 40 { // the limit on Linux
 		to, err := os.Readlink(name)
 		if err != nil {
 			return name, nil // it is no link
@@ -105,7 +105,7 @@ func pointed(name string) (string, error) {
 	return "", fmt.Errorf("%s: %w: too many symbolic links", name, ErrOutput)
 }
 
-// usualMode is the mode that a new file gets in a folder: what the umask and the folder's own rules leave.
+// defaultMode returns the mode that a new file gets in dir, after the umask and the directory's default ACL.
 func usualMode(dir string) (fs.FileMode, error) {
 	name := filepath.Join(dir, ".loggia-"+rand.Text())
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
@@ -119,10 +119,10 @@ func usualMode(dir string) (fs.FileMode, error) {
 	return st.Mode().Perm(), nil
 }
 
-// ownMode is that of a file that is not whole.
+// partialMode is the mode of an unfinished file.
 const ownMode = 0o600
 
-// openPartial opens the unfinished file, which one pull at a time may write: until it has its name it is locked.
+// openPartial opens and locks the unfinished file. The lock keeps other pulls out until the file has been renamed.
 func (o *output) openPartial(size int64, sparse bool) error {
 	if st, err := os.Lstat(o.partial); err == nil && !st.Mode().IsRegular() {
 		return fmt.Errorf("unfinished output %s is not a regular file", o.partial)
@@ -132,7 +132,7 @@ func (o *output) openPartial(size int64, sparse bool) error {
 		return fmt.Errorf("output: %w", err)
 	}
 	st, err := locked(f, o.partial)
-	if errors.Is(err, errNoLocks) { // of this file system: then nothing keeps two pulls apart
+	if errors.Is(err, errNoLocks) { // nothing prevents concurrent pulls on this file system
 		st, err = f.Stat()
 	}
 	if err == nil {
@@ -142,7 +142,7 @@ func (o *output) openPartial(size int64, sparse bool) error {
 	if err == nil && sparse {
 		hostfs.MakeSparse(f)
 	}
-	if err == nil && o.layout == nil { // with a layout the length is known at the end
+	if err == nil && o.layout == nil { // with a layout, the length is known only at the end
 		err = f.Truncate(size)
 	}
 	if err != nil {
@@ -151,7 +151,8 @@ func (o *output) openPartial(size int64, sparse bool) error {
 	return nil
 }
 
-// openOwn opens an unfinished file for writing. One whose pull ended just before it got its name may have a mode that forbids that.
+// openWritable opens an unfinished file for writing. The file may be read-only if an earlier pull stopped just before
+// the rename, in which case its mode is reset.
 func openOwn(name string) (*os.File, error) {
 	f, err := hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
 	if !errors.Is(err, fs.ErrPermission) {
@@ -161,7 +162,7 @@ func openOwn(name string) (*os.File, error) {
 		return nil, err
 	}
 	if _, err = locked(f, name); err == nil || errors.Is(err, errNoLocks) {
-		if err = f.Chmod(ownMode); err != nil && runtime.GOOS == "windows" { // it needs a handle with write access
+		if err = f.Chmod(ownMode); err != nil && runtime.GOOS == "windows" { // Chmod on a handle needs write access there
 			err = os.Chmod(name, ownMode)
 		}
 	}
@@ -171,10 +172,10 @@ func openOwn(name string) (*os.File, error) {
 	return hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
 }
 
-// errNoLocks: the file system knows none.
+// errNoLocks means that the file system does not support locks.
 var errNoLocks = errors.New("file locking is not supported")
 
-// locked locks a file that was opened by that name until it is closed, if nobody else has it and it still has the name.
+// lockFile locks f until it is closed. It fails if another process holds the lock, or if name no longer refers to f.
 func locked(f *os.File, name string) (fs.FileInfo, error) {
 	switch ok, err := filelock.TryLock(f); {
 	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, syscall.ENOLCK):
@@ -194,7 +195,7 @@ func locked(f *os.File, name string) (fs.FileInfo, error) {
 	return st, nil
 }
 
-// openDevice refuses a device that is mounted: that is what O_EXCL means for one on Linux.
+// openDevice opens a block device. On Linux, O_EXCL makes that fail if the device is mounted.
 func openDevice(name string, size int64) (*output, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_EXCL, 0)
 	if err != nil {
@@ -210,7 +211,7 @@ func openDevice(name string, size int64) (*output, error) {
 	return &output{file: f, used: true}, nil
 }
 
-// where says where guest bytes lie in the file, and how many of the n at an offset lie there in a row.
+// locate maps guest offset at to a file offset, and returns how many of the n bytes are contiguous there.
 func (o *output) where(at, n int64) (off, m int64, ok bool) {
 	if o.layout == nil {
 		return at, n, true
@@ -219,7 +220,7 @@ func (o *output) where(at, n int64) (off, m int64, ok bool) {
 	return off, min(m, n), ok
 }
 
-// errNoPlace is a fault of this program: chunks are added to the layout before they are written.
+// errNoPlace indicates a bug, because chunks are always added to the layout before they are written.
 var errNoPlace = errors.New("output: the layout has no place for data")
 
 // write writes guest bytes for a guest offset.
@@ -237,8 +238,8 @@ func (o *output) write(b []byte, at int64) error {
 	return nil
 }
 
-// store writes bytes to their place in the file. It is called by many goroutines: the kernel lets one write to a file at a time,
-// and the others spin; here they leave the processor.
+// store writes bytes at a file offset. It is called concurrently. The kernel allows one write per file at a time and
+// makes other threads spin, so waiting on a mutex here saves CPU time.
 func (o *output) store(b []byte, off int64) error {
 	o.turn.Lock()
 	defer o.turn.Unlock()
@@ -249,7 +250,7 @@ func (o *output) store(b []byte, off int64) error {
 	return nil
 }
 
-// holds says whether the chunk lies at an offset already, and reads it into b, which has its length.
+// holds reads len(b) bytes at guest offset at into b, and reports whether they are the given chunk.
 func (o *output) holds(b []byte, id chunk.ID, at int64) bool {
 	for done := int64(0); done < int64(len(b)); {
 		off, n, ok := o.where(at+done, int64(len(b))-done)
@@ -264,10 +265,11 @@ func (o *output) holds(b []byte, id chunk.ID, at int64) bool {
 	return chunk.Hash(b) == id
 }
 
-// zeros is what holes are compared with and overwritten with.
+// zeros is a read-only buffer for checking and writing holes.
 var zeros [1 << 20]byte
 
-// hole makes n bytes read as zeros: a new file has them already, and so has what lies nowhere.
+// hole makes n guest bytes read as zeros. Nothing needs to be written in a new file, or for ranges that the layout does
+// not store.
 func (o *output) hole(at, n int64) error {
 	for o.used && n > 0 {
 		off, m, ok := o.where(at, n)
@@ -281,7 +283,7 @@ func (o *output) hole(at, n int64) error {
 	return nil
 }
 
-// zero makes n bytes of the file zeros, or leaves them behind its end.
+// zero clears n bytes of the file, without extending it.
 func (o *output) zero(off, n int64) error {
 	if punch(o.file, off, n) {
 		return nil
@@ -306,11 +308,11 @@ func (o *output) zero(off, n int64) error {
 	return nil
 }
 
-// packedOf names what an unfinished file is written anew into.
+// packedOf returns the name of the file into which an unfinished file is repacked.
 func packedOf(partial string) string { return strings.TrimSuffix(partial, ".partial") + ".packed" }
 
-// repack writes the whole disk anew into a file that takes its place. The unfinished file stays until
-// that is done.
+// repack converts the complete disk into a second file, which later gets the final name. The unfinished file is kept
+// until then.
 func (o *output) repack(ctx context.Context, fn func(context.Context, string, *os.File) error) (err error) {
 	name := packedOf(o.partial)
 	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -331,7 +333,7 @@ func (o *output) repack(ctx context.Context, fn func(context.Context, string, *o
 	return nil
 }
 
-// finish writes what the layout adds to the guest's bytes.
+// finish writes the layout's metadata and sets the file's length.
 func (o *output) finish() error {
 	if o.layout == nil {
 		return nil
@@ -343,7 +345,8 @@ func (o *output) finish() error {
 	return err
 }
 
-// close makes the bytes durable, unless that is not asked for, and, when all is there, gives the file its name, while it is still locked.
+// close syncs the file unless syncing is off. If the disk is complete, it also renames the file while it still holds
+// the lock.
 func (o *output) close(whole bool) (err error) {
 	defer func() {
 		if failed := o.file.Close(); failed != nil {
@@ -358,7 +361,7 @@ func (o *output) close(whole bool) (err error) {
 	}
 	lost := o.settler.end(o.file)
 	if lost != nil && o.name != "" {
-		// What the disk did not take is still right in memory, where the next run would find it and believe it to be on the disk.
+		// Data that failed to sync is still correct in the page cache, so the next run would wrongly resume from it.
 		lost = errors.Join(lost, os.Remove(o.partial))
 	}
 	if err = errors.Join(err, lost); err != nil {
@@ -380,10 +383,11 @@ func (o *output) close(whole bool) (err error) {
 	return atomicfile.SyncDir(filepath.Dir(o.name))
 }
 
-// leftover is the name of an unfinished file, behind that of its output.
+// leftover matches the suffix that an unfinished file's name adds to the output's name.
 var leftover = regexp.MustCompile(`^\.[0-9a-f]{12}(\.[a-z0-9-]+)?\.partial$`)
 
-// tidy removes what pulls of other content for this output have left and nobody writes: it would lie there unseen for ever. What cannot be removed stays.
+// removeLeftovers removes unlocked unfinished files from pulls of other content to this output. They are hidden files
+// and would otherwise stay forever. Errors are ignored.
 func (o *output) tidy() {
 	dir, base := filepath.Split(o.name)
 	entries, err := os.ReadDir(filepath.Clean(dir + "."))
@@ -408,7 +412,7 @@ func (o *output) tidy() {
 	}
 }
 
-// take gives the file that was written its name.
+// rename gives the written file its final name.
 func (o *output) take() error {
 	if o.packed == "" {
 		return hostfs.Rename(o.partial, o.name)

@@ -13,7 +13,8 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// TestOnePullAtATime: two pulls of the same content into the same file would write into what the first one has finished, and somebody uses.
+// A second pull of the same content to the same output must not write into the file that the first one has finished,
+// which may be in use.
 func TestOnePullAtATime(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "disk.raw")
 	first, err := openOutput(name, chunk.ID{1}, 4, nil, false)
@@ -23,7 +24,7 @@ func TestOnePullAtATime(t *testing.T) {
 	if _, err := openOutput(name, chunk.ID{1}, 4, nil, false); !errors.Is(err, ErrOutput) || !strings.Contains(err.Error(), "another pull") {
 		t.Errorf("a second pull: %v", err)
 	}
-	late, err := hostfs.OpenFile(first.partial, os.O_RDWR, 0) // was opened before the first had ended
+	late, err := hostfs.OpenFile(first.partial, os.O_RDWR, 0) // opened before the first pull ends
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +47,7 @@ func TestOnePullAtATime(t *testing.T) {
 	}
 }
 
-// TestLeftovers: what unfinished pulls of other content for the same output left goes, and nothing else.
+// Only unfinished files of other content for the same output are removed.
 func TestLeftovers(t *testing.T) {
 	dir := t.TempDir()
 	stay := []string{".disk.raw.0123456789ab.partial.txt", ".disk.raw.partial", ".other.raw.0123456789ab.partial", "disk.raw"}

@@ -71,7 +71,7 @@ func TestPartialFileThatIsALink(t *testing.T) {
 	}
 }
 
-// A write that fails ends the pull with that error, and what was written is gone on with.
+// A failed write ends the pull with that error, and the next pull resumes from the data written so far.
 func TestWriteFails(t *testing.T) {
 	g := newRig(t, 8<<20)
 	out, err := openOutput(g.out, g.d.Root, g.d.Size, nil, false)
@@ -99,7 +99,8 @@ func TestWriteFails(t *testing.T) {
 	g.check()
 }
 
-// TestModes: a new image is as readable as the umask says, an unfinished one is its owner's, and one that may not be written can be pulled anew.
+// A new image's mode follows the umask, an unfinished file is private to its owner, and a read-only output can be
+// replaced.
 func TestModes(t *testing.T) {
 	defer unix.Umask(unix.Umask(0o027))
 	name := filepath.Join(t.TempDir(), "disk.raw")
@@ -127,7 +128,7 @@ func TestModes(t *testing.T) {
 	}
 }
 
-// TestLinkToNothing: a link whose target is still to be made leads there.
+// A pull through a dangling symbolic link creates the link's target.
 func TestLinkToNothing(t *testing.T) {
 	dir := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "big"), 0o700), os.Symlink("big/disk.raw", filepath.Join(dir, "disk.raw"))); err != nil {

@@ -13,17 +13,17 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// idsInMemory bounds each set of ids before it goes to a file.
+// idsInMemory is how many entries each id set keeps in memory before it spills to disk.
 const idsInMemory = 256 << 10
 
-// span is a leaf on its way through the pipeline.
+// span is a manifest leaf and its span number.
 type span struct {
 	number int64
 	leaf   *manifest.Leaf
 }
 
-// pipeline reads leaves, looks locally for their chunks, and fetches the rest. When a part fails,
-// cancel ends the stream that the leaves come from.
+// pipeline reads the leaves, reuses local chunks and fetches the rest. If a stage fails, it calls cancel to abort the
+// manifest stream.
 func (p *puller) pipeline(ctx context.Context, cancel func(), nodes manifest.Getter) error {
 	g, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, cancel)()
@@ -51,7 +51,7 @@ func (p *puller) pipeline(ctx context.Context, cancel func(), nodes manifest.Get
 	return g.Wait()
 }
 
-// readLeaves passes the leaves on and makes the spans between them holes.
+// readLeaves sends the leaves to spans, and writes holes for the spans that have no leaf.
 func (p *puller) readLeaves(ctx context.Context, nodes manifest.Getter, spans chan<- span) error {
 	size, next := p.root.Shape().Span, int64(0)
 	err := manifest.Walk(ctx, nodes, p.root, func(n int64, leaf *manifest.Leaf) error {
@@ -80,8 +80,8 @@ func (p *puller) readLeaves(ctx context.Context, nodes manifest.Getter, spans ch
 	return p.out.hole(next, p.root.Length-next)
 }
 
-// streamed turns the order of manifest.Nodes back into a Getter: the tree is walked in the very
-// order in which it is sent, and the walk checks each node's digest.
+// streamed adapts a NodeReader to manifest.Getter. That works because a walk requests the nodes in the order in which
+// manifest.Nodes sends them, and verifies each digest.
 type streamed struct {
 	NodeReader
 	tell manifest.PutFunc // may be nil
@@ -95,14 +95,14 @@ func (s streamed) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	switch {
 	case errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("%w: the manifest is truncated", ErrVerification)
-	case err == nil && s.tell != nil && digest.Of(b) == id: // what is another node ends the walk
+	case err == nil && s.tell != nil && digest.Of(b) == id: // a wrong node is not passed on, and the walk rejects it
 		err = s.tell(ctx, id, b)
 	}
 	return b, err
 }
 
-// end says whether nodes follow that the manifest has no place for. How the stream ends is of no
-// matter once everything has come.
+// end returns an error if the stream has nodes beyond the manifest. Stream errors are ignored, because everything
+// needed has arrived.
 func (s streamed) end() error {
 	if _, err := s.Next(); err == nil {
 		return fmt.Errorf("%w: extra nodes after the end of the manifest", ErrVerification)

@@ -15,83 +15,84 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Want asks for chunks of one span.
+// Want is a request for chunks of one span.
 type Want struct {
 	Span int64
 	IDs  []chunk.ID
 }
 
-// NodeReader gives the nodes of a manifest in the order of manifest.Nodes, and io.EOF behind the last.
+// NodeReader returns the nodes of a manifest in the order of manifest.Nodes, and then io.EOF.
 type NodeReader interface {
 	// Next returns a node whose bytes are valid until the next call.
 	Next() ([]byte, error)
 	Close() error
 }
 
-// Source is where the disk is pulled from. It is safe for use by many goroutines and does its own
-// retries; nothing that it returns is believed.
+// Source provides the disk to pull. It must be safe for concurrent use and do its own retries. Everything that it
+// returns is verified.
 type Source interface {
 	Tree(ctx context.Context) (NodeReader, error)
-	// Fetch calls fn for frames that together hold every chunk wanted, one at a time. The bytes are
-	// valid until fn returns. An error of fn ends it, and so does ctx, soon. checked: the source is to look
-	// at what it sends, and to do what it can about damage; all is asked for without it first, since the puller looks anyway.
+	// Fetch calls fn, one call at a time, with frames that together hold every wanted chunk. The bytes are valid until
+	// fn returns. Fetch stops when fn fails, and promptly when ctx ends.
+	//
+	// If checked is set, the source verifies what it sends and handles any damage that it finds. A pull verifies
+	// everything itself, so it sets checked only when it retries after corrupt data.
 	Fetch(ctx context.Context, want []Want, checked bool, fn func(stored []byte, refs []chunk.Ref) error) error
 }
 
-// Direct gives some of what is wanted past the Source, which gives the rest.
+// Direct reads chunks directly from the object store. The Source supplies those that it does not deliver.
 type Direct interface {
-	// Fetch is Source.Fetch, unchecked, for what it can give. That it leaves chunks out, or fails, fails no pull; an error of
-	// fn ends it, and so does ctx, soon.
+	// Fetch is like Source.Fetch with checked false, but it may omit chunks or fail without failing the pull. It stops
+	// when fn fails, and promptly when ctx ends.
 	Fetch(ctx context.Context, want []Want, fn func(stored []byte, refs []chunk.Ref) error) error
 }
 
-// Progress is how far a pull is, in guest bytes.
+// Progress reports how far a pull has come, in guest bytes unless noted.
 type Progress struct {
-	Total   int64 // bytes of the disk that are no hole
-	Resumed int64 // found right in the unfinished file of an earlier pull
+	Total   int64 // bytes of the disk outside holes
+	Resumed int64 // found intact in the unfinished file of an earlier pull
 	Seeded  int64 // taken from the seed
 	Fetched int64 // fetched from the source
 	Wire    int64 // stored bytes that were fetched
-	Direct  int64 // of these, past the source
-	Deltas  int64 // of Wire, the bytes of deltas
+	Direct  int64 // the part of Wire that was read directly from the store
+	Deltas  int64 // the part of Wire that was deltas
 }
 
-// Done is the number of guest bytes in place.
+// Done returns the number of guest bytes that are complete.
 func (p Progress) Done() int64 { return p.Resumed + p.Seeded + p.Fetched }
 
-// Options says what is pulled and to where.
+// Options configures a pull.
 type Options struct {
-	Root chunk.ID // identity of the content
-	Out  string   // file, replaced as a whole when all is there; or a block device, written in place
+	Root chunk.ID // manifest root of the disk
+	Out  string   // a file, replaced atomically at the end, or a block device, written in place
 	Seed SeedSource
 	// SeedDone, if set, is called after the last read of Seed and of the Source, and before Out is replaced. If either
 	// reads Out, close it here: Windows cannot replace an open file. A pull that fails may not call it.
 	SeedDone func()
-	// Known, where it is set, says what Seed holds, so that it need not be read and cut to find that out. What is taken by it
-	// is hashed all the same; of a Known that fails nothing is taken, and Seed is cut.
+	// Known, if set, lists the chunks of Seed, which saves reading and chunking all of it. Chunks found this way are
+	// still verified. If Known fails, it is ignored and Seed is chunked.
 	Known KnownChunks
-	// Direct, where it is set, is asked first for all that is to be fetched.
+	// Direct, if set, is tried before the Source for every chunk to fetch.
 	Direct Direct
-	// Deltas says when a Source that is a DeltaSource is asked for deltas against Seed. They never come from Direct.
+	// Deltas controls when deltas against Seed are requested from a DeltaSource. Direct never supplies deltas.
 	Deltas DeltaMode
-	// Layout makes the layout of a disk of that many bytes, in a file of another format; nil writes the
-	// guest's bytes as they are.
+	// Layout returns the output format's layout for a disk of the given size. If it is nil, the output is a raw disk.
 	Layout func(size int64) (diskformat.Layout, error)
-	// Repack, where it is set, writes the file at the path from, which is the whole disk, into another
-	// file, which then takes Out's name. It ends soon after ctx. It goes not with Layout.
+	// Repack, if set, converts the complete raw disk at the path from into another file, which then replaces Out. It
+	// must stop promptly when ctx ends. It cannot be combined with Layout.
 	Repack func(ctx context.Context, from string, to *os.File) error
-	// NoSync ends as soon as all is written, before the disk has it: after a power cut or a fault of the disk Out may lack some of its bytes. A device
-	// is waited for all the same: the kernel writes to it when it is closed, and tells nobody of what fails then.
+	// NoSync skips syncing the output file, so Out may be incomplete after a power failure or a disk error. A block
+	// device is always synced, because the kernel flushes it on close anyway and would not report errors then.
 	NoSync   bool
-	TempDir  string // for what does not fit into memory; "" is the system's
-	InFlight int    // requests at once, default 4
-	Workers  int    // goroutines that read and hash local data, default 4: most of the time they wait for the disk
+	TempDir  string // for data that outgrows memory; empty means the system's directory
+	InFlight int    // concurrent requests; default 4
+	Workers  int    // goroutines that read and hash local data; default 4, as they mostly wait for I/O
 	Progress func(Progress)
-	// Nodes, where it is set, is given every node of the manifest, each checked against its parent.
+	// Nodes, if set, receives every node of the manifest after it has been verified against its parent.
 	Nodes manifest.PutFunc
 }
 
-// KnownChunks tells the chunks of a disk and their guest offsets; known.Manifest is one.
+// KnownChunks lists the chunks of a disk and their guest offsets, as known.Manifest does.
 type KnownChunks interface {
 	Chunks(ctx context.Context, fn func(ref chunk.Ref, at int64) error) error
 }
@@ -102,14 +103,14 @@ type SeedSource interface {
 	Size() int64
 }
 
-// ErrVerification is returned where bytes are not what the manifest says.
+// ErrVerification is returned if received data does not match the manifest.
 var ErrVerification = errors.New("verification failed")
 
-// ErrOutput is returned where Out is nothing that a disk can be written to.
+// ErrOutput is returned if the disk cannot be written to Out.
 var ErrOutput = errors.New("unusable output")
 
-// Run pulls the disk. It may be called again after any interruption: it goes on from the
-// unfinished file beside Out, every byte of which it checks. Memory does not grow with the disk.
+// Run pulls the disk. After any interruption, another call resumes from the unfinished file next to Out, and verifies
+// every byte that it reuses. Memory use does not grow with the disk.
 func Run(ctx context.Context, src Source, o Options) (Progress, error) {
 	p := &puller{src: src, o: o, deltas: newDeltas(src, o)}
 	if p.o.InFlight < 1 {
@@ -127,15 +128,15 @@ type puller struct {
 	o    Options
 	root manifest.Root
 	out  *output
-	done *idset.Set // chunk -> offset in the output where this run has put it
-	seed *idset.Set // chunk -> offset in the seed where it is said to be; nil where nothing is said
+	done *idset.Set // chunk -> guest offset at which this run has written it
+	seed *idset.Set // chunk -> unverified offset in the seed; nil without a usable Options.Known
 	dec  *codec.Decoder
 
-	deltas *deltas // nil: none are requested
+	deltas *deltas // nil if deltas are not used
 
 	resumed, seeded, fetched, wire, direct atomic.Int64
 
-	telling sync.Mutex // held while Progress is told
+	telling sync.Mutex // serializes calls of Options.Progress
 }
 
 func (p *puller) progress() Progress {
@@ -156,8 +157,8 @@ func (p *puller) report() {
 
 func (p *puller) run(ctx context.Context) (err error) {
 	whole := ctx
-	ctx, cancel := context.WithCancel(ctx) // ended by fill, too
-	defer cancel()                         // ends the tree's stream before it is closed
+	ctx, cancel := context.WithCancel(ctx) // fill also cancels it
+	defer cancel()                         // aborts the manifest stream
 	stream, err := p.src.Tree(ctx)
 	if err != nil {
 		return fmt.Errorf("read manifest: %w", err)
@@ -191,7 +192,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	return p.out.repack(whole, p.o.Repack)
 }
 
-// fill writes the disk whose root was read from stream; cancel ends the stream.
+// fill writes the disk. stream must be positioned after the manifest's root, and cancel aborts it.
 func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (err error) {
 	p.done = idset.New(p.o.TempDir, idsInMemory)
 	defer p.done.Close()
@@ -223,7 +224,7 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 	return p.pipeline(ctx, cancel, kept)
 }
 
-// refuse gives an error of the manifest its kind.
+// classify wraps errors for an invalid manifest in ErrVerification.
 func refuse(err error) error {
 	if errors.Is(err, manifest.ErrDamaged) || errors.Is(err, manifest.ErrInvalid) || errors.Is(err, manifest.ErrLimit) {
 		return fmt.Errorf("%w: %w", ErrVerification, err)

@@ -85,7 +85,7 @@ func TestResume(t *testing.T) {
 	if !errors.Is(err, broke) || errors.Is(err, ErrVerification) {
 		t.Fatal(err)
 	}
-	// What lies in the unfinished file is not believed.
+	// The contents of the unfinished file are not trusted.
 	partial := g.unfinished(1)[0]
 	f, err := os.OpenFile(partial, os.O_RDWR, 0)
 	if err != nil {
@@ -171,7 +171,7 @@ func TestWhatIsNotTheDiskIsRefused(t *testing.T) {
 	}
 }
 
-// A source that does not look at what its store gives is asked to, once something came wrong.
+// After corrupt data, the pull repeats the request with checked set.
 func TestWhatComesWrongIsAskedForChecked(t *testing.T) {
 	g := newRig(t, 24<<20)
 	n := newNode(g.g, g.d)
@@ -182,7 +182,7 @@ func TestWhatComesWrongIsAskedForChecked(t *testing.T) {
 	g.check()
 }
 
-// refused checks that a pull fails and leaves what was there.
+// refused asserts that a pull fails and leaves the existing output unchanged.
 func refused(t *testing.T, g *rig, n *node, seed ...SeedSource) {
 	t.Helper()
 	if err := os.WriteFile(g.out, []byte("before"), 0o644); err != nil {
@@ -216,7 +216,7 @@ func TestEndlessAnswer(t *testing.T) {
 	}
 }
 
-// hanging is a tree whose stream stops.
+// hanging is a manifest stream that stalls.
 type hanging struct {
 	list
 	ctx context.Context
@@ -240,7 +240,7 @@ func (n hangingNode) Tree(ctx context.Context) (NodeReader, error) {
 	return &hanging{*t.(*list), ctx}, nil
 }
 
-// A failure ends the other parts, also those that wait for the source.
+// A failure stops the other stages, including those that are blocked on the source.
 func TestFailureEndsTheTree(t *testing.T) {
 	g := newRig(t, 24<<20)
 	broke := errors.New("connection broke")
@@ -271,7 +271,7 @@ func TestOutputsThatCannotBe(t *testing.T) {
 	}
 }
 
-// device makes what the output holds a device of those bytes, and pulls the disk over it; options may be changed.
+// device treats the output as a device with contents b, and pulls the disk over it. change adjusts the options.
 func (g *rig) device(b []byte, change func(*Options)) Progress {
 	g.t.Helper()
 	if err := os.WriteFile(g.out, b, 0o600); err != nil {
@@ -301,11 +301,11 @@ func (g *rig) device(b []byte, change func(*Options)) Progress {
 	return p.progress()
 }
 
-// A device is written in place: all of it is read first, and holes are made zeros.
+// A device is written in place. Matching data is reused, and holes are zeroed.
 func TestOverwritingInPlace(t *testing.T) {
 	g := newRig(t, 16<<20)
 	b := bytes.Repeat([]byte{0xaa}, len(g.disk)+4096)
-	copy(b, g.disk[:5<<20]) // the begin of a disk is never a hole
+	copy(b, g.disk[:5<<20]) // the start of a test disk is never a hole
 	if p := g.device(b, func(*Options) {}); p.Resumed == 0 {
 		t.Error("what was there was fetched")
 	}
@@ -314,13 +314,13 @@ func TestOverwritingInPlace(t *testing.T) {
 	}
 }
 
-// A device may be its own seed, though it is written over while it is read: what lies elsewhere on it than in the disk is moved. What is written over before
-// it was read is fetched.
+// A device can be its own seed, although it is overwritten while it is read. Chunks at other offsets are moved, and
+// those that were overwritten before they were read are fetched.
 func TestADeviceIsItsOwnSeed(t *testing.T) {
 	g := newRig(t, 32<<20)
 	for name, c := range map[string]struct {
-		from, to int   // where on the device is what lies where on the disk; the rest is not there
-		fetched  int64 // at most, in eighths
+		from, to int   // the disk's data at from is on the device at to; the rest is absent
+		fetched  int64 // upper limit, in eighths of the disk
 	}{
 		"further on":       {0, 1 << 20, 1},
 		"further on a bit": {0, 1, 1},

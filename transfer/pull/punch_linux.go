@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// punch makes n bytes of a file or device read as zeros without writing them. It says whether that
-// was possible: some file systems and most disks cannot.
+// punch makes n bytes of a file or device read as zeros without writing them, and reports whether it could. Some file
+// systems and most disks do not support it.
 func punch(f *os.File, at, n int64) bool {
 	conn, err := f.SyscallConn()
 	if err != nil {

@@ -4,5 +4,5 @@ package pull
 
 import "os"
 
-// punch says that holes are to be written.
+// punch always fails on this platform, so the caller writes zeros.
 func punch(*os.File, int64, int64) bool { return false }

@@ -18,7 +18,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// node is a region's node as a source, without the wire.
+// node is a Source that reads a region directly, without the network.
 type node struct {
 	view *repository.View
 	o    serve.Options
@@ -29,7 +29,7 @@ type node struct {
 	alter    func(n int, stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error
 	frames   atomic.Int64
 	tree     func(list) list
-	unsound  bool // sends wrong bytes where it is not asked to look
+	unsound  bool // sends corrupt bytes unless checked is set
 }
 
 func newNode(g *servetest.Region, d intake.Result) *node {
@@ -99,7 +99,7 @@ func (n *node) Fetch(ctx context.Context, want []Want, checked bool, fn func([]b
 	return err
 }
 
-// rig is a published disk and where it is pulled to.
+// rig is a published disk and an output path.
 type rig struct {
 	t    *testing.T
 	g    *servetest.Region
@@ -148,7 +148,7 @@ func (g *rig) options() Options {
 	}}
 }
 
-// check compares the output.
+// check asserts that the output equals the disk.
 func (g *rig) check() {
 	g.t.Helper()
 	b, err := os.ReadFile(g.out)

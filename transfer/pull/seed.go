@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// askKnown learns where the seed is said to hold what.
+// loadKnown loads the seed's chunk offsets from Options.Known.
 func (p *puller) askKnown(ctx context.Context) error {
 	if p.o.Seed == nil || p.o.Known == nil {
 		return nil
@@ -37,12 +37,11 @@ func (p *puller) askKnown(ctx context.Context) error {
 	if full != nil {
 		return full
 	}
-	return ctx.Err() // the seed is cut instead
+	return ctx.Err() // fall back to chunking the seed
 }
 
-// takeSeed cuts the seed with the disk's parameters and writes the chunks that the disk has to their
-// first place. A chunk is hashed and written from the same bytes, so it is of no matter whether the
-// seed changes meanwhile.
+// copyFromSeed chunks the seed with the disk's parameters, and writes each chunk that the disk needs to its first
+// offset. A chunk is hashed and written from the same buffer, so concurrent changes to the seed are harmless.
 func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
 	first := idset.New(p.o.TempDir, idsInMemory)
 	defer first.Close()
@@ -67,7 +66,7 @@ func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
 	if err != nil {
 		return refuse(err)
 	}
-	var tree *manifest.Builder // of the seed, for its root; nil if that is not needed or the size is no disk's
+	var tree *manifest.Builder // computes the seed's root; nil without deltas or if the seed's size is invalid
 	if p.deltas != nil {
 		tree, _ = manifest.NewBuilder(p.root.Params, p.o.Seed.Size(), func(context.Context, chunk.ID, []byte) error { return nil })
 	}
@@ -86,7 +85,7 @@ func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
 	return err
 }
 
-// cutSeed takes spans of the seed until there are none left.
+// chunkSeed processes spans of the seed until none are left.
 func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.Set, tree *manifest.Builder) error {
 	params := p.root.Params
 	cut, err := chunk.NewCutter(params, make([]byte, params.BufferSize()+1<<20))
@@ -114,7 +113,7 @@ func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.S
 			return p.fromSeed(piece.ID, data, first)
 		})
 		if err == nil && tree != nil {
-			_, _ = tree.AddLeaf(ctx, start/span, &leaf) // without it the root matches no version, and the source guesses
+			_, _ = tree.AddLeaf(ctx, start/span, &leaf) // on error, the root matches no version and the source guesses the base
 		}
 		if err != nil {
 			return fmt.Errorf("read from seed: %w", err)
@@ -123,7 +122,7 @@ func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.S
 	}
 }
 
-// fromSeed writes a chunk, unless it is of no use or was written before.
+// fromSeed writes a chunk unless the disk does not need it or it was already written.
 func (p *puller) fromSeed(id chunk.ID, data []byte, first *idset.Set) error {
 	at, ok, err := first.Get(id)
 	if err != nil || !ok {

@@ -7,22 +7,23 @@ import (
 	"loggia/internal/hostfs"
 )
 
-// settleSize is how many bytes are written before the disk is made to keep them. Left to itself the kernel holds them back until the
-// Sync at the end, and the disk rests as long as the processors work.
+// syncInterval is the number of bytes written between background syncs. Without them, the kernel would buffer
+// everything until the final sync, and the disk would be idle while the CPUs work.
 const settleSize = 32 << 20
 
-// settler makes a file durable while it is written, so that little is left to wait for at the end. It is safe for use by many goroutines.
+// syncer syncs a file in the background while it is written, so that the final sync is short. It is safe for concurrent
+// use.
 type settler struct {
-	off  bool // nothing is made durable
+	off  bool // disables all syncing
 	work sync.WaitGroup
 
-	mu    sync.Mutex // of what follows
+	mu    sync.Mutex // guards the fields below
 	fresh int64      // bytes that were written since the last Sync began
-	busy  bool       // a Sync is under way
-	err   error      // of the first that failed: no later one would tell it
+	busy  bool       // a Sync is running
+	err   error      // first Sync error; later Syncs would not report it again
 }
 
-// wrote says that so many bytes of the file were written.
+// wrote counts n written bytes and starts a background sync if one is due.
 func (s *settler) wrote(f *os.File, n int) {
 	if s.off {
 		return
@@ -47,7 +48,7 @@ func (s *settler) settle(f *os.File) {
 	s.busy = false
 }
 
-// end makes all of the file durable. Nothing is written meanwhile or later.
+// end syncs the whole file. There must be no concurrent or later writes.
 func (s *settler) end(f *os.File) error {
 	if s.off {
 		return nil

@@ -16,7 +16,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// newFile is a puller with an empty output of that many bytes.
+// newFile returns a puller with an empty output of the given size.
 func newFile(t *testing.T, size int64) *puller {
 	t.Helper()
 	out, err := openOutput(filepath.Join(t.TempDir(), "disk.raw"), chunk.ID{1}, size, nil, false)
@@ -31,7 +31,7 @@ func newFile(t *testing.T, size int64) *puller {
 	return p
 }
 
-// TestSettle writes more than waits for the disk, by several goroutines.
+// Concurrent writes of more than syncInterval bytes trigger a background sync.
 func TestSettle(t *testing.T) {
 	r := servetest.Random(t)
 	want := make([]byte, 3*settleSize+777)
@@ -65,13 +65,13 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// TestNoSync: where nobody waits for the disk no file is asked to be on it, and the pull is as whole.
+// With NoSync, the file is never synced and the pull is still complete.
 func TestNoSync(t *testing.T) {
 	bad, err := os.Open(os.DevNull)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := bad.Close(); err != nil { // a Sync of it fails
+	if err := bad.Close(); err != nil { // makes any Sync fail
 		t.Fatal(err)
 	}
 	s := settler{off: true}
@@ -88,7 +88,7 @@ func TestNoSync(t *testing.T) {
 	g.check()
 }
 
-// TestSettleKeepsErrors: the kernel tells of a write that failed once, to whoever asks first.
+// The kernel reports a failed write only to the first Sync, so the syncer must keep that error.
 func TestSettleKeepsErrors(t *testing.T) {
 	p := newFile(t, 1)
 	bad, err := os.Open(p.out.file.Name())
@@ -108,7 +108,7 @@ func TestSettleKeepsErrors(t *testing.T) {
 	}
 }
 
-// TestWhatTheDiskLostIsNotResumed: it is still right in memory, so the next run would believe it to be there.
+// After a failed sync, the data is still correct in the page cache, so the next run must not resume from it.
 func TestWhatTheDiskLostIsNotResumed(t *testing.T) {
 	for _, whole := range []bool{false, true} {
 		p := newFile(t, 1)

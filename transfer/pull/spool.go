@@ -13,8 +13,8 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// spool reads a manifest from a stream on the first walk, and again from a file that has no name on
-// later ones. It is for one goroutine, and for walks that begin below the root.
+// spool reads a manifest from a stream on the first walk, and from an unlinked temporary file on the second. It does
+// not store the root, so walks must start below it. It is not safe for concurrent use.
 type spool struct {
 	file   *os.File
 	w      *bufio.Writer
@@ -44,7 +44,7 @@ func (s *spool) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	}
 	var n [4]byte
 	binary.LittleEndian.PutUint32(n[:], uint32(len(b)))
-	s.w.Write(n[:]) // its error comes with the next
+	s.w.Write(n[:]) // the next Write reports any error
 	if _, err := s.w.Write(b); err != nil {
 		return nil, fmt.Errorf("cache manifest: %w", err)
 	}
@@ -69,7 +69,7 @@ func (s *spool) again() ([]byte, error) {
 	return s.buf[:size], nil
 }
 
-// rewind ends the first walk: the stream has to be at its end.
+// rewind ends the first walk. The stream must have no more nodes.
 func (s *spool) rewind() error {
 	if err := s.stream.end(); err != nil {
 		return err

@@ -2,27 +2,27 @@ package pull
 
 import "loggia/transfer/chunk"
 
-// The bounds of a stretch: what is read from the seed with one call, and hashed together.
+// Limits of a seedExtent, which is read from the seed in one call and hashed together.
 const (
 	stretchSize   = 512 << 10
 	stretchChunks = 32
 )
 
-// stretch is chunks that lie in a row where they belong, and where the seed is said to hold them.
+// seedExtent is a run of chunks that is contiguous both on the disk and, according to its manifest, in the seed.
 type stretch struct {
 	chunks  []ahead
-	at, off int64 // of the first, in guest bytes and in the seed
+	at, off int64 // start offsets on the disk and in the seed
 	size    int
 }
 
-// ahead is a chunk of a stretch.
+// seedChunk is a chunk of a seedExtent and its guest offset.
 type ahead struct {
 	chunk.Ref
 	at    int64
-	twice bool // it lies elsewhere in the file as well, and is noted there
+	twice bool // puller.done already records another offset for this chunk
 }
 
-// takes says whether a chunk goes on where the stretch ends.
+// canAppend reports whether the chunk directly follows the extent and fits in it.
 func (s *stretch) takes(c ahead, off int64) bool {
 	return len(s.chunks) == 0 || len(s.chunks) < stretchChunks && s.size+int(c.Length) <= stretchSize &&
 		s.at+int64(s.size) == c.at && s.off+int64(s.size) == off
@@ -36,14 +36,15 @@ func (s *stretch) add(c ahead, off int64) {
 	s.size += int(c.Length)
 }
 
-// takeStretch puts a stretch in place and begins the next. Nothing is believed: what the seed does not hold is given to missing.
+// copyExtent copies the current extent from the seed to the output and starts a new one. It verifies every chunk, and
+// calls missing for those that do not match.
 func (l *local) takeStretch(missing func(ref chunk.Ref, at int64)) error {
 	s := &l.stretch
 	if len(s.chunks) == 0 {
 		return nil
 	}
 	defer func() { s.chunks, s.size = s.chunks[:0], 0 }()
-	n, _ := l.o.Seed.ReadAt(l.buf[:s.size], s.off) // what cannot be read is missing
+	n, _ := l.o.Seed.ReadAt(l.buf[:s.size], s.off) // unreadable chunks count as missing
 	ids := l.hash(l.buf[:n])
 	for i := 0; i < len(s.chunks); {
 		if c := s.chunks[i]; i >= len(ids) || ids[i] != c.ID {
@@ -62,7 +63,7 @@ func (l *local) takeStretch(missing func(ref chunk.Ref, at int64)) error {
 	return nil
 }
 
-// hash says what the chunks are that lie in b, which may end before they do.
+// hash returns the ids of the extent's chunks that are completely within b.
 func (l *local) hash(b []byte) []chunk.ID {
 	for _, c := range l.stretch.chunks {
 		if int(c.Length) > len(b) {
@@ -74,7 +75,7 @@ func (l *local) hash(b []byte) []chunk.ID {
 	return l.hasher.IDs()
 }
 
-// place writes neighbours of the stretch, which were read and are what they should be.
+// place writes adjacent chunks of the extent that have been read and verified.
 func (l *local) place(chunks []ahead) error {
 	at, last := chunks[0].at, chunks[len(chunks)-1]
 	lo, hi := at-l.stretch.at, last.at+int64(last.Length)-l.stretch.at

@@ -7,7 +7,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// A seed that ends early holds no chunk that is longer, whatever its id says.
+// A chunk that extends beyond the end of the seed is missing, even if its id matches the bytes that exist.
 func TestStretchThatIsCutOff(t *testing.T) {
 	seed := servetest.Disk("what there is of the seed")
 	p := newFile(t, 1<<20)
