@@ -125,14 +125,14 @@ func (p *Pool) take(c int, slot *admission.Slot) []byte {
 
 func allocate(n int) []byte {
 	b := make([]byte, n)
-	if n >= leastHuge {
+	if n >= minHugePageBuffer {
 		hugePages(b)
 	}
 	return b
 }
 
 // minHugePageBuffer is the size in bytes from which a buffer uses huge pages.
-const leastHuge = 1 << 20
+const minHugePageBuffer = 1 << 20
 
 // fitting returns the smallest class with an idle buffer that can serve class c, or 0. Reusing a buffer of up to twice
 // the size is cheaper than having the kernel allocate and clear a new one.

@@ -182,7 +182,7 @@ func BenchmarkGetRelease(b *testing.B) {
 }
 
 // Requests of varying sizes reuse an idle buffer.
-func TestLongerIdleBufferServes(t *testing.T) {
+func TestLargerIdleBufferIsReused(t *testing.T) {
 	p := New(8 << 20)
 	long := get(t, p, 6<<20)
 	first := &long.Bytes()[0]

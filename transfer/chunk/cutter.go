@@ -48,7 +48,7 @@ type Cutter struct {
 }
 
 // hashBatch is the maximum number of chunks hashed in one call of digest.Sums.
-const together = 64
+const hashBatch = 64
 
 // NewCutter returns a Cutter that works in buf, which must hold at least p.BufferSize() bytes. A larger buffer allows
 // longer reads, and 1 MiB above the minimum is enough.
@@ -86,14 +86,14 @@ func (c *Cutter) Span(ctx context.Context, src Source, start, length int64, emit
 			pos = next
 			continue
 		}
-		b := c.room(stop - pos)
+		b := c.readBuffer(stop - pos)
 		if n, err := src.ReadAt(b, start+pos); n < len(b) {
 			if err == nil || errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
 			return fmt.Errorf("read %d bytes at %d: %w", len(b), start+pos, err)
 		}
-		if err := c.take(b); err != nil {
+		if err := c.scanBlocks(b); err != nil {
 			return err
 		}
 		pos += int64(len(b))
@@ -122,7 +122,7 @@ func (c *Cutter) plan(src Source, start, pos, length int64) (next, stop int64, e
 
 // readBuffer moves the unchunked data to the front of the buffer and returns the space for the next read. Its length is
 // want, or a whole number of blocks if that does not fit.
-func (c *Cutter) room(want int64) []byte {
+func (c *Cutter) readBuffer(want int64) []byte {
 	if c.lo > 0 {
 		copy(c.buf, c.buf[c.lo:c.hi])
 		c.lo, c.hi = 0, c.hi-c.lo
@@ -133,7 +133,7 @@ func (c *Cutter) room(want int64) []byte {
 
 // scanBlocks splits b into zero blocks and data, and emits the complete chunks. b must directly follow the unchunked
 // data in the buffer.
-func (c *Cutter) take(b []byte) error {
+func (c *Cutter) scanBlocks(b []byte) error {
 	at := c.hi
 	for len(b) > 0 {
 		n := min(len(b), int(c.params.HoleBlock))
@@ -196,7 +196,7 @@ func (c *Cutter) cutWhile(enough int) error {
 func (c *Cutter) emitSome(enough int) error {
 	at := c.lo
 	c.cut = c.cut[:0]
-	for c.hi-c.lo >= enough && len(c.cut) < together {
+	for c.hi-c.lo >= enough && len(c.cut) < hashBatch {
 		n := c.params.cut(c.buf[c.lo:c.hi], c.limits)
 		c.cut = append(c.cut, Piece{Offset: c.begin, Length: n})
 		c.hasher.Add(c.buf[c.lo : c.lo+n])

@@ -202,7 +202,7 @@ func TestLengths(t *testing.T) {
 }
 
 // Inserting a byte changes only the chunks near it.
-func TestCutsAreFoundAgain(t *testing.T) {
+func TestCutsResynchronizeAfterInsert(t *testing.T) {
 	r := seeded.Rand(t)
 	p := DefaultParams()
 	before := random(4<<20, 2)

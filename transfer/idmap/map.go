@@ -31,7 +31,7 @@ type entry[V any] struct {
 
 // A map starts with minSlots slots and the entries to fill them. Further entries are allocated blockLength at a time.
 const (
-	leastSlots  = 16
+	minSlots    = 16
 	blockBits   = 9
 	blockLength = 1 << blockBits
 )
@@ -46,7 +46,7 @@ func hash(d *chunk.ID) uint64 { return binary.LittleEndian.Uint64(d[:]) * mixer 
 func Make[V any](n int) *Map[V] {
 	m := &Map[V]{}
 	if n > 0 {
-		m.slots = make([]uint64, max(leastSlots, 1<<bits.Len(uint(n+n/3))))
+		m.slots = make([]uint64, max(minSlots, 1<<bits.Len(uint(n+n/3))))
 		m.first = make([]entry[V], n)
 	}
 	return m
@@ -117,7 +117,7 @@ func (m *Map[V]) Place(key chunk.ID) *V {
 	h := hash(&key)
 	slot, e := m.find(&key, h)
 	if e == nil {
-		n := m.take()
+		n := m.allocEntry()
 		e = m.at(n)
 		e.key = key
 		m.slots[slot] = h<<32 | uint64(n)
@@ -126,7 +126,7 @@ func (m *Map[V]) Place(key chunk.ID) *V {
 }
 
 // allocEntry returns the number of an unused entry.
-func (m *Map[V]) take() uint32 {
+func (m *Map[V]) allocEntry() uint32 {
 	if n := len(m.free); n > 0 {
 		number := m.free[n-1]
 		m.free = m.free[:n-1]
@@ -145,10 +145,10 @@ func (m *Map[V]) full() bool { return 4*(m.Len()+1) > 3*len(m.slots) }
 // grow doubles the number of slots. The entries do not move.
 func (m *Map[V]) grow() {
 	if m.used == 0 && m.first == nil {
-		m.first = make([]entry[V], leastSlots*3/4)
+		m.first = make([]entry[V], minSlots*3/4)
 	}
 	old := m.slots
-	m.slots = make([]uint64, max(leastSlots, 2*len(old)))
+	m.slots = make([]uint64, max(minSlots, 2*len(old)))
 	mask := len(m.slots) - 1
 	for _, s := range old {
 		if s == 0 {

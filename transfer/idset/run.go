@@ -171,7 +171,7 @@ func mergeRuns(dir string, runs []*run) (*run, error) {
 			return w.finish()
 		}
 		w.add(least.record[:])
-		if err := passOver(readers, [digest.Size]byte(least.record[:digest.Size])); err != nil {
+		if err := skipID(readers, [digest.Size]byte(least.record[:digest.Size])); err != nil {
 			w.run.f.Close()
 			return nil, err
 		}
@@ -179,7 +179,7 @@ func mergeRuns(dir string, runs []*run) (*run, error) {
 }
 
 // skipID advances every reader that is at id.
-func passOver(readers []*reader, id [digest.Size]byte) error {
+func skipID(readers []*reader, id [digest.Size]byte) error {
 	for _, r := range readers {
 		if r.ok && bytes.Equal(r.record[:digest.Size], id[:]) {
 			if err := r.next(); err != nil {

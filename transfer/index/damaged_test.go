@@ -11,7 +11,7 @@ import (
 
 // A frame that extends beyond its pack, or a chunk beyond its frame, fails single and batch lookups of that data. Other
 // lookups are unaffected.
-func TestWhatReachesTooFarIsDamaged(t *testing.T) {
+func TestOutOfBoundsRecordsAreDamaged(t *testing.T) {
 	p, ids := together()
 	const bad, stored, plain = 5, 200_000, 20 * 20_000 // 16 frames of 20 chunks each
 	before, last, behind := ids[bad*20-1], ids[bad*20+19], ids[bad*20+20]

@@ -399,7 +399,7 @@ func TestNeighboursAreReadTogether(t *testing.T) {
 }
 
 // Lookups give the same results whether the lookup table is cached or read from the file.
-func TestTheTableNeedNotBeHeld(t *testing.T) {
+func TestLookupWithoutCachedTable(t *testing.T) {
 	r := seeded.Rand(t)
 	var packs []listed
 	for i := range 60 {
@@ -430,7 +430,7 @@ func TestTheTableNeedNotBeHeld(t *testing.T) {
 
 // Adjacent chunks cause only one lookup in each segment that lacks them, because an id found next to another is not
 // looked up again.
-func TestSegmentsAreAskedOnceForNeighbours(t *testing.T) {
+func TestNeighborsShareOneLookup(t *testing.T) {
 	p, ids := together()
 	var indexes []Index
 	var others []*reads
@@ -454,7 +454,7 @@ func TestSegmentsAreAskedOnceForNeighbours(t *testing.T) {
 }
 
 // A corrupt record fails only the lookups of its own chunks, not those of its neighbors.
-func TestADamagedNeighbourIsNotInTheWay(t *testing.T) {
+func TestDamagedRecordDoesNotAffectNeighbors(t *testing.T) {
 	p, ids := together()
 	s := write(t, 0, p)[0]
 	b := make([]byte, s.Size())

@@ -16,22 +16,22 @@ import (
 // Segment is an open index segment. It keeps the fan-out table in memory (at most 256 KiB), and the lookup table too if
 // that fits in maxCachedTable. Everything else is read on demand. It is safe for concurrent use.
 type Segment struct {
-	r      io.ReaderAt
-	close  func() error
-	head   header
-	fanout []uint32
-	table  []byte    // nil if read on demand
-	rooms  sync.Pool // of *scratch
+	r           io.ReaderAt
+	close       func() error
+	head        header
+	fanout      []uint32
+	table       []byte    // nil if read on demand
+	scratchPool sync.Pool // of *scratch
 }
 
 // maxCachedTable is the size in bytes of the largest lookup table that is kept in memory. It covers 65,536 chunks, or
 // about 2 GB of data. Comparing a disk with the repository makes about that many lookups, and reading the table would
 // take 75% of the time of each miss.
-const heldTable = 512 << 10
+const maxCachedTable = 512 << 10
 
 // scratch holds reusable lookup buffers, which would otherwise escape to the heap through io.ReaderAt on every call. It
 // also caches the last frame found, so most lookups in disk order need no read.
-type room struct {
+type scratch struct {
 	page   [64 * lookupSize]byte
 	record [max(frameSize, packSize)]byte
 	chunks []byte // chunk records of one frame
@@ -46,11 +46,11 @@ type lastFrame struct {
 	pack   packRecord
 }
 
-func (s *Segment) room() *room {
-	if r, ok := s.rooms.Get().(*room); ok {
+func (s *Segment) scratch() *scratch {
+	if r, ok := s.scratchPool.Get().(*scratch); ok {
 		return r
 	}
-	return new(room)
+	return new(scratch)
 }
 
 // Open reads the header and fan-out table of a segment of size bytes and checks their consistency. It does not verify
@@ -86,7 +86,7 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	if last != h.chunks {
 		return nil, damaged("fan-out ends at %d of %d", last, h.chunks)
 	}
-	if n := lookupSize * int64(h.chunks); n <= heldTable {
+	if n := lookupSize * int64(h.chunks); n <= maxCachedTable {
 		s.table = make([]byte, n)
 		if err := readAt(r, s.table, h.lookAt()); err != nil {
 			return nil, err
@@ -157,9 +157,9 @@ func (w without) Lookup(id chunk.ID) (Location, bool, error) { return w.lookup(i
 func (s *Segment) lookup(id chunk.ID, bad func(Pack) bool) (Location, bool, error) {
 	b := bucket(id, s.head.bits())
 	tag := tagOf(id)
-	r := s.room()
-	defer s.rooms.Put(r)
-	if loc, ok, err := s.inLast(r, id); err != nil || ok && (bad == nil || !bad(loc.In())) {
+	r := s.scratch()
+	defer s.scratchPool.Put(r)
+	if loc, ok, err := s.findInLastFrame(r, id); err != nil || ok && (bad == nil || !bad(loc.In())) {
 		return loc, ok, err
 	}
 	for at, end := s.fanout[b], s.fanout[b+1]; at < end; {
@@ -183,7 +183,7 @@ func (s *Segment) lookup(id chunk.ID, bad func(Pack) bool) (Location, bool, erro
 }
 
 // entries returns n entries of the lookup table, at most one page. They are valid until r is reused.
-func (s *Segment) entries(r *room, at, n uint32) ([]byte, error) {
+func (s *Segment) entries(r *scratch, at, n uint32) ([]byte, error) {
 	if s.table != nil {
 		return s.table[at*lookupSize:][:n*lookupSize], nil
 	}
@@ -192,7 +192,7 @@ func (s *Segment) entries(r *room, at, n uint32) ([]byte, error) {
 }
 
 // locate looks for a chunk in one frame.
-func (s *Segment) locate(r *room, id chunk.ID, frame uint32) (Location, bool, error) {
+func (s *Segment) locate(r *scratch, id chunk.ID, frame uint32) (Location, bool, error) {
 	f, err := s.frame(r, frame)
 	if err != nil {
 		return Location{}, false, err
@@ -209,11 +209,11 @@ func (s *Segment) locate(r *room, id chunk.ID, frame uint32) (Location, bool, er
 		return Location{}, false, err
 	}
 	r.last = lastFrame{frame, f, p}
-	return s.inLast(r, id)
+	return s.findInLastFrame(r, id)
 }
 
 // findInLastFrame looks for a chunk in the most recently found frame.
-func (s *Segment) inLast(r *room, id chunk.ID) (Location, bool, error) {
+func (s *Segment) findInLastFrame(r *scratch, id chunk.ID) (Location, bool, error) {
 	f, p := r.last.frame, r.last.pack
 	offset, length, ok := findIn(r.chunks[:int(f.chunks)*chunkSize], id)
 	if !ok {
@@ -229,19 +229,19 @@ func (s *Segment) inLast(r *room, id chunk.ID) (Location, bool, error) {
 
 // Limits for one read of scanFollowing. A single frame may exceed maxWindowChunks.
 const (
-	widest       = 64
-	widestChunks = 4 << 10
+	maxWindowFrames = 64
+	maxWindowChunks = 4 << 10
 )
 
 // scanFollowing calls fn with each frame after loc in the same pack and its chunks, until fn returns false. It reads
 // the frames in windows of growing size. It stops silently at a corrupt frame, so that only a Lookup of that frame's
 // chunks reports the damage.
-func (s *Segment) behind(loc Location, fn func(loc Location, refs []chunk.Ref) (more bool, err error)) error {
-	r := s.room()
-	defer s.rooms.Put(r)
+func (s *Segment) scanFollowing(loc Location, fn func(loc Location, refs []chunk.Ref) (more bool, err error)) error {
+	r := s.scratch()
+	defer s.scratchPool.Put(r)
 	pack := loc.inPack
-	for at, width := loc.frame+1, uint32(2); at < s.head.frames; width = min(2*width, widest) {
-		frames, err := s.following(r, at, min(width, s.head.frames-at), pack)
+	for at, width := loc.frame+1, uint32(2); at < s.head.frames; width = min(2*width, maxWindowFrames) {
+		frames, err := s.readFrameRecords(r, at, min(width, s.head.frames-at), pack)
 		if err != nil || len(frames) == 0 {
 			return err
 		}
@@ -275,7 +275,7 @@ func (s *Segment) behind(loc Location, fn func(loc Location, refs []chunk.Ref) (
 
 // readFrameRecords reads up to n frame records, starting at number at. It stops at one that is invalid, belongs to
 // another pack or whose chunk records are not contiguous with the previous frame's.
-func (s *Segment) following(r *room, at, n, pack uint32) ([]frameRecord, error) {
+func (s *Segment) readFrameRecords(r *scratch, at, n, pack uint32) ([]frameRecord, error) {
 	size := int(n) * frameSize
 	if cap(r.window) < size {
 		r.window = make([]byte, size)
@@ -290,7 +290,7 @@ func (s *Segment) following(r *room, at, n, pack uint32) ([]frameRecord, error) 
 		if f.pack != pack || f.check(s.head) != nil || len(frames) > 0 && f.first != frames[0].first+chunks {
 			break
 		}
-		if chunks += f.chunks; len(frames) > 0 && chunks > widestChunks {
+		if chunks += f.chunks; len(frames) > 0 && chunks > maxWindowChunks {
 			break
 		}
 		frames = append(frames, f)
@@ -311,7 +311,7 @@ func findIn(records []byte, id chunk.ID) (offset, length uint32, ok bool) {
 }
 
 // records reads the chunk records of a frame; they are valid until r is used again.
-func (s *Segment) records(r *room, f frameRecord) ([]byte, error) {
+func (s *Segment) records(r *scratch, f frameRecord) ([]byte, error) {
 	n := int(f.chunks) * chunkSize
 	r.last = lastFrame{}
 	if cap(r.chunks) < n {
@@ -321,7 +321,7 @@ func (s *Segment) records(r *room, f frameRecord) ([]byte, error) {
 	return b, readAt(s.r, b, s.head.chunkAt()+int64(f.first)*chunkSize)
 }
 
-func (s *Segment) pack(r *room, n uint32) (packRecord, error) {
+func (s *Segment) pack(r *scratch, n uint32) (packRecord, error) {
 	b := r.record[:packSize]
 	if err := readAt(s.r, b, s.head.packAt()+int64(n)*packSize); err != nil {
 		return packRecord{}, err
@@ -329,7 +329,7 @@ func (s *Segment) pack(r *room, n uint32) (packRecord, error) {
 	return decodePack(b)
 }
 
-func (s *Segment) frame(r *room, n uint32) (frameRecord, error) {
+func (s *Segment) frame(r *scratch, n uint32) (frameRecord, error) {
 	if n >= s.head.frames {
 		return frameRecord{}, damaged("frame %d of %d", n, s.head.frames)
 	}
@@ -342,8 +342,8 @@ func (s *Segment) frame(r *room, n uint32) (frameRecord, error) {
 }
 
 func (s *Segment) frameChunks(n uint32) ([]chunk.Ref, error) {
-	r := s.room()
-	defer s.rooms.Put(r)
+	r := s.scratch()
+	defer s.scratchPool.Put(r)
 	if f := r.last.frame; f.chunks > 0 && r.last.number == n {
 		return decodeChunks(r.chunks[:int(f.chunks)*chunkSize]), nil
 	}
@@ -354,7 +354,7 @@ func (s *Segment) frameChunks(n uint32) ([]chunk.Ref, error) {
 	return s.refs(r, f)
 }
 
-func (s *Segment) refs(r *room, f frameRecord) ([]chunk.Ref, error) {
+func (s *Segment) refs(r *scratch, f frameRecord) ([]chunk.Ref, error) {
 	b, err := s.records(r, f)
 	if err != nil {
 		return nil, err
@@ -373,8 +373,8 @@ func decodeChunks(b []byte) []chunk.Ref {
 // Packs calls fn for every pack and its directory, in segment order. The directory comes from the segment and is not
 // verified against the pack's id.
 func (s *Segment) Packs(fn func(Pack, *pack.Directory) error) error {
-	r := s.room()
-	defer s.rooms.Put(r)
+	r := s.scratch()
+	defer s.scratchPool.Put(r)
 	for n := range s.head.packs {
 		p, err := s.pack(r, n)
 		if err != nil {
@@ -391,7 +391,7 @@ func (s *Segment) Packs(fn func(Pack, *pack.Directory) error) error {
 	return nil
 }
 
-func (s *Segment) directory(r *room, n uint32, p packRecord) (*pack.Directory, error) {
+func (s *Segment) directory(r *scratch, n uint32, p packRecord) (*pack.Directory, error) {
 	if p.frames == 0 || p.frames > pack.MaxFrames || uint64(p.first)+uint64(p.frames) > uint64(s.head.frames) {
 		return nil, damaged("pack %s has %d frames from %d", p.ID.Short(), p.frames, p.first)
 	}

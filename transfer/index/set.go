@@ -38,7 +38,7 @@ func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) e
 	if len(s.newest) == 0 {
 		return nil
 	}
-	a := newAsked(ids)
+	a := newBatchLookup(ids)
 	for i, id := range ids {
 		if a.done[i] || a.before[i] >= 0 { // the same id was looked up before
 			continue
@@ -51,7 +51,7 @@ func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) e
 			if !ok {
 				continue
 			}
-			if err := a.around(x, loc, found); err != nil {
+			if err := a.reportFrom(x, loc, found); err != nil {
 				return err
 			}
 			break
@@ -61,47 +61,47 @@ func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) e
 }
 
 // batchLookup tracks the ids that a LookupAll call has not found yet.
-type asked struct {
-	places *idmap.Map[int] // index of each id's last occurrence
-	before []int           // index of the previous occurrence of the same id, or -1
-	done   []bool
+type batchLookup struct {
+	lastIndex *idmap.Map[int] // index of each id's last occurrence
+	before    []int           // index of the previous occurrence of the same id, or -1
+	done      []bool
 }
 
-func newAsked(ids []chunk.ID) *asked {
-	a := &asked{places: idmap.Make[int](len(ids)), before: make([]int, len(ids)), done: make([]bool, len(ids))}
+func newBatchLookup(ids []chunk.ID) *batchLookup {
+	a := &batchLookup{lastIndex: idmap.Make[int](len(ids)), before: make([]int, len(ids)), done: make([]bool, len(ids))}
 	for i, id := range ids {
 		a.before[i] = -1
-		if j, twice := a.places.Get(id); twice {
+		if j, twice := a.lastIndex.Get(id); twice {
 			a.before[i] = j
 		}
-		a.places.Set(id, i)
+		a.lastIndex.Set(id, i)
 	}
 	return a
 }
 
 // reportFrom calls found for the outstanding ids in the frame of loc. It continues with the following frames until one
 // contains none.
-func (a *asked) around(x Index, loc Location, found func(i int, loc Location) error) error {
+func (a *batchLookup) reportFrom(x Index, loc Location, found func(i int, loc Location) error) error {
 	refs, err := loc.Chunks()
 	if err != nil {
 		return err
 	}
-	if _, err = a.together(loc, refs, found); err != nil {
+	if _, err = a.reportFrame(loc, refs, found); err != nil {
 		return err
 	}
 	s, ok := x.(*Segment)
 	if !ok {
 		return nil
 	}
-	return s.behind(loc, func(next Location, refs []chunk.Ref) (bool, error) { return a.together(next, refs, found) })
+	return s.scanFollowing(loc, func(next Location, refs []chunk.Ref) (bool, error) { return a.reportFrame(next, refs, found) })
 }
 
 // reportFrame calls found for the outstanding ids in one frame, and reports whether there were any.
-func (a *asked) together(loc Location, refs []chunk.Ref, found func(i int, loc Location) error) (some bool, err error) {
+func (a *batchLookup) reportFrame(loc Location, refs []chunk.Ref, found func(i int, loc Location) error) (some bool, err error) {
 	loc = loc.Holding(refs)
 	loc.PlainOffset = 0
 	for _, ref := range refs {
-		i, ok := a.places.Get(ref.ID)
+		i, ok := a.lastIndex.Get(ref.ID)
 		for loc.Length = ref.Length; ok && i >= 0 && !a.done[i]; i = a.before[i] {
 			a.done[i], some = true, true
 			if err := found(i, loc); err != nil {

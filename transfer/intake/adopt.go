@@ -58,13 +58,13 @@ func (s *Session) adoptSpan(ctx context.Context, f finished) error {
 		return err
 	}
 	leaf, err := s.decodeLeaf(f.leaf.Span, node)
-	if err != nil || !s.allThere(leaf) {
+	if err != nil || !s.hasAllChunks(leaf) {
 		return nil
 	}
 	return s.finish(ctx, f.leaf.Span, leaf, node)
 }
 
-func (s *Session) allThere(leaf *manifest.Leaf) bool {
+func (s *Session) hasAllChunks(leaf *manifest.Leaf) bool {
 	for _, ref := range leaf.Distinct() {
 		if _, err := s.frameOf(0, chunk.Ref{ID: ref.ID}); err != nil {
 			return false

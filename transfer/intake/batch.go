@@ -30,11 +30,11 @@ const (
 //
 // Errors: ErrFrame, ErrLeaf, ErrBatch, ErrTooMuch, ErrPending, ErrClosed, and errors of package wire, r and the store.
 func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
-	ctx, leave, err := s.enter(ctx, 1)
+	ctx, release, err := s.acquireSlots(ctx, 1)
 	if err != nil {
 		return err
 	}
-	defer leave()
+	defer release()
 	b := &intakeBatch{s: s, lane: repository.Lane(source, s.batches.Add(1))}
 	defer b.release()
 	limited := &io.LimitedReader{R: r, N: MaxBatch}
@@ -43,13 +43,13 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 		err := b.grow(ctx, n)
 		return b.free, err
 	}
-	if err := b.lend(ctx, smallBuffer); err != nil {
+	if err := b.replaceBuffer(ctx, smallBuffer); err != nil {
 		return err
 	}
 	for {
 		rec, err := b.r.Next()
 		if err != nil || rec.Kind != wire.KindFrame {
-			if err := b.settle(ctx); err != nil {
+			if err := b.verifyHeld(ctx); err != nil {
 				return err
 			}
 		}
@@ -62,8 +62,8 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 		if err != nil {
 			return fmt.Errorf("read batch: %w", err)
 		}
-		if err := b.take(ctx, rec); err != nil {
-			return errors.Join(err, b.settle(ctx)) // keep the earlier frames
+		if err := b.handleRecord(ctx, rec); err != nil {
+			return errors.Join(err, b.verifyHeld(ctx)) // keep the earlier frames
 		}
 	}
 }
@@ -74,14 +74,14 @@ type intakeBatch struct {
 	lane   uint64 // keeps this batch's frames adjacent in a pack
 	r      *wire.Reader
 	buf    *buffer.Buffer
-	free   []byte    // the part of buf after the held frames
-	held   []arrived // not hashed yet
+	free   []byte          // the part of buf after the held frames
+	held   []receivedFrame // not hashed yet
 	hasher chunk.Hasher
 }
 
 // replaceBuffer switches to a buffer of n bytes. It releases the old one first, because waiting for scratch memory
 // while holding some could deadlock.
-func (b *intakeBatch) lend(ctx context.Context, n int) error {
+func (b *intakeBatch) replaceBuffer(ctx context.Context, n int) error {
 	b.release()
 	buf, err := b.s.Scratch.Get(ctx, n)
 	if err != nil {
@@ -100,10 +100,10 @@ func (b *intakeBatch) use(mem []byte) {
 
 // grow makes room for a record of n bytes.
 func (b *intakeBatch) grow(ctx context.Context, n int) error {
-	if err := b.settle(ctx); err != nil || n <= len(b.free) {
+	if err := b.verifyHeld(ctx); err != nil || n <= len(b.free) {
 		return err
 	}
-	return b.lend(ctx, largeBuffer)
+	return b.replaceBuffer(ctx, largeBuffer)
 }
 
 func (b *intakeBatch) release() {
@@ -111,7 +111,7 @@ func (b *intakeBatch) release() {
 	b.buf = nil
 }
 
-func (b *intakeBatch) take(ctx context.Context, rec wire.Record) error {
+func (b *intakeBatch) handleRecord(ctx context.Context, rec wire.Record) error {
 	switch rec.Kind {
 	case wire.KindFrame:
 		return b.frame(ctx, rec)

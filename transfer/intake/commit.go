@@ -28,11 +28,11 @@ type Result struct {
 //
 // Errors: ErrRoot, ErrUnresolved, ErrClosed, and store errors.
 func (s *Session) Commit(ctx context.Context, root digest.Digest) (Result, error) {
-	ctx, leave, err := s.enter(ctx, maxParallel)
+	ctx, release, err := s.acquireSlots(ctx, maxParallel)
 	if err != nil {
 		return Result{}, err
 	}
-	defer leave()
+	defer release()
 	if s.result != nil {
 		if s.result.Root != root {
 			return Result{}, &RootError{Want: root, Got: s.result.Root}

@@ -15,12 +15,12 @@ import (
 )
 
 // failingStore accepts a fixed number of objects and then fails, which simulates a node crash.
-type dying struct {
+type failingStore struct {
 	blobstore.Store
 	left atomic.Int64
 }
 
-func (d *dying) Put(ctx context.Context, key string, data []byte) error {
+func (d *failingStore) Put(ctx context.Context, key string, data []byte) error {
 	if d.left.Add(-1) < 0 {
 		return fmt.Errorf("put %s: %w", key, blobstore.ErrUnavailable)
 	}
@@ -32,7 +32,7 @@ func TestCrashBetweenAnyTwoWrites(t *testing.T) {
 	r := seeded.Rand(t)
 	d := denseStart(r, 12<<20)
 	for n := int64(0); ; n++ {
-		store := &dying{Store: memory.New(time.Now, 0)}
+		store := &failingStore{Store: memory.New(time.Now, 0)}
 		store.left.Store(n)
 		g := newRegionOn(t, store)
 		s := g.open(d, nil)
@@ -79,7 +79,7 @@ func attempt(s *Session, d disk) (publish.Result, error) {
 
 // After a store error, a session rejects all further data.
 func TestStoreErrorIsFinal(t *testing.T) {
-	store := &dying{Store: memory.New(time.Now, 0)}
+	store := &failingStore{Store: memory.New(time.Now, 0)}
 	g := newRegionOn(t, store)
 	d := denseStart(seeded.Rand(t), 2<<20)
 	s := g.open(d, nil)

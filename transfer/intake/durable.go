@@ -24,7 +24,7 @@ func (s *Session) checkpointIfDue(ctx context.Context, limit int64) error {
 		return nil
 	}
 	// Finish the checkpoint even if this client disconnects, because it covers other batches too.
-	return s.checkpoint(s.life)
+	return s.checkpoint(s.lifetime)
 }
 
 // due reports whether at least limit stored bytes were accepted since the last checkpoint. With a limit of 1, a newly
@@ -38,7 +38,7 @@ func (s *Session) due(limit int64) bool {
 // checkpoint makes all data accepted before the call durable. It writes the packs, the segment and the list of finished
 // spans, in that order. The caller must hold s.checkpointing.
 func (s *Session) checkpoint(ctx context.Context) error {
-	accepted, spans := s.unlisted()
+	accepted, spans := s.takeUnlisted()
 	err := s.repo.flush(ctx)
 	for part := range slices.Chunk(spans, maxCheckpointSpans) {
 		if err == nil {
@@ -58,7 +58,7 @@ func (s *Session) checkpoint(ctx context.Context) error {
 }
 
 // takeUnlisted returns the spans that no checkpoint lists yet, and clears that set.
-func (s *Session) unlisted() (accepted int64, spans []finished) {
+func (s *Session) takeUnlisted() (accepted int64, spans []finished) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for span := range s.fresh {

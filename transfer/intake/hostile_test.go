@@ -266,9 +266,9 @@ func TestLeafWithWrongChunkLength(t *testing.T) {
 }
 
 // blockedBody is a request body whose Read blocks until its context ends.
-type stuck struct{ ctx context.Context }
+type blockedBody struct{ ctx context.Context }
 
-func (s stuck) Read([]byte) (int, error) {
+func (s blockedBody) Read([]byte) (int, error) {
 	<-s.ctx.Done()
 	return 0, context.Cause(s.ctx)
 }
@@ -283,7 +283,7 @@ func TestCancelAndClose(t *testing.T) {
 	}
 	first, cancelFirst := context.WithCancel(context.Background())
 	errs := make(chan error, 2)
-	go func() { errs <- s.Batch(first, 0, stuck{first}) }()
+	go func() { errs <- s.Batch(first, 0, blockedBody{first}) }()
 	for c.Scratch.Lent() == 0 {
 		if len(errs) > 0 {
 			t.Fatal(<-errs)

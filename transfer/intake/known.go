@@ -15,11 +15,11 @@ import (
 // Known calls fn for each chunk that the client need not send: those of the base versions and those of this upload. It
 // first makes all accepted data durable, so that a resuming client does not send it again. An id may be repeated.
 func (s *Session) Known(ctx context.Context, fn func(chunk.ID) error) error {
-	ctx, leave, err := s.enter(ctx, 1)
+	ctx, release, err := s.acquireSlots(ctx, 1)
 	if err != nil {
 		return err
 	}
-	defer leave()
+	defer release()
 	if err := s.checkpointIfDue(ctx, 1); err != nil {
 		return err
 	}
@@ -31,11 +31,11 @@ func (s *Session) Known(ctx context.Context, fn func(chunk.ID) error) error {
 
 // Spans calls fn for each finished span, in no particular order.
 func (s *Session) Spans(ctx context.Context, fn func(manifest.SpanRef) error) error {
-	_, leave, err := s.enter(ctx, 1)
+	_, release, err := s.acquireSlots(ctx, 1)
 	if err != nil {
 		return err
 	}
-	defer leave()
+	defer release()
 	for _, f := range s.finished() {
 		if err := fn(f.leaf); err != nil {
 			return err
@@ -57,13 +57,13 @@ func (s *Session) finished() []finished {
 
 // loadBases records which chunks of the base versions are in the live index. The client must send all others. Subtrees
 // that several bases share are read once. A base is only an optimization, so unreadable parts of it are skipped.
-func (s *Session) learnBases(ctx context.Context) error {
+func (s *Session) loadBases(ctx context.Context) error {
 	seen := idset.New(s.TempDir, nodesInMemory)
 	defer seen.Close()
 	visit := manifest.Visitor{
 		Enter: func(node chunk.ID) (bool, error) { return seen.AddNew(node, 0) },
 		Leaf: func(leaf *manifest.Leaf) error {
-			return s.learn(leaf.Distinct())
+			return s.addBaseChunks(leaf.Distinct())
 		},
 		Fault: func(err error) error {
 			if ctx.Err() == nil && repository.Unreadable(err) {
@@ -83,7 +83,7 @@ func (s *Session) learnBases(ctx context.Context) error {
 // nodesInMemory is how many visited base nodes are tracked in memory. It is enough for disks of about 250 GiB.
 const nodesInMemory = 4 << 10
 
-func (s *Session) learn(refs []chunk.Ref) error {
+func (s *Session) addBaseChunks(refs []chunk.Ref) error {
 	ids := make([]chunk.ID, len(refs))
 	for i, ref := range refs {
 		ids[i] = ref.ID

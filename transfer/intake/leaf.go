@@ -37,7 +37,7 @@ func (s *Session) leaf(ctx context.Context, span int64, node []byte) error {
 	if err != nil {
 		return err
 	}
-	wait, err := s.waitFor(span, node, refs, old)
+	wait, err := s.deferLeaf(span, node, refs, old)
 	if err != nil || wait {
 		return err
 	}
@@ -79,11 +79,11 @@ func (s *Session) fromBases(refs []chunk.Ref) (map[chunk.ID]bool, error) {
 
 // deferLeaf adds the leaf to s.pending if one of its chunks is neither in old nor stored, and reports whether it did.
 // No wake-up is lost, because a chunk is stored before frameStored checks for leaves that wait for it.
-func (s *Session) waitFor(span int64, node []byte, refs []chunk.Ref, old map[chunk.ID]bool) (bool, error) {
+func (s *Session) deferLeaf(span int64, node []byte, refs []chunk.Ref, old map[chunk.ID]bool) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forget(span)
-	missing, err := s.repo.lacks(refs, old)
+	s.dropPending(span)
+	missing, err := s.repo.missingChunks(refs, old)
 	if err != nil {
 		return false, err
 	}
@@ -102,7 +102,7 @@ func (s *Session) waitFor(span int64, node []byte, refs []chunk.Ref, old map[chu
 }
 
 // dropPending removes the span's pending leaf, if any. The caller must hold s.mu.
-func (s *Session) forget(span int64) {
+func (s *Session) dropPending(span int64) {
 	p, ok := s.pending[span]
 	if !ok {
 		return
@@ -129,13 +129,13 @@ func without(spans []int64, span int64) []int64 {
 }
 
 // frameStored counts a newly stored frame and finishes the leaves that waited for it.
-func (s *Session) kept(refs []chunk.Ref, stored int64) error {
+func (s *Session) frameStored(refs []chunk.Ref, stored int64) error {
 	for _, p := range s.resolve(refs, stored) {
 		leaf, err := s.decodeLeaf(p.span, p.node)
 		if err != nil {
 			return err
 		}
-		if err := s.finish(s.life, p.span, leaf, p.node); err != nil { // not this request's context: the leaf was accepted in another request
+		if err := s.finish(s.lifetime, p.span, leaf, p.node); err != nil { // not this request's context: the leaf was accepted in another request
 			return err
 		}
 	}

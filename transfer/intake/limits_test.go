@@ -60,7 +60,7 @@ func TestTooManyChunks(t *testing.T) {
 }
 
 // Sending one frame repeatedly with different chunk boundaries would create a pack each time, so it is limited.
-func TestOneFrameCutInManyWays(t *testing.T) {
+func TestRechunkedFramesAreLimited(t *testing.T) {
 	s := newRegion(t).open(make(disk, 512), nil)
 	piece := make([]byte, 250)
 	source := rand.NewChaCha8([32]byte{4})
@@ -127,7 +127,7 @@ func TestOpenRefuses(t *testing.T) {
 }
 
 // A base is only an optimization, so a missing or corrupt base does not fail the upload.
-func TestABaseThatCannotBeRead(t *testing.T) {
+func TestUnreadableBaseIsIgnored(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := denseStart(r, 4<<20)
 	old, _ := g.publish(d)

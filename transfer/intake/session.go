@@ -79,14 +79,14 @@ func (c Config) withDefaults() (Config, error) {
 type Session struct {
 	Config
 	shape manifest.Shape
-	repo  *keeper
+	repo  *uploadStore
 	bases *idset.Set // chunks of the base versions
 
-	life context.Context // ends with Close
-	end  context.CancelFunc
+	lifetime context.Context // ends with Close
+	end      context.CancelFunc
 
 	batches       atomic.Uint64       // number of batches started
-	turn          *semaphore.Weighted // a batch takes one of maxParallel; Commit and Close take all
+	slots         *semaphore.Weighted // a batch takes one of maxParallel; Commit and Close take all
 	checkpointing *semaphore.Weighted // held while a checkpoint is written
 
 	mu           sync.Mutex
@@ -112,7 +112,7 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 	}
 	s := &Session{
 		Config: c, shape: manifest.Shape{Length: c.Length, Span: int64(c.Params.Span)},
-		bases: idset.New(c.TempDir, 0), turn: semaphore.NewWeighted(maxParallel), checkpointing: semaphore.NewWeighted(1),
+		bases: idset.New(c.TempDir, 0), slots: semaphore.NewWeighted(maxParallel), checkpointing: semaphore.NewWeighted(1),
 		done: make(map[int64]finished), fresh: make(map[int64]struct{}),
 		pending: make(map[int64]*pending), waiting: make(map[chunk.ID][]int64),
 	}
@@ -120,8 +120,8 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 	if _, err := manifest.NewBuilder(c.Params, c.Length, nil); err != nil {
 		return nil, err
 	}
-	s.life, s.end = context.WithCancel(context.WithoutCancel(ctx))
-	if s.repo, err = newKeeper(s.life, c); err != nil {
+	s.lifetime, s.end = context.WithCancel(context.WithoutCancel(ctx))
+	if s.repo, err = newUploadStore(s.lifetime, c); err != nil {
 		s.end()
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 }
 
 func (s *Session) open(ctx context.Context) error {
-	if err := s.learnBases(ctx); err != nil {
+	if err := s.loadBases(ctx); err != nil {
 		return err
 	}
 	return s.adopt(ctx)
@@ -151,8 +151,8 @@ func (s *Session) Durable() int64 {
 // may be lost. Close returns after all work has stopped.
 func (s *Session) Close() error {
 	s.end()
-	s.turn.Acquire(context.Background(), maxParallel)
-	defer s.turn.Release(maxParallel)
+	s.slots.Acquire(context.Background(), maxParallel)
+	defer s.slots.Release(maxParallel)
 	s.mu.Lock()
 	closed := s.closed
 	s.closed = true
@@ -168,24 +168,24 @@ func (s *Session) Close() error {
 }
 
 // acquireSlots takes n slots. It returns a context that also ends with the session, and a function that releases them.
-func (s *Session) enter(ctx context.Context, n int64) (context.Context, func(), error) {
+func (s *Session) acquireSlots(ctx context.Context, n int64) (context.Context, func(), error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(s.life, func() { cancel(ErrClosed) })
-	leave := func() {
+	stop := context.AfterFunc(s.lifetime, func() { cancel(ErrClosed) })
+	cleanup := func() {
 		stop()
 		cancel(nil)
 	}
-	if err := s.turn.Acquire(ctx, n); err != nil {
-		leave()
+	if err := s.slots.Acquire(ctx, n); err != nil {
+		cleanup()
 		return nil, nil, context.Cause(ctx)
 	}
 	s.mu.Lock()
 	closed := s.closed
 	s.mu.Unlock()
-	if closed || s.life.Err() != nil {
-		s.turn.Release(n)
-		leave()
+	if closed || s.lifetime.Err() != nil {
+		s.slots.Release(n)
+		cleanup()
 		return nil, nil, ErrClosed
 	}
-	return ctx, func() { s.turn.Release(n); leave() }, nil
+	return ctx, func() { s.slots.Release(n); cleanup() }, nil
 }

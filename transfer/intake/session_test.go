@@ -174,7 +174,7 @@ func crash(g *region, s *Session, d disk, batches int) (stored int64, root diges
 }
 
 // A client that reconnects continues the same session and does not resend accepted data.
-func TestClientComesBack(t *testing.T) {
+func TestClientReconnects(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := randomDisk(r, 40<<20)
 	_, plain := newRegion(t).publish(d)
@@ -195,7 +195,7 @@ func TestClientComesBack(t *testing.T) {
 	g.check(g.commit(s, res.Root), d)
 }
 
-func TestCommitAfterCrashBeforeTheLogKnew(t *testing.T) {
+func TestCrashBeforeRaftCommit(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := randomDisk(r, 6<<20)
 	d[0] = 1 // a disk without data has no spans

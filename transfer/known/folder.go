@@ -37,7 +37,7 @@ func (d Folder) path(s diskformat.Stamp) string {
 }
 
 // save writes a manifest and trims the folder. It does not sync, because nodes are verified when they are read.
-func (d Folder) keep(s diskformat.Stamp, b []byte) error {
+func (d Folder) save(s diskformat.Stamp, b []byte) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
 	}

@@ -117,7 +117,7 @@ func TestKeep(t *testing.T) {
 // An incomplete or oversized manifest is not cached.
 func TestKeepNothing(t *testing.T) {
 	d := Folder(t.TempDir())
-	whole, part, much := NewRecorder(), NewRecorder(), NewRecorder()
+	whole, part, overflow := NewRecorder(), NewRecorder(), NewRecorder()
 	i := newImage(t, whole, 1)
 	n := 0
 	err := whole.nodes(func(id chunk.ID, node []byte) error {
@@ -130,11 +130,11 @@ func TestKeepNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	for k := range byte(MaxBytes>>20 + 1) {
-		if err := much.Put(t.Context(), chunk.ID{k}, make([]byte, manifest.MaxNode)); err != nil {
+		if err := overflow.Put(t.Context(), chunk.ID{k}, make([]byte, manifest.MaxNode)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for name, r := range map[string]*Recorder{"incomplete": part, "too large": much} {
+	for name, r := range map[string]*Recorder{"incomplete": part, "too large": overflow} {
 		if err := r.Keep(t.Context(), d, stamp(t, i.path), i.root.ID()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -12,10 +12,10 @@ import (
 // Recorder collects the nodes of one manifest as they are built or read. It discards everything if they exceed
 // MaxBytes. It is safe for concurrent use.
 type Recorder struct {
-	mu   sync.Mutex
-	b    []byte
-	seen map[chunk.ID]bool
-	much bool // the nodes exceeded MaxBytes
+	mu       sync.Mutex
+	b        []byte
+	seen     map[chunk.ID]bool
+	overflow bool // the nodes exceeded MaxBytes
 }
 
 // NewRecorder returns an empty Recorder.
@@ -28,9 +28,9 @@ func (r *Recorder) Put(_ context.Context, id chunk.ID, node []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case r.much || r.seen[id]:
+	case r.overflow || r.seen[id]:
 	case len(r.b)+len(node) > MaxBytes-2*recordHead:
-		r.much, r.b, r.seen = true, nil, nil
+		r.overflow, r.b, r.seen = true, nil, nil
 	default:
 		r.seen[id] = true
 		r.b = appendRecord(r.b, id, node)
@@ -43,7 +43,7 @@ func (r *Recorder) Put(_ context.Context, id chunk.ID, node []byte) error {
 func (r *Recorder) Keep(ctx context.Context, d Folder, s diskformat.Stamp, root chunk.ID) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.much {
+	if r.overflow {
 		return nil
 	}
 	b := appendRecord(r.b, root, nil)
@@ -54,7 +54,7 @@ func (r *Recorder) Keep(ctx context.Context, d Folder, s diskformat.Stamp, root 
 	if err := m.Chunks(ctx, func(chunk.Ref, int64) error { return nil }); err != nil {
 		return ctx.Err() // a resumed publish does not record the spans that it skipped
 	}
-	return d.keep(s, b)
+	return d.save(s, b)
 }
 
 func appendRecord(b []byte, id chunk.ID, node []byte) []byte {

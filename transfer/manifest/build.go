@@ -102,7 +102,7 @@ func (t *treeBuilder) finish(ctx context.Context) (chunk.ID, Sums, error) {
 	row := t.sorted()
 	for level := 1; level <= t.shape.Height() && len(row) > 0; level++ {
 		var err error
-		if row, err = t.raise(ctx, level, row); err != nil {
+		if row, err = t.buildLevel(ctx, level, row); err != nil {
 			return chunk.ID{}, Sums{}, err
 		}
 	}
@@ -125,7 +125,7 @@ func (t *treeBuilder) sorted() []SpanRef {
 
 // buildLevel builds the nodes of one level from the sorted nodes of the level below. Here, Span is a node's index
 // within its level.
-func (t *treeBuilder) raise(ctx context.Context, level int, row []SpanRef) ([]SpanRef, error) {
+func (t *treeBuilder) buildLevel(ctx context.Context, level int, row []SpanRef) ([]SpanRef, error) {
 	var up []SpanRef
 	for len(row) > 0 {
 		parent := SpanRef{Span: row[0].Span / Fanout}

@@ -17,7 +17,7 @@ type cursor struct {
 	sums  Sums
 	seen  func(id chunk.ID, node []byte) error // if not nil, called for each inner node read
 
-	whole   bool // all leaves will be read, so prefetch them
+	readAll bool // all leaves will be read, so prefetch them
 	started bool
 	from    int64   // spans below this one are skipped or already visited
 	path    []level // inner nodes from the top down
@@ -27,7 +27,7 @@ type level struct {
 	number   int   // 1 for the parents of leaves
 	base     int64 // first span
 	children []child
-	coming   ahead
+	prefetch lookahead
 }
 
 // seek makes next return the first leaf at or after span. A forward seek continues from the current position and reads
@@ -82,7 +82,7 @@ func (c *cursor) step(ctx context.Context) (SpanRef, error) {
 			continue
 		}
 		if l.number == 1 {
-			l.coming.next(ctx, left)
+			l.prefetch.next(ctx, left)
 			return ref, nil
 		}
 		if err := c.descend(ctx, l.number-1, ref); err != nil {
@@ -104,8 +104,8 @@ func (c *cursor) descend(ctx context.Context, number int, ref SpanRef) error {
 		}
 	}
 	l := level{number: number, base: ref.Span, children: children}
-	if c.whole {
-		l.coming = aheadOf(c.get)
+	if c.readAll {
+		l.prefetch = newLookahead(c.get)
 	}
 	c.path = append(c.path, l)
 	return nil

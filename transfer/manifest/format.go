@@ -66,26 +66,26 @@ type Prefetcher interface {
 }
 
 // lookahead prefetches the children of one node ahead of a walk.
-type ahead struct {
-	get  Prefetcher // nil disables prefetching
-	near int        // upcoming children that are already cached
+type lookahead struct {
+	get        Prefetcher // nil disables prefetching
+	prefetched int        // upcoming children that are already cached
 }
 
-func aheadOf(g Getter) ahead {
+func newLookahead(g Getter) lookahead {
 	p, _ := g.(Prefetcher)
-	return ahead{get: p}
+	return lookahead{get: p}
 }
 
 // next prefetches if needed. left holds the child that is read next and its later siblings.
-func (a *ahead) next(ctx context.Context, left []child) {
-	if a.near--; a.get == nil || a.near >= 0 || len(left) < 2 {
+func (a *lookahead) next(ctx context.Context, left []child) {
+	if a.prefetched--; a.get == nil || a.prefetched >= 0 || len(left) < 2 {
 		return
 	}
 	ids := make([]chunk.ID, len(left))
 	for i, c := range left {
 		ids[i] = c.id
 	}
-	a.near = max(0, a.get.Prefetch(ctx, ids)-1)
+	a.prefetched = max(0, a.get.Prefetch(ctx, ids)-1)
 }
 
 // PutFunc stores one node under its digest. It may be called twice with the same node, and must not retain node.

@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-func TestTreeGivesBackWhatWasPut(t *testing.T) {
+func TestTreeRoundTrip(t *testing.T) {
 	r := seeded.Rand(t)
 	for _, spans := range []int64{1, 2, 255, 256, 257, 700} {
 		d := randomDisk(r, spans, 0.3)
@@ -66,7 +66,7 @@ func TestHeightFollowsFromLength(t *testing.T) {
 	}
 }
 
-func TestGreatestDisk(t *testing.T) {
+func TestLargestDisk(t *testing.T) {
 	st := newNodes()
 	p := chunk.DefaultParams()
 	b, err := NewBuilder(p, MaxLength, st.put)
@@ -120,7 +120,7 @@ func TestAllHole(t *testing.T) {
 	}
 }
 
-func TestExtentsAgreeWithTheDumbForm(t *testing.T) {
+func TestExtentsMatchReferenceModel(t *testing.T) {
 	r := seeded.Rand(t)
 	st := newNodes()
 	d := randomDisk(r, 300, 0.5)

@@ -127,9 +127,9 @@ func (w *reach) visit(ctx context.Context, number int, ref SpanRef) error {
 			entered = append(entered, c)
 		}
 	}
-	coming := aheadOf(w.get)
+	prefetch := newLookahead(w.get)
 	for i, c := range entered {
-		coming.next(ctx, entered[i:])
+		prefetch.next(ctx, entered[i:])
 		below := SpanRef{Span: ref.Span + int64(c.slot)*width(number-1), ID: c.id, Sums: c.sums}
 		if err := w.visit(ctx, number-1, below); err != nil {
 			return err

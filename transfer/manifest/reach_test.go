@@ -11,7 +11,7 @@ import (
 )
 
 // A walk visits every node of the manifest and the table, and reads none twice.
-func TestReachIsEverything(t *testing.T) {
+func TestReachVisitsEveryNode(t *testing.T) {
 	r := seeded.Rand(t)
 	for spans, extra := range map[int64]int{300: 5, 1: 2000} { // the second has continuations
 		reachesAll(t, r, spans, extra)
@@ -73,7 +73,7 @@ func reachesAll(t *testing.T, r *rand.Rand, spans int64, extra int) {
 }
 
 // A missing node ends the whole walk or skips only its subtree, depending on Fault.
-func TestReachGoesOn(t *testing.T) {
+func TestReachWithMissingNode(t *testing.T) {
 	ctx := context.Background()
 	g := newNodes()
 	root, _ := someDisk(t, seeded.Rand(t), g, 300, 0)

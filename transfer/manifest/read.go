@@ -60,7 +60,7 @@ func readLeaf(ctx context.Context, g Getter, r Root, ref SpanRef) (*Leaf, []byte
 // Walk calls fn for every leaf in address order. It stops at fn's first error and returns it unwrapped.
 func Walk(ctx context.Context, g Getter, r Root, fn func(span int64, leaf *Leaf) error) error {
 	it := Leaves(g, r)
-	it.at.whole = true
+	it.at.readAll = true
 	for {
 		ref, leaf, err := it.Next(ctx)
 		if errors.Is(err, io.EOF) {

@@ -75,7 +75,7 @@ func (t *TableLeaf) Encode(leaf *Leaf) (node []byte, parts [][]byte, err error) 
 }
 
 func (t *TableLeaf) encode(n Numbered) (node []byte, parts [][]byte, err error) {
-	runs := cut(t.Frames, n)
+	runs := splitRuns(t.Frames, n)
 	if len(runs)-1 > maxParts {
 		return nil, nil, fmt.Errorf("%w: %d frames in the table of one span", ErrLimit, len(t.Frames))
 	}
@@ -100,7 +100,7 @@ type run struct {
 }
 
 // splitRuns distributes the frames over nodes. It returns at least one run.
-func cut(frames []Frame, n Numbered) []run {
+func splitRuns(frames []Frame, n Numbered) []run {
 	runs := make([]run, 1)
 	var b []byte
 	for _, f := range frames {

@@ -59,7 +59,7 @@ func buildTable(t *testing.T, st *nodes, d disk, root Root, f *framer) (Table, m
 	return table, leaves
 }
 
-func TestTableGivesBackWhatWasPut(t *testing.T) {
+func TestTableRoundTrip(t *testing.T) {
 	r := seeded.Rand(t)
 	for _, spans := range []int64{1, 300} {
 		for _, extra := range []int{0, 5, 2000} {

@@ -33,14 +33,14 @@ func TableDiff(ctx context.Context, g Getter, before, after Pair, changed func(l
 }
 
 // pairAt holds the nodes at one position in both trees of a Pair. Both are nil at a hole.
-type pairAt struct{ leaf, table *half }
+type pairAt struct{ leaf, table *treeNode }
 
 func (p Pair) top() pairAt {
 	leaf := topAt(p.Root)
 	if leaf == nil {
 		return pairAt{}
 	}
-	return pairAt{leaf, &half{level: leaf.level, child: child{id: p.Table.Top, sums: p.Table.sums()}}}
+	return pairAt{leaf, &treeNode{level: leaf.level, child: child{id: p.Table.Top, sums: p.Table.sums()}}}
 }
 
 type tableDiffer struct {
@@ -85,52 +85,52 @@ func (a pairAt) same(b pairAt) bool {
 }
 
 // childPairs holds the children of a pairAt, by slot.
-type below struct{ leaf, table map[byte]*half }
+type childPairs struct{ leaf, table map[byte]*treeNode }
 
-func (b below) at(slot byte) pairAt { return pairAt{b.leaf[slot], b.table[slot]} }
+func (b childPairs) at(slot byte) pairAt { return pairAt{b.leaf[slot], b.table[slot]} }
 
-func (d *tableDiffer) children(ctx context.Context, p Pair, level int, base int64, at pairAt) (below, error) {
+func (d *tableDiffer) children(ctx context.Context, p Pair, level int, base int64, at pairAt) (childPairs, error) {
 	leaf, err := readChildren(ctx, d.get, magicInner, p.Root.Shape, level, base, at.leaf)
 	if err != nil {
-		return below{}, err
+		return childPairs{}, err
 	}
 	table, err := readChildren(ctx, d.get, magicTableInner, p.Root.Shape, level, base, at.table)
-	return below{leaf, table}, err
+	return childPairs{leaf, table}, err
 }
 
 // treeNode is a node of one tree and its level. A nil *treeNode is a hole.
-type half struct {
+type treeNode struct {
 	level int
 	child
 }
 
-func topAt(r Root) *half {
+func topAt(r Root) *treeNode {
 	if r.Top.IsZero() {
 		return nil
 	}
-	return &half{level: r.Shape().Height(), child: child{id: r.Top, sums: r.sums()}}
+	return &treeNode{level: r.Shape().Height(), child: child{id: r.Top, sums: r.sums()}}
 }
 
 // readChildren returns the children of h by slot. If h's tree is lower than level, h itself is returned in slot 0.
-func readChildren(ctx context.Context, g Getter, magic string, shape func() Shape, level int, base int64, h *half) (map[byte]*half, error) {
+func readChildren(ctx context.Context, g Getter, magic string, shape func() Shape, level int, base int64, h *treeNode) (map[byte]*treeNode, error) {
 	if h == nil {
 		return nil, nil
 	}
 	if h.level < level {
-		return map[byte]*half{0: h}, nil
+		return map[byte]*treeNode{0: h}, nil
 	}
 	nodes, _, err := readInner(ctx, g, magic, level, SpanRef{Span: base, ID: h.id, Sums: h.sums}, shape().Spans())
 	if err != nil {
 		return nil, err
 	}
-	out := make(map[byte]*half, len(nodes))
+	out := make(map[byte]*treeNode, len(nodes))
 	for _, c := range nodes {
-		out[c.slot] = &half{level: level - 1, child: c}
+		out[c.slot] = &treeNode{level: level - 1, child: c}
 	}
 	return out, nil
 }
 
-func slots(a, b map[byte]*half) []byte {
+func slots(a, b map[byte]*treeNode) []byte {
 	var all []byte
 	for s := range a {
 		all = append(all, s)

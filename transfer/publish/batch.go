@@ -54,7 +54,7 @@ func (b *batch) leaf(span int64, node []byte) error { return b.w.Leaf(span, node
 func (o Options) maxRefs() int { return min(wire.MaxRefs, o.Frame/int(o.Params.Min)+1) }
 
 // minBatch returns the smallest batch size that fits any frame and any leaf.
-func (o Options) leastBatch() int {
+func (o Options) minBatch() int {
 	record := max(wire.FrameSize(o.maxRefs(), storedBound(o.Frame)), wire.LeafSize(manifest.MaxNode))
 	return wire.HeaderSize + record + wire.EndSize
 }

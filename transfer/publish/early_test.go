@@ -13,13 +13,13 @@ import (
 )
 
 // slowRemote delays its response to Known until part of the disk has been read.
-type tardy struct {
+type slowRemote struct {
 	*collector
 	read <-chan struct{}
 	fail error
 }
 
-func (d *tardy) Known(ctx context.Context, fn func(chunk.ID) error) error {
+func (d *slowRemote) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	select {
 	case <-d.read:
 	case <-ctx.Done():
@@ -32,7 +32,7 @@ func (d *tardy) Known(ctx context.Context, fn func(chunk.ID) error) error {
 }
 
 // newSlowRemote wraps c, and sets up opts to release Known once the given number of bytes has been read.
-func tardyWith(c *collector, opts *Options, least int64) *tardy {
+func newSlowRemote(c *collector, opts *Options, least int64) *slowRemote {
 	read := make(chan struct{})
 	var once sync.Once
 	opts.Progress = func(p Progress) {
@@ -40,7 +40,7 @@ func tardyWith(c *collector, opts *Options, least int64) *tardy {
 			once.Do(func() { close(read) })
 		}
 	}
-	return &tardy{collector: c, read: read}
+	return &slowRemote{collector: c, read: read}
 }
 
 // Chunks that are read before Known returns are deduplicated like all others.
@@ -80,7 +80,7 @@ func TestADiskIsReadEarly(t *testing.T) {
 		}
 		opts := testOptions()
 		opts.Early = early
-		res, err := Run(t.Context(), tardyWith(again, &opts, 1), disk, opts)
+		res, err := Run(t.Context(), newSlowRemote(again, &opts, 1), disk, opts)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,24 +97,24 @@ func TestADiskIsReadEarly(t *testing.T) {
 }
 
 // An error from Known ends the run, however much has been read.
-func TestRefusedWhileReading(t *testing.T) {
+func TestKnownFailsDuringEarlyRead(t *testing.T) {
 	opts := testOptions()
 	opts.Early = 3
-	remote := tardyWith(newCollector(), &opts, 1)
+	remote := newSlowRemote(newCollector(), &opts, 1)
 	remote.fail = errSend
 	if _, err := Run(t.Context(), remote, sparseDisk(seeded.Rand(t), 24<<20), opts); !errors.Is(err, errSend) || remote.sent != 0 {
 		t.Errorf("%v after %d batches", err, remote.sent)
 	}
-	whole(t, opts.Pool)
+	assertReleased(t, opts.Pool)
 }
 
 // Data that was read early and has changed since is not sent.
-func TestChangedSinceItWasCut(t *testing.T) {
+func TestChangeAfterEarlyRead(t *testing.T) {
 	opts := testOptions()
 	opts.Early, opts.Workers = 100, 1
 	disk := &changing{memory: sparseDisk(seeded.Rand(t), 24<<20)}
 	disk.left.Store(24) // once after each span
-	remote := tardyWith(newCollector(), &opts, disk.Size())
+	remote := newSlowRemote(newCollector(), &opts, disk.Size())
 	if _, err := Run(t.Context(), remote, disk, opts); !errors.Is(err, errChanged) || remote.sent != 0 {
 		t.Errorf("%v after %d batches", err, remote.sent)
 	}

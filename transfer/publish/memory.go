@@ -22,7 +22,7 @@ func (o Options) cutBuffer() int { return o.Params.BufferSize() + 1<<20 }
 func (o Options) batches() int { return o.Workers + o.InFlight }
 
 // memoryNeeded returns the memory that a run uses, in bytes.
-func (o Options) need(send bool) int {
+func (o Options) memoryNeeded(send bool) int {
 	n := o.Workers * o.cutBuffer()
 	if send {
 		n += o.Workers*(o.Frame+storedBound(o.Frame)) + o.batches()*o.Batch
@@ -35,7 +35,7 @@ func (o Options) need(send bool) int {
 
 // memory acquires all the memory of a run from the pool.
 func (r *run) memory(ctx context.Context) (mem *arena, release func(), err error) {
-	b, err := r.opts.Pool.Get(ctx, r.opts.need(r.remote != nil))
+	b, err := r.opts.Pool.Get(ctx, r.opts.memoryNeeded(r.remote != nil))
 	if err != nil {
 		return nil, nil, fmt.Errorf("allocate publish buffers: %w", err)
 	}

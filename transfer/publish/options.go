@@ -111,7 +111,7 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.Frame = max(o.Frame, int(o.Params.Max))
 	if o.Workers == 0 {
-		o.Workers = o.affordable()
+		o.Workers = o.defaultWorkers()
 	}
 	switch {
 	case o.Pool == nil:
@@ -120,16 +120,16 @@ func (o Options) withDefaults() (Options, error) {
 		return o, fmt.Errorf("publish with %d workers and %d batches in flight", o.Workers, o.InFlight)
 	case o.Frame > frame.MaxPlain:
 		return o, fmt.Errorf("publish with frames of %d bytes, the maximum is %d", o.Frame, frame.MaxPlain)
-	case o.Batch > MaxBatch || o.Batch < o.leastBatch():
-		return o, fmt.Errorf("publish with batches of %d bytes, want %d to %d", o.Batch, o.leastBatch(), MaxBatch)
+	case o.Batch > MaxBatch || o.Batch < o.minBatch():
+		return o, fmt.Errorf("publish with batches of %d bytes, want %d to %d", o.Batch, o.minBatch(), MaxBatch)
 	}
 	return o, nil
 }
 
 // defaultWorkers returns the default for Options.Workers.
-func (o Options) affordable() int {
+func (o Options) defaultWorkers() int {
 	o.Workers = max(2, runtime.GOMAXPROCS(0))
-	for o.Pool != nil && o.Workers > 2 && int64(o.need(true)) > o.Pool.Budget()/4*3 {
+	for o.Pool != nil && o.Workers > 2 && int64(o.memoryNeeded(true)) > o.Pool.Budget()/4*3 {
 		o.Workers--
 	}
 	return o.Workers

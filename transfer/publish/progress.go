@@ -7,9 +7,9 @@ import (
 
 // meter accumulates progress and reports it to the callback.
 type meter struct {
-	mu   sync.Mutex
-	now  Progress
-	tell func(Progress)
+	mu       sync.Mutex
+	now      Progress
+	callback func(Progress)
 }
 
 // add adds d to the totals and reports them. Calls of the callback never overlap.
@@ -20,8 +20,8 @@ func (m *meter) add(d Progress) {
 	m.now.AllocatedRead += d.AllocatedRead
 	m.now.DataBytes += d.DataBytes
 	m.now.SentStored += d.SentStored
-	if m.tell != nil {
-		m.tell(m.now)
+	if m.callback != nil {
+		m.callback(m.now)
 	}
 }
 

@@ -149,7 +149,7 @@ func TestNewBytesAreCompressedOnce(t *testing.T) {
 	}
 	g, ctx := errgroup.WithContext(t.Context())
 	r.send(ctx, g, mem)
-	g.Go(func() error { return r.learn(ctx) })
+	g.Go(func() error { return r.loadKnown(ctx) })
 	g.Go(func() error {
 		defer close(r.full)
 		return w.work(ctx)
@@ -187,7 +187,7 @@ func TestSendErrorEndsRun(t *testing.T) {
 	if _, err := Run(context.Background(), c, sparseDisk(seeded.Rand(t), 32<<20), opts); !errors.Is(err, errSend) {
 		t.Fatalf("got %v, want %v", err, errSend)
 	}
-	whole(t, opts.Pool)
+	assertReleased(t, opts.Pool)
 }
 
 // blocked is a Remote whose Send waits for its context.
@@ -216,7 +216,7 @@ func TestCancelLeavesNothing(t *testing.T) {
 		if _, err := Run(ctx, b, disk, opts); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v", err)
 		}
-		whole(t, opts.Pool)
+		assertReleased(t, opts.Pool)
 	})
 }
 
@@ -242,7 +242,7 @@ func TestChangedSource(t *testing.T) {
 	if _, err := Run(context.Background(), c, disk, opts); !errors.Is(err, errChanged) {
 		t.Fatalf("got %v", err)
 	}
-	whole(t, opts.Pool)
+	assertReleased(t, opts.Pool)
 }
 
 // short is a disk that has fewer bytes than its Size reports.

@@ -44,23 +44,23 @@ func Root(ctx context.Context, src Source, opts Options) (Result, error) {
 		return Result{}, err
 	}
 	defer r.known.Close()
-	close(r.learned)
+	close(r.knownLoaded)
 	return r.run(ctx)
 }
 
 // run is the state of one Run.
 type run struct {
-	opts    Options
-	src     Source
-	check   func() error
-	shape   manifest.Shape
-	remote  Remote        // nil if nothing is sent
-	learned chan struct{} // closed once known and done hold the node's response
-	known   *idset.Set    // chunks that need not be sent: known to the node, or taken by a worker
-	done    map[int64]manifest.SpanRef
-	builder *manifest.Builder
-	meter   meter
-	next    atomic.Int64 // next span to take
+	opts        Options
+	src         Source
+	check       func() error
+	shape       manifest.Shape
+	remote      Remote        // nil if nothing is sent
+	knownLoaded chan struct{} // closed once known and done hold the node's response
+	known       *idset.Set    // chunks that need not be sent: known to the node, or taken by a worker
+	done        map[int64]manifest.SpanRef
+	builder     *manifest.Builder
+	meter       meter
+	next        atomic.Int64 // next span to take
 
 	allocated map[int64]int64 // bytes by span; nil if no progress is reported
 
@@ -80,9 +80,9 @@ func newRun(src Source, opts Options) (*run, error) {
 	}
 	r := &run{
 		opts: opts, src: src, check: func() error { return nil }, builder: builder,
-		shape:   manifest.Shape{Length: src.Size(), Span: int64(opts.Params.Span)},
-		learned: make(chan struct{}), known: idset.New(opts.TempDir, 0), done: make(map[int64]manifest.SpanRef),
-		meter:  meter{now: Progress{Total: src.Size()}, tell: opts.Progress},
+		shape:       manifest.Shape{Length: src.Size(), Span: int64(opts.Params.Span)},
+		knownLoaded: make(chan struct{}), known: idset.New(opts.TempDir, 0), done: make(map[int64]manifest.SpanRef),
+		meter:  meter{now: Progress{Total: src.Size()}, callback: opts.Progress},
 		result: Result{Size: src.Size()},
 	}
 	if c, ok := src.(interface{ Check() error }); ok {
@@ -98,14 +98,14 @@ func newRun(src Source, opts Options) (*run, error) {
 }
 
 // loadKnown requests the known chunks and the finished spans from the node.
-func (r *run) learn(ctx context.Context) error {
+func (r *run) loadKnown(ctx context.Context) error {
 	if err := r.remote.Known(ctx, func(id chunk.ID) error { return r.known.Add(id, 0) }); err != nil {
 		return fmt.Errorf("list known chunks: %w", err)
 	}
 	if err := r.remote.Spans(ctx, r.finished); err != nil {
 		return fmt.Errorf("list finished spans: %w", err)
 	}
-	close(r.learned)
+	close(r.knownLoaded)
 	return nil
 }
 
@@ -158,7 +158,7 @@ func (r *run) pipeline(ctx context.Context, mem *arena) error {
 	r.empty = make(chan *batch, r.opts.batches())
 	r.full = make(chan *batch)
 	if r.remote != nil {
-		g.Go(func() error { return r.learn(ctx) })
+		g.Go(func() error { return r.loadKnown(ctx) })
 		r.send(ctx, g, mem)
 	}
 	if r.opts.SHA256 {

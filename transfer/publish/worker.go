@@ -17,23 +17,23 @@ type worker struct {
 	*run
 	cutter *chunk.Cutter
 	packer *packer
-	number int     // index of this worker
-	out    *batch  // batch being filled; may be nil
-	held   []*part // unsent spans in order; the last may be incomplete
-	spare  *part   // reused for the next span
+	number int          // index of this worker
+	out    *batch       // batch being filled; may be nil
+	held   []*spanState // unsent spans in order; the last may be incomplete
+	spare  *spanState   // reused for the next span
 }
 
 // spanState is a span that is being chunked or waits to be sent.
-type part struct {
-	span  int64
-	leaf  manifest.Leaf
-	early bool   // started before the known chunks were loaded
-	late  []late // chunks found before the known chunks were loaded
-	done  bool   // the node already has this span
+type spanState struct {
+	span     int64
+	leaf     manifest.Leaf
+	early    bool            // started before the known chunks were loaded
+	deferred []deferredChunk // chunks found before the known chunks were loaded
+	done     bool            // the node already has this span
 }
 
 // deferredChunk is a chunk and its disk offset, so that it can be read again.
-type late struct {
+type deferredChunk struct {
 	ref chunk.Ref
 	at  int64
 }
@@ -65,16 +65,16 @@ func (w *worker) work(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := w.settle(ctx); err != nil {
+	if err := w.sendHeld(ctx); err != nil {
 		return err
 	}
-	return w.handOver(ctx)
+	return w.submitBatch(ctx)
 }
 
 // wait blocks until the known chunks and finished spans are loaded.
 func (w *worker) wait(ctx context.Context) error {
 	select {
-	case <-w.learned:
+	case <-w.knownLoaded:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -82,9 +82,9 @@ func (w *worker) wait(ctx context.Context) error {
 }
 
 // isKnownLoaded is the non-blocking form of wait.
-func (w *worker) knows() bool {
+func (w *worker) isKnownLoaded() bool {
 	select {
-	case <-w.learned:
+	case <-w.knownLoaded:
 		return true
 	default:
 		return false
@@ -94,7 +94,7 @@ func (w *worker) knows() bool {
 // span chunks one span. It sends the span, or holds it if the known chunks are not loaded yet.
 func (w *worker) span(ctx context.Context, span int64) error {
 	start, length := span*w.shape.Span, w.shape.SpanLength(span)
-	early := !w.knows()
+	early := !w.isKnownLoaded()
 	if !early {
 		if ref, ok := w.done[span]; ok {
 			w.meter.add(Progress{BytesRead: length, DataBytes: ref.Bytes, AllocatedRead: w.allocated[span]})
@@ -102,53 +102,53 @@ func (w *worker) span(ctx context.Context, span int64) error {
 		}
 	}
 	p := w.begin(span, early)
-	var told, unreported int64
+	var reported, unreported int64
 	remaining := w.allocated[span]
 	err := w.cutter.Span(ctx, w.src, start, length, func(c chunk.Piece, data []byte) error {
 		unreported = min(unreported+int64(len(data)), remaining)
-		if end := c.Offset + int64(c.Length); end-told >= 4<<20 {
-			w.meter.add(Progress{BytesRead: end - told, AllocatedRead: unreported})
-			told, remaining, unreported = end, remaining-unreported, 0
+		if end := c.Offset + int64(c.Length); end-reported >= 4<<20 {
+			w.meter.add(Progress{BytesRead: end - reported, AllocatedRead: unreported})
+			reported, remaining, unreported = end, remaining-unreported, 0
 		}
 		if c.Hole {
 			p.leaf.AddHole(uint32(c.Length))
 			return nil
 		}
-		return w.chunk(ctx, p, late{chunk.Ref{ID: c.ID, Length: uint32(len(data))}, start + c.Offset}, data)
+		return w.chunk(ctx, p, deferredChunk{chunk.Ref{ID: c.ID, Length: uint32(len(data))}, start + c.Offset}, data)
 	})
 	if err != nil {
 		return fmt.Errorf("span %d: %w", span, err)
 	}
-	w.meter.add(Progress{BytesRead: length - told, DataBytes: p.leaf.Sums().Bytes, AllocatedRead: remaining})
+	w.meter.add(Progress{BytesRead: length - reported, DataBytes: p.leaf.Sums().Bytes, AllocatedRead: remaining})
 	if err := w.check(); err != nil {
 		return err
 	}
-	if !w.knows() && len(w.held) < w.opts.Early {
+	if !w.isKnownLoaded() && len(w.held) < w.opts.Early {
 		return nil
 	}
-	return w.settle(ctx)
+	return w.sendHeld(ctx)
 }
 
 // begin appends a new span to w.held.
-func (w *worker) begin(span int64, early bool) *part {
+func (w *worker) begin(span int64, early bool) *spanState {
 	p := w.spare
 	if p == nil {
-		p = &part{}
+		p = &spanState{}
 	}
 	w.spare = nil
-	*p = part{span: span, leaf: manifest.Leaf{Entries: p.leaf.Entries[:0]}, early: early}
+	*p = spanState{span: span, leaf: manifest.Leaf{Entries: p.leaf.Entries[:0]}, early: early}
 	w.held = append(w.held, p)
 	return p
 }
 
 // chunk adds a chunk to the leaf, and packs it if it is new.
-func (w *worker) chunk(ctx context.Context, p *part, c late, data []byte) error {
+func (w *worker) chunk(ctx context.Context, p *spanState, c deferredChunk, data []byte) error {
 	p.leaf.AddChunk(c.ref)
 	if w.remote == nil {
 		return nil
 	}
-	if p.early && !w.knows() {
-		p.late = append(p.late, c)
+	if p.early && !w.isKnownLoaded() {
+		p.deferred = append(p.deferred, c)
 		return nil
 	}
 	if p.early {
@@ -166,7 +166,7 @@ func (w *worker) chunk(ctx context.Context, p *part, c late, data []byte) error 
 }
 
 // sendHeld waits for the known chunks and then sends all held spans.
-func (w *worker) settle(ctx context.Context) error {
+func (w *worker) sendHeld(ctx context.Context) error {
 	if err := w.wait(ctx); err != nil || len(w.held) == 0 {
 		return err
 	}
@@ -183,7 +183,7 @@ func (w *worker) settle(ctx context.Context) error {
 func (w *worker) catchUp(ctx context.Context) error {
 	for {
 		p := w.held[0]
-		if err := w.again(ctx, p); err != nil {
+		if err := w.packDeferred(ctx, p); err != nil {
 			return err
 		}
 		if len(w.held) == 1 {
@@ -197,7 +197,7 @@ func (w *worker) catchUp(ctx context.Context) error {
 }
 
 // packDeferred reads a span's deferred chunks again and packs those that are new.
-func (w *worker) again(ctx context.Context, p *part) error {
+func (w *worker) packDeferred(ctx context.Context, p *spanState) error {
 	if !p.early {
 		return nil
 	}
@@ -205,7 +205,7 @@ func (w *worker) again(ctx context.Context, p *part) error {
 	if _, p.done = w.done[p.span]; p.done {
 		return nil
 	}
-	for _, c := range p.late {
+	for _, c := range p.deferred {
 		if err := w.pack(ctx, c.ref, func(b []byte) error {
 			if n, err := w.src.ReadAt(b, c.at); n < len(b) {
 				return fmt.Errorf("read %d bytes at %d again: %w", len(b), c.at, err)
@@ -241,7 +241,7 @@ func (w *worker) flush(ctx context.Context) error {
 		return err
 	}
 	refs, plain := w.packer.refs, len(w.packer.plain)
-	if err := w.room(ctx, wire.FrameSize(len(refs), len(stored))); err != nil {
+	if err := w.ensureSpace(ctx, wire.FrameSize(len(refs), len(stored))); err != nil {
 		return err
 	}
 	if err := w.out.frame(refs, stored); err != nil {
@@ -258,7 +258,7 @@ func (w *worker) flush(ctx context.Context) error {
 }
 
 // finish sends the last frame of a span and its leaf.
-func (w *worker) finish(ctx context.Context, p *part) error {
+func (w *worker) finish(ctx context.Context, p *spanState) error {
 	sums := p.leaf.Sums()
 	if p.done || sums.Count == 0 {
 		return nil
@@ -280,7 +280,7 @@ func (w *worker) finish(ctx context.Context, p *part) error {
 	if err := w.flush(ctx); err != nil {
 		return err
 	}
-	if err := w.room(ctx, wire.LeafSize(len(node))); err != nil {
+	if err := w.ensureSpace(ctx, wire.LeafSize(len(node))); err != nil {
 		return err
 	}
 	w.count(func(r *Result) { r.SentLeaves++ })
@@ -288,12 +288,12 @@ func (w *worker) finish(ctx context.Context, p *part) error {
 }
 
 // ensureSpace gives the worker a batch with space for a record of the given size.
-func (w *worker) room(ctx context.Context, record int) error {
+func (w *worker) ensureSpace(ctx context.Context, record int) error {
 	if w.out != nil {
 		if w.out.fits(record) {
 			return nil
 		}
-		if err := w.handOver(ctx); err != nil {
+		if err := w.submitBatch(ctx); err != nil {
 			return err
 		}
 	}
@@ -307,7 +307,7 @@ func (w *worker) room(ctx context.Context, record int) error {
 }
 
 // submitBatch ends the worker's batch and passes it to a sender.
-func (w *worker) handOver(ctx context.Context) error {
+func (w *worker) submitBatch(ctx context.Context) error {
 	b := w.out
 	if b == nil || b.empty() {
 		return nil

@@ -66,7 +66,7 @@ func (f *fetcher) fetchAdaptively(ctx context.Context) error {
 			err = f.fromDeltas(attempt)
 		}
 		if err == nil && f.left > 0 { // includes the chunks of deltas that could not be decoded
-			err = f.fetchFrames(attempt, f.rest())
+			err = f.fetchFrames(attempt, f.remaining())
 		}
 		switched := errors.Is(context.Cause(attempt), deltapolicy.ErrSwitched)
 		request.End()
@@ -80,7 +80,7 @@ func (f *fetcher) fetchAdaptively(ctx context.Context) error {
 // fromDeltas fetches the job as deltas. Chunks that fail verification stay wanted.
 func (f *fetcher) fromDeltas(ctx context.Context) error {
 	f.waste = 0
-	for _, want := range f.rest() {
+	for _, want := range f.remaining() {
 		err := f.deltas.source.FetchDeltas(ctx, f.deltas.root, want, func(stored []byte, refs []chunk.Ref) error {
 			f.wire.Add(int64(len(stored)))
 			if delta.Is(stored) {

@@ -10,28 +10,28 @@ import (
 // fromDirect fetches as much of the job as possible directly from the store. Chunks that fail verification are left for
 // the source. It returns only output errors and ctx's error.
 func (f *fetcher) fromDirect(ctx context.Context, want []Want) error {
-	var own error
+	var localErr error
 	_ = f.o.Direct.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { // the source supplies whatever is missing
 		f.wire.Add(int64(len(stored)))
 		f.direct.Add(int64(len(stored)))
 		err := f.receiveFrame(stored, refs)
-		if errors.Is(err, errUseless) {
+		if errors.Is(err, errUnexpectedData) {
 			return err
 		}
 		if !errors.Is(err, ErrVerification) {
-			own = err
+			localErr = err
 		}
-		return own
+		return localErr
 	})
 	f.waste = 0
-	if own != nil {
-		return own
+	if localErr != nil {
+		return localErr
 	}
 	return ctx.Err()
 }
 
 // remaining returns the job's outstanding chunks, split into requests of the size used for the source.
-func (f *fetcher) rest() (requests [][]Want) {
+func (f *fetcher) remaining() (requests [][]Want) {
 	part := newJob(sourceLimit(f.wire.Load(), f.fetched.Load()))
 	for _, w := range f.job.want {
 		for _, id := range w.IDs {

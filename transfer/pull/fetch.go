@@ -13,7 +13,7 @@ import (
 )
 
 // errUnexpectedData ends a request whose response contains too much unwanted data.
-var errUseless = errors.New("the source sent unexpected data")
+var errUnexpectedData = errors.New("the source sent unexpected data")
 
 // fetcher fetches one job at a time and holds the buffer for one decoded frame.
 type fetcher struct {
@@ -65,11 +65,11 @@ func (f *fetcher) fetchFrames(ctx context.Context, requests [][]Want) error {
 		if err := f.fromDirect(ctx, slices.Concat(requests...)); err != nil {
 			return err
 		}
-		requests = f.rest()
+		requests = f.remaining()
 	}
 	err := f.fromSource(ctx, requests, false)
 	if errors.Is(err, ErrVerification) {
-		err = f.fromSource(ctx, f.rest(), true)
+		err = f.fromSource(ctx, f.remaining(), true)
 	}
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (f *fetcher) begin(j *job) { f.job, f.left, f.waste = j, j.chunks.Len(), 0 
 
 // wants returns the job's entry for a chunk, or nil if the chunk has arrived or is not in the job.
 func (f *fetcher) wants(id chunk.ID) *wanted {
-	if c := f.job.chunks.Find(id); c != nil && !c.came {
+	if c := f.job.chunks.Find(id); c != nil && !c.received {
 		return c
 	}
 	return nil
@@ -94,14 +94,14 @@ func (f *fetcher) wants(id chunk.ID) *wanted {
 func (f *fetcher) fromSource(ctx context.Context, requests [][]Want, checked bool) error {
 	f.waste = 0
 	for _, want := range requests {
-		var own error
+		var localErr error
 		err := f.src.Fetch(ctx, want, checked, func(stored []byte, refs []chunk.Ref) error {
 			f.wire.Add(int64(len(stored)))
-			own = f.receiveFrame(stored, refs)
-			return own
+			localErr = f.receiveFrame(stored, refs)
+			return localErr
 		})
-		if own != nil {
-			return own
+		if localErr != nil {
+			return localErr
 		}
 		if err != nil {
 			return err
@@ -115,7 +115,7 @@ func (f *fetcher) fromSource(ctx context.Context, requests [][]Want, checked boo
 func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 	if !f.useful(refs) {
 		if f.waste += int64(len(stored)); f.waste > f.job.wasteLimit() {
-			return errUseless
+			return errUnexpectedData
 		}
 		return nil
 	}
@@ -132,53 +132,53 @@ func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 
 // placePlain is like place for the decoded bytes of a frame or delta.
 func (f *fetcher) placePlain(b []byte, refs []chunk.Ref) (err error) {
-	came, err := f.check(b, refs)
+	received, err := f.check(b, refs)
 	defer func() {
 		if err != nil {
-			for _, id := range came {
-				f.job.chunks.Find(id).came = false
+			for _, id := range received {
+				f.job.chunks.Find(id).received = false
 			}
-			f.left += len(came)
+			f.left += len(received)
 		}
 	}()
 	if err != nil {
 		return err
 	}
-	return f.keep(b, came)
+	return f.writeRuns(b, received)
 }
 
 // check verifies the wanted chunks in plain and plans their writes. It marks the returned chunks as received, even on
 // error.
-func (f *fetcher) check(plain []byte, refs []chunk.Ref) (came []chunk.ID, err error) {
+func (f *fetcher) check(plain []byte, refs []chunk.Ref) (received []chunk.ID, err error) {
 	f.runs = f.runs[:0]
 	f.hasher.Reset() // discard input left by a frame that was too short
 	lo := 0
 	for _, ref := range refs {
 		if int64(ref.Length) > int64(len(plain)-lo) {
-			return came, fmt.Errorf("%w: frame is shorter than its chunks", ErrVerification)
+			return received, fmt.Errorf("%w: frame is shorter than its chunks", ErrVerification)
 		}
 		hi := lo + int(ref.Length)
 		if c := f.wants(ref.ID); c != nil {
 			if ref.Length != c.length {
-				return came, fmt.Errorf("%w: chunk %s does not match its digest", ErrVerification, ref.ID.Short())
+				return received, fmt.Errorf("%w: chunk %s does not match its digest", ErrVerification, ref.ID.Short())
 			}
 			f.plan(run{lo, hi, c.first})
 			for _, at := range c.others {
 				f.plan(run{lo, hi, at})
 			}
-			c.came = true
+			c.received = true
 			f.left--
-			came = append(came, ref.ID)
+			received = append(received, ref.ID)
 			f.hasher.Add(plain[lo:hi])
 		}
 		lo = hi
 	}
 	for i, id := range f.hasher.IDs() {
-		if id != came[i] {
-			return came, fmt.Errorf("%w: chunk %s does not match its digest", ErrVerification, came[i].Short())
+		if id != received[i] {
+			return received, fmt.Errorf("%w: chunk %s does not match its digest", ErrVerification, received[i].Short())
 		}
 	}
-	return came, nil
+	return received, nil
 }
 
 // plan queues a run for writing, and merges it with the previous one if they are adjacent.
@@ -193,7 +193,7 @@ func (f *fetcher) plan(r run) {
 }
 
 // writeRuns writes the planned runs of plain and records the offsets of the received chunks, which must be verified.
-func (f *fetcher) keep(plain []byte, came []chunk.ID) error {
+func (f *fetcher) writeRuns(plain []byte, received []chunk.ID) error {
 	if f.memory != nil {
 		for _, r := range f.runs {
 			f.fetched.Add(int64(copy(f.memory[r.at:], plain[r.lo:r.hi])))
@@ -206,7 +206,7 @@ func (f *fetcher) keep(plain []byte, came []chunk.ID) error {
 		}
 		f.fetched.Add(int64(r.hi - r.lo))
 	}
-	for _, id := range came {
+	for _, id := range received {
 		if err := f.done.Add(id, uint64(f.job.chunks.Find(id).first)); err != nil {
 			return err
 		}

@@ -26,11 +26,11 @@ type job struct {
 
 // wanted is a chunk of a job and its offsets on the disk.
 type wanted struct {
-	length uint32
-	came   bool
-	placed bool
-	first  int64   // first guest offset, valid if placed is set
-	others []int64 // further offsets; most chunks have none
+	length   uint32
+	received bool
+	placed   bool
+	first    int64   // first guest offset, valid if placed is set
+	others   []int64 // further offsets; most chunks have none
 }
 
 func (w *wanted) place(at int64) {
@@ -82,7 +82,7 @@ func (j *job) add(span int64, ref chunk.Ref, places ...int64) {
 func (j *job) full() bool { return j.plain >= j.limit }
 
 // merge adds all chunks of another job.
-func (j *job) take(o *job) {
+func (j *job) merge(o *job) {
 	for _, w := range o.want {
 		for _, id := range w.IDs {
 			c := o.chunks.Find(id)
@@ -115,7 +115,7 @@ func gather(ctx context.Context, in <-chan *job, out chan<- *job) error {
 			case next == nil:
 				next = j
 			default:
-				next.take(j)
+				next.merge(j)
 			}
 		case to <- next:
 			next = nil

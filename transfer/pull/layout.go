@@ -11,7 +11,7 @@ import (
 var errInPlace = fmt.Errorf("%w: a block device supports only the raw format", ErrOutput)
 
 // errLayoutAndRepack indicates a programming error in the caller.
-var errBoth = errors.New("a pull has a layout or repacks, not both")
+var errLayoutAndRepack = errors.New("a pull has a layout or repacks, not both")
 
 // layout returns the requested output layout, or nil for a raw disk.
 func (p *puller) layout() (diskformat.Layout, error) {
@@ -19,7 +19,7 @@ func (p *puller) layout() (diskformat.Layout, error) {
 		return nil, nil
 	}
 	if p.o.Repack != nil {
-		return nil, errBoth
+		return nil, errLayoutAndRepack
 	}
 	l, err := p.o.Layout(p.root.Length)
 	if err != nil {

@@ -131,7 +131,7 @@ func TestLayoutRefused(t *testing.T) {
 	}
 	both := g.layout(diskformat.OutputQCOW2)
 	both.Repack = func(context.Context, string, *os.File) error { return nil }
-	if _, err := Run(t.Context(), newNode(g.g, g.d), both); !errors.Is(err, errBoth) {
+	if _, err := Run(t.Context(), newNode(g.g, g.d), both); !errors.Is(err, errLayoutAndRepack) {
 		t.Errorf("both: %v", err)
 	}
 	g.unfinished(0)

@@ -7,5 +7,5 @@ func RemoveLeftovers(out string) {
 	if target, err := filepath.EvalSymlinks(out); err == nil {
 		out = target
 	}
-	(&output{name: out}).tidy()
+	(&output{name: out}).removeLeftovers()
 }

@@ -10,7 +10,7 @@ import (
 
 // An unfinished file may have filled the disk, so it is removed before the next pull writes, unless that pull resumes
 // it.
-func TestLeftoversGoBeforeAPullWrites(t *testing.T) {
+func TestLeftoversAreRemovedBeforeWriting(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "disk.raw")
 	interrupted := func(root byte) *output {
 		t.Helper()

@@ -7,10 +7,10 @@ import (
 )
 
 // resolveLocally reuses the chunks that the output or the seed already has, and sends the others to missing.
-func (p *puller) lookLocally(ctx context.Context, spans <-chan span, missing chan<- *job) error {
-	l := &local{puller: p, buf: make([]byte, max(stretchSize, p.root.Params.Max))}
+func (p *puller) resolveLocally(ctx context.Context, spans <-chan span, missing chan<- *job) error {
+	l := &local{puller: p, buf: make([]byte, max(maxExtentBytes, p.root.Params.Max))}
 	for s := range spans {
-		if err := l.lookAt(ctx, s, missing); err != nil {
+		if err := l.resolveSpan(ctx, s, missing); err != nil {
 			return err
 		}
 		p.report()
@@ -21,12 +21,12 @@ func (p *puller) lookLocally(ctx context.Context, spans <-chan span, missing cha
 // local finds chunks in the output and the seed. It is not safe for concurrent use.
 type local struct {
 	*puller
-	buf     []byte // fits the longest chunk or a seed extent
-	stretch stretch
-	hasher  chunk.Hasher
+	buf        []byte // fits the longest chunk or a seed extent
+	seedExtent seedExtent
+	hasher     chunk.Hasher
 }
 
-func (l *local) lookAt(ctx context.Context, s span, missing chan<- *job) error {
+func (l *local) resolveSpan(ctx context.Context, s span, missing chan<- *job) error {
 	next := newJob(l.jobLimit())
 	miss := func(ref chunk.Ref, at int64) { next.add(s.number, ref, at) }
 	at := s.number * l.root.Shape().Span
@@ -39,7 +39,7 @@ func (l *local) lookAt(ctx context.Context, s span, missing chan<- *job) error {
 			if err := l.out.hole(at, int64(e.Length)); err != nil {
 				return err
 			}
-		} else if err := l.look(ref, at, miss); err != nil {
+		} else if err := l.resolveChunk(ref, at, miss); err != nil {
 			return err
 		}
 		at += int64(e.Length)
@@ -50,7 +50,7 @@ func (l *local) lookAt(ctx context.Context, s span, missing chan<- *job) error {
 			next = newJob(l.jobLimit())
 		}
 	}
-	if err := l.takeStretch(miss); err != nil {
+	if err := l.copyExtent(miss); err != nil {
 		return err
 	}
 	return pass(ctx, next, missing)
@@ -70,7 +70,7 @@ func pass(ctx context.Context, j *job, missing chan<- *job) error {
 
 // resolveChunk handles the chunk at guest offset at. It reuses a copy in the output if there is one, and otherwise
 // calls queueFromSeed.
-func (l *local) look(ref chunk.Ref, at int64, missing func(ref chunk.Ref, at int64)) error {
+func (l *local) resolveChunk(ref chunk.Ref, at int64, missing func(ref chunk.Ref, at int64)) error {
 	off, ok, err := l.done.Get(ref.ID)
 	if err != nil {
 		return err
@@ -90,11 +90,11 @@ func (l *local) look(ref chunk.Ref, at int64, missing func(ref chunk.Ref, at int
 		l.seeded.Add(int64(len(b)))
 		return l.out.write(b, at)
 	}
-	return l.lookAhead(ahead{ref, at, ok}, missing)
+	return l.queueFromSeed(seedChunk{ref, at, ok}, missing)
 }
 
 // queueFromSeed adds a chunk to the current extent if the seed's manifest lists it. Otherwise it calls missing.
-func (l *local) lookAhead(c ahead, missing func(ref chunk.Ref, at int64)) error {
+func (l *local) queueFromSeed(c seedChunk, missing func(ref chunk.Ref, at int64)) error {
 	if l.seed == nil {
 		missing(c.Ref, c.at)
 		return nil
@@ -107,11 +107,11 @@ func (l *local) lookAhead(c ahead, missing func(ref chunk.Ref, at int64)) error 
 		missing(c.Ref, c.at)
 		return nil
 	}
-	if !l.stretch.takes(c, int64(off)) {
-		if err := l.takeStretch(missing); err != nil {
+	if !l.seedExtent.canAppend(c, int64(off)) {
+		if err := l.copyExtent(missing); err != nil {
 			return err
 		}
 	}
-	l.stretch.add(c, int64(off))
+	l.seedExtent.add(c, int64(off))
 	return nil
 }

@@ -34,8 +34,8 @@ type output struct {
 	used    bool              // the file had earlier contents, which may be wrong
 	mode    fs.FileMode       // final mode; the file has partialMode until then
 
-	turn    sync.Mutex // held while writing
-	settler settler
+	writeMu sync.Mutex // held while writing
+	syncer  syncer
 }
 
 // openOutput opens the target of a pull. The unfinished file's name includes the root, so a later pull of the same
@@ -59,8 +59,8 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("output: %w", err)
 	default:
-		if o.name, err = pointed(name); err == nil {
-			o.mode, err = usualMode(filepath.Dir(o.name))
+		if o.name, err = followLinks(name); err == nil {
+			o.mode, err = defaultMode(filepath.Dir(o.name))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("output: %w", err)
@@ -72,7 +72,7 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 		prefix += "." + layout.Name()
 	}
 	o.partial = prefix + ".partial"
-	o.tidy() // earlier pulls may hold the space that this one needs
+	o.removeLeftovers() // earlier pulls may hold the space that this one needs
 	return o, o.openPartial(size, sparse)
 }
 
@@ -87,7 +87,7 @@ func wantSparse(name string, layout diskformat.Layout, holes int64) bool {
 }
 
 // followLinks resolves symbolic links to a file that does not exist yet.
-func pointed(name string) (string, error) {
+func followLinks(name string) (string, error) {
 	for range 40 { // the limit on Linux
 		to, err := os.Readlink(name)
 		if err != nil {
@@ -106,7 +106,7 @@ func pointed(name string) (string, error) {
 }
 
 // defaultMode returns the mode that a new file gets in dir, after the umask and the directory's default ACL.
-func usualMode(dir string) (fs.FileMode, error) {
+func defaultMode(dir string) (fs.FileMode, error) {
 	name := filepath.Join(dir, ".loggia-"+rand.Text())
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
@@ -120,24 +120,24 @@ func usualMode(dir string) (fs.FileMode, error) {
 }
 
 // partialMode is the mode of an unfinished file.
-const ownMode = 0o600
+const partialMode = 0o600
 
 // openPartial opens and locks the unfinished file. The lock keeps other pulls out until the file has been renamed.
 func (o *output) openPartial(size int64, sparse bool) error {
 	if st, err := os.Lstat(o.partial); err == nil && !st.Mode().IsRegular() {
 		return fmt.Errorf("unfinished output %s is not a regular file", o.partial)
 	}
-	f, err := openOwn(o.partial)
+	f, err := openWritable(o.partial)
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	st, err := locked(f, o.partial)
+	st, err := lockFile(f, o.partial)
 	if errors.Is(err, errNoLocks) { // nothing prevents concurrent pulls on this file system
 		st, err = f.Stat()
 	}
 	if err == nil {
 		o.file, o.used = f, st.Size() > 0
-		err = f.Chmod(ownMode)
+		err = f.Chmod(partialMode)
 	}
 	if err == nil && sparse {
 		hostfs.MakeSparse(f)
@@ -153,30 +153,30 @@ func (o *output) openPartial(size int64, sparse bool) error {
 
 // openWritable opens an unfinished file for writing. The file may be read-only if an earlier pull stopped just before
 // the rename, in which case its mode is reset.
-func openOwn(name string) (*os.File, error) {
-	f, err := hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
+func openWritable(name string) (*os.File, error) {
+	f, err := hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, partialMode)
 	if !errors.Is(err, fs.ErrPermission) {
 		return f, err
 	}
 	if f, err = os.Open(name); err != nil {
 		return nil, err
 	}
-	if _, err = locked(f, name); err == nil || errors.Is(err, errNoLocks) {
-		if err = f.Chmod(ownMode); err != nil && runtime.GOOS == "windows" { // Chmod on a handle needs write access there
-			err = os.Chmod(name, ownMode)
+	if _, err = lockFile(f, name); err == nil || errors.Is(err, errNoLocks) {
+		if err = f.Chmod(partialMode); err != nil && runtime.GOOS == "windows" { // Chmod on a handle needs write access there
+			err = os.Chmod(name, partialMode)
 		}
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, err
 	}
-	return hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, ownMode)
+	return hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, partialMode)
 }
 
 // errNoLocks means that the file system does not support locks.
 var errNoLocks = errors.New("file locking is not supported")
 
 // lockFile locks f until it is closed. It fails if another process holds the lock, or if name no longer refers to f.
-func locked(f *os.File, name string) (fs.FileInfo, error) {
+func lockFile(f *os.File, name string) (fs.FileInfo, error) {
 	switch ok, err := filelock.TryLock(f); {
 	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, syscall.ENOLCK):
 		return nil, fmt.Errorf("%w: %w", errNoLocks, err)
@@ -212,7 +212,7 @@ func openDevice(name string, size int64) (*output, error) {
 }
 
 // locate maps guest offset at to a file offset, and returns how many of the n bytes are contiguous there.
-func (o *output) where(at, n int64) (off, m int64, ok bool) {
+func (o *output) locate(at, n int64) (off, m int64, ok bool) {
 	if o.layout == nil {
 		return at, n, true
 	}
@@ -226,7 +226,7 @@ var errNoPlace = errors.New("output: the layout has no place for data")
 // write writes guest bytes for a guest offset.
 func (o *output) write(b []byte, at int64) error {
 	for len(b) > 0 {
-		off, n, ok := o.where(at, int64(len(b)))
+		off, n, ok := o.locate(at, int64(len(b)))
 		if !ok {
 			return errNoPlace
 		}
@@ -241,19 +241,19 @@ func (o *output) write(b []byte, at int64) error {
 // store writes bytes at a file offset. It is called concurrently. The kernel allows one write per file at a time and
 // makes other threads spin, so waiting on a mutex here saves CPU time.
 func (o *output) store(b []byte, off int64) error {
-	o.turn.Lock()
-	defer o.turn.Unlock()
+	o.writeMu.Lock()
+	defer o.writeMu.Unlock()
 	if _, err := o.file.WriteAt(b, off); err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	o.settler.wrote(o.file, len(b))
+	o.syncer.wrote(o.file, len(b))
 	return nil
 }
 
 // holds reads len(b) bytes at guest offset at into b, and reports whether they are the given chunk.
 func (o *output) holds(b []byte, id chunk.ID, at int64) bool {
 	for done := int64(0); done < int64(len(b)); {
-		off, n, ok := o.where(at+done, int64(len(b))-done)
+		off, n, ok := o.locate(at+done, int64(len(b))-done)
 		if !ok {
 			return false
 		}
@@ -272,7 +272,7 @@ var zeros [1 << 20]byte
 // not store.
 func (o *output) hole(at, n int64) error {
 	for o.used && n > 0 {
-		off, m, ok := o.where(at, n)
+		off, m, ok := o.locate(at, n)
 		if ok {
 			if err := o.zero(off, m); err != nil {
 				return err
@@ -296,9 +296,9 @@ func (o *output) zero(off, n int64) error {
 			return fmt.Errorf("output: read back: %w", err)
 		}
 		if z := zeros[:m]; !bytes.Equal(b[:m], z) {
-			o.turn.Lock()
+			o.writeMu.Lock()
 			_, err := o.file.WriteAt(z, off)
-			o.turn.Unlock()
+			o.writeMu.Unlock()
 			if err != nil {
 				return fmt.Errorf("output: %w", err)
 			}
@@ -318,12 +318,12 @@ func (o *output) repack(ctx context.Context, fn func(context.Context, string, *o
 	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("output: %w", err)
 	}
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, ownMode)
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, partialMode)
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
 	err = errors.Join(fn(ctx, o.partial, f), f.Chmod(o.mode))
-	if !o.settler.off {
+	if !o.syncer.off {
 		err = errors.Join(err, f.Sync())
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
@@ -347,19 +347,19 @@ func (o *output) finish() error {
 
 // close syncs the file unless syncing is off. If the disk is complete, it also renames the file while it still holds
 // the lock.
-func (o *output) close(whole bool) (err error) {
+func (o *output) close(complete bool) (err error) {
 	defer func() {
 		if failed := o.file.Close(); failed != nil {
 			err = errors.Join(err, fmt.Errorf("output: %w", failed))
 		}
 	}()
-	if whole {
+	if complete {
 		err = o.finish()
 	}
-	if whole && o.name != "" {
+	if complete && o.name != "" {
 		err = errors.Join(err, o.file.Chmod(o.mode))
 	}
-	lost := o.settler.end(o.file)
+	lost := o.syncer.end(o.file)
 	if lost != nil && o.name != "" {
 		// Data that failed to sync is still correct in the page cache, so the next run would wrongly resume from it.
 		lost = errors.Join(lost, os.Remove(o.partial))
@@ -367,17 +367,17 @@ func (o *output) close(whole bool) (err error) {
 	if err = errors.Join(err, lost); err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	if !whole || o.name == "" {
+	if !complete || o.name == "" {
 		return nil
 	}
 	if err = hostfs.Flush(o.file); err == nil {
-		err = o.take()
+		err = o.rename()
 	}
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	o.tidy()
-	if o.settler.off {
+	o.removeLeftovers()
+	if o.syncer.off {
 		return nil
 	}
 	return atomicfile.SyncDir(filepath.Dir(o.name))
@@ -388,7 +388,7 @@ var leftover = regexp.MustCompile(`^\.[0-9a-f]{12}(\.[a-z0-9-]+)?\.partial$`)
 
 // removeLeftovers removes unlocked unfinished files from pulls of other content to this output. They are hidden files
 // and would otherwise stay forever. Errors are ignored.
-func (o *output) tidy() {
+func (o *output) removeLeftovers() {
 	dir, base := filepath.Split(o.name)
 	entries, err := os.ReadDir(filepath.Clean(dir + "."))
 	if err != nil {
@@ -404,7 +404,7 @@ func (o *output) tidy() {
 		if err != nil {
 			continue
 		}
-		if _, err := locked(f, name); err == nil {
+		if _, err := lockFile(f, name); err == nil {
 			_ = os.Remove(packedOf(name))
 			_ = os.Remove(name)
 		}
@@ -413,7 +413,7 @@ func (o *output) tidy() {
 }
 
 // rename gives the written file its final name.
-func (o *output) take() error {
+func (o *output) rename() error {
 	if o.packed == "" {
 		return hostfs.Rename(o.partial, o.name)
 	}

@@ -32,7 +32,7 @@ func TestOnePullAtATime(t *testing.T) {
 	if err := errors.Join(first.write([]byte("disk"), 0), first.close(true)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := locked(late, first.partial); !errors.Is(err, ErrOutput) {
+	if _, err := lockFile(late, first.partial); !errors.Is(err, ErrOutput) {
 		t.Errorf("what has its name already: %v", err)
 	}
 	second, err := openOutput(name, chunk.ID{1}, 4, nil, false)

@@ -115,7 +115,7 @@ func TestModes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if st, err := o.file.Stat(); err != nil || st.Mode() != ownMode {
+			if st, err := o.file.Stat(); err != nil || st.Mode() != partialMode {
 				t.Errorf("unfinished: %v, %v", st.Mode(), err)
 			}
 			if err := o.close(whole); err != nil {
@@ -129,7 +129,7 @@ func TestModes(t *testing.T) {
 }
 
 // A pull through a dangling symbolic link creates the link's target.
-func TestLinkToNothing(t *testing.T) {
+func TestDanglingSymlink(t *testing.T) {
 	dir := t.TempDir()
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "big"), 0o700), os.Symlink("big/disk.raw", filepath.Join(dir, "disk.raw"))); err != nil {
 		t.Fatal(err)

@@ -31,11 +31,11 @@ func (p *puller) pipeline(ctx context.Context, cancel func(), nodes manifest.Get
 	missing, jobs := make(chan *job), make(chan *job)
 	g.Go(func() error {
 		defer close(spans)
-		return refuse(p.readLeaves(ctx, nodes, spans))
+		return classify(p.readLeaves(ctx, nodes, spans))
 	})
 	local, lctx := errgroup.WithContext(ctx)
 	for range p.o.Workers {
-		local.Go(func() error { return p.lookLocally(lctx, spans, missing) })
+		local.Go(func() error { return p.resolveLocally(lctx, spans, missing) })
 	}
 	g.Go(func() error {
 		defer close(missing)
@@ -84,7 +84,7 @@ func (p *puller) readLeaves(ctx context.Context, nodes manifest.Getter, spans ch
 // manifest.Nodes sends them, and verifies each digest.
 type streamed struct {
 	NodeReader
-	tell manifest.PutFunc // may be nil
+	onNode manifest.PutFunc // may be nil
 }
 
 func (p *puller) streamed(r NodeReader) streamed { return streamed{r, p.o.Nodes} }
@@ -95,8 +95,8 @@ func (s streamed) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	switch {
 	case errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("%w: the manifest is truncated", ErrVerification)
-	case err == nil && s.tell != nil && digest.Of(b) == id: // a wrong node is not passed on, and the walk rejects it
-		err = s.tell(ctx, id, b)
+	case err == nil && s.onNode != nil && digest.Of(b) == id: // a wrong node is not passed on, and the walk rejects it
+		err = s.onNode(ctx, id, b)
 	}
 	return b, err
 }

@@ -136,7 +136,7 @@ type puller struct {
 
 	resumed, seeded, fetched, wire, direct atomic.Int64
 
-	telling sync.Mutex // serializes calls of Options.Progress
+	progressMu sync.Mutex // serializes calls of Options.Progress
 }
 
 func (p *puller) progress() Progress {
@@ -149,8 +149,8 @@ func (p *puller) progress() Progress {
 
 func (p *puller) report() {
 	if p.o.Progress != nil {
-		p.telling.Lock()
-		defer p.telling.Unlock()
+		p.progressMu.Lock()
+		defer p.progressMu.Unlock()
 		p.o.Progress(p.progress())
 	}
 }
@@ -165,7 +165,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	}
 	defer stream.Close()
 	if p.root, err = manifest.Open(ctx, p.streamed(stream), p.o.Root); err != nil {
-		return refuse(err)
+		return classify(err)
 	}
 	layout, err := p.layout()
 	if err != nil {
@@ -175,7 +175,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if p.out, err = openOutput(p.o.Out, p.o.Root, p.root.Length, layout, sparse); err != nil {
 		return err
 	}
-	p.out.settler.off = p.o.NoSync && p.out.name != ""
+	p.out.syncer.off = p.o.NoSync && p.out.name != ""
 	defer func() { err = errors.Join(err, p.out.close(err == nil)) }()
 	if p.o.Repack != nil && p.out.name == "" {
 		return fmt.Errorf("output %s: %w", p.o.Out, errInPlace)
@@ -200,7 +200,7 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 		return err
 	}
 	defer p.dec.Close()
-	if err := p.askKnown(ctx); err != nil {
+	if err := p.loadKnown(ctx); err != nil {
 		return err
 	}
 	if p.seed != nil {
@@ -218,14 +218,14 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 		p.deltas.base.Offsets = idset.New(p.o.TempDir, idsInMemory)
 		defer p.deltas.base.Offsets.Close()
 	}
-	if err := p.takeSeed(ctx, kept); err != nil {
+	if err := p.copyFromSeed(ctx, kept); err != nil {
 		return err
 	}
 	return p.pipeline(ctx, cancel, kept)
 }
 
 // classify wraps errors for an invalid manifest in ErrVerification.
-func refuse(err error) error {
+func classify(err error) error {
 	if errors.Is(err, manifest.ErrDamaged) || errors.Is(err, manifest.ErrInvalid) || errors.Is(err, manifest.ErrLimit) {
 		return fmt.Errorf("%w: %w", ErrVerification, err)
 	}

@@ -119,7 +119,7 @@ func TestHoleDisk(t *testing.T) {
 	g.check()
 }
 
-func TestWhatIsNotTheDiskIsRefused(t *testing.T) {
+func TestCorruptSourceIsRejected(t *testing.T) {
 	flip := func(b []byte) []byte {
 		b = bytes.Clone(b)
 		b[len(b)-3] ^= 1
@@ -172,7 +172,7 @@ func TestWhatIsNotTheDiskIsRefused(t *testing.T) {
 }
 
 // After corrupt data, the pull repeats the request with checked set.
-func TestWhatComesWrongIsAskedForChecked(t *testing.T) {
+func TestCorruptDataIsRetriedChecked(t *testing.T) {
 	g := newRig(t, 24<<20)
 	n := newNode(g.g, g.d)
 	n.unsound = true
@@ -201,7 +201,7 @@ func refused(t *testing.T, g *rig, n *node, seed ...SeedSource) {
 	}
 }
 
-func TestEndlessAnswer(t *testing.T) {
+func TestEndlessResponse(t *testing.T) {
 	g := newRig(t, 4<<20)
 	n := newNode(g.g, g.d)
 	n.alter = func(_ int, stored []byte, _ []chunk.Ref, p func([]byte, []chunk.Ref) error) error {
@@ -211,7 +211,7 @@ func TestEndlessAnswer(t *testing.T) {
 			}
 		}
 	}
-	if _, err := Run(t.Context(), n, g.options()); !errors.Is(err, errUseless) {
+	if _, err := Run(t.Context(), n, g.options()); !errors.Is(err, errUnexpectedData) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -241,7 +241,7 @@ func (n hangingNode) Tree(ctx context.Context) (NodeReader, error) {
 }
 
 // A failure stops the other stages, including those that are blocked on the source.
-func TestFailureEndsTheTree(t *testing.T) {
+func TestFailureAbortsManifestStream(t *testing.T) {
 	g := newRig(t, 24<<20)
 	broke := errors.New("connection broke")
 	n := newNode(g.g, g.d)
@@ -259,7 +259,7 @@ func TestFailureEndsTheTree(t *testing.T) {
 	}
 }
 
-func TestOutputsThatCannotBe(t *testing.T) {
+func TestUnusableOutputs(t *testing.T) {
 	g := newRig(t, 2<<20)
 	dir := filepath.Dir(g.out)
 	for name, out := range map[string]string{"folder": dir, "character device": os.DevNull, "no folder": filepath.Join(dir, "no", "x")} {

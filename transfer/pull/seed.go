@@ -13,7 +13,7 @@ import (
 )
 
 // loadKnown loads the seed's chunk offsets from Options.Known.
-func (p *puller) askKnown(ctx context.Context) error {
+func (p *puller) loadKnown(ctx context.Context) error {
 	if p.o.Seed == nil || p.o.Known == nil {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (p *puller) askKnown(ctx context.Context) error {
 
 // copyFromSeed chunks the seed with the disk's parameters, and writes each chunk that the disk needs to its first
 // offset. A chunk is hashed and written from the same buffer, so concurrent changes to the seed are harmless.
-func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
+func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 	first := idset.New(p.o.TempDir, idsInMemory)
 	defer first.Close()
 	err := manifest.Walk(ctx, nodes, p.root, func(n int64, leaf *manifest.Leaf) error {
@@ -64,7 +64,7 @@ func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
 		err = nodes.rewind()
 	}
 	if err != nil {
-		return refuse(err)
+		return classify(err)
 	}
 	var tree *manifest.Builder // computes the seed's root; nil without deltas or if the seed's size is invalid
 	if p.deltas != nil {
@@ -73,7 +73,7 @@ func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
 	g, cutting := errgroup.WithContext(ctx)
 	var next atomic.Int64
 	for range p.o.Workers {
-		g.Go(func() error { return p.cutSeed(cutting, &next, first, tree) })
+		g.Go(func() error { return p.chunkSeed(cutting, &next, first, tree) })
 	}
 	if err := g.Wait(); err != nil || tree == nil {
 		return err
@@ -86,7 +86,7 @@ func (p *puller) takeSeed(ctx context.Context, nodes *spool) error {
 }
 
 // chunkSeed processes spans of the seed until none are left.
-func (p *puller) cutSeed(ctx context.Context, next *atomic.Int64, first *idset.Set, tree *manifest.Builder) error {
+func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset.Set, tree *manifest.Builder) error {
 	params := p.root.Params
 	cut, err := chunk.NewCutter(params, make([]byte, params.BufferSize()+1<<20))
 	if err != nil {

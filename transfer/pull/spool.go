@@ -36,7 +36,7 @@ func (s *spool) close() { s.file.Close() }
 // Node implements manifest.Getter for a walk.
 func (s *spool) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if s.r != nil {
-		return s.again()
+		return s.readCached()
 	}
 	b, err := s.stream.Node(ctx, id)
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *spool) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return b, nil
 }
 
-func (s *spool) again() ([]byte, error) {
+func (s *spool) readCached() ([]byte, error) {
 	var n [4]byte
 	if _, err := io.ReadFull(s.r, n[:]); err != nil {
 		return nil, fmt.Errorf("cached manifest: %w", err)

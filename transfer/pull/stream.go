@@ -38,7 +38,7 @@ func Stream(ctx context.Context, src Source, w io.Writer, o Options) (Progress, 
 	}
 	p := &puller{src: src, o: o}
 	err := p.stream(ctx, w)
-	return p.progress(), refuse(err)
+	return p.progress(), classify(err)
 }
 
 func (p *puller) stream(ctx context.Context, w io.Writer) error {

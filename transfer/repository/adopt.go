@@ -16,7 +16,7 @@ import (
 )
 
 // parallelDirectoryReads limits concurrent reads of pack directories.
-const directories = 8
+const parallelDirectoryReads = 8
 
 // Adopted counts what Adopt found.
 type Adopted struct {
@@ -56,7 +56,7 @@ func (w *Writer) adoptPacks(ctx context.Context, kind pack.Kind, epoch uint64, s
 	var mu sync.Mutex
 	var found Adopted
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(directories)
+	g.SetLimit(parallelDirectoryReads)
 	dir := w.repo.Keys.Packs(kind, epoch)
 	w.repo.requests.Add(1)
 	err := w.repo.Store.List(gctx, dir, "", func(info blobstore.Info) error {
@@ -109,7 +109,7 @@ func (w *Writer) adoptPack(ctx context.Context, kind pack.Kind, epoch uint64, in
 	}
 	w.recent.Add(index.Pack{Kind: kind, Epoch: epoch, ID: id, Size: info.Size}, dir)
 	if w.recent.Chunks() > spillChunks {
-		w.work.Go(w.spillAside)
+		w.work.Go(w.spillInBackground)
 	}
 	return one, nil
 }

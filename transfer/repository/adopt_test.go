@@ -64,7 +64,7 @@ func TestSuccessorAdopts(t *testing.T) {
 	}
 }
 
-func checkSuccessor(t *testing.T, g *rig, frames []made, durable int64) {
+func checkSuccessor(t *testing.T, g *rig, frames []testFrame, durable int64) {
 	t.Helper()
 	w := g.writer(t, 2, nil)
 	found, err := w.Adopt(t.Context(), []uint64{1}, nil)
@@ -91,13 +91,13 @@ func checkSuccessor(t *testing.T, g *rig, frames []made, durable int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds(t, open(t, g.repo, refs), frames)
+	assertContains(t, open(t, g.repo, refs), frames)
 	if got := w.Stats().StoredBytes; got != sent {
 		t.Errorf("stats say %d bytes were sent, want %d", got, sent)
 	}
 }
 
-func TestAdoptPassesOverWhatIsNoPack(t *testing.T) {
+func TestAdoptSkipsInvalidPacks(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 1, nil)
 	frames := g.frames(t, 4, 5, 1000)
@@ -130,7 +130,7 @@ func TestAdoptPassesOverWhatIsNoPack(t *testing.T) {
 	if err != nil || found.Packs != 1 || found.Bad != 5 {
 		t.Errorf("adopted %+v, %v, want 1 pack and 5 bad objects", found, err)
 	}
-	holds(t, next, frames[:1])
+	assertContains(t, next, frames[:1])
 	for i, m := range frames[1:] {
 		if ok, err := next.Has(m.refs[0].ID); ok || err != nil {
 			t.Errorf("chunk of bad or condemned pack %d is there: %v, %v", i+1, ok, err)
@@ -157,7 +157,7 @@ func flip(b []byte, at int) []byte {
 }
 
 // finished writes some frames and returns them with the segments that would be committed.
-func finished(t *testing.T, g *rig) ([]made, []SegmentRef) {
+func finished(t *testing.T, g *rig) ([]testFrame, []SegmentRef) {
 	t.Helper()
 	w := g.writer(t, 1, nil)
 	frames := g.frames(t, 5, 5, 10_000)
@@ -246,7 +246,7 @@ func TestDamagedSegment(t *testing.T) {
 	if err := os.Truncate(local, 100); err != nil {
 		t.Fatal(err)
 	}
-	holds(t, open(t, g.repo, refs), frames) // downloaded again
+	assertContains(t, open(t, g.repo, refs), frames) // downloaded again
 
 	b, err := os.ReadFile(local)
 	if err != nil {
@@ -259,7 +259,7 @@ func TestDamagedSegment(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds(t, open(t, next, refs), frames)
+	assertContains(t, open(t, next, refs), frames)
 	if now, err := os.ReadFile(local); err != nil || !bytes.Equal(now, good) {
 		t.Errorf("the damaged file stayed; %v", err)
 	}

@@ -16,7 +16,7 @@ const (
 	// versions.
 	DefaultNodes = 12 << 20
 	// privateCacheSize is the size of the cache that a View or Writer creates if its repository has none.
-	ownNodes = 7 << 20
+	privateCacheSize = 7 << 20
 	// windowSize is how many bytes of a node pack are read at once. Reading ahead pays off because the root, the path
 	// to a leaf and the neighboring leaves are both written and requested in sequence.
 	windowSize = 1 << 20
@@ -108,7 +108,7 @@ func (r *Repository) cache() *NodeCache {
 	if r.Nodes != nil {
 		return r.Nodes
 	}
-	return NewNodeCache(ownNodes)
+	return NewNodeCache(privateCacheSize)
 }
 
 func (r *Repository) cacheKey(k cacheKind, id digest.Digest) cacheKey {
@@ -126,7 +126,7 @@ func (c *NodeCache) node(ctx context.Context, r *Repository, loc index.Location,
 		}
 		c.put(cached{key: k, b: plain})
 	}
-	return cut(plain, id, loc.PlainOffset, loc.Length)
+	return extractChunk(plain, id, loc.PlainOffset, loc.Length)
 }
 
 // read returns a decompressed frame. For a node frame, it also reads and caches the surrounding window of the pack.
@@ -141,7 +141,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 			return r.unpack(ctx, loc, stored)
 		}
 	}
-	w = w.moved(loc)
+	w = w.nextWindow(loc)
 	w.key = r.cacheKey(readWindow, loc.Pack)
 	if err := r.readRange(ctx, loc, w.off, w.b); err != nil {
 		return r.plainFrame(ctx, loc) // the rest of the window may be missing
@@ -156,7 +156,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 
 // nextWindow returns the range to read for a frame outside x. It starts at the frame if x precedes it, which suggests a
 // sequential read. Otherwise it surrounds the frame.
-func (x cached) moved(loc index.Location) cached {
+func (x cached) nextWindow(loc index.Location) cached {
 	off := loc.FrameOffset
 	if x.b == nil || off < x.off {
 		off = max(off/windowSize*windowSize, off+int64(loc.FrameStored)-windowSize)
@@ -166,14 +166,14 @@ func (x cached) moved(loc index.Location) cached {
 }
 
 // cachePack caches a newly written node pack, because replication or a reader usually requests all of it right away.
-func (r *Repository) remember(kind pack.Kind, id digest.Digest, object []byte) {
+func (r *Repository) cachePack(kind pack.Kind, id digest.Digest, object []byte) {
 	if r.Nodes != nil && kind == pack.Nodes {
 		r.Nodes.put(cached{key: r.cacheKey(writtenPack, id), b: append([]byte(nil), object...)})
 	}
 }
 
 // readCached fills b from the cached pack of loc and reports whether that range was cached.
-func (r *Repository) remembered(loc index.Location, off int64, b []byte) bool {
+func (r *Repository) readCached(loc index.Location, off int64, b []byte) bool {
 	if r.Nodes == nil || loc.Kind != pack.Nodes {
 		return false
 	}

@@ -120,7 +120,7 @@ func TestRepairedNodes(t *testing.T) {
 }
 
 // The cache's memory does not grow with the number of repositories.
-func TestNodeCacheIsOneForAll(t *testing.T) {
+func TestNodeCacheIsShared(t *testing.T) {
 	g := newRig(t)
 	const limit = 4 << 20
 	c := NewNodeCache(limit)

@@ -30,7 +30,7 @@ func TestOnFilesystem(t *testing.T) {
 	if err != nil || found.Packs == 0 || found.Bad != 0 {
 		t.Fatalf("adopted %+v, %v", found, err)
 	}
-	holds(t, second, frames[:30])
+	assertContains(t, second, frames[:30])
 	for _, m := range frames[30:] {
 		m.add(t, second, pack.Data)
 	}
@@ -38,7 +38,7 @@ func TestOnFilesystem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds(t, open(t, g.repo, refs), frames)
+	assertContains(t, open(t, g.repo, refs), frames)
 	rec, err := g.repo.Version(t.Context(), 2, digest.Of([]byte("root")))
 	if err != nil || !slices.Equal(rec.Segments, refs) {
 		t.Errorf("version record %+v, %v", rec, err)

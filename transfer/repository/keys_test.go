@@ -40,7 +40,7 @@ func TestGoldenKeys(t *testing.T) {
 	}
 }
 
-func TestDomainsThatAreNoKeys(t *testing.T) {
+func TestInvalidDomains(t *testing.T) {
 	for _, domain := range []string{"", "..", "tenant-name", "ABCDEF01", "../../../../", strings.Repeat("a", 81), "0123456/89", "-abcdef01", "abcd.ef0"} {
 		if _, err := NewKeys(domain, 0); !errors.Is(err, ErrKey) {
 			t.Errorf("NewKeys(%q): %v, want ErrKey", domain, err)

@@ -7,13 +7,15 @@ import "loggia/transfer/pack"
 // more memory. Replication uses one lane per piece, so a block is about 8 MiB of adjacent disk data, roughly one
 // request.
 const (
-	laneBlock = 4
-	atOnce    = 2
+	laneBlock   = 4
+	dataStreams = 2
 )
 
 // Lane returns the lane for the nth group of frames from one of several concurrent sources. Frames of one source keep
 // their order within a pack. Even and odd sources fill separate packs.
-func Lane(source int, n uint64) uint64 { return (n*atOnce + uint64(source)%atOnce) * laneBlock }
+func Lane(source int, n uint64) uint64 {
+	return (n*dataStreams + uint64(source)%dataStreams) * laneBlock
+}
 
 // stream identifies a sequence of packs that are filled one after another.
 type stream struct {
@@ -25,15 +27,15 @@ func streamOf(kind pack.Kind, lane uint64) stream {
 	if kind != pack.Data {
 		return stream{kind: kind}
 	}
-	return stream{kind, lane / laneBlock % atOnce}
+	return stream{kind, lane / laneBlock % dataStreams}
 }
 
 // fillingPack returns the pack for the stream's frames, or nil if one must be opened. The data streams share a pack
 // until the first one has been sent, and whenever memory is low. The caller must hold w.mu.
-func (w *Writer) into(s stream) *openPack {
+func (w *Writer) fillingPack(s stream) *openPack {
 	p := w.filling[s]
-	if p == nil && s.kind == pack.Data && (!w.apart || w.opts.Pool.Lent() > w.opts.Pool.Budget()-2*dataBuffer) {
-		p = w.filling[stream{s.kind, (s.n + 1) % atOnce}]
+	if p == nil && s.kind == pack.Data && (!w.separateStreams || w.opts.Pool.Lent() > w.opts.Pool.Budget()-2*dataBuffer) {
+		p = w.filling[stream{s.kind, (s.n + 1) % dataStreams}]
 	}
 	return p
 }

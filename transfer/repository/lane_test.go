@@ -68,7 +68,7 @@ func TestLane(t *testing.T) {
 	for source := range 4 {
 		for n := range uint64(100) {
 			lane := Lane(source, n)
-			if s := streamOf(pack.Data, lane); s.n != uint64(source%atOnce) {
+			if s := streamOf(pack.Data, lane); s.n != uint64(source%dataStreams) {
 				t.Errorf("source %d: lane %d is of stream %d", source, lane, s.n)
 			}
 			if n > 0 && lane <= Lane(source, n-1) {
@@ -87,7 +87,7 @@ func TestHasten(t *testing.T) {
 	w := g.writer(t, 7, nil)
 	frames := g.frames(t, 400, 4, 80_000)
 	var bytes, n int
-	for bytes < worthSending/2 {
+	for bytes < minEarlyPack/2 {
 		frames[n].add(t, w, pack.Data)
 		bytes += len(frames[n].stored)
 		n++
@@ -100,7 +100,7 @@ func TestHasten(t *testing.T) {
 	if w.Hasten(); sent() != 0 {
 		t.Errorf("%d packs sent for %d bytes", sent(), bytes)
 	}
-	for bytes < worthSending {
+	for bytes < minEarlyPack {
 		frames[n].add(t, w, pack.Data)
 		bytes += len(frames[n].stored)
 		n++
@@ -113,7 +113,7 @@ func TestHasten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds(t, open(t, g.repo, refs), frames[:n+1])
+	assertContains(t, open(t, g.repo, refs), frames[:n+1])
 	w.Close()
 	w.Hasten() // does nothing after Close
 }

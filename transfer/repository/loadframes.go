@@ -15,7 +15,7 @@ func (r *Repository) LoadFrames(ctx context.Context, locs []index.Location, fn f
 	g.SetLimit(readAhead)
 	for _, neighbors := range coalesce(locs, readSpan) {
 		g.Go(func() error {
-			request := &reading{r: r, end: neighbors.end()}
+			request := &rangeReader{r: r, end: neighbors.end()}
 			defer request.stop()
 			for _, loc := range neighbors {
 				stored := make([]byte, loc.FrameStored)

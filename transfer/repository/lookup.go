@@ -77,7 +77,7 @@ func (w *Writer) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		return cut(plain, id, loc.PlainOffset, loc.Length)
+		return extractChunk(plain, id, loc.PlainOffset, loc.Length)
 	})
 }
 
@@ -112,7 +112,7 @@ func (w *Writer) read(ctx context.Context, id chunk.ID, durable func(index.Locat
 	var offset uint32
 	for _, ref := range refs {
 		if ref.ID == id {
-			return cut(plain, id, offset, ref.Length)
+			return extractChunk(plain, id, offset, ref.Length)
 		}
 		offset += ref.Length
 	}

@@ -20,8 +20,8 @@ const nodeFrame = 256 << 10
 
 // nodeFramer gathers nodes into frames.
 type nodeFramer struct {
-	w    *Writer
-	turn *semaphore.Weighted // held while adding or sealing; acquire before mu
+	w       *Writer
+	writing *semaphore.Weighted // held while adding or sealing; acquire before mu
 
 	mu    sync.Mutex // guards the fields below; never held while blocking
 	plain []byte
@@ -30,7 +30,7 @@ type nodeFramer struct {
 }
 
 func newNodeFramer(w *Writer) *nodeFramer {
-	return &nodeFramer{w: w, turn: semaphore.NewWeighted(1), at: make(map[chunk.ID][2]int)}
+	return &nodeFramer{w: w, writing: semaphore.NewWeighted(1), at: make(map[chunk.ID][2]int)}
 }
 
 // PutNode stores a tree node under its digest unless it already exists. The node is durable after Flush. PutNode is a
@@ -46,10 +46,10 @@ func (w *Writer) PutNode(ctx context.Context, id chunk.ID, node []byte) error {
 }
 
 func (n *nodeFramer) add(ctx context.Context, id chunk.ID, node []byte) error {
-	if err := n.turn.Acquire(ctx, 1); err != nil {
+	if err := n.writing.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer n.turn.Release(1)
+	defer n.writing.Release(1)
 	if n.has(id) {
 		return nil
 	}
@@ -86,10 +86,10 @@ func (n *nodeFramer) seal(ctx context.Context) error {
 }
 
 func (n *nodeFramer) flush(ctx context.Context) error {
-	if err := n.turn.Acquire(ctx, 1); err != nil {
+	if err := n.writing.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer n.turn.Release(1)
+	defer n.writing.Release(1)
 	return n.seal(ctx)
 }
 

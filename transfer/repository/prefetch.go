@@ -12,15 +12,15 @@ import (
 
 const (
 	// maxPrefetchBytes limits the uncompressed size of the nodes in one Prefetch call.
-	nodesAhead = 2 << 20
+	maxPrefetchBytes = 2 << 20
 	// maxPrefetchNodes limits their number.
-	mostAhead = 128
+	maxPrefetchNodes = 128
 )
 
 // Prefetch implements manifest.Prefetcher. It reads the frames of many nodes concurrently, and adjacent frames in one
 // request. This matters because the tree of a nightly build can be spread over one pack per night.
 func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
-	ids, locs := v.near(ids)
+	ids, locs := v.locatePrefix(ids)
 	wanted := make(map[digest.Digest][]int, len(locs))
 	var read []index.Location
 	for i, loc := range locs {
@@ -41,7 +41,7 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 			return err
 		}
 		for _, i := range wanted[loc.FrameID] {
-			b, err := cut(plain, ids[i], locs[i].PlainOffset, locs[i].Length)
+			b, err := extractChunk(plain, ids[i], locs[i].PlainOffset, locs[i].Length)
 			if err != nil {
 				return err
 			}
@@ -56,8 +56,8 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 }
 
 // locatePrefix returns the longest prefix of ids that exists and fits the prefetch limits, with the locations.
-func (v *View) near(ids []chunk.ID) ([]chunk.ID, []index.Location) {
-	ids = ids[:min(len(ids), mostAhead)]
+func (v *View) locatePrefix(ids []chunk.ID) ([]chunk.ID, []index.Location) {
+	ids = ids[:min(len(ids), maxPrefetchNodes)]
 	locs, there := make([]index.Location, len(ids)), make([]bool, len(ids))
 	if err := v.LookupAll(ids, func(i int, loc index.Location) error {
 		locs[i], there[i] = loc, true
@@ -66,7 +66,7 @@ func (v *View) near(ids []chunk.ID) ([]chunk.ID, []index.Location) {
 		return nil, nil
 	}
 	bytes, n := 0, 0
-	for n < len(ids) && there[n] && bytes+int(locs[n].Length) <= nodesAhead {
+	for n < len(ids) && there[n] && bytes+int(locs[n].Length) <= maxPrefetchBytes {
 		bytes += int(locs[n].Length)
 		n++
 	}

@@ -43,7 +43,7 @@ func TestPrefetch(t *testing.T) {
 	v := open(t, g.repo, live)
 	before := g.repo.Requests()
 	n := v.Prefetch(t.Context(), ids)
-	if n < 30 || n*30_000 > nodesAhead {
+	if n < 30 || n*30_000 > maxPrefetchBytes {
 		t.Fatalf("%d of %d nodes", n, len(ids))
 	}
 	for _, id := range ids[:n] {

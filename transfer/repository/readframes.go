@@ -42,16 +42,16 @@ func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o Re
 	if len(spans) == 0 {
 		return nil
 	}
-	most := 0
+	bufferSize := 0
 	for _, s := range spans {
-		most = max(most, s.length())
+		bufferSize = max(bufferSize, s.length())
 	}
-	n := max(1, min(readAhead, len(spans), int(share)/most))
-	mem, err := r.Pool.Get(ctx, n*most+o.Room)
+	n := max(1, min(readAhead, len(spans), int(share)/bufferSize))
+	mem, err := r.Pool.Get(ctx, n*bufferSize+o.Room)
 	if err != nil {
 		return fmt.Errorf("allocate memory to read frames: %w", err)
 	}
-	return r.readSpans(ctx, spans, mem, n, most, func(loc index.Location, stored, room []byte) error {
+	return r.readSpans(ctx, spans, mem, n, bufferSize, func(loc index.Location, stored, room []byte) error {
 		if o.Unchecked == nil || !o.Unchecked(loc) {
 			if err := r.checkFrame(loc, stored); err != nil {
 				return err
@@ -80,20 +80,20 @@ type fetched struct {
 }
 
 // readSpans reads n spans ahead and uses them in order.
-func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Buffer, n, most int, fn UseFrame) error {
+func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Buffer, n, bufferSize int, fn UseFrame) error {
 	defer mem.Release() // after all readers have stopped
 	free := make(chan []byte, n)
 	for i := range n {
-		free <- mem.Bytes()[i*most : (i+1)*most]
+		free <- mem.Bytes()[i*bufferSize : (i+1)*bufferSize]
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	coming := make(chan fetched, n)
+	queue := make(chan fetched, n)
 	g.Go(func() error {
-		defer close(coming)
+		defer close(queue)
 		for _, run := range runs(spans) {
-			one := &reading{r: r, next: make(chan fetched, n), end: run[len(run)-1].end()}
+			one := &rangeReader{r: r, next: make(chan fetched, n), end: run[len(run)-1].end()}
 			g.Go(func() error { return one.read(ctx) })
-			err := give(ctx, run, free, one.next, coming)
+			err := assignBuffers(ctx, run, free, one.next, queue)
 			close(one.next)
 			if err != nil {
 				return err
@@ -102,13 +102,13 @@ func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Bu
 		return nil
 	})
 	g.Go(func() error {
-		for f := range coming {
+		for f := range queue {
 			select {
 			case <-f.ready:
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			if err := useSpan(f.span, f.buf, mem.Bytes()[n*most:], fn); err != nil {
+			if err := useSpan(f.span, f.buf, mem.Bytes()[n*bufferSize:], fn); err != nil {
 				return err
 			}
 			free <- f.buf
@@ -120,7 +120,7 @@ func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Bu
 
 // assignBuffers waits for a free buffer for each span of a run, and sends the span to both the reader and the consumer.
 // Both channels have capacity for all buffers, so the sends do not block.
-func give(ctx context.Context, run []span, free <-chan []byte, read, use chan<- fetched) error {
+func assignBuffers(ctx context.Context, run []span, free <-chan []byte, read, use chan<- fetched) error {
 	for _, s := range run {
 		f := fetched{span: s, ready: make(chan struct{})}
 		select {

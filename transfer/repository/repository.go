@@ -73,9 +73,9 @@ type Repository struct {
 
 // local tracks the state of the cache directory.
 type local struct {
-	mu      sync.Mutex
-	writers map[string]bool        // directories of open Writers
-	sound   map[digest.Digest]bool // segments whose files this process has verified
+	mu       sync.Mutex
+	writers  map[string]bool        // directories of open Writers
+	verified map[digest.Digest]bool // segments whose files this process has verified
 }
 
 // New returns a Repository. It creates the cache directory and does not access the store.
@@ -86,7 +86,7 @@ func New(o Options) (*Repository, error) {
 	if err := os.MkdirAll(o.Cache, 0o700); err != nil {
 		return nil, fmt.Errorf("create index cache: %w", err)
 	}
-	return &Repository{Options: o, local: &local{writers: make(map[string]bool), sound: make(map[digest.Digest]bool)}}, nil
+	return &Repository{Options: o, local: &local{writers: make(map[string]bool), verified: make(map[digest.Digest]bool)}}, nil
 }
 
 // Over returns the same repository with its requests sent through s, which is another wrapper of the same store, such
@@ -135,7 +135,7 @@ func (r *Repository) packKey(loc index.Location) string {
 
 // readRange fills b from the pack of loc.
 func (r *Repository) readRange(ctx context.Context, loc index.Location, off int64, b []byte) error {
-	if r.remembered(loc, off, b) {
+	if r.readCached(loc, off, b) {
 		return nil
 	}
 	key := r.packKey(loc)
@@ -191,7 +191,7 @@ func (r *Repository) unpack(ctx context.Context, loc index.Location, stored []by
 }
 
 // extractChunk returns a verified chunk from a decompressed frame.
-func cut(plain []byte, id chunk.ID, offset, length uint32) ([]byte, error) {
+func extractChunk(plain []byte, id chunk.ID, offset, length uint32) ([]byte, error) {
 	if uint64(offset)+uint64(length) > uint64(len(plain)) {
 		return nil, fmt.Errorf("%w: chunk %s beyond its frame", ErrDamaged, id.Short())
 	}

@@ -76,7 +76,7 @@ func (w *Writer) uploadFiles(ctx context.Context, files []index.File) (refs []Se
 		}
 		// Cache the file so that readers need not download it.
 		if os.Rename(s.file.Path, w.repo.segmentPath(ref.ID)) == nil {
-			w.repo.isSound(ref.ID)
+			w.repo.markVerified(ref.ID)
 		}
 		refs = append(refs, ref)
 	}

@@ -26,13 +26,13 @@ const (
 )
 
 // parallelFetches limits concurrent segment downloads.
-const fetches = 4
+const parallelFetches = 4
 
 // openSegments opens the local files of refs, in the same order, and downloads the missing ones.
 func (r *Repository) openSegments(ctx context.Context, refs []SegmentRef) ([]*index.Segment, error) {
 	segments := make([]*index.Segment, len(refs))
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(fetches)
+	g.SetLimit(parallelFetches)
 	for i, ref := range refs {
 		g.Go(func() (err error) {
 			segments[i], err = r.openSegment(gctx, ref)
@@ -62,7 +62,7 @@ func (r *Repository) openSegment(ctx context.Context, ref SegmentRef) (*index.Se
 	path := r.segmentPath(ref.ID)
 	if info, err := os.Stat(path); err == nil && (ref.Size == 0 || info.Size() == ref.Size) {
 		if s, err := index.OpenFile(path); err == nil {
-			if r.sound(s, ref.ID) == nil {
+			if r.verifyOnce(s, ref.ID) == nil {
 				return s, nil
 			}
 			s.Close()
@@ -80,9 +80,9 @@ func (r *Repository) openSegment(ctx context.Context, ref SegmentRef) (*index.Se
 
 // verifyOnce verifies a local segment file against its id, once per process. Undetected corruption would spread,
 // because lookup results are copied into other segments.
-func (r *Repository) sound(s *index.Segment, id digest.Digest) error {
+func (r *Repository) verifyOnce(s *index.Segment, id digest.Digest) error {
 	r.local.mu.Lock()
-	known := r.local.sound[id]
+	known := r.local.verified[id]
 	r.local.mu.Unlock()
 	if known {
 		return nil
@@ -90,15 +90,15 @@ func (r *Repository) sound(s *index.Segment, id digest.Digest) error {
 	if err := index.Verify(io.NewSectionReader(s, 0, s.Size()), id); err != nil {
 		return err
 	}
-	r.isSound(id)
+	r.markVerified(id)
 	return nil
 }
 
 // markVerified records that a local segment file matches its id.
-func (r *Repository) isSound(id digest.Digest) {
+func (r *Repository) markVerified(id digest.Digest) {
 	r.local.mu.Lock()
 	defer r.local.mu.Unlock()
-	r.local.sound[id] = true
+	r.local.verified[id] = true
 }
 
 // fetchSegment downloads a segment to a temporary file, and renames it to path once it is verified and synced.
@@ -129,12 +129,12 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 	if err := os.Rename(tmp.Name(), path); err != nil {
 		return fmt.Errorf("cache index segment: %w", err)
 	}
-	r.isSound(ref.ID)
+	r.markVerified(ref.ID)
 	return nil
 }
 
 // isAbandoned reports whether a temporary file is too old to belong to a running download.
-func old(f os.DirEntry) bool {
+func isAbandoned(f os.DirEntry) bool {
 	info, err := f.Info()
 	return err == nil && time.Since(info.ModTime()) > 24*time.Hour
 }
@@ -158,7 +158,7 @@ func (r *Repository) Prune(keep []SegmentRef) error {
 	}
 	r.local.mu.Lock()
 	defer r.local.mu.Unlock()
-	maps.DeleteFunc(r.local.sound, func(id digest.Digest, _ bool) bool { return !ids[id] })
+	maps.DeleteFunc(r.local.verified, func(id digest.Digest, _ bool) bool { return !ids[id] })
 	files, err := os.ReadDir(r.Cache)
 	if err != nil {
 		return fmt.Errorf("prune index cache: %w", err)
@@ -166,7 +166,7 @@ func (r *Repository) Prune(keep []SegmentRef) error {
 	var errs []error
 	for _, f := range files {
 		stale := strings.HasPrefix(f.Name(), writerPrefix) && !r.local.writers[f.Name()] ||
-			strings.HasPrefix(f.Name(), fetchPrefix) && old(f)
+			strings.HasPrefix(f.Name(), fetchPrefix) && isAbandoned(f)
 		if stale || !live[f.Name()] && !strings.HasPrefix(f.Name(), ".") {
 			errs = append(errs, os.RemoveAll(filepath.Join(r.Cache, f.Name())))
 		}

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	tidyAt   = 4   // minimum number of small segments worth merging
-	tidyMost = 200 // limit per merge, as a Raft command takes 256 changes; the next Writer merges the rest
+	tidyAt          = 4   // minimum number of small segments worth merging
+	maxTidySegments = 200 // limit per merge, as a Raft command takes 256 changes; the next Writer merges the rest
 )
 
 // Tidy is the change to the live segments that commits a Writer's work.
@@ -73,7 +73,7 @@ func pick(own, live []SegmentRef) []int {
 	})
 	var picked []int
 	for _, i := range order {
-		if live[i].Size > 2*sum || live[i].Size >= index.DefaultSegment/2 || len(picked) == tidyMost {
+		if live[i].Size > 2*sum || live[i].Size >= index.DefaultSegment/2 || len(picked) == maxTidySegments {
 			break
 		}
 		picked = append(picked, i)

@@ -15,7 +15,7 @@ func refs(sizes ...int64) []SegmentRef {
 	return out
 }
 
-func TestPickTakesWhatIsNotMuchLarger(t *testing.T) {
+func TestPickSelectsSimilarSizes(t *testing.T) {
 	for _, tc := range []struct {
 		name string
 		own  []SegmentRef
@@ -35,7 +35,7 @@ func TestPickTakesWhatIsNotMuchLarger(t *testing.T) {
 }
 
 // An index that was never merged shrinks with each publish, within the size limit of a Raft command.
-func TestPickGoesOn(t *testing.T) {
+func TestPickShrinksUnmergedIndex(t *testing.T) {
 	var live []SegmentRef
 	for i := range 1024 {
 		live = append(live, SegmentRef{ID: digest.Of([]byte{byte(i), byte(i >> 8)}), Size: 100})
@@ -43,7 +43,7 @@ func TestPickGoesOn(t *testing.T) {
 	for round := 0; len(live) > 10; round++ {
 		own := SegmentRef{ID: digest.Of([]byte{byte(round), 9, 9}), Size: 100}
 		picked := pick([]SegmentRef{own}, live)
-		if len(picked) > tidyMost || round > 10 {
+		if len(picked) > maxTidySegments || round > 10 {
 			t.Fatalf("round %d merges %d of %d", round, len(picked), len(live))
 		}
 		kept := []SegmentRef{own}

@@ -146,7 +146,7 @@ func (v *View) ReadChunk(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cut(plain, id, loc.PlainOffset, loc.Length)
+	return extractChunk(plain, id, loc.PlainOffset, loc.Length)
 }
 
 // Node is like ReadChunk for tree nodes, and implements manifest.Getter. It caches recently read frames, because

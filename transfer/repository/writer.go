@@ -59,28 +59,28 @@ type WriterOptions struct {
 //
 // Objects are written in this order: packs, the segments that list them, the version record.
 type Writer struct {
-	repo   *Repository
-	opts   WriterOptions
-	ctx    context.Context // for uploads; canceled by the first error or Close
-	cancel context.CancelCauseFunc
-	slots  chan struct{} // one for each open pack
-	turn   chan struct{} // held while a pack is opened
-	work   sync.WaitGroup
-	cache  *NodeCache
-	nodes  *nodeFramer
-	dir    string // directory for local segment files
+	repo    *Repository
+	opts    WriterOptions
+	ctx     context.Context // for uploads; canceled by the first error or Close
+	cancel  context.CancelCauseFunc
+	slots   chan struct{} // one for each open pack
+	opening chan struct{} // held while a pack is opened
+	work    sync.WaitGroup
+	cache   *NodeCache
+	nodes   *nodeFramer
+	dir     string // directory for local segment files
 
 	indexing *semaphore.Weighted // held while segments are written; acquire before mu
 
-	mu       sync.RWMutex
-	filling  map[stream]*openPack
-	apart    bool                   // set once a data pack has been sent; each stream then fills its own pack
-	open     map[*openPack]struct{} // being filled or uploaded
-	pending  idmap.Map[place]       // chunks of open packs
-	recent   *index.Memory          // durable packs that no segment lists
-	local    []localSegment         // segments that are not uploaded yet, oldest first
-	uploaded []ownSegment           // oldest first
-	closed   bool
+	mu              sync.RWMutex
+	filling         map[stream]*openPack
+	separateStreams bool                   // set once a data pack has been sent; each stream then fills its own pack
+	open            map[*openPack]struct{} // being filled or uploaded
+	pending         idmap.Map[frameRef]    // chunks of open packs
+	recent          *index.Memory          // durable packs that no segment lists
+	local           []localSegment         // segments that are not uploaded yet, oldest first
+	uploaded        []ownSegment           // oldest first
+	closed          bool
 
 	stats struct{ frames, plain, stored, clashes, packs, objects, bytes atomic.Int64 }
 }
@@ -103,7 +103,7 @@ type openPack struct {
 }
 
 // frameRef identifies a frame in an open pack.
-type place struct {
+type frameRef struct {
 	pack  *openPack
 	frame int
 }
@@ -134,7 +134,7 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 	if o.InFlight <= 0 {
 		o.InFlight = defaultInFlight
 	}
-	w := &Writer{repo: r, opts: o, slots: make(chan struct{}, o.InFlight+2), turn: make(chan struct{}, 1),
+	w := &Writer{repo: r, opts: o, slots: make(chan struct{}, o.InFlight+2), opening: make(chan struct{}, 1),
 		cache: r.cache(), filling: make(map[stream]*openPack), open: make(map[*openPack]struct{}),
 		recent: index.NewMemory(), indexing: semaphore.NewWeighted(1)}
 	var err error
@@ -180,7 +180,7 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 	if err := w.failed(); err != nil {
 		return false, err
 	}
-	p := w.into(streamOf(kind, lane))
+	p := w.fillingPack(streamOf(kind, lane))
 	if p == nil {
 		return false, nil
 	}
@@ -206,7 +206,7 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 	p.frames = append(p.frames, p.builder.Last())
 	p.last = time.Now()
 	for _, ref := range refs {
-		w.pending.Set(ref.ID, place{p, len(p.frames) - 1})
+		w.pending.Set(ref.ID, frameRef{p, len(p.frames) - 1})
 	}
 	w.stats.frames.Add(1)
 	w.stats.plain.Add(int64(plain))
@@ -220,13 +220,13 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 	defer cancel(nil)
 	defer context.AfterFunc(w.ctx, func() { cancel(context.Cause(w.ctx)) })()
 	select {
-	case w.turn <- struct{}{}:
-		defer func() { <-w.turn }()
+	case w.opening <- struct{}{}:
+		defer func() { <-w.opening }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 	w.mu.Lock()
-	there := w.into(s) != nil
+	there := w.fillingPack(s) != nil
 	w.mu.Unlock()
 	if there {
 		return nil
@@ -240,7 +240,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 	if s.kind == pack.Nodes {
 		size = nodeBuffer
 	}
-	buf, err := w.memory(ctx, size)
+	buf, err := w.allocate(ctx, size)
 	if err != nil {
 		<-w.slots
 		if cause := context.Cause(ctx); cause != nil {
@@ -263,7 +263,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 
 // allocate returns a buffer for a pack. Before blocking, it uploads all partly filled packs, so that the Writer does
 // not hold memory that others are waiting for.
-func (w *Writer) memory(ctx context.Context, size int) (*buffer.Buffer, error) {
+func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error) {
 	if buf := w.opts.Pool.Try(size); buf != nil {
 		return buf, nil
 	}
@@ -286,7 +286,7 @@ func (w *Writer) failed() error {
 // send removes a non-empty pack from w.filling and starts its upload. The caller must hold w.mu.
 func (w *Writer) send(p *openPack) {
 	delete(w.filling, p.stream)
-	w.apart = w.apart || p.kind == pack.Data
+	w.separateStreams = w.separateStreams || p.kind == pack.Data
 	p.arrange()
 	id, object, dir, err := p.builder.Finish()
 	if err != nil {
@@ -302,7 +302,7 @@ func (w *Writer) send(p *openPack) {
 func (w *Writer) upload(p *openPack) {
 	err := w.put(w.repo.Keys.Pack(p.kind, p.as.Epoch, p.as.ID), p.object)
 	if err == nil {
-		w.repo.remember(p.kind, p.as.ID, p.object)
+		w.repo.cachePack(p.kind, p.as.ID, p.object)
 		w.stats.packs.Add(1)
 	}
 	w.mu.Lock()
@@ -315,7 +315,7 @@ func (w *Writer) upload(p *openPack) {
 	}
 	w.drop(p)
 	if w.recent.Chunks() > spillChunks {
-		w.work.Go(w.spillAside)
+		w.work.Go(w.spillInBackground)
 	}
 }
 
@@ -410,7 +410,7 @@ func (w *Writer) Undurable() int64 {
 }
 
 // minEarlyPack is the minimum size of a pack that Hasten uploads.
-const worthSending = dataBuffer / 4
+const minEarlyPack = dataBuffer / 4
 
 // Hasten starts uploading the packs that are full enough, and does not wait. Call it when little data remains, so that
 // the final Flush has less to wait for.
@@ -421,7 +421,7 @@ func (w *Writer) Hasten() {
 		return
 	}
 	for _, p := range w.filling {
-		if p.builder.Len() >= worthSending {
+		if p.builder.Len() >= minEarlyPack {
 			w.send(p)
 		}
 	}

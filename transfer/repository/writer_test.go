@@ -24,7 +24,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-func TestWhatIsWrittenIsRead(t *testing.T) {
+func TestWriterRoundTrip(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 7, nil)
 	frames := g.frames(t, 150, 12, 40_000)
@@ -39,14 +39,14 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	holds(t, w, frames) // some durable, some not
+	assertContains(t, w, frames) // some durable, some not
 	refs, err := w.Finish(t.Context(), digest.Of([]byte("root")), digest.Of([]byte("table")), 1<<30)
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds(t, w, frames)
+	assertContains(t, w, frames)
 	v := open(t, g.repo, refs)
-	holds(t, v, frames)
+	assertContains(t, v, frames)
 
 	if ok, err := v.Has(digest.Of([]byte("stranger"))); ok || err != nil {
 		t.Errorf("Has of a stranger = %v, %v", ok, err)
@@ -161,7 +161,7 @@ func TestCoalesce(t *testing.T) {
 	}
 }
 
-func TestTreesLieInTheRepository(t *testing.T) {
+func TestTreesRoundTrip(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 3, nil)
 	p := chunk.DefaultParams()
@@ -221,7 +221,7 @@ func TestTreesLieInTheRepository(t *testing.T) {
 func TestManyCheckpointsLeaveFewSegments(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 9, nil)
-	var all []made
+	var all []testFrame
 	var refs []SegmentRef
 	for i := range 40 {
 		frames := g.frames(t, 3, 5, 2000)
@@ -244,8 +244,8 @@ func TestManyCheckpointsLeaveFewSegments(t *testing.T) {
 	if err != nil || !slices.Equal(again, refs) {
 		t.Errorf("Segment without anything new = %v, %v, want %v", again, err, refs)
 	}
-	holds(t, open(t, g.repo, refs), all)
-	holds(t, w, all)
+	assertContains(t, open(t, g.repo, refs), all)
+	assertContains(t, w, all)
 	var seen []uint64
 	err = g.repo.Checkpoints(t.Context(), 9, func(seq uint64, data []byte) error {
 		if len(data) != 1 || uint64(data[0]) != seq {
@@ -260,11 +260,11 @@ func TestManyCheckpointsLeaveFewSegments(t *testing.T) {
 	if err := g.repo.Prune(refs); err != nil {
 		t.Fatal(err)
 	}
-	holds(t, open(t, g.repo, refs), all)
+	assertContains(t, open(t, g.repo, refs), all)
 }
 
 // The index is built while its packs are still uploading, but is written to the store only after them.
-func TestIndexIsMadeWhilePacksGo(t *testing.T) {
+func TestIndexIsBuiltDuringUploads(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		w := g.writer(t, 9, nil)
@@ -290,15 +290,15 @@ func TestIndexIsMadeWhilePacksGo(t *testing.T) {
 		if len(w.open) < 2 || len(w.local) != 1 || len(g.store.puts) != 0 {
 			t.Errorf("%d packs on their way, %d segments made, %v in the store", len(w.open), len(w.local), g.store.puts)
 		}
-		holds(t, w, frames)
+		assertContains(t, w, frames)
 		close(arrive)
 		<-done
 		if failed != nil {
 			t.Fatal(failed)
 		}
 		checkOrder(t, g.store.puts)
-		holds(t, w, frames)
-		holds(t, open(t, g.repo, refs), frames)
+		assertContains(t, w, frames)
+		assertContains(t, open(t, g.repo, refs), frames)
 	})
 }
 
@@ -330,7 +330,7 @@ func TestNoSegmentOfPacksThatFail(t *testing.T) {
 }
 
 // While frames are added during Segment calls, every chunk stays visible and every pack is listed once.
-func TestSegmentsWhileFramesCome(t *testing.T) {
+func TestSegmentDuringConcurrentAdds(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 9, nil)
 	frames := g.frames(t, 300, 5, 40_000)
@@ -364,7 +364,7 @@ func TestSegmentsWhileFramesCome(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := open(t, g.repo, refs)
-	holds(t, v, frames)
+	assertContains(t, v, frames)
 	listed := map[index.Pack]bool{}
 	err = v.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		if listed[p] {
@@ -442,7 +442,7 @@ func TestFailedUploadEndsTheWriter(t *testing.T) {
 }
 
 // Two writers do not deadlock on a pool that is too small for both.
-func TestIdlePackGivesItsMemoryBack(t *testing.T) {
+func TestIdlePackReleasesMemory(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		pool := buffer.New(dataBuffer + 1<<20)
@@ -460,7 +460,7 @@ func TestIdlePackGivesItsMemoryBack(t *testing.T) {
 		if got := len(g.store.puts); got != 1 {
 			t.Errorf("%d packs written, want a's", got)
 		}
-		holds(t, a, frames[:1])
+		assertContains(t, a, frames[:1])
 		if err := errors.Join(a.Close(), b.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -471,7 +471,7 @@ func TestIdlePackGivesItsMemoryBack(t *testing.T) {
 }
 
 // The writers' data packs fill the pool, and each writer then needs more memory for a node pack.
-func TestWhoWaitsForMemoryHoldsNone(t *testing.T) {
+func TestWriterFlushesBeforeWaitingForMemory(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := newRig(t)
 		g.pool = buffer.New(4 * dataBuffer)

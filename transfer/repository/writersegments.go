@@ -172,7 +172,7 @@ func (w *Writer) uploadSegment(ctx context.Context, ref SegmentRef, s *index.Seg
 }
 
 // spillInBackground moves the in-memory index to disk if it is too large. A failure stops the Writer.
-func (w *Writer) spillAside() {
+func (w *Writer) spillInBackground() {
 	if w.indexing.Acquire(w.ctx, 1) != nil {
 		return // the Writer has stopped
 	}

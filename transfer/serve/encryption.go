@@ -18,7 +18,7 @@ func DataKey(ctx context.Context, v Holding) (*frame.Key, error) {
 }
 
 // sendWhole sends a stored frame, decrypted if necessary. corrupt is set, and nothing is sent, if it is not authentic.
-func (s *sender) sendWhole(p *piece, stored []byte) (corrupt, writeErr error) {
+func (s *sender) sendWhole(p *frameRequest, stored []byte) (corrupt, writeErr error) {
 	if s.key == nil || s.KeepSealed || p.loc.Kind != pack.Data && !frame.IsSealed(stored) {
 		return nil, s.out.Frame(p.refs, stored)
 	}

@@ -57,7 +57,7 @@ func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameW
 	if err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
-	if err := o.decide(pieces); err != nil {
+	if err := o.selectWhole(pieces); err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	s := &sender{Options: o, view: v, out: w}
@@ -65,7 +65,7 @@ func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameW
 		return nil, err
 	}
 	s.Decoder = frame.WithKey(o.Decoder, s.key)
-	left, err := s.sendTogether(ctx, pieces)
+	left, err := s.sendCoalesced(ctx, pieces)
 	if err != nil {
 		return nil, fmt.Errorf("send frames: %w", err)
 	}
@@ -90,35 +90,35 @@ type sender struct {
 // sendCoalesced reads adjacent frames with few requests and sends them, as stored or reframed. It returns the frames
 // that must be read individually: isolated partial frames, those for which reframing lacked memory, and all that follow
 // a corrupt one.
-func (s *sender) sendTogether(ctx context.Context, pieces []*piece) (left []*piece, err error) {
+func (s *sender) sendCoalesced(ctx context.Context, pieces []*frameRequest) (left []*frameRequest, err error) {
 	var locs []index.Location
-	byFrame := make(map[chunk.ID]*piece, len(pieces))
-	anew := s.anew(pieces)
+	byFrame := make(map[chunk.ID]*frameRequest, len(pieces))
+	reframer := s.newInlineReframer(pieces)
 	for i, p := range pieces {
-		if p.refs != nil || anew.left > 0 && beside(pieces, i) {
+		if p.refs != nil || reframer.left > 0 && hasNeighbor(pieces, i) {
 			locs = append(locs, p.loc)
 			byFrame[p.loc.FrameID] = p
 		}
 	}
-	var refused error
-	o := repository.ReadOptions{Room: anew.most(), Unchecked: func(loc index.Location) bool {
+	var writeErr error
+	o := repository.ReadOptions{Room: reframer.scratchSize(), Unchecked: func(loc index.Location) bool {
 		return s.Unchecked || byFrame[loc.FrameID].refs == nil // framer.use checks the chunks
 	}}
 	err = s.view.ReadFrames(ctx, locs, o, func(loc index.Location, stored, room []byte) error {
 		p := byFrame[loc.FrameID]
 		if p.refs == nil {
-			refused = anew.take(p, stored, room)
-			return refused
+			writeErr = reframer.take(p, stored, room)
+			return writeErr
 		}
 		var corrupt error // sendParts reads such a frame again and reports it
-		corrupt, refused = s.sendWhole(p, stored)
-		p.sent = corrupt == nil && refused == nil
-		return refused
+		corrupt, writeErr = s.sendWhole(p, stored)
+		p.sent = corrupt == nil && writeErr == nil
+		return writeErr
 	})
 	switch {
-	case refused != nil:
-		return nil, refused
-	case err != nil && !damage(err):
+	case writeErr != nil:
+		return nil, writeErr
+	case err != nil && !isDamage(err):
 		return nil, err
 	}
 	for _, p := range pieces {
@@ -131,7 +131,7 @@ func (s *sender) sendTogether(ctx context.Context, pieces []*piece) (left []*pie
 
 // hasNeighbor reports whether pieces[i] can be read in one request with the previous or next frame. pieces must be in
 // storage order.
-func beside(pieces []*piece, i int) bool {
+func hasNeighbor(pieces []*frameRequest, i int) bool {
 	near := func(a, b index.Location) bool {
 		return a.Kind == b.Kind && a.Epoch == b.Epoch && a.Pack == b.Pack && b.FrameOffset-a.FrameOffset-int64(a.FrameStored) <= repository.ReadGap
 	}
@@ -143,24 +143,24 @@ func beside(pieces []*piece, i int) bool {
 const roomShare = 4
 
 // inlineReframer reframes chunks while ReadFrames delivers their frames. It flushes after the last frame.
-type gathering struct {
+type inlineReframer struct {
 	*sender
-	need
-	framer *framer  // nil until the first frame
-	left   int      // frames still expected
-	taken  []*piece // frames whose chunks are not all sent yet
+	memoryPlan
+	framer *framer         // nil until the first frame
+	left   int             // frames still expected
+	taken  []*frameRequest // frames whose chunks are not all sent yet
 }
 
 // newInlineReframer counts the partial frames that have a neighbor. It counts none if reframing them would exceed the
 // roomShare limit.
-func (s *sender) anew(pieces []*piece) *gathering {
-	g := &gathering{sender: s, need: s.need(pieces)}
+func (s *sender) newInlineReframer(pieces []*frameRequest) *inlineReframer {
+	g := &inlineReframer{sender: s, memoryPlan: s.planMemory(pieces)}
 	g.slots = 0
 	if int64(g.stored+g.room()) > s.Pool.Budget()/roomShare {
 		return g
 	}
 	for i, p := range pieces {
-		if p.refs == nil && beside(pieces, i) {
+		if p.refs == nil && hasNeighbor(pieces, i) {
 			g.left++
 		}
 	}
@@ -168,7 +168,7 @@ func (s *sender) anew(pieces []*piece) *gathering {
 }
 
 // scratchSize returns the scratch space to request from ReadFrames. Call it before the first frame.
-func (g *gathering) most() int {
+func (g *inlineReframer) scratchSize() int {
 	if g.left == 0 {
 		return 0
 	}
@@ -177,10 +177,10 @@ func (g *gathering) most() int {
 
 // take collects the wanted chunks of a frame, if it has scratch space. It leaves a corrupt frame unsent. It returns
 // only write errors.
-func (g *gathering) take(p *piece, stored, room []byte) error {
+func (g *inlineReframer) take(p *frameRequest, stored, room []byte) error {
 	g.left--
 	if g.framer == nil && len(room) >= g.room() {
-		g.framer = g.need.framer(g.sender, room)
+		g.framer = g.memoryPlan.framer(g.sender, room)
 	}
 	if g.framer == nil {
 		return nil
@@ -188,8 +188,8 @@ func (g *gathering) take(p *piece, stored, room []byte) error {
 	if err := g.framer.use(p, stored); err == nil {
 		g.taken = append(g.taken, p)
 	}
-	if g.framer.refused != nil || g.left > 0 {
-		return g.framer.refused
+	if g.framer.writeErr != nil || g.left > 0 {
+		return g.framer.writeErr
 	}
 	if err := g.framer.flush(); err != nil {
 		return err
@@ -201,6 +201,6 @@ func (g *gathering) take(p *piece, stored, room []byte) error {
 }
 
 // isDamage reports whether an error affects only one frame.
-func damage(err error) bool {
+func isDamage(err error) bool {
 	return errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrMissing)
 }

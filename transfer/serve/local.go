@@ -20,14 +20,14 @@ func (l Local) Name() string { return l.Label }
 // Fetch implements replicate.Single. Calls of fn do not overlap.
 func (l Local) Fetch(ctx context.Context, want []chunk.ID, fn func(stored []byte, refs []chunk.Ref) error) (missing []chunk.ID, err error) {
 	l.Options.KeepSealed = true
-	return Frames(ctx, l.View, want, l.Options, handOver(fn))
+	return Frames(ctx, l.View, want, l.Options, frameFunc(fn))
 }
 
 // frameFunc is a FrameWriter that calls a function.
-type handOver func(stored []byte, refs []chunk.Ref) error
+type frameFunc func(stored []byte, refs []chunk.Ref) error
 
 // Frame implements FrameWriter.
-func (h handOver) Frame(refs []chunk.Ref, stored []byte) error { return h(stored, refs) }
+func (h frameFunc) Frame(refs []chunk.Ref, stored []byte) error { return h(stored, refs) }
 
 // Missing implements FrameWriter. It does nothing, because Frames also returns the ids.
-func (h handOver) Missing([]chunk.ID) error { return nil }
+func (h frameFunc) Missing([]chunk.ID) error { return nil }

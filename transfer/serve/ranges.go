@@ -15,7 +15,7 @@ import (
 const (
 	MaxRanges   = 256       // per response
 	rangeTarget = 8 << 20   // adjacent frames are joined up to this size, which bounds the cost of a broken connection
-	rangeLeast  = 128 << 10 // shorter ranges go through the node, which can read across gaps
+	minRange    = 128 << 10 // shorter ranges go through the node, which can read across gaps
 )
 
 // Range is a contiguous run of whole frames in a pack, so reading it reveals no other data.
@@ -36,7 +36,7 @@ func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error
 	o := Options{Whole: func(refs []chunk.Ref) bool {
 		return !slices.ContainsFunc(refs, func(r chunk.Ref) bool { return !may(r.ID) })
 	}}
-	if err := o.decide(pieces); err != nil {
+	if err := o.selectWhole(pieces); err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	var ranges []Range
@@ -45,14 +45,14 @@ func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error
 			continue
 		}
 		f := wire.RangeFrame{Stored: p.loc.FrameStored, Refs: p.refs}
-		if n := len(ranges); n > 0 && ranges[n-1].takes(p.loc) {
+		if n := len(ranges); n > 0 && ranges[n-1].canAppend(p.loc) {
 			ranges[n-1].Length += int64(f.Stored)
 			ranges[n-1].Frames = append(ranges[n-1].Frames, f)
 			continue
 		}
 		ranges = append(ranges, Range{p.loc, int64(f.Stored), []wire.RangeFrame{f}})
 	}
-	return longest(slices.DeleteFunc(ranges, func(r Range) bool { return r.Length < rangeLeast })), nil
+	return longest(slices.DeleteFunc(ranges, func(r Range) bool { return r.Length < minRange })), nil
 }
 
 // Beside returns the wanted chunks that are in none of the ranges.
@@ -65,7 +65,7 @@ func Beside(ranges []Range, want []chunk.ID) []chunk.ID {
 }
 
 // canAppend reports whether a frame directly follows the range and fits within rangeTarget.
-func (r *Range) takes(loc index.Location) bool {
+func (r *Range) canAppend(loc index.Location) bool {
 	f := r.First
 	return f.Kind == loc.Kind && f.Epoch == loc.Epoch && f.Pack == loc.Pack && f.FrameOffset+r.Length == loc.FrameOffset &&
 		r.Length+int64(loc.FrameStored) <= rangeTarget

@@ -95,16 +95,16 @@ func checkRange(t *testing.T, g *servetest.Region, x Range, may func(chunk.ID) b
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f.Kind != pack.Data || x.Length < rangeLeast {
+	if f.Kind != pack.Data || x.Length < minRange {
 		t.Errorf("range of %d bytes in a pack %c", x.Length, f.Kind)
 	}
-	for _, piece := range x.Frames {
-		plain, err := frame.Decode(nil, b[:piece.Stored], g.Decoder)
+	for _, frameRequest := range x.Frames {
+		plain, err := frame.Decode(nil, b[:frameRequest.Stored], g.Decoder)
 		if err != nil {
 			t.Fatal(err)
 		}
-		b = b[piece.Stored:]
-		for _, ref := range piece.Refs {
+		b = b[frameRequest.Stored:]
+		for _, ref := range frameRequest.Refs {
 			if !may(ref.ID) {
 				t.Fatalf("chunk %s may not be read", ref.ID.Short())
 			}
@@ -168,7 +168,7 @@ func TestWanted(t *testing.T) {
 }
 
 // If a frame also holds unauthorized chunks of another version, the client gets only its own chunks, reframed.
-func TestForeignChunksStay(t *testing.T) {
+func TestUnauthorizedChunksAreNotSent(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
 	d1 := servetest.NewDisk(r, 24<<20)
@@ -197,7 +197,7 @@ func TestForeignChunksStay(t *testing.T) {
 			if strict {
 				o.Whole = OnlyThose(may)
 			}
-			if _, err := Frames(t.Context(), v, ids, o, handOver(func(_ []byte, refs []chunk.Ref) error {
+			if _, err := Frames(t.Context(), v, ids, o, frameFunc(func(_ []byte, refs []chunk.Ref) error {
 				for _, ref := range refs {
 					came[ref.ID] = true
 					if !mine[ref.ID] {

@@ -208,7 +208,7 @@ func eachPack(t *testing.T, g *servetest.Region, fn func(key string)) {
 }
 
 // corruptFrame changes one stored byte of the frame that holds a chunk.
-func spoil(t *testing.T, g *servetest.Region, v *repository.View, id chunk.ID) index.Location {
+func corruptFrame(t *testing.T, g *servetest.Region, v *repository.View, id chunk.ID) index.Location {
 	t.Helper()
 	loc, ok, err := v.Lookup(id)
 	if err != nil || !ok {
@@ -237,7 +237,7 @@ func TestDamagedFramesAreMissing(t *testing.T) {
 	d := g.Publish(servetest.NewDisk(r, 32<<20), servetest.Params())
 	v := g.View()
 	all := chunksIn(t, v, d)
-	spoil(t, g, v, all[0])
+	corruptFrame(t, g, v, all[0])
 	for _, whole := range []bool{true, false} {
 		told := 0
 		o := options(g)
@@ -272,16 +272,16 @@ func TestDamagedFramesAreMissing(t *testing.T) {
 }
 
 // A chunk whose length exceeds its frame is damaged, even if its id matches the bytes that exist.
-func TestChunkThatEndsBehindItsFrame(t *testing.T) {
+func TestChunkBeyondItsFrame(t *testing.T) {
 	plain := bytes.Repeat([]byte("frame"), 20)
 	stored, _, err := frame.Encode(nil, plain, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	f := &framer{sender: &sender{}, plain: make([]byte, 0, 2*len(plain)), gather: make([]byte, 0, 1000)}
-	p := &piece{want: []part{{id: chunk.Hash(plain[:10]), length: 10}, {id: chunk.Hash(plain[50:]), offset: 50, length: 100}}}
-	if err := f.use(p, stored); !errors.Is(err, repository.ErrDamaged) || f.refused != nil || len(f.gather) > 0 {
-		t.Errorf("got %v, %v and %d bytes to send", err, f.refused, len(f.gather))
+	p := &frameRequest{want: []wantedChunk{{id: chunk.Hash(plain[:10]), length: 10}, {id: chunk.Hash(plain[50:]), offset: 50, length: 100}}}
+	if err := f.use(p, stored); !errors.Is(err, repository.ErrDamaged) || f.writeErr != nil || len(f.gather) > 0 {
+		t.Errorf("got %v, %v and %d bytes to send", err, f.writeErr, len(f.gather))
 	}
 }
 
@@ -296,13 +296,13 @@ func (a asStored) Frame(_ []chunk.Ref, stored []byte) error {
 func (a asStored) Missing([]chunk.ID) error { return nil }
 
 // Reframed chunks are verified even with Unchecked, because the client could not tell which stored frame was corrupt.
-func TestUncheckedFramesGoOutAsTheyAreStored(t *testing.T) {
+func TestUncheckedFramesAreSentAsStored(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
 	d := g.Publish(servetest.NewDisk(r, 32<<20), servetest.Params())
 	v := g.View()
 	all := chunksIn(t, v, d)
-	loc := spoil(t, g, v, all[0])
+	loc := corruptFrame(t, g, v, all[0])
 	for _, c := range []struct{ whole, unchecked, missing bool }{{true, true, false}, {false, true, true}, {true, false, true}} {
 		o := options(g)
 		o.Unchecked, o.Whole = c.unchecked, func([]chunk.Ref) bool { return c.whole }
@@ -434,7 +434,7 @@ func TestBeginning(t *testing.T) {
 
 // Two frames with the same bytes, and so the same id, can have different chunk boundaries. The chunks of both are
 // served.
-func TestSameBytesCutInTwoWays(t *testing.T) {
+func TestSameFrameWithTwoChunkings(t *testing.T) {
 	g := servetest.New(t, servetest.Memory())
 	plain := servetest.NewDisk(servetest.Random(t), 3000)
 	stored, _, err := frame.Encode(nil, plain, g.Encoder)

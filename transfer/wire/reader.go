@@ -63,7 +63,7 @@ func (r *Reader) next() (Record, error) {
 	if err := r.begin(); err != nil {
 		return Record{}, err
 	}
-	if err := r.full(r.head[:]); err != nil {
+	if err := r.readFull(r.head[:]); err != nil {
 		return Record{}, err
 	}
 	k, n := Kind(r.head[0]), binary.LittleEndian.Uint32(r.head[4:])
@@ -73,11 +73,11 @@ func (r *Reader) next() (Record, error) {
 	if err := checkLength(k, int64(n)); err != nil {
 		return Record{}, err
 	}
-	if err := r.room(k, int(n)); err != nil {
+	if err := r.ensureSpace(k, int(n)); err != nil {
 		return Record{}, err
 	}
 	b := r.buf[:n:n]
-	if err := r.full(b); err != nil {
+	if err := r.readFull(b); err != nil {
 		return Record{}, err
 	}
 	rec, err := r.parse(k, b)
@@ -87,7 +87,7 @@ func (r *Reader) next() (Record, error) {
 }
 
 // ensureSpace makes the buffer large enough for a record of n bytes.
-func (r *Reader) room(k Kind, n int) error {
+func (r *Reader) ensureSpace(k Kind, n int) error {
 	if r.own && n > len(r.buf) {
 		r.buf = make([]byte, min(max(n, 2*len(r.buf)), MinBuffer))
 	}
@@ -109,7 +109,7 @@ func (r *Reader) begin() error {
 		return nil
 	}
 	var h [HeaderSize]byte
-	if err := r.full(h[:]); err != nil {
+	if err := r.readFull(h[:]); err != nil {
 		return err
 	}
 	if string(h[:4]) != magic || h[5]|h[6]|h[7] != 0 {
@@ -123,7 +123,7 @@ func (r *Reader) begin() error {
 }
 
 // readFull fills b, or returns ErrTruncated if the stream ends first.
-func (r *Reader) full(b []byte) error {
+func (r *Reader) readFull(b []byte) error {
 	if _, err := io.ReadFull(r.r, b); err != nil {
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return fmt.Errorf("%w after %d records", ErrTruncated, r.records)

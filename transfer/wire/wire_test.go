@@ -134,7 +134,7 @@ func TestManyIDs(t *testing.T) {
 	}
 }
 
-func TestEveryTruncationIsTold(t *testing.T) {
+func TestEveryTruncationIsDetected(t *testing.T) {
 	whole := sample(t)
 	for n := range len(whole) {
 		if _, err := all(NewReader(bytes.NewReader(whole[:n]), make([]byte, MinBuffer))); !errors.Is(err, ErrTruncated) {

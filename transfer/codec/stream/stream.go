@@ -92,7 +92,7 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 		return nil, fmt.Errorf("unpack: unknown kind %q", kind)
 	}
 	if err != nil {
-		return nil, out.refuse(err)
+		return nil, out.classify(err)
 	}
 	return out, nil
 }
@@ -101,7 +101,7 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 func (r *Reader) Read(p []byte) (int, error) {
 	n, err := r.r.Read(p)
 	if err != nil && err != io.EOF {
-		err = r.refuse(err)
+		err = r.classify(err)
 	}
 	return n, err
 }
@@ -117,7 +117,7 @@ func (r *Reader) Close() error {
 
 // classify maps a decoder error to one of package codec. An error from the underlying reader takes precedence, since it
 // caused the other.
-func (r *Reader) refuse(err error) error {
+func (r *Reader) classify(err error) error {
 	switch {
 	case r.from.err != nil:
 		return fmt.Errorf("read compressed file: %w", r.from.err) // wrapped, because it may itself be io.ErrUnexpectedEOF

@@ -30,7 +30,7 @@ type block struct {
 }
 
 // addOutput counts and checksums decompressed bytes.
-func (b *block) took(p []byte) error {
+func (b *block) addOutput(p []byte) error {
 	b.got += int64(len(p))
 	if b.plain >= 0 && b.got > b.plain {
 		return corrupt("block decompresses to more than the %d bytes of its header", b.plain)
@@ -45,14 +45,14 @@ func (b *block) took(p []byte) error {
 func readBlockHeader(in *counted, maxDict int) (*block, error) {
 	h := make([]byte, 1, 1024)
 	if _, err := io.ReadFull(in, h); err != nil {
-		return nil, cut(err)
+		return nil, noEOF(err)
 	}
 	if h[0] == 0 {
 		return nil, errIndex
 	}
 	h = h[:(int(h[0])+1)*4]
 	if _, err := io.ReadFull(in, h[1:]); err != nil {
-		return nil, cut(err)
+		return nil, noEOF(err)
 	}
 	end := len(h) - 4
 	if crc32.ChecksumIEEE(h[:end]) != binary.LittleEndian.Uint32(h[end:]) {

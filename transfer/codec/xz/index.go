@@ -55,7 +55,7 @@ func (r *records) readIndex(in *counted) (int64, error) {
 	}
 	var want [4]byte
 	if _, err := io.ReadFull(in, want[:]); err != nil {
-		return 0, cut(err)
+		return 0, noEOF(err)
 	}
 	if x.crc.Sum32() != binary.LittleEndian.Uint32(want[:]) {
 		return 0, corrupt("checksum of the index")
@@ -74,7 +74,7 @@ func (x *indexReader) byte() byte {
 	var b [1]byte
 	if x.err == nil {
 		if _, err := io.ReadFull(x.in, b[:]); err != nil {
-			x.err = cut(err)
+			x.err = noEOF(err)
 		}
 		x.crc.Write(b[:])
 	}

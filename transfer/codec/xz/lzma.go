@@ -100,7 +100,7 @@ func (d *lzma) decode(w []byte, at, dict int, in []byte) bool {
 		}
 		n := d.match(posState)
 		distance := int(d.rep[0]) + 1
-		if d.rc.over || n > len(w)-at || distance > min(at, dict) {
+		if d.rc.overrun || n > len(w)-at || distance > min(at, dict) {
 			return false
 		}
 		copyMatch(w, at, n, distance)

@@ -46,7 +46,7 @@ func (d *lzma2) read() ([]byte, error) {
 func (d *lzma2) chunk() error {
 	var h [6]byte
 	if _, err := io.ReadFull(d.in, h[:1]); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
 	control := h[0]
 	switch {
@@ -69,12 +69,12 @@ func (d *lzma2) chunk() error {
 // plain reads an uncompressed chunk.
 func (d *lzma2) plain(h []byte) error {
 	if _, err := io.ReadFull(d.in, h[:2]); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
 	n := int(binary.BigEndian.Uint16(h)) + 1
-	at := d.room(n)
+	at := d.extend(n)
 	_, err := io.ReadFull(d.in, d.window[at:])
-	return cut(err)
+	return noEOF(err)
 }
 
 // compressed decodes an LZMA chunk.
@@ -84,7 +84,7 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 		length = 5
 	}
 	if _, err := io.ReadFull(d.in, h[:length]); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
 	n := int(control&0x1f)<<16 + int(binary.BigEndian.Uint16(h)) + 1
 	packed := d.packed[:int(binary.BigEndian.Uint16(h[2:]))+1]
@@ -101,9 +101,9 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 		d.lzma.reset()
 	}
 	if _, err := io.ReadFull(d.in, packed); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
-	at := d.room(n)
+	at := d.extend(n)
 	if !d.lzma.decode(d.window, at, d.dict, packed) {
 		return corrupt("chunk of %d bytes", len(packed))
 	}
@@ -112,7 +112,7 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 
 // extend grows the window by n bytes and returns their offset. It discards bytes that no match can reach, in multiples
 // of 16, because the model depends on the low four bits of a position.
-func (d *lzma2) room(n int) int {
+func (d *lzma2) extend(n int) int {
 	limit := d.dict + max(d.dict/2, 2*maxChunk)
 	if len(d.window)+n > limit {
 		keep := min(d.dict+posStates, len(d.window))
@@ -135,7 +135,7 @@ func (d *lzma2) room(n int) int {
 }
 
 // noEOF turns io.EOF into io.ErrUnexpectedEOF.
-func cut(err error) error {
+func noEOF(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF
 	}

@@ -18,10 +18,10 @@ func resetProbs(p []prob) {
 
 // rangeDecoder decodes bits from the compressed bytes of one chunk.
 type rangeDecoder struct {
-	in   []byte // unread input
-	rng  uint32
-	code uint32
-	over bool // the decoder read past the end of the input
+	in      []byte // unread input
+	rng     uint32
+	code    uint32
+	overrun bool // the decoder read past the end of the input
 }
 
 // start initializes the decoder for a chunk, and reports whether the chunk's first bytes are valid.
@@ -34,13 +34,13 @@ func (d *rangeDecoder) start(in []byte) bool {
 }
 
 // ended reports whether decoding consumed exactly the chunk's bytes.
-func (d *rangeDecoder) ended() bool { return !d.over && len(d.in) == 0 && d.code == 0 }
+func (d *rangeDecoder) ended() bool { return !d.overrun && len(d.in) == 0 && d.code == 0 }
 
 func (d *rangeDecoder) fill() {
 	d.rng <<= 8
 	d.code <<= 8
 	if len(d.in) == 0 {
-		d.over = true
+		d.overrun = true
 		return
 	}
 	d.code |= uint32(d.in[0])

@@ -73,7 +73,7 @@ func (r *Reader) next() error {
 	}
 	if err == nil && r.block != nil {
 		r.left = b
-		err = r.block.took(b)
+		err = r.block.addOutput(b)
 	}
 	return err
 }
@@ -104,14 +104,14 @@ func (r *Reader) startStream() error {
 			if err == io.EOF && r.in.n > 0 {
 				return io.EOF
 			}
-			return cut(err)
+			return noEOF(err)
 		}
 		if r.in.n == 4 || [4]byte(h[:4]) != [4]byte{} {
 			break
 		}
 	}
 	if _, err := io.ReadFull(r.in, h[4:]); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
 	switch {
 	case string(h[:6]) != Magic:
@@ -141,7 +141,7 @@ func (r *Reader) endBlock() error {
 	}
 	want := make([]byte, checkLength(r.check))
 	if _, err := io.ReadFull(r.in, want); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
 	if got := checkBytes(r.check, b.sum); string(got) != string(want) {
 		return corrupt("check of a block: %x: must be %x", want, got)
@@ -158,7 +158,7 @@ func (r *Reader) endStream() error {
 	}
 	var f [12]byte
 	if _, err := io.ReadFull(r.in, f[:]); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
 	switch {
 	case string(f[10:]) != "YZ":
@@ -228,7 +228,7 @@ func checkBytes(kind byte, sum hash.Hash) []byte {
 func readZeros(in io.Reader, n int64) error {
 	var b [3]byte
 	if _, err := io.ReadFull(in, b[:n]); err != nil {
-		return cut(err)
+		return noEOF(err)
 	}
 	if b != [3]byte{} {
 		return corrupt("padding is not zeros")

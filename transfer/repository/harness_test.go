@@ -102,7 +102,7 @@ func (g *rig) writer(t testing.TB, epoch uint64, v *View) *Writer {
 }
 
 // testFrame is a frame and its decoded content.
-type made struct {
+type testFrame struct {
 	stored []byte
 	id     digest.Digest
 	plain  []byte
@@ -110,12 +110,12 @@ type made struct {
 }
 
 // frames makes n frames of some random chunks each.
-func (g *rig) frames(t testing.TB, n, chunks, most int) []made {
+func (g *rig) frames(t testing.TB, n, chunks, most int) []testFrame {
 	t.Helper()
-	var out []made
+	var out []testFrame
 	src := rand.NewChaCha8([32]byte{byte(g.r.Uint32()), byte(g.r.Uint32()), byte(g.r.Uint32())})
 	for range n {
-		var m made
+		var m testFrame
 		for range 1 + g.r.IntN(chunks) {
 			b := make([]byte, 16+g.r.IntN(most))
 			src.Read(b)
@@ -132,7 +132,7 @@ func (g *rig) frames(t testing.TB, n, chunks, most int) []made {
 	return out
 }
 
-func (m made) add(t testing.TB, w *Writer, kind pack.Kind) {
+func (m testFrame) add(t testing.TB, w *Writer, kind pack.Kind) {
 	t.Helper()
 	if err := w.Add(t.Context(), kind, 0, m.stored, m.id, uint32(len(m.plain)), m.refs); err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ type chunkReader interface {
 }
 
 // assertContains checks that r returns the right bytes for every chunk of the frames.
-func holds(t testing.TB, r chunkReader, frames []made) {
+func assertContains(t testing.TB, r chunkReader, frames []testFrame) {
 	t.Helper()
 	for _, m := range frames {
 		off := 0

@@ -14,7 +14,7 @@ import (
 
 // A Writer's frames are readable before and after their pack becomes durable, even if that happens between the lookup
 // and the read.
-func TestHeldFramesAreReadWhereverTheyAre(t *testing.T) {
+func TestWriterFramesAreAlwaysReadable(t *testing.T) {
 	r := newRig(t)
 	w := r.writer(t, 1, nil)
 	ctx := t.Context()

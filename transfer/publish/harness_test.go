@@ -221,7 +221,7 @@ func wantRoot(t testing.TB, p chunk.Params, m *memory) digest.Digest {
 }
 
 // assertReleased fails the test if a buffer was not returned to the pool.
-func whole(t testing.TB, p *buffer.Pool) {
+func assertReleased(t testing.TB, p *buffer.Pool) {
 	t.Helper()
 	if n := p.Lent(); n != 0 {
 		t.Errorf("%d bytes of buffers are still out", n)

@@ -13,7 +13,7 @@ import (
 func TestBadPacks(t *testing.T) {
 	r := newRig(t)
 	frames := r.frames(t, 6, 4, 1000)
-	write := func(epoch uint64, frames []made) []SegmentRef {
+	write := func(epoch uint64, frames []testFrame) []SegmentRef {
 		w := r.writer(t, epoch, nil)
 		for _, m := range frames {
 			m.add(t, w, pack.Data)
@@ -28,8 +28,8 @@ func TestBadPacks(t *testing.T) {
 	v := open(t, r.repo, append(newer, older...))
 	bad := func(p index.Pack) bool { return p.Epoch == 2 }
 	without, avoiding := v.Without(bad), v.Avoiding(bad)
-	holds(t, avoiding, frames)
-	holds(t, without, frames[:3])
+	assertContains(t, avoiding, frames)
+	assertContains(t, without, frames[:3])
 
 	var ids []chunk.ID
 	want := map[chunk.ID]uint64{} // the epoch of the pack to read

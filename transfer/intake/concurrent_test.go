@@ -12,9 +12,9 @@ import (
 )
 
 // Frames are looked up while checkpoints merge the segments that list them.
-func TestLookupsAndCheckpointsTogether(t *testing.T) {
+func TestLookupsDuringCheckpoints(t *testing.T) {
 	ctx := context.Background()
-	k, err := newKeeper(ctx, newRegion(t).config(make(disk, 4<<20), nil))
+	k, err := newUploadStore(ctx, newRegion(t).config(make(disk, 4<<20), nil))
 	if err != nil {
 		t.Fatal(err)
 	}

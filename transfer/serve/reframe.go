@@ -14,15 +14,15 @@ import (
 )
 
 // parallelReads limits concurrent reads of individual frames.
-const readers = 4
+const parallelReads = 4
 
 // sendParts reads frames individually, a few at a time, and sends their wanted chunks. It returns the wanted chunks of
 // unreadable frames.
-func (s *sender) sendParts(ctx context.Context, pieces []*piece) (lost []chunk.ID, err error) {
+func (s *sender) sendParts(ctx context.Context, pieces []*frameRequest) (lost []chunk.ID, err error) {
 	if len(pieces) == 0 {
 		return nil, nil
 	}
-	n := s.need(pieces)
+	n := s.planMemory(pieces)
 	mem, err := s.Pool.Get(ctx, n.total())
 	if err != nil {
 		return nil, fmt.Errorf("allocate memory to frame chunks: %w", err)
@@ -38,11 +38,11 @@ func (s *sender) sendParts(ctx context.Context, pieces []*piece) (lost []chunk.I
 			if errs[i] == nil {
 				errs[i] = f.use(p, f.slots[i][:p.loc.FrameStored])
 			}
-			if f.refused != nil {
-				return nil, f.refused
+			if f.writeErr != nil {
+				return nil, f.writeErr
 			}
 			if errs[i] != nil {
-				lost = append(lost, s.lose(p, errs[i])...)
+				lost = append(lost, s.reportLost(p, errs[i])...)
 			}
 		}
 	}
@@ -50,7 +50,7 @@ func (s *sender) sendParts(ctx context.Context, pieces []*piece) (lost []chunk.I
 }
 
 // reportLost reports a damaged frame and returns its wanted chunks.
-func (s *sender) lose(p *piece, err error) (ids []chunk.ID) {
+func (s *sender) reportLost(p *frameRequest, err error) (ids []chunk.ID) {
 	if s.Damaged != nil {
 		s.Damaged(err)
 	}
@@ -61,15 +61,15 @@ func (s *sender) lose(p *piece, err error) (ids []chunk.ID) {
 }
 
 // memoryPlan holds the buffer sizes for reframing, in bytes.
-type need struct {
+type memoryPlan struct {
 	slots  int // frames read at once
 	stored int // longest stored frame
 	plain  int // longest frame to decompress, plus frame.Slack
 	gather int // uncompressed size of a new frame
 }
 
-func (s *sender) need(pieces []*piece) need {
-	n := need{slots: min(readers, len(pieces))}
+func (s *sender) planMemory(pieces []*frameRequest) memoryPlan {
+	n := memoryPlan{slots: min(parallelReads, len(pieces))}
 	sum, longest := 0, 0
 	for _, p := range pieces {
 		n.stored = max(n.stored, int(p.loc.FrameStored))
@@ -89,24 +89,24 @@ func (s *sender) need(pieces []*piece) need {
 	return n
 }
 
-func (n need) total() int { return n.slots*n.stored + n.room() }
+func (n memoryPlan) total() int { return n.slots*n.stored + n.room() }
 
 // room returns the space needed to decompress a frame, collect chunks and encode them.
-func (n need) room() int { return n.plain + n.gather + frame.Bound(n.gather) }
+func (n memoryPlan) room() int { return n.plain + n.gather + frame.Bound(n.gather) }
 
 // framer builds new frames from chunks, in memory from the pool.
 type framer struct {
 	*sender
-	slots   [][]byte
-	plain   []byte // buffer for the decompressed source frame
-	gather  []byte // chunks of the next frame
-	refs    []chunk.Ref
-	stored  []byte // buffer for the outgoing frame
-	hasher  chunk.Hasher
-	refused error // error from the FrameWriter; ends the response
+	slots    [][]byte
+	plain    []byte // buffer for the decompressed source frame
+	gather   []byte // chunks of the next frame
+	refs     []chunk.Ref
+	stored   []byte // buffer for the outgoing frame
+	hasher   chunk.Hasher
+	writeErr error // error from the FrameWriter; ends the response
 }
 
-func (n need) framer(s *sender, mem []byte) *framer {
+func (n memoryPlan) framer(s *sender, mem []byte) *framer {
 	take := func(size int) []byte {
 		b := mem[:size:size]
 		mem = mem[size:]
@@ -121,13 +121,13 @@ func (n need) framer(s *sender, mem []byte) *framer {
 }
 
 // read reads one frame into each slot. Damage is an error of that frame alone.
-func (f *framer) read(ctx context.Context, round []*piece) ([]error, error) {
+func (f *framer) read(ctx context.Context, round []*frameRequest) ([]error, error) {
 	errs := make([]error, len(round))
 	g, ctx := errgroup.WithContext(ctx)
 	for i, p := range round {
 		g.Go(func() error {
 			_, err := f.view.ReadFrame(ctx, p.loc, f.slots[i])
-			if damage(err) {
+			if isDamage(err) {
 				errs[i], err = err, nil
 			}
 			return err
@@ -138,10 +138,10 @@ func (f *framer) read(ctx context.Context, round []*piece) ([]error, error) {
 
 // use sends a frame whole or collects its wanted chunks. It returns an error if the frame does not match the index, and
 // then uses none of it. Write errors are stored in f.writeErr.
-func (f *framer) use(p *piece, stored []byte) error {
+func (f *framer) use(p *frameRequest, stored []byte) error {
 	if p.refs != nil {
 		var corrupt error
-		corrupt, f.refused = f.sendWhole(p, stored)
+		corrupt, f.writeErr = f.sendWhole(p, stored)
 		return corrupt
 	}
 	plain, err := frame.Decode(f.plain[:0], stored, f.Decoder)
@@ -161,7 +161,7 @@ func (f *framer) use(p *piece, stored []byte) error {
 		}
 	}
 	for _, c := range p.want {
-		if f.refused = f.add(c.id, plain[c.offset:c.offset+c.length]); f.refused != nil {
+		if f.writeErr = f.add(c.id, plain[c.offset:c.offset+c.length]); f.writeErr != nil {
 			return nil
 		}
 	}

@@ -8,17 +8,17 @@ import (
 )
 
 // A chunk that extends beyond the end of the seed is missing, even if its id matches the bytes that exist.
-func TestStretchThatIsCutOff(t *testing.T) {
+func TestTruncatedSeedExtent(t *testing.T) {
 	seed := servetest.Disk("what there is of the seed")
 	p := newFile(t, 1<<20)
 	p.o.Seed = seed
-	l := &local{puller: p, buf: make([]byte, stretchSize)}
+	l := &local{puller: p, buf: make([]byte, maxExtentBytes)}
 	const at = 12345
-	l.stretch.add(ahead{Ref: chunk.Ref{ID: chunk.Hash(seed[:4]), Length: 4}, at: at}, 0)
-	l.stretch.add(ahead{Ref: chunk.Ref{ID: chunk.Hash(seed[4:]), Length: 100}, at: at + 4}, 4)
-	l.stretch.add(ahead{Ref: chunk.Ref{ID: chunk.Hash(nil), Length: 7}, at: at + 104}, 104)
+	l.seedExtent.add(seedChunk{Ref: chunk.Ref{ID: chunk.Hash(seed[:4]), Length: 4}, at: at}, 0)
+	l.seedExtent.add(seedChunk{Ref: chunk.Ref{ID: chunk.Hash(seed[4:]), Length: 100}, at: at + 4}, 4)
+	l.seedExtent.add(seedChunk{Ref: chunk.Ref{ID: chunk.Hash(nil), Length: 7}, at: at + 104}, 104)
 	var missing []int64
-	if err := l.takeStretch(func(_ chunk.Ref, at int64) { missing = append(missing, at) }); err != nil {
+	if err := l.copyExtent(func(_ chunk.Ref, at int64) { missing = append(missing, at) }); err != nil {
 		t.Fatal(err)
 	}
 	if len(missing) != 2 || missing[0] != at+4 || missing[1] != at+104 || l.seeded.Load() != 4 {

@@ -32,9 +32,9 @@ func newFile(t *testing.T, size int64) *puller {
 }
 
 // Concurrent writes of more than syncInterval bytes trigger a background sync.
-func TestSettle(t *testing.T) {
+func TestBackgroundSync(t *testing.T) {
 	r := servetest.Random(t)
-	want := make([]byte, 3*settleSize+777)
+	want := make([]byte, 3*syncInterval+777)
 	for i := 0; i < len(want); i += 512 {
 		want[i] = byte(r.Uint32())
 	}
@@ -57,7 +57,7 @@ func TestSettle(t *testing.T) {
 	if err := p.out.close(true); err != nil {
 		t.Fatal(err)
 	}
-	if p.out.settler.fresh >= int64(len(want)) {
+	if p.out.syncer.fresh >= int64(len(want)) {
 		t.Error("nothing was made durable before the end")
 	}
 	if got, err := os.ReadFile(p.out.name); err != nil || !bytes.Equal(got, want) {
@@ -74,8 +74,8 @@ func TestNoSync(t *testing.T) {
 	if err := bad.Close(); err != nil { // makes any Sync fail
 		t.Fatal(err)
 	}
-	s := settler{off: true}
-	s.wrote(bad, settleSize)
+	s := syncer{off: true}
+	s.wrote(bad, syncInterval)
 	if err := s.end(bad); err != nil {
 		t.Error(err)
 	}
@@ -89,7 +89,7 @@ func TestNoSync(t *testing.T) {
 }
 
 // The kernel reports a failed write only to the first Sync, so the syncer must keep that error.
-func TestSettleKeepsErrors(t *testing.T) {
+func TestSyncerKeepsFirstError(t *testing.T) {
 	p := newFile(t, 1)
 	bad, err := os.Open(p.out.file.Name())
 	if err != nil {
@@ -98,8 +98,8 @@ func TestSettleKeepsErrors(t *testing.T) {
 	if err := bad.Close(); err != nil {
 		t.Fatal(err)
 	}
-	var s settler
-	s.wrote(bad, settleSize)
+	var s syncer
+	s.wrote(bad, syncInterval)
 	if err := s.end(p.out.file); !errors.Is(err, fs.ErrClosed) {
 		t.Errorf("the end says %v", err)
 	}
@@ -109,10 +109,10 @@ func TestSettleKeepsErrors(t *testing.T) {
 }
 
 // After a failed sync, the data is still correct in the page cache, so the next run must not resume from it.
-func TestWhatTheDiskLostIsNotResumed(t *testing.T) {
+func TestFailedSyncIsNotResumed(t *testing.T) {
 	for _, whole := range []bool{false, true} {
 		p := newFile(t, 1)
-		p.out.settler.err = syscall.EIO
+		p.out.syncer.err = syscall.EIO
 		if err := p.out.close(whole); !errors.Is(err, syscall.EIO) {
 			t.Errorf("the end says %v", err)
 		}

@@ -11,33 +11,33 @@ import (
 )
 
 // frameRequest is a frame and the chunks that are wanted from it.
-type piece struct {
+type frameRequest struct {
 	loc  index.Location
-	want []part      // in order of offset
-	refs []chunk.Ref // all its chunks if it is sent whole, otherwise nil
+	want []wantedChunk // in order of offset
+	refs []chunk.Ref   // all its chunks if it is sent whole, otherwise nil
 	sent bool
 }
 
 // wantedChunk is one chunk in a decompressed frame.
-type part struct {
+type wantedChunk struct {
 	id             chunk.ID
 	offset, length uint32
 }
 
 // locate returns the frames of the wanted chunks in storage order, and the ids that v lacks. It uses about 100 bytes
 // per chunk.
-func locate(v Holding, want []chunk.ID) (pieces []*piece, absent []chunk.ID, err error) {
-	byFrame := make(map[chunk.ID]*piece)
+func locate(v Holding, want []chunk.ID) (pieces []*frameRequest, absent []chunk.ID, err error) {
+	byFrame := make(map[chunk.ID]*frameRequest)
 	there := make([]bool, len(want))
 	err = v.LookupAll(want, func(i int, loc index.Location) error {
 		there[i] = true
 		p := byFrame[loc.FrameID]
 		if p == nil {
-			p = &piece{loc: loc}
+			p = &frameRequest{loc: loc}
 			byFrame[loc.FrameID] = p
 			pieces = append(pieces, p)
 		}
-		p.want = append(p.want, part{want[i], loc.PlainOffset, loc.Length})
+		p.want = append(p.want, wantedChunk{want[i], loc.PlainOffset, loc.Length})
 		return nil
 	})
 	if err != nil {
@@ -50,22 +50,22 @@ func locate(v Holding, want []chunk.ID) (pieces []*piece, absent []chunk.ID, err
 			absent = append(absent, id)
 		}
 	}
-	slices.SortFunc(pieces, comparePlaces)
+	slices.SortFunc(pieces, compareLocations)
 	for _, p := range pieces {
-		slices.SortFunc(p.want, func(a, b part) int { return cmp.Compare(a.offset, b.offset) })
+		slices.SortFunc(p.want, func(a, b wantedChunk) int { return cmp.Compare(a.offset, b.offset) })
 		p.want = slices.Compact(p.want)
 	}
 	return pieces, absent, nil
 }
 
-func comparePlaces(a, b *piece) int {
+func compareLocations(a, b *frameRequest) int {
 	return cmp.Or(cmp.Compare(a.loc.Kind, b.loc.Kind), cmp.Compare(a.loc.Epoch, b.loc.Epoch),
 		bytes.Compare(a.loc.Pack[:], b.loc.Pack[:]), cmp.Compare(a.loc.FrameOffset, b.loc.FrameOffset))
 }
 
 // holds reports whether refs includes all wanted chunks of the frame. It may not, because another pack can split the
 // same frame differently, and some of the wanted chunks may have been found there.
-func (p *piece) holds(refs []chunk.Ref) bool {
+func (p *frameRequest) holds(refs []chunk.Ref) bool {
 	at := uint32(0)
 	want := p.want
 	for _, ref := range refs {
@@ -79,7 +79,7 @@ func (p *piece) holds(refs []chunk.Ref) bool {
 
 // selectWhole marks the frames to send as stored. If at least half of a frame is wanted, reframing costs more than it
 // saves.
-func (o Options) decide(pieces []*piece) error {
+func (o Options) selectWhole(pieces []*frameRequest) error {
 	for _, p := range pieces {
 		var wanted uint64
 		for _, c := range p.want {

@@ -100,7 +100,7 @@ func TestOneRequestForAPack(t *testing.T) {
 }
 
 // A slow consumer does not keep a store request open.
-func TestNoRequestWaitsForLong(t *testing.T) {
+func TestSlowConsumerReleasesRequest(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		locs, packs, r, store := neighbours(t)
 		read := 0

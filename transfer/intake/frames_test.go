@@ -56,13 +56,13 @@ func TestMixedDisks(t *testing.T) {
 }
 
 // countingDecoder counts how often it decompresses each payload.
-type unpacker struct {
+type countingDecoder struct {
 	frame.Decompressor
 	mu   sync.Mutex
 	seen map[digest.Digest]int
 }
 
-func (u *unpacker) Decompress(dst, src []byte) ([]byte, error) {
+func (u *countingDecoder) Decompress(dst, src []byte) ([]byte, error) {
 	u.mu.Lock()
 	u.seen[digest.Of(src)]++
 	u.mu.Unlock()
@@ -70,7 +70,7 @@ func (u *unpacker) Decompress(dst, src []byte) ([]byte, error) {
 }
 
 // A frame is decompressed only once, even if its batch is sent twice. The commit reads nothing back.
-func TestFramesAreUnpackedOnce(t *testing.T) {
+func TestFramesAreDecompressedOnce(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
 	d := disk(noise(r, 12<<20))
 	for i := range d {
@@ -83,7 +83,7 @@ func TestFramesAreUnpackedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dec := &unpacker{Decompressor: g.dec, seen: map[digest.Digest]int{}}
+	dec := &countingDecoder{Decompressor: g.dec, seen: map[digest.Digest]int{}}
 	g.repo.Decoder = dec
 	c := g.config(d, nil)
 	c.Decoder = dec
@@ -109,7 +109,7 @@ func TestFramesAreUnpackedOnce(t *testing.T) {
 }
 
 // Frames that precede a rejected frame or a broken connection are kept.
-func TestFramesBeforeAFault(t *testing.T) {
+func TestFramesBeforeAnErrorAreKept(t *testing.T) {
 	r := seeded.Rand(t)
 	first, second, third := noise(r, 100_000), noise(r, 100_000), noise(r, 100_000)
 	for name, c := range map[string]struct {
@@ -140,7 +140,7 @@ func TestFramesBeforeAFault(t *testing.T) {
 }
 
 // A batch that waits for a large buffer can be canceled.
-func TestWaitForALongFrame(t *testing.T) {
+func TestWaitForLargeBufferIsCancelable(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := newRegion(t).config(make(disk, 16<<20), nil)
 		c.Scratch = buffer.New(largeBuffer + smallBuffer)

@@ -9,11 +9,11 @@ import (
 
 // syncInterval is the number of bytes written between background syncs. Without them, the kernel would buffer
 // everything until the final sync, and the disk would be idle while the CPUs work.
-const settleSize = 32 << 20
+const syncInterval = 32 << 20
 
 // syncer syncs a file in the background while it is written, so that the final sync is short. It is safe for concurrent
 // use.
-type settler struct {
+type syncer struct {
 	off  bool // disables all syncing
 	work sync.WaitGroup
 
@@ -24,21 +24,21 @@ type settler struct {
 }
 
 // wrote counts n written bytes and starts a background sync if one is due.
-func (s *settler) wrote(f *os.File, n int) {
+func (s *syncer) wrote(f *os.File, n int) {
 	if s.off {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fresh += int64(n)
-	if s.fresh < settleSize || s.busy {
+	if s.fresh < syncInterval || s.busy {
 		return
 	}
 	s.fresh, s.busy = 0, true
-	s.work.Go(func() { s.settle(f) })
+	s.work.Go(func() { s.syncOnce(f) })
 }
 
-func (s *settler) settle(f *os.File) {
+func (s *syncer) syncOnce(f *os.File) {
 	err := hostfs.Sync(f)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,7 +49,7 @@ func (s *settler) settle(f *os.File) {
 }
 
 // end syncs the whole file. There must be no concurrent or later writes.
-func (s *settler) end(f *os.File) error {
+func (s *syncer) end(f *os.File) error {
 	if s.off {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 
 // If a base version is deleted and collected while an upload is interrupted, the spans that used its chunks are sent
 // again.
-func TestBaseGoesWhileInterrupted(t *testing.T) {
+func TestBaseDeletedDuringInterruption(t *testing.T) {
 	g, r := newRegion(t), seeded.Rand(t)
 	one := denseStart(r, 4<<20)
 	base, _ := g.publish(one)

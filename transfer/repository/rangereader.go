@@ -9,11 +9,11 @@ import (
 
 // bufferWaitTimeout is how long an open request may wait for its next buffer, since it occupies a connection and a
 // request slot of the store. After a timeout, the reader uses one request per span.
-const readPatience = 100 * time.Millisecond
+const bufferWaitTimeout = 100 * time.Millisecond
 
 // rangeReader reads consecutive spans of a pack with one request, each span into its own buffer. A request can thus
 // cover a whole pack while using little memory.
-type reading struct {
+type rangeReader struct {
 	r    *Repository
 	next chan fetched // spans that have a buffer, in order; closed after the last one
 	end  int64        // end offset of the last span
@@ -40,10 +40,10 @@ func runs(spans []span) (all [][]span) {
 }
 
 // read fills the spans from s.next until that channel is closed.
-func (s *reading) read(ctx context.Context) error {
+func (s *rangeReader) read(ctx context.Context) error {
 	defer s.stop()
 	for {
-		f, ok := s.take()
+		f, ok := s.nextSpan()
 		if !ok {
 			return ctx.Err()
 		}
@@ -55,9 +55,9 @@ func (s *reading) read(ctx context.Context) error {
 }
 
 // nextSpan waits for the next span. It closes the open request if that takes longer than bufferWaitTimeout.
-func (s *reading) take() (f fetched, ok bool) {
+func (s *rangeReader) nextSpan() (f fetched, ok bool) {
 	if s.body != nil {
-		t := time.NewTimer(readPatience)
+		t := time.NewTimer(bufferWaitTimeout)
 		defer t.Stop()
 		select {
 		case f, ok = <-s.next:
@@ -72,15 +72,15 @@ func (s *reading) take() (f fetched, ok bool) {
 }
 
 // fill reads one span.
-func (s *reading) fill(ctx context.Context, f fetched) error {
+func (s *rangeReader) fill(ctx context.Context, f fetched) error {
 	off, b := f.span[0].FrameOffset, f.buf[:f.span.length()]
-	if s.body == nil && s.r.remembered(f.span[0], off, b) {
+	if s.body == nil && s.r.readCached(f.span[0], off, b) {
 		return nil
 	}
 	if s.body == nil && (s.each || f.span.end() == s.end) {
 		return s.r.readRange(ctx, f.span[0], off, b)
 	}
-	err := s.goOn(ctx, f, off, b)
+	err := s.continueRequest(ctx, f, off, b)
 	if err == nil || !errors.Is(err, ErrDamaged) {
 		return err
 	}
@@ -90,7 +90,7 @@ func (s *reading) fill(ctx context.Context, f fetched) error {
 }
 
 // continueRequest reads a span from the open request, and opens one if there is none.
-func (s *reading) goOn(ctx context.Context, f fetched, off int64, b []byte) (err error) {
+func (s *rangeReader) continueRequest(ctx context.Context, f fetched, off int64, b []byte) (err error) {
 	key := s.r.packKey(f.span[0])
 	if s.body == nil {
 		s.r.requests.Add(1)
@@ -111,7 +111,7 @@ func (s *reading) goOn(ctx context.Context, f fetched, off int64, b []byte) (err
 }
 
 // stop closes the open request, if any.
-func (s *reading) stop() {
+func (s *rangeReader) stop() {
 	if s.body != nil {
 		_ = s.body.Close() // the needed bytes have been read
 		s.body = nil

@@ -4,31 +4,31 @@ import "loggia/transfer/chunk"
 
 // Limits of a seedExtent, which is read from the seed in one call and hashed together.
 const (
-	stretchSize   = 512 << 10
-	stretchChunks = 32
+	maxExtentBytes  = 512 << 10
+	maxExtentChunks = 32
 )
 
 // seedExtent is a run of chunks that is contiguous both on the disk and, according to its manifest, in the seed.
-type stretch struct {
-	chunks  []ahead
+type seedExtent struct {
+	chunks  []seedChunk
 	at, off int64 // start offsets on the disk and in the seed
 	size    int
 }
 
 // seedChunk is a chunk of a seedExtent and its guest offset.
-type ahead struct {
+type seedChunk struct {
 	chunk.Ref
-	at    int64
-	twice bool // puller.done already records another offset for this chunk
+	at       int64
+	recorded bool // puller.done already records another offset for this chunk
 }
 
 // canAppend reports whether the chunk directly follows the extent and fits in it.
-func (s *stretch) takes(c ahead, off int64) bool {
-	return len(s.chunks) == 0 || len(s.chunks) < stretchChunks && s.size+int(c.Length) <= stretchSize &&
+func (s *seedExtent) canAppend(c seedChunk, off int64) bool {
+	return len(s.chunks) == 0 || len(s.chunks) < maxExtentChunks && s.size+int(c.Length) <= maxExtentBytes &&
 		s.at+int64(s.size) == c.at && s.off+int64(s.size) == off
 }
 
-func (s *stretch) add(c ahead, off int64) {
+func (s *seedExtent) add(c seedChunk, off int64) {
 	if len(s.chunks) == 0 {
 		s.at, s.off = c.at, off
 	}
@@ -38,8 +38,8 @@ func (s *stretch) add(c ahead, off int64) {
 
 // copyExtent copies the current extent from the seed to the output and starts a new one. It verifies every chunk, and
 // calls missing for those that do not match.
-func (l *local) takeStretch(missing func(ref chunk.Ref, at int64)) error {
-	s := &l.stretch
+func (l *local) copyExtent(missing func(ref chunk.Ref, at int64)) error {
+	s := &l.seedExtent
 	if len(s.chunks) == 0 {
 		return nil
 	}
@@ -65,7 +65,7 @@ func (l *local) takeStretch(missing func(ref chunk.Ref, at int64)) error {
 
 // hash returns the ids of the extent's chunks that are completely within b.
 func (l *local) hash(b []byte) []chunk.ID {
-	for _, c := range l.stretch.chunks {
+	for _, c := range l.seedExtent.chunks {
 		if int(c.Length) > len(b) {
 			break
 		}
@@ -76,15 +76,15 @@ func (l *local) hash(b []byte) []chunk.ID {
 }
 
 // place writes adjacent chunks of the extent that have been read and verified.
-func (l *local) place(chunks []ahead) error {
+func (l *local) place(chunks []seedChunk) error {
 	at, last := chunks[0].at, chunks[len(chunks)-1]
-	lo, hi := at-l.stretch.at, last.at+int64(last.Length)-l.stretch.at
+	lo, hi := at-l.seedExtent.at, last.at+int64(last.Length)-l.seedExtent.at
 	if err := l.out.write(l.buf[lo:hi], at); err != nil {
 		return err
 	}
 	l.seeded.Add(hi - lo)
 	for _, c := range chunks {
-		if c.twice {
+		if c.recorded {
 			continue
 		}
 		if err := l.done.Add(c.ID, uint64(c.at)); err != nil {

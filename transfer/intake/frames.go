@@ -12,7 +12,7 @@ import (
 )
 
 // receivedFrame is a frame that has not been hashed yet. Its slices point into the batch's buffer.
-type arrived struct {
+type receivedFrame struct {
 	stored, plain []byte
 	refs          []chunk.Ref
 }
@@ -29,20 +29,20 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	}
 	packed := h.Transforms[0] != frame.Plain
 	if packed {
-		if err := b.room(ctx, &rec, int(h.Plain)+frame.Slack); err != nil {
+		if err := b.ensureSpace(ctx, &rec, int(h.Plain)+frame.Slack); err != nil {
 			return err
 		}
 	}
-	behind := b.behind(&rec)
-	plain, err := frame.Open(behind, rec.Data, b.s.Decoder)
+	rest := b.freeAfter(&rec)
+	plain, err := frame.Open(rest, rec.Data, b.s.Decoder)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFrame, err)
 	}
-	b.held = append(b.held, arrived{stored: rec.Data, plain: plain, refs: slices.Clone(rec.Refs)})
-	if packed || len(behind) < wire.MinBuffer {
-		return b.settle(ctx)
+	b.held = append(b.held, receivedFrame{stored: rec.Data, plain: plain, refs: slices.Clone(rec.Refs)})
+	if packed || len(rest) < wire.MinBuffer {
+		return b.verifyHeld(ctx)
 	}
-	b.use(behind)
+	b.use(rest)
 	return nil
 }
 
@@ -66,22 +66,22 @@ func (s *Session) parse(rec *wire.Record) (frame.Header, error) {
 }
 
 // freeAfter returns the unused part of b.free after rec, which was read into it.
-func (b *intakeBatch) behind(rec *wire.Record) []byte {
+func (b *intakeBatch) freeAfter(rec *wire.Record) []byte {
 	return b.free[min(wire.FrameSize(len(rec.Refs), len(rec.Data)), len(b.free)):]
 }
 
 // ensureSpace makes n bytes available after the record, and may move rec.Data to the start of the buffer to do so. If
 // that is not enough, it switches to a large buffer and keeps the record on the heap during the switch.
-func (b *intakeBatch) room(ctx context.Context, rec *wire.Record, n int) error {
-	if len(b.behind(rec)) >= n {
+func (b *intakeBatch) ensureSpace(ctx context.Context, rec *wire.Record, n int) error {
+	if len(b.freeAfter(rec)) >= n {
 		return nil
 	}
-	if err := b.settle(ctx); err != nil {
+	if err := b.verifyHeld(ctx); err != nil {
 		return err
 	}
 	if len(b.free)-wire.FrameSize(len(rec.Refs), len(rec.Data)) < n {
 		rec.Data = bytes.Clone(rec.Data)
-		if err := b.lend(ctx, largeBuffer); err != nil {
+		if err := b.replaceBuffer(ctx, largeBuffer); err != nil {
 			return err
 		}
 	}
@@ -90,7 +90,7 @@ func (b *intakeBatch) room(ctx context.Context, rec *wire.Record, n int) error {
 }
 
 // verifyHeld hashes the held frames and all their chunks (D3) and stores them. Afterwards the whole buffer is free.
-func (b *intakeBatch) settle(ctx context.Context) error {
+func (b *intakeBatch) verifyHeld(ctx context.Context) error {
 	if len(b.held) == 0 {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (b *intakeBatch) settle(ctx context.Context) error {
 	}
 	ids := b.hasher.IDs()
 	for _, f := range held {
-		if err := b.keep(ctx, f, ids[:1+len(f.refs)]); err != nil {
+		if err := b.storeFrame(ctx, f, ids[:1+len(f.refs)]); err != nil {
 			return err
 		}
 		ids = ids[1+len(f.refs):]
@@ -119,19 +119,19 @@ func (b *intakeBatch) settle(ctx context.Context) error {
 
 // storeFrame adds a frame to the repository if its chunks match their declared ids. ids holds the computed hashes:
 // first the frame's, then the chunks'.
-func (b *intakeBatch) keep(ctx context.Context, f arrived, ids []chunk.ID) error {
+func (b *intakeBatch) storeFrame(ctx context.Context, f receivedFrame, ids []chunk.ID) error {
 	for i, ref := range f.refs {
 		if got := ids[1+i]; got != ref.ID {
 			return fmt.Errorf("%w: chunk %s has the hash %s", ErrFrame, ref.ID.Short(), got.Short())
 		}
 	}
-	if err := b.s.allow(int64(len(f.plain))); err != nil {
+	if err := b.s.chargePlain(int64(len(f.plain))); err != nil {
 		return err
 	}
 	if err := b.s.repo.add(ctx, b.lane, f.stored, ids[0], uint32(len(f.plain)), f.refs); err != nil {
 		return fmt.Errorf("store frame: %w", err)
 	}
-	return b.s.kept(f.refs, int64(len(f.stored)))
+	return b.s.frameStored(f.refs, int64(len(f.stored)))
 }
 
 // clashCost is the number of bytes charged for a frame that forces a pack to close early. Real disks rarely cause this,
@@ -140,7 +140,7 @@ const clashCost = 1 << 20
 
 // chargePlain counts uncompressed bytes against the upload's limit. The limit is twice the disk's size, which allows
 // for a disk that changed during the upload.
-func (s *Session) allow(plain int64) error {
+func (s *Session) chargePlain(plain int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if n := s.plain + plain + clashCost*s.repo.w.Stats().Clashes; n > 2*s.Length+MaxBatch {

@@ -15,27 +15,27 @@ import (
 
 // uploadStore is the upload's restricted view of the repository. It exposes only the upload's own data frames, but all
 // tree nodes.
-type keeper struct {
+type uploadStore struct {
 	repo *repository.Repository
 	view *repository.View
 	w    *repository.Writer // has no View, so it finds only this upload's chunks
 }
 
-func newKeeper(ctx context.Context, c Config) (*keeper, error) {
+func newUploadStore(ctx context.Context, c Config) (*uploadStore, error) {
 	w, err := c.Repository.NewWriter(ctx, repository.WriterOptions{Epoch: c.Epoch, Pool: c.Pool, InFlight: c.InFlight, Encoder: c.Encoder})
 	if err != nil {
 		return nil, err
 	}
-	return &keeper{repo: c.Repository, view: c.View, w: w}, nil
+	return &uploadStore{repo: c.Repository, view: c.View, w: w}, nil
 }
 
 // add stores a verified frame in the lane of its batch.
-func (k *keeper) add(ctx context.Context, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
+func (k *uploadStore) add(ctx context.Context, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
 	return k.w.Add(ctx, pack.Data, lane, stored, id, plain, refs)
 }
 
 // frame returns a frame of this upload that holds the chunk.
-func (k *keeper) frame(id chunk.ID) (manifest.Frame, bool, error) {
+func (k *uploadStore) frame(id chunk.ID) (manifest.Frame, bool, error) {
 	var at index.Location
 	err := k.w.LookupAll([]chunk.ID{id}, func(_ int, loc index.Location) error {
 		at = loc
@@ -56,13 +56,13 @@ func frameAt(loc index.Location) (manifest.Frame, bool, error) {
 }
 
 // owns reports whether the chunk is in a frame of this upload.
-func (k *keeper) owns(id chunk.ID) (bool, error) {
+func (k *uploadStore) owns(id chunk.ID) (bool, error) {
 	_, ok, err := k.frame(id)
 	return ok, err
 }
 
 // missingChunks returns the refs that are neither in old nor in a frame of this upload. It needs one lookup per frame.
-func (k *keeper) lacks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]struct{}, error) {
+func (k *uploadStore) missingChunks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]struct{}, error) {
 	missing, there := make(map[chunk.ID]struct{}), make(map[chunk.ID]struct{})
 	for _, ref := range refs {
 		if _, ok := there[ref.ID]; ok || old[ref.ID] {
@@ -84,7 +84,7 @@ func (k *keeper) lacks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]st
 
 // addNode stores a tree node unless a live version already has it. This reveals nothing to the client, because the
 // session has built or verified the node itself.
-func (k *keeper) addNode(ctx context.Context, id chunk.ID, node []byte) error {
+func (k *uploadStore) addNode(ctx context.Context, id chunk.ID, node []byte) error {
 	loc, ok, err := k.view.Lookup(id)
 	if err != nil || ok && loc.Kind == pack.Nodes {
 		return err
@@ -93,7 +93,7 @@ func (k *keeper) addNode(ctx context.Context, id chunk.ID, node []byte) error {
 }
 
 // node reads a tree node that addNode stored in this or an earlier session.
-func (k *keeper) node(ctx context.Context, id chunk.ID) ([]byte, error) {
+func (k *uploadStore) node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if own, err := k.w.Has(id); err != nil {
 		return nil, err
 	} else if own {
@@ -104,13 +104,13 @@ func (k *keeper) node(ctx context.Context, id chunk.ID) ([]byte, error) {
 
 // flush makes all data accepted before the call durable and lists it in a segment. After an error the Writer rejects
 // further data. Calls must not overlap.
-func (k *keeper) flush(ctx context.Context) error {
+func (k *uploadStore) flush(ctx context.Context) error {
 	_, err := k.w.Segment(ctx)
 	return err
 }
 
 // own calls fn with the chunks of this upload that are durable and in a segment.
-func (k *keeper) own(ctx context.Context, fn func(chunk.ID) error) error {
+func (k *uploadStore) own(ctx context.Context, fn func(chunk.ID) error) error {
 	refs, err := k.w.Segment(ctx)
 	if err != nil {
 		return err
