@@ -84,7 +84,7 @@ func TestCancelledWaiterLetsOthersPass(t *testing.T) {
 		go func() { small <- get(t, p, 4<<10) }()
 		synctest.Wait()
 		if len(small) != 0 {
-			t.Fatal("the small one overtook")
+			t.Fatal("the small request overtook the large one")
 		}
 		if err := <-large; !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("error %v, want the context's", err)
@@ -157,7 +157,7 @@ func TestManyOwners(t *testing.T) {
 				}
 				p.mu.Unlock()
 				if data[0] != byte(i) || data[len(data)-1] != byte(i) {
-					t.Error("somebody else writes to a lent buffer")
+					t.Error("two owners share a buffer")
 				}
 				b.Release()
 			}
@@ -221,7 +221,7 @@ func TestExchange(t *testing.T) {
 	first := &spare[0]
 	b.Exchange(&spare)
 	if &b.Bytes()[0] != first || string(spare[:3]) != "new" {
-		t.Fatal("what was spare is not lent again")
+		t.Fatal("the spare memory was not reused")
 	}
 	b.Release()
 	large := get(t, p, 1<<20)

@@ -268,7 +268,7 @@ func TestGoldenCuts(t *testing.T) {
 		t.Errorf("%d pieces with digest %s; first %+v, last %+v", len(all), got, all[0], all[len(all)-1])
 	}
 	if !slices.Equal(all, simple(p, disk)) {
-		t.Error("the plain way cuts otherwise")
+		t.Error("the reference implementation gives different cuts")
 	}
 }
 

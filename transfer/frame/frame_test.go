@@ -105,7 +105,7 @@ func TestRoundTrip(t *testing.T) {
 			t.Errorf("%d bytes: opened as %d bytes, %v", len(plain), len(got), err)
 		}
 		if kept := h.Transforms[0] == Plain; kept != (&got[0] == &stored[h.Size()]) || kept == (&got[0] == &room[0]) {
-			t.Errorf("%d bytes, %v: they lie elsewhere than they should", len(plain), h.Transforms)
+			t.Errorf("%d bytes, %v: Open returned the wrong buffer", len(plain), h.Transforms)
 		}
 	}
 	for _, n := range []int{0, MaxPlain + 1} {
@@ -220,10 +220,10 @@ func TestSlack(t *testing.T) {
 			t.Errorf("slack of %d: %d bytes, %v", slack, len(got), err)
 		}
 		if rest := room[3+len(plain):]; slack > Slack && !bytes.Equal(rest[Slack:], bytes.Repeat([]byte{0xa5}, slack-Slack)) {
-			t.Errorf("slack of %d: overwritten behind it", slack)
+			t.Errorf("slack of %d: bytes beyond the slack were overwritten", slack)
 		}
 		if _, err := Decode(room[:3], longer, d); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("slack of %d: a frame of more than it says: %v", slack, err)
+			t.Errorf("slack of %d: a frame longer than it declares: %v", slack, err)
 		}
 	}
 	largest := bytes.Repeat(plain[:1024], MaxPlain/1024)

@@ -74,7 +74,7 @@ func TestMapWithEqualHashes(t *testing.T) {
 			m.Delete(key(gone))
 			for n := range uint64(10) {
 				if v, ok := m.Get(key(n)); ok != (n > gone) || ok && v != n {
-					t.Fatalf("after %d entries went, %d is %d, %v", gone+1, n, v, ok)
+					t.Fatalf("after %d entries were deleted, %d is %d, %v", gone+1, n, v, ok)
 				}
 			}
 		}

@@ -51,7 +51,7 @@ func TestAgreesWithAMap(t *testing.T) {
 		}
 		enough := errors.New("enough")
 		if err := s.Each(func(chunk.ID) error { return enough }); !errors.Is(err, enough) {
-			t.Fatalf("limit %d: Each goes on after %v: %v", limit, enough, err)
+			t.Fatalf("limit %d: Each continues after %v: %v", limit, enough, err)
 		}
 		if s.Len() < len(want) {
 			t.Errorf("limit %d: Len = %d of %d entries", limit, s.Len(), len(want))

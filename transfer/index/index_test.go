@@ -407,7 +407,7 @@ func TestLookupWithoutCachedTable(t *testing.T) {
 	}
 	held, read := write(t, 0, packs...)[0], write(t, 0, packs...)[0]
 	if held.table == nil {
-		t.Fatal("a small table is not held")
+		t.Fatal("a small table is not cached")
 	}
 	read.table = nil
 	some := 0
@@ -448,7 +448,7 @@ func TestNeighborsShareOneLookup(t *testing.T) {
 	}
 	for i, o := range others {
 		if o.n > 1 {
-			t.Errorf("segment %d is read %d times for chunks of another", i, o.n)
+			t.Errorf("segment %d is read %d times for another segment's chunks", i, o.n)
 		}
 	}
 }
@@ -508,7 +508,7 @@ func TestSpool(t *testing.T) {
 		}
 		var got bytes.Buffer
 		if err := s.copyTo(&got); err != nil || !bytes.Equal(got.Bytes(), want) {
-			t.Errorf("%d bytes: %d come out, %v", size, got.Len(), err)
+			t.Errorf("%d bytes: %d were read back, %v", size, got.Len(), err)
 		}
 		if (s.f != nil) != (size > spoolMemory) {
 			t.Errorf("%d bytes: in a file: %v", size, s.f != nil)

@@ -88,6 +88,6 @@ func TestStoreErrorIsFinal(t *testing.T) {
 	}
 	store.left.Store(1 << 40)
 	if _, err := attempt(s, d); err == nil {
-		t.Error("a session went on after its writer had failed")
+		t.Error("a session continued after its writer had failed")
 	}
 }

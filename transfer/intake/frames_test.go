@@ -99,11 +99,11 @@ func TestFramesAreDecompressedOnce(t *testing.T) {
 	}
 	g.commit(s, sent.Root)
 	if int64(len(dec.seen)) != sent.SentFrames {
-		t.Errorf("%d of %d frames were unpacked", len(dec.seen), sent.SentFrames)
+		t.Errorf("%d of %d frames were decompressed", len(dec.seen), sent.SentFrames)
 	}
 	for id, n := range dec.seen {
 		if n != 1 {
-			t.Errorf("payload %s was unpacked %d times", id.Short(), n)
+			t.Errorf("payload %s was decompressed %d times", id.Short(), n)
 		}
 	}
 }
@@ -171,7 +171,7 @@ func TestWaitForLargeBufferIsCancelable(t *testing.T) {
 			t.Error(err)
 		}
 		if n := c.Scratch.Lent(); n != 0 {
-			t.Errorf("%d bytes are still lent", n)
+			t.Errorf("%d bytes were not released", n)
 		}
 	})
 }

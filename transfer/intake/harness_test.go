@@ -185,7 +185,7 @@ func (g *region) check(res Result, want disk) {
 		g.t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		g.t.Fatal("the repository holds another disk")
+		g.t.Fatal("the repository's disk differs from the published one")
 	}
 	table, err := manifest.OpenTable(ctx, v, res.Table, root)
 	if err != nil {

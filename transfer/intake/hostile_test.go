@@ -306,9 +306,9 @@ func TestCancelAndClose(t *testing.T) {
 		t.Errorf("after Close: %v", err)
 	}
 	if n := c.Scratch.Lent(); n != 0 {
-		t.Errorf("%d bytes of scratch are still out", n)
+		t.Errorf("%d bytes of scratch were not released", n)
 	}
 	if n := g.pool.Lent(); n != 0 {
-		t.Errorf("%d bytes of the pool are still out", n)
+		t.Errorf("%d bytes of the pool were not released", n)
 	}
 }

@@ -60,7 +60,7 @@ func TestSharedBasesAreReadOnce(t *testing.T) {
 	one, _ := cost(bases[:1]...)
 	three, telling := cost(bases...)
 	if three > one+8 || telling > 0 {
-		t.Errorf("opening with one base took %d requests, with three %d and %d to tell of them", one, three, telling)
+		t.Errorf("opening with one base took %d requests, with three %d, and Known took %d", one, three, telling)
 	}
 }
 
@@ -143,13 +143,13 @@ func TestACrashLosesOpenPacksOnly(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	if s.listed != 0 {
-		t.Fatalf("a checkpoint after %d bytes: this test is to be without one", s.listed)
+		t.Fatalf("a checkpoint after %d bytes: this test needs to run without one", s.listed)
 	}
 	durable := s.Durable()
 	s.Close()
 	t.Logf("at most %d MiB were not durable, %d were in the end", most>>20, durable>>20)
 	if most > openPacks {
-		t.Errorf("%d bytes were not durable, more than the open packs have", most)
+		t.Errorf("%d bytes were not durable, more than the open packs hold", most)
 	}
 	if found := g.open(d, []uint64{s.Epoch}).Durable(); found < durable || durable < 80<<20-openPacks {
 		t.Errorf("a successor found %d bytes of the %d that were durable", found, durable)
@@ -181,7 +181,7 @@ func TestClientReconnects(t *testing.T) {
 	s := g.open(d, nil)
 	first, _, err := crash(g, s, d, 4)
 	if err == nil {
-		t.Fatal("the publish was not cut")
+		t.Fatal("the publish was not interrupted")
 	}
 	rem := &remote{s: s}
 	res, err := publish.Run(context.Background(), rem, d, clientOptions())

@@ -300,7 +300,7 @@ func TestBeginning(t *testing.T) {
 		}
 		for i := range ids {
 			if first(i) == nil {
-				t.Errorf("%d spans: node %d of %d is of no use", spans, i, len(ids))
+				t.Errorf("%d spans: node %d of %d is not needed", spans, i, len(ids))
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func checkTableDiff(t *testing.T, st *nodes, before, after Pair, a, b map[int64]
 	}, func(first, spans int64, s Sums) {
 		for span := first; span < first+spans; span++ {
 			if leaves, ok := b[span]; ok && a[span] != leaves {
-				t.Errorf("span %d is said to be equal", span)
+				t.Errorf("span %d is wrongly reported as equal", span)
 			}
 			equal[span] = true
 		}
@@ -45,7 +45,7 @@ func checkTableDiff(t *testing.T, st *nodes, before, after Pair, a, b map[int64]
 	}
 	for span, leaves := range b {
 		if a[span] == leaves && !equal[span] {
-			t.Errorf("span %d is equal, and nothing says so", span)
+			t.Errorf("span %d is equal but was not reported", span)
 		}
 	}
 	if sums != after.Table.sums() {

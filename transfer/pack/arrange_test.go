@@ -48,13 +48,13 @@ func TestArrange(t *testing.T) {
 		}
 		for i, f := range dir.Frames {
 			if !bytes.Equal(object[f.Offset:f.End()], frames[f.ID]) {
-				t.Fatalf("%d lanes: frame %d is not where it is said to be", lanes, i)
+				t.Fatalf("%d lanes: frame %d is not at its reported offset", lanes, i)
 			}
 			if at, ok := moved[f.ID]; !ok || at != f.Offset {
-				t.Fatalf("%d lanes: frame %d lies at %d, told of %d", lanes, i, f.Offset, at)
+				t.Fatalf("%d lanes: frame %d is at %d, reported at %d", lanes, i, f.Offset, at)
 			}
 			if order[i] != f.ID {
-				t.Fatalf("%d lanes: frame %d is another", lanes, i)
+				t.Fatalf("%d lanes: frame %d differs", lanes, i)
 			}
 		}
 	}

@@ -144,7 +144,7 @@ func TestNeedConverges(t *testing.T) {
 			}
 			if dir != nil {
 				if !reflect.DeepEqual(dir, want) {
-					t.Fatalf("tail of %d: another directory", n)
+					t.Fatalf("tail of %d: the directory differs", n)
 				}
 				break
 			}

@@ -90,7 +90,7 @@ func TestADiskIsReadEarly(t *testing.T) {
 		}
 		for id := range again.chunks {
 			if !wanted[id] {
-				t.Errorf("early %d: chunk %s was sent for nothing", early, id.Short())
+				t.Errorf("early %d: chunk %s was sent unnecessarily", early, id.Short())
 			}
 		}
 	}

@@ -224,6 +224,6 @@ func wantRoot(t testing.TB, p chunk.Params, m *memory) digest.Digest {
 func assertReleased(t testing.TB, p *buffer.Pool) {
 	t.Helper()
 	if n := p.Lent(); n != 0 {
-		t.Errorf("%d bytes of buffers are still out", n)
+		t.Errorf("%d bytes of buffers were not released", n)
 	}
 }

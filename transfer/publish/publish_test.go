@@ -39,13 +39,13 @@ func TestRunSendsEachChunkOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(c.rebuild(t, opts.Params, disk.Size()), disk.b) {
-			t.Fatal("what was sent is another disk")
+			t.Fatal("the sent data differs from the disk")
 		}
 		if c.twice != 0 {
 			t.Errorf("%d chunks were sent twice", c.twice)
 		}
 		if want := wantRoot(t, opts.Params, disk); res.Root != want {
-			t.Errorf("root %s, alone and without sending %s", res.Root.Short(), want.Short())
+			t.Errorf("root %s, but Root returns %s", res.Root.Short(), want.Short())
 		}
 		if want := digest.Digest(sha256.Sum256(disk.b)); res.SHA256 != want {
 			t.Errorf("SHA-256 %s, want %s", res.SHA256, want)

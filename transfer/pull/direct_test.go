@@ -148,7 +148,7 @@ func TestDirectFallsBack(t *testing.T) {
 			}
 			// A frame at the boundary of two requests is sent for both, and requests are small on a busy machine.
 			if p.Done() != p.Total || p.Wire-p.Direct > g.d.New+g.d.New/2 {
-				t.Errorf("%+v: more than once through the node", p)
+				t.Errorf("%+v: data went through the node more than once", p)
 			}
 		})
 	}
@@ -172,7 +172,7 @@ func TestDirectFlood(t *testing.T) {
 	}
 	g.check()
 	if limit := 20*g.d.Data + 64<<20; useless > limit {
-		t.Errorf("%d useless bytes were taken, want at most %d", useless, limit)
+		t.Errorf("%d unwanted bytes were accepted, want at most %d", useless, limit)
 	}
 }
 

@@ -156,7 +156,7 @@ func (g *rig) check() {
 		g.t.Fatal(err)
 	}
 	if !bytes.Equal(b, g.disk) {
-		g.t.Fatal("the output is another disk")
+		g.t.Fatal("the output differs from the disk")
 	}
 	g.unfinished(0)
 }

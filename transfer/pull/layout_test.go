@@ -42,7 +42,7 @@ func (g *rig) checkImage(format diskformat.Format) {
 	defer d.Close()
 	got := make([]byte, d.Size())
 	if _, err := d.ReadAt(got, 0); err != nil && err != io.EOF || !bytes.Equal(got, g.disk) {
-		g.t.Fatalf("%d bytes of another disk; %v", len(got), err)
+		g.t.Fatalf("%d bytes that differ from the disk; %v", len(got), err)
 	}
 	g.unfinished(0)
 }
@@ -81,7 +81,7 @@ func TestLayouts(t *testing.T) {
 				t.Fatal(err)
 			}
 			if o == diskformat.OutputVHD && !bytes.Equal(first, second) { // the other formats contain unused bytes that may differ
-				t.Error("two pulls wrote other files")
+				t.Error("two pulls wrote different files")
 			}
 			if len(first) != len(second) {
 				t.Errorf("files of %d and %d bytes", len(first), len(second))
@@ -124,7 +124,7 @@ func (g *rig) interrupt(n *node, o diskformat.Output) {
 func TestLayoutRefused(t *testing.T) {
 	g := newRig(t, 4<<20) // with 1 MiB spans
 	if _, err := Run(t.Context(), newNode(g.g, g.d), g.layout(diskformat.OutputVHDDynamic)); err == nil {
-		t.Error("blocks longer than spans were taken")
+		t.Error("blocks longer than spans were accepted")
 	}
 	if _, err := Run(t.Context(), newNode(g.g, g.d), g.layout("vdi")); !errors.Is(err, diskformat.ErrFormat) {
 		t.Errorf("vdi: %v", err)
@@ -160,7 +160,7 @@ func TestRepack(t *testing.T) {
 		}
 		b, err := os.ReadFile(from)
 		if err != nil || !bytes.Equal(b, g.disk) {
-			t.Errorf("what is repacked is another disk: %v", err)
+			t.Errorf("the repacked disk differs: %v", err)
 		}
 		_, err = to.WriteString("packed")
 		return err

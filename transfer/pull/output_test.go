@@ -33,7 +33,7 @@ func TestOnePullAtATime(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := lockFile(late, first.partial); !errors.Is(err, ErrOutput) {
-		t.Errorf("what has its name already: %v", err)
+		t.Errorf("locking an already renamed file: %v", err)
 	}
 	second, err := openOutput(name, chunk.ID{1}, 4, nil, false)
 	if err != nil {

@@ -296,7 +296,7 @@ func (g *rig) device(b []byte, change func(*Options)) Progress {
 	}
 	got, err := os.ReadFile(g.out)
 	if err != nil || !bytes.Equal(got[:len(g.disk)], g.disk) || !bytes.Equal(got[len(g.disk):], b[len(g.disk):]) {
-		g.t.Errorf("the device holds another disk, or what lies behind it changed; %v", err)
+		g.t.Errorf("the device differs from the disk, or the bytes after the disk changed; %v", err)
 	}
 	return p.progress()
 }
@@ -307,10 +307,10 @@ func TestOverwritingInPlace(t *testing.T) {
 	b := bytes.Repeat([]byte{0xaa}, len(g.disk)+4096)
 	copy(b, g.disk[:5<<20]) // the start of a test disk is never a hole
 	if p := g.device(b, func(*Options) {}); p.Resumed == 0 {
-		t.Error("what was there was fetched")
+		t.Error("existing data was fetched again")
 	}
 	if _, err := openDevice(g.out, g.d.Size+8192); err == nil {
-		t.Error("a device that is too small was taken")
+		t.Error("a device that is too small was accepted")
 	}
 }
 

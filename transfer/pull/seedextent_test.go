@@ -25,6 +25,6 @@ func TestTruncatedSeedExtent(t *testing.T) {
 		t.Errorf("missing at %v, %d bytes taken", missing, l.seeded.Load())
 	}
 	if !p.out.holds(make([]byte, 4), chunk.Hash(seed[:4]), at) {
-		t.Error("what was taken is not in its place")
+		t.Error("the seed's chunk was not written to its offset")
 	}
 }

@@ -61,7 +61,7 @@ func TestBackgroundSync(t *testing.T) {
 		t.Error("nothing was made durable before the end")
 	}
 	if got, err := os.ReadFile(p.out.name); err != nil || !bytes.Equal(got, want) {
-		t.Fatalf("the file is another one; %v", err)
+		t.Fatalf("the file has the wrong content; %v", err)
 	}
 }
 

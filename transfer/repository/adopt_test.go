@@ -85,7 +85,7 @@ func checkSuccessor(t *testing.T, g *rig, frames []testFrame, durable int64) {
 		sent += int64(len(m.stored))
 	}
 	if held != found.Stored {
-		t.Errorf("frames of %d bytes were there, %d adopted", held, found.Stored)
+		t.Errorf("frames of %d bytes were stored, %d adopted", held, found.Stored)
 	}
 	refs, err := w.Finish(t.Context(), digest.Of(nil), digest.Of(nil), 1)
 	if err != nil {
@@ -133,7 +133,7 @@ func TestAdoptSkipsInvalidPacks(t *testing.T) {
 	assertContains(t, next, frames[:1])
 	for i, m := range frames[1:] {
 		if ok, err := next.Has(m.refs[0].ID); ok || err != nil {
-			t.Errorf("chunk of bad or condemned pack %d is there: %v, %v", i+1, ok, err)
+			t.Errorf("chunk of invalid or skipped pack %d was adopted: %v, %v", i+1, ok, err)
 		}
 	}
 	if _, err := next.Adopt(t.Context(), []uint64{2}, nil); err == nil {
@@ -261,7 +261,7 @@ func TestDamagedSegment(t *testing.T) {
 	}
 	assertContains(t, open(t, next, refs), frames)
 	if now, err := os.ReadFile(local); err != nil || !bytes.Equal(now, good) {
-		t.Errorf("the damaged file stayed; %v", err)
+		t.Errorf("the damaged file was not replaced; %v", err)
 	}
 
 	if err := os.Remove(local); err != nil {

@@ -60,7 +60,7 @@ func TestBadPacks(t *testing.T) {
 	for id, epoch := range want {
 		places := map[uint64]bool{}
 		if err := v.Places(id, func(p index.Pack) { places[p.Epoch] = true }); err != nil || !places[2] || places[1] != (epoch == 1) {
-			t.Errorf("a chunk of epoch %d lies in those of %v, %v", epoch, places, err)
+			t.Errorf("a chunk of epoch %d is in packs of epochs %v, %v", epoch, places, err)
 		}
 		if gone[id] != (epoch == 2) {
 			t.Errorf("without the bad pack a chunk of epoch %d is missing: %t", epoch, gone[id])

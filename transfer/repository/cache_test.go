@@ -86,7 +86,7 @@ func TestNodesJustWritten(t *testing.T) {
 	}
 	checks := open(t, r.Over(g.store), live)
 	if _, err := checks.Node(t.Context(), ids[0]); !errors.Is(err, ErrDamaged) {
-		t.Errorf("a damaged pack, looked at by way of Over: %v, want ErrDamaged", err)
+		t.Errorf("a damaged pack, read through Over: %v, want ErrDamaged", err)
 	}
 }
 

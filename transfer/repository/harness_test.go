@@ -83,7 +83,7 @@ func newRig(t testing.TB) *rig {
 	}
 	t.Cleanup(func() {
 		if n := g.pool.Lent(); n != 0 {
-			t.Errorf("%d bytes of the pool were not given back", n)
+			t.Errorf("%d bytes of the pool were not released", n)
 		}
 		enc.Close()
 		dec.Close()

@@ -69,7 +69,7 @@ func TestLane(t *testing.T) {
 		for n := range uint64(100) {
 			lane := Lane(source, n)
 			if s := streamOf(pack.Data, lane); s.n != uint64(source%dataStreams) {
-				t.Errorf("source %d: lane %d is of stream %d", source, lane, s.n)
+				t.Errorf("source %d: lane %d belongs to stream %d", source, lane, s.n)
 			}
 			if n > 0 && lane <= Lane(source, n-1) {
 				t.Errorf("source %d: lane %d comes before that of %d", source, lane, n-1)
@@ -77,7 +77,7 @@ func TestLane(t *testing.T) {
 		}
 	}
 	if a, b := streamOf(pack.Nodes, 0), streamOf(pack.Nodes, laneBlock); a != b {
-		t.Errorf("nodes are of streams %v and %v", a, b)
+		t.Errorf("nodes belong to streams %v and %v", a, b)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestHasten(t *testing.T) {
 		return len(w.recent.All()) + len(w.open) - len(w.filling)
 	}
 	if w.Hasten(); sent() != 0 {
-		t.Errorf("%d packs sent for %d bytes", sent(), bytes)
+		t.Errorf("%d packs uploaded for %d bytes", sent(), bytes)
 	}
 	for bytes < minEarlyPack {
 		frames[n].add(t, w, pack.Data)
@@ -106,7 +106,7 @@ func TestHasten(t *testing.T) {
 		n++
 	}
 	if w.Hasten(); sent() != 1 {
-		t.Errorf("%d packs sent for %d bytes, want 1", sent(), bytes)
+		t.Errorf("%d packs uploaded for %d bytes, want 1", sent(), bytes)
 	}
 	frames[n].add(t, w, pack.Data)
 	refs, err := w.Finish(t.Context(), digest.Of([]byte("root")), digest.Of([]byte("table")), 1<<30)

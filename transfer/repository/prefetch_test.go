@@ -55,7 +55,7 @@ func TestPrefetch(t *testing.T) {
 		t.Errorf("%d nodes in %d packs took %d requests", n, packs, took)
 	}
 	if n := v.Prefetch(t.Context(), []chunk.ID{ids[0], digest.Of([]byte("stranger")), ids[1]}); n != 1 {
-		t.Errorf("before a node that is not there come %d, want 1", n)
+		t.Errorf("prefetched %d nodes before a missing one, want 1", n)
 	}
 
 	loc, ok, err := v.Lookup(ids[0])
@@ -126,9 +126,9 @@ func TestNodesNearby(t *testing.T) {
 	}
 	v = open(t, g.repo, live)
 	if b, err := v.Node(t.Context(), ids[0]); err != nil || digest.Of(b) != ids[0] {
-		t.Errorf("a node before what is cut off: %v", err)
+		t.Errorf("a node before the truncation: %v", err)
 	}
 	if _, err := v.Node(t.Context(), ids[len(ids)-1]); !errors.Is(err, ErrDamaged) {
-		t.Errorf("a node that is cut off: %v", err)
+		t.Errorf("a truncated node: %v", err)
 	}
 }

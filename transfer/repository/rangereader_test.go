@@ -65,7 +65,7 @@ func neighbours(t *testing.T) (locs []index.Location, packs map[digest.Digest]in
 		locs, packs[loc.Pack] = append(locs, loc), loc
 	}
 	if len(packs) < 2 {
-		t.Fatalf("%d packs: too few to show anything", len(packs))
+		t.Fatalf("%d packs: too few for this test", len(packs))
 	}
 	store = &counting{Store: g.store.Store}
 	little = g.repo.Over(store)

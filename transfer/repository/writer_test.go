@@ -49,10 +49,10 @@ func TestWriterRoundTrip(t *testing.T) {
 	assertContains(t, v, frames)
 
 	if ok, err := v.Has(digest.Of([]byte("stranger"))); ok || err != nil {
-		t.Errorf("Has of a stranger = %v, %v", ok, err)
+		t.Errorf("Has of an unknown chunk = %v, %v", ok, err)
 	}
 	if _, err := v.ReadChunk(t.Context(), digest.Of([]byte("stranger"))); !errors.Is(err, ErrMissing) {
-		t.Errorf("ReadChunk of a stranger: %v, want ErrMissing", err)
+		t.Errorf("ReadChunk of an unknown chunk: %v, want ErrMissing", err)
 	}
 	rec, err := g.repo.Version(t.Context(), 7, digest.Of([]byte("root")))
 	if err != nil || rec.Length != 1<<30 || !slices.Equal(rec.Segments, refs) {
@@ -214,7 +214,7 @@ func TestTreesRoundTrip(t *testing.T) {
 	before := g.repo.Requests()
 	walk(v)
 	if n := g.repo.Requests() - before; n > 60 {
-		t.Errorf("%d requests for 600 leaves: neighbours are not kept", n)
+		t.Errorf("%d requests for 600 leaves: neighbors are not cached", n)
 	}
 }
 
@@ -288,7 +288,7 @@ func TestIndexIsBuiltDuringUploads(t *testing.T) {
 		}()
 		synctest.Wait()
 		if len(w.open) < 2 || len(w.local) != 1 || len(g.store.puts) != 0 {
-			t.Errorf("%d packs on their way, %d segments made, %v in the store", len(w.open), len(w.local), g.store.puts)
+			t.Errorf("%d packs uploading, %d segments made, %v in the store", len(w.open), len(w.local), g.store.puts)
 		}
 		assertContains(t, w, frames)
 		close(arrive)
@@ -342,7 +342,7 @@ func TestSegmentDuringConcurrentAdds(t *testing.T) {
 			m.add(t, w, pack.Data)
 			for _, old := range frames[:i+1] {
 				if ok, err := w.HasOwn(old.refs[0].ID); !ok || err != nil {
-					t.Errorf("a chunk that was added is not there: %v", err)
+					t.Errorf("an added chunk is missing: %v", err)
 					return
 				}
 			}
@@ -465,7 +465,7 @@ func TestIdlePackReleasesMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 		if pool.Lent() != 0 {
-			t.Errorf("%d bytes not given back", pool.Lent())
+			t.Errorf("%d bytes were not released", pool.Lent())
 		}
 	})
 }

@@ -63,7 +63,7 @@ func TestRandom(t *testing.T) {
 		t.Errorf("at the end: %d, %v", n, err)
 	}
 	if _, err := r.ReadAt(make([]byte, 1), -1); err == nil {
-		t.Error("a negative offset was taken")
+		t.Error("a negative offset was accepted")
 	}
 }
 

@@ -211,16 +211,16 @@ func TestUnauthorizedChunksAreNotSent(t *testing.T) {
 		}
 		for id := range mine {
 			if !came[id] {
-				t.Fatalf("chunk %s did not come", id.Short())
+				t.Fatalf("chunk %s was not sent", id.Short())
 			}
 		}
 		return foreign
 	}
 	if n := send(false); n == 0 {
-		t.Fatal("no frame of v1 that v2 shares holds anything else: the test shows nothing")
+		t.Fatal("no frame of v1 that v2 shares holds other chunks, so the test proves nothing")
 	}
 	if n := send(true); n > 0 {
-		t.Errorf("%d chunks of another version came", n)
+		t.Errorf("%d chunks of another version were sent", n)
 	}
 }
 
@@ -271,11 +271,11 @@ func TestBesideRanges(t *testing.T) {
 	for _, f := range ranges[0].Frames {
 		for _, ref := range f.Refs {
 			if !left[ref.ID] {
-				t.Fatalf("chunk %s is in no range and not beside them", ref.ID.Short())
+				t.Fatalf("chunk %s is neither in a range nor returned by Beside", ref.ID.Short())
 			}
 		}
 	}
 	if all := Beside(nil, want); !slices.Equal(all, want) {
-		t.Errorf("%d chunks of %d are beside no ranges", len(all), len(want))
+		t.Errorf("%d of %d chunks returned by Beside without ranges", len(all), len(want))
 	}
 }

@@ -70,7 +70,7 @@ func (r *received) Frame(refs []chunk.Ref, stored []byte) error {
 		plain = plain[ref.Length:]
 	}
 	if len(plain) > 0 {
-		r.t.Fatalf("%d bytes behind the chunks", len(plain))
+		r.t.Fatalf("%d extra bytes after the chunks", len(plain))
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func TestFramesHoldWhatIsWanted(t *testing.T) {
 		}
 		for _, id := range want {
 			if got.chunks[id] == nil {
-				t.Fatalf("share %v: chunk %s did not come", share, id.Short())
+				t.Fatalf("share %v: chunk %s was not sent", share, id.Short())
 			}
 		}
 		var unwanted int
@@ -180,15 +180,15 @@ func gathered(t *testing.T, d intake.Result, want []chunk.ID, got *received) {
 	t.Helper()
 	for _, id := range want {
 		if got.chunks[id] == nil {
-			t.Fatalf("chunk %s did not come", id.Short())
+			t.Fatalf("chunk %s was not sent", id.Short())
 		}
 		delete(got.chunks, id)
 	}
 	if len(got.chunks) > 0 {
-		t.Fatalf("%d chunks came that were not asked for", len(got.chunks))
+		t.Fatalf("%d unrequested chunks were sent", len(got.chunks))
 	}
 	if most := 2 + int(d.Size)/(frame.DefaultTarget/2); got.frames > most {
-		t.Errorf("%d frames, want at most %d: neighbours are not gathered", got.frames, most)
+		t.Errorf("%d frames, want at most %d: neighbors are not combined", got.frames, most)
 	}
 }
 
@@ -252,7 +252,7 @@ func TestDamagedFramesAreMissing(t *testing.T) {
 		got := newReceived(t, g)
 		missing, err := Frames(t.Context(), v, want, o, got)
 		if err != nil || told != 1 || len(missing) == 0 || len(missing) > len(all)/4 {
-			t.Fatalf("%d of %d missing, told %d times, %v", len(missing), len(all), told, err)
+			t.Fatalf("%d of %d missing, reported %d times, %v", len(missing), len(all), told, err)
 		}
 		lost := map[chunk.ID]bool{}
 		for _, id := range missing {
@@ -413,7 +413,7 @@ func TestBeginning(t *testing.T) {
 	}
 	for _, id := range ids {
 		if got.chunks[id] == nil {
-			t.Errorf("node %s did not come", id.Short())
+			t.Errorf("node %s was not sent", id.Short())
 		}
 	}
 	for name, c := range map[string]struct{ root, want chunk.ID }{

@@ -150,7 +150,7 @@ func TestErrorEndsStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := w.Node([]byte("n")); !errors.Is(err, ErrEnded) {
-		t.Errorf("write behind the end: got %v", err)
+		t.Errorf("write after the end: got %v", err)
 	}
 	r := NewReader(&b, make([]byte, MinBuffer))
 	_, err := all(r)
