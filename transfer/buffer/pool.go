@@ -131,7 +131,6 @@ func allocate(n int) []byte {
 	return b
 }
 
-// minHugePageBuffer is the size in bytes from which a buffer uses huge pages.
 const minHugePageBuffer = 1 << 20
 
 // fitting returns the smallest class with an idle buffer that can serve class c, or 0. Reusing a buffer of up to twice

@@ -56,7 +56,6 @@ func checkLimits(disks int, description int64) error {
 	return nil
 }
 
-// readHeader reverses encodeHeader.
 func readHeader(r io.Reader) (disks int, description []byte, err error) {
 	b := make([]byte, headerSize)
 	n, err := io.ReadFull(r, b)

@@ -109,7 +109,6 @@ func ParseHeader(stored []byte) (Header, error) {
 	return h, h.check()
 }
 
-// check validates that the fields are consistent.
 func (h *Header) check() error {
 	if h.Plain > MaxPlain {
 		return fmt.Errorf("%w: decompresses to %d bytes", ErrLimit, h.Plain)

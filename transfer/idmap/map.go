@@ -125,7 +125,6 @@ func (m *Map[V]) Place(key chunk.ID) *V {
 	return &e.value
 }
 
-// allocEntry returns the number of an unused entry.
 func (m *Map[V]) allocEntry() uint32 {
 	if n := len(m.free); n > 0 {
 		number := m.free[n-1]

@@ -115,7 +115,6 @@ func writeRun(dir string, entries *idmap.Map[uint64]) (*run, error) {
 	return w.finish()
 }
 
-// reader goes through a run in order.
 type reader struct {
 	r      *bufio.Reader
 	record [recordSize]byte

@@ -23,7 +23,6 @@ const (
 	headSize        = 68 << 10 // bytes that identify a file; the btrfs superblock is at 64 KiB
 )
 
-// loader holds the state of one call of Load.
 type loader struct {
 	o           Options
 	image       Image

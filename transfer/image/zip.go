@@ -21,7 +21,6 @@ func isZip(head []byte) bool {
 	return hasMagic(head, 0, "PK\x03\x04") || hasMagic(head, 0, "PK\x05\x06")
 }
 
-// indexZip adds the members of a zip archive to a.
 func indexZip(src diskformat.Source, a *archive) error {
 	in := &zipSource{src: src, indexing: true}
 	r, err := zip.NewReader(in, src.Size())

@@ -99,7 +99,6 @@ func decodeHeader(b []byte, size int64) (header, error) {
 	return h, nil
 }
 
-// bucket returns the number of id's bucket.
 func bucket(id chunk.ID, bits int) int {
 	return int(binary.BigEndian.Uint16(id[:]) >> (16 - bits))
 }

@@ -29,7 +29,6 @@ type Location struct {
 // In returnsthe pack that holds the chunk.
 func (l Location) In() Pack { return Pack{Kind: l.Kind, Epoch: l.Epoch, ID: l.Pack, Size: l.PackSize} }
 
-// source lists the chunks of one of its frames.
 type source interface {
 	frameChunks(frame uint32) ([]chunk.Ref, error)
 }

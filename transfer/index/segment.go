@@ -191,7 +191,6 @@ func (s *Segment) entries(r *scratch, at, n uint32) ([]byte, error) {
 	return b, readAt(s.r, b, s.head.lookAt()+int64(at)*lookupSize)
 }
 
-// locate looks for a chunk in one frame.
 func (s *Segment) locate(r *scratch, id chunk.ID, frame uint32) (Location, bool, error) {
 	f, err := s.frame(r, frame)
 	if err != nil {
@@ -212,7 +211,6 @@ func (s *Segment) locate(r *scratch, id chunk.ID, frame uint32) (Location, bool,
 	return s.findInLastFrame(r, id)
 }
 
-// findInLastFrame looks for a chunk in the most recently found frame.
 func (s *Segment) findInLastFrame(r *scratch, id chunk.ID) (Location, bool, error) {
 	f, p := r.last.frame, r.last.pack
 	offset, length, ok := findIn(r.chunks[:int(f.chunks)*chunkSize], id)
@@ -298,7 +296,6 @@ func (s *Segment) readFrameRecords(r *scratch, at, n, pack uint32) ([]frameRecor
 	return frames, nil
 }
 
-// findIn looks for a chunk among the records of a frame.
 func findIn(records []byte, id chunk.ID) (offset, length uint32, ok bool) {
 	for ; len(records) > 0; records = records[chunkSize:] {
 		n := binary.LittleEndian.Uint32(records[digest.Size:])

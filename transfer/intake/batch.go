@@ -98,7 +98,6 @@ func (b *intakeBatch) use(mem []byte) {
 	b.r.SetBuffer(mem)
 }
 
-// grow makes room for a record of n bytes.
 func (b *intakeBatch) grow(ctx context.Context, n int) error {
 	if err := b.verifyHeld(ctx); err != nil || n <= len(b.free) {
 		return err

@@ -32,7 +32,6 @@ type finished struct {
 	table manifest.SpanRef
 }
 
-// checkpoint is one list of finished spans of a disk.
 type checkpoint struct {
 	params chunk.Params
 	length int64

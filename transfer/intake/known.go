@@ -44,7 +44,6 @@ func (s *Session) Spans(ctx context.Context, fn func(manifest.SpanRef) error) er
 	return nil
 }
 
-// finished returns the finished spans, in no particular order.
 func (s *Session) finished() []finished {
 	s.mu.Lock()
 	defer s.mu.Unlock()

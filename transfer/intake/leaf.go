@@ -135,7 +135,8 @@ func (s *Session) frameStored(refs []chunk.Ref, stored int64) error {
 		if err != nil {
 			return err
 		}
-		if err := s.finish(s.lifetime, p.span, leaf, p.node); err != nil { // not this request's context: the leaf was accepted in another request
+		// Another request already accepted this leaf, so canceling the current one must not lose it.
+		if err := s.finish(s.lifetime, p.span, leaf, p.node); err != nil {
 			return err
 		}
 	}

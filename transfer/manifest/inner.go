@@ -6,7 +6,6 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// child is one child of an inner node.
 type child struct {
 	slot byte
 	id   chunk.ID

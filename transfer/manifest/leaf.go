@@ -142,7 +142,6 @@ func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 	return l, nil
 }
 
-// check validates the leaf against the format's rules.
 func (l *Leaf) check(p chunk.Params, length int64) error {
 	var at int64
 	data, hole := false, false

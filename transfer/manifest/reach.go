@@ -78,7 +78,6 @@ func (v *Visitor) fault(err error) error {
 	return v.Fault(err)
 }
 
-// continuations returns the ids of a table leaf's continuation nodes.
 func continuations(node []byte) ([]chunk.ID, error) {
 	d := decoder{b: node}
 	d.header(magicTableLeaf)
@@ -89,7 +88,6 @@ func continuations(node []byte) ([]chunk.ID, error) {
 	return ids, d.err
 }
 
-// reach walks one tree.
 type reach struct {
 	Visitor
 	get   Getter

@@ -19,7 +19,6 @@ func (d *decoder) fail(format string, args ...any) {
 	}
 }
 
-// header reads and checks the magic and the version.
 func (d *decoder) header(magic string) {
 	if len(d.b) > MaxNode {
 		d.fail("node of %d bytes", len(d.b))

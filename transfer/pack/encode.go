@@ -33,7 +33,6 @@ func (d *Directory) Append(dst []byte) []byte {
 	return dst
 }
 
-// appendTrailer appends the trailer that follows the directory.
 func appendTrailer(dst, directory []byte) []byte {
 	le := binary.LittleEndian
 	start := len(dst)

@@ -10,7 +10,6 @@ import (
 	"loggia/internal/digest"
 )
 
-// flatBuffer is the length of the reads of the flat digest.
 const flatBuffer = 1 << 20
 
 // flat computes the SHA-256 of the whole disk. That cannot be parallelized, so it runs alongside the workers and does

@@ -126,7 +126,6 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// defaultWorkers returns the default for Options.Workers.
 func (o Options) defaultWorkers() int {
 	o.Workers = max(2, runtime.GOMAXPROCS(0))
 	for o.Pool != nil && o.Workers > 2 && int64(o.memoryNeeded(true)) > o.Pool.Budget()/4*3 {

@@ -48,7 +48,6 @@ func Root(ctx context.Context, src Source, opts Options) (Result, error) {
 	return r.run(ctx)
 }
 
-// run is the state of one Run.
 type run struct {
 	opts        Options
 	src         Source

@@ -129,7 +129,6 @@ func (w *worker) span(ctx context.Context, span int64) error {
 	return w.sendHeld(ctx)
 }
 
-// begin appends a new span to w.held.
 func (w *worker) begin(span int64, early bool) *spanState {
 	p := w.spare
 	if p == nil {

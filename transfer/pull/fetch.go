@@ -39,7 +39,6 @@ type run struct {
 	at     int64
 }
 
-// fetchJobs fetches jobs until the channel is closed.
 func (p *puller) fetchJobs(ctx context.Context, jobs <-chan *job) error {
 	f := &fetcher{puller: p, plain: make([]byte, 0, frame.DefaultTarget+frame.Slack)}
 	for job := range jobs {

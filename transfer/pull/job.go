@@ -81,7 +81,6 @@ func (j *job) add(span int64, ref chunk.Ref, places ...int64) {
 
 func (j *job) full() bool { return j.plain >= j.limit }
 
-// merge adds all chunks of another job.
 func (j *job) merge(o *job) {
 	for _, w := range o.want {
 		for _, id := range w.IDs {

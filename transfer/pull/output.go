@@ -119,7 +119,6 @@ func defaultMode(dir string) (fs.FileMode, error) {
 	return st.Mode().Perm(), nil
 }
 
-// partialMode is the mode of an unfinished file.
 const partialMode = 0o600
 
 // openPartial opens and locks the unfinished file. The lock keeps other pulls out until the file has been renamed.
@@ -172,7 +171,6 @@ func openWritable(name string) (*os.File, error) {
 	return hostfs.OpenFile(name, os.O_RDWR|os.O_CREATE, partialMode)
 }
 
-// errNoLocks means that the file system does not support locks.
 var errNoLocks = errors.New("file locking is not supported")
 
 // lockFile locks f until it is closed. It fails if another process holds the lock, or if name no longer refers to f.
@@ -412,7 +410,6 @@ func (o *output) removeLeftovers() {
 	}
 }
 
-// rename gives the written file its final name.
 func (o *output) rename() error {
 	if o.packed == "" {
 		return hostfs.Rename(o.partial, o.name)

@@ -16,7 +16,6 @@ import (
 // idsInMemory is how many entries each id set keeps in memory before it spills to disk.
 const idsInMemory = 256 << 10
 
-// span is a manifest leaf and its span number.
 type span struct {
 	number int64
 	leaf   *manifest.Leaf

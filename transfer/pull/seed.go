@@ -12,7 +12,6 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// loadKnown loads the seed's chunk offsets from Options.Known.
 func (p *puller) loadKnown(ctx context.Context) error {
 	if p.o.Seed == nil || p.o.Known == nil {
 		return nil

@@ -15,7 +15,6 @@ import (
 	"loggia/transfer/pack"
 )
 
-// parallelDirectoryReads limits concurrent reads of pack directories.
 const parallelDirectoryReads = 8
 
 // Adopted counts what Adopt found.

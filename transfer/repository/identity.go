@@ -138,7 +138,6 @@ func identityError(have, want Identity) error {
 
 var errTooLong = errors.New("object is too long")
 
-// readAll reads a small object.
 func readAll(ctx context.Context, s blobstore.Store, key string, limit int64) ([]byte, error) {
 	r, err := s.Get(ctx, key, 0, -1)
 	if err != nil {

@@ -18,7 +18,6 @@ import (
 // singly and hardly compress.
 const nodeFrame = 256 << 10
 
-// nodeFramer gathers nodes into frames.
 type nodeFramer struct {
 	w       *Writer
 	writing *semaphore.Weighted // held while adding or sealing; acquire before mu

@@ -71,7 +71,6 @@ func (s *rangeReader) nextSpan() (f fetched, ok bool) {
 	return f, ok
 }
 
-// fill reads one span.
 func (s *rangeReader) fill(ctx context.Context, f fetched) error {
 	off, b := f.span[0].FrameOffset, f.buf[:f.span.length()]
 	if s.body == nil && s.r.readCached(f.span[0], off, b) {

@@ -71,7 +71,6 @@ type Repository struct {
 	local    *local
 }
 
-// local tracks the state of the cache directory.
 type local struct {
 	mu       sync.Mutex
 	writers  map[string]bool        // directories of open Writers
@@ -133,7 +132,6 @@ func (r *Repository) packKey(loc index.Location) string {
 	return r.Keys.Pack(loc.Kind, loc.Epoch, loc.Pack)
 }
 
-// readRange fills b from the pack of loc.
 func (r *Repository) readRange(ctx context.Context, loc index.Location, off int64, b []byte) error {
 	if r.readCached(loc, off, b) {
 		return nil
@@ -163,7 +161,6 @@ func readError(key string, err error) error {
 	return fmt.Errorf("read pack %s: %w", key, err)
 }
 
-// plainFrame reads and decodes the frame of loc.
 func (r *Repository) plainFrame(ctx context.Context, loc index.Location) ([]byte, error) {
 	buf, err := r.Pool.Get(ctx, int(loc.FrameStored))
 	if err != nil {
@@ -177,7 +174,6 @@ func (r *Repository) plainFrame(ctx context.Context, loc index.Location) ([]byte
 	return r.unpack(ctx, loc, stored)
 }
 
-// unpack returns a frame's plain bytes.
 func (r *Repository) unpack(ctx context.Context, loc index.Location, stored []byte) ([]byte, error) {
 	dec, err := r.DecoderFor(ctx, stored)
 	if err != nil {

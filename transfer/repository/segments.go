@@ -25,7 +25,6 @@ const (
 	fetchPrefix  = ".fetch-"
 )
 
-// parallelFetches limits concurrent segment downloads.
 const parallelFetches = 4
 
 // openSegments opens the local files of refs, in the same order, and downloads the missing ones.
@@ -94,7 +93,6 @@ func (r *Repository) verifyOnce(s *index.Segment, id digest.Digest) error {
 	return nil
 }
 
-// markVerified records that a local segment file matches its id.
 func (r *Repository) markVerified(id digest.Digest) {
 	r.local.mu.Lock()
 	defer r.local.mu.Unlock()

@@ -102,7 +102,6 @@ type openPack struct {
 	listed bool   // a local segment lists it already
 }
 
-// frameRef identifies a frame in an open pack.
 type frameRef struct {
 	pack  *openPack
 	frame int

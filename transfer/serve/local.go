@@ -23,7 +23,6 @@ func (l Local) Fetch(ctx context.Context, want []chunk.ID, fn func(stored []byte
 	return Frames(ctx, l.View, want, l.Options, frameFunc(fn))
 }
 
-// frameFunc is a FrameWriter that calls a function.
 type frameFunc func(stored []byte, refs []chunk.Ref) error
 
 // Frame implements FrameWriter.

@@ -18,7 +18,6 @@ type frameRequest struct {
 	sent bool
 }
 
-// wantedChunk is one chunk in a decompressed frame.
 type wantedChunk struct {
 	id             chunk.ID
 	offset, length uint32

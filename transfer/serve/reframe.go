@@ -179,7 +179,6 @@ func (f *framer) add(id chunk.ID, data []byte) error {
 	return nil
 }
 
-// flush sends the collected chunks as one frame.
 func (f *framer) flush() error {
 	if len(f.refs) == 0 {
 		return nil

@@ -125,7 +125,6 @@ func OnlyThose(may func(chunk.ID) bool) func(refs []chunk.Ref) bool {
 	}
 }
 
-// chunksOf reads the leaf of a span.
 func chunksOf(ctx context.Context, it *manifest.Iterator, span int64) (map[chunk.ID]struct{}, error) {
 	it.SeekSpan(span)
 	ref, leaf, err := it.Next(ctx)

@@ -86,7 +86,6 @@ func (r *Reader) next() (Record, error) {
 	return rec, err
 }
 
-// ensureSpace makes the buffer large enough for a record of n bytes.
 func (r *Reader) ensureSpace(k Kind, n int) error {
 	if r.own && n > len(r.buf) {
 		r.buf = make([]byte, min(max(n, 2*len(r.buf)), MinBuffer))
@@ -211,7 +210,6 @@ func (r *Reader) frame(b []byte) (Record, error) {
 	return Record{Kind: KindFrame, Refs: r.refs, Data: refs[size:]}, nil
 }
 
-// appendRefs decodes the chunk references in b and appends them.
 func appendRefs(to []chunk.Ref, b []byte) []chunk.Ref {
 	to = slices.Grow(to, len(b)/refSize)
 	for ; len(b) > 0; b = b[refSize:] {

@@ -11,7 +11,6 @@ const (
 	minMatch      = 2
 )
 
-// lengths decodes lengths of matches.
 type lengths struct {
 	choice, choice2 prob
 	low, mid        [posStates][8]prob
@@ -121,7 +120,6 @@ func copyMatch(w []byte, at, n, distance int) {
 	}
 }
 
-// decodeLiteral decodes the byte at w[at].
 func (d *lzma) decodeLiteral(w []byte, at int) byte {
 	var before uint
 	if at > 0 {

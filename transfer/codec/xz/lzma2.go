@@ -77,7 +77,6 @@ func (d *lzma2) plain(h []byte) error {
 	return noEOF(err)
 }
 
-// compressed decodes an LZMA chunk.
 func (d *lzma2) compressed(control byte, h []byte) error {
 	length := 4
 	if control >= 0xc0 {
@@ -134,7 +133,6 @@ func (d *lzma2) extend(n int) int {
 	return at
 }
 
-// noEOF turns io.EOF into io.ErrUnexpectedEOF.
 func noEOF(err error) error {
 	if err == io.EOF {
 		return io.ErrUnexpectedEOF

@@ -37,7 +37,6 @@ func NewReader(r io.Reader, maxDict int) *Reader {
 	return &Reader{in: &counted{r: bufio.NewReaderSize(r, 128<<10)}, maxDict: maxDict}
 }
 
-// counted counts the bytes that are read.
 type counted struct {
 	r *bufio.Reader
 	n int64
