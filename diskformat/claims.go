@@ -22,8 +22,8 @@ func newClaims(fileSize, least int64) *claims {
 	return &claims{fileSize: fileSize, unit: unit, owned: make([]uint64, fileSize/unit/64+1)}
 }
 
-// claim marks n bytes at off as used. The first visible of them must lie within the file. Neither count may be
-// negative.
+// claim marks n bytes at off as used. The guest can read the first visible bytes of the range, so those must lie within
+// the file. Neither count may be negative.
 func (c *claims) claim(off, n, visible int64) error {
 	if off > c.fileSize || visible > c.fileSize-off {
 		return refuse(ErrTruncated, "offset %d: %d bytes end beyond the file's %d", uint64(off), visible, c.fileSize)

@@ -2,7 +2,7 @@ package diskformat
 
 import "bytes"
 
-// The header extensions that matter to a reader; all others can be ignored, as the format says.
+// The header extensions that affect reading. The format allows ignoring all others.
 const (
 	extensionEnd      = 0
 	extensionFeatures = 0x6803f857

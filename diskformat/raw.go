@@ -56,7 +56,7 @@ func (d *raw) NextData(off int64) (start, end int64, err error) {
 	return min(start, d.size), min(end, d.size), nil
 }
 
-// clip says how much of a read of p at off lies in the disk, and whether it reaches beyond the end.
+// clip returns how many bytes of a read at off are within the disk, and whether the read extends beyond its end.
 func clip(p []byte, off, size int64) (n int, eof bool, err error) {
 	if off < 0 {
 		return 0, false, errNegative(off)

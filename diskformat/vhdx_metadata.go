@@ -22,7 +22,7 @@ var (
 // vhdxLengths are the items that an image must have, with their lengths in bytes.
 var vhdxLengths = map[vhdxGUID]int64{vhdxFileParameters: 8, vhdxDiskSize: 8, vhdxDiskID: 16, vhdxLogicalSector: 4, vhdxPhysicalSector: 4}
 
-// vhdxParameters is what the metadata says of the disk.
+// vhdxParameters holds the disk's properties from the metadata region.
 type vhdxParameters struct {
 	size      int64
 	blockSize int64

@@ -23,7 +23,7 @@ const (
 	vmdkMarkers    = 1 << 17
 )
 
-// vmdkHeader is what the header of a sparse extent says, after its checks. Offsets are in bytes.
+// vmdkHeader is the validated header of a sparse extent. Offsets are in bytes.
 type vmdkHeader struct {
 	size         int64
 	grainSize    int64
@@ -42,7 +42,7 @@ func (h *vmdkHeader) tableCount() int64 {
 	return (h.size + covered - 1) / covered
 }
 
-// readVMDKHeader reads and checks the header, or the footer in its place.
+// readVMDKHeader reads and validates the header, or the footer if the header refers to it.
 func readVMDKHeader(src Source, o Options) (*vmdkHeader, error) {
 	b := make([]byte, min(SectorSize, src.Size()))
 	if err := readFull(src, b, 0); err != nil {

@@ -27,14 +27,14 @@ type Abilities struct {
 	Checksum blobstore.Checksum   `json:"checksum"`
 	Enforced []blobstore.Checksum `json:"enforced,omitempty"`
 
-	SkewMillis  int64    `json:"skewMillis"`  // the store's clock minus ours; exact to about 1,000
+	SkewMillis  int64    `json:"skewMillis"`  // the store's clock minus the local one; accurate to about 1 s
 	SkewAlarm   bool     `json:"skewAlarm"`   // the skew exceeds a minute
 	ExpiryRules []string `json:"expiryRules"` // lifecycle rules that would delete objects
 
 	// Warnings describe settings that waste space or could not be checked. The store is usable regardless.
 	Warnings []string `json:"warnings,omitempty"`
-	// Full means that the store had no space for the probe. Abilities that take a write to test are then those
-	// of Options.Previous.
+	// Full means that the store had no space for the probe. Capabilities whose test needs a write are then copied from
+	// Options.Previous.
 	Full bool `json:"full,omitempty"`
 
 	ProbedAt time.Time `json:"probedAt"`

@@ -171,7 +171,7 @@ func (p *prober) settings(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// inherit takes the results that need a write from an earlier probe.
+// inherit copies, from an earlier probe, the results whose tests need a write.
 func (p *prober) inherit(a Abilities) {
 	a.SkewMillis, a.SkewAlarm, a.ProbedAt = p.found.SkewMillis, p.found.SkewAlarm, p.found.ProbedAt
 	a.ExpiryRules, a.Warnings, a.Full = p.found.ExpiryRules, p.found.Warnings, true

@@ -50,7 +50,7 @@ type State struct {
 	Reserved int64              `json:"reserved"` // bytes promised and not yet released
 	Checked  time.Time          `json:"checked"`  // time of the last poll
 	Err      string             `json:"err,omitempty"`
-	// AtFloor means that the floor, and not the store below, is what makes the status Full.
+	// AtFloor means that the status is Full because of the floor, not because the underlying store is full.
 	AtFloor bool `json:"atFloor,omitempty"`
 }
 

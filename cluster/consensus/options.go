@@ -77,7 +77,7 @@ const MaxCommand = 32 << 10
 // Dialer connects to a node and verifies that its certificate names nodeID.
 type Dialer func(ctx context.Context, addr, nodeID string) (net.Conn, error)
 
-// Transport makes raft's transport once the node's options are known.
+// Transport creates the Raft transport from the node's options.
 type Transport func(o Options) (raft.Transport, io.Closer, error)
 
 // timings derives Raft's timeouts from the round-trip time. The heartbeat and election timeouts are max(1 s, 10 RTT),

@@ -26,7 +26,7 @@ type Options struct {
 	Policy   Policy
 	CA       *x509.CertPool // nil: the system's
 	Resolver *net.Resolver  // nil: the system's
-	Proxy    Proxy          // nil: none, whatever the environment says
+	Proxy    Proxy          // nil: no proxy; environment variables are ignored
 	// Dial replaces the machine's network, for simulations. Names are resolved only if Resolver is set.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }

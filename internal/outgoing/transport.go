@@ -45,7 +45,8 @@ func newTransport(r *rules, o Options) transport {
 	return direct
 }
 
-// byOrigin gives the origins that only a redirect names a transport of their own, to which Policy.Networks does not apply.
+// byOrigin uses a separate transport for origins that are reached only through a redirect. Policy.Networks does not
+// apply to that transport.
 type byOrigin struct {
 	rules            *rules
 	listed, unlisted transport

@@ -127,7 +127,7 @@ func ParseSignature(data []byte) ([]byte, bool) {
 }
 
 // Verify checks a binary detached signature, and returns the fingerprint of the signer's primary key. It refuses
-// expired and revoked keys, and SHA-1. An error of signed is returned as it is.
+// expired and revoked keys, and SHA-1. A read error from signed is returned unwrapped.
 func (k Keyring) Verify(signed io.Reader, signature []byte) (string, error) {
 	source := &errorRecorder{Reader: signed}
 	_, signer, err := openpgp.VerifyDetachedSignatureAndHash(k.keys, source, bytes.NewReader(signature), strongHashes, nil)

@@ -56,7 +56,7 @@ func TestNeverBehindTheFloor(t *testing.T) {
 	if got := c.Now().Sub(start); got < time.Hour+45*time.Second || got > time.Hour+time.Minute {
 		t.Errorf("it goes on to %s", got)
 	}
-	m.passed = 0 // even a count that goes back does no harm
+	m.passed = 0 // the clock tolerates a counter that goes backwards
 	if a, b := c.Now(), c.Now(); b.Before(a) || a.Sub(start) < time.Hour {
 		t.Errorf("%s, then %s", a, b)
 	}
