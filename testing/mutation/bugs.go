@@ -47,9 +47,9 @@ var bugs = []bug{
 		right: "if err := fn(); err != nil {\n\t\treturn c.stop(fmt.Errorf(\"%s: %w\", what, err))", wrong: "if err := fn(); err != nil {\n\t\treturn fmt.Errorf(\"%s: %w\", what, err)"},
 	{name: "a damaged log entry is applied", rule: "C1", file: "cluster/consensus/logstore.go", pkg: "cluster/consensus", tests: ".",
 		right: "|| binary.BigEndian.Uint32(l.Extensions[n:]) != sum(l) {", wrong: "{"},
-	{name: "a recovery gives an index twice", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "GoingOn",
+	{name: "a recovery gives an index twice", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "RecoveryWithoutQuorum",
 		right: "return Position{p.Index + leap,", wrong: "return Position{p.Index + 1,"},
-	{name: "a follower's old snapshot is newer than a recovery", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "GoingOn",
+	{name: "a follower's old snapshot is newer than a recovery", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "RecoveryWithoutQuorum",
 		right: "p.Term + leap}", wrong: "p.Term + 1}"},
 
 	// Chunks, packs and copies.
