@@ -201,7 +201,7 @@ func (a *assigner) claim(d *pack.Directory) (c content, err error) {
 				}
 			case a.owned(v):
 				if v&packMask == a.number {
-					break // twice in this pack
+					break // the chunk occurs twice in this pack
 				}
 				c.explained, c.shared = true, c.shared || v&packMask > a.written
 			default:

@@ -73,8 +73,8 @@ type Run struct {
 	first State // the initial state, whose open leases are protected
 	last  State
 	open  map[uint64]bool
-	view  *repository.View // of last
-	now   *assignment      // of last
+	view  *repository.View // built from the state in last
+	now   *assignment      // built from the state in last
 
 	orphans []repository.Object // listed objects that nothing references
 }

@@ -38,6 +38,6 @@ func openServer(t *testing.T, srv s3servers.Server) blobstore.Store {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = s.Close() }) // of idle connections
+	t.Cleanup(func() { _ = s.Close() }) // only closes idle connections
 	return s
 }

@@ -232,7 +232,7 @@ func TestChoiceByDistance(t *testing.T) {
 func TestChoiceWithoutDistances(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for name, c := range map[string]struct {
-		rates []float64 // of a, b and so on
+		rates []float64 // rates of the sources a, b, ...
 		age   time.Duration
 		peers int
 		flies time.Duration // age of an open request to each unmeasured source

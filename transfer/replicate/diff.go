@@ -148,7 +148,7 @@ func (s *differ) span(pieces []*piece, span int64, chunks manifest.Numbered, tab
 
 // wanted returns the chunks to download from a frame. It clears them in s.missing, so that no later frame includes them.
 func (s *differ) wanted(f manifest.Frame, chunks manifest.Numbered) (want []chunk.Ref) {
-	var plain int64 // of want
+	var plain int64 // total length of the wanted chunks
 	for _, c := range f.Chunks {
 		if k := chunks.Of(c.ID); k > 0 && s.missing[k-1] {
 			s.missing[k-1] = false

@@ -38,8 +38,8 @@ const copyTime = 20 * time.Second
 type outcome struct {
 	originCopies float64
 	duration     float64 // of the longest run, in copyTime
-	mostCopies   float64 // that one site has sent
-	mostPeers    int     // that one site has contacted during its whole run
+	mostCopies   float64 // most copies that one site has sent
+	mostPeers    int     // most sites that one site has contacted
 	mostPolls    int64
 	originUsers  int
 }

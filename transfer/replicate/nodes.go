@@ -138,7 +138,7 @@ func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left 
 	defer end()
 	d := delivery{kind: pack.Nodes, sink: nodeSink{r, s, left}, each: n.keep}
 	if s.peer != nil {
-		d.stall = minPeerTimeout // a complete source has them too
+		d.stall = minPeerTimeout // give up on a peer early, since a complete source also has the nodes
 	}
 	failed, err := r.fetchFrom(ctx, s, ids, limit, d)
 	if errors.Is(err, errGone) {

@@ -48,7 +48,7 @@ func weight(region string, root chunk.ID, p Piece) uint64 {
 	b[8] = p.Group
 	_, _ = h.Write(b[:])
 	_, _ = h.Write(root[:])
-	// FNV's high bits hardly depend on the last bytes alone: mix them, as splitmix64 does.
+	// FNV mixes the last bytes poorly into the high bits, so apply the splitmix64 finalizer.
 	z := h.Sum64()
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb

@@ -71,7 +71,7 @@ type Wide interface {
 type Distant interface{ Distance() uint32 }
 
 // CompareDistance orders link costs from lowest to highest, with 0 (not configured) last.
-func CompareDistance(a, b uint32) int { return cmp.Compare(a-1, b-1) } // 0 becomes the largest
+func CompareDistance(a, b uint32) int { return cmp.Compare(a-1, b-1) } // 0 wraps to the maximum
 
 // Busy is the error of an overloaded source. It does not count as a failure.
 type Busy struct {

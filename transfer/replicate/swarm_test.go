@@ -61,7 +61,7 @@ type site struct {
 	ended    time.Time
 	last     Progress
 	w        *repository.Writer
-	peers    map[*site]bool // that it has sent a request to
+	peers    map[*site]bool // sites that it has sent a request to
 }
 
 // swarm is an origin and its target regions, connected by links with a rate and a round-trip time.
@@ -131,7 +131,7 @@ func (w *route) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) e
 	if held == nil {
 		return nil, errors.New("no copy here")
 	}
-	coming := make(chan packet, 4) // the window
+	coming := make(chan packet, 4) // models the TCP window
 	g, ctx := errgroup.WithContext(ctx)
 	var missing []chunk.ID
 	g.Go(func() (err error) {

@@ -23,7 +23,7 @@ type Options struct {
 	State   func() *state.View
 	Reports schedule.Reporter
 	Claims  *schedule.Claims // of this node
-	// Settle brings the state up to date; it fails where no leader can be reached.
+	// Settle is a read barrier. It fails if no leader can be reached.
 	Settle  func(context.Context) error
 	Depot   *stores.Depot
 	Pool    *buffer.Pool // packs

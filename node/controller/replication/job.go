@@ -265,7 +265,7 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 	c.Root, c.Table, c.Progress = disk.Root, disk.Table, j.last
 	c.CopiedLocally = j.copiedLocally
 	if cluster := j.l.o.State().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
-		c.CopiedLocally = 0 // some members do not know the field yet
+		c.CopiedLocally = 0 // older nodes do not know the field
 	}
 	mayHaveCommitted := false // if an earlier attempt was committed, a retry finds no lease
 	for {
@@ -349,7 +349,7 @@ func (j *job) release() {
 	told, _ := j.progress()
 	c := &command.ReplicaRelease{Replica: j.row.Key, Epoch: told.Epoch, Progress: told.Progress}
 	if now := j.l.o.State().Cluster(); now == nil || command.Needs(command.Header{}, c) > now.Version {
-		c.Progress = gallery.Progress{} // some members do not know the field yet
+		c.Progress = gallery.Progress{} // older nodes do not know the field
 	}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil {
 		j.l.o.Log.Info("failed to release the claim; it will expire", "error", err)

@@ -70,7 +70,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 		return silent
 	}
 	if len(remote) == 0 {
-		return f.Holders(v, disk, but) // together, the remains may have everything
+		return f.Holders(v, disk, but) // the partial replicas together may have every chunk
 	}
 	for _, n := range remote {
 		if n.region != origin {

@@ -29,7 +29,7 @@ func TestSourceSelection(t *testing.T) {
 		rows []copyOf
 		dead string
 		want string
-		far  map[gallery.RegionName]uint32 // from here
+		far  map[gallery.RegionName]uint32 // link costs from this region
 	}{
 		"one whole copy": {[]copyOf{{"a", 0, "whole", 1}, {"here", 0, "claimed", 0}}, "", "a1", nil},
 		"regions that make the same copy": {

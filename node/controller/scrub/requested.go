@@ -13,7 +13,7 @@ import (
 	"loggia/node/controller/schedule"
 )
 
-// Scheduling of the scrubs that reads request by finding corruption (gallery.Repair).
+// Timing of the scrubs that are queued when a read finds corruption (gallery.Repair).
 const (
 	repairSpacing = 2 * time.Second  // between two such scrubs of a repository
 	repairRetry   = 30 * time.Second // after a failure, or after new data arrived that may replace what is damaged
@@ -25,7 +25,7 @@ func (c *Checker) repairDue(r *gallery.Repository) (time.Time, bool) {
 	last := r.Checked
 	switch {
 	case r.Claim != nil && !r.Checking:
-		return time.Time{}, false // garbage collection has it
+		return time.Time{}, false // garbage collection holds the lease
 	case last == nil:
 	case r.Repair.Queued && last.Failed, !r.Repair.Queued && (last.More || r.Changed > last.Claim):
 		return last.Ended.Add(repairRetry), true

@@ -62,7 +62,7 @@ type sharer struct {
 // reorderWindow is how long a receiver's message may be in transit. Within it, messages with a lower serial are ignored.
 const reorderWindow = 10 * time.Second
 
-// New returns a Steering; Run keeps it up to date.
+// New returns a Limiter. Call Run to keep its limits up to date.
 func New(o Options) *Limiter {
 	s := &Limiter{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1), startedAt: o.Now(), counted: o.Now(), serial: int(o.Now().UnixMicro()),
 		neighbors: map[gallery.NodeID]*neighbor{}, rates: map[pace.Key]int64{}, uses: map[pace.Key]use{}, sources: map[gallery.NodeID]*source{},
