@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"loggia/internal/backoff"
 )
 
 // barrierTimeout limits the term's first barrier. restartDelay is the pause before failed leader tasks are restarted.
@@ -66,14 +68,7 @@ func (n *Node) runTasks(ctx context.Context, since leadership, tasks func(contex
 
 // waitToRestart waits for restartDelay. It returns false if ctx ends first.
 func (n *Node) waitToRestart(ctx context.Context) bool {
-	t := time.NewTimer(restartDelay)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return backoff.Sleep(ctx, restartDelay) == nil
 }
 
 // cancelOnLoss calls cancel when the given leadership is lost or the node closes. It returns once ctx has ended.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"loggia/cluster/pki"
+	"loggia/internal/backoff"
 )
 
 // The protocols (ALPN, RFC 7301). Clients speak h2 or http/1.1.
@@ -130,9 +131,7 @@ func (p *Port) accept(ctx context.Context) {
 				return
 			}
 			p.o.Log.Warn("accept failed", "error", err)
-			select {
-			case <-time.After(50 * time.Millisecond): // probably out of file descriptors
-			case <-ctx.Done():
+			if backoff.Sleep(ctx, 50*time.Millisecond) != nil { // probably out of file descriptors
 				return
 			}
 			continue
