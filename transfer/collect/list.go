@@ -15,7 +15,7 @@ const (
 	maxList = len(listHeader) + MaxKeys*84
 )
 
-// List is a deletion list: sorted keys without the repository's prefix (docs/formats/repository.md).
+// List is a deletion list: sorted keys without the repository's prefix (docs/reference/formats/repository.md).
 type List struct{ keys []string }
 
 // NewList sorts keys and removes duplicates.

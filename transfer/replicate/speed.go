@@ -127,7 +127,7 @@ func (s *speed) get() (rate float64, rtt time.Duration) {
 	return s.rate, s.minRTT()
 }
 
-// Request sizes and concurrency (docs/tuning.md, "Between regions").
+// Request sizes and concurrency (docs/development/tuning.md, "Between regions").
 const (
 	maxRequests = 12 // concurrent requests per run; each uses 1 MiB of the pool while it receives
 
