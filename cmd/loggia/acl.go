@@ -10,7 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/internal/clientsecret"
@@ -48,7 +50,7 @@ The secret is printed only now, as shell assignments or, with -o json, as an obj
 			if err != nil {
 				return err
 			}
-			if c.format == "table" || c.format == "" {
+			if c.printsTables() {
 				return writeEnvironment(c.out, b)
 			}
 			return c.print(b, table{})
@@ -91,7 +93,7 @@ func principalTable(list ...v1.Principal) table {
 		if p.UserName != "" {
 			name += " (" + p.UserName + ")"
 		}
-		t.add(p.ID, p.Kind, name, dash(p.ClientID), dash(p.Issuer), state)
+		t.add(p.ID, p.Kind, name, display.Dash(p.ClientID), display.Dash(p.Issuer), state)
 	}
 	return t
 }
@@ -103,7 +105,7 @@ func principalKind(s string) (string, error) {
 	if k, ok := principalKinds[strings.ToLower(s)]; ok || s == "" {
 		return k, nil
 	}
-	return "", usageError{fmt.Errorf("--kind: %q: must be service, user or group", s)}
+	return "", clierr.Usagef("--kind: %q: must be service, user or group", s)
 }
 
 func (c aclCommands) principalCommand() *cobra.Command {
@@ -188,7 +190,7 @@ func (c aclCommands) showPrincipalCommand() *cobra.Command {
 		}
 		t := principalTable(p)
 		for _, s := range p.Secrets {
-			t.add("secret "+s.ID, dash(s.Name), s.Hint+"...", "", "expires "+when(s.Expires), "")
+			t.add("secret "+s.ID, display.Dash(s.Name), s.Hint+"...", "", "expires "+display.Time(s.Expires), "")
 		}
 		for _, k := range p.Keys {
 			t.add("key "+k, "", "", "", "", "")
@@ -254,7 +256,7 @@ func (c aclCommands) keyCommand() *cobra.Command {
 				return err
 			}
 			if !json.Valid(b) {
-				return usageError{fmt.Errorf("%s: must contain a JWK", args[2])}
+				return clierr.Usagef("%s: must contain a JWK", args[2])
 			}
 			p, err := cl.PutKey(cmd.Context(), args[0], args[1], v1.KeyRequest{JWK: b})
 			if err != nil {
@@ -280,7 +282,7 @@ func readSmall(path string, limit int64) ([]byte, error) {
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err == nil && int64(len(b)) > limit {
-		err = usageError{fmt.Errorf("%s: larger than %d bytes", path, limit)}
+		err = clierr.Usagef("%s: larger than %d bytes", path, limit)
 	}
 	return textinput.Normalize(b), err
 }
@@ -321,7 +323,7 @@ func (c aclCommands) roleCommand() *cobra.Command {
 func issuerTable(list ...v1.Issuer) table {
 	t := table{head: []string{"ID", "NAME", "URL", "CLIENT ID", "GROUP CLAIM", "AUTO-CREATE"}}
 	for _, i := range list {
-		t.add(i.ID, i.Name, i.URL, i.ClientID, dash(i.GroupClaim), yes(i.AutoCreate))
+		t.add(i.ID, i.Name, i.URL, i.ClientID, display.Dash(i.GroupClaim), yes(i.AutoCreate))
 	}
 	return t
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/textinput"
@@ -52,11 +52,11 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 		case err != nil:
 			return err
 		case q.Limit < 1 || q.Limit > maxActivityEvents:
-			return usageError{fmt.Errorf("--limit: %d: must be 1 to %d", q.Limit, maxActivityEvents)}
+			return clierr.Usagef("--limit: %d: must be 1 to %d", q.Limit, maxActivityEvents)
 		case *until != "" && (*follow || q.Until.Before(q.Since)):
-			return usageError{errors.New("--until must be later than --since, and cannot be combined with --follow")}
+			return clierr.Usagef("--until must be later than --since, and cannot be combined with --follow")
 		case len(args) > 0 || f.Changed("scope") || c.scope != scope{}:
-			if q.Scope, err = c.targetScope(cmd, cl, args); err != nil {
+			if q.Scope, err = c.scope.targetScope(cmd, cl, args); err != nil {
 				return err
 			}
 		}
@@ -89,7 +89,7 @@ func parsePastTime(flag, text string, into *time.Time) (err error) {
 		return nil
 	}
 	if *into, err = date(text); err != nil {
-		return usageError{fmt.Errorf("--%s: %.64q: must be an age such as 7d, a date or an RFC 3339 time", flag, text)}
+		return clierr.Usagef("--%s: %.64q: must be an age such as 7d, a date or an RFC 3339 time", flag, text)
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func (c activityCommands) streamEvents(events []gallery.Event, layout func([]gal
 		return c.print(events, table{rows: layout(events).rows})
 	}
 	for _, e := range events {
-		if err := c.printJSON(json.Marshal(e)); err != nil {
+		if err := c.line(e); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -10,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -76,7 +77,7 @@ func (c activityCommands) activityExportCreate() *cobra.Command {
 	categories := cmd.Flags().StringSlice("category", gallery.EventCategories(), "categories to deliver")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if *destination == "" || strings.Contains(*destination, "/") {
-			return usageError{errors.New("--destination must be the name of an entry of activity.destinations")}
+			return clierr.Usagef("--destination must be the name of an entry of activity.destinations")
 		}
 		var logs []map[string]any
 		for _, category := range *categories {
@@ -120,7 +121,7 @@ func diagnosticTable(settings ...diagnosticSetting) table {
 	t := table{head: []string{"EXPORT", "DESTINATION", "CATEGORIES", "DELIVERED UP TO", "FAILING SINCE"}}
 	for _, s := range settings {
 		d := s.Properties.Delivery
-		t.add(s.Name, d.Destination, strings.Join(d.Categories, ","), fmt.Sprint(d.Delivered), when(d.FailingSince))
+		t.add(s.Name, d.Destination, strings.Join(d.Categories, ","), fmt.Sprint(d.Delivered), display.Time(d.FailingSince))
 	}
 	return t
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
@@ -28,8 +29,8 @@ func wideEventTable(events []gallery.Event) table {
 		if e.Count > 1 {
 			status += fmt.Sprintf(" (%d requests)", e.Count)
 		}
-		t.add(when(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), dash(e.Address), strings.TrimPrefix(e.Operation, e.Provider()+"/"),
-			shortResource(e.Resource), status, dash(e.Note))
+		t.add(display.Time(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), display.Dash(e.Address), strings.TrimPrefix(e.Operation, e.Provider()+"/"),
+			shortResource(e.Resource), status, display.Dash(e.Note))
 	}
 	return t
 }
@@ -71,8 +72,8 @@ func (l eventLayout) table(events []gallery.Event) table {
 		} else if e.Note != "" {
 			notes = append(notes, l.withNames(e.Note))
 		}
-		t.add(when(e.Time), l.withNames(cmp.Or(e.CallerName, e.Caller, "-")), dash(e.Address), shortOperation(e),
-			l.withNames(eventResource(e.Resource)), e.Status, dash(strings.Join(notes, "; ")))
+		t.add(display.Time(e.Time), l.withNames(cmp.Or(e.CallerName, e.Caller, "-")), display.Dash(e.Address), shortOperation(e),
+			l.withNames(eventResource(e.Resource)), e.Status, display.Dash(strings.Join(notes, "; ")))
 	}
 	return t.wrapped(activityWidth)
 }

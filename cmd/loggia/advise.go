@@ -1,13 +1,13 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -48,11 +48,11 @@ the region has 3 zones. The command changes nothing.`,
 		case err != nil:
 			return err
 		case vms < 0 || vms > maxAdviseCount:
-			return usageError{fmt.Errorf("--vms %d: must be 0 to %d", vms, maxAdviseCount)}
+			return clierr.Usagef("--vms %d: must be 0 to %d", vms, maxAdviseCount)
 		case scaleSets < 0 || scaleSets > maxAdviseCount:
-			return usageError{fmt.Errorf("--scale-sets %d: must be 0 to %d", scaleSets, maxAdviseCount)}
+			return clierr.Usagef("--scale-sets %d: must be 0 to %d", scaleSets, maxAdviseCount)
 		case vms+scaleSets == 0:
-			return usageError{errors.New("set --vms or --scale-sets to the size of the deployment")}
+			return clierr.Usagef("set --vms or --scale-sets to the size of the deployment")
 		}
 		region := string(gallery.NormalizeRegion(region))
 		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
@@ -71,7 +71,7 @@ the region has 3 zones. The command changes nothing.`,
 			}
 		}
 		if len(all) == 0 {
-			return usageError{fmt.Errorf("--region %q: not a target region of %s; it has %s", region, args[0], targetText(v.TargetRegions))}
+			return clierr.Usagef("--region %q: not a target region of %s; it has %s", region, args[0], targetText(v.TargetRegions))
 		}
 		return c.print(all, adviceTable(all))
 	})

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 

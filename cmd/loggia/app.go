@@ -7,7 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/diskformat"
@@ -47,7 +48,7 @@ func (c appCommands) appList() *cobra.Command {
 			}
 			t := table{head: []string{"APPLICATION", "OS", "DESCRIPTION", "UPDATED"}}
 			for _, a := range apps.Value {
-				t.add(a.Gallery+"/"+a.Name, a.OSType, dash(a.Description), when(a.Updated))
+				t.add(a.Gallery+"/"+a.Name, a.OSType, display.Dash(a.Description), display.Time(a.Updated))
 			}
 			return c.print(apps.Value, t)
 		})}
@@ -153,8 +154,7 @@ for replication. A missing gallery or application is created. Run the same comma
 }
 
 func (c appCommands) publishApp(cmd *cobra.Command, cl *client.Client, file string, n []string, o appOptions) error {
-	commands := publishCommands(c)
-	request, goal, err := commands.request(cmd, cl, n, o.publishOptions)
+	request, goal, err := publishCommands(c).request(cmd, cl, n, o.publishOptions)
 	if err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (c appCommands) publishApp(cmd *cobra.Command, cl *client.Client, file stri
 		defer blob.Disk.Close()
 		request.Sources = append(request.Sources, blob)
 	}
-	return commands.publishAndWait(cmd.Context(), cl, request, goal)
+	return publishCommands(c).publishAndWait(cmd.Context(), cl, request, goal)
 }
 
 func (c appCommands) appPull() *cobra.Command {

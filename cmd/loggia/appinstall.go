@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/appinstall"
 )
 
@@ -70,7 +72,7 @@ func (c appCommands) appTargets(args []string, parts int) (targets []appTarget, 
 			return nil, err
 		}
 		if slices.ContainsFunc(targets, func(other appTarget) bool { return strings.EqualFold(other.name(), t.name()) }) {
-			return nil, usageError{fmt.Errorf("%s is listed twice; a machine has one version of each application", t.name())}
+			return nil, clierr.Usagef("%s is listed twice; a machine has one version of each application", t.name())
 		}
 		targets = append(targets, t)
 	}
@@ -84,9 +86,9 @@ func (c appCommands) eachApp(o *agentFlags, args []string, parts int, do func(*a
 	case err != nil:
 		return err
 	case o.timeout <= 0:
-		return usageError{fmt.Errorf("--timeout %s: must be positive", o.timeout)}
+		return clierr.Usagef("--timeout %s: must be positive", o.timeout)
 	case o.dir == "":
-		return usageError{errors.New("--state-dir: must not be empty")}
+		return clierr.Usagef("--state-dir: must not be empty")
 	}
 	agent := &appinstall.Agent{Timeout: o.timeout, Progress: c.err, ShutdownWait: shutdownWait}
 	if agent.Dir, err = filepath.Abs(o.dir); err == nil {
@@ -167,12 +169,12 @@ Without a VERSION: change the given settings of the definition in the gallery.`
 		})
 		switch definition := len(args) == 1 && strings.Count(args[0], "/") == 1; {
 		case definition && (given[true] == "" || given[false] != ""):
-			return usageError{fmt.Errorf("to update this machine, add a version (%s/latest); "+
-				"to change the definition, give only settings such as --description", args[0])}
+			return clierr.Usagef("to update this machine, add a version (%s/latest); "+
+				"to change the definition, give only settings such as --description", args[0])
 		case definition:
 			return updateDefinition(cmd, args)
 		case given[true] != "":
-			return usageError{fmt.Errorf("--%s changes a definition; give one GALLERY/APP without a version", given[true])}
+			return clierr.Usagef("--%s changes a definition; give one GALLERY/APP without a version", given[true])
 		}
 		return c.deployApps(cmd, o, args, (*appinstall.Agent).Update)
 	}
@@ -202,7 +204,7 @@ func (c appCommands) appRun() *cobra.Command {
 		for _, pair := range *pairs {
 			name, value, ok := strings.Cut(pair, "=")
 			if !ok {
-				return usageError{fmt.Errorf("--param %q: must be NAME=VALUE", pair)}
+				return clierr.Usagef("--param %q: must be NAME=VALUE", pair)
 			}
 			parameters[name] = value
 		}
@@ -239,7 +241,7 @@ func (c appCommands) appStatus() *cobra.Command {
 			if r.Installed != nil {
 				installed = r.Installed.Version
 			}
-			t.add(r.Name, installed, last.Action+" "+last.Release.Version, last.State, when(last.Started), dash(last.Error))
+			t.add(r.Name, installed, last.Action+" "+last.Release.Version, last.State, display.Time(last.Started), display.Dash(last.Error))
 		}
 		return c.print(records, t)
 	}

@@ -9,7 +9,8 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
 	"loggia/internal/digest"
@@ -39,7 +40,7 @@ func (c appCommands) resolveRelease(ctx context.Context, cl *client.Client, n []
 		return nil, nil, err
 	}
 	if (actions.OSType == "Windows") != (runtime.GOOS == "windows") {
-		return nil, nil, usageError{fmt.Errorf("%s is for %s, but this machine runs %s", name, actions.OSType, runtime.GOOS)}
+		return nil, nil, clierr.Usagef("%s is for %s, but this machine runs %s", name, actions.OSType, runtime.GOOS)
 	}
 	release := newRelease(v, actions.CustomActions)
 	return release, func(ctx context.Context, f appinstall.File, path string) error {
@@ -92,7 +93,7 @@ func (o *appOptions) checkFileNames(app string) error {
 		}
 	}
 	if o.config != "" && strings.EqualFold(packageName, configName) {
-		return usageError{fmt.Errorf("--config-file-name %q: must differ from the package's file name", configName)}
+		return clierr.Usagef("--config-file-name %q: must differ from the package's file name", configName)
 	}
 	return nil
 }

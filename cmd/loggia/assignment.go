@@ -2,13 +2,13 @@ package main
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/lookup"
 )
 
@@ -31,7 +31,7 @@ func (c aclCommands) roleAssignments() *cobra.Command {
 func (c aclCommands) assignmentRequest(cmd *cobra.Command, cl *client.Client, args []string) (r v1.AssignmentRequest, err error) {
 	r = v1.AssignmentRequest{Role: args[0], Principal: args[1], Scope: cmd.Flag("scope").Value.String()}
 	if r.Scope != "" {
-		r.Scope, err = c.idOfScope(cmd.Context(), cl, r.Scope)
+		r.Scope, err = c.scope.idOfScope(cmd.Context(), cl, r.Scope)
 	}
 	return r, err
 }
@@ -59,7 +59,7 @@ func (c aclCommands) roleUnassign() *cobra.Command {
 	cmd.Flags().String("scope", "", assignmentScopeHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(args) == 1 && cmd.Flags().Changed("scope") {
-			return usageError{errors.New("--scope needs both ROLE and PRINCIPAL")}
+			return clierr.Usagef("--scope needs both ROLE and PRINCIPAL")
 		}
 		if len(args) == 1 {
 			return cl.Unassign(cmd.Context(), args[0])

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/fsm/machine"
 	"loggia/internal/atomicfile"
 	"loggia/node"
@@ -40,7 +42,7 @@ The backup is verified before it replaces an existing file.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(c.err, "%s: %d versions, last write %s\n", args[0], len(m.View().AllVersions()), when(m.View().Meta().Time))
+			fmt.Fprintf(c.err, "%s: %d versions, last write %s\n", args[0], len(m.View().AllVersions()), display.Time(m.View().Meta().Time))
 			return nil
 		})}
 }
@@ -56,7 +58,7 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
 		o, err := options()
 		if err != nil {
-			return usageError{err}
+			return clierr.Usage(err)
 		}
 		f, err := os.Open(args[0])
 		if err != nil {
@@ -67,12 +69,12 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 		if *hold {
 			restore = node.RestoreHeld
 		}
-		r, err := restore(o, version, f, slog.New(slog.DiscardHandler))
+		r, err := restore(o, c.version, f, slog.New(slog.DiscardHandler))
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", args[0], err)
 		}
 		t := table{head: []string{"CLUSTER", "NODE", "REGION", "LAST WRITE"}}
-		t.add(string(r.Cluster), string(r.Node), o.Region, when(r.Written))
+		t.add(string(r.Cluster), string(r.Node), o.Region, display.Time(r.Written))
 		if err := c.print(r, t); err != nil {
 			return err
 		}

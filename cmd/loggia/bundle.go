@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -14,13 +13,13 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/signing"
-	"loggia/internal/printable"
 )
 
 // bundleMemoryLimit makes the garbage collector keep a bundle command within 256 MiB.
@@ -39,15 +38,6 @@ differences from a version that the receiver has. Use - as the file name to stre
 
 func limitBundleMemory() {
 	debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), bundleMemoryLimit))
-}
-
-func (c bundleCommands) warn(message string) {
-	fmt.Fprintln(c.err, "warning:", printable.Line(message))
-}
-
-func isTerminalFile(stream any) bool {
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // resolveBase returns the version that --base names, or nil if the flag is absent.
@@ -73,8 +63,8 @@ func (c bundleCommands) resolveBase(cmd *cobra.Command, cl *client.Client, base,
 // open opens a bundle, and shows the progress of reading a file. The command that feeds a stream shows its own.
 func (c bundleCommands) open(ctx context.Context, path, tempDir string) (_ *bundling.Bundle, closeBundle func(), err error) {
 	limitBundleMemory()
-	if path == stdio && isTerminalFile(os.Stdin) {
-		return nil, nil, usageError{errors.New("standard input is a terminal; pipe a bundle into it or name a file")}
+	if path == stdio && isTerminal(os.Stdin) {
+		return nil, nil, clierr.Usagef("standard input is a terminal; pipe a bundle into it or name a file")
 	}
 	b, err := bundling.Open(ctx, path, tempDir)
 	if err != nil {
@@ -140,11 +130,11 @@ cluster and does not verify the signatures. Use - to read standard input.`,
 
 func bundleTable(d bundling.Description, bytes int64) (t table) {
 	t.add("Version", d.Name)
-	t.add("Base", dash(d.Base))
-	t.add("Published", when(d.Published))
-	t.add("Bundle size", size(bytes))
+	t.add("Base", display.Dash(d.Base))
+	t.add("Published", display.Time(d.Published))
+	t.add("Bundle size", display.Size(bytes))
 	def := d.Definition
-	t.add("Definition", dash(strings.TrimSpace(strings.Join([]string{def.OSType, def.OSState, def.Generation, def.Architecture}, " "))))
+	t.add("Definition", display.Dash(strings.TrimSpace(strings.Join([]string{def.OSType, def.OSState, def.Generation, def.Architecture}, " "))))
 	if d.Encrypted {
 		t.add("Encrypted", "in its cluster; this bundle is plaintext")
 	}
@@ -152,13 +142,13 @@ func bundleTable(d bundling.Description, bytes int64) (t table) {
 		t.add("Latest", "excluded")
 	}
 	if d.Settings.EndOfLife != nil {
-		t.add("End of life", when(*d.Settings.EndOfLife))
+		t.add("End of life", display.Time(*d.Settings.EndOfLife))
 	}
 	for _, key := range slices.Sorted(maps.Keys(d.Settings.Tags)) {
 		t.add("Tag", key+"="+d.Settings.Tags[key])
 	}
 	for _, disk := range d.Disks {
-		text := size(disk.Size) + ", root " + disk.Root.Short()
+		text := display.Size(disk.Size) + ", root " + disk.Root.Short()
 		if disk.Base != nil {
 			text += ", needs root " + disk.Base.Root.Short()
 		}

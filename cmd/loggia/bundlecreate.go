@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -11,6 +10,8 @@ import (
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/transfer/bundle"
 )
 
@@ -36,10 +37,10 @@ receiver then needs the base: as a version for import, or as a local image for e
 			return err
 		}
 		if out == "" {
-			return usageError{errors.New("--output must not be empty; name a file, or - for standard output")}
+			return clierr.Usagef("--output must not be empty; name a file, or - for standard output")
 		}
-		if out == stdio && isTerminalFile(c.out) {
-			return usageError{errors.New("--output -: standard output is a terminal; redirect it or name a file")}
+		if out == stdio && isTerminal(c.out) {
+			return clierr.Usagef("--output -: standard output is a terminal; redirect it or name a file")
 		}
 		if o.Base, err = c.resolveBase(cmd, cl, base, region); err != nil {
 			return err
@@ -68,7 +69,7 @@ func (c bundleCommands) create(ctx context.Context, cl *client.Client, o bundlin
 		b := newBoard(c.err)
 		defer b.close()
 		written, err = export.Write(ctx, w, func(p bundle.Progress) {
-			shown := bar{name: "bundle", done: p.Done, total: p.Total, note: size(p.Written) + " written"}
+			shown := bar{name: "bundle", done: p.Done, total: p.Total, note: display.Size(p.Written) + " written"}
 			shown.pace(time.Since(started))
 			b.set(shown)
 		})
@@ -86,6 +87,6 @@ func (c bundleCommands) create(ctx context.Context, cl *client.Client, o bundlin
 	if export.Base != "" {
 		what += " against " + export.Base
 	}
-	fmt.Fprintf(c.err, "%s: wrote %s, %s in %s\n", out, what, size(written), time.Since(started).Round(10*time.Millisecond))
+	fmt.Fprintf(c.err, "%s: wrote %s, %s in %s\n", out, what, display.Size(written), time.Since(started).Round(10*time.Millisecond))
 	return nil
 }

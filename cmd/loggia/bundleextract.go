@@ -11,8 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/bundling"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
 	transfer "loggia/transfer/publish"
@@ -59,15 +61,15 @@ read standard input. A bundle with a base needs --seed: an unmodified copy of th
 func (o extractOptions) check(file string) error {
 	switch {
 	case o.out == "":
-		return usageError{errors.New("--output must not be empty; name a file, or - for standard output")}
+		return clierr.Usagef("--output must not be empty; name a file, or - for standard output")
 	case o.seed == "" && o.seedFlags != (imageFlags{}):
-		return usageError{errors.New("--member and --as-is apply to --seed, which is not set")}
+		return clierr.Usagef("--member and --as-is apply to --seed, which is not set")
 	case o.seed == stdio && file == stdio:
-		return usageError{errors.New("the bundle and --seed cannot both come from standard input")}
+		return clierr.Usagef("the bundle and --seed cannot both come from standard input")
 	case isSameFile(o.out, file):
-		return usageError{fmt.Errorf("--output %q is the bundle itself; choose another name", o.out)}
+		return clierr.Usagef("--output %q is the bundle itself; choose another name", o.out)
 	case isDevice(o.out) && isSameFile(o.out, o.seed):
-		return usageError{fmt.Errorf("--seed %q: a device cannot be updated in place; write to another device or a file", o.seed)}
+		return clierr.Usagef("--seed %q: a device cannot be updated in place; write to another device or a file", o.seed)
 	}
 	return nil
 }
@@ -79,9 +81,9 @@ func isSameFile(a, b string) bool {
 }
 
 func (c bundleCommands) extract(ctx context.Context, file string, o extractOptions) error {
-	started, tempDir, run := time.Now(), roomFor(o.out), pull.Run
+	started, tempDir := time.Now(), roomFor(o.out)
 	if o.out == stdio {
-		tempDir, run = "", pullCommands(c).pullToStdout
+		tempDir = ""
 	}
 	b, closeBundle, err := c.open(ctx, file, tempDir)
 	if err != nil {
@@ -96,7 +98,7 @@ func (c bundleCommands) extract(ctx context.Context, file string, o extractOptio
 		return err
 	}
 	if b.App != nil && !o.as.is(diskformat.OutputRaw) {
-		return usageError{fmt.Errorf("--format %s: the bundle holds an application, whose files are not disks", o.as.format)}
+		return clierr.Usagef("--format %s: the bundle holds an application, whose files are not disks", o.as.format)
 	}
 	var seed transfer.Source
 	var closeSeed func()
@@ -119,9 +121,9 @@ func (c bundleCommands) extract(ctx context.Context, file string, o extractOptio
 		}}
 		opts.SeedDone = closeSeed
 		o.as.apply(&opts, v1.Version{Published: b.Published}, d.Root)
-		p, err := run(ctx, disk, opts)
+		p, err := pullCommands(c).runPull(ctx, disk, opts)
 		if progress.close(); err == nil {
-			fmt.Fprintf(c.err, "%s: disk %s of %s, %s of data verified in %s\n", o.out, d.Label(), b.Name, size(p.Total),
+			fmt.Fprintf(c.err, "%s: disk %s of %s, %s of data verified in %s\n", o.out, d.Label(), b.Name, display.Size(p.Total),
 				time.Since(started).Round(10*time.Millisecond))
 		}
 		return err

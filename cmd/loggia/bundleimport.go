@@ -27,15 +27,10 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		Example: `  loggia bundle import debian.bundle --verify-key pub.pem
   loggia bundle import debian.bundle site/debian/1.0.0 --regions west,east`}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.regions, "regions", nil,
-		"target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
-	f.BoolVar(&o.noDefaults, "no-defaults", false, noDefaultsHelp)
+	o.addFlags(cmd)
 	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
-	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.StringSliceVar(&o.tag, "tag", nil, "add or replace a tag, as KEY=VALUE")
-	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
-	f.String("encryption-set", "", encryptionSetFlagHelp)
 	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that holds the bundle's base (default: search the image, and the base's name)")
 	f.BoolVar(&dropSignatures, "drop-signatures", false, "do not attach the signatures; needed to change a signed version's number")
 	verify.add(cmd)
@@ -47,7 +42,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		if err := cmp.Or(err, verify.load()); err != nil {
 			return err
 		}
-		ctx, commands := cmd.Context(), publishCommands(c)
+		ctx := cmd.Context()
 		b, closeBundle, err := c.open(ctx, args[0], "")
 		if err != nil {
 			return err
@@ -59,7 +54,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 			}
 			n = strings.Split(b.Name, "/")
 		}
-		request, goal, err := commands.request(cmd, cl, n, o)
+		request, goal, err := publishCommands(c).request(cmd, cl, n, o)
 		if err != nil {
 			return err
 		}
@@ -72,7 +67,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		} else if options.Base, err = c.resolveBase(cmd, cl, base, ""); err != nil {
 			return err
 		}
-		v, existed, err := b.Import(ctx, commands.publisher(cl), options)
+		v, existed, err := b.Import(ctx, publishCommands(c).publisher(cl), options)
 		if err != nil {
 			return err
 		}

@@ -1,14 +1,14 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/textinput"
 )
@@ -25,17 +25,17 @@ For an application, write GALLERY/@APP in these commands.`}
 }
 
 // onChannel makes the body of a command whose first argument is GALLERY/IMAGE/CHANNEL.
-func (c channelCommands) onChannel(run func(*cobra.Command, *client.Client, []string) error) func(*cobra.Command, []string) error {
+func (c channelCommands) onChannel(run action) func(*cobra.Command, []string) error {
 	return c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)
 		if err != nil {
-			return usageError{fmt.Errorf("%.200q: must be GALLERY/IMAGE/CHANNEL, such as prod/debian/stable", args[0])}
+			return clierr.Usagef("%.200q: must be GALLERY/IMAGE/CHANNEL, such as prod/debian/stable", args[0])
 		}
 		if _, err := gallery.ParseChannelName(n[2]); err != nil {
 			return err
 		}
 		if regions, err := cmd.Flags().GetStringSlice("regions"); err == nil && len(regions) == 0 && cmd.Flags().Changed("regions") {
-			return usageError{errors.New("--regions: must name a region; omit the flag for all regions")}
+			return clierr.Usagef("--regions: must name a region; omit the flag for all regions")
 		}
 		return run(cmd, cl, n)
 	})
@@ -70,7 +70,7 @@ Without VERSION, only --require-key is changed.`,
 				return err
 			}
 		} else if request.RequiredKey == nil || len(request.Regions) > 0 {
-			return usageError{fmt.Errorf("VERSION is required\nUsage: %s", cmd.UseLine())}
+			return clierr.Usagef("VERSION is required\nUsage: %s", cmd.UseLine())
 		}
 		existing, listErr := channelNames(cmd.Context(), cl, n[0], n[1])
 		channel, err := cl.SetChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
@@ -92,9 +92,9 @@ func readRequiredKey(file string) (*string, error) {
 	text, err := textinput.ReadFile(file)
 	switch {
 	case err != nil:
-		return nil, usageError{fmt.Errorf("--require-key: %w", err)}
+		return nil, clierr.Usagef("--require-key: %w", err)
 	case len(text) == 0 || strings.Contains(string(text), "PRIVATE KEY"): // never send a private key
-		return nil, usageError{fmt.Errorf("--require-key: %s must hold a PEM public key and no private key", file)}
+		return nil, clierr.Usagef("--require-key: %s must hold a PEM public key and no private key", file)
 	}
 	return new(string(text)), nil
 }
@@ -103,7 +103,7 @@ func readRequiredKey(file string) (*string, error) {
 func versionNumber(cmd *cobra.Command, cl *client.Client, n []string, version string) (string, error) {
 	selector, err := gallery.ParseSelector(version)
 	if err != nil {
-		return "", usageError{fmt.Errorf("VERSION %.80q: must be a number such as 1.2.0, latest, or a channel", version)}
+		return "", clierr.Usagef("VERSION %.80q: must be a number such as 1.2.0, latest, or a channel", version)
 	}
 	if selector.Number != nil {
 		return version, nil
@@ -115,11 +115,7 @@ func versionNumber(cmd *cobra.Command, cl *client.Client, n []string, version st
 func (c channelCommands) channelList() *cobra.Command {
 	return &cobra.Command{Use: "list GALLERY/IMAGE", Aliases: []string{"ls"}, Short: "Show the version of each channel in each region",
 		Args: cobra.ExactArgs(1), Example: "  loggia channel list prod/debian",
-		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := names(args[0], 2)
-			if err != nil {
-				return err
-			}
+		RunE: c.callWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			channels, err := cl.Channels(cmd.Context(), n[0], n[1])
 			if err != nil {
 				return err
@@ -144,7 +140,7 @@ func channelTable(channels ...v1.Channel) table {
 			if channel.RequiredKey != "" {
 				notes = append(notes, "requires a signature")
 			}
-			t.add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, dash(r.Version), dash(r.Previous), dash(strings.Join(notes, "; ")))
+			t.add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, display.Dash(r.Version), display.Dash(r.Previous), display.Dash(strings.Join(notes, "; ")))
 		}
 	}
 	return t
@@ -167,7 +163,7 @@ func (c channelCommands) channelHistory() *cobra.Command {
 				if regions == "" {
 					regions = "all"
 				}
-				t.add(when(m.Time), action, m.Version, regions, dash(m.By))
+				t.add(display.Time(m.Time), action, m.Version, regions, display.Dash(m.By))
 			}
 			return c.print(moves.Value, t)
 		})}
@@ -191,7 +187,7 @@ off the channel, and warns that hosts keep their version.`,
 			return err
 		}
 		for _, warning := range rollbackWarnings(before, channel) {
-			c.warnf("%s", warning)
+			c.warn(warning)
 		}
 		return c.print(channel, channelTable(channel))
 	})

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -75,7 +76,7 @@ func checkTable(c checked) table {
 	t := table{head: []string{"KIND", "STORE", "SLOT", "SIZE", "KEY", "REPLICA", "DETAIL"}}
 	for _, e := range c.Findings {
 		f := e.Finding
-		t.add(f.Kind, e.Store, fmt.Sprint(e.Slot), size(f.Size), dash(f.Key), dash(f.Disk), dash(f.Detail))
+		t.add(f.Kind, e.Store, fmt.Sprint(e.Slot), display.Size(f.Size), display.Dash(f.Key), display.Dash(f.Disk), display.Dash(f.Detail))
 	}
 	for _, r := range c.Repaired {
 		t.add("repaired", "", "", "", "", "", r)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/checksum"
 	"loggia/internal/textinput"
 )
@@ -44,7 +45,7 @@ func (v *checksumValue) of(file string) (string, error) {
 	list, _ := checksum.ParseList([]byte(*v)) // checked by Set
 	sum, err := list.Find(file)
 	if err != nil {
-		return "", usageError{fmt.Errorf("--checksum: %w; or give the file's SHA-256 or SHA-512 itself", err)}
+		return "", clierr.Usagef("--checksum: %w; or give the file's SHA-256 or SHA-512 itself", err)
 	}
 	return sum.Algorithm + ":" + sum.Hex, nil
 }

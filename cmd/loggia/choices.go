@@ -22,7 +22,7 @@ var commonChoices = map[string][]string{
 	"hyper-v-generation": {gallery.GenerationV1, gallery.GenerationV2},
 	"kind":               {"service", "user", "group"},
 	"level":              {string(gallery.LockCanNotDelete), string(gallery.LockReadOnly)},
-	"links":              {linksAuto, linksAlways, linksNever},
+	"links":              {"auto", "always", "never"},
 	"log-level":          {"debug", "info", "warn", "error"},
 	"mode":               {"Incremental", "Complete"},
 	"os-state":           {gallery.StateGeneralized, gallery.StateSpecialized},

@@ -9,7 +9,7 @@ import (
 )
 
 func TestEnumeratedFlagsInAnyCase(t *testing.T) {
-	root := newRoot(io.Discard, io.Discard)
+	root := newRoot("dev", io.Discard, io.Discard)
 	for _, test := range [][3]string{
 		{"image create", "architecture", "Arm64"}, {"image create", "os-type", "Windows"}, {"image create", "generation", "V1"},
 		{"image create", "os-state", "Specialized"}, {"upload", "hyper-v-generation", "V1"}, {"publish", "priority", "high"},
@@ -24,6 +24,9 @@ func TestEnumeratedFlagsInAnyCase(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestStorageClassInAnyCase(t *testing.T) {
 	if got, err := targets([]string{"west=1=premium_lrs"}); err != nil || got[0].StorageClass != "Premium_LRS" {
 		t.Errorf("--regions: got %+v, %v", got, err)
 	}

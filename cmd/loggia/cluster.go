@@ -7,7 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 )
 
@@ -57,7 +58,7 @@ func (c clusterCommands) regionCommand() *cobra.Command {
 
 // printRegion writes a region, and in a table below what is said of it.
 func (c clusterCommands) printRegion(r v1.Region) error {
-	if err := c.print(r, regionTable(r)); err != nil || c.format == "json" || c.format == "yaml" {
+	if err := c.print(r, regionTable(r)); err != nil || !c.printsTables() {
 		return err
 	}
 	var more []table
@@ -86,13 +87,13 @@ func regionTable(list ...v1.Region) table {
 		for _, s := range r.Stores {
 			free, total := "-", "-"
 			if s.Total > 0 {
-				free, total = size(s.Free), size(s.Total)
+				free, total = display.Size(s.Free), display.Size(s.Total)
 			}
 			state := s.State
 			if s.Reason != "" {
 				state += " (" + s.Reason + ")"
 			}
-			t.add(name, nodes, s.Name, s.Kind, dash(s.Zone), s.Class, state, free, total)
+			t.add(name, nodes, s.Name, s.Kind, display.Dash(s.Zone), s.Class, state, free, total)
 			name, nodes = "", ""
 		}
 		if len(r.Stores) == 0 {
@@ -110,7 +111,7 @@ func (c clusterCommands) membersCommand() *cobra.Command {
 		}
 		t := table{head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"}}
 		for _, m := range l.Value {
-			t.add(m.ID, m.Region, dash(m.Zone), m.Address, m.Seat, yes(m.Leader), dash(m.Alive), m.Version)
+			t.add(m.ID, m.Region, display.Dash(m.Zone), m.Address, m.Seat, yes(m.Leader), display.Dash(m.Alive), m.Version)
 		}
 		return c.print(l.Value, t)
 	})}
@@ -181,7 +182,7 @@ func (c clusterCommands) tokenCommand() *cobra.Command {
 			t := table{head: []string{"ID", "NAME", "PRINCIPAL", "CREATED", "EXPIRES"}}
 			principals := c.labels(cmd.Context(), cl, lookup.Principals)
 			for _, k := range l.Value {
-				t.add(k.ID, k.Name, cmp.Or(principals.Label(k.Principal), "(operator)"), when(k.Created), when(k.Expires))
+				t.add(k.ID, k.Name, cmp.Or(principals.Label(k.Principal), "(operator)"), display.Time(k.Created), display.Time(k.Expires))
 			}
 			return c.print(l.Value, t)
 		})},

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -32,7 +32,7 @@ func addStatusFilters(cmd *cobra.Command, q *v1.StatusQuery) {
 func (c statusCommands) clusterStatus(ctx context.Context, cl *client.Client, flags v1.StatusQuery, limitGiven, wide bool) error {
 	q := flags
 	unfiltered := flags == v1.StatusQuery{Limit: flags.Limit, After: flags.After}
-	if unfiltered && (c.format == "table" || c.format == "") {
+	if unfiltered && c.printsTables() {
 		q.Versions = v1.VersionsUnhealthy
 		if !limitGiven {
 			q.Limit = statusTableLimit

@@ -11,8 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/printable"
 )
 
@@ -35,7 +38,7 @@ The command fails if a run aborts. "loggia operator gc status" shows the reason.
 	_ = cmd.MarkFlagRequired("region")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		if r.DryRun && r.Purge {
-			return usageError{errors.New("--purge cannot be combined with --dry-run")}
+			return clierr.Usagef("--purge cannot be combined with --dry-run")
 		}
 		asked, err := cl.Collect(cmd.Context(), r)
 		if err != nil {
@@ -100,9 +103,7 @@ func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1
 			told = note
 			fmt.Fprintln(c.err, note)
 		}
-		select {
-		case <-time.After(lookEvery):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, lookEvery) != nil {
 			return v1.Collections{}, ctx.Err()
 		}
 	}
@@ -149,10 +150,10 @@ func collectionTable(all v1.Collections) table {
 		}
 		last := "-"
 		if !x.Ended.IsZero() {
-			last = when(x.Ended)
+			last = display.Time(x.Ended)
 		}
-		t.add(x.Region, x.Store, fmt.Sprint(x.Slot), x.Domain[:min(8, len(x.Domain))], state, last, fmt.Sprint(x.Objects), size(x.Bytes), size(x.Live),
-			size(x.GarbageBytes), size(x.Compacted), why)
+		t.add(x.Region, x.Store, fmt.Sprint(x.Slot), x.Domain[:min(8, len(x.Domain))], state, last, fmt.Sprint(x.Objects), display.Size(x.Bytes), display.Size(x.Live),
+			display.Size(x.GarbageBytes), display.Size(x.Compacted), why)
 	}
 	if all.Off {
 		t.add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator gc on")

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/azure/armid"
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -68,7 +69,7 @@ func (c shareCommands) violationCommand(verb, short string,
 			return err
 		}
 		if err := v.Validate(); err != nil {
-			return usageError{errors.New("--" + err.Error())} // the fields are named like the flags
+			return clierr.Usage(errors.New("--" + err.Error())) // the fields are named like the flags
 		}
 		return send(cl, cmd.Context(), ref, v1.Violation(v))
 	})
@@ -86,10 +87,10 @@ func (c shareCommands) communityReports() *cobra.Command {
 		t := table{head: []string{"ID", "EVENT", "TIME", "BY", "CATEGORY", "DETAILS"}}
 		for _, v := range versions.Value {
 			for _, r := range v.Reports {
-				t.add(v.ID, "reported", when(r.Time), r.By, r.Category, r.Details)
+				t.add(v.ID, "reported", display.Time(r.Time), r.By, r.Category, r.Details)
 			}
 			if q := v.Quarantine; q != nil {
-				t.add(v.ID, "quarantined", when(q.Time), q.By, q.Category, q.Details)
+				t.add(v.ID, "quarantined", display.Time(q.Time), q.By, q.Category, q.Details)
 			}
 		}
 		return c.print(versions.Value, t)
@@ -100,8 +101,8 @@ func (c shareCommands) communityReports() *cobra.Command {
 func communityVersion(id string) (gallery.SharedRef, error) {
 	ref, ok := armid.ParseShared(id)
 	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || ref.Image == "" {
-		return ref, usageError{fmt.Errorf(
-			"%.300q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/VERSION; see `loggia community list`", id)}
+		return ref, clierr.Usagef(
+			"%.300q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/VERSION; see `loggia community list`", id)
 	}
 	ref.Version = cmp.Or(ref.Version, "latest")
 	return ref, nil

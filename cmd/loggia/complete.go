@@ -29,7 +29,7 @@ type completer struct{ *cli }
 // A command's own ValidArgsFunction or flag completion takes precedence.
 func (c completer) complete(cmd *cobra.Command) {
 	if cmd.ValidArgsFunction == nil && len(placeholders(cmd)) > 0 {
-		cmd.ValidArgsFunction = c.completeArgument
+		cmd.ValidArgsFunction = c.completeArgument()
 	}
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		if f := c.flagCompletion(cmd, flag.Name); f != nil {
@@ -44,19 +44,21 @@ func (c completer) complete(cmd *cobra.Command) {
 // fileForms are the placeholders of local paths.
 var fileForms = []string{"FILE", "DIR", "PACKAGE", "BUNDLE"}
 
-func (c completer) completeArgument(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	forms := placeholders(cmd)
-	form := forms[min(len(args), len(forms)-1)]
-	if len(args) >= len(forms) && !strings.HasSuffix(form, "...") {
+func (c completer) completeArgument() cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		forms := placeholders(cmd)
+		form := forms[min(len(args), len(forms)-1)]
+		if len(args) >= len(forms) && !strings.HasSuffix(form, "...") {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		if slices.Contains(fileForms, strings.Trim(form, "[].")) {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		if ask := c.argumentWords(cmd, form, args); ask != nil {
+			return c.propose(ask, typed)
+		}
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	if slices.Contains(fileForms, strings.Trim(form, "[].")) {
-		return nil, cobra.ShellCompDirectiveDefault
-	}
-	if ask := c.argumentWords(cmd, form, args); ask != nil {
-		return c.propose(ask, typed)
-	}
-	return nil, cobra.ShellCompDirectiveNoFileComp
 }
 
 // argumentWords returns the source of an argument's values, or nil if only the user knows them.
@@ -112,7 +114,7 @@ func (c completer) flagCompletion(cmd *cobra.Command, flag string) cobra.Complet
 		"base": path(3), "gallery": path(1), "scope": pathForm{min: 1, max: 3, images: true, apps: true}.words,
 		"principal": principalNames(""), "caller": principalNames(""), "tenant": tenantNames, "tenant-ids": listOf(tenantNames),
 		"subscription": subscriptionNames, "subscription-ids": listOf(subscriptionNames), "resource-group": resourceGroupNames,
-		"encryption-set": c.encryptionSetNames, "default-encryption-set": c.encryptionSetNames,
+		"encryption-set": c.encryptionSetNames(), "default-encryption-set": c.encryptionSetNames(),
 	}
 	switch top {
 	case cmd.Root().Name():
@@ -128,9 +130,7 @@ func (c completer) flagCompletion(cmd *cobra.Command, flag string) cobra.Complet
 		return cobra.FixedCompletions(fixed, cobra.ShellCompDirectiveNoFileComp)
 	}
 	if ask := asked[flag]; ask != nil {
-		return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-			return c.propose(ask, typed)
-		}
+		return c.completeWith(ask)
 	}
 	return nil
 }
@@ -161,4 +161,11 @@ func (c completer) propose(ask words, typed string) ([]string, cobra.ShellCompDi
 func safeForShell(word string) bool {
 	return word != "" && !strings.HasPrefix(word, ":") && !strings.ContainsAny(word, "$`\\\"';&|<>(){}[]*?!~#") &&
 		printable.Line(word) == word && !strings.Contains(word, "\t")
+}
+
+// completeWith returns a completion function that offers the words of one source.
+func (c completer) completeWith(ask words) cobra.CompletionFunc {
+	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		return c.propose(ask, typed)
+	}
 }

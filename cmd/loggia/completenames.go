@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 )
@@ -195,15 +195,15 @@ func (c completer) inGroup(collection, apiVersion string) words {
 	}
 }
 
-func (c completer) encryptionSetNames(ctx context.Context, cl *client.Client, typed string) []string {
-	return c.inGroup("/providers/Microsoft.Compute/diskEncryptionSets", encryptionSetAPIVersion)(ctx, cl, typed)
+func (c completer) encryptionSetNames() words {
+	return c.inGroup("/providers/Microsoft.Compute/diskEncryptionSets", encryptionSetAPIVersion)
 }
 
 // namesOfKind proposes the NAME of what a command's parent manages.
 func (c completer) namesOfKind(cmd *cobra.Command) words {
 	switch cmd.Parent().Name() {
 	case "encryption-set":
-		return c.encryptionSetNames
+		return c.encryptionSetNames()
 	case "deployment":
 		return c.inGroup("/providers/"+gallery.DeploymentType, resourcesAPIVersion)
 	case "lock":

@@ -1,10 +1,9 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/node"
 )
 
@@ -19,7 +18,7 @@ nothing. The exit code is 0 for a valid configuration and 2 otherwise.`,
 	validate.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			if cmd.Flags().Changed("config") {
-				return usageError{errors.New("give either FILE or --config, not both")}
+				return clierr.Usagef("give either FILE or --config, not both")
 			}
 			if err := cmd.Flags().Set("config", args[0]); err != nil {
 				return err
@@ -30,7 +29,7 @@ nothing. The exit code is 0 for a valid configuration and 2 otherwise.`,
 			err = node.CheckConfig(o)
 		}
 		if err != nil {
-			return usageError{err}
+			return clierr.Usage(err)
 		}
 		return c.print(map[string]bool{"valid": true}, table{rows: [][]string{{"The configuration is valid."}}})
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,12 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/contexts"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/setup"
 	"loggia/internal/textinput"
 )
 
-var errNoAddress error = usageError{errors.New("address: none given; set LOGGIA_ADDRESS or --address, or see loggia context --help")}
+var errNoAddress = clierr.Usagef("address: none given; set LOGGIA_ADDRESS or --address, or see loggia context --help")
 
 // applyContext fills in the connection settings that flags and variables leave open. An address turns the current
 // context off, so that its token never goes to another cluster.
@@ -41,7 +42,7 @@ func (c *cli) applyContext() error {
 	case given("address"):
 		return nil
 	case len(c.address) > 0:
-		return usageError{errors.New("LOGGIA_CONTEXT and LOGGIA_ADDRESS are both set; unset one, or pass --context")}
+		return clierr.Usagef("LOGGIA_CONTEXT and LOGGIA_ADDRESS are both set; unset one, or pass --context")
 	}
 	file, err := contexts.Read()
 	if err != nil {
@@ -142,7 +143,7 @@ resource group are then taken only from flags, and so is the token unless the co
 		}
 		saved, err := c.contextFromFlags()
 		if err != nil {
-			return usageError{err}
+			return clierr.Usage(err)
 		}
 		return c.listAfter(contexts.Add(name, saved, *force))
 	}
@@ -218,7 +219,7 @@ func (c contextCommands) listContexts() error {
 		}
 		entries = append(entries, entry{name, name == file.Current, saved})
 		t.add(name, yes(name == file.Current), strings.Join(saved.Addresses, ","),
-			cmp.Or(saved.Token, saved.TokenFile, "(login)"), dash(saved.Subscription), dash(saved.ResourceGroup))
+			cmp.Or(saved.Token, saved.TokenFile, "(login)"), display.Dash(saved.Subscription), display.Dash(saved.ResourceGroup))
 	}
 	for _, variable := range []string{"LOGGIA_CONTEXT", "LOGGIA_ADDRESS", "LOGGIA_CACERT", "LOGGIA_TOKEN", "LOGGIA_TOKEN_FILE"} {
 		if file.Current != "" && env(variable, "") != "" {

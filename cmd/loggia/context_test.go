@@ -26,7 +26,7 @@ func isolateUser(t *testing.T) {
 func expectRun(t *testing.T, line string, code int, want string) string {
 	t.Helper()
 	var out bytes.Buffer
-	root := newRoot(&out, io.Discard)
+	root := newRoot("dev", &out, io.Discard)
 	root.SetArgs(strings.Fields(line))
 	err := root.ExecuteContext(t.Context())
 	if exitCode(err) != code || !strings.Contains(fmt.Sprint(&out, err), want) {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"loggia/cmd/loggia/workflow/clierr"
 )
 
 // requiredSuffix ends the help of a flag that must be given. checkRequired enforces it.
@@ -83,10 +85,10 @@ func checkRequired(cmd *cobra.Command) error {
 		}
 	})
 	if len(missing) > 0 {
-		return usageError{fmt.Errorf("%s\nUsage: %s", strings.Join(missing, "\n"), cmd.UseLine())}
+		return clierr.Usagef("%s\nUsage: %s", strings.Join(missing, "\n"), cmd.UseLine())
 	}
 	if err := errors.Join(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil {
-		return usageError{err}
+		return clierr.Usage(err)
 	}
 	return nil
 }
@@ -110,9 +112,9 @@ func checkParentDirectory(file string) error {
 	dir := filepath.Dir(file)
 	switch info, err := os.Stat(dir); {
 	case errors.Is(err, fs.ErrNotExist):
-		return usageError{fmt.Errorf("cannot write %s: the directory %s does not exist; create it first", file, dir)}
+		return clierr.Usagef("cannot write %s: the directory %s does not exist; create it first", file, dir)
 	case errors.Is(err, syscall.ENOTDIR), err == nil && !info.IsDir():
-		return usageError{fmt.Errorf("cannot write %s: %s is not a directory", file, dir)}
+		return clierr.Usagef("cannot write %s: %s is not a directory", file, dir)
 	}
 	return nil
 }

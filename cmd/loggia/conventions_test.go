@@ -12,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"loggia/cmd/loggia/workflow/clierr"
 )
 
 // runOffline runs a command line without a cluster, and returns its standard error and its error.
@@ -20,7 +22,7 @@ func runOffline(t *testing.T, args ...string) (string, error) {
 	t.Setenv("LOGGIA_ADDRESS", "https://127.0.0.1:1")
 	t.Setenv("LOGGIA_TOKEN", "unused")
 	var stderr strings.Builder
-	root := newRoot(io.Discard, &stderr)
+	root := newRoot("dev", io.Discard, &stderr)
 	root.SetArgs(args)
 	err := root.ExecuteContext(t.Context())
 	return stderr.String(), err
@@ -28,7 +30,7 @@ func runOffline(t *testing.T, args ...string) (string, error) {
 
 // TestConventions walks the command tree, so that it covers every new command.
 func TestConventions(t *testing.T) {
-	root := newRoot(io.Discard, io.Discard)
+	root := newRoot("dev", io.Discard, io.Discard)
 	for path := range deletions {
 		if cmd, _, _ := root.Find(strings.Fields(path)); subcommandPath(cmd) != path {
 			t.Errorf("deletions lists %q, which is not a command", path)
@@ -140,7 +142,7 @@ func TestMissingOutputDirectoryIsAUsageError(t *testing.T) {
 	for _, line := range []string{"pull g/i/latest -o", "app pull g/a/latest -o", "operator backup"} {
 		for parent, want := range map[string]string{"missing": "does not exist", "file": "is not a directory"} {
 			_, err := runOffline(t, append(strings.Fields(line), filepath.Join(dir, parent, "out"))...)
-			if !errors.Is(err, errUsage) || !strings.Contains(err.Error(), want) {
+			if !errors.Is(err, clierr.ErrUsage) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s in %s: %v", line, parent, err)
 			}
 		}

@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/printable"
 )
 
@@ -37,8 +39,8 @@ compression. This command also accepts --output csv.`,
 	f.Bool("all-subscriptions", false, "include all subscriptions instead of the selected one")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) (err error) {
 		if group := changedText(cmd, "resource-group"); group != nil {
-			return usageError{fmt.Errorf("--resource-group %.64q: a cost report covers whole subscriptions; "+
-				"omit the flag and use --by gallery", *group)}
+			return clierr.Usagef("--resource-group %.64q: a cost report covers whole subscriptions; "+
+				"omit the flag and use --by gallery", *group)
 		}
 		q.All, err = allSubscriptions(cmd)
 		if err := cmp.Or(err, readPeriodFlag(cmd, "from", &q.From), readPeriodFlag(cmd, "to", &q.To)); err != nil {
@@ -63,7 +65,7 @@ compression. This command also accepts --output csv.`,
 func readPeriodFlag(cmd *cobra.Command, name string, into *time.Time) (err error) {
 	if text := changedText(cmd, name); text != nil {
 		if *into, err = date(*text); err != nil {
-			return usageError{fmt.Errorf("--%s %.64q: must be a date such as 2030-01-31 or an RFC 3339 time", name, *text)}
+			return clierr.Usagef("--%s %.64q: must be a date such as 2030-01-31 or an RFC 3339 time", name, *text)
 		}
 	}
 	return nil
@@ -77,8 +79,8 @@ func costTable(cost v1.Cost, withSubscription bool) table {
 		if withSubscription && r.Subscription != "" {
 			r.Name += " (" + r.Subscription + ")"
 		}
-		t.add(r.Name, size(r.StorageBytes), decimal(r.StorageGiBMonths), size(r.EgressBytes),
-			decimal(r.StorageCost), decimal(r.EgressCost), decimal(r.Cost), size(r.StoredBytes), size(r.SentBytes))
+		t.add(r.Name, display.Size(r.StorageBytes), decimal(r.StorageGiBMonths), display.Size(r.EgressBytes),
+			decimal(r.StorageCost), decimal(r.EgressCost), decimal(r.Cost), display.Size(r.StoredBytes), display.Size(r.SentBytes))
 	}
 	return t
 }

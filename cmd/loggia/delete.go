@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
 )
@@ -136,7 +137,7 @@ func planContents(p removal.Plan) string {
 func planTable(p removal.Plan) (t table) {
 	for _, d := range p.Definitions {
 		for _, v := range d.Versions {
-			t.add(versionName(v), v.State, dash(channelText(v)))
+			t.add(versionName(v), v.State, display.Dash(channelText(v)))
 		}
 		for _, v := range d.SoftDeleted {
 			t.add(shortResource(v.ID), "soft-deleted", "-")

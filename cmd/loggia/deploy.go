@@ -19,6 +19,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/azure/template"
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -53,7 +54,7 @@ The deployment runs in the cluster and continues if the command is interrupted.`
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		body, err := o.body(cmd.InOrStdin())
 		if err != nil {
-			return usageError{err}
+			return clierr.Usage(err)
 		}
 		if strings.EqualFold(o.mode, deploy.Complete) && !o.whatIf && !o.atSubscription {
 			if err := c.confirm(cmd, fmt.Sprintf("Permanently delete everything in resource group %s that is not in the template "+

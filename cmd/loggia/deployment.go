@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -14,6 +13,7 @@ import (
 
 	"loggia/api/azure/template"
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -26,8 +26,9 @@ func (c deployCommands) deploymentCommand() *cobra.Command {
 			return err
 		}
 	}
+	show := func(ctx context.Context, cl *client.Client, id string) error { return c.showDeployment(ctx, cl, id) }
 	cmd.AddCommand(c.deploymentList(),
-		c.deploymentVerb("show", "Show the operations and outputs of a deployment", c.showDeployment),
+		c.deploymentVerb("show", "Show the operations and outputs of a deployment", show),
 		c.deploymentVerb("cancel", "Stop a running deployment and keep what it has written", send(http.MethodPost, "/cancel")),
 		c.deploymentVerb("delete", "Remove a deployment from the history and keep its resources", send(http.MethodDelete, "")))
 	return cmd
@@ -40,7 +41,7 @@ func (s *deploymentScope) addFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&s.atSubscription, "subscription-scope", false, "use the subscription instead of a resource group")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if s.atSubscription && cmd.Flags().Changed("resource-group") {
-			return usageError{errors.New("--subscription-scope and --resource-group exclude each other")}
+			return clierr.Usagef("--subscription-scope and --resource-group exclude each other")
 		}
 		return nil
 	}
@@ -76,7 +77,7 @@ func (c deployCommands) deploymentVerb(verb, short string, action deploymentActi
 
 func (c deployCommands) deploymentRequest(ctx context.Context, cl *client.Client, s deploymentScope, name string) (client.ARMRequest, error) {
 	if name == "" || notInDeploymentName.MatchString(name) {
-		return client.ARMRequest{}, usageError{fmt.Errorf("deployment name %.100q: use letters, digits and -_.()", name)}
+		return client.ARMRequest{}, clierr.Usagef("deployment name %.100q: use letters, digits and -_.()", name)
 	}
 	path, err := c.deploymentsPath(ctx, cl, s)
 	return client.ARMRequest{Path: path + "/" + name, APIVersion: resourcesAPIVersion}, err

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/textinput"
 )
 
 func galleryDetails(g v1.Gallery) (t table) {
@@ -20,10 +22,10 @@ func galleryDetails(g v1.Gallery) (t table) {
 		t.detail("Soft delete", "off")
 	}
 	if g.MaxStale > 0 {
-		t.detail("Max stale", duration(time.Duration(g.MaxStale*float64(time.Second))))
+		t.detail("Max stale", textinput.FormatDuration(time.Duration(g.MaxStale*float64(time.Second))))
 	}
 	t.detail("Tags", orNone(tagLines(g.Tags))...)
-	t.detail("Updated", when(g.Updated))
+	t.detail("Updated", display.Time(g.Updated))
 	t.detail("Id", g.ID)
 	return t
 }
@@ -42,7 +44,7 @@ func definitionDetails(i v1.Image) (t table) {
 	t.detail("Defaults", defaultsText(i))
 	t.detail("End of life", endOfLifeText(i.EndOfLife))
 	t.detail("Tags", orNone(tagLines(i.Tags))...)
-	t.detail("Updated", when(i.Updated))
+	t.detail("Updated", display.Time(i.Updated))
 	t.detail("Id", i.ID)
 	return t
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/dev"
 	"loggia/internal/atomicfile"
 	"loggia/node/config"
@@ -17,7 +17,7 @@ import (
 type devCommands struct{ *cli }
 
 func (c devCommands) devCommand() *cobra.Command {
-	o := dev.Options{Version: version, Log: c.err}
+	o := dev.Options{Version: c.version, Log: c.err}
 	var envFile string
 	cmd := &cobra.Command{Use: "dev", Short: "Run a local multi-region cluster for development", Args: cobra.NoArgs,
 		Long: `Run several regions in one process on loopback. Each has a real node with TLS and a filesystem store.

@@ -6,8 +6,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/diff"
+	"loggia/cmd/loggia/workflow/display"
 )
 
 func (c versionCommands) diffCommand() *cobra.Command {
@@ -45,19 +46,19 @@ func diffTable(r diff.Report) table {
 		} else if s.To == "" {
 			change = "removed"
 		}
-		t.add(s.Name, dash(s.From), dash(s.To), change)
+		t.add(s.Name, display.Dash(s.From), display.Dash(s.To), change)
 	}
 	for _, d := range r.Disks {
-		from, to, change := size(d.FromSize), size(d.ToSize), d.Change
+		from, to, change := display.Size(d.FromSize), display.Size(d.ToSize), d.Change
 		switch {
 		case d.Bytes == nil:
 			change += "; bytes unknown: " + d.Note
 		case change == "added":
-			from, change = "-", fmt.Sprintf("added: %s of data", size(d.Bytes.Added))
+			from, change = "-", fmt.Sprintf("added: %s of data", display.Size(d.Bytes.Added))
 		case change == "removed":
-			to, change = "-", fmt.Sprintf("removed: %s of data", size(d.Bytes.Removed))
+			to, change = "-", fmt.Sprintf("removed: %s of data", display.Size(d.Bytes.Removed))
 		case change == "changed":
-			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", size(d.Bytes.Added), size(d.Bytes.Removed), size(d.Bytes.Shared))
+			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", display.Size(d.Bytes.Added), display.Size(d.Bytes.Removed), display.Size(d.Bytes.Shared))
 		}
 		t.add("disk "+lun(d.LUN), from, to, change)
 	}

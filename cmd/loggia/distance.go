@@ -1,13 +1,14 @@
 package main
 
 import (
-	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 )
 
 func (c clusterCommands) distanceCommand() *cobra.Command {
@@ -20,7 +21,7 @@ configured cost ranks last.`}
 			RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				n, err := strconv.ParseUint(args[2], 10, 32)
 				if err != nil {
-					return usageError{fmt.Errorf("%q: the distance must be a positive integer", args[2])}
+					return clierr.Usagef("%q: the distance must be a positive integer", args[2])
 				}
 				d, err := cl.PutDistance(cmd.Context(), v1.DistanceRequest{A: args[0], B: args[1], Distance: uint32(n)})
 				if err != nil {
@@ -44,7 +45,7 @@ configured cost ranks last.`}
 func distanceTable(list ...v1.Distance) table {
 	t := table{head: []string{"REGION", "REGION", "DISTANCE", "SET", "BY"}}
 	for _, d := range list {
-		t.add(d.A, d.B, strconv.FormatUint(uint64(d.Distance), 10), when(d.Updated), dash(d.By))
+		t.add(d.A, d.B, strconv.FormatUint(uint64(d.Distance), 10), display.Time(d.Updated), display.Dash(d.By))
 	}
 	return t
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/internal/printable"
 )
@@ -23,7 +24,7 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "time limit of each request")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if timeout <= 0 {
-			return usageError{fmt.Errorf("--timeout %v: must be positive", timeout)}
+			return clierr.Usagef("--timeout %v: must be positive", timeout)
 		}
 		anonymous, err := c.clientWith("") // resolves and validates the addresses and the CA file
 		if err != nil {
@@ -58,7 +59,7 @@ func (c doctorCommands) printFindings(findings []doctor.Finding) error {
 	if err := c.print(findings, t); err != nil {
 		return err
 	}
-	if advice != "" && (c.format == "table" || c.format == "") {
+	if advice != "" && c.printsTables() {
 		fmt.Fprint(c.out, "\nWhat to do:\n", advice)
 	}
 	if failed > 0 {

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/textinput"
 )
 
 const (
@@ -37,14 +39,14 @@ func (c publishCommands) printEstimate(estimate v1.Estimate) error {
 	printWarnings(c.err, estimate.Warnings)
 	t := table{head: []string{"REGION", "REPLICAS", "TO SEND", "TIME"}}
 	for _, r := range estimate.Regions {
-		bytes, took := size(r.Bytes), "no limit set"
+		bytes, took := display.Size(r.Bytes), "no limit set"
 		switch {
 		case r.Bytes == 0:
 			took = "-"
 		case r.Upload:
 			took = "upload, not limited"
 		case r.Seconds != nil:
-			took = duration(time.Duration(math.Ceil(*r.Seconds)) * time.Second)
+			took = textinput.FormatDuration(time.Duration(math.Ceil(*r.Seconds)) * time.Second)
 		}
 		if r.UpperBound {
 			bytes = "at most " + bytes

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -20,7 +21,6 @@ import (
 
 const (
 	encryptionSetAPIVersion = "2023-10-02"
-	encryptionSetFlagHelp   = "encrypt the disks in all regions with this encryption set (name or resource id)"
 	// keyWaitTimeout limits the wait for regions to wrap their keys. They continue afterwards.
 	keyWaitTimeout = time.Minute
 )
@@ -51,7 +51,7 @@ func (s *encryptionSet) setKey(name string) error {
 	origin, _, _ := strings.Cut(cmp.Or(s.Properties.ActiveKey.URL, "https://loggia.invalid"), "/keys/")
 	s.Properties.ActiveKey.URL = origin + "/keys/" + name + "/" + strings.ReplaceAll(uuid.NewString(), "-", "")
 	if name == "" || gallery.KeyName(s.Properties.ActiveKey.URL) != name {
-		return usageError{fmt.Errorf("--key: %.200q: must be 1 to 127 letters, digits, '.', '_' and '-'", name)}
+		return clierr.Usagef("--key: %.200q: must be 1 to 127 letters, digits, '.', '_' and '-'", name)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (c encryptionSetCommands) encryptionSetCreate() *cobra.Command {
 	tag := f.StringSlice("tag", nil, "tag as KEY=VALUE; may be repeated")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
-		ref, err := c.encryptionSetRef(ctx, cl, args[0])
+		ref, err := c.scope.encryptionSetRef(ctx, cl, args[0])
 		if err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func (c encryptionSetCommands) encryptionSetShow() *cobra.Command {
 	cmd := &cobra.Command{Use: "show NAME", Short: "Show the state of an encryption set's key in each region",
 		Args: cobra.ExactArgs(1), Example: "  loggia encryption-set show prod"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		set, err := c.getEncryptionSet(cmd.Context(), cl, args[0])
+		set, err := c.scope.getEncryptionSet(cmd.Context(), cl, args[0])
 		if err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ Add the new version first: append a line to the region's key file, or rotate the
 	key := cmd.Flags().String("key", "", "switch to the key with this name")
 	auto := cmd.Flags().Bool("auto-rotate", false, "turn automatic rewrapping on or off (default: unchanged)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		set, err := c.getEncryptionSet(cmd.Context(), cl, args[0])
+		set, err := c.scope.getEncryptionSet(cmd.Context(), cl, args[0])
 		if err != nil {
 			return err
 		}
@@ -180,7 +180,7 @@ func (c encryptionSetCommands) encryptionSetDelete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete NAME", Short: "Delete an unused encryption set and its data key", Args: cobra.ExactArgs(1),
 		Example: "  loggia encryption-set delete prod"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		set, err := c.getEncryptionSet(cmd.Context(), cl, args[0])
+		set, err := c.scope.getEncryptionSet(cmd.Context(), cl, args[0])
 		if err != nil {
 			return err
 		}
@@ -191,7 +191,7 @@ func (c encryptionSetCommands) encryptionSetDelete() *cobra.Command {
 }
 
 // encryptionSetRef resolves a resource id, or a name in the selected resource group.
-func (c *cli) encryptionSetRef(ctx context.Context, cl *client.Client, name string) (gallery.EncryptionSetRef, error) {
+func (s *scope) encryptionSetRef(ctx context.Context, cl *client.Client, name string) (gallery.EncryptionSetRef, error) {
 	if isResourceID(name) {
 		return gallery.ParseEncryptionSetID("encryption set", name)
 	}
@@ -199,7 +199,7 @@ func (c *cli) encryptionSetRef(ctx context.Context, cl *client.Client, name stri
 	if err != nil {
 		return gallery.EncryptionSetRef{}, err
 	}
-	group := gallery.GroupName(cmp.Or(c.scope.resourceGroup, gallery.DefaultGroup))
+	group := gallery.GroupName(cmp.Or(s.resourceGroup, gallery.DefaultGroup))
 	ref := gallery.EncryptionSetRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: group}, Name: name}
 	if err := ref.Validate(); err != nil {
 		return ref, fmt.Errorf("encryption set %.100q: %w", name, err)
@@ -207,8 +207,8 @@ func (c *cli) encryptionSetRef(ctx context.Context, cl *client.Client, name stri
 	return ref, nil
 }
 
-func (c *cli) getEncryptionSet(ctx context.Context, cl *client.Client, name string) (set encryptionSet, err error) {
-	ref, err := c.encryptionSetRef(ctx, cl, name)
+func (s *scope) getEncryptionSet(ctx context.Context, cl *client.Client, name string) (set encryptionSet, err error) {
+	ref, err := s.encryptionSetRef(ctx, cl, name)
 	if err != nil {
 		return set, err
 	}
@@ -227,7 +227,7 @@ func (c *cli) encryptionSetFlag(cmd *cobra.Command, cl *client.Client) (string, 
 	if !flag.Changed {
 		return "", nil
 	}
-	set, err := c.getEncryptionSet(cmd.Context(), cl, flag.Value.String())
+	set, err := c.scope.getEncryptionSet(cmd.Context(), cl, flag.Value.String())
 	if err != nil {
 		return "", fmt.Errorf("--encryption-set: %w", err)
 	}
@@ -237,7 +237,7 @@ func (c *cli) encryptionSetFlag(cmd *cobra.Command, cl *client.Client) (string, 
 // waitForKeys prints the set once every region has wrapped its data keys or failed to.
 func (c encryptionSetCommands) waitForKeys(ctx context.Context, cl *client.Client, id string) error {
 	for deadline := time.Now().Add(keyWaitTimeout); ; {
-		set, err := c.getEncryptionSet(ctx, cl, id)
+		set, err := c.scope.getEncryptionSet(ctx, cl, id)
 		if err != nil {
 			return err
 		}
@@ -268,7 +268,7 @@ func encryptionSetTable(sets ...encryptionSet) table {
 			t.add(string(ref.Group), s.Name, key, "-", "-", "-", "Unused")
 		}
 		for _, k := range s.Properties.DataKeys {
-			t.add(string(ref.Group), s.Name, key, k.Region, k.Owner[strings.LastIndex(k.Owner, "/")+1:], cmp.Or(k.KeyVersion, "-"),
+			t.add(string(ref.Group), s.Name, key, k.Region, lastSegment(k.Owner), cmp.Or(k.KeyVersion, "-"),
 				strings.TrimSuffix(k.State+": "+k.Message, ": "))
 		}
 	}

@@ -29,23 +29,12 @@ const (
 	exitInterrupted  = 130
 )
 
-// errUsage marks errors in how the command was called; errSomeFailed that regions failed.
-var (
-	errUsage      = clierr.ErrUsage
-	errSomeFailed = clierr.ErrSomeFailed
-)
-
-// usageError carries a message for people and is errUsage.
-type usageError struct{ error }
-
-func (usageError) Is(target error) bool { return target == errUsage }
-
 var exitTable = []struct {
 	kind error
 	code int
 }{
-	{errUsage, exitUsage},
-	{errSomeFailed, exitSomeFailed},
+	{clierr.ErrUsage, exitUsage},
+	{clierr.ErrSomeFailed, exitSomeFailed},
 	{gallery.ErrVerification, exitVerification},
 	{gallery.ErrNotFound, exitNotFound},
 	{gallery.ErrInvalid, exitUsage},

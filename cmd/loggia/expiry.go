@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/display"
 )
 
 func (c operatorCommands) expiryCommand() *cobra.Command {
@@ -27,7 +28,7 @@ records. A recovery, a restore and an unconfirmed clock jump set it. "loggia sta
 				if err := cl.ResumeExpiry(cmd.Context(), time.Now()); err != nil {
 					return err
 				}
-				fmt.Fprintln(c.err, "expiry resumed; cluster time is", when(time.Now()))
+				fmt.Fprintln(c.err, "expiry resumed; cluster time is", display.Time(time.Now()))
 				return nil
 			})})
 	return cmd

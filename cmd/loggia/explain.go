@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -135,5 +136,5 @@ func unknownCommand(parent *cobra.Command, name string) error {
 	if similar := parent.SuggestionsFor(name); len(similar) > 0 {
 		next = fmt.Sprintf("did you mean %s?", strings.Join(similar, " or "))
 	}
-	return usageError{fmt.Errorf("unknown command %.80q for %q; %s", name, parent.CommandPath(), next)}
+	return clierr.Usagef("unknown command %.80q for %q; %s", name, parent.CommandPath(), next)
 }

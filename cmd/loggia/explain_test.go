@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -23,7 +23,7 @@ func TestErrorsNameTheFlag(t *testing.T) {
 		{"limit set 1Gbit/s", "from", "bad", "--from: bad"},
 		{"publish a/b/disk.raw g/i/v1", "version", "bad", `version "v1": bad`},
 	} {
-		cmd, args, err := newRoot(io.Discard, io.Discard).Find(strings.Fields(c.args))
+		cmd, args, err := newRoot("dev", io.Discard, io.Discard).Find(strings.Fields(c.args))
 		if err = errors.Join(err, cmd.ParseFlags(args)); err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +43,7 @@ func TestErrorsOmitRaftCommandKinds(t *testing.T) {
 	} {
 		response := v1.ToGallery(v1.Error{Resource: err.Resource, Target: err.Field, Message: err.Error()})
 		for _, err := range []error{err, response} {
-			if got := explain(newRoot(io.Discard, io.Discard), err); got != want {
+			if got := explain(newRoot("dev", io.Discard, io.Discard), err); got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
@@ -56,7 +56,7 @@ func TestUnknownCommandsGetANextStep(t *testing.T) {
 		"gallery lst": "did you mean list?",
 		"gallery xyz": "see loggia gallery --help",
 	} {
-		root := newRoot(io.Discard, io.Discard)
+		root := newRoot("dev", io.Discard, io.Discard)
 		root.SetArgs(strings.Fields(args))
 		if err := root.Execute(); exitCode(err) != exitUsage || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)

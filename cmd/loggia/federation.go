@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -32,7 +33,7 @@ func (c aclCommands) federationCommand() *cobra.Command {
 		return cl.DeleteFederatedCredential(cmd.Context(), args[0], args[1])
 	})
 	for _, sub := range []*cobra.Command{c.addFederationCommand(), list, remove} {
-		sub.ValidArgsFunction = c.completeFederation
+		sub.ValidArgsFunction = c.completeFederation()
 		cmd.AddCommand(sub)
 	}
 	return cmd
@@ -53,7 +54,7 @@ provider. Issuer, subject and audience must equal the token's claims. A credenti
 	f.StringVar(&jwks, "jwks", "", "file with the issuer's public keys as a JWK set, if nodes cannot fetch them")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
 		if r.Name = args[1]; r.Name == "" || r.Issuer == "" || r.Subject == "" {
-			return usageError{errors.New("NAME, --issuer and --subject are required")}
+			return clierr.Usagef("NAME, --issuer and --subject are required")
 		}
 		if ca != "" {
 			r.CACert, err = parseFile("--issuer-ca", ca, func(text []byte) (string, error) {
@@ -95,22 +96,24 @@ func federationTable(list ...v1.FederatedCredential) table {
 	return t
 }
 
-func (c aclCommands) completeFederation(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	return completer(c).propose(func(ctx context.Context, cl *client.Client, _ string) (names []string) {
-		switch len(args) { // nothing to offer is no error
-		case 0:
-			l, _ := cl.Principals(ctx, string(gallery.KindServicePrincipal))
-			for _, p := range l.Value {
-				names = append(names, p.Name)
+func (c aclCommands) completeFederation() cobra.CompletionFunc {
+	return func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		return completer(c).propose(func(ctx context.Context, cl *client.Client, _ string) (names []string) {
+			switch len(args) { // nothing to offer is no error
+			case 0:
+				l, _ := cl.Principals(ctx, string(gallery.KindServicePrincipal))
+				for _, p := range l.Value {
+					names = append(names, p.Name)
+				}
+			case 1:
+				l, _ := cl.FederatedCredentials(ctx, args[0])
+				for _, f := range l.Value {
+					names = append(names, f.Name)
+				}
 			}
-		case 1:
-			l, _ := cl.FederatedCredentials(ctx, args[0])
-			for _, f := range l.Value {
-				names = append(names, f.Name)
-			}
-		}
-		return names
-	}, typed)
+			return names
+		}, typed)
+	}
 }
 
 // addFederationRows appends a service principal's federated credentials to the table of "principal show".

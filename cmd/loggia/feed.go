@@ -2,14 +2,15 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 )
 
 // feedCommands manages feeds.
@@ -39,13 +40,13 @@ NAME has lower-case letters and digits, joined by '-' or '_'. A version is liste
 	f.StringSliceVar(&request.Images, "image", nil, "serve only these images (default: all, including future ones)")
 	f.BoolVar(&request.Anonymous, "anonymous", false, "let anyone who can reach a node read it; omits encrypted versions")
 	f.BoolVar(&request.Gzip, "gzip", false, "compress downloads for clients that ask for gzip alone; costs CPU time")
-	_ = cmd.RegisterFlagCompletionFunc("gallery", c.completeWith(path(1))) // fails only for an unknown flag
+	_ = cmd.RegisterFlagCompletionFunc("gallery", completer(c).completeWith(path(1))) // fails only for an unknown flag
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		switch request.Name = args[0]; {
 		case request.Gallery == "":
-			return usageError{errors.New("--gallery is required; see loggia gallery list")}
+			return clierr.Usagef("--gallery is required; see loggia gallery list")
 		case f.Changed("image") && len(request.Images) == 0: // an unset shell variable must not publish every image
-			return usageError{errors.New("--image is empty; name an image, or omit the flag to serve all")}
+			return clierr.Usagef("--image is empty; name an image, or omit the flag to serve all")
 		}
 		return c.printFeed(cl.CreateFeed(cmd.Context(), request))
 	})
@@ -70,7 +71,7 @@ func (c feedCommands) feedList() *cobra.Command {
 
 func (c feedCommands) feedShow() *cobra.Command {
 	return &cobra.Command{Use: "show NAME", Short: "Show a feed's addresses, and its secret if you may share and read its images",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeWith(feedNames),
+		Args: cobra.ExactArgs(1), ValidArgsFunction: completer(c).completeWith(feedNames),
 		Example: "  loggia feed show golden -o json",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return c.printFeed(cl.Feed(cmd.Context(), args[0]))
@@ -79,7 +80,7 @@ func (c feedCommands) feedShow() *cobra.Command {
 
 func (c feedCommands) feedRotate() *cobra.Command {
 	return &cobra.Command{Use: "rotate NAME", Short: "Replace a feed's secret, and stop the downloads that use the old one",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeWith(feedNames), Example: "  loggia feed rotate golden",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: completer(c).completeWith(feedNames), Example: "  loggia feed rotate golden",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return c.printFeed(cl.RotateFeed(cmd.Context(), args[0]))
 		})}
@@ -87,16 +88,10 @@ func (c feedCommands) feedRotate() *cobra.Command {
 
 func (c feedCommands) feedDelete() *cobra.Command {
 	return &cobra.Command{Use: "delete NAME", Aliases: []string{"remove"}, Short: "Delete a feed and stop its downloads",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeWith(feedNames), Example: "  loggia feed delete golden",
+		Args: cobra.ExactArgs(1), ValidArgsFunction: completer(c).completeWith(feedNames), Example: "  loggia feed delete golden",
 		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.DeleteFeed(cmd.Context(), args[0])
 		})}
-}
-
-func (c feedCommands) completeWith(ask words) cobra.CompletionFunc {
-	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-		return completer(c).propose(ask, typed)
-	}
 }
 
 func feedNames(ctx context.Context, cl *client.Client, _ string) (names []string) {
@@ -114,7 +109,7 @@ func (c feedCommands) printFeed(f v1.Feed, err error) error {
 	return c.print(f, table{rows: [][]string{
 		{"name", f.Name}, {"gallery", f.Gallery}, {"images", feedImages(f)}, {"access", feedAccess(f)},
 		{"gzip", fmt.Sprint(f.Gzip)}, {"versions", feedVersions(f)},
-		{"files", f.FilesURL}, {"registry", f.Registry}, {"simplestreams", dash(f.SimplestreamsURL)}, {"secret", dash(f.Secret)},
+		{"files", f.FilesURL}, {"registry", f.Registry}, {"simplestreams", display.Dash(f.SimplestreamsURL)}, {"secret", display.Dash(f.Secret)},
 	}})
 }
 

@@ -7,7 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -71,7 +72,7 @@ func (c galleryCommands) galleryCreate() *cobra.Command {
 func galleryTable(list ...v1.Gallery) table {
 	t := table{head: []string{"GALLERY", "LOCATION", "DESCRIPTION", "UPDATED"}}
 	for _, g := range list {
-		t.add(g.Name, g.Location, dash(g.Description), when(g.Updated))
+		t.add(g.Name, g.Location, display.Dash(g.Description), display.Time(g.Updated))
 	}
 	return t
 }

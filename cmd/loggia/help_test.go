@@ -9,7 +9,7 @@ import (
 )
 
 func TestEveryCommandHasHelp(t *testing.T) {
-	root := newRoot(io.Discard, io.Discard)
+	root := newRoot("dev", io.Discard, io.Discard)
 	for _, cmd := range visibleCommands(root) {
 		if cmd.Short == "" || !strings.Contains(cmd.Example, "loggia ") {
 			t.Errorf("%s needs a Short and an Example", cmd.CommandPath())
@@ -23,9 +23,9 @@ func TestEveryCommandHasHelp(t *testing.T) {
 func TestExamplesParse(t *testing.T) {
 	invocation := regexp.MustCompile(`(?m)^ *loggia ((?:"[^"]*"|'[^']*'|[^|&#<>;\n])*)`)
 	word := regexp.MustCompile(`(?:"[^"]*"|'[^']*'|\$\([^)]*\)|\S)+`)
-	for _, owner := range visibleCommands(newRoot(io.Discard, io.Discard)) {
+	for _, owner := range visibleCommands(newRoot("dev", io.Discard, io.Discard)) {
 		for _, match := range invocation.FindAllStringSubmatch(strings.ReplaceAll(owner.Example, "\\\n", ""), -1) {
-			cmd, args, err := newRoot(io.Discard, io.Discard).Find(word.FindAllString(match[1], -1))
+			cmd, args, err := newRoot("dev", io.Discard, io.Discard).Find(word.FindAllString(match[1], -1))
 			if err == nil {
 				err = errors.Join(cmd.ParseFlags(args), cmd.ValidateArgs(cmd.Flags().Args()), cmd.ValidateRequiredFlags())
 			}
@@ -41,7 +41,7 @@ func TestExamplesParse(t *testing.T) {
 
 func TestCommandAliases(t *testing.T) {
 	for alias, want := range map[string]string{"operator gc on": "loggia operator collect on", "scrub": "loggia verify"} {
-		cmd, _, err := newRoot(io.Discard, io.Discard).Find(strings.Fields(alias))
+		cmd, _, err := newRoot("dev", io.Discard, io.Discard).Find(strings.Fields(alias))
 		if err != nil || cmd.CommandPath() != want {
 			t.Errorf("%s runs %s (%v), want %s", alias, cmd.CommandPath(), err, want)
 		}

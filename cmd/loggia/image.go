@@ -7,7 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 )
@@ -22,11 +23,7 @@ func (c galleryCommands) imageCommand() *cobra.Command {
 			}
 			return c.print(l.Value, imageTable(l.Value...))
 		})},
-		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show an image definition", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := names(args[0], 2)
-			if err != nil {
-				return err
-			}
+		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show an image definition", Args: cobra.ExactArgs(1), RunE: c.callWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			i, err := cl.Image(cmd.Context(), n[0], n[1])
 			if err != nil {
 				return err
@@ -87,12 +84,12 @@ func (c galleryCommands) imageCreate() *cobra.Command {
 func imageTable(list ...v1.Image) table {
 	t := table{head: []string{"IMAGE", "OS", "STATE", "GENERATION", "ARCHITECTURE", "PUBLISHER/OFFER/SKU", "UPDATED"}}
 	for _, i := range list {
-		t.add(i.Gallery+"/"+i.Name, i.OSType, i.OSState, i.HyperVGeneration, i.Architecture, i.Publisher+"/"+i.Offer+"/"+i.SKU, when(i.Updated))
+		t.add(i.Gallery+"/"+i.Name, i.OSType, i.OSState, i.HyperVGeneration, i.Architecture, i.Publisher+"/"+i.Offer+"/"+i.SKU, display.Time(i.Updated))
 	}
 	if slices.ContainsFunc(list, func(i v1.Image) bool { return defaultsText(i) != "" }) {
 		t.head = append(t.head, "DEFAULTS")
 		for n, i := range list {
-			t.rows[n] = append(t.rows[n], dash(defaultsText(i)))
+			t.rows[n] = append(t.rows[n], display.Dash(defaultsText(i)))
 		}
 	}
 	return t

@@ -9,10 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 )
-
-const noDefaultsHelp = "ignore the image's default regions and default encryption set"
 
 func addDefaultsFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
@@ -28,9 +27,9 @@ func (c galleryCommands) changedDefaults(cmd *cobra.Command, cl *client.Client, 
 		regions, err := targets(list)
 		switch {
 		case err != nil:
-			return usageError{errors.New(strings.Replace(err.Error(), "--regions", "--default-regions", 1))}
+			return clierr.Usage(errors.New(strings.Replace(err.Error(), "--regions", "--default-regions", 1)))
 		case len(list) == 0:
-			return usageError{errors.New("--default-regions: name at least one region, or none to remove the default")}
+			return clierr.Usagef("--default-regions: name at least one region, or none to remove the default")
 		case len(list) == 1 && list[0] == "none":
 			regions = regions[:0]
 		}
@@ -39,7 +38,7 @@ func (c galleryCommands) changedDefaults(cmd *cobra.Command, cl *client.Client, 
 	if name := changedText(cmd, "default-encryption-set"); name != nil && *name == "none" {
 		p.DefaultEncryptionSet = new("")
 	} else if name != nil {
-		set, err := c.getEncryptionSet(cmd.Context(), cl, *name)
+		set, err := c.scope.getEncryptionSet(cmd.Context(), cl, *name)
 		if err != nil {
 			return fmt.Errorf("--default-encryption-set: %w", err)
 		}
@@ -75,7 +74,7 @@ func defaultsText(i v1.Image) string {
 		parts = append(parts, "regions "+targetText(i.DefaultRegions))
 	}
 	if id := i.DefaultEncryptionSet; id != nil {
-		parts = append(parts, "encryption set "+(*id)[strings.LastIndexByte(*id, '/')+1:])
+		parts = append(parts, "encryption set "+lastSegment(*id))
 	}
 	if i.RequireEncryption != nil && *i.RequireEncryption {
 		parts = append(parts, "encryption required")

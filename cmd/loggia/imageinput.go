@@ -2,15 +2,14 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
 	"loggia/transfer/image"
@@ -58,10 +57,10 @@ func (c *cli) openImage(ctx context.Context, path string, flags imageFlags, whic
 func (c *cli) openDisks(ctx context.Context, path string, flags imageFlags) ([]localimage.Disk, error) {
 	format := diskformat.Format(flags.format)
 	if format != diskformat.Auto && !format.Readable() {
-		return nil, usageError{fmt.Errorf("--format %q: must be raw, qcow2, vhd, vhdx, vmdk or vdi", format)}
+		return nil, clierr.Usagef("--format %q: must be raw, qcow2, vhd, vhdx, vmdk or vdi", format)
 	}
-	if path == stdio && term.IsTerminal(int(os.Stdin.Fd())) {
-		return nil, usageError{errors.New("standard input is a terminal; pipe an image into it or name a file")}
+	if path == stdio && isTerminal(os.Stdin) {
+		return nil, clierr.Usagef("standard input is a terminal; pipe an image into it or name a file")
 	}
 	sum, err := flags.checksum.of(filepath.ToSlash(path))
 	if err != nil {

@@ -1,14 +1,14 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -24,14 +24,10 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 	o.image.addForImport(cmd)
 	f := cmd.Flags()
 	f.StringVar(&account, "account", "", "storage account of the URL, as named in imports.accounts")
-	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
-	f.BoolVar(&o.noDefaults, "no-defaults", false, noDefaultsHelp)
-	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	o.addFlags(cmd)
 	f.StringVar(&o.location, "location", "", "home region, which downloads the image (default: the connected node's region)")
 	f.StringSliceVar(&o.tag, "tag", nil, "KEY=VALUE")
-	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
-	f.String("encryption-set", "", encryptionSetFlagHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
@@ -39,7 +35,7 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		}
 		u, err := url.Parse(args[0])
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
-			return usageError{errors.New("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")}
+			return clierr.Usagef("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")
 		}
 		sum, err := o.image.checksum.of(u.Path)
 		if err != nil {
@@ -65,7 +61,7 @@ func importFailure(version string, s v1.VersionStatus) error {
 	err := fmt.Errorf("%s could not be imported: %s: %s", version, s.Reason, s.LastError)
 	switch gallery.Reason(s.Reason) {
 	case gallery.ReasonSourceInvalid, gallery.ReasonSourceMissing, gallery.ReasonSourceForbidden:
-		return usageError{err}
+		return clierr.Usage(err)
 	}
-	return fmt.Errorf("%w (%w)", err, errSomeFailed)
+	return fmt.Errorf("%w (%w)", err, clierr.ErrSomeFailed)
 }

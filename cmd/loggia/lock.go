@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -45,7 +46,7 @@ func (c lockCommands) lockList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list " + targetUsage, Short: "List the locks above, at and below a scope",
 		Args: cobra.MaximumNArgs(1), Example: "  loggia lock list prod"}
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		scope, err := c.targetScope(cmd, cl, args)
+		scope, err := c.scope.targetScope(cmd, cl, args)
 		if err != nil {
 			return err
 		}
@@ -63,7 +64,7 @@ func (c lockCommands) lockRequest(cmd *cobra.Command, cl *client.Client, args []
 	if err := gallery.CheckExtensionName(args[0]); err != nil {
 		return client.ARMRequest{}, fmt.Errorf("lock %w", err)
 	}
-	scope, err := c.targetScope(cmd, cl, args[1:])
+	scope, err := c.scope.targetScope(cmd, cl, args[1:])
 	return client.ARMRequest{Path: scope + locksPath + "/" + args[0], APIVersion: lockAPIVersion}, err
 }
 
@@ -125,7 +126,7 @@ func (c lockCommands) lockDelete() *cobra.Command {
 func lockTable(locks ...managementLock) table {
 	t := table{head: []string{"LOCK", "LEVEL", "SCOPE", "NOTES"}}
 	for _, l := range locks {
-		t.add(l.Name, l.Properties.Level, shortResource(strings.TrimSuffix(l.ID, locksPath+"/"+l.Name)), dash(l.Properties.Notes))
+		t.add(l.Name, l.Properties.Level, shortResource(strings.TrimSuffix(l.ID, locksPath+"/"+l.Name)), display.Dash(l.Properties.Notes))
 	}
 	return t
 }

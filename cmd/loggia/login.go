@@ -15,7 +15,9 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/login"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
@@ -58,18 +60,18 @@ LOGGIA_CLIENT_SECRET, and renew that login while they run.`}
 		"redirect URL registered at the issuer, for --browser (default: http://127.0.0.1/callback on a free port)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.redirectURL != "" && !o.browser {
-			return usageError{errors.New("--redirect-url needs --browser")}
+			return clierr.Usagef("--redirect-url needs --browser")
 		}
 		if o.device && o.browser {
-			return usageError{errors.New("--device and --browser cannot be used together")}
+			return clierr.Usagef("--device and --browser cannot be used together")
 		}
 		asUser := slices.ContainsFunc([]string{"issuer", "device", "browser", "scope"}, f.Changed)
 		asService := f.Changed("federated-token-file") || f.Changed("client-id")
 		switch {
 		case asUser && asService:
-			return usageError{errors.New("--federated-token-file and --client-id cannot be used with the options of a user's login")}
+			return clierr.Usagef("--federated-token-file and --client-id cannot be used with the options of a user's login")
 		case asService && o.service.tokenFile == "":
-			return usageError{errors.New("--federated-token-file is required to log in as a service principal")}
+			return clierr.Usagef("--federated-token-file is required to log in as a service principal")
 		case f.Changed("federated-token-file"):
 			o.service.tokenSetting = "--federated-token-file"
 		}
@@ -111,7 +113,7 @@ func (c loginCommands) login(cmd *cobra.Command, cl *client.Client, o loginOptio
 	s.Scopes(o.scopes...)
 	if o.redirectURL != "" {
 		if err := s.RedirectURL(o.redirectURL); err != nil {
-			return usageError{fmt.Errorf("--redirect-url: %w", err)}
+			return clierr.Usagef("--redirect-url: %w", err)
 		}
 	}
 	way := s.Device
@@ -154,7 +156,7 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 	for _, i := range l.Value {
 		names = append(names, i.Name)
 	}
-	return v1.LoginIssuer{}, usageError{fmt.Errorf("--issuer: must be one of %s", strings.Join(names, ", "))}
+	return v1.LoginIssuer{}, clierr.Usagef("--issuer: must be one of %s", strings.Join(names, ", "))
 }
 
 func (c loginCommands) logoutCommand() *cobra.Command {
@@ -173,7 +175,7 @@ func (c loginCommands) whoamiCommand() *cobra.Command {
 			return err
 		}
 		t := table{head: []string{"KIND", "NAME", "ID", "CLIENT ID", "TENANT", "GROUPS", "EXPIRES"}}
-		t.add(me.Kind, me.Name, dash(me.ID), dash(me.ClientID), dash(me.Tenant), fmt.Sprint(len(me.Groups)), when(me.Expires))
+		t.add(me.Kind, me.Name, display.Dash(me.ID), display.Dash(me.ClientID), display.Dash(me.Tenant), fmt.Sprint(len(me.Groups)), display.Time(me.Expires))
 		return c.print(me, t)
 	})}
 }

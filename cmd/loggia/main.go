@@ -23,7 +23,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
-	cmd, err := newRoot(os.Stdout, os.Stderr).ExecuteContextC(ctx)
+	cmd, err := newRoot(version, os.Stdout, os.Stderr).ExecuteContextC(ctx)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, journalPrefix(os.Stderr, slog.LevelError)+"loggia: "+explain(cmd, err))
 	}

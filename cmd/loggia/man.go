@@ -27,7 +27,7 @@ func manName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandP
 func writeManPages(cmd *cobra.Command, dir string) error {
 	var page strings.Builder
 	fmt.Fprintf(&page, ".TH %s 1 \"\" \"Loggia %s\"\n.nh\n.ad l\n.SH NAME\n%s \\- %s\n",
-		strings.ToUpper(manName(cmd)), version, manName(cmd), escapeRoff(cmd.Short))
+		strings.ToUpper(manName(cmd)), cmd.Root().Version, manName(cmd), escapeRoff(cmd.Short))
 	fmt.Fprintf(&page, ".SH SYNOPSIS\n%s\n.SH DESCRIPTION\n%s\n",
 		escapeRoff(cmd.UseLine()), escapeRoff(cmp.Or(cmd.Long, cmd.Short+".")))
 	if flags := cmd.LocalFlags().FlagUsages(); flags != "" {

@@ -15,11 +15,14 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/resource"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/pgp"
 	"loggia/internal/printable"
+	"loggia/internal/textinput"
 )
 
 // mirrorCommands keep images in step with files on other servers.
@@ -27,9 +30,7 @@ type mirrorCommands struct{ *cli }
 
 func (c mirrorCommands) mirrorCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "mirror", Short: "Import a vendor's image whenever it changes", GroupID: groupResources}
-	cmd.AddCommand(c.create(), c.sync(),
-		&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List mirrors", Args: cobra.NoArgs,
-			Example: "  loggia mirror list", RunE: c.call(c.list)},
+	cmd.AddCommand(c.create(), c.sync(), c.list(),
 		c.onImage("show", "Show a mirror and its last check", func(ctx context.Context, cl *client.Client, g, i string) error {
 			m, err := cl.Mirror(ctx, g, i)
 			if err != nil {
@@ -47,11 +48,7 @@ func (c mirrorCommands) onImage(verb, short string, run func(ctx context.Context
 	aliases ...string) *cobra.Command {
 	return &cobra.Command{Use: verb + " GALLERY/IMAGE", Aliases: aliases, Short: short, Args: cobra.ExactArgs(1),
 		Example: "  loggia mirror " + verb + " golden/debian",
-		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := names(args[0], 2)
-			if err != nil {
-				return err
-			}
+		RunE: c.callWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			return run(cmd.Context(), cl, n[0], n[1])
 		})}
 }
@@ -63,7 +60,7 @@ func (c mirrorCommands) create() *cobra.Command {
 	var keyring string
 	cmd := c.onImage("create", "Create or replace the mirror of an image", func(ctx context.Context, cl *client.Client, g, i string) error {
 		if s.URL == "" {
-			return usageError{errors.New("give --url, and --checksums if the vendor has a checksum list")}
+			return clierr.Usagef("give --url, and --checksums if the vendor has a checksum list")
 		}
 		check := gallery.Mirror{URL: s.URL, Checksums: s.Checksums, Member: s.Member, Interval: interval, Location: "any"}
 		err := resource.CheckMirror(check) // before an image is created for it
@@ -71,7 +68,7 @@ func (c mirrorCommands) create() *cobra.Command {
 			return err
 		}
 		if s.Keyring, err = readKeyring(keyring); err != nil {
-			return usageError{fmt.Errorf("--keyring: %w", err)}
+			return clierr.Usagef("--keyring: %w", err)
 		}
 		if s.Checksums == "" && s.Keyring == "" {
 			fmt.Fprintln(c.err, "warning: without --checksums or --keyring, downloads are not verified")
@@ -152,7 +149,7 @@ func (c mirrorCommands) preview(ctx context.Context, cl *client.Client, g, i str
 	}
 	var bytes, signature string
 	if p.Size > 0 {
-		bytes = size(p.Size)
+		bytes = display.Size(p.Size)
 	}
 	if p.SignedBy != "" {
 		signature = "the list is signed by " + p.SignedBy
@@ -211,16 +208,19 @@ func (c mirrorCommands) await(ctx context.Context, cl *client.Client, m v1.Mirro
 	return nil
 }
 
-func (c mirrorCommands) list(cmd *cobra.Command, cl *client.Client, _ []string) error {
-	all, err := cl.Mirrors(cmd.Context())
-	if err != nil {
-		return err
-	}
-	t := table{head: []string{"IMAGE", "STATE", "VERSION", "CHECKED", "URL"}}
-	for _, m := range all.Value {
-		t.add(m.Gallery+"/"+m.Image, m.State, m.Version, when(m.Checked), printable.URL(m.URL))
-	}
-	return c.print(all, t)
+func (c mirrorCommands) list() *cobra.Command {
+	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List mirrors", Args: cobra.NoArgs, Example: "  loggia mirror list",
+		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			all, err := cl.Mirrors(cmd.Context())
+			if err != nil {
+				return err
+			}
+			t := table{head: []string{"IMAGE", "STATE", "VERSION", "CHECKED", "URL"}}
+			for _, m := range all.Value {
+				t.add(m.Gallery+"/"+m.Image, m.State, m.Version, display.Time(m.Checked), printable.URL(m.URL))
+			}
+			return c.print(all, t)
+		})}
 }
 
 func (c mirrorCommands) show(m v1.Mirror) error {
@@ -237,8 +237,8 @@ func (c mirrorCommands) show(m v1.Mirror) error {
 		{"Image", m.Gallery + "/" + m.Image}, {"State", m.State}, {"Waiting", m.Waiting}, {"Error", m.Error},
 		{"Source", source}, {"Importing", m.Importing}, {"Version", m.Version}, {"File", m.File}, {"Checksum", m.Checksum},
 		{"URL", printable.URL(m.URL)}, {"Checksums", printable.URL(m.Checksums)}, {"PGP keys", keys}, {"Member", m.Member},
-		{"Region", m.Location}, {"Interval", duration(time.Duration(m.IntervalSeconds) * time.Second)},
-		{"Checked", when(m.Checked)}, {"Next check", when(m.NextCheck)}, {"Runs as", m.CreatedBy},
+		{"Region", m.Location}, {"Interval", textinput.FormatDuration(time.Duration(m.IntervalSeconds) * time.Second)},
+		{"Checked", display.Time(m.Checked)}, {"Next check", display.Time(m.NextCheck)}, {"Runs as", m.CreatedBy},
 	}))
 }
 

@@ -1,11 +1,11 @@
 package main
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 	"loggia/internal/textinput"
 )
@@ -15,11 +15,11 @@ func names(arg string, n int) ([]string, error) {
 	form := strings.Join([]string{"GALLERY", "IMAGE", "VERSION"}[:n], "/")
 	p := strings.Split(arg, "/")
 	if len(p) != n {
-		return nil, usageError{fmt.Errorf("%q: must be %s", arg, form)}
+		return nil, clierr.Usagef("%q: must be %s", arg, form)
 	}
 	for _, s := range p {
 		if s == "" {
-			return nil, usageError{fmt.Errorf("%q: must be %s with no empty part", arg, form)}
+			return nil, clierr.Usagef("%q: must be %s with no empty part", arg, form)
 		}
 	}
 	return p, nil
@@ -32,12 +32,12 @@ func targets(list []string) ([]v1.TargetRegion, error) {
 		p := strings.Split(item, "=")
 		t := v1.TargetRegion{Name: p[0]}
 		if len(p) > 3 || p[0] == "" {
-			return nil, usageError{fmt.Errorf("--regions: %q: must be REGION[=COUNT[=CLASS]]", item)}
+			return nil, clierr.Usagef("--regions: %q: must be REGION[=COUNT[=CLASS]]", item)
 		}
 		if len(p) > 1 {
 			n, err := strconv.Atoi(p[1])
 			if err != nil || n < 1 || n > 100 {
-				return nil, usageError{fmt.Errorf("--regions: %q: must be REGION[=COUNT[=CLASS]], with a replica count of 1 to 100", item)}
+				return nil, clierr.Usagef("--regions: %q: must be REGION[=COUNT[=CLASS]], with a replica count of 1 to 100", item)
 			}
 			t.ReplicaCount = n
 		}

@@ -18,6 +18,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/internal/backoff"
 	"loggia/internal/chunkcache"
@@ -62,13 +64,9 @@ Use the version number when you start the command again for an existing VM.`,
 	f.DurationVar(&o.timeout, "timeout", 10*time.Minute,
 		"how long a fetch waits for a node or a new token before the VM gets an I/O error; 0 for no limit")
 	o.verify.add(cmd)
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if err := o.resolve(*mode, *cacheSize); err != nil {
-			return usageError{err}
+			return clierr.Usage(err)
 		}
 		if err := o.verify.load(); err != nil {
 			return err
@@ -104,7 +102,7 @@ func (o *nbdOptions) resolve(modeText, sizeText string) error {
 
 func (c pullCommands) serveNBD(ctx context.Context, cl *client.Client, n []string, o nbdOptions) error {
 	if err := removeStaleSocket(o.socket); err != nil {
-		return usageError{fmt.Errorf("--socket %s: %w", o.socket, err)}
+		return clierr.Usagef("--socket %s: %w", o.socket, err)
 	}
 	v, err := o.verify.resolve(ctx, cl, n, "", c.err)
 	if err != nil {
@@ -129,7 +127,7 @@ func (c pullCommands) serveNBD(ctx context.Context, cl *client.Client, n []strin
 	if o.fill {
 		pin, err := disk.Pin(ctx)
 		if errors.Is(err, chunkcache.ErrFull) {
-			return usageError{fmt.Errorf("--fill: %w; raise --cache-size", err)}
+			return clierr.Usagef("--fill: %w; raise --cache-size", err)
 		}
 		if err != nil {
 			return err
@@ -138,12 +136,12 @@ func (c pullCommands) serveNBD(ctx context.Context, cl *client.Client, n []strin
 	}
 	listener, err := net.Listen("unix", o.socket)
 	if err != nil {
-		return usageError{fmt.Errorf("--socket: %w", err)}
+		return clierr.Usagef("--socket: %w", err)
 	}
 	if err := os.Chmod(o.socket, o.socketMode); err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", size(d.Size), "socket", o.socket)
+	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", display.Size(d.Size), "socket", o.socket)
 	var filling sync.WaitGroup
 	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
 	if o.fill {

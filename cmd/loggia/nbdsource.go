@@ -11,7 +11,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/transfer/chunk"

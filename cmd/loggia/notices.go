@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 	"loggia/internal/printable"
@@ -19,7 +19,11 @@ func (c *cli) notef(format string, args ...any) {
 	fmt.Fprintln(c.err, printable.Line(fmt.Sprintf(format, args...)))
 }
 
+// warnf prints a formatted warning to standard error.
 func (c *cli) warnf(format string, args ...any) { c.notef("warning: "+format, args...) }
+
+// warn prints a warning to standard error.
+func (c *cli) warn(message string) { c.warnf("%s", message) }
 
 // warnIfNameTaken takes the result of looking up a new object by its name, which need not be unique.
 func (c *cli) warnIfNameTaken(noun, name, newID, foundID string, lookupErr error) {

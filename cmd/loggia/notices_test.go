@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 )
@@ -34,7 +34,7 @@ func runAgainst(t *testing.T, responses map[string]string, line string) string {
 		fmt.Fprint(w, body)
 	})
 	var out bytes.Buffer
-	root := newRoot(&out, &out)
+	root := newRoot("dev", &out, &out)
 	root.SetArgs(append(strings.Fields(line), "--address", url, "--cacert", ca, "--token", "t"))
 	if err := root.ExecuteContext(t.Context()); err != nil {
 		fmt.Fprintln(&out, "error:", err)

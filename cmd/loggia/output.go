@@ -13,10 +13,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/internal/printable"
-	"loggia/internal/textinput"
 )
 
 // table is what a person sees of a value.
@@ -59,7 +58,7 @@ func (c *cli) checkFormat(cmd *cobra.Command) error {
 		return nil
 	}
 	if !slices.Contains(formats, c.format) {
-		return usageError{fmt.Errorf("--output: %q: must be table, json or yaml", c.format)}
+		return clierr.Usagef("--output: %q: must be table, json or yaml", c.format)
 	}
 	return nil
 }
@@ -90,7 +89,7 @@ func (c *cli) printJSON(encoded []byte, err error) error {
 // errorText escapes an error for a terminal. It indents continuation lines, so that quoted text cannot pose as other output.
 func errorText(err error) string {
 	separator := "\n  "
-	if errors.Is(err, errUsage) {
+	if errors.Is(err, clierr.ErrUsage) {
 		separator = "\n"
 	}
 	return joinEscaped(strings.Split(err.Error(), "\n"), separator)
@@ -141,9 +140,3 @@ func (c *cli) printTable(t table) error {
 	}
 	return w.Flush()
 }
-
-// Short names for table cells.
-var size, when, dash = display.Size, display.Time, display.Dash
-
-// duration formats a duration as a flag would accept it.
-var duration = textinput.FormatDuration

@@ -13,7 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/textinput"
 )
 
@@ -35,7 +36,7 @@ An omitted region matches any.
 			RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				prices, err := readPrices(args[0])
 				if err != nil {
-					return usageError{fmt.Errorf("%s: %w", args[0], err)}
+					return clierr.Usagef("%s: %w", args[0], err)
 				}
 				return c.printPrices(cl.PutPrices(cmd.Context(), prices))
 			})},

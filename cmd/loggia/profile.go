@@ -12,19 +12,19 @@ import (
 )
 
 // profiled makes every subcommand write its profiles where --profile names a directory for them.
-func (c *cli) profiled(cmd *cobra.Command) {
+func profiled(cmd *cobra.Command, dir *string) {
 	for _, sub := range cmd.Commands() {
-		c.profiled(sub)
+		profiled(sub, dir)
 	}
 	run := cmd.RunE
 	if run == nil {
 		return
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		if c.profile == "" {
+		if *dir == "" {
 			return run(cmd, args)
 		}
-		end, err := beginProfiles(c.profile)
+		end, err := beginProfiles(*dir)
 		if err != nil {
 			return err
 		}

@@ -10,8 +10,10 @@ import (
 
 	"golang.org/x/term"
 
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/printable"
 	"loggia/internal/terminal"
+	"loggia/internal/textinput"
 )
 
 // bar is one line of progress.
@@ -163,19 +165,19 @@ func (n bar) percent() int {
 // text is a bar as one plain line.
 func (n bar) text() string {
 	if n.total == 0 && n.done > 0 { // a stream of unknown length
-		return fmt.Sprintf("%-12s %s%s", n.name, size(n.done), n.tail())
+		return fmt.Sprintf("%-12s %s%s", n.name, display.Size(n.done), n.tail())
 	}
-	s := fmt.Sprintf("%-12s %3d%%  %s of %s", printable.Line(n.name), n.percent(), size(n.done), size(n.total))
+	s := fmt.Sprintf("%-12s %3d%%  %s of %s", printable.Line(n.name), n.percent(), display.Size(n.done), display.Size(n.total))
 	return s + n.tail()
 }
 
 func (n bar) tail() string {
 	s := ""
 	if n.rate > 0 {
-		s += fmt.Sprintf("  %s/s", size(int64(n.rate)))
+		s += fmt.Sprintf("  %s/s", display.Size(int64(n.rate)))
 	}
 	if n.eta > 0 {
-		s += fmt.Sprintf("  %s left", duration(n.eta.Round(time.Second)))
+		s += fmt.Sprintf("  %s left", textinput.FormatDuration(n.eta.Round(time.Second)))
 	}
 	if n.note != "" {
 		s += "  " + printable.Line(n.note)
@@ -189,7 +191,7 @@ func (n bar) graphic(width int) string {
 		return n.text()
 	}
 	head := fmt.Sprintf("%-12s ", printable.Line(n.name))
-	tail := fmt.Sprintf(" %3d%%  %s of %s%s", n.percent(), size(n.done), size(n.total), n.tail())
+	tail := fmt.Sprintf(" %3d%%  %s of %s%s", n.percent(), display.Size(n.done), display.Size(n.total), n.tail())
 	room := max(10, min(40, width-1-len(head)-len(tail)-2)) // the last column stays free: some terminals wrap there
 	full := room * n.percent() / 100
 	line := head + "[" + strings.Repeat("=", full) + strings.Repeat(" ", room-full) + "]" + tail

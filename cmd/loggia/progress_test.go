@@ -58,3 +58,16 @@ func TestTerminalIsRedrawn(t *testing.T) {
 		t.Errorf("went up by two lines %d times, want 1: %q", got, out.String())
 	}
 }
+
+func TestBoardFitsTheScreenAndClearsOldLines(t *testing.T) {
+	var out strings.Builder
+	b := &board{out: &out, tty: true, width: 80, height: 5}
+	b.replace(make([]bar, 10))
+	if b.draw(nil); b.drawn != 4 {
+		t.Errorf("drew %d lines on a terminal of 5", b.drawn)
+	}
+	b.replace(make([]bar, 1))
+	if b.draw(nil); !strings.HasSuffix(out.String(), "\x1b[J") || b.drawn != 1 {
+		t.Errorf("want one line, and the rest of the screen cleared: %q", out.String())
+	}
+}

@@ -12,7 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/printable"
@@ -36,6 +37,17 @@ type publishOptions struct {
 	noDefaults bool
 }
 
+// addFlags adds the flags that all commands that create an image version have.
+func (o *publishOptions) addFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringSliceVar(&o.regions, "regions", nil,
+		"target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
+	f.BoolVar(&o.noDefaults, "no-defaults", false, "ignore the image's default regions and default encryption set")
+	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
+	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
+	f.String("encryption-set", "", "encrypt the disks in all regions with this encryption set (name or resource id)")
+}
+
 // publishCommands creates versions and snapshots.
 type publishCommands struct{ *cli }
 
@@ -51,20 +63,16 @@ An OVA with several disks becomes an OS disk and data disks.
 
 Run the same command again to resume an interrupted publish. Interrupting the wait does not stop replication.`}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
-	f.BoolVar(&o.noDefaults, "no-defaults", false, noDefaultsHelp)
+	o.addFlags(cmd)
 	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
 	o.image.add(cmd)
 	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's 3 newest versions)")
-	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
 	f.StringSliceVar(&o.tag, "tag", nil, "KEY=VALUE")
 	f.BoolVar(&o.sha256, "sha256", false, "also compute and store the SHA-256 of each raw disk (slower)")
-	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
 	f.StringVar(&o.priority, "priority", "", "replication priority: high, normal or low (default: normal)")
 	f.BoolVar(&o.dryRun, "dry-run", false, dryRunHelp)
 	f.BoolVar(&o.fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
-	f.String("encryption-set", "", encryptionSetFlagHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
@@ -91,10 +99,9 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 }
 
 func (c publishCommands) publisher(cl *client.Client) publish.Publisher {
-	warn := func(message string) { fmt.Fprintln(c.err, "warning:", printable.Line(message)) }
 	created := func(message string) { fmt.Fprintln(c.err, printable.Line(message)) }
-	return publish.Publisher{Client: cl, Warn: warn, Created: created, Track: func(name, path string) publish.Tracker {
-		return uploadBar{board: newBoard(c.err), name: name, path: path, started: time.Now()}
+	return publish.Publisher{Client: cl, Warn: c.warn, Created: created, Track: func(name, path string) publish.Tracker {
+		return uploadBar{board: newBoard(c.err), out: c.err, name: name, path: path, started: time.Now()}
 	}}
 }
 
@@ -137,7 +144,7 @@ func (c publishCommands) openSources(ctx context.Context, file string, o publish
 		lun, path, ok := strings.Cut(item, "=")
 		k, err := strconv.Atoi(lun)
 		if !ok || err != nil || k < 0 || k > gallery.MaxLUN {
-			return nil, usageError{fmt.Errorf("--data-disk: %q: must be LUN=FILE, LUN 0 to %d", item, gallery.MaxLUN)}
+			return nil, clierr.Usagef("--data-disk: %q: must be LUN=FILE, LUN 0 to %d", item, gallery.MaxLUN)
 		}
 		extra = append(extra, publish.Source{LUN: k, Path: path})
 	}
@@ -155,7 +162,7 @@ func (c publishCommands) openSources(ctx context.Context, file string, o publish
 	}
 	for _, s := range extra {
 		if s.LUN < len(disks)-1 {
-			err = usageError{fmt.Errorf("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.LUN, file, len(disks)-1)}
+			err = clierr.Usagef("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.LUN, file, len(disks)-1)
 		} else {
 			s.Disk, err = c.openImage(ctx, s.Path, imageFlags{format: o.image.format, asIs: o.image.asIs}, "")
 		}

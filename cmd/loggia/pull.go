@@ -12,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
@@ -56,23 +58,19 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.StringVar(&c.zone, "zone", "", "prefer replicas in this zone, if it has a healthy one (LOGGIA_ZONE)")
 	f.StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if out == "" {
-			return usageError{errors.New("--output is required: the file to write")}
+			return clierr.Usagef("--output is required: the file to write")
 		}
 		if links != linksAuto && links != linksAlways && links != linksNever {
-			return usageError{fmt.Errorf("--links %q: must be auto, always or never", links)}
+			return clierr.Usagef("--links %q: must be auto, always or never", links)
 		}
 		deltaMode, err := parseDeltaMode(deltas, links, seed != "" || follow.enabled)
 		if err != nil {
 			return err
 		}
 		if seed == "" && seedFlags != (imageFlags{}) {
-			return usageError{errors.New("--member and --as-is apply to --seed, which is not set")}
+			return clierr.Usagef("--member and --as-is apply to --seed, which is not set")
 		}
 		if err := as.resolve(out, cmd.Flags().Changed("format"), c.err); err != nil {
 			return err
@@ -129,11 +127,11 @@ func past(links string, d *client.Disk) *client.Direct {
 func parseDeltaMode(deltas, links string, seeded bool) (pull.DeltaMode, error) {
 	switch {
 	case !deltapolicy.Valid(deltas):
-		return 0, usageError{fmt.Errorf("--deltas %q: must be auto, always or never", deltas)}
+		return 0, clierr.Usagef("--deltas %q: must be auto, always or never", deltas)
 	case deltas == deltapolicy.Always && !seeded:
-		return 0, usageError{errors.New("--deltas=always needs --seed or --follow: deltas are made against an older image")}
+		return 0, clierr.Usagef("--deltas=always needs --seed or --follow: deltas are made against an older image")
 	case deltas == deltapolicy.Always && links == linksAlways:
-		return 0, usageError{errors.New("--deltas=always cannot be used with --links=always: deltas come through the node")}
+		return 0, clierr.Usagef("--deltas=always cannot be used with --links=always: deltas come through the node")
 	case deltas == deltapolicy.Always:
 		return pull.DeltasAlways, nil
 	case deltas == deltapolicy.Auto && links != linksAlways:
@@ -198,7 +196,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 	started := time.Now()
 	nodes := known.NewRecorder()
 	opts := pull.Options{Root: root, Out: q.out, TempDir: roomFor(q.out), NoSync: q.noSync, Deltas: q.deltas, Nodes: nodes.Put, Progress: func(p pull.Progress) {
-		shown := bar{name: "pull", done: p.Done(), total: p.Total, note: size(p.Wire) + " fetched"}
+		shown := bar{name: "pull", done: p.Done(), total: p.Total, note: display.Size(p.Wire) + " fetched"}
 		shown.pace(time.Since(started))
 		b.set(shown)
 	}}
@@ -212,11 +210,7 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 		defer direct.Close()
 		opts.Direct = direct
 	}
-	run := pull.Run
-	if q.out == stdio {
-		run = c.pullToStdout
-	}
-	p, err := run(ctx, src, opts)
+	p, err := c.runPull(ctx, src, opts)
 	b.close()
 	if errors.Is(err, pull.ErrVerification) {
 		err = &gallery.Error{Kind: gallery.ErrVerification, Op: "pull", Err: err}
@@ -227,15 +221,15 @@ func (c pullCommands) pull(ctx context.Context, cl *client.Client, v v1.Version,
 	if q.out != stdio {
 		localimage.RememberFile(ctx, nodes, q.out, root)
 	}
-	took, wire := time.Since(started), size(p.Wire)+" on the wire"
+	took, wire := time.Since(started), display.Size(p.Wire)+" on the wire"
 	if p.Deltas > 0 {
-		wire += ", " + size(p.Deltas) + " of it as deltas"
+		wire += ", " + display.Size(p.Deltas) + " of it as deltas"
 	}
 	if direct != nil && (p.Direct > 0 || q.links == linksAlways) {
-		wire += ": " + size(p.Direct) + " directly from the store, " + size(p.Wire-p.Direct) + " through the node"
+		wire += ": " + display.Size(p.Direct) + " directly from the store, " + display.Size(p.Wire-p.Direct) + " through the node"
 	}
-	fmt.Fprintf(c.err, "%s: %s of data verified in %s: %s fetched (%s), %s reused, %s resumed\n", q.out, size(p.Total),
-		took.Round(10*time.Millisecond), size(p.Fetched), wire, size(p.Seeded), size(p.Resumed))
+	fmt.Fprintf(c.err, "%s: %s of data verified in %s: %s fetched (%s), %s reused, %s resumed\n", q.out, display.Size(p.Total),
+		took.Round(10*time.Millisecond), display.Size(p.Fetched), wire, display.Size(p.Seeded), display.Size(p.Resumed))
 	if direct != nil && direct.Trouble() != nil {
 		fmt.Fprintf(c.err, "direct read failed: %v; the rest came through the node\n", direct.Trouble())
 	}
@@ -262,7 +256,7 @@ orphans. --repair rebuilds the affected replicas from healthy ones.`}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case region != "" && len(args) > 0, region == "" && (len(args) == 0 || check != v1.CheckRequest{}):
-			return usageError{errors.New("specify either a file to verify or --region to scrub")}
+			return clierr.Usagef("specify either a file to verify or --region to scrub")
 		case region != "":
 			return c.call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				return c.checkRegion(cmd.Context(), cl, region, check)

@@ -12,10 +12,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/follow"
 	"loggia/cmd/loggia/workflow/signing"
 	"loggia/cmd/loggia/workflow/userdir"
+	"loggia/internal/textinput"
 )
 
 type followFlags struct {
@@ -38,18 +40,18 @@ func (o *followFlags) add(cmd *cobra.Command) {
 func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 	switch {
 	case !o.enabled && (cmd.Flags().Changed("exec") || cmd.Flags().Changed("interval")):
-		return usageError{errors.New("--exec and --interval need --follow")}
+		return clierr.Usagef("--exec and --interval need --follow")
 	case cmd.Flags().Changed("exec-timeout") && o.hook == "":
-		return usageError{errors.New("--exec-timeout needs --follow and --exec")}
+		return clierr.Usagef("--exec-timeout needs --follow and --exec")
 	case cmd.Flags().Changed("exec-timeout") && o.hookTimeout < time.Second:
-		return usageError{fmt.Errorf("--exec-timeout %s: must be at least 1s", o.hookTimeout)}
+		return clierr.Usagef("--exec-timeout %s: must be at least 1s", o.hookTimeout)
 	case !o.enabled:
 	case !invalidVersion(number):
-		return usageError{fmt.Errorf("--follow: the version must be latest or a channel, not %q", number)}
+		return clierr.Usagef("--follow: the version must be latest or a channel, not %q", number)
 	case out == stdio || isDevice(out):
-		return usageError{fmt.Errorf("--follow: the output %s must be a regular file, so that it can be replaced atomically", out)}
+		return clierr.Usagef("--follow: the output %s must be a regular file, so that it can be replaced atomically", out)
 	case o.interval < time.Second:
-		return usageError{fmt.Errorf("--interval %s: must be at least 1s", o.interval)}
+		return clierr.Usagef("--interval %s: must be at least 1s", o.interval)
 	}
 	return nil
 }
@@ -75,7 +77,7 @@ func (c pullCommands) follow(ctx context.Context, cl *client.Client, n []string,
 			return exitCode(err) == exitUsage || exitCode(err) == exitDenied || errors.Is(err, signing.ErrUntrusted)
 		},
 		Warn: func(err error) {
-			fmt.Fprintf(c.err, "%swarning: %s; retrying in %s\n", journalPrefix(c.err, slog.LevelWarn), errorText(err), duration(flags.interval))
+			fmt.Fprintf(c.err, "%swarning: %s; retrying in %s\n", journalPrefix(c.err, slog.LevelWarn), errorText(err), textinput.FormatDuration(flags.interval))
 		},
 	}
 	if flags.hook != "" {

@@ -14,7 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
 	"loggia/internal/digest"
@@ -56,7 +57,7 @@ func (o *outputFlags) resolve(out string, given bool, warnings io.Writer) error 
 	o.implicit = !given
 	switch {
 	case o.format == formatAuto && named && !slices.Contains(outputFormats, extension):
-		return usageError{fmt.Errorf("--format auto: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension)}
+		return clierr.Usagef("--format auto: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension)
 	case o.format == formatAuto && named:
 		o.format = extension
 	case o.format == formatAuto:
@@ -64,13 +65,13 @@ func (o *outputFlags) resolve(out string, given bool, warnings io.Writer) error 
 	}
 	switch {
 	case !slices.Contains(outputFormats, o.format):
-		return usageError{fmt.Errorf("--format %q: must be one of %s", o.format, strings.Join(outputFormats, ", "))}
+		return clierr.Usagef("--format %q: must be one of %s", o.format, strings.Join(outputFormats, ", "))
 	case o.compress && !o.is(diskformat.OutputQCOW2):
-		return usageError{fmt.Errorf("--compress: requires --format qcow2, not %s", o.format)}
+		return clierr.Usagef("--compress: requires --format qcow2, not %s", o.format)
 	case o.roundUp && !o.is(diskformat.OutputVHD, diskformat.OutputVHDDynamic):
-		return usageError{fmt.Errorf("--round-up: requires --format vhd or vhd-dynamic, not %s", o.format)}
+		return clierr.Usagef("--round-up: requires --format vhd or vhd-dynamic, not %s", o.format)
 	case isDevice(out) && !o.is(diskformat.OutputRaw):
-		return usageError{fmt.Errorf("--format %s: must be raw for the device %s", o.format, out)}
+		return clierr.Usagef("--format %s: must be raw for the device %s", o.format, out)
 	case !given && named && extension != o.format:
 		fmt.Fprintf(warnings, "warning: %s will be a raw disk despite its name; use --format auto to follow the extension\n", out)
 	}
@@ -89,9 +90,9 @@ func (o *outputFlags) checkOverwrite(out, seedPath string, seed localimage.Disk)
 	switch {
 	case !o.implicit || outErr != nil || seedErr != nil || !os.SameFile(outInfo, seedInfo):
 	case seed.Image.Unpacked:
-		return usageError{fmt.Errorf("%s is compressed or an archive; choose another output, or --format raw to replace it", out)}
+		return clierr.Usagef("%s is compressed or an archive; choose another output, or --format raw to replace it", out)
 	case seed.Format() != diskformat.Raw:
-		return usageError{fmt.Errorf("%s is a %s image and would become raw; choose the output format with --format", out, seed.Format())}
+		return clierr.Usagef("%s is a %s image and would become raw; choose the output format with --format", out, seed.Format())
 	}
 	return nil
 }

@@ -7,17 +7,19 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/term"
-
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/hostfs"
 	"loggia/transfer/pull"
 )
 
-// pullToStdout is pull.Run for "-o -". Other formats than raw and seeds need random access, so those
-// pulls go through a temporary file.
-func (c pullCommands) pullToStdout(ctx context.Context, src pull.Source, o pull.Options) (pull.Progress, error) {
-	if f, ok := c.out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		return pull.Progress{}, usageError{errors.New("--output -: standard output is a terminal; redirect it or name a file")}
+// runPull is pull.Run, except that the output "-" is standard output. Seeds and formats other than raw need random
+// access, so such a pull reaches standard output through a temporary file.
+func (c pullCommands) runPull(ctx context.Context, src pull.Source, o pull.Options) (pull.Progress, error) {
+	if o.Out != stdio {
+		return pull.Run(ctx, src, o)
+	}
+	if isTerminal(c.out) {
+		return pull.Progress{}, clierr.Usagef("--output -: standard output is a terminal; redirect it or name a file")
 	}
 	o.TempDir = os.TempDir()
 	if o.Seed == nil && o.Layout == nil && o.Repack == nil {

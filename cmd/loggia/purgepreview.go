@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 )
 
 const purgePreviewHelp = "list the soft-deleted versions that this would purge, and change nothing"
@@ -73,7 +74,7 @@ func (c *cli) printPurges(deleted []v1.DeletedVersion, effect string) error {
 	var t table
 	for _, d := range deleted {
 		t.head = []string{"VERSION", "DELETED", "RESTORABLE UNTIL"}
-		t.add(shortResource(d.ID), when(d.Deleted), when(d.Expires))
+		t.add(shortResource(d.ID), display.Time(d.Deleted), display.Time(d.Expires))
 	}
 	return c.print(append([]v1.DeletedVersion{}, deleted...), t)
 }

@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 	"loggia/node/config"
@@ -41,7 +43,7 @@ func quotaValue(name string, n int64) string {
 		return "none"
 	}
 	if gallery.QuotaName(name).InBytes() {
-		return size(n)
+		return display.Size(n)
 	}
 	return strconv.FormatInt(n, 10)
 }
@@ -57,7 +59,7 @@ func (c usageCommands) quotaCommand() *cobra.Command {
 				return err
 			}
 			if q.Limit, err = parseQuotaLimit(q.Name, args[1]); err != nil {
-				return usageError{err}
+				return clierr.Usage(err)
 			}
 			if q, err = cl.PutQuota(cmd.Context(), q); err != nil {
 				return err
@@ -93,7 +95,7 @@ func (c usageCommands) quotaCommand() *cobra.Command {
 func allSubscriptions(cmd *cobra.Command) (bool, error) {
 	all, err := cmd.Flags().GetBool("all-subscriptions")
 	if all && cmd.Flags().Changed("subscription") {
-		return false, usageError{fmt.Errorf("use either --subscription %q or --all-subscriptions", cmd.Flag("subscription").Value)}
+		return false, clierr.Usagef("use either --subscription %q or --all-subscriptions", cmd.Flag("subscription").Value)
 	}
 	return all, err
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/node/member"
 	"loggia/node/recovery"
 )
@@ -30,7 +32,7 @@ Writes that reached only the lost nodes are lost.`}
 	hold := addHoldDownloadsFlag(cmd)
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
-			return usageError{errors.New("--data is required: the node's data directory")}
+			return clierr.Usagef("--data is required: the node's data directory")
 		}
 		s, err := recovery.Open(member.Dir(data), slog.New(slog.DiscardHandler))
 		if err != nil {
@@ -63,7 +65,7 @@ func (c operatorCommands) recovered(p recovery.Plan, done bool, dir member.Dir) 
 	if err := c.print(p, t); err != nil {
 		return err
 	}
-	fmt.Fprintf(c.err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, when(p.Written))
+	fmt.Fprintf(c.err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, display.Time(p.Written))
 	if !done {
 		fmt.Fprintln(c.err, "nothing was changed; add --yes to apply this plan")
 		return nil

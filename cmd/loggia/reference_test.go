@@ -49,7 +49,7 @@ func cliReference(t *testing.T) string {
 	}
 	var b strings.Builder
 	b.WriteString("# CLI reference\n\nThe flags of a command also apply to its subcommands where `--help` lists them as global.\n\n")
-	root := newRoot(io.Discard, io.Discard)
+	root := newRoot("dev", io.Discard, io.Discard)
 	for _, group := range root.Groups() {
 		var links []string
 		for _, cmd := range root.Commands() {

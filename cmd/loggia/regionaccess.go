@@ -4,7 +4,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -75,7 +76,7 @@ func (c clusterCommands) regionAccessDecide(verb, short string, state gallery.Re
 func regionAccessTable(list ...v1.RegionAccess) table {
 	t := table{head: []string{"REGION", "SUBSCRIPTION", "NAME", "STATE", "UPDATED", "REASON"}}
 	for _, a := range list {
-		t.add(a.Region, a.Subscription, dash(a.SubscriptionName), a.State, when(a.Updated), dash(a.Reason))
+		t.add(a.Region, a.Subscription, display.Dash(a.SubscriptionName), a.State, display.Time(a.Updated), display.Dash(a.Reason))
 	}
 	return t
 }

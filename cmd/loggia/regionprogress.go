@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 // Progress has a line per region for up to maxRegionLines regions. For more, it has a total and a line for each of the

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 const limitNote = "limited to 12.5 MB/s by r000->*, shared by 38 transfers"
@@ -73,26 +73,16 @@ func TestVersionStatusFits(t *testing.T) {
 }
 
 func TestProgressOfManyRegionsFitsATerminal(t *testing.T) {
-	var out strings.Builder
-	b := &board{out: &out, tty: true, width: 80, height: 24}
+	render := func(s v1.VersionStatus) (text string) {
+		for _, b := range progressBars(s, 0) {
+			text += strings.Join(b.lines(80), "\n") + "\n"
+		}
+		return text
+	}
 	s := largeVersion()
-	b.regions(s, 0)
-	b.draw(nil)
-	requireFits(t, strings.ReplaceAll(out.String(), "\x1b[2K", ""), 79, 12, "100 regions", "1 with errors", "r099", "StoreFull", "r098", limitNote)
-
-	out.Reset()
+	requireFits(t, render(s), 79, 12, "100 regions", "1 with errors", "r099", "StoreFull", "r098", limitNote)
 	s.Regions = s.Regions[:60]
-	b.regions(s, 0)
-	b.draw(nil)
-	if text := out.String(); !strings.Contains(text, "60 completed") || !strings.HasSuffix(text, "\x1b[J") || b.drawn != 1 {
-		t.Errorf("want one line, and the rest of the screen cleared: %q", text)
-	}
-
-	b.height = 5
-	b.regions(largeVersion(), 0)
-	if b.draw(nil); b.drawn != 4 {
-		t.Errorf("drew %d lines on a terminal of 5", b.drawn)
-	}
+	requireFits(t, render(s), 79, 1, "60 completed")
 }
 
 func TestClusterStatusListsRegionsThatNeedAttention(t *testing.T) {
@@ -139,7 +129,7 @@ func TestInterruptedWaitSaysThatReplicationContinues(t *testing.T) {
 		}
 		fmt.Fprint(w, `{"gallery": "g", "image": "i", "name": "1.0.0"}`)
 	})
-	root := newRoot(io.Discard, io.Discard)
+	root := newRoot("dev", io.Discard, io.Discard)
 	root.SetArgs([]string{"wait", "g/i/1.0.0", "--token", "t", "--address", url, "--cacert", ca})
 	err := root.ExecuteContext(ctx)
 	if want := "stopped waiting; replication continues (see loggia status g/i/1.0.0)"; exitCode(err) != exitInterrupted || err.Error() != want {

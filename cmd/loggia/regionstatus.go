@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 )
 
 // collectionText says when a region's garbage was collected last, what that freed, and what runs now.
@@ -14,10 +15,10 @@ func collectionText(c *v1.RegionCollection) string {
 	}
 	var out []string
 	if !c.Ended.IsZero() {
-		out = append(out, "last "+when(c.Ended), size(c.Freed)+" freed")
+		out = append(out, "last "+display.Time(c.Ended), display.Size(c.Freed)+" freed")
 	}
 	if c.Waiting > 0 {
-		out = append(out, size(c.Waiting)+" marked for deletion after the grace period")
+		out = append(out, display.Size(c.Waiting)+" marked for deletion after the grace period")
 	}
 	if len(c.Stopped) > 0 {
 		out = append(out, "ABORTED, nothing deleted: "+strings.Join(c.Stopped, "; "))
@@ -35,14 +36,14 @@ func checkText(c *v1.RegionCheck) string {
 	}
 	var out []string
 	if !c.Ended.IsZero() {
-		out = append(out, "last "+when(c.Ended), findings(c))
+		out = append(out, "last "+display.Time(c.Ended), findings(c))
 		if c.Repaired > 0 {
 			out = append(out, fmt.Sprintf("%d replicas repaired", c.Repaired))
 		}
 		if c.Whole.IsZero() {
 			out = append(out, fmt.Sprintf("first full scrub at %.0f%%", c.Percent))
 		} else {
-			out = append(out, fmt.Sprintf("last full scrub %s, next at %.0f%%", when(c.Whole), c.Percent))
+			out = append(out, fmt.Sprintf("last full scrub %s, next at %.0f%%", display.Time(c.Whole), c.Percent))
 		}
 	}
 	if c.Failed > 0 {

@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/tagedit"
 	"loggia/gallery"
 )
@@ -159,7 +160,7 @@ func (c resourceGroupCommands) resourceGroupDelete() *cobra.Command {
 func resourceGroupTable(groups ...resourceGroup) table {
 	t := table{head: []string{"GROUP", "LOCATION", "TAGS", "ID"}}
 	for _, g := range groups {
-		t.add(g.Name, g.Location, dash(strings.Join(tagLines(g.Tags), ",")), g.ID)
+		t.add(g.Name, g.Location, display.Dash(strings.Join(tagLines(g.Tags), ",")), g.ID)
 	}
 	return t
 }

@@ -1,15 +1,17 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/textinput"
 )
 
 func (c versionCommands) retentionCommand() *cobra.Command {
@@ -17,20 +19,12 @@ func (c versionCommands) retentionCommand() *cobra.Command {
 	cmd.AddCommand(c.retentionSet(),
 		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show the policy and what it does with each version", Args: cobra.ExactArgs(1),
 			Example: "  loggia retention show prod/debian",
-			RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-				n, err := names(args[0], 2)
-				if err != nil {
-					return err
-				}
+			RunE: c.callWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 				return c.printRetention(cl.Retention(cmd.Context(), n[0], n[1]))
 			})},
 		&cobra.Command{Use: "remove GALLERY/IMAGE", Short: "Remove the policy", Args: cobra.ExactArgs(1),
 			Example: "  loggia retention remove prod/debian",
-			RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-				n, err := names(args[0], 2)
-				if err != nil {
-					return err
-				}
+			RunE: c.callWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 				return cl.RemoveRetention(cmd.Context(), n[0], n[1])
 			})})
 	return cmd
@@ -57,11 +51,11 @@ Name an application as GALLERY/@APP.`,
 		case err != nil:
 			return err
 		case !f.Changed("keep") && !f.Changed("max-versions") && !f.Changed("max-age") && !f.Changed("keep-used"):
-			return usageError{errors.New("give at least one of --keep, --max-versions, --max-age and --keep-used")}
+			return clierr.Usagef("give at least one of --keep, --max-versions, --max-age and --keep-used")
 		case gallery.RetentionPolicy{KeepUsed: *keepUsed}.Validate() != nil:
-			return usageError{fmt.Errorf("--keep-used %s: must be 0, or 1 hour to 100 years", duration(*keepUsed))}
+			return clierr.Usagef("--keep-used %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*keepUsed))
 		case gallery.RetentionPolicy{MaxAge: *maxAge}.Validate() != nil:
-			return usageError{fmt.Errorf("--max-age %s: must be 0, or 1 hour to 100 years", duration(*maxAge))}
+			return clierr.Usagef("--max-age %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*maxAge))
 		}
 		current, err := cl.Retention(cmd.Context(), n[0], n[1])
 		if err != nil {
@@ -123,9 +117,9 @@ func (c versionCommands) printRetention(r v1.Retention, err error) error {
 		fmt.Fprintln(c.err, "policy: none")
 	} else {
 		fmt.Fprintf(c.err, "policy: --keep %d --max-versions %d --max-age %s", p.Keep, p.MaxVersions,
-			duration(time.Duration(p.MaxAgeSeconds)*time.Second))
+			textinput.FormatDuration(time.Duration(p.MaxAgeSeconds)*time.Second))
 		if p.KeepUsedSeconds > 0 {
-			fmt.Fprintf(c.err, " --keep-used %s", duration(time.Duration(p.KeepUsedSeconds)*time.Second))
+			fmt.Fprintf(c.err, " --keep-used %s", textinput.FormatDuration(time.Duration(p.KeepUsedSeconds)*time.Second))
 		}
 		fmt.Fprintln(c.err)
 		if p == (v1.RetentionPolicy{KeepUsedSeconds: p.KeepUsedSeconds}) {
@@ -137,7 +131,7 @@ func (c versionCommands) printRetention(r v1.Retention, err error) error {
 	}
 	t := table{head: []string{"VERSION", "PUBLISHED", "ACTION", "REASON"}}
 	for _, d := range r.Versions {
-		t.add(d.Version, when(d.Published), d.Action, d.Reason)
+		t.add(d.Version, display.Time(d.Published), d.Action, d.Reason)
 	}
 	return c.print(r, t)
 }

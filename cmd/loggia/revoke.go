@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -34,7 +35,7 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 		case err != nil:
 			return err
 		case *undo && (cmd.Flags().Changed("reason") || *dryRun):
-			return usageError{errors.New("--undo excludes --reason and --dry-run")}
+			return clierr.Usagef("--undo excludes --reason and --dry-run")
 		case *dryRun:
 			return c.printRemovalImpact(cmd, cl, n)
 		case *undo:

@@ -3,8 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -13,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -69,14 +69,14 @@ a similar role, run loggia acl role show.`,
 	f.StringSliceVar(&p.AssignableScopes, "scope", nil, "galleries, images or ARM ids at and below which the role can be assigned (default: the selected subscription)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(permission.Actions) == 0 {
-			return usageError{errors.New("--actions is required; for examples, run loggia acl role show ROLE")}
+			return clierr.Usagef("--actions is required; for examples, run loggia acl role show ROLE")
 		}
 		if err := cmp.Or(cleanActions("--actions", permission.Actions), cleanActions("--not-actions", permission.NotActions)); err != nil {
 			return err
 		}
 		p.RoleName, p.Permissions = args[0], []rolePermission{permission}
 		for i, value := range p.AssignableScopes {
-			id, err := c.idOfScope(cmd.Context(), cl, value)
+			id, err := c.scope.idOfScope(cmd.Context(), cl, value)
 			if err != nil {
 				return err
 			}
@@ -108,8 +108,8 @@ var actionPattern = regexp.MustCompile(`(?i)\*[^/]*$|.+/(read|write|delete|actio
 func cleanActions(flag string, actions []string) error {
 	for i, action := range actions {
 		if actions[i] = strings.TrimSpace(action); !actionPattern.MatchString(actions[i]) {
-			return usageError{fmt.Errorf("%s %.200q: must end in /read, /write, /delete, /action or *; "+
-				"for examples, run loggia acl role show ROLE", flag, action)}
+			return clierr.Usagef("%s %.200q: must end in /read, /write, /delete, /action or *; "+
+				"for examples, run loggia acl role show ROLE", flag, action)
 		}
 	}
 	return nil
@@ -160,7 +160,7 @@ func roleTable(r roleDefinition) (t table) {
 	add("Name", r.Properties.RoleName)
 	add("ID", r.Name)
 	add("Built in", yes(r.builtIn()))
-	add("Description", dash(r.Properties.Description))
+	add("Description", display.Dash(r.Properties.Description))
 	add("Assignable at", r.Properties.AssignableScopes...)
 	for _, p := range r.Properties.Permissions {
 		add("Actions", p.Actions...)

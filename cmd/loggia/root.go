@@ -3,13 +3,13 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/textinput"
 )
 
@@ -21,7 +21,7 @@ type cli struct {
 	address  []string
 	token    string
 	cacert   string
-	profile  string
+	version  string
 	scope    scope
 
 	tokenFile string
@@ -35,8 +35,9 @@ type cli struct {
 	ignoreTokenVariable bool // set by --context
 }
 
-func newRoot(out, errOut io.Writer) *cobra.Command {
-	c := &cli{out: out, err: errOut, ctx: context.Background()}
+// newRoot returns the loggia command with all its subcommands.
+func newRoot(version string, out, errOut io.Writer) *cobra.Command {
+	c := &cli{version: version, out: out, err: errOut, ctx: context.Background()}
 	root := &cobra.Command{
 		Use:   "loggia",
 		Short: "A self-hosted compute gallery",
@@ -69,25 +70,17 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		}
 		return c.checkOutputFile(cmd)
 	}
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
-	c.scope.addFlags(root)
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return clierr.Usage(err) })
+	c.addConnectionFlags(root)
 	f := root.PersistentFlags()
 	f.StringVarP(&c.format, "output", "o", env("LOGGIA_OUTPUT", "table"), "output format: table, json or yaml (for pull: the output file)")
-	f.StringSliceVar(&c.address, "address", textinput.List(env("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
-	f.StringVar(&c.token, "token", "", "access token (LOGGIA_TOKEN)")
-	f.StringVar(&c.tokenFile, "token-file", env("LOGGIA_TOKEN_FILE", ""),
-		"file with the access token; a running command picks up a new one (LOGGIA_TOKEN_FILE)")
-	f.StringVar(&c.profile, "profile", "", "write CPU, heap and blocking profiles to this directory")
-	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
-	f.StringVar(&c.contextName, "context", env("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
-	_ = root.RegisterFlagCompletionFunc("context", completeContexts) // fails only for an unknown flag
-	c.globalFlags = f
+	profileDir := f.String("profile", "", "write CPU, heap and blocking profiles to this directory")
 	root.AddCommand(c.commands()...)
 	addHelp(root)
 	c.applyConventions(root)
 	wrapArgs(root)
 	visitFlags(root, acceptDays)
-	c.profiled(root)
+	profiled(root, profileDir)
 	return root
 }
 
@@ -165,7 +158,7 @@ func wrapArgs(cmd *cobra.Command) {
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {
-				return usageError{fmt.Errorf("%w\nUsage: %s", err, cmd.UseLine())}
+				return clierr.Usagef("%w\nUsage: %s", err, cmd.UseLine())
 			}
 			return nil
 		}
@@ -191,16 +184,16 @@ func (c *cli) clientWith(token string) (*client.Client, error) {
 	if err := c.applyContext(); err != nil {
 		return nil, err
 	}
-	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + version,
+	cl, err := client.New(client.Options{Addresses: nodeURLs(c.address), Token: token, CACert: c.cacert, Agent: "loggia/" + c.version,
 		Zone: cmp.Or(c.zone, env("LOGGIA_ZONE", "")), TokenSource: c.renewing(token), Subscription: c.scope.subscription, ResourceGroup: c.scope.resourceGroup})
 	if err != nil {
-		return nil, usageError{err}
+		return nil, clierr.Usage(err)
 	}
 	return cl, nil
 }
 
 // call makes a subcommand's body that needs a client.
-func (c *cli) call(run func(cmd *cobra.Command, cl *client.Client, args []string) error) func(*cobra.Command, []string) error {
+func (c *cli) call(run action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		cl, err := c.client()
 		if err != nil {
@@ -209,4 +202,39 @@ func (c *cli) call(run func(cmd *cobra.Command, cl *client.Client, args []string
 		defer cl.Close()
 		return withSuggestion(cmd, cl, args, run(cmd, cl, args))
 	}
+}
+
+// callWithName is call for a command whose argument is GALLERY/IMAGE[/VERSION]. run gets the parts of that name.
+func (c *cli) callWithName(parts int, run action) func(*cobra.Command, []string) error {
+	return c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := names(args[0], parts)
+		if err != nil {
+			return err
+		}
+		return run(cmd, cl, n)
+	})
+}
+
+// action is the body of a command that talks to a cluster.
+type action func(cmd *cobra.Command, cl *client.Client, args []string) error
+
+// clientIn is like client, but looks names up in another scope.
+func (c *cli) clientIn(s scope) (*client.Client, error) {
+	scoped := *c
+	scoped.scope = s
+	return scoped.client()
+}
+
+// addConnectionFlags adds the global flags that select the cluster, the credentials and the scope.
+func (c *cli) addConnectionFlags(root *cobra.Command) {
+	c.scope.addFlags(root)
+	f := root.PersistentFlags()
+	f.StringSliceVar(&c.address, "address", textinput.List(env("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
+	f.StringVar(&c.token, "token", "", "access token (LOGGIA_TOKEN)")
+	f.StringVar(&c.tokenFile, "token-file", env("LOGGIA_TOKEN_FILE", ""),
+		"file with the access token; a running command picks up a new one (LOGGIA_TOKEN_FILE)")
+	f.StringVar(&c.cacert, "cacert", env("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
+	f.StringVar(&c.contextName, "context", env("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
+	_ = root.RegisterFlagCompletionFunc("context", completeContexts) // fails only for an unknown flag
+	c.globalFlags = f
 }

@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/textinput"
 )
 
@@ -22,9 +24,9 @@ activate the new CA, then retire the old one.`,
   loggia operator ca retire --cacert bundle.crt`}
 	cmd.AddCommand(
 		c.keyStatusCommand("status", "Show the trusted CAs and each node's certificate",
-			"  loggia operator ca status", c.printCAs),
+			"  loggia operator ca status", func(keys v1.ClusterKeys) error { return c.printCAs(keys) }),
 		c.keyStatusCommand("export", "Print the trusted CAs in PEM, for LOGGIA_CACERT",
-			"  loggia operator ca export > bundle.crt", c.printBundle),
+			"  loggia operator ca export > bundle.crt", func(keys v1.ClusterKeys) error { return c.printBundle(keys) }),
 		c.caStepCommand(v1.RotatePrepare, "Create a new CA that nodes trust but do not use yet"),
 		c.caStepCommand(v1.RotateActivate, "Reissue all node certificates from the new CA; clients must trust it by now"),
 		c.caStepCommand(v1.RotateRetire, "Stop trusting the old CA, and the join tokens that pin it"),
@@ -82,8 +84,8 @@ func (c operatorCommands) checkTrustsNextCA(keys v1.ClusterKeys) error {
 		}
 	}
 	if trusted["active"] && !trusted["next"] {
-		return usageError{fmt.Errorf(`--cacert: %s lacks the new CA, so this client would lose access; `+
-			`run "loggia operator ca export > bundle.crt" and install that file on every client first`, c.cacert)}
+		return clierr.Usagef(`--cacert: %s lacks the new CA, so this client would lose access; `+
+			`run "loggia operator ca export > bundle.crt" and install that file on every client first`, c.cacert)
 	}
 	return nil
 }
@@ -130,7 +132,7 @@ func (c operatorCommands) printBundle(keys v1.ClusterKeys) error {
 func (c operatorCommands) printCAs(keys v1.ClusterKeys) error {
 	t := table{head: []string{"CA", "SHA-256", "EXPIRES"}}
 	for _, ca := range keys.CAs {
-		t.add(ca.Role, ca.Fingerprint, when(ca.Expires))
+		t.add(ca.Role, ca.Fingerprint, display.Time(ca.Expires))
 	}
 	err := c.printKeys(keys, t)
 	switch keys.CAPhase {
@@ -154,7 +156,7 @@ func (c operatorCommands) printKeys(keys v1.ClusterKeys, summary table) error {
 		} else if !node.Current {
 			state = "behind"
 		}
-		summary.add(node.ID, node.Region, when(node.CertificateExpires), state)
+		summary.add(node.ID, node.Region, display.Time(node.CertificateExpires), state)
 	}
 	return c.print(keys, summary)
 }

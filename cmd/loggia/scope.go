@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/azure/armid"
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 )
 
@@ -44,11 +45,11 @@ func (s *scope) resolveIDs(cmd *cobra.Command, args []string) error {
 		}
 		if cmd.Flags().Changed("subscription") && !strings.EqualFold(s.subscription, of.subscription) ||
 			cmd.Flags().Changed("resource-group") && !strings.EqualFold(s.resourceGroup, of.resourceGroup) {
-			return usageError{fmt.Errorf("%q includes its subscription and resource group; omit --subscription and --resource-group", arg)}
+			return clierr.Usagef("%q includes its subscription and resource group; omit --subscription and --resource-group", arg)
 		}
 		if form := strings.Trim(placeholders[i], "[]"); !strings.Contains(form, "[") &&
 			strings.Count(form, "/") != strings.Count(name, "/") {
-			return usageError{fmt.Errorf("%q is the id of %s, but the command takes %s", arg, name, form)}
+			return clierr.Usagef("%q is the id of %s, but the command takes %s", arg, name, form)
 		}
 		args[i], *s = name, of
 	}
@@ -70,8 +71,8 @@ func parseResourceID(arg string) (string, scope, error) {
 			return strings.Join(parts, "/"), of, nil
 		}
 	}
-	return "", scope{}, usageError{fmt.Errorf("%.300q: a resource id must have the form /subscriptions/ID/resourceGroups/GROUP"+
-		"/providers/Microsoft.Compute/galleries/GALLERY[/images/IMAGE[/versions/VERSION]]", arg)}
+	return "", scope{}, clierr.Usagef("%.300q: a resource id must have the form /subscriptions/ID/resourceGroups/GROUP"+
+		"/providers/Microsoft.Compute/galleries/GALLERY[/images/IMAGE[/versions/VERSION]]", arg)
 }
 
 // groupID returns the ARM id of the selected resource group. Commands that call ARM build their paths on it.
@@ -102,7 +103,7 @@ func resolveBases(ctx context.Context, cl *client.Client, values []string) ([]st
 				return nil, err
 			}
 			if of.subscription != string(sub) {
-				return nil, usageError{fmt.Errorf("--base: %q must be in the subscription of the new version, %s", base, sub)}
+				return nil, clierr.Usagef("--base: %q must be in the subscription of the new version, %s", base, sub)
 			}
 			bases[i] = name
 		}

@@ -4,21 +4,19 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/cmd/loggia/workflow/setup"
+	"loggia/internal/textinput"
 )
 
 func TestSecretInPlaceOfItsPathIsNotPrinted(t *testing.T) {
 	const secret = "Aa1Bb2Cc3Dd4Ee5Ff6Gg7Hh8"
-	errorOf := func(_ any, err error) error { return err }
-	for name, err := range map[string]error{
-		"--token-file":  errorOf((&cli{tokenFile: secret}).currentToken()),
-		"--verify-key":  (&verifyFlags{files: []string{secret}}).load(),
-		"--require-key": errorOf(readRequiredKey(secret)),
-		"a JWK":         errorOf(readSmall(secret, maxKeyFile)),
-		"a saved path":  errorOf(setup.PermanentPath("--token-file", secret)),
+	isolateUser(t)
+	for _, line := range []string{
+		"whoami --token-file", "pull g/i/latest -o disk.raw --verify-key", "channel set g/i/stable --require-key",
+		"acl principal key add ci key1", "context add a --token-file",
 	} {
-		if err == nil || strings.Contains(err.Error(), secret) {
-			t.Errorf("%s: %v", name, err)
+		_, err := runOffline(t, append(strings.Fields(line), secret)...)
+		if err == nil || strings.Contains(err.Error(), secret) || !strings.Contains(err.Error(), textinput.ErrSecretAsPath.Error()) {
+			t.Errorf("%s: %v", line, err)
 		}
 	}
 }

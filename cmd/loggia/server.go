@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/node"
 	"loggia/node/config"
 )
@@ -31,7 +32,7 @@ from the environment (LOGGIA_SERVER_...), then from the file, then from defaults
 SIGHUP reloads the log level, host names, certificates and store credentials.`}
 	options := serverOptions(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return serve(cmd.Context(), options, c.err)
+		return serve(cmd.Context(), c.version, options, c.err)
 	}
 	return cmd
 }
@@ -52,7 +53,7 @@ func serverOptions(cmd *cobra.Command) func() (config.Options, error) {
 }
 
 // serve runs a node until ctx ends or the node must stop.
-func serve(ctx context.Context, load func() (config.Options, error), out io.Writer) error {
+func serve(ctx context.Context, version string, load func() (config.Options, error), out io.Writer) error {
 	// Go exits with 2 after a panic, which the systemd unit takes for invalid configuration. This ends it with SIGABRT.
 	debug.SetTraceback("crash")
 	hangup := make(chan os.Signal, 1)
@@ -60,7 +61,7 @@ func serve(ctx context.Context, load func() (config.Options, error), out io.Writ
 	defer signal.Stop(hangup)
 	o, err := load()
 	if err != nil {
-		return usageError{err}
+		return clierr.Usage(err)
 	}
 	debug.SetMemoryLimit(int64(o.Memory.Limit))
 	var level slog.LevelVar

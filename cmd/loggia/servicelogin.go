@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"time"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/textinput"
 )
 
@@ -34,8 +34,8 @@ func (s serviceCredentials) given() bool { return s.secret != "" || s.tokenFile 
 // login reads the token file each time, since Kubernetes replaces it.
 func (s serviceCredentials) login(ctx context.Context, cl *client.Client) (string, time.Time, error) {
 	if s.clientID == "" {
-		return "", time.Time{}, usageError{errors.New("LOGGIA_CLIENT_ID is required with a client secret or federated token; " +
-			"loggia acl principal list shows client ids")}
+		return "", time.Time{}, clierr.Usagef("LOGGIA_CLIENT_ID is required with a client secret or federated token; " +
+			"loggia acl principal list shows client ids")
 	}
 	ctx, cancel := context.WithTimeout(ctx, serviceLoginTimeout)
 	defer cancel()

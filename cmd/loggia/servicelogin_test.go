@@ -66,7 +66,7 @@ func TestIssuerAddWarnsOfPublicCI(t *testing.T) {
 	})
 	for flag, want := range map[string]bool{"--auto-create": true, "--auto-create=false": false} {
 		var warnings strings.Builder
-		root := newRoot(io.Discard, &warnings)
+		root := newRoot("dev", io.Discard, &warnings)
 		root.SetArgs([]string{"acl", "issuer", "add", "ci", "--url", "https://gitlab.com", "--client-id", "loggia", flag,
 			"--address", url, "--cacert", ca, "--token", "t"})
 		if err := root.ExecuteContext(t.Context()); err != nil || strings.Contains(warnings.String(), "any stranger") != want {

@@ -12,7 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 )
@@ -78,7 +79,7 @@ func (c shareCommands) shareRecipients(operation gallery.SharingOperation, short
 	tenants := cmd.Flags().StringSlice("tenant-ids", nil, "the consumers' tenants, by id or, if you can list them, by name (at most 5 per gallery)")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(*subscriptions)+len(*tenants) == 0 {
-			return usageError{errors.New("give --subscription-ids or --tenant-ids")}
+			return clierr.Usagef("give --subscription-ids or --tenant-ids")
 		}
 		if err := c.resolveRecipients(cmd.Context(), cl, *subscriptions, *tenants); err != nil {
 			return err
@@ -92,9 +93,7 @@ func (c shareCommands) shareRecipients(operation gallery.SharingOperation, short
 // resolveRecipients replaces names with ids.
 func (c shareCommands) resolveRecipients(ctx context.Context, cl *client.Client, subscriptions, tenants []string) (err error) {
 	connect := func(subscription string) (*client.Client, error) {
-		scoped := *c.cli
-		scoped.scope = scope{subscription: subscription}
-		return scoped.client()
+		return c.clientIn(scope{subscription: subscription})
 	}
 	for i, name := range subscriptions {
 		if subscriptions[i], err = lookup.Subscription(ctx, name, connect); err != nil {
@@ -127,7 +126,7 @@ func (c shareCommands) shareCommunity() *cobra.Command {
 			if flag, rest, _ := strings.Cut(text, ": "); strings.HasPrefix(rest, flag) {
 				text = rest // a list of several errors repeats the first field
 			}
-			return usageError{errors.New(text)}
+			return clierr.Usage(errors.New(text))
 		}
 		return c.updateSharing(cmd.Context(), cl, args[0], sharingUpdate{Operation: gallery.ShareEnableCommunity, Community: info})
 	})

@@ -2,14 +2,15 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/signing"
 	"loggia/gallery"
 	"loggia/internal/signature"
@@ -26,7 +27,7 @@ type signOptions struct {
 func (c signatureCommands) signCommand() *cobra.Command {
 	var o signOptions
 	cmd := &cobra.Command{Use: "sign GALLERY/IMAGE/VERSION", Short: "Sign a version", GroupID: groupImages,
-		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeVersion,
+		Args: cobra.ExactArgs(1), ValidArgsFunction: c.completeVersion(),
 		Long: `Sign a statement of the version's name and content, and attach it as a Sigstore bundle. One signature
 holds for every region and output format. Hosts check it with --verify-key. Name an application as
 GALLERY/@APP/VERSION; its statement also covers the scripts.
@@ -47,7 +48,7 @@ attach the result with --bundle.`,
 			return err
 		}
 		if withKey, withBundle := o.key != "", o.bundle != ""; withKey && withBundle || (withKey || withBundle) == o.printStatement {
-			return usageError{errors.New("give exactly one of --key, --bundle and --print-statement")}
+			return clierr.Usagef("give exactly one of --key, --bundle and --print-statement")
 		}
 		if err := checkSignedAs(o.signedAs); err != nil {
 			return err
@@ -64,7 +65,7 @@ func numberedVersion(arg string) (signing.Name, error) {
 		return signing.Name{}, err
 	}
 	if _, err := gallery.ParseVersion(n[2]); err != nil {
-		return signing.Name{}, usageError{fmt.Errorf("%q: name the version by its number, such as 1.0.0", arg)}
+		return signing.Name{}, clierr.Usagef("%q: name the version by its number, such as 1.0.0", arg)
 	}
 	return signing.Name{Gallery: n[0], Image: n[1], Version: n[2]}, nil
 }
@@ -127,7 +128,7 @@ func (c signatureCommands) sign(ctx context.Context, cl *client.Client, n signin
 func signatureTable(list ...v1.Signature) table {
 	t := table{head: []string{"ID", "KEY", "SIGNED AS", "ATTACHED", "BY"}}
 	for _, s := range list {
-		t.add(s.ID, dash(s.Key), dash(s.SignedAs), when(s.Created), dash(s.CreatedBy))
+		t.add(s.ID, display.Dash(s.Key), display.Dash(s.SignedAs), display.Time(s.Created), display.Dash(s.CreatedBy))
 	}
 	return t
 }
@@ -151,7 +152,7 @@ func (c signatureCommands) signatureCommand() *cobra.Command {
 			return err
 		}
 		if len(args) == 1 && len(all) > 1 {
-			return usageError{fmt.Errorf("%s has %d signatures; add an id from loggia signature list", args[0], len(all))}
+			return clierr.Usagef("%s has %d signatures; add an id from loggia signature list", args[0], len(all))
 		}
 		for _, s := range all {
 			if len(args) == 1 || s.ID == args[1] {
@@ -170,7 +171,7 @@ func (c signatureCommands) signatureCommand() *cobra.Command {
 		return cl.DeleteSignature(cmd.Context(), n.Gallery, n.Image, n.Version, args[1])
 	})
 	for _, sub := range []*cobra.Command{list, c.verifyCommand(), export, remove} {
-		sub.ValidArgsFunction = c.completeVersion
+		sub.ValidArgsFunction = c.completeVersion()
 		cmd.AddCommand(sub)
 	}
 	return cmd
@@ -181,13 +182,9 @@ func (c signatureCommands) verifyCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "verify GALLERY/IMAGE/VERSION", Short: "Verify a version's signature without downloading it",
 		Args: cobra.ExactArgs(1), Example: "  loggia signature verify prod/debian/latest --verify-key pub.pem"}
 	verify.add(cmd)
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if !verify.enabled() {
-			return usageError{errors.New("--verify-key is required: a public key in PEM")}
+			return clierr.Usagef("--verify-key is required: a public key in PEM")
 		}
 		if err := verify.load(); err != nil {
 			return err
@@ -214,15 +211,17 @@ func listSignatures(ctx context.Context, cl *client.Client, arg string) ([]v1.Si
 	return list.Value, err
 }
 
-func (c signatureCommands) completeVersion(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	if len(args) == 0 {
-		return completer(c).propose(path(3), typed)
-	}
-	return completer(c).propose(func(ctx context.Context, cl *client.Client, _ string) (ids []string) {
-		all, _ := listSignatures(ctx, cl, args[0]) // nothing to offer is no error
-		for _, s := range all {
-			ids = append(ids, s.ID)
+func (c signatureCommands) completeVersion() cobra.CompletionFunc {
+	return func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		if len(args) == 0 {
+			return completer(c).propose(path(3), typed)
 		}
-		return ids
-	}, typed)
+		return completer(c).propose(func(ctx context.Context, cl *client.Client, _ string) (ids []string) {
+			all, _ := listSignatures(ctx, cl, args[0]) // nothing to offer is no error
+			for _, s := range all {
+				ids = append(ids, s.ID)
+			}
+			return ids
+		}, typed)
+	}
 }

@@ -1,11 +1,11 @@
 package main
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 )
 
@@ -18,7 +18,7 @@ func addSoftDeleteFlags(cmd *cobra.Command) {
 func changedSoftDelete(cmd *cobra.Command) (enabled *bool, days *int, err error) {
 	if n, _ := cmd.Flags().GetInt("soft-delete-days"); cmd.Flags().Changed("soft-delete-days") {
 		if n < 1 || n > gallery.MaxSoftDeleteDays {
-			return nil, nil, usageError{fmt.Errorf("--soft-delete-days: %d: must be 1 to %d", n, gallery.MaxSoftDeleteDays)}
+			return nil, nil, clierr.Usagef("--soft-delete-days: %d: must be 1 to %d", n, gallery.MaxSoftDeleteDays)
 		}
 		enabled, days = new(true), &n
 	}
@@ -31,18 +31,14 @@ func changedSoftDelete(cmd *cobra.Command) (enabled *bool, days *int, err error)
 func (c versionCommands) versionListDeleted() *cobra.Command {
 	cmd := &cobra.Command{Use: "list-deleted GALLERY/IMAGE", Short: "List the soft-deleted versions of an image",
 		Args: cobra.ExactArgs(1), Example: "  loggia version list-deleted prod/debian"}
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 2)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		deleted, err := cl.DeletedVersions(cmd.Context(), n[0], n[1])
 		if err != nil {
 			return err
 		}
 		t := table{head: []string{"VERSION", "DELETED", "BY", "RESTORABLE UNTIL"}}
 		for _, d := range deleted.Value {
-			t.add(shortResource(d.ID), when(d.Deleted), dash(d.DeletedBy), when(d.Expires))
+			t.add(shortResource(d.ID), display.Time(d.Deleted), display.Dash(d.DeletedBy), display.Time(d.Expires))
 		}
 		return c.print(deleted.Value, t)
 	})
@@ -52,11 +48,7 @@ func (c versionCommands) versionListDeleted() *cobra.Command {
 func (c versionCommands) versionRestore() *cobra.Command {
 	cmd := &cobra.Command{Use: "restore GALLERY/IMAGE/VERSION", Short: "Restore a soft-deleted version",
 		Args: cobra.ExactArgs(1), Example: "  loggia version restore prod/debian/1.0.0"}
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		v, err := cl.RestoreVersion(cmd.Context(), n[0], n[1], n[2])
 		if err != nil {
 			return err
@@ -69,11 +61,7 @@ func (c versionCommands) versionRestore() *cobra.Command {
 func (c versionCommands) versionPurge() *cobra.Command {
 	cmd := &cobra.Command{Use: "purge GALLERY/IMAGE/VERSION", Short: "Permanently delete a soft-deleted version",
 		Args: cobra.ExactArgs(1), Example: "  loggia version purge prod/debian/1.0.0"}
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		return cl.PurgeVersion(cmd.Context(), n[0], n[1], n[2])
 	})
 	return cmd

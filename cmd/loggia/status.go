@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,8 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/printable"
+	"loggia/internal/textinput"
 )
 
 // statusCommands shows the state of the cluster and of replication.
@@ -31,7 +33,7 @@ func (c statusCommands) statusCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&wide, "wide", false, "list every region, and for a version every replica with all columns")
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if (watch || len(args) == 1) && query != (v1.StatusQuery{}) {
-			return usageError{errors.New("filter and paging flags cannot be combined with --watch or a version argument")}
+			return clierr.Usagef("filter and paging flags cannot be combined with --watch or a version argument")
 		}
 		if len(args) == 1 {
 			n, err := names(args[0], 3)
@@ -46,14 +48,14 @@ func (c statusCommands) statusCommand() *cobra.Command {
 				return err
 			}
 			c.aged(s.StateAge)
-			if wide || c.format == "json" || c.format == "yaml" {
+			if wide || !c.printsTables() {
 				c.warnIfWithheld(s)
 				return c.print(s, replicaTable(s))
 			}
 			return c.printVersionStatus(s)
 		}
 		if cmd.Flags().Changed("subscription") || cmd.Flags().Changed("resource-group") {
-			return usageError{errors.New("--subscription and --resource-group need a version argument; the cluster status covers all subscriptions")}
+			return clierr.Usagef("--subscription and --resource-group need a version argument; the cluster status covers all subscriptions")
 		}
 		if watch {
 			return c.follow(cmd.Context(), cl, "", statusView{wide: wide})
@@ -65,7 +67,7 @@ func (c statusCommands) statusCommand() *cobra.Command {
 
 // ageText says of a state of so many seconds that it may be old.
 func ageText(age float64) string {
-	return fmt.Sprintf("the connected node has no leader; its state is %s old", duration(time.Duration(age*float64(time.Second)).Round(time.Second)))
+	return fmt.Sprintf("the connected node has no leader; its state is %s old", textinput.FormatDuration(time.Duration(age*float64(time.Second)).Round(time.Second)))
 }
 
 // aged tells a person that an answer may be old.
@@ -105,13 +107,13 @@ func (c statusCommands) follow(ctx context.Context, cl *client.Client, version s
 	return err
 }
 
-// regions shows the progress of a version, from a state of that age.
-func (b *board) regions(s v1.VersionStatus, age float64) {
+// progressBars returns the progress of a version. If age is set, the first bar says that the state may be stale.
+func progressBars(s v1.VersionStatus, age float64) []bar {
 	bars := regionBars(s.Regions)
 	if age > 0 && len(bars) > 0 {
 		bars[0].note, bars[0].keepNote = bars[0].note+"; "+ageText(age), true
 	}
-	b.replace(bars)
+	return bars
 }
 
 func replicaTable(list ...v1.VersionStatus) table {
@@ -125,7 +127,7 @@ func replicaTable(list ...v1.VersionStatus) table {
 			for _, p := range r.Replicas {
 				rate, eta, fault := "-", "-", "-"
 				if p.Rate > 0 {
-					rate = size(int64(p.Rate)) + "/s"
+					rate = display.Size(int64(p.Rate)) + "/s"
 				}
 				if p.ETA > 0 {
 					eta = (time.Duration(p.ETA * float64(time.Second))).Round(time.Second).String()
@@ -137,7 +139,7 @@ func replicaTable(list ...v1.VersionStatus) table {
 					fault = p.Reason + ": " + p.LastError
 				}
 				t.add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, p.State, lun(p.LUN), fmt.Sprint(p.Slot), p.Store,
-					size(p.Total), size(p.Have), size(p.Sent), leftText(p), rate, eta, dash(sourceText(p)), dash(stepText(p)), fmt.Sprint(p.Retries), dash(p.Priority), size(p.BytesRead), fault)
+					display.Size(p.Total), display.Size(p.Have), display.Size(p.Sent), leftText(p), rate, eta, display.Dash(sourceText(p)), display.Dash(stepText(p)), fmt.Sprint(p.Retries), display.Dash(p.Priority), display.Size(p.BytesRead), fault)
 			}
 		}
 	}
@@ -146,9 +148,9 @@ func replicaTable(list ...v1.VersionStatus) table {
 
 func leftText(p v1.Replica) string {
 	if p.UpperBound {
-		return "at most " + size(p.Left)
+		return "at most " + display.Size(p.Left)
 	}
-	return size(p.Left)
+	return display.Size(p.Left)
 }
 
 // stateText is a version's state, why it is withheld, and why a disk of it could not be imported.
@@ -173,7 +175,7 @@ func sourceText(p v1.Replica) string {
 		case len(p.Sources) == 1 || s.Rate < 1:
 			out = append(out, s.Name)
 		default:
-			out = append(out, fmt.Sprintf("%s %s/s", s.Name, size(int64(s.Rate))))
+			out = append(out, fmt.Sprintf("%s %s/s", s.Name, display.Size(int64(s.Rate))))
 		}
 	}
 	if len(out) == 0 {
@@ -211,7 +213,7 @@ func statusTable(s v1.Status, view statusView) table {
 	t := table{}
 	t.add("cluster", s.Cluster)
 	t.add("served by", s.Node+" in "+s.Region)
-	t.add("leader", dash(s.Leader))
+	t.add("leader", display.Dash(s.Leader))
 	t.add("cluster version", clusterVersionText(s))
 	t.add("applied index", fmt.Sprint(s.Applied))
 	t.add("members", fmt.Sprint(len(s.Members)))

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/internal/printable"
 )
 

@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 )
 
 // steeringCommands limits, pauses and resumes replication.
@@ -68,7 +69,7 @@ func (c steeringCommands) limitRemove() *cobra.Command {
 func limitTable(list ...v1.Limit) table {
 	t := table{head: []string{"FROM", "TO", "RATE", "SET", "BY"}}
 	for _, l := range list {
-		t.add(limitSide(l.From, l.FromNode), limitSide(l.To, l.ToNode), l.Rate, when(l.Updated), dash(l.By))
+		t.add(limitSide(l.From, l.FromNode), limitSide(l.To, l.ToNode), l.Rate, display.Time(l.Updated), display.Dash(l.By))
 	}
 	return t
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 )
 
 func TestSteps(t *testing.T) {

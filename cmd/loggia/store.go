@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -11,7 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/backoff"
 )
 
 // storeCommands lists, drains and removes stores.
@@ -49,7 +51,7 @@ Each replica stays readable until its new copy is complete. The drain runs on th
 		switch {
 		case err != nil:
 		case *wait && *cancel:
-			err = usageError{errors.New("--wait cannot be used with --cancel")}
+			err = clierr.Usagef("--wait cannot be used with --cancel")
 		case *cancel:
 			err = cl.CancelDrain(cmd.Context(), region, name)
 		default:
@@ -88,9 +90,7 @@ func (c storeCommands) awaitDrain(ctx context.Context, cl *client.Client, region
 			fmt.Fprintln(c.err, line)
 			shown = line
 		}
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
+		if backoff.Sleep(ctx, time.Second) != nil {
 			return ctx.Err()
 		}
 	}
@@ -111,7 +111,7 @@ again, empty, when it restarts.`,
 			return err
 		}
 		if removal.Force && !removal.Lost {
-			return usageError{errors.New("--force requires --lost")}
+			return clierr.Usagef("--force requires --lost")
 		}
 		removed, err := cl.RemoveStore(cmd.Context(), region, name, removal)
 		if err != nil {
@@ -131,7 +131,7 @@ again, empty, when it restarts.`,
 func splitStorePath(arg string) (region, name string, err error) {
 	region, name, _ = strings.Cut(arg, "/")
 	if strings.Trim(region, ".") == "" || strings.Trim(name, ".") == "" || strings.Contains(name, "/") {
-		return "", "", usageError{fmt.Errorf("%.100q: expected REGION/NAME, as shown by `loggia store list`", arg)}
+		return "", "", clierr.Usagef("%.100q: expected REGION/NAME, as shown by `loggia store list`", arg)
 	}
 	return region, name, nil
 }
@@ -149,7 +149,7 @@ func storeStatusTable(all ...v1.StoreStatus) table {
 	for _, s := range all {
 		free := "-"
 		if s.Total > 0 {
-			free = size(s.Free)
+			free = display.Size(s.Free)
 		}
 		var notes []string
 		if problem := cmp.Or(s.DrainError, s.Reason); problem != "" {
@@ -161,9 +161,9 @@ func storeStatusTable(all ...v1.StoreStatus) table {
 		if s.Draining && s.Replicas+s.Uploads == 0 {
 			notes = append(notes, "drained, ready to remove")
 		}
-		t.add(s.Region+"/"+s.Name, storeStateText(s.Store), s.Class, dash(s.Zone), fmt.Sprint(len(s.Nodes)),
+		t.add(s.Region+"/"+s.Name, storeStateText(s.Store), s.Class, display.Dash(s.Zone), fmt.Sprint(len(s.Nodes)),
 			fmt.Sprint(s.Replicas), fmt.Sprint(s.Pending), fmt.Sprint(len(s.LastCopies)), free, s.Location,
-			dash(strings.Join(append(notes, s.Warnings...), "; ")))
+			display.Dash(strings.Join(append(notes, s.Warnings...), "; ")))
 	}
 	return t
 }

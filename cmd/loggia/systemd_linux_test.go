@@ -17,7 +17,7 @@ import (
 func TestServerPanicEndsWithASignal(t *testing.T) {
 	if os.Getenv("LOGGIA_TEST_PANIC") != "" {
 		_ = syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{})
-		_ = serve(t.Context(), func() (config.Options, error) { panic("bug") }, io.Discard)
+		_ = serve(t.Context(), "dev", func() (config.Options, error) { panic("bug") }, io.Discard)
 	}
 	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 	child.Env = append(os.Environ(), "LOGGIA_TEST_PANIC=1")

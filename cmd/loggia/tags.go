@@ -2,13 +2,13 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/tagedit"
 )
 
@@ -33,11 +33,11 @@ func tagEdit(cmd *cobra.Command) (edit tagedit.Edit, _ error) {
 	}
 	for _, key := range edit.Remove {
 		if key == "" || strings.Contains(key, "=") {
-			return edit, usageError{fmt.Errorf("--remove-tag: %q: must be a key without a value", key)}
+			return edit, clierr.Usagef("--remove-tag: %q: must be a key without a value", key)
 		}
 		for added := range add {
 			if strings.EqualFold(key, added) {
-				return edit, usageError{fmt.Errorf("the tag %q is in both --add-tag and --remove-tag; --add-tag alone replaces its value", key)}
+				return edit, clierr.Usagef("the tag %q is in both --add-tag and --remove-tag; --add-tag alone replaces its value", key)
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func parseTags(flag string, list []string) (map[string]string, error) {
 	for _, item := range list {
 		k, v, ok := strings.Cut(item, "=")
 		if !ok || k == "" {
-			return nil, usageError{fmt.Errorf("%s: %q: must be KEY=VALUE", flag, item)}
+			return nil, clierr.Usagef("%s: %q: must be KEY=VALUE", flag, item)
 		}
 		m[k] = v
 	}

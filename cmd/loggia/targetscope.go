@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 	"loggia/internal/printable"
 )
@@ -23,29 +24,29 @@ func addScopeFlag(flags *pflag.FlagSet) {
 }
 
 // targetScope returns the id given by --scope, the argument, the resource group or the subscription, in that order.
-func (c *cli) targetScope(cmd *cobra.Command, cl *client.Client, args []string) (string, error) {
+func (s *scope) targetScope(cmd *cobra.Command, cl *client.Client, args []string) (string, error) {
 	ctx := cmd.Context()
 	switch id := changedText(cmd, "scope"); {
 	case id != nil && len(args) > 0:
-		return "", usageError{fmt.Errorf("--scope: %.100q: excludes a gallery argument", *id)}
+		return "", clierr.Usagef("--scope: %.100q: excludes a gallery argument", *id)
 	case id != nil:
-		scope, err := c.idOfScope(ctx, cl, *id)
+		scope, err := s.idOfScope(ctx, cl, *id)
 		return strings.TrimRight(scope, "/"), err
 	case len(args) > 0:
-		return c.idOfTarget(ctx, cl, args[0])
-	case c.scope.resourceGroup != "":
-		return c.scope.groupID(ctx, cl)
+		return s.idOfTarget(ctx, cl, args[0])
+	case s.resourceGroup != "":
+		return s.groupID(ctx, cl)
 	}
 	sub, err := cl.SubscriptionID(ctx)
 	return sub.Scope(), err
 }
 
 // idOfScope converts the value of a --scope flag, which is an ARM id or a short name.
-func (c *cli) idOfScope(ctx context.Context, cl *client.Client, value string) (string, error) {
+func (s *scope) idOfScope(ctx context.Context, cl *client.Client, value string) (string, error) {
 	if strings.HasPrefix(value, "/") {
 		return value, nil
 	}
-	id, err := c.idOfTarget(ctx, cl, value)
+	id, err := s.idOfTarget(ctx, cl, value)
 	if err != nil {
 		return "", fmt.Errorf("--scope %.100q: %w", value, err)
 	}
@@ -74,7 +75,7 @@ func (c *cli) warnOfMissingScope(ctx context.Context, cl *client.Client, id stri
 }
 
 // idOfTarget converts a short name. A gallery that is deleted or unreadable is taken to be in the selected resource group.
-func (c *cli) idOfTarget(ctx context.Context, cl *client.Client, name string) (string, error) {
+func (s *scope) idOfTarget(ctx context.Context, cl *client.Client, name string) (string, error) {
 	parts, err := names(name, min(strings.Count(name, "/")+1, 3))
 	if err != nil {
 		return "", err
@@ -82,7 +83,7 @@ func (c *cli) idOfTarget(ctx context.Context, cl *client.Client, name string) (s
 	g, err := cl.Gallery(ctx, parts[0])
 	id := g.ID
 	if errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrForbidden) {
-		id, err = c.scope.groupID(ctx, cl)
+		id, err = s.groupID(ctx, cl)
 		id += "/providers/Microsoft.Compute/galleries/" + parts[0]
 	}
 	if len(parts) > 1 {
@@ -118,5 +119,5 @@ func checkChoice(flag, value string, choices ...string) error {
 	if value == "" || slices.ContainsFunc(choices, func(c string) bool { return strings.EqualFold(c, value) }) {
 		return nil
 	}
-	return usageError{fmt.Errorf("--%s: %.64q: must be one of %s", flag, value, strings.Join(choices, ", "))}
+	return clierr.Usagef("--%s: %.64q: must be one of %s", flag, value, strings.Join(choices, ", "))
 }

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	transfer "loggia/transfer/publish"
@@ -66,18 +68,19 @@ func (c publishCommands) uploadSnapshot(ctx context.Context, cl *client.Client, 
 
 func snapshotTable(s v1.Snapshot) table {
 	return table{head: []string{"GROUP", "NAME", "LOCATION", "SIZE", "STATE"},
-		rows: [][]string{{s.ResourceGroup, s.Name, s.Location, size(s.Size), s.State}}}
+		rows: [][]string{{s.ResourceGroup, s.Name, s.Location, display.Size(s.Size), s.State}}}
 }
 
 // uploadBar shows the upload of one disk. It implements publish.Tracker.
 type uploadBar struct {
 	board      *board
+	out        io.Writer
 	name, path string
 	started    time.Time
 }
 
 func (u uploadBar) Progress(p transfer.Progress) {
-	shown := bar{name: u.name, done: p.AllocatedRead, total: p.Allocated, note: size(p.SentStored) + " sent"}
+	shown := bar{name: u.name, done: p.AllocatedRead, total: p.Allocated, note: display.Size(p.SentStored) + " sent"}
 	shown.pace(time.Since(u.started))
 	u.board.set(shown)
 }
@@ -87,7 +90,7 @@ func (u uploadBar) Note(text string) { u.board.set(bar{name: u.name, note: text}
 func (u uploadBar) Done(result transfer.Result, err error) {
 	u.board.close()
 	if err == nil {
-		fmt.Fprintf(u.board.out, "%s: %s of data, sent %s in %s\n", u.path, size(result.Data), size(result.SentStored),
+		fmt.Fprintf(u.out, "%s: %s of data, sent %s in %s\n", u.path, display.Size(result.Data), display.Size(result.SentStored),
 			time.Since(u.started).Round(100*time.Millisecond))
 	}
 }

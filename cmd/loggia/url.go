@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,8 +10,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/textinput"
 )
 
 // urlCommands manages download URLs.
@@ -38,19 +40,19 @@ The URL goes to standard output. With --output json you also get the URL of its 
 		case err != nil:
 			return err
 		case ttl < time.Second || ttl > gallery.MaxDownloadTTL:
-			return usageError{fmt.Errorf("--ttl %s: must be between 1s and 7d", duration(ttl))}
+			return clierr.Usagef("--ttl %s: must be between 1s and 7d", textinput.FormatDuration(ttl))
 		case !slices.Contains([]string{"raw", "qcow2", "vhd"}, request.Format):
-			return usageError{fmt.Errorf("--format %q: must be raw, qcow2 or vhd; loggia pull writes other formats", request.Format)}
+			return clierr.Usagef("--format %q: must be raw, qcow2 or vhd; loggia pull writes other formats", request.Format)
 		}
 		request.TTLSeconds = int64(ttl / time.Second)
 		u, err := cl.CreateDownloadURL(cmd.Context(), n[0], n[1], n[2], request)
 		if err != nil {
 			return err
 		}
-		if c.format != "json" && c.format != "yaml" {
+		if c.printsTables() {
 			// The checksum URL has the same signature, and standard error often ends up in logs.
 			fmt.Fprintf(c.err, "version %s, id %s, expires %s; for the SHA-256, insert .sha256 before the ?\n",
-				u.Version, u.ID, when(u.Expires))
+				u.Version, u.ID, display.Time(u.Expires))
 		}
 		return c.print(u, table{rows: [][]string{{u.URL}}})
 	})
@@ -62,18 +64,14 @@ func (c urlCommands) urlList() *cobra.Command {
 	return &cobra.Command{Use: "list GALLERY/IMAGE/VERSION", Args: cobra.ExactArgs(1),
 		Short:   "List your unexpired URLs of a version, or everyone's if you may write it",
 		Example: `  loggia url list prod/debian/1.0.0`,
-		RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := names(args[0], 3)
-			if err != nil {
-				return err
-			}
+		RunE: c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			urls, err := cl.DownloadURLs(cmd.Context(), n[0], n[1], n[2])
 			if err != nil {
 				return err
 			}
 			t := table{head: []string{"ID", "FILE", "CREATED BY", "EXPIRES"}}
 			for _, u := range urls.Value {
-				t.add(u.ID, u.File, u.CreatedBy, when(u.Expires))
+				t.add(u.ID, u.File, u.CreatedBy, display.Time(u.Expires))
 			}
 			return c.print(urls.Value, t)
 		})}
@@ -94,7 +92,7 @@ func (c urlCommands) urlRevoke() *cobra.Command {
 		case err != nil:
 			return err
 		case all == (len(args) == 2):
-			return usageError{errors.New("give either an id or URL, or --all")}
+			return clierr.Usagef("give either an id or URL, or --all")
 		case all:
 			return cl.RevokeDownloadURLs(cmd.Context(), n[0], n[1], n[2])
 		}
@@ -106,7 +104,7 @@ func (c urlCommands) urlRevoke() *cobra.Command {
 			}
 		}
 		if !gallery.ValidID(id) {
-			return usageError{fmt.Errorf("%.80q: must be a download URL or an id from loggia url list", id)}
+			return clierr.Usagef("%.80q: must be a download URL or an id from loggia url list", id)
 		}
 		return cl.RevokeDownloadURL(cmd.Context(), n[0], n[1], n[2], id)
 	})

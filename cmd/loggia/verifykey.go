@@ -10,7 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/signing"
 	"loggia/internal/printable"
 	"loggia/internal/signature"
@@ -35,7 +36,7 @@ func (o *verifyFlags) enabled() bool { return len(o.files) > 0 }
 // load reads the keys. It must precede verify.
 func (o *verifyFlags) load() error {
 	if o.policy.SignedAs != "" && !o.enabled() {
-		return usageError{errors.New("--signed-as needs --verify-key")}
+		return clierr.Usagef("--signed-as needs --verify-key")
 	}
 	for _, path := range o.files {
 		keys, err := parseFile("--verify-key", path, signature.ParsePublicKeys)
@@ -58,13 +59,13 @@ func checkSignedAs(name string) error {
 func parseFile[T any](flag, path string, parse func([]byte) (T, error)) (value T, err error) {
 	text, err := textinput.ReadFile(path)
 	if errors.Is(err, textinput.ErrSecretAsPath) {
-		return value, usageError{fmt.Errorf("%s: %w", flag, err)}
+		return value, clierr.Usagef("%s: %w", flag, err)
 	}
 	if err == nil {
 		value, err = parse(text)
 	}
 	if err != nil {
-		return value, usageError{fmt.Errorf("%s %.200q: %w", flag, path, err)}
+		return value, clierr.Usagef("%s %.200q: %w", flag, path, err)
 	}
 	return value, nil
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 )
 
 // versionCommands manages versions and their retention.
@@ -17,11 +18,7 @@ type versionCommands struct{ *cli }
 func (c versionCommands) versionCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "version", Short: "Manage image versions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list GALLERY/IMAGE", Short: "List the versions of an image", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			n, err := names(args[0], 2)
-			if err != nil {
-				return err
-			}
+		&cobra.Command{Use: "list GALLERY/IMAGE", Short: "List the versions of an image", Args: cobra.ExactArgs(1), RunE: c.callWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			l, err := cl.Versions(cmd.Context(), n[0], n[1])
 			if err != nil {
 				return err
@@ -36,11 +33,7 @@ func (c versionCommands) versionCommand() *cobra.Command {
 
 func (c versionCommands) versionShow() *cobra.Command {
 	var region string
-	cmd := &cobra.Command{Use: "show GALLERY/IMAGE/VERSION", Short: "Show a version; VERSION may be latest or a channel", Args: cobra.ExactArgs(1), RunE: c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd := &cobra.Command{Use: "show GALLERY/IMAGE/VERSION", Short: "Show a version; VERSION may be latest or a channel", Args: cobra.ExactArgs(1), RunE: c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		return c.showVersion(cmd.Context(), cl, n, region)
 	})}
 	cmd.Flags().StringVar(&region, "region", "", "region in which to resolve latest or a channel")
@@ -63,11 +56,7 @@ func (c versionCommands) versionUpdate() *cobra.Command {
 	f.StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
 	dryRun := f.Bool("dry-run", false, dryRunHelp)
 	f.StringVar(&wait, "wait", "none", "regions to wait for: local, a number, all or none")
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		g, err := parseWait(wait)
 		if err != nil {
 			return err
@@ -138,7 +127,7 @@ func date(s string) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, usageError{fmt.Errorf("--end-of-life: %q: must be a date such as 2030-01-31 or RFC 3339", s)}
+	return time.Time{}, clierr.Usagef("--end-of-life: %q: must be a date such as 2030-01-31 or RFC 3339", s)
 }
 
 func targetText(list []v1.TargetRegion) string {

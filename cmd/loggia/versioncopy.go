@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -19,13 +19,9 @@ the new version's home region. The copy remains when the source is unshared or d
 		Args: cobra.ExactArgs(2), Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`}
 	var o publishOptions
 	f := cmd.Flags()
-	f.StringSliceVar(&o.regions, "regions", nil, "target regions as REGION[=COUNT[=CLASS]],... (default: the image's default regions, or the home region)")
-	f.BoolVar(&o.noDefaults, "no-defaults", false, noDefaultsHelp)
+	o.addFlags(cmd)
 	f.StringVar(&o.location, "location", "", "home region (default: the connected node's region)")
-	f.StringVar(&o.wait, "wait", "all", "regions to wait for: local, a number, all or none")
 	f.StringSliceVar(&o.tag, "tag", nil, "tag as KEY=VALUE")
-	f.BoolVar(&o.exclude, "exclude-from-latest", false, "skip this version when resolving latest")
-	f.String("encryption-set", "", encryptionSetFlagHelp)
 	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[1], 3)
 		if err != nil {
@@ -50,10 +46,10 @@ the new version's home region. The copy remains when the source is unshared or d
 
 // copySource resolves SOURCE to the id of one version. The definition is empty if the caller may not read it.
 func (c publishCommands) copySource(ctx context.Context, arg, region string) (id string, definition v1.Image, err error) {
-	scoped, name := *c.cli, shortSharedName(arg, "GALLERY/IMAGE/VERSION")
-	scoped.scope.resourceGroup = "" // --resource-group is that of the copy
+	of, name := c.scope, shortSharedName(arg, "GALLERY/IMAGE/VERSION")
+	of.resourceGroup = "" // --resource-group is that of the copy
 	if isResourceID(arg) {
-		if name, scoped.scope, err = parseResourceID(arg); err != nil {
+		if name, of, err = parseResourceID(arg); err != nil {
 			return "", definition, err
 		}
 	}
@@ -61,7 +57,7 @@ func (c publishCommands) copySource(ctx context.Context, arg, region string) (id
 	if err != nil {
 		return "", definition, err
 	}
-	cl, err := scoped.client()
+	cl, err := c.clientIn(of)
 	if err != nil {
 		return "", definition, err
 	}

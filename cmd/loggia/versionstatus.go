@@ -8,7 +8,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/printable"
 )
 
@@ -62,14 +63,14 @@ func regionProgressTable(regions []v1.RegionStatus) table {
 			done = 100
 		}
 		if b.rate > 0 {
-			rate = size(int64(b.rate)) + "/s"
+			rate = display.Size(int64(b.rate)) + "/s"
 		}
 		if b.eta > 0 {
 			eta = b.eta.Round(time.Second).String()
 		}
 		p, _ := decisiveReplica(r)
 		t.add(clip(r.Region, regionNameWidth), r.State, fmt.Sprintf("%d/%d", complete, len(r.Replicas)), fmt.Sprintf("%d%%", done),
-			size(sent), rate, eta, dash(activityText(p)))
+			display.Size(sent), rate, eta, display.Dash(activityText(p)))
 	}
 	t.clipLastColumn(statusWidth)
 	return t

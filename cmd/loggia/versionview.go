@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/printable"
@@ -38,7 +38,7 @@ func versionTable(list ...v1.Version) table {
 		for _, d := range v.Disks {
 			bytes += d.Size
 		}
-		total := size(bytes)
+		total := display.Size(bytes)
 		if v.Encrypted {
 			total += " (encrypted)"
 		}
@@ -48,8 +48,8 @@ func versionTable(list ...v1.Version) table {
 		} else if latest == "" && (v.ExcludeFromLatest || v.Revocation != nil) {
 			latest = "excluded"
 		}
-		t.add(versionName(v), dash(versionStateText(v)), total, abbreviate(strings.Split(targetText(v.TargetRegions), ",")),
-			dash(latest), dash(channelText(v)), lastDownload(v), when(v.Published))
+		t.add(versionName(v), display.Dash(versionStateText(v)), total, abbreviate(strings.Split(targetText(v.TargetRegions), ",")),
+			display.Dash(latest), display.Dash(channelText(v)), lastDownload(v), display.Time(v.Published))
 	}
 	return t
 }
@@ -111,7 +111,7 @@ func (c *cli) showVersion(ctx context.Context, cl *client.Client, n []string, re
 func versionDetails(v v1.Version) (t table) {
 	t.detail("Version", versionName(v))
 	t.detail("State", versionStateText(v))
-	t.detail("Published", when(v.Published))
+	t.detail("Published", display.Time(v.Published))
 	t.detail("Home region", v.Location)
 	t.detail("Regions", strings.ReplaceAll(targetText(v.TargetRegions), ",", ", "))
 	latest := cmp.Or(strings.Join(v.LatestIn, ", "), "no region")
@@ -125,7 +125,7 @@ func versionDetails(v v1.Version) (t table) {
 	}
 	t.detail("Channels", orNone(channels)...)
 	if v.DownloadCount > 0 {
-		t.detail("Downloads", fmt.Sprintf("%d, last at %s", v.DownloadCount, when(v.LastDownloaded)))
+		t.detail("Downloads", fmt.Sprintf("%d, last at %s", v.DownloadCount, display.Time(v.LastDownloaded)))
 	} else if isResourceID(v.ID) {
 		t.detail("Downloads", "none")
 	}
@@ -136,9 +136,9 @@ func versionDetails(v v1.Version) (t table) {
 	t.detail("End of life", end)
 	t.detail("Tags", orNone(tagLines(v.Tags))...)
 	for _, d := range v.Disks {
-		lines := []string{fmt.Sprintf("%s, with %s of data", size(d.Size), size(d.Data)), "digest " + d.Root}
+		lines := []string{fmt.Sprintf("%s, with %s of data", display.Size(d.Size), display.Size(d.Data)), "digest " + d.Root}
 		if v.App != nil {
-			lines[0] = size(d.Size)
+			lines[0] = display.Size(d.Size)
 		}
 		if d.SHA256 != "" {
 			lines = append(lines, "SHA-256 "+d.SHA256)
@@ -181,7 +181,7 @@ func signatureLines(ctx context.Context, cl *client.Client, g, image, version st
 		return []string{unknownBecause(err)}
 	}
 	for _, s := range signatures.Value {
-		lines = append(lines, fmt.Sprintf("%s, key %s", s.ID, dash(s.Key)))
+		lines = append(lines, fmt.Sprintf("%s, key %s", s.ID, display.Dash(s.Key)))
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "(not verified here; see loggia signature verify)")

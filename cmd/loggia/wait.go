@@ -11,7 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/textinput"
 )
 
 // goal says when waiting ends: when local, n or all of the regions have the version.
@@ -38,7 +40,7 @@ func parseGoal(flag, s string) (goal, error) {
 	}
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 1 {
-		return goal{}, usageError{fmt.Errorf("%s: %q: must be local, all or a number of regions", flag, s)}
+		return goal{}, clierr.Usagef("%s: %q: must be local, all or a number of regions", flag, s)
 	}
 	return goal{n: n}, nil
 }
@@ -69,7 +71,7 @@ func (g goal) reached(s v1.VersionStatus, home string) (done bool, failed []stri
 // check refuses a number that the version's target regions can never reach.
 func (g goal) check(v v1.Version) error {
 	if n := len(v.TargetRegions); g.n > n {
-		return usageError{fmt.Errorf("cannot wait for %d regions: %s/%s/%s targets only %d", g.n, v.Gallery, v.Image, v.Name, n)}
+		return clierr.Usagef("cannot wait for %d regions: %s/%s/%s targets only %d", g.n, v.Gallery, v.Image, v.Name, n)
 	}
 	return nil
 }
@@ -87,11 +89,7 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")
 	f.DurationVar(&timeout, "timeout", 0, "give up after this long (exit 6)")
 	f.BoolVar(&patient, "through-failures", false, "keep waiting while failed regions retry")
-	cmd.RunE = c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := names(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = c.callWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		g, err := parseGoal("--for", target)
 		if err != nil {
 			return err
@@ -111,7 +109,7 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 			return err
 		}
 		c.warnIfWithheld(s)
-		if c.format == "json" || c.format == "yaml" {
+		if !c.printsTables() {
 			return c.print(s, table{})
 		}
 		return nil
@@ -122,7 +120,7 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 // errReached ends the stream of events from inside.
 var errReached = errors.New("reached")
 
-// wait shows progress until the version meets the goal. It fails with errSomeFailed where a region failed and
+// wait shows progress until the version meets the goal. It fails with clierr.ErrSomeFailed where a region failed and
 // no other is still at work.
 func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal, patient bool) (v1.VersionStatus, error) {
 	if err := g.check(v); err != nil {
@@ -135,24 +133,24 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 	name := v.Gallery + "/" + v.Image + "/" + v.Name
 	err := cl.Watch(ctx, name, func(e v1.Event) error {
 		if e.Type == "deleted" {
-			return fmt.Errorf("%s was deleted during the wait: %w", e.Key, errSomeFailed)
+			return fmt.Errorf("%s was deleted during the wait: %w", e.Key, clierr.ErrSomeFailed)
 		}
 		if e.Version == nil { // hello
 			age = e.StateAge
-			b.regions(last, age)
+			b.replace(progressBars(last, age))
 			return nil
 		}
 		last = *e.Version
 		if last.Reason != "" { // nobody tries any more
 			return importFailure(e.Key, last)
 		}
-		b.regions(last, age)
+		b.replace(progressBars(last, age))
 		done, failed := g.reached(last, v.Location)
 		if done {
 			return errReached
 		}
 		if len(failed) > 0 && !patient && settled(last) {
-			return fmt.Errorf("%w: %s; replication keeps retrying (see loggia status %s)", errSomeFailed, abridge(failed, maxRegionLines), e.Key)
+			return fmt.Errorf("%w: %s; replication keeps retrying (see loggia status %s)", clierr.ErrSomeFailed, abridge(failed, maxRegionLines), e.Key)
 		}
 		return nil
 	})
@@ -193,7 +191,7 @@ func (c *cli) line(v any) error { return c.printJSON(json.Marshal(v)) }
 type waitTimeout time.Duration
 
 func (d waitTimeout) Error() string {
-	return "timed out after " + duration(time.Duration(d)) + "; replication continues"
+	return "timed out after " + textinput.FormatDuration(time.Duration(d)) + "; replication continues"
 }
 
-func (waitTimeout) Is(target error) bool { return target == errSomeFailed }
+func (waitTimeout) Is(target error) bool { return target == clierr.ErrSomeFailed }

@@ -13,7 +13,10 @@ var (
 	ErrSomeFailed = errors.New("some regions failed")
 )
 
-// Usagef formats an error that matches ErrUsage. It matches no other error, so that a cause cannot change the exit code.
+// Usage returns an error with the text of err that matches only ErrUsage, so that the cause cannot change the exit code.
+func Usage(err error) error { return usageError{err} }
+
+// Usagef is Usage for a formatted message.
 func Usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
 type usageError struct{ error }
