@@ -66,7 +66,7 @@ func bootstrap(cmd *cobra.Command, cl *client.Client, r v1.BootstrapRequest) (v1
 	return b, err
 }
 
-// environment are the shell assignments of what programs log in with.
+// environment returns the variables with which programs log in as the owner.
 func environment(b v1.Bootstrap) [][2]string {
 	return [][2]string{{"LOGGIA_TENANT", b.Tenant}, {"LOGGIA_SUBSCRIPTION", b.Subscription}, {"LOGGIA_CLIENT_ID", b.ClientID}, {"LOGGIA_CLIENT_SECRET", b.ClientSecret}}
 }
@@ -80,7 +80,7 @@ func writeEnvironment(w io.Writer, b v1.Bootstrap) error {
 	return nil
 }
 
-// quote writes a text for a shell.
+// quote quotes a string for a POSIX shell.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 func principalTable(list ...v1.Principal) table {
@@ -98,7 +98,7 @@ func principalTable(list ...v1.Principal) table {
 	return t
 }
 
-// principalKinds are what people write for the kinds.
+// principalKinds maps the values of --kind to the API's kinds.
 var principalKinds = map[string]string{"service": "ServicePrincipal", "serviceprincipal": "ServicePrincipal", "user": "User", "group": "Group"}
 
 func principalKind(s string) (string, error) {
@@ -170,7 +170,7 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 	return cmd
 }
 
-// made is a principal with its new secret.
+// made is a principal with its new client secret.
 type made struct {
 	v1.Principal
 	ClientSecret string `json:"clientSecret"`

@@ -23,7 +23,7 @@ const maxAdviseCount = 1_000_000
 type regionAdvice struct {
 	Region        string   `json:"region"`
 	Replicas      int      `json:"replicas"` // completed; a zone-redundant replica counts once
-	Stores        int      `json:"stores"`   // that hold them
+	Stores        int      `json:"stores"`   // stores that hold these replicas
 	Recommended   int      `json:"recommendedReplicas"`
 	ZoneRedundant bool     `json:"zoneRedundant"`
 	Advice        []string `json:"advice"` // empty if the region meets the guidance

@@ -15,7 +15,7 @@ import (
 	"loggia/gallery"
 )
 
-// appName turns GALLERY/APP[/VERSION] into what the API calls it: applications are written with @ before the name.
+// appName splits GALLERY/APP[/VERSION] into n parts, and adds the @ that marks an application in the API.
 func appName(arg string, n int) ([]string, error) {
 	p, err := names(arg, n)
 	if err != nil {
@@ -109,7 +109,7 @@ func (c appCommands) appCreate() *cobra.Command {
 	return cmd
 }
 
-// appOptions is what the user asked of an application's publish.
+// appOptions holds the flags of app publish.
 type appOptions struct {
 	publishOptions
 	config string

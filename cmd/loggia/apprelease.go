@@ -84,7 +84,7 @@ func newRelease(v v1.Version, actions []v1.CustomAction) *appinstall.Release {
 	return r
 }
 
-// checkFileNames refuses to publish what no machine would install.
+// checkFileNames rejects file names that would make every installation fail.
 func (o *appOptions) checkFileNames(app string) error {
 	packageName, configName := appinstall.FileNames(strings.TrimPrefix(app, "@"), o.app.PackageFile, o.app.ConfigFile)
 	for flag, name := range map[string]string{"--package-file-name": o.app.PackageFile, "--config-file-name": o.app.ConfigFile} {

@@ -24,7 +24,7 @@ For an application, write GALLERY/@APP in these commands.`}
 	return cmd
 }
 
-// onChannel makes the body of a command whose first argument is GALLERY/IMAGE/CHANNEL.
+// onChannel is like cli.Env.CallWithName for a command whose first argument is GALLERY/IMAGE/CHANNEL.
 func (c channelCommands) onChannel(run action) func(*cobra.Command, []string) error {
 	return c.call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := names(args[0], 3)

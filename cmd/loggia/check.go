@@ -11,7 +11,7 @@ import (
 	"loggia/gallery"
 )
 
-// checked is what a check found, for programs.
+// checked is the result of a scrub in JSON and YAML output.
 type checked struct {
 	Region   string           `json:"region"`
 	Findings []v1.CheckEvent  `json:"findings"`
@@ -20,7 +20,7 @@ type checked struct {
 	Repaired []string         `json:"repaired,omitempty"`
 }
 
-// checkRegion checks a region's stores and fails with exit code 9 where something is wrong.
+// checkRegion scrubs a region's stores. It fails with exit code 9 if an object is lost, damaged or unknown.
 func (c pullCommands) checkRegion(ctx context.Context, cl *client.Client, region string, r v1.CheckRequest) error {
 	out := checked{Region: region, Findings: []v1.CheckEvent{}, Counts: map[string]int{}, Bytes: map[string]int64{}}
 	b := newBoard(c.err)
@@ -57,7 +57,7 @@ func (c pullCommands) checkRegion(ctx context.Context, cl *client.Client, region
 	return nil
 }
 
-// maxFindings bounds what is kept to be shown; all are counted.
+// maxFindings limits the findings that are listed. The counts include all of them.
 const maxFindings = 10_000
 
 func checkBar(e v1.CheckEvent, began map[string]time.Time) bar {

@@ -56,7 +56,7 @@ func (c clusterCommands) regionCommand() *cobra.Command {
 	return cmd
 }
 
-// printRegion writes a region, and in a table below what is said of it.
+// printRegion prints a region. Table output adds its bandwidth limits and link costs.
 func (c clusterCommands) printRegion(r v1.Region) error {
 	if err := c.print(r, regionTable(r)); err != nil || !c.printsTables() {
 		return err

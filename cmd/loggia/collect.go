@@ -79,10 +79,10 @@ func (c operatorCommands) collectSwitch(use, short string, off bool) *cobra.Comm
 	})}
 }
 
-// lookEvery is the pace of waiting for a collection.
+// lookEvery is the time between status requests while garbage collection runs.
 const lookEvery = 200 * time.Millisecond
 
-// collected waits until every repository has answered the request to its end.
+// collected waits until every repository has finished the requested run.
 func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1.CollectRequest, asked v1.Collecting) (v1.Collections, error) {
 	told, started := "", time.Now()
 	for {
@@ -109,7 +109,7 @@ func (c operatorCommands) collected(ctx context.Context, cl *client.Client, r v1
 	}
 }
 
-// collectNote says what a request that has been open for some time is waiting for. It is empty at first.
+// collectNote explains why a run is not finished yet. It returns "" in the first seconds of marking.
 func collectNote(all v1.Collections, waited time.Duration) string {
 	const leave = ". Interrupting this wait (or --no-wait) does not stop the run; see loggia operator gc status"
 	for _, x := range all.Value {
@@ -124,7 +124,7 @@ func collectNote(all v1.Collections, waited time.Duration) string {
 	return "waiting for the region's nodes to finish marking garbage" + leave
 }
 
-// stopped is the error of the runs that stopped without a delete.
+// stopped returns an error for each run that aborted without deleting anything.
 func stopped(all v1.Collections) error {
 	var errs []error
 	for _, x := range all.Value {

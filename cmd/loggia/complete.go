@@ -18,8 +18,8 @@ import (
 // completeFor is how long a shell waits for names from the cluster.
 const completeFor = 2 * time.Second
 
-// words are what a shell may put where something was typed. One that ends with / may go on.
-// A list that cannot be read offers nothing, because completion has no way to show an error.
+// words returns the completions of the text typed so far. A completion that ends with / can be continued. A failed
+// request yields none, because completion has no way to show an error.
 type words func(ctx context.Context, cl *client.Client, typed string) []string
 
 // completer offers names from the cluster to a shell.
@@ -135,7 +135,7 @@ func (c completer) flagCompletion(cmd *cobra.Command, flag string) cobra.Complet
 	return nil
 }
 
-// propose asks for words that begin with what was typed. A cluster that cannot be asked has none to offer.
+// propose returns the completions that begin with the typed text, or none if the cluster is unreachable.
 func (c completer) propose(ask words, typed string) ([]string, cobra.ShellCompDirective) {
 	cl, err := c.client()
 	if err != nil {

@@ -21,7 +21,7 @@ type pathForm struct {
 	onlyChannels bool // the third part
 }
 
-// path proposes the next part of a name of so many parts.
+// path proposes the next part of a GALLERY/IMAGE/VERSION name with the given number of parts.
 func path(parts int) words { return pathForm{min: parts, max: parts, images: true, apps: true}.words }
 
 func (p pathForm) words(ctx context.Context, cl *client.Client, typed string) (out []string) {

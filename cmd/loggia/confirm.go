@@ -20,7 +20,7 @@ type deletion struct {
 	done     string // "" if the command prints its own result
 }
 
-// deletingVerbs are the names of the commands that ask first, unless deletions says otherwise.
+// deletingVerbs are the names of the commands that ask for confirmation, unless deletions overrides that.
 var deletingVerbs = []string{"delete", "remove", "purge"}
 
 // deletions lists the commands for which defaultDeletion is wrong, and those that delete under another verb.
@@ -155,7 +155,7 @@ type promptInterrupted struct{ cause error }
 func (promptInterrupted) Error() string   { return errDeclined.Error() }
 func (e promptInterrupted) Unwrap() error { return e.cause }
 
-// report tells a person what a command did. Scripts see nothing.
+// report prints what a command did, but only on a terminal.
 func (c *cli) report(sentence string) {
 	if isTerminal(c.out, c.err) {
 		fmt.Fprintln(c.err, printable.Line(sentence))

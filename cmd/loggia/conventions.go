@@ -19,7 +19,7 @@ import (
 // requiredSuffix ends the help of a flag that must be given. checkRequired enforces it.
 const requiredSuffix = " (required)"
 
-// synonyms are verbs that stand for each other, unless two sibling commands use them for different things.
+// synonyms are interchangeable verbs, unless two sibling commands use them for different things.
 var synonyms = [][]string{{"list", "ls"}, {"delete", "remove", "rm"}}
 
 // applyConventions gives each command below cmd what all commands share. TestConventions checks the result.

@@ -68,7 +68,7 @@ var exitTable = []struct {
 	{fs.ErrNotExist, exitUnreachable},
 }
 
-// exitCode says how a command that ended with err leaves.
+// exitCode returns the exit code of a command that returned err.
 func exitCode(err error) int {
 	if err == nil {
 		return exitOK

@@ -99,7 +99,7 @@ func federationTable(list ...v1.FederatedCredential) table {
 func (c aclCommands) completeFederation() cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		return completer(c).propose(func(ctx context.Context, cl *client.Client, _ string) (names []string) {
-			switch len(args) { // nothing to offer is no error
+			switch len(args) { // completion ignores errors
 			case 0:
 				l, _ := cl.Principals(ctx, string(gallery.KindServicePrincipal))
 				for _, p := range l.Value {

@@ -21,7 +21,7 @@ const stdio = localimage.Stdin
 const imageFormatsHelp = `The image may be raw, qcow2, VHD, VHDX, VMDK or VDI. It may be in a tar, zip or OVA archive, and
 compressed with xz, gzip, zstd, bzip2 or lz4.`
 
-// imageFlags say how an image is read.
+// imageFlags select how a local image is read.
 type imageFlags struct {
 	format, member string
 	checksum       checksumValue

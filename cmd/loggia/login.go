@@ -24,7 +24,7 @@ import (
 	"loggia/internal/hostfs"
 )
 
-// loginOptions is how a person logs in.
+// loginOptions holds the flags of loggia login.
 type loginOptions struct {
 	issuer          string
 	redirectURL     string
@@ -140,7 +140,7 @@ func (c loginCommands) login(cmd *cobra.Command, cl *client.Client, o loginOptio
 	return nil
 }
 
-// chooseIssuer finds the one issuer that is meant.
+// chooseIssuer returns the OIDC provider with the given name, or the only one if name is empty.
 func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginIssuer, error) {
 	l, err := cl.LoginIssuers(cmd.Context(), name)
 	if err != nil {
@@ -180,19 +180,19 @@ func (c loginCommands) whoamiCommand() *cobra.Command {
 	})}
 }
 
-// logins is the file of a person's logins.
+// logins is the content of the file of saved logins.
 type logins struct {
 	Logins []savedLogin `json:"logins"`
 }
 
-// savedLogin is a token for a cluster, found by the addresses under which it was reached.
+// savedLogin is a token and the addresses of the cluster that issued it.
 type savedLogin struct {
 	Addresses []string  `json:"addresses"`
 	Token     string    `json:"token"`
 	Expires   time.Time `json:"expires"`
 }
 
-// maxLogins bounds the file: the oldest go.
+// maxLogins limits the saved logins. The oldest are dropped first.
 const maxLogins = 32
 
 func loginsFile() (string, error) {
@@ -229,7 +229,7 @@ func readLogins() (logins, string, error) {
 	return all, path, nil
 }
 
-// saveLogin keeps a token for the addresses; an empty one forgets.
+// saveLogin saves a token for the addresses. An empty token deletes the saved login.
 func saveLogin(addresses []string, token string, expires time.Time) error {
 	all, path, err := readLogins()
 	if err != nil {
@@ -250,7 +250,7 @@ func saveLogin(addresses []string, token string, expires time.Time) error {
 	return atomicfile.Write(path, append(b, '\n'), 0o600)
 }
 
-// savedToken returns the token of an earlier login; "": there is none.
+// savedToken returns the token of an earlier login, or "" if there is none.
 func savedToken(addresses []string, now time.Time) (string, error) {
 	all, _, err := readLogins()
 	if err != nil {

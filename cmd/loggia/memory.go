@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// roomEvery is how often the node looks how much it holds.
+// roomEvery is how often the server measures its live heap.
 const roomEvery = time.Minute
 
-// keepRoom has the soft memory limit count as more while what is held comes near it: there the collector would take half of the processors for next to nothing. The
-// state of a cluster takes some 10 KiB for each version.
+// keepRoom raises the soft memory limit while the live heap is close to it. Otherwise Go's garbage collector would use
+// half of the CPUs and free almost nothing. The cluster state takes about 10 KiB per version.
 func keepRoom(ctx context.Context, limit int64, log *slog.Logger) {
 	t := time.NewTicker(roomEvery)
 	defer t.Stop()
@@ -33,5 +33,6 @@ func keepRoom(ctx context.Context, limit int64, log *slog.Logger) {
 	}
 }
 
-// limitFor is the least limit with which n live bytes are collected at a fair price. The buffers of transfers, which are of them, stay below.
+// limitFor returns the lowest memory limit at which garbage collection of n live bytes stays cheap. Transfer buffers
+// count as live bytes, but alone they do not raise the limit.
 func limitFor(n int64) int64 { return n + n/4 }

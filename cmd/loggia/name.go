@@ -25,7 +25,7 @@ func names(arg string, n int) ([]string, error) {
 	return p, nil
 }
 
-// targets reads --regions a,b=2,c=1=Premium_LRS.
+// targets parses the values of --regions, such as a,b=2,c=1=Premium_LRS.
 func targets(list []string) ([]v1.TargetRegion, error) {
 	var out []v1.TargetRegion
 	for _, item := range list {

@@ -18,7 +18,7 @@ import (
 	"loggia/internal/printable"
 )
 
-// table is what a person sees of a value.
+// table is the human-readable form of a result.
 type table struct {
 	head []string
 	rows [][]string
@@ -48,7 +48,8 @@ func (c *cli) labels(ctx context.Context, cl *client.Client, fetch func(context.
 	return fetch(ctx, cl)
 }
 
-// checkFormat refuses an unknown --output before anything is done. Commands with an --output of their own name a file.
+// checkFormat rejects an unknown --output before the command runs. If a command defines its own --output, that flag
+// names a file and the format comes from the environment.
 func (c *cli) checkFormat(cmd *cobra.Command) error {
 	if f := cmd.LocalNonPersistentFlags().Lookup("output"); f != nil {
 		c.format = env("LOGGIA_OUTPUT", "table")
@@ -63,10 +64,10 @@ func (c *cli) checkFormat(cmd *cobra.Command) error {
 	return nil
 }
 
-// formats are what --output may say; nothing means a table.
+// formats are the values of --output. An empty value means a table.
 var formats = []string{"table", "json", "yaml", ""}
 
-// print writes v in the asked format, and t where that is a table.
+// print writes v as JSON or YAML, or t as a table, depending on --output.
 func (c *cli) print(v any, t table) error {
 	switch c.format {
 	case "json":

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// profiled makes every subcommand write its profiles where --profile names a directory for them.
+// profiled makes cmd and its subcommands write profiles to *dir, unless it is empty.
 func profiled(cmd *cobra.Command, dir *string) {
 	for _, sub := range cmd.Commands() {
 		profiled(sub, dir)
@@ -33,7 +33,7 @@ func profiled(cmd *cobra.Command, dir *string) {
 	}
 }
 
-// beginProfiles starts to sample; end writes what was found to files of dir.
+// beginProfiles starts profiling. end stops it and writes the profiles to dir.
 func beginProfiles(dir string) (end func() error, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("--profile: %w", err)

@@ -40,7 +40,7 @@ type board struct {
 	ended chan struct{}
 }
 
-// The pace of the display: a terminal is redrawn, a log gets a line per bar that moved.
+// How often a terminal is redrawn, and how often a log gets a line for each bar that changed.
 const (
 	redraw    = 200 * time.Millisecond
 	plainLine = 5 * time.Second
@@ -135,7 +135,7 @@ func (b *board) draw(last map[string]string) {
 	b.drawn = len(lines)
 }
 
-// lines is a bar as one or two lines of a terminal of that width.
+// lines formats a bar as one or two lines for a terminal of the given width.
 func (n bar) lines(width int) []string {
 	line := n.graphic(width)
 	if !n.keepNote || strings.HasSuffix(line, n.tail()) {
@@ -146,7 +146,7 @@ func (n bar) lines(width int) []string {
 	return []string{n.graphic(width), clip("  "+note, width-1)}
 }
 
-// pace sets rate and ETA from what was done since the beginning.
+// pace sets the rate and the ETA from the time since the start.
 func (n *bar) pace(since time.Duration) {
 	if since < 100*time.Millisecond || n.done <= 0 {
 		return
@@ -162,7 +162,7 @@ func (n bar) percent() int {
 	return int(min(100, n.done*100/n.total))
 }
 
-// text is a bar as one plain line.
+// text formats a bar as one plain line.
 func (n bar) text() string {
 	if n.total == 0 && n.done > 0 { // a stream of unknown length
 		return fmt.Sprintf("%-12s %s%s", n.name, display.Size(n.done), n.tail())
@@ -185,7 +185,7 @@ func (n bar) tail() string {
 	return s
 }
 
-// graphic is a bar as one line of a terminal of that width.
+// graphic formats a bar as one line for a terminal of the given width.
 func (n bar) graphic(width int) string {
 	if n.total == 0 && n.done > 0 {
 		return n.text()

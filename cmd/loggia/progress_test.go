@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestGraphicFits draws bars on terminals of all widths: none reaches the last column, where some wrap.
+// A bar must never reach the last column, where some terminals wrap.
 func TestGraphicFits(t *testing.T) {
 	for _, b := range []bar{
 		{name: "west", note: "Completed"},
@@ -18,14 +18,13 @@ func TestGraphicFits(t *testing.T) {
 			if n := len([]rune(line)); n > width-1 {
 				t.Fatalf("%d columns on a terminal of %d: %q", n, width, line)
 			}
-			if whole := len(b.text()) + 13; width > whole && !strings.HasSuffix(line, b.tail()) { // 13: the least bar with its brackets and a blank
+			if whole := len(b.text()) + 13; width > whole && !strings.HasSuffix(line, b.tail()) { // 13 is the shortest bar with its brackets and a space
 				t.Fatalf("the end is cut on a terminal of %d: %q", width, line)
 			}
 		}
 	}
 }
 
-// TestPlainLinesSayWhatMoved draws to something that is no terminal: a line for each bar that changed.
 func TestPlainLinesSayWhatMoved(t *testing.T) {
 	var out strings.Builder
 	b := &board{out: &out}
@@ -42,7 +41,7 @@ func TestPlainLinesSayWhatMoved(t *testing.T) {
 	}
 }
 
-// TestTerminalIsRedrawn goes up by as many lines as it drew.
+// The cursor moves up by the number of lines drawn before.
 func TestTerminalIsRedrawn(t *testing.T) {
 	var out strings.Builder
 	b := &board{out: &out, tty: true, width: 80}

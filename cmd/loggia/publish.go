@@ -19,7 +19,7 @@ import (
 	"loggia/internal/printable"
 )
 
-// publishOptions is what the user asked of a publish.
+// publishOptions holds the flags of the commands that create a version.
 type publishOptions struct {
 	regions  []string
 	disks    []string // LUN=FILE
@@ -172,7 +172,7 @@ func (c publishCommands) openSources(ctx context.Context, file string, o publish
 		}
 		list = append(list, s)
 	}
-	// A version has its disks in the order of their LUNs, however they were named.
+	// A version lists its disks in LUN order, whatever the order of the flags.
 	slices.SortStableFunc(list, func(a, b publish.Source) int { return cmp.Compare(a.LUN, b.LUN) })
 	return list, nil
 }

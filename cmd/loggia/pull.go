@@ -105,14 +105,14 @@ func findDisk(v v1.Version, name string) (v1.Disk, error) {
 	return v1.Disk{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: v.Gallery + "/" + v.Image + "/" + v.Name, Message: "has no disk " + name}
 }
 
-// When a pull goes past the node.
+// The values of --links, which says when a pull reads directly from the object store.
 const (
 	linksAuto   = "auto"
 	linksAlways = "always"
 	linksNever  = "never"
 )
 
-// past is the way past the node; nil: there is to be none.
+// past returns the reader for direct reads from the object store, or nil if they are turned off.
 func past(links string, d *client.Disk) *client.Direct {
 	switch links {
 	case linksAlways:
@@ -140,12 +140,12 @@ func parseDeltaMode(deltas, links string, seeded bool) (pull.DeltaMode, error) {
 	return pull.DeltasNever, nil
 }
 
-// pulling is what is pulled to where, and how.
+// pulling says which disk is pulled, where it is written and how.
 type pulling struct {
-	disk   string // its name
+	disk   string // os or a LUN
 	out    string
 	seed   string // "" for none
-	links  string // when past the node; "" is auto
+	links  string // the value of --links; "" means auto
 	deltas pull.DeltaMode
 	noSync bool
 	as     outputFlags
@@ -154,7 +154,8 @@ type pulling struct {
 	seedFlags imageFlags
 }
 
-// roomFor is the folder for what a pull cannot keep in memory: the output's, and the system's for a device, which lies among other devices.
+// roomFor returns the directory for the temporary files of a pull: that of the output, or the system's temporary
+// directory if the output is a device.
 func roomFor(out string) string {
 	if isDevice(out) {
 		return os.TempDir()

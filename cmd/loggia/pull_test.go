@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Beside a device is no room for files.
+// Temporary files cannot be created next to a device.
 func TestRoomForAPull(t *testing.T) {
 	dir := t.TempDir()
 	for out, want := range map[string]string{filepath.Join(dir, "new"): dir, os.DevNull: os.TempDir()} {

@@ -86,7 +86,8 @@ func (c pullCommands) follow(ctx context.Context, cl *client.Client, n []string,
 	return follow.Run(ctx, o)
 }
 
-// replace uses the current output as the seed if that is readable. --seed applies to the first pull only.
+// replace pulls a version over the current output, which serves as the seed if it is readable. --seed applies only to
+// the first pull.
 func (c pullCommands) replace(ctx context.Context, cl *client.Client, v v1.Version, q pulling, first bool) error {
 	if q.seed == "" || !first {
 		flags := imageFlags{asIs: true}

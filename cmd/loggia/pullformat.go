@@ -30,7 +30,7 @@ const (
 
 var outputFormats = []string{"raw", "qcow2", "vhd", "vhd-dynamic", "vhdx", "vmdk", formatAuto}
 
-// outputFlags say how a disk is written.
+// outputFlags select the format in which a disk is written.
 type outputFlags struct {
 	format   string
 	compress bool

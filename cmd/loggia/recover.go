@@ -56,7 +56,7 @@ Writes that reached only the lost nodes are lost.`}
 	return cmd
 }
 
-// recovered tells what was done, or what would be.
+// recovered prints a recovery plan and says whether it was applied.
 func (c operatorCommands) recovered(p recovery.Plan, done bool, dir member.Dir) error {
 	t := table{head: []string{"NODE", "REGION", "ADDRESS", "VOTED", "NOW"}}
 	for _, m := range p.Members {

@@ -107,7 +107,7 @@ func regionBars(regions []v1.RegionStatus) (bars []bar) {
 	return bars
 }
 
-// regionBar sums a region's replicas up as one bar.
+// regionBar combines a region's replicas into one bar.
 func regionBar(r v1.RegionStatus) bar {
 	b := bar{name: r.Region, note: r.State}
 	for _, p := range r.Replicas {

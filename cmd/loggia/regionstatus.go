@@ -8,7 +8,7 @@ import (
 	"loggia/cmd/loggia/workflow/display"
 )
 
-// collectionText says when a region's garbage was collected last, what that freed, and what runs now.
+// collectionText describes a region's last garbage collection and any that is running.
 func collectionText(c *v1.RegionCollection) string {
 	if c == nil {
 		return ""
@@ -29,7 +29,7 @@ func collectionText(c *v1.RegionCollection) string {
 	return strings.Join(out, ", ")
 }
 
-// checkText says how a region's own checks stand.
+// checkText describes a region's last scrub and any that is running.
 func checkText(c *v1.RegionCheck) string {
 	if c == nil {
 		return ""

@@ -91,8 +91,8 @@ func printWarnings(w io.Writer, warnings []v1.Warning) {
 	}
 }
 
-// checkUsable refuses a revoked version and warns about one that is past its end of life. The node refuses the former
-// too, but is not asked for data that a local cache has.
+// checkUsable rejects a revoked version and warns about one that is past its end of life. The node also rejects a
+// revoked version, but data in a local cache never passes through the node.
 func checkUsable(v v1.Version, warnings io.Writer) error {
 	if r := v.Revocation; r != nil {
 		return &gallery.Error{Kind: gallery.ErrRevoked, Resource: v.Gallery + "/" + v.Image,

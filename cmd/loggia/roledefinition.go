@@ -103,8 +103,8 @@ a similar role, run loggia acl role show.`,
 
 var actionPattern = regexp.MustCompile(`(?i)\*[^/]*$|.+/(read|write|delete|action)$`)
 
-// cleanActions trims the actions, and refuses one whose ending can match nothing. As an exception, it would leave the
-// role with a right that its author meant to remove.
+// cleanActions trims the actions and rejects one whose ending can match nothing. In --not-actions, such a typo would
+// leave the role with a right that its author meant to remove.
 func cleanActions(flag string, actions []string) error {
 	for i, action := range actions {
 		if actions[i] = strings.TrimSpace(action); !actionPattern.MatchString(actions[i]) {

@@ -59,7 +59,7 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 	root.SetErr(errOut)
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
 		c.ctx = cmd.Context()
-		if cmd.Name() == cobra.ShellCompRequestCmd { // a shell asks; no other command pays for it
+		if cmd.Name() == cobra.ShellCompRequestCmd { // only completion requests need this
 			completer{c}.complete(root)
 		}
 		if err := c.scope.resolveIDs(cmd, args); err != nil {
@@ -144,7 +144,7 @@ func (c *cli) commands() []*cobra.Command {
 	}
 }
 
-// wrapArgs makes every complaint about arguments a usage error, an unknown subcommand too.
+// wrapArgs turns invalid arguments and unknown subcommands into usage errors.
 func wrapArgs(cmd *cobra.Command) {
 	if cmd.HasSubCommands() && !cmd.Runnable() {
 		cmd.Args = cobra.ArbitraryArgs
@@ -192,7 +192,7 @@ func (c *cli) clientWith(token string) (*client.Client, error) {
 	return cl, nil
 }
 
-// call makes a subcommand's body that needs a client.
+// call returns a RunE that connects to the cluster and calls run. It adds a suggestion to a "not found" error.
 func (c *cli) call(run action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		cl, err := c.client()

@@ -37,7 +37,8 @@ SIGHUP reloads the log level, host names, certificates and store credentials.`}
 	return cmd
 }
 
-// serverOptions gives a command the flags of a node, and returns what reads all of the node's options.
+// serverOptions adds a node's flags to cmd. The returned function loads the configuration from the flags, the
+// environment and the file.
 func serverOptions(cmd *cobra.Command) func() (config.Options, error) {
 	var file string
 	f := cmd.Flags()
@@ -90,7 +91,7 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 			notifySystemd("STOPPING=1", log)
 			return n.Stop()
 		case err := <-n.Fatal():
-			// What the node has on disk may no longer be what it says: nothing more is written.
+			// The state on disk may differ from what the node has acknowledged, so exit without writing more.
 			return fmt.Errorf("the node stopped after a fatal error: %w", err)
 		}
 	}

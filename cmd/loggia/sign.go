@@ -217,7 +217,7 @@ func (c signatureCommands) completeVersion() cobra.CompletionFunc {
 			return completer(c).propose(path(3), typed)
 		}
 		return completer(c).propose(func(ctx context.Context, cl *client.Client, _ string) (ids []string) {
-			all, _ := listSignatures(ctx, cl, args[0]) // nothing to offer is no error
+			all, _ := listSignatures(ctx, cl, args[0]) // completion ignores errors
 			for _, s := range all {
 				ids = append(ids, s.ID)
 			}

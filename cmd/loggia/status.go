@@ -65,19 +65,19 @@ func (c statusCommands) statusCommand() *cobra.Command {
 	return cmd
 }
 
-// ageText says of a state of so many seconds that it may be old.
+// ageText warns that the node's state, which is age seconds old, may be stale.
 func ageText(age float64) string {
 	return fmt.Sprintf("the connected node has no leader; its state is %s old", textinput.FormatDuration(time.Duration(age*float64(time.Second)).Round(time.Second)))
 }
 
-// aged tells a person that an answer may be old.
+// aged prints ageText if the node has no leader.
 func (c *cli) aged(age float64) {
 	if age > 0 {
 		fmt.Fprintln(c.err, ageText(age))
 	}
 }
 
-// follow prints every change: one JSON object a line for programs, a line per changed region for people.
+// follow prints every change, as one JSON object per line or as one text line per changed region.
 func (c statusCommands) follow(ctx context.Context, cl *client.Client, version string, view statusView) error {
 	shown := map[string][]string{} // the latest lines of each version
 	err := cl.Watch(ctx, version, func(e v1.Event) error {
@@ -165,7 +165,7 @@ func stateText(v v1.VersionStatus) string {
 	return printable.Line(text)
 }
 
-// sourceText lists the sources in use, the one of the log's word where nobody tells of them.
+// sourceText lists the sources in use. Without a progress report, it returns the source in the cluster state.
 func sourceText(p v1.Replica) string {
 	var out []string
 	for _, s := range p.Sources {
@@ -184,7 +184,7 @@ func sourceText(p v1.Replica) string {
 	return strings.Join(out, ", ")
 }
 
-// stepText says what happens, or what comes next and when.
+// stepText describes a replica's current step, or its next step and when that starts.
 func stepText(p v1.Replica) string {
 	text := p.Step
 	switch {

@@ -34,7 +34,7 @@ protocol overhead. A rate of 0 is invalid: use "loggia pause" to stop replicatio
 	return cmd
 }
 
-// limitFlags name what a limit is for.
+// limitFlags adds the flags that select the two ends of a bandwidth limit.
 func limitFlags(f *pflag.FlagSet, r *v1.LimitRequest) {
 	f.StringVar(&r.From, "from", "", "source region")
 	f.StringVar(&r.To, "to", "", "destination region")
@@ -84,7 +84,7 @@ func limitSide(region, node string) string {
 	return "*"
 }
 
-// steerer is a method of the client.
+// steerer is Client.Pause or Client.Resume.
 type steerer func(cl *client.Client, ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error)
 
 func (c steeringCommands) pauseCommand() *cobra.Command {

@@ -36,7 +36,7 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// TestBarTellsTheStep: a copy that rests or waits says so in its bar, and not from where it once came.
+// The bar of a paused or waiting replica shows that step instead of its last source.
 func TestBarTellsTheStep(t *testing.T) {
 	for want, p := range map[string]v1.Replica{
 		"limited to 12.5 MB/s by a->b, from a":  {State: "Replicating", Step: "copying", Source: "a", ETANote: "limited to 12.5 MB/s by a->b"},
@@ -54,7 +54,7 @@ func TestBarTellsTheStep(t *testing.T) {
 	}
 }
 
-// TestAFailedImportIsShown: the version has no copy that could tell of it.
+// A version whose import failed has no replica to carry the error.
 func TestAFailedImportIsShown(t *testing.T) {
 	v := v1.VersionStatus{Gallery: "g", Image: "i", Name: "1.0.0", State: "Failed", Reason: "SourceMissing", LastError: "404", Regions: []v1.RegionStatus{{Region: "a", State: "Unknown"}}}
 	for name, x := range map[string]table{"status": statusTable(v1.Status{Versions: []v1.VersionStatus{v}}, statusView{}), "status of it": replicaTable(v)} {

@@ -60,7 +60,7 @@ func didYouMeanChannel(ctx context.Context, cl *client.Client, galleryName, imag
 	if _, err := gallery.ParseChannelName(name); err != nil {
 		return ""
 	}
-	existing, _ := channelNames(ctx, cl, galleryName, image) // no list, no suggestion
+	existing, _ := channelNames(ctx, cl, galleryName, image) // an error only means no suggestion
 	if similar := lookup.Nearest(name, append(existing, "latest")); similar != "" {
 		return fmt.Sprintf("; did you mean %s/%s/%s?", galleryName, image, similar)
 	}

@@ -69,7 +69,7 @@ func (c aclCommands) subscriptionTable(ctx context.Context, cl *client.Client, l
 	return t
 }
 
-// mark shows what is true.
+// mark returns "yes" for true and an empty cell for false.
 func mark(b bool) string {
 	if b {
 		return "yes"

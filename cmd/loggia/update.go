@@ -37,7 +37,7 @@ func changedEndOfLife(cmd *cobra.Command) (*time.Time, error) {
 // updateFlags are the flags that the update commands of galleries and definitions share.
 type updateFlags struct {
 	ifMatch string
-	dryRun  bool // of a gallery
+	dryRun  bool // only for galleries
 }
 
 func (u *updateFlags) add(cmd *cobra.Command) {

@@ -13,7 +13,7 @@ import (
 	"loggia/internal/printable"
 )
 
-// The limits of `status VERSION` without --wide.
+// The size limits of `status VERSION` without --wide.
 const (
 	statusWidth     = 100
 	maxRegionRows   = 20

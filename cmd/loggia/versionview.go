@@ -17,7 +17,7 @@ import (
 	"loggia/internal/printable"
 )
 
-// maxListedNames is how many regions or versions a cell or a question names.
+// maxListedNames limits the regions or versions that a table cell or a prompt lists.
 const maxListedNames = 4
 
 func versionName(v v1.Version) string { return v.Gallery + "/" + v.Image + "/" + v.Name }

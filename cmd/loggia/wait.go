@@ -16,14 +16,14 @@ import (
 	"loggia/internal/textinput"
 )
 
-// goal says when waiting ends: when local, n or all of the regions have the version.
+// goal is the set of regions to wait for: the home region, a number of regions, or all.
 type goal struct {
 	local bool
 	all   bool
 	n     int
 }
 
-// parseWait reads a flag that says how long a command waits for what it did; the zero goal: not at all.
+// parseWait parses --wait. The zero goal means that the command does not wait.
 func parseWait(s string) (goal, error) {
 	if s == "none" {
 		return goal{}, nil
@@ -45,7 +45,7 @@ func parseGoal(flag, s string) (goal, error) {
 	return goal{n: n}, nil
 }
 
-// reached says whether the goal is met, and failed which regions keep it from being met.
+// reached reports whether the goal is met, and lists the regions that have failed.
 func (g goal) reached(s v1.VersionStatus, home string) (done bool, failed []string) {
 	completed := 0
 	for _, r := range s.Regions {
@@ -117,11 +117,11 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 	return cmd
 }
 
-// errReached ends the stream of events from inside.
+// errReached stops the event stream once the goal is met.
 var errReached = errors.New("reached")
 
-// wait shows progress until the version meets the goal. It fails with clierr.ErrSomeFailed where a region failed and
-// no other is still at work.
+// wait shows progress until the version meets the goal. Unless patient is set, it fails with clierr.ErrSomeFailed once
+// a region has failed and all others are done.
 func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal, patient bool) (v1.VersionStatus, error) {
 	if err := g.check(v); err != nil {
 		return v1.VersionStatus{}, err
@@ -135,13 +135,13 @@ func (c *cli) wait(ctx context.Context, cl *client.Client, v v1.Version, g goal,
 		if e.Type == "deleted" {
 			return fmt.Errorf("%s was deleted during the wait: %w", e.Key, clierr.ErrSomeFailed)
 		}
-		if e.Version == nil { // hello
+		if e.Version == nil { // the stream's first event, or a change of the state's age
 			age = e.StateAge
 			b.replace(progressBars(last, age))
 			return nil
 		}
 		last = *e.Version
-		if last.Reason != "" { // nobody tries any more
+		if last.Reason != "" { // the import failed and is not retried
 			return importFailure(e.Key, last)
 		}
 		b.replace(progressBars(last, age))
@@ -174,7 +174,7 @@ func (c *cli) afterwards(ctx context.Context, cl *client.Client, v v1.Version, g
 	return c.print(v, versionTable(v))
 }
 
-// settled says whether no region is still at work.
+// settled reports whether every region has completed or failed.
 func settled(s v1.VersionStatus) bool {
 	for _, r := range s.Regions {
 		if r.State != "Completed" && r.State != "Failed" {

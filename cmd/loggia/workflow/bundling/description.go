@@ -230,7 +230,8 @@ func describe(v v1.Version, image v1.Image) (Description, error) {
 	return d, nil
 }
 
-// nameOf names a directly shared version as its owner does. Its unique name has the gallery's in capitals.
+// nameOf returns a version's name. For a directly shared version it returns the owner's name for it, because the
+// unique name has the gallery name in capitals.
 func nameOf(v v1.Version) string {
 	if _, shared := gallery.ParseSharedName(v.Gallery); shared {
 		v.Gallery = strings.ToLower(v.Gallery)

@@ -93,7 +93,7 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 					Message: fmt.Sprintf("has the %s %s, but the bundle has %.40q; import it into another image", field[0], field[1], field[2])}
 			}
 		}
-	case errors.Is(err, gallery.ErrForbidden): // the publish decides
+	case errors.Is(err, gallery.ErrForbidden): // the publish checks the caller's rights
 	case !errors.Is(err, gallery.ErrNotFound):
 		return have, err
 	case d.OSType == "":

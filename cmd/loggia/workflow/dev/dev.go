@@ -30,7 +30,7 @@ type Options struct {
 	Zones    int
 	Premium  bool
 	Data     string // empty for a temporary directory
-	Port     int    // the first one; 0 picks free ports
+	Port     int    // first port; 0 picks free ports
 	Version  string // of the binary
 	Log      io.Writer
 	LogLevel string
@@ -98,7 +98,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 	debug.SetMemoryLimit(int64(config.Defaults().Memory.Limit) * int64(len(names)))
 	var nodes []*node.Node
 	defer func() {
-		// In reverse: the first region is the one that leads, as a rule.
+		// Stop the nodes in reverse order, because the first is usually the leader.
 		for i := len(nodes) - 1; i >= 0; i-- {
 			err = errors.Join(err, nodes[i].Stop())
 		}
@@ -112,7 +112,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 			return err
 		}
 		nodes = append(nodes, n)
-		go func() { // ends with the process, which the first message ends
+		go func() { // never stopped: the first fatal error ends the process
 			fatal <- fmt.Errorf("region %s: %w", name, <-n.Fatal())
 		}()
 		if i == 0 {
@@ -213,7 +213,7 @@ func nodeConfig(ctx context.Context, o Options, i int, name string, nodes []*nod
 	return conf, err
 }
 
-// savedAddress returns a loopback address, the same one every time for a directory.
+// savedAddress returns a loopback address that stays the same for a data directory.
 func savedAddress(dir, what string, base, offset int) (string, error) {
 	file := filepath.Join(dir, what)
 	if b, err := os.ReadFile(file); err == nil {
@@ -232,7 +232,7 @@ func savedAddress(dir, what string, base, offset int) (string, error) {
 	return addr, atomicfile.Write(file, []byte(addr+"\n"), 0o600)
 }
 
-// firstToken waits until the cluster is founded and returns its access token.
+// firstToken waits until the cluster is bootstrapped and returns its operator token.
 func firstToken(ctx context.Context, n *node.Node) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -247,7 +247,7 @@ func firstToken(ctx context.Context, n *node.Node) (string, error) {
 	}
 }
 
-// joinToken asks the first node to let another one in.
+// joinToken requests a join token from the first node.
 func joinToken(ctx context.Context, first *node.Node, token, region string) (string, error) {
 	cl, err := client.New(client.Options{Addresses: []string{"https://" + first.Addr()}, Token: token, CACert: first.Dir().CAFile()})
 	if err != nil {
@@ -274,7 +274,7 @@ func pause(ctx context.Context) error {
 	}
 }
 
-// WaitReady waits until a node serves.
+// WaitReady waits until a node is ready to serve requests.
 func WaitReady(ctx context.Context, n *node.Node) error {
 	for {
 		err := n.Ready()

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// logFilter hides Raft's warnings while loggia dev starts or stops. It handles one node after another, so
-// elections and requests to a node that is not listening are expected.
+// logFilter hides Raft's warnings while loggia dev starts or stops. Nodes start and stop one at a time, so elections
+// and failed requests are expected then.
 type logFilter struct {
 	slog.Handler
 	running *atomic.Bool

@@ -18,8 +18,8 @@ import (
 	"loggia/node"
 )
 
-// ensureOwner makes the owner that programs log in as, once in a directory's life. Its secret is written down before the
-// cluster hears of it, so that no crash leaves one that nobody knows.
+// ensureOwner creates the service principal that programs log in as, once per data directory. Its secret is saved
+// before it is sent to the cluster, so that a crash cannot leave an owner with an unknown secret.
 func ensureOwner(ctx context.Context, dir string, first *node.Node, token string) (v1.Bootstrap, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -53,7 +53,7 @@ func ensureOwner(ctx context.Context, dir string, first *node.Node, token string
 			made.ClientSecret = b.ClientSecret
 			return made, writeOwner(file, made)
 		case errors.Is(err, gallery.ErrConflict):
-			return v1.Bootstrap{}, nil // somebody bootstrapped this cluster by hand
+			return v1.Bootstrap{}, nil // a user bootstrapped this cluster
 		}
 		if e := pause(ctx); e != nil {
 			return b, fmt.Errorf("create the owner: %w", err)

@@ -9,8 +9,8 @@ import (
 	"loggia/api/v1"
 )
 
-// checkClusterTime compares the time by which deadlines are set with this machine's. The status may be several
-// requests old, so a small offset is not reported.
+// checkClusterTime compares cluster time, which sets all deadlines, with this machine's clock. The status may be
+// several requests old, so a small offset is not reported.
 func (d *doctor) checkClusterTime(_ context.Context, _ *client.Client, status v1.Status) {
 	if status.ClusterTime.IsZero() { // an older release
 		return

@@ -122,7 +122,7 @@ func (d *doctor) checkExpiry(subject string, expires time.Time, warningDays int,
 	d.add(status, "certificate", subject, "valid until "+display.Time(expires), advice)
 }
 
-// checkClock reports the part of a clock's offset that neither latency nor the header's 1 s resolution explains.
+// checkClock reports a node's clock offset, less the latency and the 1 s resolution of the Date header.
 func (d *doctor) checkClock(address, dateHeader string, sent, received time.Time) {
 	date, err := http.ParseTime(dateHeader)
 	if err != nil {

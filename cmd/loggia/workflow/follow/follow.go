@@ -58,7 +58,7 @@ type follower struct {
 	Options
 	state followState
 	saved string // text of the state file
-	tidy  bool   // no unfinished file can lie beside the output
+	tidy  bool   // no partial file is left beside the output
 }
 
 func (f *follower) sidecar(suffix string) string {

@@ -60,7 +60,7 @@ type revocation struct {
 // restored cluster, whose state is newer but may lack them, and nodes of releases that report no position.
 type memory struct {
 	Position v1.Position  `json:"position,omitzero"`
-	Offered  release      `json:"offered,omitzero"` // by the last lookup
+	Offered  release      `json:"offered,omitzero"` // result of the last lookup
 	Revoked  []revocation `json:"revoked,omitempty"`
 }
 
@@ -102,7 +102,7 @@ func (m *memory) resolve(ctx context.Context, cl *client.Client, name Name, path
 	return v, nil
 }
 
-// checkOffered finds out whether the previous version is no longer offered because it was revoked.
+// checkOffered finds out whether the cluster stopped offering the previous version because it was revoked.
 func (m *memory) checkOffered(ctx context.Context, cl *client.Client, name Name) error {
 	v, err := cl.Version(ctx, name.Gallery, name.Image, m.Offered.Version, "")
 	switch {

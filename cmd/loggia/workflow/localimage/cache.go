@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/pull"
 )
 
-// knownDisks is where the manifests of local images are kept, or "" where there is no place for them.
+// knownDisks returns the cache directory for the manifests of local images, or "" if there is none.
 func knownDisks() known.Folder {
 	dir, err := userdir.Cache()
 	if err != nil {
@@ -20,9 +20,9 @@ func knownDisks() known.Folder {
 	return known.Folder(filepath.Join(dir, "disks"))
 }
 
-// Remember keeps the manifest of a local image as it is now. It is a help for later: what goes wrong with it is of no matter.
+// Remember caches the manifest of a local image in its current state. The cache is optional, so errors are ignored.
 func Remember(ctx context.Context, r *known.Recorder, s diskformat.Stamp, root chunk.ID) {
-	if dir := knownDisks(); dir != "" && s.Size > 0 { // nobody can say of a device whether it was changed
+	if dir := knownDisks(); dir != "" && s.Size > 0 { // changes to a device cannot be detected
 		_ = r.Keep(ctx, dir, s, root)
 	}
 }
@@ -34,7 +34,7 @@ func RememberFile(ctx context.Context, r *known.Recorder, path string, root chun
 	}
 }
 
-// KnownChunks says what a local image is known to hold; nil: nothing.
+// KnownChunks returns the cached chunks of a local image, or nil if there are none.
 func KnownChunks(s diskformat.Stamp) pull.KnownChunks {
 	dir := knownDisks()
 	if dir == "" || s.Size == 0 {

@@ -118,7 +118,7 @@ func Select(disks []Disk, which string) (Disk, error) {
 	return Disk{}, disks[0].Image.RequireSingle()
 }
 
-// OpenBlob opens a file whose bytes are taken as they are, and watches over it.
+// OpenBlob opens a file as raw bytes, without format detection. Check detects later changes to it.
 func OpenBlob(path string) (Disk, error) {
 	guard, err := diskformat.Watch(path)
 	if err != nil {

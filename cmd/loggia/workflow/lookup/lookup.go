@@ -110,7 +110,7 @@ func Subscription(ctx context.Context, name string, connect func(subscription st
 	return string(id), err
 }
 
-// unknownRecipient is the same whether or not another tenant has the name.
+// unknownRecipient returns the same error whether or not another tenant has the name.
 func unknownRecipient(noun, name string) error {
 	return clierr.Usagef("%.80q must be a UUID or the name of a %s that you can see; "+
 		"consumers in other tenants find their ids with `loggia whoami -o json`", name, noun)

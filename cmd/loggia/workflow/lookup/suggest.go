@@ -20,7 +20,7 @@ func Suggest(ctx context.Context, cl *client.Client, galleryName, image string) 
 	}
 	_, err := cl.Gallery(ctx, galleryName)
 	if errors.Is(err, gallery.ErrNotFound) {
-		galleries, _ := cl.Galleries(ctx) // no list, no suggestion
+		galleries, _ := cl.Galleries(ctx) // an error only means no suggestion
 		var names []string
 		for _, g := range galleries.Value {
 			names = append(names, g.Name)

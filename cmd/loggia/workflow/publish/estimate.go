@@ -72,8 +72,8 @@ func (p Publisher) EstimateUpdate(ctx context.Context, v v1.Version, patch v1.Ve
 // missingFunc returns the compressed bytes that a region with the known chunks lacks. whole is the server's upper bound.
 type missingFunc func(known *idset.Set, whole int64) (int64, error)
 
-// refineEstimate asks which versions each region has, measures what it lacks, and asks for the times.
-// uploadBases is the value of --base.
+// refineEstimate requests the versions that each region has, measures the missing bytes, and requests the transfer
+// times. uploadBases is the value of --base.
 func refineEstimate(ctx context.Context, cl *client.Client, v v1.Version, request v1.EstimateRequest, uploadBases []string,
 	missing missingFunc) (v1.Estimate, error) {
 	estimate, err := cl.Estimate(ctx, v.Gallery, v.Image, v.Name, request)
@@ -115,7 +115,7 @@ func measureRegion(ctx context.Context, cl *client.Client, r v1.RegionEstimate, 
 		if err == nil {
 			err = cl.Chunks(ctx, base, func(ref chunk.Ref) error { return known.Add(ref.ID, 0) })
 		}
-		if err != nil && !errors.Is(err, gallery.ErrNotFound) { // without a base, the estimate is only higher
+		if err != nil && !errors.Is(err, gallery.ErrNotFound) { // a missing base only raises the estimate
 			return 0, err
 		}
 	}

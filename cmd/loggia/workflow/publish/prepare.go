@@ -129,8 +129,8 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 	return IgnoreConflict(made, err)
 }
 
-// IgnoreConflict drops the answer that a thing exists already, or is not the caller's to make: what comes next says
-// whether it is there.
+// IgnoreConflict ignores the errors that a resource already exists or that the caller may not create it. The next
+// request fails if the resource is missing.
 func IgnoreConflict[T any](_ T, err error) error {
 	if errors.Is(err, gallery.ErrPrecondition) || errors.Is(err, gallery.ErrConflict) || errors.Is(err, gallery.ErrForbidden) {
 		return nil
@@ -138,10 +138,10 @@ func IgnoreConflict[T any](_ T, err error) error {
 	return err
 }
 
-// maxOffer is how long an offer may be, in bytes; an image's name may be longer.
+// maxOffer is the maximum length of an offer in bytes. An image name may be longer.
 const maxOffer = 64
 
-// Identify gives an image what it lacks of publisher, offer and sku: together they say its gallery's name and its own.
+// Identify fills in a missing publisher, offer and SKU from the names of the gallery and the image.
 func Identify(i *v1.Image) {
 	i.Publisher = cmp.Or(i.Publisher, i.Gallery)
 	if i.Offer == "" {

@@ -7,7 +7,7 @@ import (
 	"loggia/api/v1"
 )
 
-// TestIdentify gives images of every length of name an identifier that keeps the rules.
+// Image names of every length must yield a valid identifier.
 func TestIdentify(t *testing.T) {
 	for n := 1; n <= 80; n++ {
 		for _, name := range []string{strings.Repeat("i", n), "i" + strings.Repeat(".", max(0, n-2)) + "i"} {

@@ -41,7 +41,7 @@ func (p Publisher) discardIfRefused(ctx context.Context, err error, uploads ...s
 	}
 }
 
-// otherThan returns a region, or "" if it is the connected one.
+// otherThan returns the region, or "" if it is the connected node's region.
 func otherThan(connected, region string) string {
 	if string(gallery.NormalizeRegion(region)) == connected {
 		return ""

@@ -22,7 +22,7 @@ func versionExists(v v1.Version, message string) error {
 		Message: message, Err: errVersionExists}
 }
 
-// checkNotRevoked refuses to report a version as published that nobody can read.
+// checkNotRevoked fails for a revoked version, so that a repeated publish does not report it as available.
 func checkNotRevoked(v v1.Version) error {
 	if v.Revocation == nil {
 		return nil

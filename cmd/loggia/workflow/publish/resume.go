@@ -15,8 +15,8 @@ import (
 	"loggia/internal/atomicfile"
 )
 
-// uploadFile is where the id of an interrupted publish of this very file is kept; "" for a pipe or block device. Nothing tells of a write to one, and a publish that
-// went on would mix what it held then with what it holds now.
+// uploadFile returns the path that stores the upload id of an interrupted publish of this file. It returns "" for a
+// pipe or block device: changes to those cannot be detected, so a resumed publish could mix old and new data.
 func uploadFile(s Source, target string) (string, error) {
 	stamp := s.Disk.Stamp()
 	if stamp.Size == 0 || stamp.Changed.IsZero() { // without a change time, another file can have the same stamp
@@ -36,7 +36,7 @@ func uploadFile(s Source, target string) (string, error) {
 	return filepath.Join(dir, "uploads", hex.EncodeToString(sum[:16])), nil
 }
 
-// uploadID returns the id of this publish: the same one until it has ended.
+// uploadID returns the upload id of this publish. It stays the same across attempts until the publish ends.
 func uploadID(s Source, target string, fresh bool) (string, error) {
 	file, err := uploadFile(s, target)
 	if err != nil {

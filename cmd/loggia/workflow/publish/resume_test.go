@@ -10,8 +10,8 @@ import (
 	"loggia/gallery"
 )
 
-// TestAnInterruptedPublishIsOfTheseBytes: another file under the same name, with the same length and time, as builds that can be repeated make it, does not go
-// on with the upload of the former one.
+// A reproducible build can replace a file with another of the same name, size and modification time. The new file must
+// not resume the upload of the old one.
 func TestAnInterruptedPublishIsOfTheseBytes(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	path := filepath.Join(t.TempDir(), "disk.raw")

@@ -9,7 +9,7 @@ import (
 	"loggia/gallery"
 )
 
-// These checks refuse what the cluster would refuse only after the upload. What passes them may still be refused.
+// These checks fail early for input that the cluster would reject only after the upload. They are not exhaustive.
 
 // checkTargets refuses target regions that the cluster would refuse after the upload.
 func checkTargets(v v1.Version, regions []v1.Region) error {

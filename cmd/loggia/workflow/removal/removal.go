@@ -125,7 +125,7 @@ func (p Plan) DeleteEmpty(ctx context.Context, cl *client.Client) error {
 	return cl.DeleteImage(ctx, p.Gallery, p.Image, client.Precondition{})
 }
 
-// deleteContents accepts that retention or another user was faster.
+// deleteContents ignores resources that retention or another user has already deleted.
 func (p Plan) deleteContents(ctx context.Context, cl *client.Client) (deleted int, _ error) {
 	for _, d := range p.Definitions {
 		for _, v := range d.Versions {

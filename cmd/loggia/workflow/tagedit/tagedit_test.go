@@ -9,7 +9,7 @@ import (
 	"loggia/gallery"
 )
 
-// contested is a resource to which another writer adds a tag after each of the first reads.
+// contested is a resource that simulates a concurrent writer: it gains a tag after each of the first reads.
 type contested struct {
 	tags           map[string]string
 	etag, overtake int

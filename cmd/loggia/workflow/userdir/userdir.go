@@ -13,7 +13,8 @@ func Cache() (string, error) { return folder("XDG_CACHE_HOME", ".cache") }
 // State returns the directory for the state of interrupted commands.
 func State() (string, error) { return folder("XDG_STATE_HOME", ".local", "state") }
 
-// folder is where the command keeps what it knows from one call to the next; variable names it, or else it is the home's default.
+// folder returns the CLI's directory below the one that the variable names, or below the default in the home
+// directory.
 func folder(variable string, fallback ...string) (string, error) {
 	if dir := os.Getenv(variable); dir != "" {
 		return filepath.Join(dir, "loggia"), nil
