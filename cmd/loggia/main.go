@@ -9,6 +9,10 @@ import (
 	"os/signal"
 	"runtime/debug"
 	"syscall"
+
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/journal"
+	"loggia/cmd/loggia/internal/root"
 )
 
 const unknownVersion = "dev"
@@ -23,9 +27,18 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
-	cmd, err := newRoot(version, os.Stdout, os.Stderr).ExecuteContextC(ctx)
+	cmd, err := root.New(version, os.Stdout, os.Stderr).ExecuteContextC(ctx)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, journalPrefix(os.Stderr, slog.LevelError)+"loggia: "+explain(cmd, err))
+		fmt.Fprintln(os.Stderr, journal.Prefix(os.Stderr, slog.LevelError)+"loggia: "+root.Explain(cmd, err))
 	}
-	os.Exit(exitCode(err))
+	os.Exit(exit.Code(err))
+}
+
+// buildVersion returns the version that the Go toolchain recorded: a tag, or a pseudo-version that names the commit.
+// A build outside a Git checkout has neither.
+func buildVersion(info *debug.BuildInfo, ok bool) string {
+	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" {
+		return unknownVersion
+	}
+	return info.Main.Version
 }

@@ -12,7 +12,7 @@ import (
 
 // A reproducible build can replace a file with another of the same name, size and modification time. The new file must
 // not resume the upload of the old one.
-func TestAnInterruptedPublishIsOfTheseBytes(t *testing.T) {
+func TestReplacedFileDoesNotResume(t *testing.T) {
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
 	path := filepath.Join(t.TempDir(), "disk.raw")
 	id := func(text string) string {

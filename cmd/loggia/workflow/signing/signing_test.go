@@ -37,7 +37,7 @@ func serving(t *testing.T, bundle []byte) *client.Client {
 	return cl
 }
 
-func TestTheClusterCannotSubstituteAVersion(t *testing.T) {
+func TestClusterCannotSubstituteAVersion(t *testing.T) {
 	signed := func() v1.Version {
 		return v1.Version{Gallery: "prod", Image: "debian", Name: "1.0.0",
 			Disks: []v1.Disk{{LUN: -1, Size: 512, Root: strings.Repeat("a", 64)}}}

@@ -1,0 +1,171 @@
+// Package arm holds the ARM ids, scopes and resource types that several commands use.
+package arm
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"loggia/api/azure/armid"
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/gallery"
+)
+
+// Scope selects where the names in a command's arguments are looked up.
+type Scope struct {
+	Subscription  string // name or id; empty for the caller's own
+	ResourceGroup string
+	FromID        bool // taken from an ARM id in the arguments
+}
+
+func (s *Scope) AddFlags(root *cobra.Command) {
+	f := root.PersistentFlags()
+	f.StringVar(&s.Subscription, "subscription", input.Getenv("LOGGIA_SUBSCRIPTION", ""),
+		"subscription of galleries and snapshots, by name or id (LOGGIA_SUBSCRIPTION; default: your own)")
+	f.StringVarP(&s.ResourceGroup, "resource-group", "g", input.Getenv("LOGGIA_RESOURCE_GROUP", ""),
+		`resource group of galleries and snapshots (LOGGIA_RESOURCE_GROUP; new ones go to "default")`)
+}
+
+// ResolveIDs replaces ARM resource ids in args by short names and takes the scope from them.
+// It looks at the arguments that the command's usage line calls GALLERY or GALLERY/....
+func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
+	placeholders := strings.Fields(cmd.Use)[1:]
+	for i, arg := range args[:min(len(args), len(placeholders))] {
+		args[i] = input.ShortSharedName(arg, placeholders[i])
+		if !strings.Contains(placeholders[i], "GALLERY") || !IsResourceID(arg) {
+			continue
+		}
+		name, of, err := ParseResourceID(arg)
+		if err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("subscription") && !strings.EqualFold(s.Subscription, of.Subscription) ||
+			cmd.Flags().Changed("resource-group") && !strings.EqualFold(s.ResourceGroup, of.ResourceGroup) {
+			return clierr.Usagef("%q includes its subscription and resource group; omit --subscription and --resource-group", arg)
+		}
+		if form := strings.Trim(placeholders[i], "[]"); !strings.Contains(form, "[") &&
+			strings.Count(form, "/") != strings.Count(name, "/") {
+			return clierr.Usagef("%q is the id of %s, but the command takes %s", arg, name, form)
+		}
+		args[i], *s = name, of
+	}
+	return nil
+}
+
+func IsResourceID(arg string) bool { return strings.HasPrefix(strings.ToLower(arg), "/subscriptions/") }
+
+// ParseResourceID splits the ARM id of a gallery, definition or version into its short name and its scope.
+func ParseResourceID(arg string) (string, Scope, error) {
+	id, err := armid.ParseID(arg)
+	if err == nil && !id.Collection() && !id.Extension() && id.Group() != "" {
+		parts, of := slices.Clone(id.Names()), Scope{Subscription: string(id.Subscription()), ResourceGroup: id.Group(), FromID: true}
+		switch strings.TrimPrefix(id.Type(), "Microsoft.Compute/") {
+		case "galleries", "galleries/images", "galleries/images/versions", "galleries/images/channels":
+			return strings.Join(parts, "/"), of, nil
+		case "galleries/applications", "galleries/applications/versions", "galleries/applications/channels":
+			parts[1] = "@" + parts[1]
+			return strings.Join(parts, "/"), of, nil
+		}
+	}
+	return "", Scope{}, clierr.Usagef("%.300q: a resource id must have the form /subscriptions/ID/resourceGroups/GROUP"+
+		"/providers/Microsoft.Compute/galleries/GALLERY[/images/IMAGE[/versions/VERSION]]", arg)
+}
+
+// GroupID returns the ARM id of the selected resource group. Commands that call ARM build their paths on it.
+func (s *Scope) GroupID(ctx context.Context, cl *client.Client) (string, error) {
+	return ResourceGroupID(ctx, cl, cmp.Or(s.ResourceGroup, gallery.DefaultGroup))
+}
+
+func ResourceGroupID(ctx context.Context, cl *client.Client, name string) (string, error) {
+	group, err := gallery.ParseGroupName(name)
+	if err != nil {
+		return "", fmt.Errorf("resource group %.100q: %w", name, err)
+	}
+	sub, err := cl.SubscriptionID(ctx)
+	return gallery.GroupRef{Subscription: sub, Group: group}.Scope(), err
+}
+
+// TargetUsage is the optional argument of commands that work on any scope.
+const TargetUsage = "[GALLERY[/IMAGE[/VERSION]]]"
+
+func AddScopeFlag(flags *pflag.FlagSet) {
+	flags.String("scope", "", "the scope as GALLERY[/IMAGE[/VERSION]] or an ARM id, for example that of a snapshot")
+}
+
+// TargetID returns the id given by --scope, the argument, the resource group or the subscription, in that order.
+func (s *Scope) TargetID(cmd *cobra.Command, cl *client.Client, args []string) (string, error) {
+	ctx := cmd.Context()
+	switch id := input.ChangedText(cmd, "scope"); {
+	case id != nil && len(args) > 0:
+		return "", clierr.Usagef("--scope: %.100q: excludes a gallery argument", *id)
+	case id != nil:
+		scope, err := s.IdOfScope(ctx, cl, *id)
+		return strings.TrimRight(scope, "/"), err
+	case len(args) > 0:
+		return s.idOfTarget(ctx, cl, args[0])
+	case s.ResourceGroup != "":
+		return s.GroupID(ctx, cl)
+	}
+	sub, err := cl.SubscriptionID(ctx)
+	return sub.Scope(), err
+}
+
+// IdOfScope converts the value of a --scope flag, which is an ARM id or a short name.
+func (s *Scope) IdOfScope(ctx context.Context, cl *client.Client, value string) (string, error) {
+	if strings.HasPrefix(value, "/") {
+		return value, nil
+	}
+	id, err := s.idOfTarget(ctx, cl, value)
+	if err != nil {
+		return "", fmt.Errorf("--scope %.100q: %w", value, err)
+	}
+	return id, nil
+}
+
+// idOfTarget converts a short name. A gallery that is deleted or unreadable is taken to be in the selected resource group.
+func (s *Scope) idOfTarget(ctx context.Context, cl *client.Client, name string) (string, error) {
+	parts, err := input.SplitName(name, min(strings.Count(name, "/")+1, 3))
+	if err != nil {
+		return "", err
+	}
+	g, err := cl.Gallery(ctx, parts[0])
+	id := g.ID
+	if errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrForbidden) {
+		id, err = s.GroupID(ctx, cl)
+		id += "/providers/Microsoft.Compute/galleries/" + parts[0]
+	}
+	if len(parts) > 1 {
+		id += strings.Replace("/images/"+parts[1], "/images/@", "/applications/", 1)
+	}
+	if len(parts) > 2 {
+		id += "/versions/" + parts[2]
+		if _, invalid := gallery.ParseVersion(parts[2]); invalid != nil {
+			return "", invalid
+		}
+	}
+	return id, err
+}
+
+// ShortResource abbreviates an ARM id for a table.
+func ShortResource(id string) string {
+	if name, _, err := ParseResourceID(id); err == nil {
+		return name
+	}
+	if i := strings.LastIndex(id, "/providers/"); i >= 0 {
+		if _, name, found := strings.Cut(id[i+len("/providers/"):], "/"); found {
+			return strings.TrimSpace(ShortResource(id[:i]) + " " + name)
+		}
+	}
+	if i := strings.Index(id, "/resourceGroups/"); i >= 0 {
+		return id[i+1:]
+	}
+	return id
+}

@@ -1,0 +1,165 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/internal/printable"
+)
+
+func collectCommand(env *cli.Env) *cobra.Command {
+	var r v1.CollectRequest
+	var leave bool
+	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"}, Short: "Run garbage collection and compaction in a region", Args: cobra.NoArgs,
+		Long: `Run garbage collection (GC) on a region's stores and wait for it. Unreferenced data is marked for deletion
+and deleted after the grace period (collection.grace). Packs that are mostly in use may keep some
+unreferenced data unless you pass --purge.
+
+The command fails if a run aborts. "loggia operator gc status" shows the reason.`}
+	f := cmd.Flags()
+	f.StringVar(&r.Region, "region", "", "region to run garbage collection in")
+	f.StringVar(&r.Store, "store", "", "only this store (default: all)")
+	f.BoolVar(&r.DryRun, "dry-run", false, "report the amount of garbage without deleting it")
+	f.BoolVar(&r.Accept, "accept-unexplained", false, "also delete garbage that no deletion, expired claim or compaction accounts for")
+	f.BoolVar(&r.Purge, "purge", false, "repack every pack that contains unreferenced data (slower, more writes)")
+	f.BoolVar(&leave, "no-wait", false, "start the run without waiting for it")
+	_ = cmd.MarkFlagRequired("region")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		if r.DryRun && r.Purge {
+			return clierr.Usagef("--purge cannot be combined with --dry-run")
+		}
+		asked, err := cl.Collect(cmd.Context(), r)
+		if err != nil {
+			return err
+		}
+		if leave {
+			return env.UI.Print(asked, output.Table{Rows: [][]string{{fmt.Sprintf("%d repositories", asked.Repositories)}}})
+		}
+		all, err := awaitCollection(cmd.Context(), env.UI, cl, r, asked)
+		err = exit.StoppedWaiting(cmd.Context(), err, "garbage collection continues (see loggia operator gc status)")
+		if len(all.Value) > 0 || err == nil {
+			err = errors.Join(env.UI.Print(all, collectionTable(all)), err)
+		}
+		return err
+	})
+	cmd.AddCommand(collectStatusCommand(env), collectSwitch(env, "on", "Enable garbage collection in all regions (recovery disables it)", false),
+		collectSwitch(env, "off", "Disable garbage collection in all regions", true))
+	return cmd
+}
+
+func collectStatusCommand(env *cli.Env) *cobra.Command {
+	var region, store string
+	cmd := &cobra.Command{Use: "status", Short: "Show the garbage collection status of each repository", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		all, err := cl.Collections(cmd.Context(), region, store)
+		if err != nil {
+			return err
+		}
+		return env.UI.Print(all, collectionTable(all))
+	})}
+	cmd.Flags().StringVar(&region, "region", "", "only this region (default: all)")
+	cmd.Flags().StringVar(&store, "store", "", "only this store (default: all)")
+	return cmd
+}
+
+func collectSwitch(env *cli.Env, use, short string, off bool) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		return cl.SwitchCollection(cmd.Context(), off)
+	})}
+}
+
+// collectPollInterval is the time between status requests while garbage collection runs.
+const collectPollInterval = 200 * time.Millisecond
+
+// awaitCollection waits until every repository has finished the requested run.
+func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client, r v1.CollectRequest, asked v1.Collecting) (v1.Collections, error) {
+	told, started := "", time.Now()
+	for {
+		all, err := cl.Collections(ctx, r.Region, r.Store)
+		if err != nil {
+			return v1.Collections{}, err
+		}
+		if all.Off && !r.DryRun {
+			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect", Message: "garbage collection is off; turn it on with: loggia operator gc on"}
+		}
+		open := slices.ContainsFunc(all.Value, func(x v1.Collection) bool {
+			return x.Asked >= asked.Request && (x.Answered < asked.Request || x.State == "Waiting")
+		})
+		if !open {
+			return all, abortedRuns(all)
+		}
+		if note := collectNote(all, time.Since(started)); note != told && note != "" {
+			told = note
+			fmt.Fprintln(ui.Err, note)
+		}
+		if backoff.Sleep(ctx, collectPollInterval) != nil {
+			return v1.Collections{}, ctx.Err()
+		}
+	}
+}
+
+// collectNote explains why a run is not finished yet. It returns "" in the first seconds of marking.
+func collectNote(all v1.Collections, waited time.Duration) string {
+	const leave = ". Interrupting this wait (or --no-wait) does not stop the run; see loggia operator gc status"
+	for _, x := range all.Value {
+		if x.State == string(gallery.CollectionWaiting) {
+			grace := cmp.Or(printable.Line(x.Message), "the grace period is 2h by default") // older nodes do not report it
+			return "garbage marked for deletion; waiting to delete it: " + grace + " (collection.grace)" + leave
+		}
+	}
+	if waited < 5*time.Second {
+		return ""
+	}
+	return "waiting for the region's nodes to finish marking garbage" + leave
+}
+
+// abortedRuns returns an error for each run that aborted without deleting anything.
+func abortedRuns(all v1.Collections) error {
+	var errs []error
+	for _, x := range all.Value {
+		if x.State == string(gallery.CollectionStopped) {
+			errs = append(errs, fmt.Errorf("%s/%s slot %d: aborted, nothing deleted: %s: %s", x.Region, x.Store, x.Slot, x.Reason, x.Message))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func collectionTable(all v1.Collections) output.Table {
+	t := output.Table{Head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE", "GARBAGE", "COMPACTED", "REASON"}}
+	for _, x := range all.Value {
+		state, why := x.State, "-"
+		if x.Collecting != "" {
+			state += " (running)"
+		}
+		if x.Reason != "" {
+			why = x.Reason + ": " + x.Message
+		}
+		if x.Held {
+			why = "needs operator action: " + why
+		}
+		last := "-"
+		if !x.Ended.IsZero() {
+			last = display.Time(x.Ended)
+		}
+		t.Add(x.Region, x.Store, fmt.Sprint(x.Slot), x.Domain[:min(8, len(x.Domain))], state, last, fmt.Sprint(x.Objects), display.Size(x.Bytes), display.Size(x.Live),
+			display.Size(x.GarbageBytes), display.Size(x.Compacted), why)
+	}
+	if all.Off {
+		t.Add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator gc on")
+	}
+	return t
+}

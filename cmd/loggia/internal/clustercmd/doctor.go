@@ -1,0 +1,69 @@
+package clustercmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/connection"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/doctor"
+	"loggia/internal/printable"
+)
+
+func Doctor(env *cli.Env) *cobra.Command {
+	var timeout time.Duration
+	cmd := &cobra.Command{Use: "doctor", Short: "Check connectivity, certificates, clocks, quorum and stores",
+		Long: `Check every node from this machine, and say what to do about each problem. Nothing is changed.
+The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.`,
+		Example: "  loggia doctor\n  loggia doctor --context prod -o json", GroupID: cli.GroupCluster, Args: cobra.NoArgs}
+	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "time limit of each request")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if timeout <= 0 {
+			return clierr.Usagef("--timeout %v: must be positive", timeout)
+		}
+		anonymous, err := env.Conn.ClientWith("") // resolves and validates the addresses and the CA file
+		if err != nil {
+			return err
+		}
+		anonymous.Close()
+		findings, err := doctor.Run(cmd.Context(), doctor.Options{Addresses: connection.NodeURLs(env.Conn.Addresses), CACert: env.Conn.CACert, Timeout: timeout,
+			Connect: func(reachable []string) (*client.Client, error) {
+				env.Conn.Addresses = reachable
+				return env.Conn.Client()
+			}})
+		if err != nil {
+			return err
+		}
+		return printFindings(env.UI, findings)
+	}
+	return cmd
+}
+
+func printFindings(ui *output.Printer, findings []doctor.Finding) error {
+	t := output.Table{Head: []string{"STATUS", "CHECK", "SUBJECT", "DETAIL"}}
+	failed, advice := 0, ""
+	for _, f := range findings {
+		t.Add(f.Status, f.Check, f.Subject, f.Detail)
+		if f.Advice != "" {
+			advice += printable.Line(fmt.Sprintf("- %s (%s): %s", f.Subject, f.Check, f.Advice)) + "\n"
+		}
+		if f.Status == doctor.Failed {
+			failed++
+		}
+	}
+	if err := ui.Print(findings, t); err != nil {
+		return err
+	}
+	if advice != "" && ui.PrintsTables() {
+		fmt.Fprint(ui.Out, "\nWhat to do:\n", advice)
+	}
+	if failed > 0 {
+		return fmt.Errorf("%d of %d checks failed", failed, len(findings))
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+// Package clustercmd implements loggia members, region, store, doctor and operator.
+package clustercmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/display"
+)
+
+func Members(env *cli.Env) *cobra.Command {
+	list := &cobra.Command{Use: "list", Short: "List the cluster's nodes", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		l, err := cl.Members(cmd.Context())
+		if err != nil {
+			return err
+		}
+		t := output.Table{Head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"}}
+		for _, m := range l.Value {
+			t.Add(m.ID, m.Region, display.Dash(m.Zone), m.Address, m.Seat, output.YesNo(m.Leader), display.Dash(m.Alive), m.Version)
+		}
+		return env.UI.Print(l.Value, t)
+	})}
+	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: list.RunE,
+		Long: "List and manage the cluster's nodes. NODE is an id, its first 8 characters, an address, a host name, or a region with one node."}
+	cmd.AddCommand(list, removeMemberCommand(env), joinTokenCommand(env))
+	return cmd
+}
+
+func removeMemberCommand(env *cli.Env) *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node permanently; its id cannot be reused", Args: cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			if force {
+				return cl.ForceRemoveMember(cmd.Context(), args[0])
+			}
+			return cl.RemoveMember(cmd.Context(), args[0])
+		})}
+	cmd.Flags().BoolVar(&force, "force", false, "remove it even if no other node can use its encryption key")
+	return cmd
+}
+
+func joinTokenCommand(env *cli.Env) *cobra.Command {
+	var r v1.JoinTokenRequest
+	cmd := &cobra.Command{Use: "join-token", Short: "Create a single-use token for joining a node", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		tok, err := cl.JoinToken(cmd.Context(), r)
+		if err != nil {
+			return err
+		}
+		return env.UI.Print(tok, output.Table{Rows: [][]string{{tok.Token}}})
+	})}
+	f := cmd.Flags()
+	f.StringVar(&r.Region, "region", "", "region of the node (required)")
+	f.StringVar(&r.Zone, "zone", "", "zone of the node")
+	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter or standby (non-voter)")
+	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token")
+	return cmd
+}

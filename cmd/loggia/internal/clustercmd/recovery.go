@@ -1,0 +1,172 @@
+package clustercmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/servercmd"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/fsm/machine"
+	"loggia/internal/atomicfile"
+	"loggia/node"
+	"loggia/node/member"
+	"loggia/node/recovery"
+)
+
+func backupCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "backup FILE", Short: "Back up the cluster state to a file", Args: cobra.ExactArgs(1),
+		Long: `Back up the cluster state: galleries, images, versions, replica locations, roles and tokens. Image data
+stays in the stores. If all nodes are lost, "loggia operator restore" rebuilds the cluster from both.
+
+The file contains the cluster's secrets. Protect it like a node's data directory.
+The backup is verified before it replaces an existing file.`,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			if err := input.CheckParentDirectory(args[0]); err != nil {
+				return err
+			}
+			m := machine.New()
+			err := atomicfile.WriteFunc(args[0], 0o600, func(w io.Writer) error {
+				from, err := cl.Backup(cmd.Context())
+				if err != nil {
+					return err
+				}
+				defer from.Close()
+				_, err = recovery.ReadBackup(io.TeeReader(from, w), m)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", args[0], len(m.View().AllVersions()), display.Time(m.View().Meta().Time))
+			return nil
+		})}
+}
+
+func restoreCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "restore FILE", Short: "Restore a cluster from a backup after losing all nodes", Args: cobra.ExactArgs(1),
+		Long: `Create a single-node cluster from a backup. This command takes the options of "loggia server". The data
+directory must be empty and the region must exist in the backup. Then start the node and join others to it.
+
+Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
+"loggia operator recover".`}
+	options, hold := servercmd.NodeFlags(cmd), addHoldDownloadsFlag(cmd)
+	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
+		o, err := options()
+		if err != nil {
+			return clierr.Usage(err)
+		}
+		f, err := os.Open(args[0])
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, f.Close()) }()
+		restore := node.Restore
+		if *hold {
+			restore = node.RestoreHeld
+		}
+		r, err := restore(o, env.Version, f, slog.New(slog.DiscardHandler))
+		if err != nil {
+			return fmt.Errorf("restore %s: %w", args[0], err)
+		}
+		t := output.Table{Head: []string{"CLUSTER", "NODE", "REGION", "LAST WRITE"}}
+		t.Add(string(r.Cluster), string(r.Node), o.Region, display.Time(r.Written))
+		if err := env.UI.Print(r, t); err != nil {
+			return err
+		}
+		printNextSteps(env.UI, r.TokenFile, *hold)
+		return nil
+	}
+	return cmd
+}
+
+func recoverCommand(ui *output.Printer) *cobra.Command {
+	var data string
+	var lost []string
+	var sure bool
+	cmd := &cobra.Command{Use: "recover", Short: "Recover the cluster from one node after a permanent loss of quorum", Args: cobra.NoArgs,
+		Long: `A cluster without a quorum cannot accept writes. This command restarts it from one surviving node's state.
+Other survivors follow that node once it runs. Lost nodes are removed: never start them again with their
+old data directories, or you will have two clusters (split brain).
+
+Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
+the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
+Writes that reached only the lost nodes are lost.`}
+	f := cmd.Flags()
+	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
+	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
+	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
+	hold := addHoldDownloadsFlag(cmd)
+	cmd.RunE = func(*cobra.Command, []string) (err error) {
+		if data == "" {
+			return clierr.Usagef("--data is required: the node's data directory")
+		}
+		s, err := recovery.Open(member.Dir(data), slog.New(slog.DiscardHandler))
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, s.Close()) }()
+		p, err := s.Plan(lost)
+		if err == nil && *hold {
+			err = s.HoldDownloads(&p)
+		}
+		if err != nil {
+			return err
+		}
+		if sure {
+			if err := s.Recover(p); err != nil {
+				return fmt.Errorf("recover: %w", err)
+			}
+		}
+		return printRecovery(ui, p, sure, member.Dir(data))
+	}
+	return cmd
+}
+
+// printRecovery prints a recovery plan and says whether it was applied.
+func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Dir) error {
+	t := output.Table{Head: []string{"NODE", "REGION", "ADDRESS", "VOTED", "NOW"}}
+	for _, m := range p.Members {
+		t.Add(string(m.ID), string(m.Region), m.Address, output.YesNo(m.Voter), string(m.Fate))
+	}
+	if err := ui.Print(p, t); err != nil {
+		return err
+	}
+	fmt.Fprintf(ui.Err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, display.Time(p.Written))
+	if !done {
+		fmt.Fprintln(ui.Err, "nothing was changed; add --yes to apply this plan")
+		return nil
+	}
+	printNextSteps(ui, dir.TokenFile(), p.HoldDownloads)
+	return nil
+}
+
+// afterRecovery takes the path of the operator token.
+const afterRecovery = `done: start the node. An operator token is in %s
+Retention and expiry are on hold. Repeat any lost locks, then run: loggia operator expiry resume
+Garbage collection is off until you run: loggia operator gc on
+`
+
+func addHoldDownloadsFlag(cmd *cobra.Command) *bool {
+	return cmd.Flags().Bool("hold-downloads", false,
+		`serve no version to hosts until "loggia operator downloads resume", so that you can repeat lost revocations first`)
+}
+
+// printNextSteps ends a recovery or restore.
+func printNextSteps(ui *output.Printer, tokenFile string, downloadsHeld bool) {
+	fmt.Fprintf(ui.Err, afterRecovery, tokenFile)
+	if downloadsHeld {
+		fmt.Fprintln(ui.Err, "Downloads are on hold. Repeat any lost revocations, then run: loggia operator downloads resume")
+	} else {
+		fmt.Fprintln(ui.Err, "Versions that were revoked after the last write are served again, because --hold-downloads was not given")
+	}
+}

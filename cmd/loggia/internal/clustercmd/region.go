@@ -1,0 +1,195 @@
+package clustercmd
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+)
+
+func Region(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "region", Short: "Manage regions"}
+	cmd.AddCommand(regionAccessCommands(env)...)
+	var lost bool
+	del := &cobra.Command{Use: "remove REGION", Short: "Remove a region that no version targets or depends on", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		r, err := cl.RemoveRegion(cmd.Context(), args[0], lost)
+		if err != nil {
+			return err
+		}
+		t := output.Table{}
+		for _, a := range r.Resources {
+			t.Add(a.Name, a.State, a.Kind, a.ID)
+		}
+		if len(r.Resources) == 0 { // from an older node
+			for _, v := range r.NoSource {
+				t.Add(v, "NoSource")
+			}
+		}
+		return env.UI.Print(r, t)
+	})}
+	del.Flags().BoolVar(&lost, "lost", false, "remove a permanently lost region, and list the versions, snapshots and disks that had their only replica there")
+	cmd.AddCommand(
+		&cobra.Command{Use: "list", Short: "List the regions", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			l, err := cl.Regions(cmd.Context())
+			return output.PrintAll(env.UI, regionTable, l.Value, err)
+		})},
+		&cobra.Command{Use: "show REGION", Short: "Show a region and its stores", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			r, err := cl.Region(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			return printRegion(env.UI, r)
+		})},
+		del, regionDrain(env), distanceCommand(env),
+	)
+	return cmd
+}
+
+// printRegion prints a region. Table output adds its bandwidth limits and link costs.
+func printRegion(ui *output.Printer, r v1.Region) error {
+	if err := ui.Print(r, regionTable(r)); err != nil || !ui.PrintsTables() {
+		return err
+	}
+	var more []output.Table
+	if len(r.Limits) > 0 {
+		more = append(more, describe.LimitTable(r.Limits...))
+	}
+	if len(r.Distances) > 0 {
+		more = append(more, distanceTable(r.Distances...))
+	}
+	for _, t := range more {
+		fmt.Fprintln(ui.Out)
+		if err := ui.Print(r, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func regionTable(list ...v1.Region) output.Table {
+	t := output.Table{Head: []string{"REGION", "NODES", "STORE", "KIND", "ZONE", "CLASS", "STATE", "FREE", "TOTAL"}}
+	for _, r := range list {
+		name, nodes := r.Name, fmt.Sprint(r.Nodes)
+		if r.Restricted {
+			name += " (restricted)"
+		}
+		for _, s := range r.Stores {
+			free, total := "-", "-"
+			if s.Total > 0 {
+				free, total = display.Size(s.Free), display.Size(s.Total)
+			}
+			state := s.State
+			if s.Reason != "" {
+				state += " (" + s.Reason + ")"
+			}
+			t.Add(name, nodes, s.Name, s.Kind, display.Dash(s.Zone), s.Class, state, free, total)
+			name, nodes = "", ""
+		}
+		if len(r.Stores) == 0 {
+			t.Add(name, nodes, "-", "-", "-", "-", "-", "-", "-")
+		}
+	}
+	return t
+}
+
+func distanceCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "distance", Short: "Manage link costs between regions",
+		Long: `Set the link cost (distance) between regions in any consistent unit, such as latency, hops or price.
+Replication prefers low-cost sources until it measures that others are faster. A pair without a
+configured cost ranks last.`}
+	cmd.AddCommand(
+		&cobra.Command{Use: "set REGION REGION N", Short: "Set the link cost between two regions, in both directions", Args: cobra.ExactArgs(3), Example: "  loggia region distance set west east 40",
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				n, err := strconv.ParseUint(args[2], 10, 32)
+				if err != nil {
+					return clierr.Usagef("%q: the distance must be a positive integer", args[2])
+				}
+				d, err := cl.PutDistance(cmd.Context(), v1.DistanceRequest{A: args[0], B: args[1], Distance: uint32(n)})
+				return output.PrintOne(env.UI, distanceTable, d, err)
+			})},
+		&cobra.Command{Use: "remove REGION REGION", Short: "Remove the link cost between two regions", Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			return cl.RemoveDistance(cmd.Context(), args[0], args[1])
+		})},
+		&cobra.Command{Use: "list", Short: "List link costs", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			l, err := cl.Distances(cmd.Context())
+			return output.PrintAll(env.UI, distanceTable, l.Value, err)
+		})})
+	return cmd
+}
+
+func distanceTable(list ...v1.Distance) output.Table {
+	t := output.Table{Head: []string{"REGION", "REGION", "DISTANCE", "SET", "BY"}}
+	for _, d := range list {
+		t.Add(d.A, d.B, strconv.FormatUint(uint64(d.Distance), 10), display.Time(d.Updated), display.Dash(d.By))
+	}
+	return t
+}
+
+func regionDrain(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "drain REGION --to REGION", Short: "Move all data out of a region before removing it", Args: cobra.ExactArgs(1),
+		Long: `Move the data of all tenants out of a region, and wait until that is done. A version, also a soft-deleted one,
+leaves the region once another of its regions has it. A version that has no other region is first replicated to
+the one named by --to. Snapshots, managed disks and managed images move there.
+
+The latest version of the --to region stays as it is: a higher version that arrives is excluded from latest.
+The command names each such version, and each channel that will move.
+
+Run the same command again to continue an interrupted drain.`,
+		Example: "  loggia region drain south --to west"}
+	to := cmd.Flags().String("to", "", "region for the data that has no other")
+	_ = cmd.MarkFlagRequired("to")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		var aliases []v1.DrainedAlias
+		for shown := ""; ; {
+			d, err := cl.DrainRegion(cmd.Context(), args[0], *to)
+			for _, a := range d.Aliases {
+				fmt.Fprintln(env.UI.Err, describeDrainedAlias(a, *to))
+			}
+			aliases = append(aliases, d.Aliases...)
+			switch {
+			case err != nil:
+				return err
+			case d.Pending > 0:
+				continue
+			case d.Waiting == 0:
+				fmt.Fprintf(env.UI.Err, "region %s is drained\n", args[0])
+				d.Aliases = aliases
+				return env.UI.Print(d, output.Table{})
+			}
+			first := d.Resources[0]
+			if !slices.ContainsFunc(d.Resources, func(r v1.AffectedResource) bool { return r.State == v1.AffectedReplicating }) {
+				return &gallery.Error{Kind: gallery.ErrInUse, Resource: args[0], Message: fmt.Sprintf(
+					"unfinished imports or page uploads remain (%d), such as %s; let them finish or delete them, then drain again", d.Waiting, first.ID)}
+			}
+			if line := fmt.Sprintf("waiting for %s %s and %d more", first.Kind, first.Name, d.Waiting-1); line != shown {
+				shown = line
+				fmt.Fprintln(env.UI.Err, line)
+			}
+			if err := backoff.Sleep(cmd.Context(), time.Second); err != nil {
+				return exit.StoppedWaiting(cmd.Context(), err, "replication continues; run the command again to finish the drain")
+			}
+		}
+	})
+	return cmd
+}
+
+func describeDrainedAlias(a v1.DrainedAlias, region string) string {
+	if a.Kept {
+		return fmt.Sprintf("%s is excluded from latest, so that latest in %s stays %s; its owner can undo that with "+
+			"version update --exclude-from-latest=false", a.Version, region, a.Current)
+	}
+	return fmt.Sprintf("warning: %s in %s moves from %s to %s when that arrives", a.Alias, region, a.Current, a.Version)
+}

@@ -1,0 +1,157 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/backoff"
+)
+
+func Store(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "store", Short: "List, drain and remove stores", Example: "  loggia store list"}
+	cmd.AddCommand(storeListCommand(env), storeDrainCommand(env), storeRemoveCommand(env))
+	return cmd
+}
+
+func storeListCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List stores with their state and replicas", Args: cobra.NoArgs,
+		Example: "  loggia store list\n  loggia store list --region west -o json"}
+	region := cmd.Flags().String("region", "", "list only this region's stores")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		all, err := cl.Stores(cmd.Context(), *region)
+		return output.PrintAll(env.UI, storeStatusTable, all.Value, err)
+	})
+	return cmd
+}
+
+func storeDrainCommand(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "drain REGION/NAME", Short: "Move a store's replicas to the region's other stores",
+		Long: `Stop placing data on a store and move its replicas to the other stores of the region.
+Each replica stays readable until its new copy is complete. The drain runs on the servers and survives restarts.`,
+		Example: "  loggia store drain west/old --wait\n  loggia store drain west/old --cancel", Args: cobra.ExactArgs(1)}
+	wait := cmd.Flags().Bool("wait", false, "wait until the store has no replicas or open uploads")
+	cancel := cmd.Flags().Bool("cancel", false, "stop draining; replicas that have moved do not move back")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		region, name, err := splitStorePath(args[0])
+		switch {
+		case err != nil:
+		case *wait && *cancel:
+			err = clierr.Usagef("--wait cannot be used with --cancel")
+		case *cancel:
+			err = cl.CancelDrain(cmd.Context(), region, name)
+		default:
+			err = cl.DrainStore(cmd.Context(), region, name)
+		}
+		if err == nil && *wait {
+			err = exit.StoppedWaiting(cmd.Context(), awaitDrain(cmd.Context(), env.UI, cl, region, name), "the drain continues")
+		}
+		if err != nil {
+			return err
+		}
+		s, err := cl.Store(cmd.Context(), region, name)
+		return output.PrintOne(env.UI, storeStatusTable, s, err)
+	})
+	return cmd
+}
+
+func awaitDrain(ctx context.Context, ui *output.Printer, cl *client.Client, region, name string) error {
+	shown := ""
+	for {
+		s, err := cl.Store(ctx, region, name)
+		if err != nil || s.Replicas+s.Uploads == 0 {
+			return err
+		}
+		if !s.Draining {
+			return fmt.Errorf("the drain of %s/%s was canceled", region, name)
+		}
+		line := fmt.Sprintf("replicas left: %d, open uploads: %d", s.Replicas, s.Uploads)
+		if s.DrainError != "" {
+			line += fmt.Sprintf(", blocked by %q", s.DrainError)
+		}
+		if line != shown {
+			fmt.Fprintln(ui.Err, line)
+			shown = line
+		}
+		if backoff.Sleep(ctx, time.Second) != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+func storeRemoveCommand(env *cli.Env) *cobra.Command {
+	var removal v1.StoreRemoval
+	cmd := &cobra.Command{Use: "remove REGION/NAME", Short: "Remove a drained or lost store from the cluster",
+		Long: `Remove a store that holds no replicas. With --lost, drop its replicas and replicate them again to the
+region's other stores. No objects are deleted. A node that still has the store in its configuration adds it
+again, empty, when it restarts.`,
+		Example: "  loggia store remove west/old\n  loggia store remove west/main --lost", Args: cobra.ExactArgs(1)}
+	cmd.Flags().BoolVar(&removal.Lost, "lost", false, "the store's data is gone: replicate it again from other copies")
+	cmd.Flags().BoolVar(&removal.Force, "force", false, "with --lost: proceed even if versions lose their last copy")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		region, name, err := splitStorePath(args[0])
+		if err != nil {
+			return err
+		}
+		if removal.Force && !removal.Lost {
+			return clierr.Usagef("--force requires --lost")
+		}
+		removed, err := cl.RemoveStore(cmd.Context(), region, name, removal)
+		if err != nil {
+			return err
+		}
+		var t output.Table
+		t.Add("removed", args[0])
+		t.Add("replicas dropped", fmt.Sprint(removed.Replicas))
+		for _, name := range removed.LastCopies {
+			t.Add("no readable copy left", name)
+		}
+		return env.UI.Print(removed, t)
+	})
+	return cmd
+}
+
+func splitStorePath(arg string) (region, name string, err error) {
+	region, name, _ = strings.Cut(arg, "/")
+	if strings.Trim(region, ".") == "" || strings.Trim(name, ".") == "" || strings.Contains(name, "/") {
+		return "", "", clierr.Usagef("%.100q: expected REGION/NAME, as shown by `loggia store list`", arg)
+	}
+	return region, name, nil
+}
+
+func storeStatusTable(all ...v1.StoreStatus) output.Table {
+	t := output.Table{Head: []string{"STORE", "STATE", "CLASS", "ZONE", "NODES", "REPLICAS", "PENDING", "LAST COPIES", "FREE",
+		"LOCATION", "NOTE"}}
+	for _, s := range all {
+		free := "-"
+		if s.Total > 0 {
+			free = display.Size(s.Free)
+		}
+		var notes []string
+		if problem := cmp.Or(s.DrainError, s.Reason); problem != "" {
+			notes = append(notes, problem)
+		}
+		if s.Damaged > 0 {
+			notes = append(notes, fmt.Sprintf("damaged replicas: %d", s.Damaged))
+		}
+		if s.Draining && s.Replicas+s.Uploads == 0 {
+			notes = append(notes, "drained, ready to remove")
+		}
+		t.Add(s.Region+"/"+s.Name, describe.StoreStateText(s.Store), s.Class, display.Dash(s.Zone), fmt.Sprint(len(s.Nodes)),
+			fmt.Sprint(s.Replicas), fmt.Sprint(s.Pending), fmt.Sprint(len(s.LastCopies)), free, s.Location,
+			display.Dash(strings.Join(append(notes, s.Warnings...), "; ")))
+	}
+	return t
+}

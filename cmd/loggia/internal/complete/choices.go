@@ -1,0 +1,52 @@
+package complete
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/cmd/loggia/internal/imagefile"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/gallery"
+)
+
+// commonChoices has the values of enumerated flags, by flag name.
+var commonChoices = map[string][]string{
+	"architecture":       {gallery.ArchX64, gallery.ArchArm64},
+	"by":                 {"subscription", "gallery", "version", "region"},
+	"category":           gallery.EventCategories(),
+	"deltas":             {"auto", "always", "never"},
+	"for":                {"all", "local"},
+	"format":             {"raw", "qcow2", "vhd", "vhdx", "vmdk", "vdi"},
+	"generation":         {gallery.GenerationV1, gallery.GenerationV2},
+	"hyper-v-generation": {gallery.GenerationV1, gallery.GenerationV2},
+	"kind":               {"service", "user", "group"},
+	"level":              {string(gallery.LockCanNotDelete), string(gallery.LockReadOnly)},
+	"links":              {"auto", "always", "never"},
+	"log-level":          {"debug", "info", "warn", "error"},
+	"mode":               {"Incremental", "Complete"},
+	"os-state":           {gallery.StateGeneralized, gallery.StateSpecialized},
+	"os-type":            {gallery.OSLinux, gallery.OSWindows},
+	"priority":           {"high", "normal", "low"},
+	"seat":               {"voter", "standby"},
+	"state":              {"Unknown", "InProgress", "Completed", "Failed"},
+	"status":             {gallery.EventSucceeded, gallery.EventFailed, gallery.EventAccepted},
+	"versions":           {"all", "unhealthy", "none"},
+	"wait":               {"all", "local", "none"},
+}
+
+// FlagChoices returns the values of an enumerated flag, or nil.
+func FlagChoices(cmd *cobra.Command, flag string) []string {
+	if flag != "format" && flag != "category" {
+		return commonChoices[flag]
+	}
+	switch top, _, _ := strings.Cut(input.SubcommandPath(cmd), " "); top + " --" + flag {
+	case "pull --format", "bundle --format": // what is written, not what is read
+		return imagefile.OutputFormats
+	case "url --format":
+		return []string{"raw", "qcow2", "vhd"}
+	case "community --category":
+		return []string{"ImageFlaggedUnsafe", "CopyrightValidation", "IpTheft", "Other"}
+	}
+	return commonChoices[flag]
+}

@@ -1,0 +1,151 @@
+// Package connection finds the cluster and the credentials of a command in flags, variables, contexts and saved logins.
+package connection
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/arm"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/textinput"
+)
+
+// Settings say which cluster a command talks to, as whom, and in which scope. They start with the values of flags and
+// variables. ApplyContext fills in the rest.
+type Settings struct {
+	UI      *output.Printer // for warnings
+	Agent   string          // the User-Agent header
+	Context context.Context // of the running command; it cancels the logins that renew a token
+
+	Addresses []string
+	CACert    string
+	Scope     arm.Scope
+	Zone      string
+
+	token, tokenFile string
+	session          serviceSession
+
+	globalFlags         *pflag.FlagSet
+	contextName         string
+	contextApplied      bool
+	ignoreTokenVariable bool // set by --context
+}
+
+// AddFlags adds the global flags that select the cluster, the credentials and the scope.
+func (s *Settings) AddFlags(root *cobra.Command) {
+	s.Scope.AddFlags(root)
+	f := root.PersistentFlags()
+	f.StringSliceVar(&s.Addresses, "address", textinput.List(input.Getenv("LOGGIA_ADDRESS", "")), "https URLs of nodes (LOGGIA_ADDRESS)")
+	f.StringVar(&s.token, "token", "", "access token (LOGGIA_TOKEN)")
+	f.StringVar(&s.tokenFile, "token-file", input.Getenv("LOGGIA_TOKEN_FILE", ""),
+		"file with the access token; a running command picks up a new one (LOGGIA_TOKEN_FILE)")
+	f.StringVar(&s.CACert, "cacert", input.Getenv("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
+	f.StringVar(&s.contextName, "context", input.Getenv("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
+	_ = root.RegisterFlagCompletionFunc("context", CompleteContexts) // fails only for an unknown flag
+	s.globalFlags = f
+}
+
+// Client returns a client of the cluster that flags and environment name.
+func (s *Settings) Client() (*client.Client, error) {
+	if err := s.ApplyContext(); err != nil {
+		return nil, err
+	}
+	token, err := s.currentToken()
+	if err != nil {
+		return nil, err
+	}
+	return s.ClientWith(token)
+}
+
+// ClientWith is like Client, but uses the given token. An empty token means no authentication.
+func (s *Settings) ClientWith(token string) (*client.Client, error) {
+	if err := s.ApplyContext(); err != nil {
+		return nil, err
+	}
+	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Token: token, CACert: s.CACert, Agent: s.Agent,
+		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token), Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
+	if err != nil {
+		return nil, clierr.Usage(err)
+	}
+	return cl, nil
+}
+
+// ClientIn is like Client, but looks names up in another scope.
+func (s *Settings) ClientIn(scope arm.Scope) (*client.Client, error) {
+	scoped := *s
+	scoped.Scope = scope
+	return scoped.Client()
+}
+
+// NodeURLs trims addresses, drops empty ones and adds https:// where the scheme is missing.
+func NodeURLs(addresses []string) []string {
+	urls := textinput.List(strings.Join(addresses, ","))
+	for i, address := range urls {
+		if !strings.Contains(address, "://") {
+			urls[i] = "https://" + address
+		}
+	}
+	return urls
+}
+
+// currentToken returns the first of --token, the token file, LOGGIA_TOKEN, the saved login, and a new token
+// for the service principal in the environment.
+func (s *Settings) currentToken() (string, error) {
+	if token := textinput.Trim(s.token); token != "" {
+		return token, nil
+	}
+	if s.tokenFile != "" {
+		return input.ParseFile("--token-file", s.tokenFile, parseToken)
+	}
+	if token := input.Getenv("LOGGIA_TOKEN", ""); token != "" && !s.ignoreTokenVariable {
+		return token, nil
+	}
+	token, err := savedToken(NodeURLs(s.Addresses), time.Now())
+	if credentials := ServiceCredentialsFromEnv(); token == "" && credentials.given() && !s.ignoreTokenVariable {
+		return s.serviceToken(credentials)
+	}
+	return token, err
+}
+
+func parseToken(text []byte) (string, error) {
+	token := textinput.Trim(string(text))
+	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
+		return "", errors.New("must contain one token")
+	}
+	return token, nil
+}
+
+// renewing lets a long-running command pick up a new token file or login. It keeps the last token that it could read.
+func (s *Settings) renewing(token string) func() string {
+	if token == "" {
+		return nil
+	}
+	if info, err := os.Stat(s.tokenFile); err == nil && !info.Mode().IsRegular() {
+		return nil // a pipe can be read only once
+	}
+	var mu sync.Mutex
+	loaded := time.Now()
+	return func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(loaded) >= time.Second {
+			if renewed, err := s.currentToken(); err == nil && renewed != "" {
+				token = renewed
+			}
+			loaded = time.Now()
+		}
+		return token
+	}
+}

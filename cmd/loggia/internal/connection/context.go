@@ -1,0 +1,149 @@
+package connection
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/contexts"
+	"loggia/cmd/loggia/workflow/setup"
+	"loggia/internal/textinput"
+)
+
+var ErrNoAddress = clierr.Usagef("address: none given; set LOGGIA_ADDRESS or --address, or see loggia context --help")
+
+// ApplyContext fills in the connection settings that flags and variables leave open. An address turns the current
+// context off, so that its token never goes to another cluster.
+func (s *Settings) ApplyContext() error {
+	if s.contextApplied || s.contextName == "" && len(NodeURLs(s.Addresses)) > 0 {
+		return nil
+	}
+	given := s.globalFlags.Changed
+	tokenVariable := input.Getenv("LOGGIA_TOKEN", "")
+	switch {
+	case given("context") && s.contextName != "": // the variables may describe another cluster
+		if !given("address") {
+			s.Addresses = nil
+		}
+		if !given("cacert") {
+			s.CACert = ""
+		}
+		if !given("token-file") {
+			s.tokenFile = ""
+		}
+		tokenVariable, s.ignoreTokenVariable = "", true
+	case given("address"):
+		return nil
+	case len(s.Addresses) > 0:
+		return clierr.Usagef("LOGGIA_CONTEXT and LOGGIA_ADDRESS are both set; unset one, or pass --context")
+	}
+	file, err := contexts.Read()
+	if err != nil {
+		return err
+	}
+	name := cmp.Or(s.contextName, file.Current)
+	if name == "" {
+		return ErrNoAddress
+	}
+	saved, err := file.Find(name)
+	if err != nil {
+		return err
+	}
+	if len(s.Addresses) == 0 {
+		s.Addresses = saved.Addresses
+	}
+	s.CACert = cmp.Or(s.CACert, saved.CACert)
+	if s.token == "" && s.tokenFile == "" && tokenVariable == "" {
+		s.token, s.tokenFile = saved.Token, saved.TokenFile
+	}
+	if variablesOfOtherCluster(s.Addresses) {
+		s.dropScopeVariables()
+	}
+	if s.Scope.Subscription == "" && !given("subscription") {
+		s.Scope.Subscription = saved.Subscription
+		if !given("resource-group") {
+			s.Scope.ResourceGroup = cmp.Or(s.Scope.ResourceGroup, saved.ResourceGroup)
+		}
+	}
+	s.contextApplied = true
+	return nil
+}
+
+// variablesOfOtherCluster reports whether LOGGIA_ADDRESS is set and has none of the addresses. The other variables may then
+// describe another cluster.
+func variablesOfOtherCluster(addresses []string) bool {
+	theirs := NodeURLs(textinput.List(input.Getenv("LOGGIA_ADDRESS", "")))
+	return len(theirs) > 0 && !slices.ContainsFunc(NodeURLs(addresses), func(a string) bool { return slices.Contains(theirs, a) })
+}
+
+// dropScopeVariables removes from the scope what came from variables, and returns their names.
+func (s *Settings) dropScopeVariables() []string {
+	if s.Scope.FromID {
+		return nil
+	}
+	return slices.Concat(s.dropVariable("subscription", &s.Scope.Subscription), s.dropVariable("resource-group", &s.Scope.ResourceGroup))
+}
+
+// dropVariable clears the value of a global flag if it came from the flag's variable, and returns that variable's name.
+func (s *Settings) dropVariable(flag string, value *string) []string {
+	variable := "LOGGIA_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	if *value == "" || s.globalFlags.Changed(flag) || *value != input.Getenv(variable, "") {
+		return nil
+	}
+	*value = ""
+	return []string{variable}
+}
+
+// ContextFromFlags validates the flags and variables, and returns them as a context to save.
+func (s *Settings) ContextFromFlags() (saved contexts.Context, err error) {
+	s.ignoreOtherCluster()
+	saved = contexts.Context{Addresses: NodeURLs(s.Addresses), Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup}
+	if saved.CACert, err = setup.PermanentPath("--cacert", s.CACert); err != nil {
+		return saved, err
+	}
+	cl, err := client.New(client.Options{Addresses: saved.Addresses, CACert: saved.CACert})
+	if err != nil {
+		return saved, err
+	}
+	cl.Close()
+	if s.token != "" || s.tokenFile == "" {
+		if saved.Token = textinput.Trim(s.token); saved.Token == "" && !s.ignoreTokenVariable {
+			saved.Token = input.Getenv("LOGGIA_TOKEN", "")
+		}
+	} else if saved.TokenFile, err = setup.PermanentPath("--token-file", s.tokenFile); err == nil {
+		_, err = s.currentToken()
+	}
+	return saved, err
+}
+
+// ignoreOtherCluster keeps the variables of another cluster out of a new context, and says what it did.
+func (s *Settings) ignoreOtherCluster() {
+	if !variablesOfOtherCluster(s.Addresses) {
+		if !s.globalFlags.Changed("subscription") && s.Scope.Subscription != "" {
+			s.UI.Notef("note: the subscription %s comes from LOGGIA_SUBSCRIPTION", s.Scope.Subscription)
+		}
+		return
+	}
+	ignored := s.dropScopeVariables()
+	if s.CACert == "" || s.CACert != input.Getenv("LOGGIA_CACERT", "") { // with the same CA, the token reaches only its nodes
+		ignored = append(ignored, s.dropVariable("token-file", &s.tokenFile)...)
+		if s.ignoreTokenVariable = true; s.token == "" && s.tokenFile == "" && input.Getenv("LOGGIA_TOKEN", "") != "" {
+			ignored = append(ignored, "LOGGIA_TOKEN")
+		}
+	}
+	if len(ignored) > 0 {
+		s.UI.Notef("note: not saving %s, because LOGGIA_ADDRESS names other nodes; use flags to save these settings",
+			strings.Join(ignored, ", "))
+	}
+}
+
+func CompleteContexts(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	file, _ := contexts.Read() // an unreadable file offers no names
+	return slices.Sorted(maps.Keys(file.Contexts)), cobra.ShellCompDirectiveNoFileComp
+}

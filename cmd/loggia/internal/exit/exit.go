@@ -1,0 +1,105 @@
+// Package exit maps the errors of commands to exit codes.
+package exit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/diskformat"
+	"loggia/gallery"
+	"loggia/internal/appinstall"
+	"loggia/transfer/image"
+	"loggia/transfer/pull"
+)
+
+// The exit codes, part of the interface for scripts.
+const (
+	OK           = 0
+	Failed       = 1 // anything not below
+	Usage        = 2 // bad arguments, or input that breaks a rule
+	NotFound     = 3
+	Denied       = 4 // the token is wrong, expired or not allowed to do this
+	Conflict     = 5
+	SomeFailed   = 6 // some regions failed
+	NoLeader     = 7
+	Unreachable  = 8 // no node answered, or a store or file cannot be reached
+	Verification = 9
+	Interrupted  = 130
+)
+
+var codes = []struct {
+	kind error
+	code int
+}{
+	{clierr.ErrUsage, Usage},
+	{clierr.ErrSomeFailed, SomeFailed},
+	{gallery.ErrVerification, Verification},
+	{gallery.ErrNotFound, NotFound},
+	{gallery.ErrInvalid, Usage},
+	{gallery.ErrConflict, Conflict},
+	{gallery.ErrImmutable, Conflict},
+	{gallery.ErrPrecondition, Conflict},
+	{gallery.ErrNotAllowed, Conflict},
+	{gallery.ErrUnauthenticated, Denied},
+	{gallery.ErrForbidden, Denied},
+	{gallery.ErrNoLeader, NoLeader},
+	{gallery.ErrUnknownOutcome, NoLeader},
+	{gallery.ErrKeyUnavailable, Unreachable},
+	{gallery.ErrUnavailable, Unreachable},
+	{client.ErrRejected, Unreachable},
+	{context.Canceled, Interrupted},
+	{diskformat.ErrEmpty, Usage},
+	{diskformat.ErrNotRegular, Usage},
+	{diskformat.ErrUnaligned, Usage},
+	{diskformat.ErrFormat, Usage},
+	{diskformat.ErrTruncated, Usage},
+	{diskformat.ErrInconsistent, Usage},
+	{diskformat.ErrExternal, Usage},
+	{diskformat.ErrEncrypted, Usage},
+	{diskformat.ErrUnsupported, Usage},
+	{diskformat.ErrTooLarge, Usage},
+	{diskformat.ErrChanged, Usage},
+	{image.ErrChecksum, Usage},
+	{appinstall.ErrInvalid, Usage},
+	{appinstall.ErrNotInstalled, NotFound},
+	{pull.ErrOutput, Usage},
+	{fs.ErrNotExist, Unreachable},
+}
+
+// Code returns the exit code of a command that returned err.
+func Code(err error) int {
+	if err == nil {
+		return OK
+	}
+	if script, ok := errors.AsType[*appinstall.ScriptError](err); ok {
+		return script.ExitCode
+	}
+	for _, e := range codes {
+		if errors.Is(err, e.kind) {
+			return e.code
+		}
+	}
+	return Failed
+}
+
+// Interruption is the error of a wait that the user ended. It has the exit code of a canceled context.
+type Interruption string
+
+func (i Interruption) Error() string { return string(i) }
+
+func (Interruption) Is(target error) bool { return target == context.Canceled }
+
+// StoppedWaiting returns err, with a note on the work that continues if the wait was interrupted or timed out.
+func StoppedWaiting(ctx context.Context, err error, continues string) error {
+	switch {
+	case err == nil || ctx.Err() == nil:
+		return err
+	case errors.Is(ctx.Err(), context.Canceled):
+		return Interruption("stopped waiting; " + continues)
+	}
+	return fmt.Errorf("%w; %s", context.Cause(ctx), continues)
+}

@@ -1,0 +1,61 @@
+package imagefile
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestChecksumFlag(t *testing.T) {
+	a, b := strings.Repeat("a", 64), strings.Repeat("b", 128)
+	write := func(text string) string {
+		name := filepath.Join(t.TempDir(), "SUMS")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	const refused = "refused"
+	for value, want := range map[string]string{
+		"sha256:" + a:      "sha256:" + a,
+		strings.ToUpper(a): "sha256:" + a,
+		b + "\n":           "sha512:" + b,
+		a + "  disk.raw":   "sha256:" + a,
+		write("\ufeff" + b + " *other.raw\r\n" + a + " *disk.raw\r\n"): "sha256:" + a,
+		write(a + "  one.raw\n" + a + "  two.raw\n"):                   refused,
+		write(""):                    refused,
+		"":                           refused,
+		a[:63]:                       refused,
+		a[:40]:                       refused,
+		"sha512:" + a:                refused,
+		"https://example.org/SHA256": refused,
+	} {
+		var flag checksumValue
+		got, err := "", flag.Set(value)
+		if err == nil {
+			got, err = flag.Of("images/disk.raw")
+		}
+		if (err != nil) != (want == refused) || err == nil && got != want {
+			t.Errorf("--checksum %q: got %q and %v, want %s", value, got, err, want)
+		}
+	}
+}
+
+func TestFormatAutoNamesAnUnwritableExtension(t *testing.T) {
+	o := OutputFlags{Format: formatAuto}
+	if err := o.Resolve("vm.vdi", true, io.Discard); err == nil || !strings.Contains(err.Error(), "does not write .vdi") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// Temporary files cannot be created next to a device.
+func TestTempDirFor(t *testing.T) {
+	dir := t.TempDir()
+	for out, want := range map[string]string{filepath.Join(dir, "new"): dir, os.DevNull: os.TempDir()} {
+		if got := TempDirFor(out); got != want {
+			t.Errorf("pull to %s keeps files in %s, want %s", out, got, want)
+		}
+	}
+}

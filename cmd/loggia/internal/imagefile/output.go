@@ -1,0 +1,168 @@
+package imagefile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/diskformat"
+	"loggia/internal/digest"
+	"loggia/transfer/codec"
+	"loggia/transfer/pull"
+)
+
+const (
+	formatAuto   = "auto"
+	azureVHDUnit = 1 << 20 // Azure takes only VHDs whose disk size is a multiple of this
+)
+
+var OutputFormats = []string{"raw", "qcow2", "vhd", "vhd-dynamic", "vhdx", "vmdk", formatAuto}
+
+// OutputFlags select the format in which a disk is written.
+type OutputFlags struct {
+	Format   string
+	Compress bool
+	RoundUp  bool
+	implicit bool // the format is raw only because nothing named another
+}
+
+func (o *OutputFlags) Add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&o.Format, "format", string(diskformat.OutputRaw),
+		"raw, qcow2, vhd (fixed, for Azure), vhd-dynamic, vhdx, vmdk (stream-optimized), or auto to follow the file extension")
+	f.BoolVar(&o.Compress, "compress", false, "compress the clusters of a qcow2 (zstd, for QEMU 5.1 and later)")
+	f.BoolVar(&o.RoundUp, "round-up", false, "pad a VHD with zeros to a whole number of MiB, as Azure requires")
+}
+
+func (o *OutputFlags) Is(formats ...diskformat.Output) bool {
+	return slices.Contains(formats, diskformat.Output(o.Format))
+}
+
+// Resolve checks the flags and replaces "auto". given says whether --format was on the command line.
+func (o *OutputFlags) Resolve(out string, given bool, warnings io.Writer) error {
+	extension := strings.TrimPrefix(strings.ToLower(filepath.Ext(out)), ".")
+	named := diskformat.Format(extension).Readable()
+	o.implicit = !given
+	switch {
+	case o.Format == formatAuto && named && !slices.Contains(OutputFormats, extension):
+		return clierr.Usagef("--format auto: Loggia does not write .%s files; use .raw, .qcow2, .vhd, .vhdx or .vmdk", extension)
+	case o.Format == formatAuto && named:
+		o.Format = extension
+	case o.Format == formatAuto:
+		o.Format, o.implicit = string(diskformat.OutputRaw), true
+	}
+	switch {
+	case !slices.Contains(OutputFormats, o.Format):
+		return clierr.Usagef("--format %q: must be one of %s", o.Format, strings.Join(OutputFormats, ", "))
+	case o.Compress && !o.Is(diskformat.OutputQCOW2):
+		return clierr.Usagef("--compress: requires --format qcow2, not %s", o.Format)
+	case o.RoundUp && !o.Is(diskformat.OutputVHD, diskformat.OutputVHDDynamic):
+		return clierr.Usagef("--round-up: requires --format vhd or vhd-dynamic, not %s", o.Format)
+	case IsDevice(out) && !o.Is(diskformat.OutputRaw):
+		return clierr.Usagef("--format %s: must be raw for the device %s", o.Format, out)
+	case !given && named && extension != o.Format:
+		fmt.Fprintf(warnings, "warning: %s will be a raw disk despite its name; use --format auto to follow the extension\n", out)
+	}
+	return nil
+}
+
+func IsDevice(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode()&fs.ModeDevice != 0
+}
+
+// CheckOverwrite refuses to replace a seed in another format with a raw disk, unless that was requested.
+func (o *OutputFlags) CheckOverwrite(out, seedPath string, seed localimage.Disk) error {
+	outInfo, outErr := os.Stat(out)
+	seedInfo, seedErr := os.Stat(seedPath)
+	switch {
+	case !o.implicit || outErr != nil || seedErr != nil || !os.SameFile(outInfo, seedInfo):
+	case seed.Image.Unpacked:
+		return clierr.Usagef("%s is compressed or an archive; choose another output, or --format raw to replace it", out)
+	case seed.Format() != diskformat.Raw:
+		return clierr.Usagef("%s is a %s image and would become raw; choose the output format with --format", out, seed.Format())
+	}
+	return nil
+}
+
+func (o *OutputFlags) WarnAboutSize(size int64, warnings io.Writer) {
+	if o.Is(diskformat.OutputVHD, diskformat.OutputVHDDynamic) && !o.RoundUp && size%azureVHDUnit != 0 {
+		fmt.Fprintf(warnings, "warning: Azure rejects this VHD because %d bytes is not a whole number of MiB; use --round-up\n", size)
+	}
+}
+
+// Apply sets the output format of a pull.
+func (o *OutputFlags) Apply(opts *pull.Options, v v1.Version, root digest.Digest) {
+	layout := func(size int64) (diskformat.Layout, error) {
+		return diskformat.NewLayout(diskformat.Output(o.Format), size, [16]byte(root[:16]), v.Published)
+	}
+	switch {
+	case o.Is(diskformat.OutputRaw):
+	case o.Is(diskformat.OutputVMDK):
+		opts.Repack = packVMDK
+	case o.Compress:
+		opts.Repack = packQCOW2
+	case o.RoundUp:
+		opts.Layout = func(size int64) (diskformat.Layout, error) {
+			l, err := layout((size + azureVHDUnit - 1) / azureVHDUnit * azureVHDUnit)
+			return roundedLayout{l}, err
+		}
+	default:
+		opts.Layout = layout
+	}
+}
+
+// roundedLayout has its own name, so that it never resumes from a partial file with a footer in the padding.
+type roundedLayout struct{ diskformat.Layout }
+
+func (l roundedLayout) Name() string { return l.Layout.Name() + "-rounded" }
+
+// packVMDK writes the raw disk at a path as a stream-optimized VMDK.
+func packVMDK(ctx context.Context, from string, to *os.File) error {
+	disk, err := diskformat.OpenBlob(from)
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	return diskformat.PackVMDK(ctx, to, disk, min(runtime.GOMAXPROCS(0), 8))
+}
+
+// packQCOW2 writes the raw disk at a path as a compressed qcow2.
+func packQCOW2(ctx context.Context, from string, to *os.File) error {
+	disk, err := diskformat.OpenBlob(from)
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	workers := min(runtime.GOMAXPROCS(0), 8)
+	enc, err := codec.NewEncoder(workers, 64<<10)
+	if err != nil {
+		return err
+	}
+	size, err := diskformat.PackQCOW2(ctx, to, disk, enc, workers)
+	if err == nil {
+		err = to.Truncate(size)
+	}
+	return errors.Join(err, enc.Close())
+}
+
+// TempDirFor returns the directory for the temporary files of a pull: that of the output, or the system's temporary
+// directory if the output is a device.
+func TempDirFor(out string) string {
+	if IsDevice(out) {
+		return os.TempDir()
+	}
+	return filepath.Dir(out)
+}

@@ -1,0 +1,115 @@
+package input
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/tagedit"
+)
+
+// RequiredSuffix ends the help of a flag that must be given. Package root enforces it.
+const RequiredSuffix = " (required)"
+
+// SubcommandPath is a command's path without "loggia".
+func SubcommandPath(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// Placeholders returns the arguments of a command's usage line, such as FILE and [GALLERY/IMAGE].
+func Placeholders(cmd *cobra.Command) []string {
+	fields := strings.Fields(cmd.Use)[1:]
+	if end := slices.IndexFunc(fields, func(f string) bool { return f == "|" || strings.HasPrefix(f, "-") }); end >= 0 {
+		return fields[:end]
+	}
+	return fields
+}
+
+// ChangedText returns the value of a flag if the user gave it, and nil otherwise.
+func ChangedText(cmd *cobra.Command, flag string) *string {
+	if !cmd.Flags().Changed(flag) {
+		return nil
+	}
+	value := cmd.Flag(flag).Value.String()
+	return &value
+}
+
+// ChangedEndOfLife returns the new date if the user gave --end-of-life. The value "none" removes the date.
+func ChangedEndOfLife(cmd *cobra.Command) (*time.Time, error) {
+	text := ChangedText(cmd, "end-of-life")
+	if text == nil || *text == "" {
+		return nil, nil
+	}
+	if *text == "none" {
+		return &time.Time{}, nil
+	}
+	end, err := ParseDate(*text)
+	return &end, err
+}
+
+// CheckChoice accepts an empty value or one of the choices, in any case.
+func CheckChoice(flag, value string, choices ...string) error {
+	if value == "" || slices.ContainsFunc(choices, func(c string) bool { return strings.EqualFold(c, value) }) {
+		return nil
+	}
+	return clierr.Usagef("--%s: %.64q: must be one of %s", flag, value, strings.Join(choices, ", "))
+}
+
+// AddTagFlags is for commands that can change an existing resource. Those that only create take just --tag.
+func AddTagFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringSlice("tag", nil, `KEY=VALUE; replaces all tags, and "" removes them`)
+	f.StringSlice("add-tag", nil, "KEY=VALUE; sets this tag and keeps the others")
+	f.StringSlice("remove-tag", nil, "KEY; removes this tag, if it is set, and keeps the others")
+}
+
+// TagEdit reads the flags of AddTagFlags.
+func TagEdit(cmd *cobra.Command) (edit tagedit.Edit, _ error) {
+	values := func(flag string) []string {
+		list, _ := cmd.Flags().GetStringSlice(flag) // defined by AddTagFlags
+		return list
+	}
+	replace, replaceErr := ParseTags(values("tag"))
+	add, addErr := parseTagFlag("--add-tag", values("add-tag"))
+	if edit.Add, edit.Remove = add, values("remove-tag"); cmd.Flags().Changed("tag") {
+		edit.Replace = &replace
+	}
+	for _, key := range edit.Remove {
+		if key == "" || strings.Contains(key, "=") {
+			return edit, clierr.Usagef("--remove-tag: %q: must be a key without a value", key)
+		}
+		for added := range add {
+			if strings.EqualFold(key, added) {
+				return edit, clierr.Usagef("the tag %q is in both --add-tag and --remove-tag; --add-tag alone replaces its value", key)
+			}
+		}
+	}
+	return edit, cmp.Or(replaceErr, addErr)
+}
+
+// InitialTags returns the tags of a new resource whose command has AddTagFlags.
+func InitialTags(cmd *cobra.Command) (map[string]string, error) {
+	edit, err := TagEdit(cmd)
+	return edit.Apply(nil), err
+}
+
+func ParseTags(list []string) (map[string]string, error) { return parseTagFlag("--tag", list) }
+
+func parseTagFlag(flag string, list []string) (map[string]string, error) {
+	if len(list) == 0 {
+		return nil, nil
+	}
+	m := map[string]string{}
+	for _, item := range list {
+		k, v, ok := strings.Cut(item, "=")
+		if !ok || k == "" {
+			return nil, clierr.Usagef("%s: %q: must be KEY=VALUE", flag, item)
+		}
+		m[k] = v
+	}
+	return m, nil
+}

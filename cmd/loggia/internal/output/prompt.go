@@ -1,0 +1,79 @@
+package output
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"loggia/cmd/loggia/internal/input"
+	"loggia/internal/printable"
+)
+
+func AddYesFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation on a terminal")
+}
+
+// IsTerminal reports whether all streams are terminals.
+func IsTerminal(streams ...any) bool {
+	return !slices.ContainsFunc(streams, func(stream any) bool {
+		f, ok := stream.(*os.File)
+		return !ok || !term.IsTerminal(int(f.Fd()))
+	})
+}
+
+// Prompts reports whether confirm would prompt. CI systems often allocate a terminal at which nobody types.
+func (p *Printer) Prompts(cmd *cobra.Command) bool {
+	yes, _ := cmd.Flags().GetBool("yes")
+	return !yes && input.Getenv("LOGGIA_NO_PROMPT", "") == "" && input.Getenv("CI", "") == "" && IsTerminal(cmd.InOrStdin(), p.Out, p.Err)
+}
+
+var errDeclined = errors.New("canceled; nothing was changed")
+
+// Confirm asks a question on a terminal and fails unless the answer is yes. Elsewhere it succeeds silently.
+func (p *Printer) Confirm(cmd *cobra.Command, question string) error {
+	if !p.Prompts(cmd) {
+		return nil
+	}
+	fmt.Fprintf(p.Err, "%s [y/N] ", printable.Line(question))
+	answer := make(chan string, 1)
+	go func() { // a read of a terminal cannot be interrupted; after Ctrl-C, it ends with the process
+		line, err := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
+		if err != nil {
+			line = ""
+		}
+		answer <- line
+	}()
+	select {
+	case <-cmd.Context().Done():
+		fmt.Fprintln(p.Err)
+		return promptInterrupted{cmd.Context().Err()}
+	case line := <-answer:
+		if line == "" { // Ctrl-D
+			fmt.Fprintln(p.Err)
+		}
+		if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line))) {
+			return errDeclined
+		}
+		return nil
+	}
+}
+
+// promptInterrupted reads like errDeclined and has the exit code of its cause.
+type promptInterrupted struct{ cause error }
+
+func (promptInterrupted) Error() string { return errDeclined.Error() }
+
+func (e promptInterrupted) Unwrap() error { return e.cause }
+
+// Report prints what a command did, but only on a terminal.
+func (p *Printer) Report(sentence string) {
+	if IsTerminal(p.Out, p.Err) {
+		fmt.Fprintln(p.Err, printable.Line(sentence))
+	}
+}

@@ -1,0 +1,59 @@
+package output
+
+import (
+	"fmt"
+	"strings"
+	"text/tabwriter"
+)
+
+// Table is the human-readable form of a result.
+type Table struct {
+	Head []string
+	Rows [][]string
+}
+
+func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
+
+// Detail adds one field of a detail view, with a row for each value. It leaves out empty values.
+func (t *Table) Detail(label string, values ...string) {
+	label += ":"
+	for _, value := range values {
+		if value != "" {
+			t.Add(label, value)
+			label = ""
+		}
+	}
+}
+
+func (p *Printer) PrintTable(t Table) error {
+	w := tabwriter.NewWriter(p.Out, 0, 4, 2, ' ', 0)
+	if len(t.Head) > 0 {
+		fmt.Fprintln(w, JoinEscaped(t.Head, "\t"))
+	}
+	for _, r := range t.Rows {
+		fmt.Fprintln(w, JoinEscaped(r, "\t"))
+	}
+	return w.Flush()
+}
+
+func YesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}
+
+func OrNone(lines []string) []string {
+	if len(lines) == 0 {
+		return []string{"none"}
+	}
+	return lines
+}
+
+// Abridge lists up to limit names and counts the rest.
+func Abridge(names []string, limit int) string {
+	if len(names) <= limit {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+}

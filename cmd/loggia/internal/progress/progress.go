@@ -1,0 +1,204 @@
+// Package progress shows progress bars on a terminal, and progress lines in a log.
+package progress
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/term"
+
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
+	"loggia/internal/terminal"
+	"loggia/internal/textinput"
+)
+
+// Bar is one line of progress.
+type Bar struct {
+	Name        string
+	Done, Total int64
+	Rate        float64 // bytes per second
+	ETA         time.Duration
+	Note        string
+	KeepNote    bool // a terminal shows the note on a second line instead of cutting it
+}
+
+// Board shows bars: redrawn in place on a terminal, as plain lines elsewhere.
+type Board struct {
+	out    io.Writer
+	tty    bool
+	width  int
+	height int // 0: unknown
+
+	mu    sync.Mutex
+	bars  []Bar
+	drawn int // lines on the screen
+	stop  chan struct{}
+	ended chan struct{}
+}
+
+// How often a terminal is redrawn, and how often a log gets a line for each bar that changed.
+const (
+	redrawInterval = 200 * time.Millisecond
+	logInterval    = 5 * time.Second
+)
+
+func NewBoard(out io.Writer) *Board {
+	b := &Board{out: out, width: 100, stop: make(chan struct{}), ended: make(chan struct{})}
+	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) && terminal.EnableEscapes(f) {
+		b.tty = true
+		if w, h, err := term.GetSize(int(f.Fd())); err == nil && w > 40 {
+			b.width, b.height = w, h
+		}
+	}
+	go b.run()
+	return b
+}
+
+// Set replaces the bar of that name, or adds it.
+func (b *Board) Set(n Bar) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range b.bars {
+		if b.bars[i].Name == n.Name {
+			b.bars[i] = n
+			return
+		}
+	}
+	b.bars = append(b.bars, n)
+}
+
+// Replace shows these bars and no others.
+func (b *Board) Replace(bars []Bar) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.bars = bars
+}
+
+// Close draws the last state and ends the display.
+func (b *Board) Close() {
+	close(b.stop)
+	<-b.ended
+}
+
+func (b *Board) run() {
+	defer close(b.ended)
+	pace := logInterval
+	if b.tty {
+		pace = redrawInterval
+	}
+	tick := time.NewTicker(pace)
+	defer tick.Stop()
+	last := map[string]string{}
+	for {
+		select {
+		case <-tick.C:
+			b.draw(last)
+		case <-b.stop:
+			b.draw(last)
+			return
+		}
+	}
+}
+
+func (b *Board) draw(last map[string]string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.tty {
+		for _, n := range b.bars {
+			if s := n.Text(); last[n.Name] != s {
+				last[n.Name] = s
+				fmt.Fprintln(b.out, s)
+			}
+		}
+		return
+	}
+	if b.drawn > 0 {
+		fmt.Fprintf(b.out, "\x1b[%dA", b.drawn)
+	}
+	var lines []string
+	for _, n := range b.bars {
+		lines = append(lines, n.Lines(b.width)...)
+	}
+	if b.height > 1 { // the cursor cannot return to lines that have scrolled away
+		lines = lines[:min(len(lines), b.height-1)]
+	}
+	for _, line := range lines {
+		fmt.Fprintf(b.out, "\x1b[2K%s\n", line)
+	}
+	if len(lines) < b.drawn {
+		fmt.Fprint(b.out, "\x1b[J")
+	}
+	b.drawn = len(lines)
+}
+
+// Lines formats a bar as one or two lines for a terminal of the given width.
+func (n Bar) Lines(width int) []string {
+	line := n.graphic(width)
+	if !n.KeepNote || strings.HasSuffix(line, n.tail()) {
+		return []string{line}
+	}
+	note := n.Note
+	n.Note = ""
+	return []string{n.graphic(width), output.Clip("  "+note, width-1)}
+}
+
+// WithRate returns the bar with the rate and the ETA that follow from the time since started.
+func (n Bar) WithRate(started time.Time) Bar {
+	if since := time.Since(started); since >= 100*time.Millisecond && n.Done > 0 {
+		n.Rate = float64(n.Done) / since.Seconds()
+		n.ETA = time.Duration(float64(n.Total-n.Done) / n.Rate * float64(time.Second))
+	}
+	return n
+}
+
+func (n Bar) Percent() int {
+	if n.Total <= 0 {
+		return 0
+	}
+	return int(min(100, n.Done*100/n.Total))
+}
+
+// Text formats a bar as one plain line.
+func (n Bar) Text() string {
+	if n.Total == 0 && n.Done > 0 { // a stream of unknown length
+		return fmt.Sprintf("%-12s %s%s", n.Name, display.Size(n.Done), n.tail())
+	}
+	s := fmt.Sprintf("%-12s %3d%%  %s of %s", printable.Line(n.Name), n.Percent(), display.Size(n.Done), display.Size(n.Total))
+	return s + n.tail()
+}
+
+func (n Bar) tail() string {
+	s := ""
+	if n.Rate > 0 {
+		s += fmt.Sprintf("  %s/s", display.Size(int64(n.Rate)))
+	}
+	if n.ETA > 0 {
+		s += fmt.Sprintf("  %s left", textinput.FormatDuration(n.ETA.Round(time.Second)))
+	}
+	if n.Note != "" {
+		s += "  " + printable.Line(n.Note)
+	}
+	return s
+}
+
+// graphic formats a bar as one line for a terminal of the given width.
+func (n Bar) graphic(width int) string {
+	if n.Total == 0 && n.Done > 0 {
+		return n.Text()
+	}
+	head := fmt.Sprintf("%-12s ", printable.Line(n.Name))
+	tail := fmt.Sprintf(" %3d%%  %s of %s%s", n.Percent(), display.Size(n.Done), display.Size(n.Total), n.tail())
+	room := max(10, min(40, width-1-len(head)-len(tail)-2)) // the last column stays free: some terminals wrap there
+	full := room * n.Percent() / 100
+	line := head + "[" + strings.Repeat("=", full) + strings.Repeat(" ", room-full) + "]" + tail
+	if r := []rune(line); len(r) > width-1 {
+		line = string(r[:width-1])
+	}
+	return line
+}

@@ -1,0 +1,124 @@
+package publishcmd
+
+import (
+	"context"
+	"errors"
+	"net/url"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/arm"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/connection"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/gallery"
+)
+
+func Import(env *cli.Env) *cobra.Command {
+	var o Options
+	var account string
+	cmd := &cobra.Command{Use: "import URL GALLERY/IMAGE/VERSION", Short: "Import a disk image from a URL as a version", Args: cobra.ExactArgs(2),
+		Long: `Download a disk image over HTTP(S) on a node in the version's home region, and wait for replication.
+All formats of publish are supported. The node's imports configuration must allow the URL. For an image in
+an S3 bucket, use the URL of its storage account and --account.
+
+Interrupting the wait does not stop the import. Run the same command again to keep waiting or to retry.`}
+	o.image.AddForImport(cmd)
+	f := cmd.Flags()
+	f.StringVar(&account, "account", "", "storage account of the URL, as named in imports.accounts")
+	o.AddFlags(cmd)
+	f.StringVar(&o.Location, "location", "", "home region, which downloads the image (default: the connected node's region)")
+	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
+	f.StringVar(&o.Priority, "priority", "", "replication priority: high, normal or low (default: normal)")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := input.SplitName(args[1], 3)
+		if err != nil {
+			return err
+		}
+		u, err := url.Parse(args[0])
+		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
+			return clierr.Usagef("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")
+		}
+		sum, err := o.image.Checksum.Of(u.Path)
+		if err != nil {
+			return err
+		}
+		request, goal, err := NewRequest(env.Conn, cmd, cl, n, o)
+		if err != nil {
+			return err
+		}
+		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
+			Checksum: sum, Member: o.image.Member, AsIs: o.image.AsIs}
+		v, err := NewPublisher(env.UI, cl).Import(cmd.Context(), request, from)
+		if err != nil {
+			return err
+		}
+		return statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, goal)
+	})
+	return cmd
+}
+
+func VersionCopy(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "copy SOURCE GALLERY/IMAGE/VERSION", Short: "Create a version from a shared, community or own version",
+		Long: `Create a version with all disks of another one, without downloading them. SOURCE is a version name, an ARM id,
+or a /SharedGalleries or /CommunityGalleries id; its version may be latest. A shared source must be available in
+the new version's home region. The copy remains when the source is unshared or deleted.`,
+		Args: cobra.ExactArgs(2), Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`}
+	var o Options
+	f := cmd.Flags()
+	o.AddFlags(cmd)
+	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
+	f.StringSliceVar(&o.Tag, "tag", nil, "tag as KEY=VALUE")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := input.SplitName(args[1], 3)
+		if err != nil {
+			return err
+		}
+		request, goal, err := NewRequest(env.Conn, cmd, cl, n, o)
+		if err != nil {
+			return err
+		}
+		sourceID, like, err := copySource(cmd.Context(), env.Conn, args[0], o.Location)
+		if err != nil {
+			return err
+		}
+		v, err := NewPublisher(env.UI, cl).Copy(cmd.Context(), request, sourceID, like)
+		if err != nil {
+			return err
+		}
+		return statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, goal)
+	})
+	return cmd
+}
+
+// copySource resolves SOURCE to the id of one version. The definition is empty if the caller may not read it.
+func copySource(ctx context.Context, conn *connection.Settings, arg, region string) (id string, definition v1.Image, err error) {
+	of, name := conn.Scope, input.ShortSharedName(arg, "GALLERY/IMAGE/VERSION")
+	of.ResourceGroup = "" // --resource-group is that of the copy
+	if arm.IsResourceID(arg) {
+		if name, of, err = arm.ParseResourceID(arg); err != nil {
+			return "", definition, err
+		}
+	}
+	n, err := input.SplitName(name, 3)
+	if err != nil {
+		return "", definition, err
+	}
+	cl, err := conn.ClientIn(of)
+	if err != nil {
+		return "", definition, err
+	}
+	defer cl.Close()
+	v, err := cl.Version(ctx, n[0], n[1], n[2], region)
+	if err != nil {
+		return "", definition, err
+	}
+	if definition, err = cl.Image(ctx, n[0], n[1]); errors.Is(err, gallery.ErrForbidden) {
+		err = nil
+	}
+	return v.ID, definition, err
+}

@@ -1,0 +1,99 @@
+package publishcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/imagefile"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/publish"
+	"loggia/gallery"
+	transfer "loggia/transfer/publish"
+)
+
+func Upload(env *cli.Env) *cobra.Command {
+	s := v1.Snapshot{}
+	var flags imagefile.InputFlags
+	var tag []string
+	var fresh bool
+	cmd := &cobra.Command{Use: "upload FILE --name NAME", Short: "Upload a disk image as a snapshot", Args: cobra.ExactArgs(1),
+		Long: `Upload a disk image as a snapshot in a resource group. Azure clients can create versions from it, for
+example with az sig image-version create --os-snapshot NAME.
+
+` + imagefile.FormatsHelp + ` Use - to read standard input.
+
+Run the same command again to resume an interrupted upload.`}
+	f := cmd.Flags()
+	f.StringVar(&s.Name, "name", "", "name of the snapshot")
+	f.StringVar(&s.Location, "location", "", "region (default: the connected node's region)")
+	f.StringVar(&s.OSType, "os-type", "Linux", "Linux or Windows")
+	f.StringVar(&s.Generation, "hyper-v-generation", "V2", "Hyper-V generation: V1 or V2")
+	flags.Add(cmd)
+	f.StringSliceVar(&tag, "tag", nil, "KEY=VALUE")
+	f.BoolVar(&fresh, "fresh", false, "start from scratch instead of resuming an interrupted upload")
+	_ = cmd.MarkFlagRequired("name")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		var err error
+		if s.Tags, err = input.ParseTags(tag); err != nil {
+			return err
+		}
+		return uploadSnapshot(cmd.Context(), env, cl, args[0], flags, fresh, s)
+	})
+	return cmd
+}
+
+func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file string, flags imagefile.InputFlags, fresh bool, s v1.Snapshot) error {
+	disk, err := imagefile.Open(ctx, env.UI, file, flags, "")
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	s.ResourceGroup = cmp.Or(env.Conn.Scope.ResourceGroup, gallery.DefaultGroup)
+	group, err := env.Conn.Scope.GroupID(ctx, cl)
+	if err != nil {
+		return err
+	}
+	made, err := NewPublisher(env.UI, cl).Snapshot(ctx, s, group, publish.Source{LUN: gallery.LUNOS, Path: file, Disk: disk}, fresh)
+	if err != nil {
+		return err
+	}
+	return env.UI.Print(made, snapshotTable(made))
+}
+
+func snapshotTable(s v1.Snapshot) output.Table {
+	return output.Table{Head: []string{"GROUP", "NAME", "LOCATION", "SIZE", "STATE"},
+		Rows: [][]string{{s.ResourceGroup, s.Name, s.Location, display.Size(s.Size), s.State}}}
+}
+
+// uploadBar shows the upload of one disk. It implements publish.Tracker.
+type uploadBar struct {
+	board      *progress.Board
+	out        io.Writer
+	name, path string
+	started    time.Time
+}
+
+func (u uploadBar) Progress(p transfer.Progress) {
+	u.board.Set(progress.Bar{Name: u.name, Done: p.AllocatedRead, Total: p.Allocated, Note: display.Size(p.SentStored) + " sent"}.WithRate(u.started))
+}
+
+func (u uploadBar) Note(text string) { u.board.Set(progress.Bar{Name: u.name, Note: text}) }
+
+func (u uploadBar) Done(result transfer.Result, err error) {
+	u.board.Close()
+	if err == nil {
+		fmt.Fprintf(u.out, "%s: %s of data, sent %s in %s\n", u.path, display.Size(result.Data), display.Size(result.SentStored),
+			time.Since(u.started).Round(100*time.Millisecond))
+	}
+}

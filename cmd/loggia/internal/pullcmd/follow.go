@@ -1,0 +1,105 @@
+package pullcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/imagefile"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/journal"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/follow"
+	"loggia/cmd/loggia/workflow/signing"
+	"loggia/internal/textinput"
+)
+
+type followFlags struct {
+	enabled  bool
+	hook     string
+	interval time.Duration
+
+	hookTimeout time.Duration
+}
+
+func (o *followFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.BoolVar(&o.enabled, "follow", false, "keep running, and replace the file whenever latest or the channel moves")
+	f.StringVar(&o.hook, "exec", "", "with --follow: shell command to run after each update, with LOGGIA_FILE and LOGGIA_VERSION set")
+	f.DurationVar(&o.hookTimeout, "exec-timeout", 0,
+		"kill the --exec command after this long, and retry (default: after 1h, and only once the version has changed)")
+	f.DurationVar(&o.interval, "interval", 30*time.Second, "with --follow: time between checks, at least 1s")
+}
+
+func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
+	switch {
+	case !o.enabled && (cmd.Flags().Changed("exec") || cmd.Flags().Changed("interval")):
+		return clierr.Usagef("--exec and --interval need --follow")
+	case cmd.Flags().Changed("exec-timeout") && o.hook == "":
+		return clierr.Usagef("--exec-timeout needs --follow and --exec")
+	case cmd.Flags().Changed("exec-timeout") && o.hookTimeout < time.Second:
+		return clierr.Usagef("--exec-timeout %s: must be at least 1s", o.hookTimeout)
+	case !o.enabled:
+	case !input.InvalidVersion(number):
+		return clierr.Usagef("--follow: the version must be latest or a channel, not %q", number)
+	case out == imagefile.Stdio || imagefile.IsDevice(out):
+		return clierr.Usagef("--follow: the output %s must be a regular file, so that it can be replaced atomically", out)
+	case o.interval < time.Second:
+		return clierr.Usagef("--interval %s: must be at least 1s", o.interval)
+	}
+	return nil
+}
+
+// followVersion keeps the output of a pull at the latest version of an image until ctx ends.
+func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, region string, target Target, flags followFlags) error {
+	as := target.Format
+	format := fmt.Sprintf("%s compress=%t round-up=%t", as.Format, as.Compress, as.RoundUp)
+	if target.verify.Enabled() {
+		format += " signed" // a file from a run without keys is pulled again
+	}
+	o := follow.Options{
+		Client: cl, Name: follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: region},
+		File: target.Out, Format: format, Interval: flags.interval, HookTimeout: flags.hookTimeout, Log: ui.Err,
+		Select: func(ctx context.Context, v v1.Version) (v1.Disk, error) {
+			if err := target.verify.VerifyVersion(ctx, cl, n, v, io.Discard); err != nil {
+				return v1.Disk{}, err
+			}
+			return findDisk(v, target.Disk)
+		},
+		Install: func(ctx context.Context, v v1.Version, first bool) error {
+			return replaceOutput(ctx, ui, cl, v, target, first)
+		},
+		Fatal: func(err error) bool {
+			return exit.Code(err) == exit.Usage || exit.Code(err) == exit.Denied || errors.Is(err, signing.ErrUntrusted)
+		},
+		Warn: func(err error) {
+			fmt.Fprintf(ui.Err, "%swarning: %s; retrying in %s\n", journal.Prefix(ui.Err, slog.LevelWarn), output.ErrorText(err), textinput.FormatDuration(flags.interval))
+		},
+	}
+	if flags.hook != "" {
+		o.Hook = follow.ShellHook(flags.hook, target.Out, ui.Out, ui.Err)
+	}
+	return follow.Run(ctx, o)
+}
+
+// replaceOutput pulls a version over the current output, which serves as the seed if it is readable. --seed applies only to
+// the first pull.
+func replaceOutput(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, q Target, first bool) error {
+	if q.seed == "" || !first {
+		flags := imagefile.InputFlags{AsIs: true}
+		if current, err := imagefile.Open(ctx, ui, q.Out, flags, q.Disk); err == nil {
+			current.Close()
+			q.seed, q.seedFlags = q.Out, flags
+		}
+	}
+	return Download(ctx, ui, cl, v, q)
+}

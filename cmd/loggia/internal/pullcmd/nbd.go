@@ -1,0 +1,265 @@
+package pullcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/time/rate"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/journal"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/userdir"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/internal/chunkcache"
+	"loggia/internal/digest"
+	"loggia/internal/nbd"
+	"loggia/node/config"
+	"loggia/transfer/chunk"
+	"loggia/transfer/lazy"
+	"loggia/transfer/pull"
+)
+
+const (
+	minCacheSize  = 16 << 20
+	maxSocketPath = 103 // the limit on macOS; Linux allows 107
+	fillRetry     = 30 * time.Second
+)
+
+type nbdOptions struct {
+	socket, disk string
+	socketMode   fs.FileMode
+	fill         bool
+	timeout      time.Duration
+	lazy         lazy.Options
+	verify       trust.Flags
+}
+
+func NBD(env *cli.Env) *cobra.Command {
+	var o nbdOptions
+	cmd := &cobra.Command{Use: "nbd GALLERY/IMAGE/VERSION", GroupID: cli.GroupImages, Args: cobra.ExactArgs(1),
+		Short: "Serve a disk over NBD, so that a VM boots without a full download",
+		Long: `Serve one disk read-only on a Unix socket until interrupted. Chunks are fetched when they are read,
+verified, and kept in a cache that all versions share. The socket appears when the disk is ready.
+
+VERSION may be latest or a channel, but an overlay works only with the version that it was created on.
+Use the version number when you start the command again for an existing VM.`,
+		Example: `  loggia nbd prod/debian/1.0.0 --socket /run/debian.sock --fill`}
+	f := cmd.Flags()
+	f.StringVar(&o.socket, "socket", "", "path of the Unix socket to create (required)")
+	mode := f.String("socket-mode", "0600", "permissions of the socket; anyone who may write to it can read the disk")
+	f.StringVar(&o.disk, "disk", "os", "os, or the LUN of a data disk")
+	f.StringVar(&o.lazy.CacheDir, "cache", "", "cache directory (default: loggia/nbd in $XDG_CACHE_HOME or ~/.cache)")
+	cacheSize := f.String("cache-size", "10GiB", "size limit of the cache, at least 16MiB")
+	f.BoolVar(&o.fill, "fill", false, "fetch the whole disk in the background and keep it cached while this command runs")
+	f.DurationVar(&o.timeout, "timeout", 10*time.Minute,
+		"how long a fetch waits for a node or a new token before the VM gets an I/O error; 0 for no limit")
+	o.verify.Add(cmd)
+	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		if err := o.resolve(*mode, *cacheSize); err != nil {
+			return clierr.Usage(err)
+		}
+		if err := o.verify.Load(); err != nil {
+			return err
+		}
+		o.lazy.Log = journal.NewLogger("text", slog.LevelInfo, env.UI.Err)
+		return serveNBD(cmd.Context(), env.UI, cl, n, o)
+	})
+	return cmd
+}
+
+func (o *nbdOptions) resolve(modeText, sizeText string) error {
+	mode, modeErr := strconv.ParseUint(modeText, 8, 9)
+	limit, sizeErr := config.ParseBytes(sizeText)
+	o.socketMode, o.lazy.CacheSize = fs.FileMode(mode), int64(limit)
+	switch {
+	case o.socket == "" || o.socket[0] == '@' || len(o.socket) > maxSocketPath:
+		return fmt.Errorf("--socket %q: must be a file path of at most %d bytes", o.socket, maxSocketPath)
+	case modeErr != nil:
+		return fmt.Errorf("--socket-mode %q: must be octal permissions such as 0660", modeText)
+	case sizeErr != nil || limit < minCacheSize:
+		return fmt.Errorf("--cache-size %q: must be a size of at least 16MiB, such as 10GiB", sizeText)
+	case o.timeout < 0:
+		return fmt.Errorf("--timeout %s: must not be negative", o.timeout)
+	case o.lazy.CacheDir == "":
+		dir, err := userdir.Cache()
+		if err != nil {
+			return fmt.Errorf("--cache is required: %w", err)
+		}
+		o.lazy.CacheDir = filepath.Join(dir, "nbd")
+	}
+	return nil
+}
+
+func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, o nbdOptions) error {
+	if err := removeStaleSocket(o.socket); err != nil {
+		return clierr.Usagef("--socket %s: %w", o.socket, err)
+	}
+	v, err := o.verify.Resolve(ctx, cl, n, "", ui.Err)
+	if err != nil {
+		return err
+	}
+	if err := trust.CheckUsable(v, ui.Err); err != nil {
+		return err
+	}
+	d, err := findDisk(v, o.disk)
+	if err != nil {
+		return err
+	}
+	if o.lazy.Root, err = digest.Parse(d.Root); err != nil {
+		return fmt.Errorf("root of the disk: %w", err)
+	}
+	log := o.lazy.Log
+	disk, err := lazy.Open(ctx, newRetryingSource(cl, v, d, o.timeout, log), o.lazy)
+	if err != nil {
+		return err
+	}
+	defer disk.Close()
+	if o.fill {
+		pin, err := disk.Pin(ctx)
+		if errors.Is(err, chunkcache.ErrFull) {
+			return clierr.Usagef("--fill: %w; raise --cache-size", err)
+		}
+		if err != nil {
+			return err
+		}
+		defer pin.Close()
+	}
+	listener, err := net.Listen("unix", o.socket)
+	if err != nil {
+		return clierr.Usagef("--socket: %w", err)
+	}
+	if err := os.Chmod(o.socket, o.socketMode); err != nil {
+		return errors.Join(err, listener.Close())
+	}
+	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", display.Size(d.Size), "socket", o.socket)
+	var filling sync.WaitGroup
+	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
+	if o.fill {
+		filling.Go(func() { fillCache(ctx, disk, log) })
+	}
+	nbd.Serve(ctx, listener, disk, log)
+	filling.Wait()
+	log.Info("stopped", "fetched_bytes", disk.Fetched())
+	return nil
+}
+
+// removeStaleSocket removes the socket that a killed process left.
+func removeStaleSocket(path string) error {
+	info, err := os.Lstat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case info.Mode()&fs.ModeSocket == 0:
+		return errors.New("the file exists and is not a socket; choose another path")
+	}
+	conn, err := net.DialTimeout("unix", path, time.Second)
+	if err == nil {
+		conn.Close()
+		return errors.New("another process is listening there; stop it or choose another path")
+	}
+	if runtime.GOOS != "windows" && !errors.Is(err, syscall.ECONNREFUSED) { // Windows has other error numbers
+		return err
+	}
+	return os.Remove(path)
+}
+
+func fillCache(ctx context.Context, disk *lazy.Disk, log *slog.Logger) {
+	for ctx.Err() == nil {
+		switch err := disk.Fill(ctx); {
+		case err == nil:
+			log.Info("the disk is fully cached; the cluster is no longer needed", "fetched_bytes", disk.Fetched())
+			return
+		case ctx.Err() == nil:
+			log.Error("cannot fill the cache", "error", err, "retry_in", fillRetry)
+			_ = backoff.Sleep(ctx, fillRetry)
+		}
+	}
+}
+
+// retryingSource waits through outages and expired tokens. A guest recovers from a stall, but rarely from an I/O error.
+type retryingSource struct {
+	pull.Source
+	client  *client.Client
+	version v1.Version
+	disk    v1.Disk
+	timeout time.Duration
+	log     *slog.Logger
+	warning rate.Sometimes
+}
+
+func newRetryingSource(cl *client.Client, v v1.Version, d v1.Disk, timeout time.Duration, log *slog.Logger) pull.Source {
+	return &retryingSource{Source: cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), client: cl, version: v, disk: d,
+		timeout: timeout, log: log, warning: rate.Sometimes{Interval: 30 * time.Second}}
+}
+
+// Fetch implements pull.Source.
+func (s *retryingSource) Fetch(ctx context.Context, want []pull.Want, checked bool, fn func([]byte, []chunk.Ref) error) error {
+	if s.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.timeout)
+		defer cancel()
+	}
+	for {
+		err := s.Source.Fetch(ctx, want, checked, fn)
+		is := func(kinds ...error) bool {
+			return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+		}
+		switch {
+		case err == nil:
+			return nil
+		case is(gallery.ErrNotFound, gallery.ErrInvalid) && s.deleted(ctx): // a starting node also reports "not found"
+			return fmt.Errorf("version %s was deleted or is no longer shared, and this part is not cached", s.version.Name)
+		case is(gallery.ErrInvalid, gallery.ErrForbidden, gallery.ErrNotAllowed, gallery.ErrVerification, pull.ErrVerification):
+			return err
+		case ctx.Err() == nil:
+			s.warning.Do(func() { s.log.Warn("fetch failed; retrying", "error", err) })
+		}
+		if backoff.Sleep(ctx, time.Second) != nil {
+			return fmt.Errorf("no data from the cluster within --timeout %s: %w", s.timeout, err)
+		}
+	}
+}
+
+func (s *retryingSource) deleted(ctx context.Context) bool {
+	v, err := s.client.Version(ctx, s.version.Gallery, s.version.Image, s.version.Name, "")
+	if err != nil {
+		return errors.Is(err, gallery.ErrNotFound)
+	}
+	d, err := findDisk(v, describe.DiskName(s.disk.LUN))
+	return err != nil || d.Root != s.disk.Root
+}
+
+// markUsedInterval is well below gallery.MinRetentionAge.
+const markUsedInterval = 15 * time.Minute
+
+// markUsed keeps the version's last download current until ctx ends, because a guest can run from the cache for weeks.
+func markUsed(ctx context.Context, disk interface{ MarkUsed(context.Context) error }, log *slog.Logger) {
+	for backoff.Sleep(ctx, markUsedInterval) == nil {
+		if err := disk.MarkUsed(ctx); err != nil && ctx.Err() == nil {
+			log.Warn("cannot tell the cluster that this version is in use, so retention may delete it", "error", err)
+		}
+	}
+}

@@ -1,0 +1,179 @@
+package pullcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/imagefile"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/publish"
+	"loggia/gallery"
+	"loggia/internal/printable"
+	"loggia/transfer/buffer"
+	transfer "loggia/transfer/publish"
+)
+
+func Verify(env *cli.Env) *cobra.Command {
+	var flags imagefile.InputFlags
+	var disk, region string
+	var check v1.CheckRequest
+	cmd := &cobra.Command{Use: "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION", Aliases: []string{"scrub"},
+		Short: "Verify a local image against a version, or scrub a region's stores", Args: cobra.MaximumNArgs(2),
+		Long: `With a file, compute its content digest and compare it with the version's.
+
+With --region, scrub the region's stores: read every manifest and pack, and report lost, damaged and
+orphaned objects. The exit code is 9 if an object is lost, damaged or unknown. Garbage collection removes
+orphans. --repair rebuilds the affected replicas from healthy ones.`}
+	cmd.Flags().StringVar(&region, "region", "", "scrub the stores of this region")
+	cmd.Flags().StringVar(&check.Store, "store", "", "with --region: only this store (default: all)")
+	cmd.Flags().BoolVar(&check.Quick, "quick", false, "with --region: check only that objects exist with the right size")
+	cmd.Flags().BoolVar(&check.Repair, "repair", false, "with --region: repair damaged replicas from healthy ones")
+	flags.Add(cmd)
+	cmd.Flags().StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case region != "" && len(args) > 0, region == "" && (len(args) == 0 || check != v1.CheckRequest{}):
+			return clierr.Usagef("specify either a file to verify or --region to scrub")
+		case region != "":
+			return env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+				return checkRegion(cmd.Context(), env.UI, cl, region, check)
+			})(cmd, args)
+		}
+		d, err := imagefile.Open(cmd.Context(), env.UI, args[0], flags, disk)
+		if err != nil {
+			return err
+		}
+		defer d.Close()
+		res, err := transfer.Root(cmd.Context(), d, transfer.Options{Pool: buffer.New(publish.BufferSize), TempDir: os.TempDir()})
+		if err != nil {
+			return err
+		}
+		if len(args) == 1 {
+			return env.UI.Print(map[string]any{"root": res.Root.String(), "size": res.Size, "data": res.Data},
+				output.Table{Rows: [][]string{{res.Root.String(), args[0]}}})
+		}
+		cl, err := env.Conn.Client()
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		return compare(cmd.Context(), env.UI, cl, args, disk, res)
+	}
+	return cmd
+}
+
+func compare(ctx context.Context, ui *output.Printer, cl *client.Client, args []string, name string, res transfer.Result) error {
+	n, err := input.SplitName(args[1], 3)
+	if err != nil {
+		return err
+	}
+	v, err := resolveVersion(ctx, cl, n, "", ui.Err)
+	if err != nil {
+		return err
+	}
+	d, err := findDisk(v, name)
+	if err != nil {
+		return err
+	}
+	if d.Root != res.Root.String() {
+		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: args[0],
+			Message: fmt.Sprintf("content digest %s does not match %s (%s)", res.Root, args[1], d.Root)}
+	}
+	return ui.Print(map[string]any{"root": d.Root, "equal": true}, output.Table{Rows: [][]string{{"equal", d.Root, args[0]}}})
+}
+
+// resolveVersion looks up a version, and says which one latest or a channel stands for.
+func resolveVersion(ctx context.Context, cl *client.Client, n []string, region string, log io.Writer) (v1.Version, error) {
+	v, err := cl.Version(ctx, n[0], n[1], n[2], region)
+	if err == nil && input.InvalidVersion(n[2]) {
+		fmt.Fprintln(log, printable.Line(strings.Join(n, "/")+" is version "+v.Name))
+	}
+	return v, err
+}
+
+// scrubResult is the result of a scrub in JSON and YAML output.
+type scrubResult struct {
+	Region   string           `json:"region"`
+	Findings []v1.CheckEvent  `json:"findings"`
+	Counts   map[string]int   `json:"counts"` // by kind
+	Bytes    map[string]int64 `json:"bytes"`  // by kind
+	Repaired []string         `json:"repaired,omitempty"`
+}
+
+// checkRegion scrubs a region's stores. It fails with exit code 9 if an object is lost, damaged or unknown.
+func checkRegion(ctx context.Context, ui *output.Printer, cl *client.Client, region string, r v1.CheckRequest) error {
+	out := scrubResult{Region: region, Findings: []v1.CheckEvent{}, Counts: map[string]int{}, Bytes: map[string]int64{}}
+	b := progress.NewBoard(ui.Err)
+	began := map[string]time.Time{}
+	bad := 0
+	err := cl.Check(ctx, region, r, func(e v1.CheckEvent) error {
+		switch {
+		case e.Progress != nil:
+			b.Set(checkBar(e, began))
+		case e.Finding != nil:
+			out.Counts[e.Finding.Kind]++
+			out.Bytes[e.Finding.Kind] += e.Finding.Size
+			if e.Finding.Bad() {
+				bad++
+			}
+			if len(out.Findings) < maxFindings {
+				out.Findings = append(out.Findings, e)
+			}
+		case e.Type == "repaired":
+			out.Repaired = append(out.Repaired, e.Message)
+		}
+		return nil
+	})
+	b.Close()
+	if err != nil {
+		return err
+	}
+	if err := ui.Print(out, checkTable(out)); err != nil {
+		return err
+	}
+	if bad > 0 {
+		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: region, Message: fmt.Sprintf("%d objects are lost, damaged or unknown", bad)}
+	}
+	return nil
+}
+
+// maxFindings limits the findings that are listed. The counts include all of them.
+const maxFindings = 10_000
+
+func checkBar(e v1.CheckEvent, began map[string]time.Time) progress.Bar {
+	p := e.Progress
+	name := fmt.Sprintf("%s/%d", e.Store, e.Slot)
+	key := name + e.Domain
+	if began[key].IsZero() {
+		began[key] = time.Now()
+	}
+	return progress.Bar{Name: name, Done: p.Bytes, Total: p.BytesTotal, Note: fmt.Sprintf("%d disks, %d of %d packs", p.Disks, p.Packs, p.PacksTotal)}.WithRate(began[key])
+}
+
+func checkTable(c scrubResult) output.Table {
+	t := output.Table{Head: []string{"KIND", "STORE", "SLOT", "SIZE", "KEY", "REPLICA", "DETAIL"}}
+	for _, e := range c.Findings {
+		f := e.Finding
+		t.Add(f.Kind, e.Store, fmt.Sprint(e.Slot), display.Size(f.Size), display.Dash(f.Key), display.Dash(f.Disk), display.Dash(f.Detail))
+	}
+	for _, r := range c.Repaired {
+		t.Add("repaired", "", "", "", "", "", r)
+	}
+	if len(c.Findings) == 0 {
+		t = output.Table{Rows: [][]string{{"nothing is lost, damaged or orphaned"}}}
+	}
+	return t
+}

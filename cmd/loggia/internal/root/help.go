@@ -1,0 +1,56 @@
+package root
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/cmd/loggia/internal/cli"
+)
+
+var helpGroups = []struct {
+	id, title string
+	commands  []string
+}{
+	{cli.GroupImages, "Publish and use images:", []string{"publish", "import", "upload", "pull", "verify"}},
+	{cli.GroupResources, "Manage resources:", []string{"gallery", "image", "version", "app", "resource-group"}},
+	{cli.GroupReplication, "Monitor and control replication:", []string{"status", "wait", "pause", "resume", "limit"}},
+	{cli.GroupAccess, "Log in and control access:", []string{"login", "logout", "whoami", "token", "acl"}},
+	{cli.GroupCluster, "Run a cluster:", []string{"dev", "server", "config", "members", "region", "store", "operator"}},
+}
+
+// addHelp groups the top-level commands and attaches the examples.
+func addHelp(root *cobra.Command) {
+	for _, group := range helpGroups {
+		root.AddGroup(&cobra.Group{ID: group.id, Title: group.title})
+		for _, cmd := range root.Commands() {
+			if slices.Contains(group.commands, cmd.Name()) {
+				cmd.GroupID = group.id
+			}
+		}
+	}
+	for line := range strings.Lines(examples) {
+		if cmd, _, err := root.Find(strings.Fields(line)[1:]); err == nil {
+			cmd.Example = strings.Trim(cmd.Example+"\n  "+line, "\n")
+		}
+	}
+	root.Example = `  loggia dev --regions west,east
+  loggia publish disk.qcow2 prod/debian/1.0.0 --regions west,east
+  loggia pull prod/debian/latest -o disk.raw`
+	inheritExamples(root)
+}
+
+// inheritExamples gives a parent command without an example the first example of each subcommand.
+func inheritExamples(cmd *cobra.Command) {
+	var lines []string
+	for _, sub := range cmd.Commands() {
+		inheritExamples(sub)
+		if first, _, _ := strings.Cut(sub.Example, "\n"); first != "" && !strings.HasSuffix(first, `\`) {
+			lines = append(lines, first)
+		}
+	}
+	if cmd.Example == "" {
+		cmd.Example = strings.Join(lines, "\n")
+	}
+}

@@ -1,0 +1,37 @@
+package root
+
+import (
+	"os"
+	"testing"
+
+	"loggia/cmd/loggia/internal/exit"
+)
+
+func TestInit(t *testing.T) {
+	isolateUser(t)
+	t.Chdir(t.TempDir())
+	const base = "init --dir a#b:c --region west "
+	for flags, want := range map[string]string{
+		"--region West":                   "--region",
+		"--advertise 0.0.0.0":             "--advertise",
+		"--advertise 127.0.0.1:70000":     "65535",
+		"--gossip-port 7443":              "--gossip-port",
+		"--join 127.0.0.2":                "join-token",
+		"--join 127.0.0.2 --token broken": "token",
+		"--join 192.0.2.1 --token x":      "can reach this node",
+		"--token x":                       "--join",
+		"--s3-bucket images":              "--s3-endpoint",
+	} {
+		expectRun(t, base+flags, exit.Usage, want)
+	}
+	if entries, _ := os.ReadDir("."); len(entries) > 0 {
+		t.Errorf("a refused command left %v", entries)
+	}
+	expectRun(t, base+"--advertise 2001:db8::1 --host a.example,b.example --zone 1", exit.OK, "[2001:db8::1]:7443")
+	expectRun(t, base, exit.Conflict, "--force")
+	expectRun(t, "config validate a#b:c/loggia.yaml", exit.OK, "valid")
+	if err := os.WriteFile("keys", []byte("[default]\naws_access_key_id=a\naws_secret_access_key=b\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expectRun(t, base+"--force --s3-endpoint https://s3.example --s3-bucket images --s3-credentials-file keys", exit.OK, "Wrote")
+}

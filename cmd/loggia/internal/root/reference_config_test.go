@@ -1,0 +1,96 @@
+package root
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/node/config"
+)
+
+const configPreface = `# Configuration reference
+
+The server reads one YAML file. Flags override environment variables, which override the file. Unknown keys are errors.
+Durations look like 90s, 6h or 30d, and sizes like 512MiB.
+
+## Keys
+
+| Key | Type | Description |
+|---|---|---|
+`
+
+// configReference lists the keys of config.Options. A key's description is the comment on its field.
+func configReference(t *testing.T) string {
+	comments := fieldComments(t)
+	var b strings.Builder
+	b.WriteString(configPreface)
+	var describe func(key string, typ reflect.Type, comment string)
+	describe = func(key string, typ reflect.Type, comment string) {
+		switch kind := typ.Kind(); {
+		case kind == reflect.Pointer:
+			describe(key, typ.Elem(), comment)
+		case kind == reflect.Map:
+			describe(key+".NAME", typ.Elem(), comment)
+		case kind == reflect.Slice && typ.Elem().Kind() == reflect.Struct:
+			describe(key+"[]", typ.Elem(), comment)
+		case kind == reflect.Struct:
+			if comment != "" {
+				b.WriteString(markdownRow("`"+key+"`", "section", comment))
+			}
+			for _, field := range reflect.VisibleFields(typ) {
+				if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" && name != "-" {
+					describe(strings.TrimPrefix(key+"."+name, "."), field.Type, comments[typ.String()+"."+field.Name])
+				}
+			}
+		default:
+			if comment == "" {
+				t.Errorf("configuration key %s has no description: add a comment to its field", key)
+			}
+			b.WriteString(markdownRow("`"+key+"`", configTypeName(typ), comment))
+		}
+	}
+	describe("", reflect.TypeFor[config.Options](), "")
+	b.WriteString("\n## Flags and environment variables\n\n| Flag | Variable | Description |\n|---|---|---|\n")
+	for _, s := range config.Settings() {
+		b.WriteString(markdownRow("`--"+s.Flag+"`", "`"+s.Env()+"`", s.Help))
+	}
+	return b.String()
+}
+
+func configTypeName(typ reflect.Type) string {
+	switch {
+	case typ == reflect.TypeFor[time.Duration]():
+		return "duration"
+	case typ == reflect.TypeFor[config.Bytes]():
+		return "size"
+	case typ.Kind() == reflect.Slice:
+		return "list"
+	case typ.Kind() == reflect.Float64:
+		return "number"
+	}
+	return typ.Kind().String()
+}
+
+// fieldComments returns the comments of struct fields by "package.Type.Field".
+func fieldComments(t *testing.T) map[string]string {
+	comments := map[string]string{}
+	inspectShippedCode(t, `yaml:"`, func(pkg string, n ast.Node) {
+		spec, ok := n.(*ast.TypeSpec)
+		if !ok {
+			return
+		}
+		if structure, ok := spec.Type.(*ast.StructType); ok {
+			for _, field := range structure.Fields.List {
+				for _, name := range field.Names {
+					doc := strings.TrimPrefix(strings.TrimPrefix(field.Doc.Text(), name.Name+" "), "is ")
+					comments[fmt.Sprintf("%s.%s.%s", pkg, spec.Name, name)] = cmp.Or(field.Comment.Text(), doc)
+				}
+			}
+		}
+	})
+	return comments
+}

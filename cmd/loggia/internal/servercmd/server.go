@@ -1,0 +1,196 @@
+// Package servercmd implements the commands that configure and run nodes: server, init, config and dev.
+package servercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"runtime/metrics"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/journal"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/dev"
+	"loggia/node"
+	"loggia/node/config"
+)
+
+func Server(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "server", Short: "Run a region node", Args: cobra.NoArgs,
+		Long: `Run the daemon of one region node until it is told to stop (SIGTERM). Options come from flags, then
+from the environment (LOGGIA_SERVER_...), then from the file, then from defaults.
+
+SIGHUP reloads the log level, host names, certificates and store credentials.`}
+	options := NodeFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return serve(cmd.Context(), env.Version, options, env.UI.Err)
+	}
+	return cmd
+}
+
+// NodeFlags adds a node's flags to cmd. The returned function loads the configuration from the flags, the
+// environment and the file.
+func NodeFlags(cmd *cobra.Command) func() (config.Options, error) {
+	var file string
+	f := cmd.Flags()
+	f.StringVar(&file, "config", input.Getenv("LOGGIA_SERVER_CONFIG", ""), "YAML configuration file (LOGGIA_SERVER_CONFIG)")
+	for _, s := range config.Settings() {
+		f.String(s.Flag, "", s.Help+" ("+s.Env()+")")
+	}
+	return func() (config.Options, error) {
+		given := map[string]string{}
+		f.Visit(func(fl *pflag.Flag) { given[fl.Name] = fl.Value.String() })
+		return config.Load(file, os.LookupEnv, given)
+	}
+}
+
+// serve runs a node until ctx ends or the node must stop.
+func serve(ctx context.Context, version string, load func() (config.Options, error), out io.Writer) error {
+	// Go exits with 2 after a panic, which the systemd unit takes for invalid configuration. This ends it with SIGABRT.
+	debug.SetTraceback("crash")
+	hangup := make(chan os.Signal, 1)
+	signal.Notify(hangup, syscall.SIGHUP) // one that arrives during startup is handled afterwards
+	defer signal.Stop(hangup)
+	o, err := load()
+	if err != nil {
+		return clierr.Usage(err)
+	}
+	debug.SetMemoryLimit(int64(o.Memory.Limit))
+	var level slog.LevelVar
+	level.Set(logLevel(o.Log))
+	log := journal.NewLogger(o.Log.Format, &level, out)
+	n, err := node.Start(ctx, o, version, log)
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; if the node was once run as root, give %s and the stores back with chown -R", err, o.Data)
+	}
+	if err != nil {
+		return err
+	}
+	var aside sync.WaitGroup
+	defer aside.Wait()
+	watched, end := context.WithCancel(ctx)
+	defer end()
+	aside.Go(func() { adjustMemoryLimit(watched, int64(o.Memory.Limit), log) })
+	aside.Go(func() { notifyWhenReady(watched, n, log) })
+	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise)
+	for {
+		select {
+		case <-hangup:
+			reload(n, load, &level, log)
+		case <-ctx.Done():
+			log.Info("stopping: transferring leadership and releasing claims")
+			notifySystemd("STOPPING=1", log)
+			return n.Stop()
+		case err := <-n.Fatal():
+			// The state on disk may differ from what the node has acknowledged, so exit without writing more.
+			return fmt.Errorf("the node stopped after a fatal error: %w", err)
+		}
+	}
+}
+
+// reload reads the configuration again and applies what can change while the node runs.
+func reload(n *node.Node, load func() (config.Options, error), level *slog.LevelVar, log *slog.Logger) {
+	var needRestart []string
+	o, err := load()
+	if err == nil {
+		needRestart, err = n.Reload(o)
+	}
+	if err != nil {
+		log.Error("reload failed; the node keeps running", "error", err)
+		return
+	}
+	level.Set(min(logLevel(o.Log), slog.LevelInfo)) // the outcome is logged at any level
+	if len(needRestart) > 0 {
+		log.Warn("some changed settings need a restart", "keys", needRestart)
+	}
+	log.Info("configuration reloaded", "log_level", o.Log.Level)
+	level.Set(logLevel(o.Log))
+}
+
+func logLevel(o config.Log) slog.Level {
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(o.Level)); err != nil {
+		return slog.LevelInfo
+	}
+	return level
+}
+
+// readyTimeout limits how long systemd waits for a leader. A node without quorum still serves reads, so it must not
+// fail to start.
+const readyTimeout = 15 * time.Second
+
+func notifyWhenReady(ctx context.Context, n *node.Node, log *slog.Logger) {
+	if os.Getenv("NOTIFY_SOCKET") == "" {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	err := dev.WaitReady(limited, n)
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		log.Warn("started, but not ready yet", "reason", n.Ready())
+	}
+	notifySystemd("READY=1", log)
+}
+
+// notifySystemd sends a state as sd_notify(3) does. It does nothing outside a Type=notify unit.
+func notifySystemd(state string, log *slog.Logger) {
+	socket := os.Getenv("NOTIFY_SOCKET")
+	if socket == "" {
+		return
+	}
+	conn, err := net.Dial("unixgram", socket)
+	if err == nil {
+		defer conn.Close()
+		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+		_, err = conn.Write([]byte(state))
+	}
+	if err != nil {
+		log.Warn("cannot notify systemd", "state", state, "error", err)
+	}
+}
+
+// memoryCheckInterval is how often the server measures its live heap.
+const memoryCheckInterval = time.Minute
+
+// adjustMemoryLimit raises the soft memory limit while the live heap is close to it. Otherwise Go's garbage collector would use
+// half of the CPUs and free almost nothing. The cluster state takes about 10 KiB per version.
+func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
+	t := time.NewTicker(memoryCheckInterval)
+	defer t.Stop()
+	held := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	for more := false; ; {
+		select {
+		case <-t.C:
+		case <-ctx.Done():
+			return
+		}
+		metrics.Read(held)
+		want := minMemoryLimit(int64(held[0].Value.Uint64()))
+		debug.SetMemoryLimit(max(limit, want))
+		if is := want > limit; is != more {
+			more = is
+			log.Warn("effective memory limit changed to fit the cluster state; see memory.limit", "enough", !more, "MiB", max(limit, want)>>20)
+		}
+	}
+}
+
+// minMemoryLimit returns the lowest memory limit at which garbage collection of n live bytes stays cheap. Transfer buffers
+// count as live bytes, but alone they do not raise the limit.
+func minMemoryLimit(n int64) int64 { return n + n/4 }

@@ -1,0 +1,285 @@
+// Package statuscmd implements the commands that monitor and control replication: status, wait, advise, limit, pause and resume.
+package statuscmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
+	"loggia/internal/textinput"
+)
+
+func Status(env *cli.Env) *cobra.Command {
+	var watch, wide bool
+	var query v1.StatusQuery
+	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]", Short: "Show the cluster, or the replicas of one version", Args: cobra.MaximumNArgs(1)}
+	cmd.Example = `  loggia status
+  loggia status --gallery prod --region west --limit 20
+  loggia status prod/debian/1.0.0 --wide
+  loggia status prod/debian/1.0.0 --watch`
+	addStatusFilters(cmd, &query)
+	cmd.Flags().BoolVar(&watch, "watch", false, "show each change until interrupted")
+	cmd.Flags().BoolVar(&wide, "wide", false, "list every region, and for a version every replica with all columns")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		if (watch || len(args) == 1) && query != (v1.StatusQuery{}) {
+			return clierr.Usagef("filter and paging flags cannot be combined with --watch or a version argument")
+		}
+		if len(args) == 1 {
+			n, err := input.SplitName(args[0], 3)
+			if err != nil {
+				return err
+			}
+			if watch {
+				return watchStatus(cmd.Context(), env.UI, cl, args[0], statusView{wide: wide})
+			}
+			s, err := cl.VersionReads(cmd.Context(), n[0], n[1], n[2])
+			if err != nil {
+				return err
+			}
+			warnIfStale(env.UI, s.StateAge)
+			if wide || !env.UI.PrintsTables() {
+				warnIfWithheld(env.UI, s)
+				return env.UI.Print(s, replicaTable(s))
+			}
+			return printVersionStatus(env.UI, s)
+		}
+		if cmd.Flags().Changed("subscription") || cmd.Flags().Changed("resource-group") {
+			return clierr.Usagef("--subscription and --resource-group need a version argument; the cluster status covers all subscriptions")
+		}
+		if watch {
+			return watchStatus(cmd.Context(), env.UI, cl, "", statusView{wide: wide})
+		}
+		return clusterStatus(cmd.Context(), env.UI, cl, query, cmd.Flags().Changed("limit"), wide)
+	})
+	return cmd
+}
+
+// ageText warns that the node's state, which is age seconds old, may be stale.
+func ageText(age float64) string {
+	return fmt.Sprintf("the connected node has no leader; its state is %s old", textinput.FormatDuration(time.Duration(age*float64(time.Second)).Round(time.Second)))
+}
+
+// warnIfStale prints ageText if the node has no leader.
+func warnIfStale(ui *output.Printer, age float64) {
+	if age > 0 {
+		fmt.Fprintln(ui.Err, ageText(age))
+	}
+}
+
+// watchStatus prints every change, as one JSON object per line or as one text line per changed region.
+func watchStatus(ctx context.Context, ui *output.Printer, cl *client.Client, version string, view statusView) error {
+	shown := map[string][]string{} // the latest lines of each version
+	err := cl.Watch(ctx, version, func(e v1.Event) error {
+		if ui.Format == "json" {
+			return ui.PrintJSONLine(e)
+		}
+		switch {
+		case e.StateAge > 0:
+			fmt.Fprintf(ui.Out, "%s  %s\n", time.Now().Format(time.TimeOnly), ageText(e.StateAge))
+		case e.Type == "deleted":
+			delete(shown, e.Key)
+			fmt.Fprintf(ui.Out, "%s  %s  deleted\n", time.Now().Format(time.TimeOnly), e.Key)
+		case e.Version != nil && e.Version.Reason != "":
+			fmt.Fprintf(ui.Out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, stateText(*e.Version))
+		case e.Version != nil:
+			lines := view.watchLines(*e.Version)
+			for _, line := range changedLines(shown[e.Key], lines) {
+				fmt.Fprintf(ui.Out, "%s  %s  %s\n", time.Now().Format(time.TimeOnly), e.Key, line)
+			}
+			shown[e.Key] = lines
+		}
+		return nil
+	})
+	if ctx.Err() != nil {
+		return exit.Interruption("stopped watching")
+	}
+	return err
+}
+
+// progressBars returns the progress of a version. If age is set, the first bar says that the state may be stale.
+func progressBars(s v1.VersionStatus, age float64) []progress.Bar {
+	bars := regionBars(s.Regions)
+	if age > 0 && len(bars) > 0 {
+		bars[0].Note, bars[0].KeepNote = bars[0].Note+"; "+ageText(age), true
+	}
+	return bars
+}
+
+func replicaTable(list ...v1.VersionStatus) output.Table {
+	t := output.Table{Head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT", "SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "READ", "ERROR"}}
+	for _, v := range list {
+		if v.Reason != "" { // it has no replicas yet
+			row := append([]string{v.Gallery + "/" + v.Image + "/" + v.Name, "-", v.State}, slices.Repeat([]string{"-"}, len(t.Head)-4)...)
+			t.Add(append(row, v.Reason+": "+v.LastError)...)
+		}
+		for _, r := range v.Regions {
+			for _, p := range r.Replicas {
+				rate, eta, fault := "-", "-", "-"
+				if p.Rate > 0 {
+					rate = display.Size(int64(p.Rate)) + "/s"
+				}
+				if p.ETA > 0 {
+					eta = (time.Duration(p.ETA * float64(time.Second))).Round(time.Second).String()
+				}
+				if p.ETANote != "" {
+					eta = strings.TrimPrefix(eta+" ", "- ") + "(" + p.ETANote + ")"
+				}
+				if p.Reason != "" {
+					fault = p.Reason + ": " + p.LastError
+				}
+				t.Add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, p.State, describe.DiskName(p.LUN), fmt.Sprint(p.Slot), p.Store,
+					display.Size(p.Total), display.Size(p.Have), display.Size(p.Sent), leftText(p), rate, eta, display.Dash(sourceText(p)), display.Dash(stepText(p)), fmt.Sprint(p.Retries), display.Dash(p.Priority), display.Size(p.BytesRead), fault)
+			}
+		}
+	}
+	return t
+}
+
+func leftText(p v1.Replica) string {
+	if p.UpperBound {
+		return "at most " + display.Size(p.Left)
+	}
+	return display.Size(p.Left)
+}
+
+// stateText is a version's state, why it is withheld, and why a disk of it could not be imported.
+func stateText(v v1.VersionStatus) string {
+	text := v.State
+	if v.Reason != "" {
+		text += ", " + v.Reason + ": " + v.LastError
+	}
+	if withheld := withheldText(v); withheld != "" {
+		text = withheld + "; replication: " + text
+	}
+	return printable.Line(text)
+}
+
+// sourceText lists the sources in use. Without a progress report, it returns the source in the cluster state.
+func sourceText(p v1.Replica) string {
+	var out []string
+	for _, s := range p.Sources {
+		switch {
+		case s.Failed != "":
+			out = append(out, s.Name+" failed")
+		case len(p.Sources) == 1 || s.Rate < 1:
+			out = append(out, s.Name)
+		default:
+			out = append(out, fmt.Sprintf("%s %s/s", s.Name, display.Size(int64(s.Rate))))
+		}
+	}
+	if len(out) == 0 {
+		return p.Source
+	}
+	return strings.Join(out, ", ")
+}
+
+// stepText describes a replica's current step, or its next step and when that starts.
+func stepText(p v1.Replica) string {
+	text := p.Step
+	switch {
+	case p.Paused != nil:
+		text += " since " + p.Paused.Since.Local().Format(time.TimeOnly)
+		if p.Paused.By != "" {
+			text += " by " + p.Paused.By
+		}
+	case !p.StepAt.IsZero():
+		text += " at " + p.StepAt.Local().Format(time.TimeOnly)
+	}
+	if p.Age > 0 {
+		text += fmt.Sprintf(" (%.0f s ago)", p.Age)
+	}
+	return text
+}
+
+func statusTable(s v1.Status, view statusView) output.Table {
+	t := output.Table{}
+	t.Add("cluster", s.Cluster)
+	t.Add("served by", s.Node+" in "+s.Region)
+	t.Add("leader", display.Dash(s.Leader))
+	t.Add("cluster version", clusterVersionText(s))
+	t.Add("applied index", fmt.Sprint(s.Applied))
+	t.Add("members", fmt.Sprint(len(s.Members)))
+	for _, p := range s.Problems {
+		t.Add(p.Severity, p.Subject+": "+p.Detail)
+		t.Add("", p.Advice)
+	}
+	view.addRegions(&t, s.Regions)
+	view.addLimits(&t, s.Limits)
+	for _, v := range s.Versions {
+		t.Add("version "+v.Gallery+"/"+v.Image+"/"+v.Name, stateText(v))
+		for _, b := range view.bars(v.Regions) {
+			t.Add("", b.Text())
+		}
+	}
+	return t
+}
+
+// clusterVersionText shows the cluster version and why it is not higher.
+func clusterVersionText(s v1.Status) string {
+	switch {
+	case s.ClusterVersion == 0: // an older server
+		return "-"
+	case len(s.VersionHeldBy) > 0:
+		return fmt.Sprintf("%d (held by %s)", s.ClusterVersion, strings.Join(s.VersionHeldBy, ", "))
+	case s.ClusterVersion < s.MaxClusterVersion:
+		return fmt.Sprintf("%d (rises to %d once every member is upgraded and reachable)",
+			s.ClusterVersion, s.MaxClusterVersion)
+	}
+	return fmt.Sprint(s.ClusterVersion)
+}
+
+// withheldText describes the revocation and the quarantine of a version, or is empty.
+func withheldText(s v1.VersionStatus) string {
+	var parts []string
+	if r := s.Revocation; r != nil {
+		parts = append(parts, "Revoked ("+r.Reason+")")
+	}
+	if q := s.Quarantine; q != nil {
+		parts = append(parts, "Quarantined ("+q.Details+")")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// warnIfWithheld accompanies output that would otherwise present a withheld version as ready.
+func warnIfWithheld(ui *output.Printer, s v1.VersionStatus) {
+	if text := withheldText(s); text != "" {
+		ui.Warnf("%s/%s/%s: %s", s.Gallery, s.Image, s.Name, text)
+	}
+}
+
+// watchLines describes a version for status --watch. The first line is withheldText.
+func (view statusView) watchLines(s v1.VersionStatus) []string {
+	lines := []string{printable.Line(withheldText(s))}
+	for _, b := range view.bars(s.Regions) {
+		lines = append(lines, b.Text())
+	}
+	return lines
+}
+
+// changedLines returns what to print when the watchLines of a version change.
+func changedLines(before, after []string) (changed []string) {
+	if len(before) > 0 && before[0] != "" && after[0] == "" {
+		changed = append(changed, "no longer withheld")
+	}
+	for _, line := range after {
+		if line != "" && !slices.Contains(before, line) {
+			changed = append(changed, line)
+		}
+	}
+	return changed
+}

@@ -1,0 +1,112 @@
+package statuscmd
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
+)
+
+// The size limits of `status VERSION` without --wide.
+const (
+	statusWidth     = 100
+	maxRegionRows   = 20
+	regionNameWidth = 24
+)
+
+// printVersionStatus prints a row per region, followed by the errors and limits, which are too long for a column.
+func printVersionStatus(ui *output.Printer, s v1.VersionStatus) error {
+	printWrapped(ui, fmt.Sprintf("%s/%s/%s: %s", s.Gallery, s.Image, s.Name, stateText(s)))
+	printWrapped(ui, "regions: "+conditionCounts(s.Regions))
+	listed := s.Regions
+	if len(listed) > maxRegionRows {
+		listed = mostUrgent(listed, maxRegionRows)
+	}
+	if len(listed) > 0 {
+		fmt.Fprintln(ui.Out)
+		if err := ui.PrintTable(regionProgressTable(listed)); err != nil {
+			return err
+		}
+	}
+	notes := regionRemarks(listed, s.Regions)
+	if hidden := len(s.Regions) - len(listed); hidden > 0 {
+		notes = append(notes, fmt.Sprintf("%d of %d regions are not listed; --wide lists every replica", hidden, len(s.Regions)))
+	}
+	if len(notes) > 0 {
+		fmt.Fprintln(ui.Out)
+	}
+	for _, note := range notes {
+		printWrapped(ui, note)
+	}
+	return nil
+}
+
+func regionProgressTable(regions []v1.RegionStatus) output.Table {
+	t := output.Table{Head: []string{"REGION", "STATE", "REPLICAS", "DONE", "SENT", "RATE", "ETA", "STEP"}}
+	for _, r := range regions {
+		b := regionBar(r)
+		var complete int
+		var sent int64
+		for _, p := range r.Replicas {
+			if sent += p.Sent; p.State == "Completed" {
+				complete++
+			}
+		}
+		done, rate, eta := b.Percent(), "-", "-"
+		if r.State == "Completed" {
+			done = 100
+		}
+		if b.Rate > 0 {
+			rate = display.Size(int64(b.Rate)) + "/s"
+		}
+		if b.ETA > 0 {
+			eta = b.ETA.Round(time.Second).String()
+		}
+		p, _ := decisiveReplica(r)
+		t.Add(output.Clip(r.Region, regionNameWidth), r.State, fmt.Sprintf("%d/%d", complete, len(r.Replicas)), fmt.Sprintf("%d%%", done),
+			display.Size(sent), rate, eta, display.Dash(activityText(p)))
+	}
+	t.ClipLastColumn(statusWidth)
+	return t
+}
+
+// regionRemarks returns each remark of the listed regions once, after the names of all regions that have it.
+func regionRemarks(listed, all []v1.RegionStatus) (notes []string) {
+	names := map[string][]string{}
+	for _, r := range all {
+		p, _ := decisiveReplica(r)
+		names[remarkText(p)] = append(names[remarkText(p)], r.Region)
+	}
+	for _, r := range listed {
+		p, _ := decisiveReplica(r)
+		if remark := remarkText(p); remark != "" && names[remark] != nil {
+			notes = append(notes, output.Abridge(names[remark], 5)+": "+remark)
+			delete(names, remark)
+		}
+	}
+	return notes
+}
+
+// printWrapped prints text within statusWidth columns, and indents the lines after the first.
+func printWrapped(ui *output.Printer, text string) {
+	const indent = "  "
+	for rest := []rune(printable.Line(text)); ; {
+		if len(rest) <= statusWidth {
+			fmt.Fprintln(ui.Out, string(rest))
+			return
+		}
+		end := statusWidth
+		for i := statusWidth; i > statusWidth/2; i-- {
+			if rest[i] == ' ' {
+				end = i
+				break
+			}
+		}
+		fmt.Fprintln(ui.Out, string(rest[:end]))
+		rest = []rune(indent + strings.TrimLeft(string(rest[end:]), " "))
+	}
+}

@@ -1,0 +1,209 @@
+package statuscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/progress"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/gallery"
+	"loggia/internal/textinput"
+)
+
+// Goal is the set of regions to wait for: the home region, a number of regions, or all.
+type Goal struct {
+	local bool
+	all   bool
+	Count int
+}
+
+// ParseWait parses --wait. The zero goal means that the command does not wait.
+func ParseWait(s string) (Goal, error) {
+	if s == "none" {
+		return Goal{}, nil
+	}
+	return parseGoal("--wait", s)
+}
+
+func parseGoal(flag, s string) (Goal, error) {
+	switch s {
+	case "local":
+		return Goal{local: true}, nil
+	case "all":
+		return Goal{all: true}, nil
+	}
+	n, err := strconv.Atoi(s)
+	if err != nil || n < 1 {
+		return Goal{}, clierr.Usagef("%s: %q: must be local, all or a number of regions", flag, s)
+	}
+	return Goal{Count: n}, nil
+}
+
+// reached reports whether the goal is met, and lists the regions that have failed.
+func (g Goal) reached(s v1.VersionStatus, home string) (done bool, failed []string) {
+	completed := 0
+	for _, r := range s.Regions {
+		switch r.State {
+		case "Completed":
+			completed++
+			if g.local && r.Region == home {
+				return true, nil
+			}
+		case "Failed":
+			failed = append(failed, r.Region)
+		}
+	}
+	if g.all {
+		return completed == len(s.Regions), failed
+	}
+	if g.local {
+		return false, failed
+	}
+	return completed >= g.Count, failed
+}
+
+// Check refuses a number that the version's target regions can never reach.
+func (g Goal) Check(v v1.Version) error {
+	if n := len(v.TargetRegions); g.Count > n {
+		return clierr.Usagef("cannot wait for %d regions: %s/%s/%s targets only %d", g.Count, v.Gallery, v.Image, v.Name, n)
+	}
+	return nil
+}
+
+func Wait(env *cli.Env) *cobra.Command {
+	var target string
+	var timeout time.Duration
+	var throughFailures bool
+	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION", Short: "Wait until a version is replicated", Args: cobra.ExactArgs(1),
+		Long: `Wait until a version is replicated, showing progress.
+
+The exit code is 6 if a region has failed and all others are done. Failed regions keep retrying, and
+--through-failures waits for them. Interrupting the wait does not stop replication.`}
+	f := cmd.Flags()
+	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")
+	f.DurationVar(&timeout, "timeout", 0, "give up after this long (exit 6)")
+	f.BoolVar(&throughFailures, "through-failures", false, "keep waiting while failed regions retry")
+	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		g, err := parseGoal("--for", target)
+		if err != nil {
+			return err
+		}
+		ctx := cmd.Context()
+		if timeout > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeoutCause(ctx, timeout, waitTimeout(timeout))
+			defer cancel()
+		}
+		v, err := cl.Version(ctx, n[0], n[1], n[2], "")
+		if err != nil {
+			return err
+		}
+		s, err := waitForGoal(ctx, env.UI, cl, v, g, throughFailures)
+		if err != nil {
+			return err
+		}
+		warnIfWithheld(env.UI, s)
+		if !env.UI.PrintsTables() {
+			return env.UI.Print(s, output.Table{})
+		}
+		return nil
+	})
+	return cmd
+}
+
+// errReached stops the event stream once the goal is met.
+var errReached = errors.New("reached")
+
+// waitForGoal shows progress until the version meets the goal. Unless throughFailures is set, it fails with clierr.ErrSomeFailed once
+// a region has failed and all others are done.
+func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, g Goal, throughFailures bool) (v1.VersionStatus, error) {
+	if err := g.Check(v); err != nil {
+		return v1.VersionStatus{}, err
+	}
+	b := progress.NewBoard(ui.Err)
+	defer b.Close()
+	var last v1.VersionStatus
+	var age float64
+	name := v.Gallery + "/" + v.Image + "/" + v.Name
+	err := cl.Watch(ctx, name, func(e v1.Event) error {
+		if e.Type == "deleted" {
+			return fmt.Errorf("%s was deleted during the wait: %w", e.Key, clierr.ErrSomeFailed)
+		}
+		if e.Version == nil { // the stream's first event, or a change of the state's age
+			age = e.StateAge
+			b.Replace(progressBars(last, age))
+			return nil
+		}
+		last = *e.Version
+		if last.Reason != "" { // the import failed and is not retried
+			return importFailure(e.Key, last)
+		}
+		b.Replace(progressBars(last, age))
+		done, failed := g.reached(last, v.Location)
+		if done {
+			return errReached
+		}
+		if len(failed) > 0 && !throughFailures && settled(last) {
+			return fmt.Errorf("%w: %s; replication keeps retrying (see loggia status %s)", clierr.ErrSomeFailed, output.Abridge(failed, maxRegionLines), e.Key)
+		}
+		return nil
+	})
+	if errors.Is(err, errReached) {
+		return last, nil
+	}
+	return last, exit.StoppedWaiting(ctx, err, "replication continues (see loggia status "+name+")")
+}
+
+// WaitAndPrint waits until a version that was written meets the goal, and prints it.
+func WaitAndPrint(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, g Goal) error {
+	if g != (Goal{}) {
+		if _, err := waitForGoal(ctx, ui, cl, v, g, false); err != nil {
+			return err
+		}
+		var err error
+		if v, err = cl.Version(ctx, v.Gallery, v.Image, v.Name, ""); err != nil {
+			return err
+		}
+	}
+	return ui.Print(v, describe.VersionTable(v))
+}
+
+// settled reports whether every region has completed or failed.
+func settled(s v1.VersionStatus) bool {
+	for _, r := range s.Regions {
+		if r.State != "Completed" && r.State != "Failed" {
+			return false
+		}
+	}
+	return true
+}
+
+// waitTimeout has the exit code of a failed region, although no region need have failed.
+type waitTimeout time.Duration
+
+func (d waitTimeout) Error() string {
+	return "timed out after " + textinput.FormatDuration(time.Duration(d)) + "; replication continues"
+}
+
+func (waitTimeout) Is(target error) bool { return target == clierr.ErrSomeFailed }
+
+// importFailure is invalid input if the source is at fault, and a failed region after an outage.
+func importFailure(version string, s v1.VersionStatus) error {
+	err := fmt.Errorf("%s could not be imported: %s: %s", version, s.Reason, s.LastError)
+	switch gallery.Reason(s.Reason) {
+	case gallery.ReasonSourceInvalid, gallery.ReasonSourceMissing, gallery.ReasonSourceForbidden:
+		return clierr.Usage(err)
+	}
+	return fmt.Errorf("%w (%w)", err, clierr.ErrSomeFailed)
+}

@@ -1,0 +1,191 @@
+package usagecmd
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
+	"loggia/internal/textinput"
+)
+
+func Cost(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "cost", Short: "Show storage and egress costs for a period", Args: cobra.NoArgs,
+		GroupID: cli.GroupResources, Annotations: map[string]string{output.CSVAnnotation: "true"},
+		Long: `Show what image and application versions cost at the prices of loggia price. Storage is the occupied
+size times the replicas. Egress is the occupied size, once for each region besides the home region.
+STORED and SENT are the bytes really written and transferred in the period, after deduplication and
+compression. This command also accepts --output csv.`,
+		Example: "  loggia cost --by version\n  loggia cost --by subscription --all-subscriptions --from 2026-11-01 --to 2026-12-01 -o csv"}
+	var q v1.CostQuery
+	f := cmd.Flags()
+	f.StringVar(&q.By, "by", "gallery", "group by subscription, gallery, version or region")
+	f.String("from", "", "start of the period: a date (UTC) or an RFC 3339 time (default: the start of its last month)")
+	f.String("to", "", "end of the period, exclusive; a future time gives a forecast (default: now)")
+	f.Bool("all-subscriptions", false, "include all subscriptions instead of the selected one")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) (err error) {
+		if group := input.ChangedText(cmd, "resource-group"); group != nil {
+			return clierr.Usagef("--resource-group %.64q: a cost report covers whole subscriptions; "+
+				"omit the flag and use --by gallery", *group)
+		}
+		q.All, err = allSubscriptions(cmd)
+		if err := cmp.Or(err, readPeriodFlag(cmd, "from", &q.From), readPeriodFlag(cmd, "to", &q.To)); err != nil {
+			return err
+		}
+		cost, err := cl.Cost(cmd.Context(), q)
+		if err != nil {
+			return err
+		}
+		if len(cost.Unpriced) > 0 {
+			fmt.Fprintf(env.UI.Err, "warning: no price for %s; counted as 0 (see loggia price set)\n", output.JoinEscaped(cost.Unpriced, ", "))
+		}
+		if env.UI.Format == "csv" {
+			return writeCostCSV(env.UI.Out, cost)
+		}
+		fmt.Fprintf(env.UI.Err, "period: %s to %s\n", cost.From.Format(time.RFC3339), cost.To.Format(time.RFC3339))
+		return env.UI.Print(cost, costTable(cost, q.All))
+	})
+	return cmd
+}
+
+func readPeriodFlag(cmd *cobra.Command, name string, into *time.Time) (err error) {
+	if text := input.ChangedText(cmd, name); text != nil {
+		if *into, err = input.ParseDate(*text); err != nil {
+			return clierr.Usagef("--%s %.64q: must be a date such as 2030-01-31 or an RFC 3339 time", name, *text)
+		}
+	}
+	return nil
+}
+
+func costTable(cost v1.Cost, withSubscription bool) output.Table {
+	t := output.Table{Head: []string{strings.ToUpper(cost.By), "STORAGE", "GIB-MONTHS", "EGRESS", "STORAGE COST", "EGRESS COST",
+		strings.TrimSpace("TOTAL " + cost.Currency), "STORED", "SENT"}}
+	decimal := func(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) }
+	for _, r := range append(cost.Rows, cost.Total) {
+		if withSubscription && r.Subscription != "" {
+			r.Name += " (" + r.Subscription + ")"
+		}
+		t.Add(r.Name, display.Size(r.StorageBytes), decimal(r.StorageGiBMonths), display.Size(r.EgressBytes),
+			decimal(r.StorageCost), decimal(r.EgressCost), decimal(r.Cost), display.Size(r.StoredBytes), display.Size(r.SentBytes))
+	}
+	return t
+}
+
+func writeCostCSV(w io.Writer, cost v1.Cost) error {
+	rows := [][]string{{cost.By, "subscriptionId", "from", "to", "storageBytes", "storageGiBMonths", "egressBytes",
+		"storageCost", "egressCost", "cost", "currency", "storedBytes", "sentBytes"}}
+	decimal := func(x float64) string { return strconv.FormatFloat(x, 'f', 6, 64) }
+	for _, r := range cost.Rows {
+		rows = append(rows, []string{spreadsheetText(r.Name), r.Subscription, cost.From.Format(time.RFC3339), cost.To.Format(time.RFC3339),
+			fmt.Sprint(r.StorageBytes), decimal(r.StorageGiBMonths), fmt.Sprint(r.EgressBytes), decimal(r.StorageCost),
+			decimal(r.EgressCost), decimal(r.Cost), spreadsheetText(cost.Currency), fmt.Sprint(r.StoredBytes), fmt.Sprint(r.SentBytes)})
+	}
+	return csv.NewWriter(w).WriteAll(rows)
+}
+
+// spreadsheetText keeps a spreadsheet from reading text as a formula or number: anything that does not start with a
+// letter gets an apostrophe. That also applies after a semicolon, which separates cells in many locales.
+func spreadsheetText(text string) string {
+	parts := strings.Split(printable.Line(text), ";")
+	for i, part := range parts {
+		if first, _ := utf8.DecodeRuneInString(part); part != "" && !unicode.IsLetter(first) {
+			parts[i] = "'" + part
+		}
+	}
+	return strings.Join(parts, ";")
+}
+
+func Price(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "price", Short: "Manage the prices that loggia cost uses", GroupID: cli.GroupCluster}
+	cmd.AddCommand(
+		&cobra.Command{Use: "set FILE", Short: "Replace the price table", Args: cobra.ExactArgs(1),
+			Long: `Replace the price table with a YAML or JSON file. Storage is per GiB and month, egress per GiB.
+An omitted region matches any.
+
+  currency: EUR
+  storage:
+    - {class: Standard_LRS, price: 0.05}
+    - {class: Premium_LRS, region: west, price: 0.13}
+  egress:
+    - {price: 0.02}
+    - {from: west, to: east, price: 0.08}`,
+			Example: "  loggia price set prices.yaml",
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				prices, err := readPrices(args[0])
+				if err != nil {
+					return clierr.Usagef("%s: %w", args[0], err)
+				}
+				stored, err := cl.PutPrices(cmd.Context(), prices)
+				return printPrices(env.UI, stored, err)
+			})},
+		&cobra.Command{Use: "list", Short: "Show the price table", Args: cobra.NoArgs, Example: "  loggia price list -o yaml",
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+				stored, err := cl.Prices(cmd.Context())
+				return printPrices(env.UI, stored, err)
+			})})
+	return cmd
+}
+
+func readPrices(path string) (prices v1.Prices, err error) {
+	text, err := textinput.ReadFile(path)
+	if err != nil {
+		return prices, err
+	}
+	decoder := yaml.NewDecoder(bytes.NewReader(text))
+	decoder.KnownFields(true)
+	if err = decoder.Decode(&prices); errors.Is(err, io.EOF) {
+		return prices, errors.New("the file is empty; write {} to remove all prices")
+	} else if err != nil {
+		return prices, err
+	}
+	return prices, requirePrices(text)
+}
+
+// requirePrices refuses entries without a price, which would otherwise be read as free.
+func requirePrices(text []byte) error {
+	var table struct{ Storage, Egress []yaml.Node }
+	if err := yaml.Unmarshal(text, &table); err != nil {
+		return err
+	}
+	for _, node := range slices.Concat(table.Storage, table.Egress) {
+		var entry struct{ Price *float64 }
+		if err := node.Decode(&entry); err != nil || entry.Price == nil {
+			return fmt.Errorf("line %d: the entry has no price; write \"price: 0\" if it is free", node.Line)
+		}
+	}
+	return nil
+}
+
+func printPrices(ui *output.Printer, prices v1.Prices, err error) error {
+	if err != nil {
+		return err
+	}
+	t := output.Table{Head: []string{"ITEM", "REGION", "PRICE", "PER"}}
+	amount := func(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) + " " + prices.Currency }
+	for _, p := range prices.Storage {
+		t.Add(p.Class, cmp.Or(p.Region, "any"), amount(p.Price), "GiB and month")
+	}
+	for _, p := range prices.Egress {
+		t.Add("egress", cmp.Or(p.From, "any")+" to "+cmp.Or(p.To, "any"), amount(p.Price), "GiB")
+	}
+	return ui.Print(prices, t)
+}

@@ -1,0 +1,255 @@
+package versioncmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/complete"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/lookup"
+	"loggia/gallery"
+	"loggia/internal/textinput"
+)
+
+func Channel(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "channel", Short: "Release versions through channels such as stable", GroupID: cli.GroupResources,
+		Long: `A channel is a name that you move from version to version. GALLERY/IMAGE/CHANNEL works wherever latest does.
+For an application, write GALLERY/@APP in these commands.`}
+	cmd.AddCommand(channelSet(env), channelList(env), channelHistory(env), channelRollback(env), channelDelete(env))
+	return cmd
+}
+
+// onChannel is like cli.Env.CallWithName for a command whose first argument is GALLERY/IMAGE/CHANNEL.
+func onChannel(env *cli.Env, run cli.Action) func(*cobra.Command, []string) error {
+	return env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := input.SplitName(args[0], 3)
+		if err != nil {
+			return clierr.Usagef("%.200q: must be GALLERY/IMAGE/CHANNEL, such as prod/debian/stable", args[0])
+		}
+		if _, err := gallery.ParseChannelName(n[2]); err != nil {
+			return err
+		}
+		if regions, err := cmd.Flags().GetStringSlice("regions"); err == nil && len(regions) == 0 && cmd.Flags().Changed("regions") {
+			return clierr.Usagef("--regions: must name a region; omit the flag for all regions")
+		}
+		return run(cmd, cl, n)
+	})
+}
+
+func addChannelETagFlag(cmd *cobra.Command) *client.Precondition {
+	var p client.Precondition
+	cmd.Flags().StringVar(&p.IfMatch, "if-match", "", "fail with exit code 5 unless the channel has this etag")
+	return &p
+}
+
+func channelSet(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "set GALLERY/IMAGE/CHANNEL [VERSION]", Short: "Create a channel, or move it to a version",
+		Long: `Each region keeps serving the channel's previous version until the new one is complete there.
+VERSION may be latest or another channel, which is resolved once, in the connected node's region.
+Without VERSION, only --require-key is changed.`,
+		Args: cobra.RangeArgs(1, 2),
+		Example: `  loggia channel set prod/debian/stable 1.2.0 --regions east
+  loggia channel set prod/debian/stable 1.2.0`}
+	var request v1.ChannelRequest
+	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions (default: all)")
+	keyFile := cmd.Flags().String("require-key", "", "PEM file with the public key that must have signed each version, or none")
+	precondition := addChannelETagFlag(cmd)
+	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) (err error) {
+		if cmd.Flags().Changed("require-key") {
+			if request.RequiredKey, err = readRequiredKey(*keyFile); err != nil {
+				return err
+			}
+		}
+		if cmd.Flags().NArg() == 2 {
+			if request.Version, err = versionNumber(cmd, cl, n, cmd.Flags().Arg(1)); err != nil {
+				return err
+			}
+		} else if request.RequiredKey == nil || len(request.Regions) > 0 {
+			return clierr.Usagef("VERSION is required\nUsage: %s", cmd.UseLine())
+		}
+		existing, listErr := complete.ChannelNames(cmd.Context(), cl, n[0], n[1])
+		channel, err := cl.SetChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
+		if err != nil {
+			return err
+		}
+		if listErr == nil { // the caller may be allowed only to move channels
+			reportNewChannel(env.UI, channel, existing)
+		}
+		return env.UI.Print(channel, channelTable(channel))
+	})
+	return cmd
+}
+
+func readRequiredKey(file string) (*string, error) {
+	if file == "none" {
+		return new(""), nil
+	}
+	text, err := textinput.ReadFile(file)
+	switch {
+	case err != nil:
+		return nil, clierr.Usagef("--require-key: %w", err)
+	case len(text) == 0 || strings.Contains(string(text), "PRIVATE KEY"): // never send a private key
+		return nil, clierr.Usagef("--require-key: %s must hold a PEM public key and no private key", file)
+	}
+	return new(string(text)), nil
+}
+
+// versionNumber resolves "latest" or a channel of the image n[0]/n[1]. A number needs no request.
+func versionNumber(cmd *cobra.Command, cl *client.Client, n []string, version string) (string, error) {
+	selector, err := gallery.ParseSelector(version)
+	if err != nil {
+		return "", clierr.Usagef("VERSION %.80q: must be a number such as 1.2.0, latest, or a channel", version)
+	}
+	if selector.Number != nil {
+		return version, nil
+	}
+	v, err := cl.Version(cmd.Context(), n[0], n[1], version, "")
+	return v.Name, err
+}
+
+func channelList(env *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "list GALLERY/IMAGE", Aliases: []string{"ls"}, Short: "Show the version of each channel in each region",
+		Args: cobra.ExactArgs(1), Example: "  loggia channel list prod/debian",
+		RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+			channels, err := cl.Channels(cmd.Context(), n[0], n[1])
+			return output.PrintAll(env.UI, channelTable, channels.Value, err)
+		})}
+}
+
+func channelTable(channels ...v1.Channel) output.Table {
+	t := output.Table{Head: []string{"CHANNEL", "REGION", "VERSION", "PREVIOUS", "NOTE"}}
+	for _, channel := range channels {
+		for _, r := range channel.Regions {
+			var notes []string
+			if r.Revoked != "" {
+				notes = append(notes, "skips the revoked "+r.Revoked)
+			}
+			if r.NotTargeted {
+				notes = append(notes, r.Pending+" is not replicated to this region")
+			} else if r.Pending != "" {
+				notes = append(notes, "waiting for "+r.Pending)
+			}
+			if channel.RequiredKey != "" {
+				notes = append(notes, "requires a signature")
+			}
+			t.Add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, display.Dash(r.Version), display.Dash(r.Previous), display.Dash(strings.Join(notes, "; ")))
+		}
+	}
+	return t
+}
+
+func channelHistory(env *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "history GALLERY/IMAGE/CHANNEL", Short: "List the recent moves of a channel, newest first",
+		Args: cobra.ExactArgs(1), Example: "  loggia channel history prod/debian/stable",
+		RunE: onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+			moves, err := cl.ChannelHistory(cmd.Context(), n[0], n[1], n[2])
+			if err != nil {
+				return err
+			}
+			t := output.Table{Head: []string{"TIME", "ACTION", "VERSION", "REGIONS", "BY"}}
+			for _, m := range moves.Value {
+				action, regions := m.Action, strings.Join(m.Regions, ",")
+				if action == string(gallery.ChannelActionRollback) {
+					action += " from"
+				}
+				if regions == "" {
+					regions = "all"
+				}
+				t.Add(display.Time(m.Time), action, m.Version, regions, display.Dash(m.By))
+			}
+			return env.UI.Print(moves.Value, t)
+		})}
+}
+
+func channelRollback(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "rollback GALLERY/IMAGE/CHANNEL", Short: "Move a channel back to its previous version",
+		Long: `Take the version that was set last off the channel, in every region that it has reached. With --regions, move each
+of those regions back by one version. Run the command again to go back further.
+
+If that version is revoked, the channel has already fallen back. The rollback then only takes the revoked version
+off the channel, and warns that hosts keep their version.`,
+		Args: cobra.ExactArgs(1), Example: "  loggia channel rollback prod/debian/stable"}
+	var request v1.ChannelRollback
+	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions")
+	precondition := addChannelETagFlag(cmd)
+	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		before, _ := cl.Channel(cmd.Context(), n[0], n[1], n[2]) // only for the warnings; the rollback reports errors
+		channel, err := cl.RollbackChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
+		if err != nil {
+			return err
+		}
+		for _, warning := range rollbackWarnings(before, channel) {
+			env.UI.Warn(warning)
+		}
+		return env.UI.Print(channel, channelTable(channel))
+	})
+	return cmd
+}
+
+func channelDelete(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/CHANNEL", Aliases: []string{"remove"}, Short: "Delete a channel; its versions remain",
+		Args: cobra.ExactArgs(1), Example: "  loggia channel delete prod/debian/beta"}
+	precondition := addChannelETagFlag(cmd)
+	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		return cl.DeleteChannel(cmd.Context(), n[0], n[1], n[2], *precondition)
+	})
+	return cmd
+}
+
+// reportNewChannel says that channel set created a channel, because a typo would otherwise look like a release.
+func reportNewChannel(ui *output.Printer, channel v1.Channel, existing []string) {
+	if slices.Contains(existing, channel.Name) {
+		return
+	}
+	image := channel.Gallery + "/" + channel.Image
+	ui.Notef("created channel %s/%s", image, channel.Name)
+	if similar := lookup.Nearest(channel.Name, existing); similar != "" {
+		ui.Warnf("did you mean %s/%s? It has not moved; remove the new channel with loggia channel delete %s/%s",
+			image, similar, image, channel.Name)
+	}
+}
+
+// rollbackWarnings names the regions in which a rollback took effect without changing what hosts get.
+func rollbackWarnings(before, after v1.Channel) (warnings []string) {
+	type outcome struct{ version, why string }
+	var outcomes []outcome
+	regions := map[outcome][]string{}
+	unchanged := slices.Equal(before.Regions, after.Regions) // older servers do not report a revoked entry
+	for _, was := range before.Regions {
+		i := slices.IndexFunc(after.Regions, func(r v1.ChannelRegion) bool { return r.Name == was.Name })
+		if i < 0 || was.Version == "" || after.Regions[i].Version != was.Version {
+			continue
+		}
+		now, o := after.Regions[i], outcome{version: was.Version}
+		switch {
+		case was.Revoked != "" && now.Revoked != was.Revoked:
+			o.why = "only removed the revoked " + was.Revoked
+		case was.Pending != "" && now.Pending != was.Pending:
+			o.why = "only canceled the move to " + was.Pending
+		case unchanged:
+			o.why = "removed a version that was not being served"
+		default:
+			continue
+		}
+		if now.Pending == "" && now.Previous != "" {
+			o.why += "; roll back again to go to " + now.Previous
+		}
+		if regions[o] == nil {
+			outcomes = append(outcomes, o)
+		}
+		regions[o] = append(regions[o], was.Name)
+	}
+	for _, o := range outcomes {
+		warnings = append(warnings, fmt.Sprintf("hosts in %s still get %s: the rollback %s", output.Abridge(regions[o], 5), o.version, o.why))
+	}
+	return warnings
+}

@@ -1,0 +1,70 @@
+package versioncmd
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/diff"
+	"loggia/cmd/loggia/workflow/display"
+)
+
+func Diff(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "diff GALLERY/IMAGE/VERSION GALLERY/IMAGE/VERSION", Short: "Compare the settings, disks and bytes of two versions",
+		Long: `Show what changes from the first version to the second. VERSION may be latest or a channel. Bytes are
+counted in chunks from the manifests, so no disk data is downloaded. The connected region must hold both
+versions for that. The exit code is 0 whether or not the versions differ.`,
+		Args: cobra.ExactArgs(2), GroupID: cli.GroupImages, Example: "  loggia diff prod/debian/1.0.0 prod/debian/latest"}
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		var versions [2]v1.Version
+		for i, arg := range args {
+			n, err := input.SplitName(arg, 3)
+			if err != nil {
+				return err
+			}
+			if versions[i], err = cl.Version(cmd.Context(), n[0], n[1], n[2], ""); err != nil {
+				return err
+			}
+		}
+		report, err := diff.Compare(cmd.Context(), cl, versions[0], versions[1])
+		if err != nil {
+			return err
+		}
+		return env.UI.Print(report, diffTable(report))
+	})
+	return cmd
+}
+
+func diffTable(r diff.Report) output.Table {
+	t := output.Table{Head: []string{"", r.From, r.To, "CHANGE"}}
+	for _, s := range r.Settings {
+		change := "changed"
+		if s.From == "" {
+			change = "added"
+		} else if s.To == "" {
+			change = "removed"
+		}
+		t.Add(s.Name, display.Dash(s.From), display.Dash(s.To), change)
+	}
+	for _, d := range r.Disks {
+		from, to, change := display.Size(d.FromSize), display.Size(d.ToSize), d.Change
+		switch {
+		case d.Bytes == nil:
+			change += "; bytes unknown: " + d.Note
+		case change == "added":
+			from, change = "-", fmt.Sprintf("added: %s of data", display.Size(d.Bytes.Added))
+		case change == "removed":
+			to, change = "-", fmt.Sprintf("removed: %s of data", display.Size(d.Bytes.Removed))
+		case change == "changed":
+			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", display.Size(d.Bytes.Added), display.Size(d.Bytes.Removed), display.Size(d.Bytes.Shared))
+		}
+		t.Add("disk "+describe.DiskName(d.LUN), from, to, change)
+	}
+	return t
+}

@@ -1,0 +1,144 @@
+package versioncmd
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/gallery"
+	"loggia/internal/textinput"
+)
+
+func Retention(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "retention", Short: "Shrink and delete old versions automatically", GroupID: cli.GroupResources}
+	cmd.AddCommand(retentionSet(env),
+		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show the policy and what it does with each version", Args: cobra.ExactArgs(1),
+			Example: "  loggia retention show prod/debian",
+			RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+				retention, err := cl.Retention(cmd.Context(), n[0], n[1])
+				return printRetention(env.UI, retention, err)
+			})},
+		&cobra.Command{Use: "remove GALLERY/IMAGE", Short: "Remove the policy", Args: cobra.ExactArgs(1),
+			Example: "  loggia retention remove prod/debian",
+			RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+				return cl.RemoveRetention(cmd.Context(), n[0], n[1])
+			})})
+	return cmd
+}
+
+func retentionSet(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "set GALLERY/IMAGE", Short: "Change or preview the policy of a definition", Args: cobra.ExactArgs(1),
+		Long: `Change the given rules of a definition's retention policy; 0 turns a rule off. The policy takes effect
+within a minute, so preview it with --dry-run. It never touches a region's latest version, a locked one,
+or one that is protected until its end of life. Except with --max-versions 1, it also spares the version that
+a revocation of latest would fall back to. Versions that are excluded from latest are counted separately.
+Name an application as GALLERY/@APP.`,
+		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run"}
+	f := cmd.Flags()
+	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
+	maxVersions := f.Int("max-versions", 0, "delete versions beyond this many")
+	maxAge := f.Duration("max-age", 0, "delete versions published longer ago than this, except those covered by --keep")
+	keepUsed := f.Duration("keep-used", 0, "neither shrink nor delete versions that were downloaded within this time")
+	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
+	output.AddYesFlag(cmd)
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		n, err := input.SplitName(args[0], 2)
+		switch {
+		case err != nil:
+			return err
+		case !f.Changed("keep") && !f.Changed("max-versions") && !f.Changed("max-age") && !f.Changed("keep-used"):
+			return clierr.Usagef("give at least one of --keep, --max-versions, --max-age and --keep-used")
+		case gallery.RetentionPolicy{KeepUsed: *keepUsed}.Validate() != nil:
+			return clierr.Usagef("--keep-used %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*keepUsed))
+		case gallery.RetentionPolicy{MaxAge: *maxAge}.Validate() != nil:
+			return clierr.Usagef("--max-age %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*maxAge))
+		}
+		current, err := cl.Retention(cmd.Context(), n[0], n[1])
+		if err != nil {
+			return err
+		}
+		policy := current.Policy
+		if f.Changed("keep") {
+			policy.Keep = *keep
+		}
+		if f.Changed("max-versions") {
+			policy.MaxVersions = *maxVersions
+		}
+		if f.Changed("max-age") {
+			policy.MaxAgeSeconds = int64(*maxAge / time.Second)
+		}
+		if f.Changed("keep-used") {
+			policy.KeepUsedSeconds = int64(*keepUsed / time.Second)
+		}
+		if *dryRun {
+			fmt.Fprintln(env.UI.Err, output.DryRunNotice)
+			retention, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], policy)
+			return printRetention(env.UI, retention, err)
+		}
+		if err := confirmRetention(env.UI, cmd, cl, n, policy); err != nil {
+			return err
+		}
+		retention, err := cl.PutRetention(cmd.Context(), n[0], n[1], policy)
+		return printRetention(env.UI, retention, err)
+	})
+	return cmd
+}
+
+// confirmRetention asks before a policy that deletes existing versions is stored.
+func confirmRetention(ui *output.Printer, cmd *cobra.Command, cl *client.Client, n []string, policy v1.RetentionPolicy) error {
+	if !ui.Prompts(cmd) {
+		return nil
+	}
+	preview, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], policy)
+	var deleted []string
+	begin := "Within a minute"
+	for _, d := range preview.Versions {
+		if d.Blocked == string(gallery.RetentionDelete) {
+			begin = "Once it is no longer blocked"
+		} else if d.Action != string(gallery.RetentionDelete) {
+			continue
+		}
+		deleted = append(deleted, d.Version)
+	}
+	if err != nil || len(deleted) == 0 {
+		return err
+	}
+	return ui.Confirm(cmd, fmt.Sprintf("%s, this policy deletes %d of the versions of %s/%s (%s). Store it?",
+		begin, len(deleted), n[0], n[1], describe.Abbreviate(deleted)))
+}
+
+func printRetention(ui *output.Printer, r v1.Retention, err error) error {
+	if err != nil {
+		return err
+	}
+	if p := r.Policy; p == (v1.RetentionPolicy{}) {
+		fmt.Fprintln(ui.Err, "policy: none")
+	} else {
+		fmt.Fprintf(ui.Err, "policy: --keep %d --max-versions %d --max-age %s", p.Keep, p.MaxVersions,
+			textinput.FormatDuration(time.Duration(p.MaxAgeSeconds)*time.Second))
+		if p.KeepUsedSeconds > 0 {
+			fmt.Fprintf(ui.Err, " --keep-used %s", textinput.FormatDuration(time.Duration(p.KeepUsedSeconds)*time.Second))
+		}
+		fmt.Fprintln(ui.Err)
+		if p == (v1.RetentionPolicy{KeepUsedSeconds: p.KeepUsedSeconds}) {
+			fmt.Fprintln(ui.Err, "warning: --keep-used only spares versions; it has no effect without --keep, --max-versions or --max-age")
+		}
+		if p.MaxVersions == 1 {
+			fmt.Fprintln(ui.Err, "warning: --max-versions 1 leaves no version to fall back to if latest is revoked")
+		}
+	}
+	t := output.Table{Head: []string{"VERSION", "PUBLISHED", "ACTION", "REASON"}}
+	for _, d := range r.Versions {
+		t.Add(d.Version, display.Time(d.Published), d.Action, d.Reason)
+	}
+	return ui.Print(r, t)
+}
