@@ -40,9 +40,9 @@ var owners = []owner{
 	{"github.com/pires/go-proxyproto", []string{"cluster/port"}, "only the port sees a connection before TLS"},
 	{"github.com/ProtonMail/go-crypto", []string{"internal/pgp"}, "one place decides which signatures count"},
 	{"golang.org/x/oauth2", []string{"api/login"}, "a person logs in at one place of the client"},
-	{"github.com/spf13/cobra", []string{"cmd/loggia"}, "flags end at the command"},
-	{"golang.org/x/term", []string{"cmd/loggia"}, "only a command knows of terminals"},
-	{"go.yaml.in/yaml/v3", []string{"node/config", "cmd/loggia"}, "files are read by the configuration and printed by the command"},
+	{"github.com/spf13/cobra", []string{"cmd/loggia/internal"}, "flags end at the command"},
+	{"golang.org/x/term", []string{"cmd/loggia/internal"}, "only a command knows of terminals"},
+	{"go.yaml.in/yaml/v3", []string{"node/config", "cmd/loggia/internal"}, "files are read by the configuration and printed by the command"},
 }
 
 // ban keeps packages out of rooms. It holds for what the rooms import of ours, too, where deep is set.
@@ -57,7 +57,7 @@ type ban struct {
 var world = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "crypto/rand", "github.com/google/uuid", "log"}
 
 var bans = []ban{
-	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal", "github.com/spf13", "golang.org/x/term"}, false, "workflows run without flags or a terminal, so that tests and other programs can call them"},
+	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal"}, false, "workflows run without flags or a terminal, so that tests and other programs can call them"},
 	{[]string{"fsm"}, world, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},
 	{[]string{"gallery"}, world, true, "rules are pure: they run in apply"},
 	{[]string{"fsm"}, []string{"loggia/transfer", "loggia/blobstore", "loggia/diskformat"}, true, "the machine knows names and digests of content, not content"},
