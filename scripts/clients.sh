@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Brings Azure's SDKs for Go and JavaScript, and the Node.js that the latter wants (Debian 12 has an older one),
-# into a folder outside the repository, at the versions that testing/clients names. What is there already is left as it is.
+# Installs the Azure SDKs for Go and JavaScript, at the versions in testing/clients, into a folder outside the
+# repository. Also installs Node.js, because Debian 12's is too old for the SDK. Existing installations are kept.
 #
 #   clients.sh FOLDER
 set -euo pipefail

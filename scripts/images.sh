@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the disk images of the demo, the benchmarks and the fault runs. An image that is there
-# already stays; delete it to have it built anew. Prints the folder as its last line.
+# Builds the disk images for the demo, the benchmarks and the fault tests. An existing image is kept: delete it to
+# rebuild it. The last line of output is the directory.
 #
 #   images.sh [OUTDIR|-] [IMAGE...]     (default: - and v1 v2 v2b sparse rand)
 #
@@ -34,7 +34,7 @@ for image in "${@:2}"; do
 done
 ((${#images[@]})) || images=(v1 v2 v2b sparse rand)
 
-export SOURCE_DATE_EPOCH=1735689600 # of every file: 2025-01-01
+export SOURCE_DATE_EPOCH=1735689600 # mtime of every file: 2025-01-01
 export E2FSPROGS_FAKE_TIME=$SOURCE_DATE_EPOCH LC_ALL=C DEBIAN_FRONTEND=noninteractive
 uuid=6f1e7d0c-0000-4000-8000-0000000000
 mib=4096
@@ -46,7 +46,7 @@ upgraded=(openssl 'libssl3*' libc6 libc-bin 'python3.[0-9]*' 'libpython3.*-stdli
 
 file() { case $1 in *.qcow2 | *.vhd) echo "$out/$1" ;; *) echo "$out/$1.raw" ;; esac; }
 
-# sources SUITE...: lines for sources.list, from wherever this machine gets its own packages.
+# sources SUITE...: prints lines for sources.list that use this machine's package mirrors.
 sources() {
   local s uri
   for s; do
@@ -58,7 +58,7 @@ sources() {
 released() { sources "$suite"; }
 updated() { sources "$suite" "$suite-updates" "$suite-security"; }
 
-# tree SOURCES PACKAGES: a Debian system in $work/root.
+# tree SOURCES PACKAGES: installs a Debian system in $work/root.
 tree() {
   "$1" >"$work/sources"
   mmdebstrap --mode=root --variant=important --include="$2" --quiet --dpkgopt='path-exclude=/usr/share/man/*' \
@@ -71,13 +71,13 @@ tree() {
   )
 }
 
-# settings COUNT ROOT: small files that change with a release.
+# settings COUNT ROOT: writes small files that change with each release.
 settings() {
   local i
   for ((i = 1; i <= $1; i++)); do echo "setting.$i = $((i * 7919 % 1000))" >"$2/etc/app-$i.conf"; done
 }
 
-# disk: $work/disk from $work/root.
+# disk: builds $work/disk from $work/root.
 disk() {
   truncate -s "${mib}M" "$work/disk"
   sfdisk --quiet "$work/disk" <<TABLE
@@ -122,8 +122,8 @@ build_v2b() {
   rm -rf "$root"/var/lib/apt/lists/*_* "$root"/var/cache/apt/archives/*.deb "$root"/var/cache/apt/*.bin "$root/usr/sbin/policy-rc.d"
   settings 50 "$root"
   umount "$root/proc"
-  sync --file-system "$root" # what was removed is free only then
-  fstrim "$root" # freed blocks keep package lists and caches that nobody reads: 96 MB of 154 that changed
+  sync --file-system "$root" # the blocks of removed files are free only after a sync
+  fstrim "$root" # freed blocks still hold package lists and caches: 96 MB of the 154 MB that changed
   umount "$root"
 }
 
@@ -147,7 +147,7 @@ build_boot() {
     "$work/disk" "$((mib - 128))M"
 }
 
-# stream BYTES NUMBER: bytes without structure, the same in every run.
+# stream BYTES NUMBER: prints pseudorandom bytes, the same in every run.
 stream() {
   { openssl enc -aes-128-ctr -nosalt -K 00112233445566778899aabbccddeeff -iv "$(printf '%016x%016x' "$2" 0)" \
     -in /dev/zero 2>/dev/null || true; } | head -c "$1" # head ends first, and openssl complains
@@ -186,12 +186,12 @@ build() {
 cleanup() {
   if [[ -d $work/mnt ]]; then
     umount "$work/mnt/proc" 2>/dev/null || true
-    ! mountpoint -q "$work/mnt" || umount "$work/mnt" || return # rather leave it than delete what is mounted
+    ! mountpoint -q "$work/mnt" || umount "$work/mnt" || return # never delete a mounted file system
   fi
   rm -rf --one-file-system "$work"
 }
 
-# want NAME: builds an image that is missing, and what it is made of.
+# want NAME: builds an image and the images it derives from, if they are missing.
 want() {
   [[ ! -f $(file "$1") ]] || return 0
   [[ $1 != v2b ]] || want v1

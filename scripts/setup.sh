@@ -2,13 +2,13 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# Peers to be measured beside are no part of all.
+# "all" does not include "peers", the tools that the benchmarks compare against.
 #
 #   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
-# Each line: task, a command or file that shows that the package is there, package.
+# Each line: the task, a command or file that shows that the package is installed, and the package.
 packages() {
   cat <<'LIST'
 build make make
@@ -118,6 +118,6 @@ if ! command -v apt-get >/dev/null; then
   echo "setup.sh: no apt-get here; install them by other means" >&2
   exit 1
 fi
-# Package lists may be old or absent, so a first refusal is followed by an update.
+# Package lists may be outdated or missing, so update them and retry after a failure.
 install=(env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Dpkg::Use-Pty=0 install --no-install-recommends "${missing[@]}")
 root "${install[@]}" >/dev/null 2>&1 || { root apt-get -qq update && root "${install[@]}" >/dev/null; }

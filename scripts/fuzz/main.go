@@ -2,11 +2,10 @@
 //
 //	fuzz [-time 10s] [-build 10s] [-total 6m] [-seed 20250131]
 //
-// The seed, by default the date in UTC, fixes the order in which targets get their turn: every day
-// starts where the day before should have stopped, so that all of them are reached. No target is
-// begun with less than its time left; on a machine that builds slower than -build, the rest is named
-// and left out. It ends with 1 when a target failed; the input that did it is where `go test -fuzz`
-// keeps it.
+// The seed, by default the UTC date, determines the order of the targets. Each day starts after the targets planned for
+// the day before, so that all targets run eventually. A target starts only if its full time is left. If builds take
+// longer than -build, the remaining targets are listed and skipped. The exit code is 1 if a target failed, and the
+// failing input is in the usual `go test -fuzz` directory.
 package main
 
 import (
@@ -71,7 +70,7 @@ func run(ctx context.Context, each, build, total time.Duration, seed string) err
 	return errors.Join(errs...)
 }
 
-// dayOf turns a seed into the number of a day; what is no date is its own number.
+// dayOf converts a seed to a day number. A seed that is not a date is used as a number.
 func dayOf(seed string) (int, error) {
 	if date, err := time.Parse("20060102", seed); err == nil && date.Unix() >= 0 {
 		return int(date.Unix() / (24 * 60 * 60)), nil
@@ -85,7 +84,7 @@ func dayOf(seed string) (int, error) {
 
 func (t target) run(ctx context.Context, each time.Duration) error {
 	fmt.Printf("%s\n", t)
-	// Minimising an interesting input takes a minute unless it is told otherwise.
+	// By default, minimizing an interesting input takes a minute.
 	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-run=^$", "-fuzz=^"+t.name+"$", "-fuzztime="+each.String(), "-fuzzminimizetime=10x", t.pkg)
 	out, err := cmd.CombinedOutput()
 	if err != nil && ranOut(out) {
@@ -97,11 +96,11 @@ func (t target) run(ctx context.Context, each time.Duration) error {
 	return err
 }
 
-// ranOut says whether a target failed only because its time was over: until Go 1.27 the coordinator now and then takes the deadline of
-// -fuzztime for a failure (go.dev/issue/75804). A finding always names the input that it wrote.
+// ranOut reports whether a target failed only because its time ended. Before Go 1.27, the coordinator sometimes reports
+// the -fuzztime deadline as a failure (go.dev/issue/75804). A real finding always names its input file.
 func ranOut(out []byte) bool {
 	return deadline.Match(out) && !bytes.Contains(out, []byte("Failing input")) && !bytes.Contains(out, []byte("panic:"))
 }
 
-// deadline is all that such a run says of its failure.
+// deadline is the only failure message of such a run.
 var deadline = regexp.MustCompile(`(?m)^--- FAIL: Fuzz\w+ \([\d.]+s\)\n    context deadline exceeded\nFAIL$`)

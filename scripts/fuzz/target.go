@@ -12,12 +12,12 @@ import (
 	"strings"
 )
 
-// target is a fuzz function of a package, which is named as a folder (./transfer/pack).
+// target is a fuzz function. Its package is given as a directory (./transfer/pack).
 type target struct{ pkg, name string }
 
 func (t target) String() string { return t.pkg + " " + t.name }
 
-// find lists the targets below a folder, in an order that stays.
+// find lists the targets below a directory, in a stable order.
 func find(root string) ([]target, error) {
 	var all []target
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -44,7 +44,7 @@ func find(root string) ([]target, error) {
 	return all, err
 }
 
-// choose returns the n targets whose turn it is on a day: the n after those of the day before.
+// choose returns the n targets for a day, which follow those of the day before.
 func choose(all []target, n, day int) []target {
 	n = min(n, len(all))
 	turn := make([]target, n)

@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// What is kept of one test's output, in bytes.
+// Limits on the retained output of one test, in bytes.
 const (
-	maxHead = 8 << 10  // the seed is told first
-	maxTail = 64 << 10 // a failure is told last
-	maxDump = 32 << 10 // a crash tells its cause first, and then of every goroutine
+	maxHead = 8 << 10  // the seed is printed first
+	maxTail = 64 << 10 // a failure is printed last
+	maxDump = 32 << 10 // a crash prints its cause, then every goroutine
 )
 
-// crashes are how the runtime begins its last words.
+// crashes are the prefixes with which the runtime starts a crash report.
 var crashes = []string{"panic: ", "fatal error: ", "SIGSEGV: ", "SIGBUS: ", "SIGABRT: ", "SIGQUIT: ", "ThreadSanitizer: "}
 
 // excerpt is a bounded part of a test's output: its beginning, the beginning of the first crash in it, and its end.

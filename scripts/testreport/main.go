@@ -1,7 +1,7 @@
 // Command testreport reads `go test -json` and shows what matters: a line per package, the output
 // of what failed or was skipped, and as its last line "N passed, N failed, N skipped".
 //
-// It ends with 1 when a test failed, was skipped or could not be built, or when none ran.
+// It exits with 1 if a test failed, was skipped or could not be built, or if no test ran.
 package main
 
 import (

@@ -24,10 +24,10 @@ type event struct {
 // key names a test, or with an empty test its package.
 type key struct{ pkg, test string }
 
-// report counts tests, subtests among them. passed+failed+skipped is what ran.
+// report counts tests, including subtests.
 type report struct {
 	w                       io.Writer
-	output                  map[key]excerpt // of tests under way
+	output                  map[key]excerpt // of running tests
 	failedIn                map[string]int  // failed tests by package
 	bad                     []string        // names of failures and skips, in order
 	passed, failed, skipped int
@@ -37,10 +37,10 @@ func newReport(w io.Writer) *report {
 	return &report{w: w, output: map[key]excerpt{}, failedIn: map[string]int{}}
 }
 
-// good says whether tests ran and all passed.
+// good reports whether at least one test ran and all passed.
 func (r *report) good() bool { return r.passed > 0 && r.failed == 0 && r.skipped == 0 }
 
-// read takes events until the input ends. Lines that are no events are shown as they are.
+// read processes events until the input ends. Other lines are printed unchanged.
 func (r *report) read(in *bufio.Reader) error {
 	for {
 		line, err := in.ReadBytes('\n')
@@ -94,8 +94,8 @@ func (r *report) testDone(k key, e event) {
 	r.print("%s", r.output[k])
 }
 
-// packageDone shows a package. One that failed without a failed test (it could not be built, or
-// panicked outside a test, or ran out of time) counts as one failure.
+// packageDone prints a package's result. A package that failed without a failed test (a build error, a panic outside a
+// test, or a timeout) counts as one failure.
 func (r *report) packageDone(k key, e event) {
 	switch {
 	case e.Action == "skip":
@@ -103,7 +103,7 @@ func (r *report) packageDone(k key, e event) {
 	case e.Action == "fail" && r.failedIn[k.pkg] == 0:
 		r.failed++
 		r.bad = append(r.bad, "fail "+k.pkg)
-		for other, output := range r.output { // whatever was under way
+		for other, output := range r.output { // tests that were still running
 			if other.pkg == k.pkg && other.test != "" {
 				r.print("%s", output)
 				if output.cause != "" {
@@ -116,7 +116,7 @@ func (r *report) packageDone(k key, e event) {
 	r.print("%-4s %s %.1fs\n", e.Action, k.pkg, e.Elapsed)
 }
 
-// finish prints the sum.
+// finish prints the totals.
 func (r *report) finish() {
 	slices.Sort(r.bad)
 	for _, line := range r.bad {

@@ -45,7 +45,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestACrashKeepsItsCause: the seed and the cause stand far from the end of what a crashed test has printed.
+// The seed and the cause of a crash must be kept, although they are far from the end of the output.
 func TestACrashKeepsItsCause(t *testing.T) {
 	var out strings.Builder
 	r := newReport(&out)

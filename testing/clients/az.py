@@ -1,7 +1,7 @@
 """The Azure CLI (Debian's or the current one), unmodified: each command as a person types it, run inside one process."""
 import io, json, os, shlex, shutil, subprocess, sys, tempfile, time
 
-if sys.argv[1:] == ["poll"]:  # the one who polls asks another node than the rest, so has a configuration of its own
+if sys.argv[1:] == ["poll"]:  # polling uses a different node, so it needs its own configuration
     os.environ["AZURE_CONFIG_DIR"] = tempfile.mkdtemp(dir=os.environ["STORY_DIR"])
 
 from azure.cli.core import __version__, get_default_cli
@@ -129,7 +129,7 @@ def groups():
 
 def gallery():
     az(f"sig create -g {RG} -r {GAL} --description one --tags k=v")
-    # What the CLI's api-version (2021-10-01) does not know. A gallery has no list that --add could lengthen.
+    # Fields that the CLI's api-version (2021-10-01) lacks. A gallery has no list that --add could extend.
     patch(id_of(""), {"identity": {"type": "SystemAssigned"}, "properties": {"softDeletePolicy": {"isSoftDeleteEnabled": False}}})
     assert rest(id_of(""))["identity"] == {"type": "SystemAssigned"}
     unchanged(id_of(""), f"sig update -g {RG} -r {GAL} --set description=two", "properties.description")
@@ -174,7 +174,7 @@ def snapshots():
     link = az(f"snapshot grant-access -g {RG} -n snap2 --duration-in-seconds 3600")
     assert (link.get("accessSAS") or link["accessSas"]).startswith(BASE), link  # az 2.45 prints the second spelling
     az(f"snapshot revoke-access -g {RG} -n snap2")
-    # From a link, without waiting in the command itself.
+    # Create it from a URL, without waiting in the command.
     az(f"snapshot create -g {RG} -n fetched -l {A} --source {E['STORY_VHD']} --no-wait")
     az(f"snapshot wait -g {RG} -n fetched --created --interval 1 --timeout 120")
     assert az(f"snapshot show -g {RG} -n fetched")["diskSizeBytes"] == s["diskSizeBytes"]
@@ -265,7 +265,7 @@ def wrong():
     refused("CannotDeleteResource", f"sig delete -g {RG} -r {GAL}")
     refused("CannotDeleteResource", f"sig image-definition delete -g {RG} -r {GAL} -i debian")
     refused("DeleteGalleryImageVersionBlockedBeforeEndOfLife", f"sig image-version delete -g {RG} -r {GAL} -i debian -e 1.0.0")
-    # The block until the end of life holds only where there is one; it is taken off as a person would.
+    # Blocking deletion applies only while an end-of-life date is set. Remove it as a user would.
     patch(id_of("/images/debian/versions/1.0.0"), {"properties": {"safetyProfile": {"blockDeletionBeforeEndOfLife": False}}})
 
 
@@ -286,7 +286,7 @@ def right():
     az(f"resource delete --ids /subscriptions/{SUB}/resourceGroups/{RG}/providers/Microsoft.Compute/snapshots/snap3")
     az(f"snapshot delete -g {RG} -n snap2")
     refused(": 3 ", f"snapshot show -g {RG} -n snap3")
-    refused(": 3 ", f"sig show -g {RG} -r {GAL}")  # what az exits with for ResourceNotFound
+    refused(": 3 ", f"sig show -g {RG} -r {GAL}")  # az's exit code for ResourceNotFound
     az(f"group delete -n {RG} -y --no-wait")
     az(f"group wait -n {RG} --deleted --interval 1 --timeout 60")
     assert az(f"group exists -n {RG}") is False

@@ -1,4 +1,4 @@
-// The life of a gallery with Azure's SDK for JavaScript, unmodified.
+// A gallery's life cycle with the unmodified Azure SDK for JavaScript.
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 
@@ -40,7 +40,7 @@ async function arm(method, path, body) {
 
 const often = { updateIntervalInMs: 500 };
 
-if (process.argv[2] === "poll") { // one version, awaited by the SDK's own poller, whatever happens meanwhile
+if (process.argv[2] === "poll") { // create one version and wait with the SDK's poller while the test injects faults
   const wait = c.galleryImageVersions.createOrUpdate(env.STORY_GROUP, env.STORY_GALLERY, env.STORY_IMAGE, env.STORY_VERSION, { location: regions[0],
     storageProfile: { osDiskImage: { source: { id: env.STORY_SNAPSHOT } } }, publishingProfile: { targetRegions: regions.map((name) => ({ name })) } }, often);
   await wait.submitted();

@@ -44,7 +44,7 @@ c = ComputeManagementClient(Secret(), SUB, polling_interval=1, **scopes)
 r = ResourceManagementClient(Secret(), SUB, **scopes)
 
 
-if sys.argv[1:] == ["poll"]:  # one version, awaited by the SDK's own poller, whatever happens meanwhile
+if sys.argv[1:] == ["poll"]:  # create one version and wait with the SDK's poller while the test injects faults
     wait = c.gallery_image_versions.begin_create_or_update(E["STORY_GROUP"], E["STORY_GALLERY"], E["STORY_IMAGE"], E["STORY_VERSION"], {
         "location": REGIONS[0], "storage_profile": {"os_disk_image": {"source": {"id": E["STORY_SNAPSHOT"]}}},
         "publishing_profile": {"target_regions": [{"name": r} for r in REGIONS]}})

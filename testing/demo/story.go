@@ -24,7 +24,7 @@ import (
 
 var regions = []string{"amsterdam", "berlin", "cairo"}
 
-// story is the demonstration: what is done, and what came of it.
+// story holds the state and results of the demo.
 type story struct {
 	ctx                        context.Context
 	dir, loggia, images, store string
@@ -45,7 +45,7 @@ func (s *story) note(what, came string, args ...any) {
 	s.rows = append(s.rows, [2]string{what, fmt.Sprintf(came, args...)})
 }
 
-// check notes a fact that must hold.
+// check records a failure unless a condition holds.
 func (s *story) check(ok bool, what, came string, args ...any) {
 	verdict := "ok: "
 	if !ok {
@@ -113,7 +113,7 @@ func (s *story) run(region string, args ...string) (string, error) {
 	return s.c.Run(s.ctx, indent{}, region, args...)
 }
 
-// indent prints what a command says.
+// indent prints a command's output, indented.
 type indent struct{}
 
 func (indent) Write(b []byte) (int, error) {
@@ -130,11 +130,11 @@ func version(n string) string { return gallery + "/" + image + "/" + n }
 // link leads from one region to another.
 type link struct{ from, to string }
 
-// links are the bytes that crossed each link: by the kernel's counters, or else what the replicas of
-// a version say that they were sent.
+// links holds the bytes that crossed each link. They come from the kernel's counters if available, and otherwise from
+// the replicas' status.
 type links map[link]int64
 
-// into is what a region has received, from whichever regions.
+// into returns the bytes that a region received from all others.
 func (l links) into(region string) int64 {
 	var sum int64
 	for k, n := range l {
@@ -165,7 +165,7 @@ func (s *story) links(name string) (links, error) {
 	return out, nil
 }
 
-// reported is what the nodes themselves counted for a version; before there is one, nothing.
+// reported returns the bytes that the nodes counted for a version. It is empty before the version exists.
 func (s *story) reported(name string) (links, error) {
 	out := links{}
 	if name == "" {
@@ -191,7 +191,7 @@ func (s *story) status(at, name string) (v1.VersionStatus, error) {
 	return st, err
 }
 
-// publish publishes an image to all regions and notes what crossed each link.
+// publish publishes an image to all regions and records the traffic on each link.
 func (s *story) publish(file, name string) (links, error) {
 	before, err := s.links("")
 	if err != nil {
@@ -227,8 +227,8 @@ func (s *story) publishFirst() (err error) {
 	return err
 }
 
-// mostRebuilt is what a rebuilt image may cost, in percent of a whole one. How much of it is new grows with
-// the updates that the archive has for the release: 44 % when the images were first built so, 46 a month later.
+// mostRebuilt is the limit for transferring a rebuilt image, in percent of a full transfer. The share of new data grows
+// as Debian publishes updates: it was measured at 44%, and at 46% a month later.
 const mostRebuilt = 60
 
 func (s *story) publishSecond() error {
@@ -252,7 +252,7 @@ func (s *story) loseHome() error {
 	return s.c.Node(regions[0]).Kill()
 }
 
-// goOn shows that everything but the lost region goes on.
+// goOn shows that the remaining regions keep working.
 func (s *story) goOn() error {
 	began := time.Now()
 	if _, err := s.run(regions[1], "gallery", "create", "after", "--description", "made while the home region is down"); err != nil {

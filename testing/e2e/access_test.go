@@ -16,7 +16,7 @@ import (
 	"loggia/api/v1"
 )
 
-// TestAccess shows who is let in, and that everybody else gets one clear message.
+// TestAccess checks which credentials are accepted, and that all others get one clear error.
 func TestAccess(t *testing.T) {
 	c := develop(t, "a")
 	token := func(v string) user { return c.with("LOGGIA_TOKEN=" + v) }
@@ -89,7 +89,7 @@ func TestAccess(t *testing.T) {
 		c.with("LOGGIA_ADDRESS=https://127.0.0.1:1").fails(t, 8, []string{"connection refused"}, "gallery", "list")
 		c.with("LOGGIA_ADDRESS=http://127.0.0.1:1").fails(t, 2, []string{"must be an https URL"}, "gallery", "list")
 		c.with("LOGGIA_ADDRESS=").fails(t, 2, []string{"LOGGIA_ADDRESS"}, "gallery", "list")
-		// The first that answers is used.
+		// The first address that responds is used.
 		c.with("LOGGIA_ADDRESS=https://127.0.0.1:1,"+c.address("a")).ok(t, "gallery", "list")
 	})
 
@@ -98,7 +98,7 @@ func TestAccess(t *testing.T) {
 	t.Run("watch", func(t *testing.T) { watch(t, c) })
 }
 
-// private expects that nobody else may read the node's secrets.
+// private checks that other users cannot read the node's secrets.
 func private(t *testing.T, c *cluster) {
 	t.Helper()
 	files := []string{filepath.Join(c.dir, "env"), filepath.Join(c.dir, "data", "a", "node", "admin.token")}
@@ -117,7 +117,7 @@ func private(t *testing.T, c *cluster) {
 	}
 }
 
-// events follows a version from its birth to its end.
+// events follows a version's events from creation to deletion.
 func events(t *testing.T, c *cluster) {
 	all := c.listen(t, "a", "")
 	heard(t, all, "hello", func(e v1.Event) bool { return e.Type == "hello" })
@@ -139,7 +139,7 @@ func events(t *testing.T, c *cluster) {
 	}
 }
 
-// watch interrupts `status --watch`, which ends with 130.
+// watch interrupts `status --watch`, which must exit with 130.
 func watch(t *testing.T, c *cluster) {
 	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 4, 2), "watch/i/1.0.0")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -166,7 +166,7 @@ func watch(t *testing.T, c *cluster) {
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // its code is looked at
+	_ = cmd.Wait() // the exit code is checked below
 	if code := cmd.ProcessState.ExitCode(); code != 130 {
 		t.Errorf("interrupted: exit %d, want 130", code)
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// as is the wire in another principal's name.
+// as returns a client for another principal.
 func (a *arm) as(t *testing.T, p program) *arm {
 	t.Helper()
 	other := *a
@@ -20,14 +20,14 @@ func (a *arm) as(t *testing.T, p program) *arm {
 	return &other
 }
 
-// on is the wire in a subtest.
+// on returns the client for use in a subtest.
 func (a *arm) on(t *testing.T) *arm {
 	other := *a
 	other.t = t
 	return &other
 }
 
-// grant gives a role on the wire, as armauthorization does.
+// grant assigns a role through the ARM API, as armauthorization does.
 func (a *arm) grant(scope, role, principal string) reply {
 	a.t.Helper()
 	ids := map[string]string{"Reader": "acdd72a7-3385-48ef-bd42-f606fba81ae7", "Contributor": "b24988ac-6180-42a0-ab88-20f7382dd24c", "Image Reader": "cf7c76d2-98a3-4358-a134-615aa78bf44d",
@@ -37,7 +37,7 @@ func (a *arm) grant(scope, role, principal string) reply {
 		"roleDefinitionId": "/subscriptions/x/providers/Microsoft.Authorization/roleDefinitions/" + ids[role], "principalId": principal}})
 }
 
-// TestAzureRights shows who may do what on the wire, by roles that were given on the wire.
+// TestAzureRights checks the ARM API's authorization, with roles that were assigned through that API.
 func TestAzureRights(t *testing.T) {
 	c := develop(t, "a,b")
 	a := newARM(t, c, "a")
@@ -71,7 +71,7 @@ func TestAzureRights(t *testing.T) {
 			a.want(403, "AuthorizationFailed", method, gal, map[string]any{"location": "a"})
 		}
 		a.want(403, "AuthorizationFailed", "POST", snap+"/beginGetAccess", map[string]any{"access": "Read", "durationInSeconds": 600})
-		// Of a resource that is not there it is told the same.
+		// A resource that does not exist gives the same response.
 		there, not := a.do("GET", gal, nil), a.do("GET", gal+"x", nil)
 		if strings.ReplaceAll(not.raw, "galleries/gx", "galleries/g") != there.raw {
 			t.Errorf("there: %s\nnot: %s", there.raw, not.raw)
@@ -186,7 +186,7 @@ func TestAzureRights(t *testing.T) {
 	})
 }
 
-// TestAzureInput sends what no client should: it gets clear errors, never a 500.
+// TestAzureInput sends invalid requests, which must get clear errors and never a 500.
 func TestAzureInput(t *testing.T) {
 	c := develop(t, "a")
 	a := newARM(t, c, "a")
@@ -228,7 +228,7 @@ func TestAzureInput(t *testing.T) {
 	}
 }
 
-// TestApplications publishes a package by the command line and by a link, and pulls both in another region.
+// TestApplications publishes a package with the CLI and from a URL, and pulls both versions in another region.
 func TestApplications(t *testing.T) {
 	packages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/agent.tgz" {
@@ -300,7 +300,7 @@ func TestApplications(t *testing.T) {
 			if r := a.want(200, "", "GET", at, nil); r.at("properties.provisioningState") != "Failed" {
 				t.Errorf("%s: %s", test.link, r.raw)
 			}
-			// The same write with a source that is there heals it.
+			// Repeating the write with an existing source repairs the version.
 			a.wait(a.want(202, "", "DELETE", at, nil))
 		}
 		a.want(400, "InvalidParameter", "PUT", gal+"/applications/agent/versions/4.0.0", version("file:///etc/passwd"))

@@ -9,8 +9,8 @@ import (
 	"loggia/api/v1"
 )
 
-// TestAzureTenants shows two organisations in one cluster: what one cannot learn of the other, a guest, and a version that is made of another
-// tenant's, as a copy of its own.
+// TestAzureTenants covers two tenants in one cluster: their isolation, a guest, and a version that is copied from the
+// other tenant.
 func TestAzureTenants(t *testing.T) {
 	c := develop(t, "a,b")
 	a := newARM(t, c, "a")
@@ -53,7 +53,7 @@ func TestAzureTenants(t *testing.T) {
 		if r := g.want(200, "", "GET", "/subscriptions", nil); len(r.body["value"].([]any)) != 1 {
 			t.Errorf("subscriptions: %s", r.raw)
 		}
-		// Those that the other tenant's people have at the root hold here, too, and are none of this one's business.
+		// The other tenant's root-scope assignments apply here too, but must not be visible to this tenant.
 		if r := g.want(200, "", "GET", theirs+"/providers/Microsoft.Authorization/roleAssignments", nil); len(r.body["value"].([]any)) != 1 {
 			t.Errorf("role assignments: %s", r.raw)
 		}
@@ -74,7 +74,7 @@ func TestAzureTenants(t *testing.T) {
 		if v.at("properties.replicationStatus.aggregatedState") != "Completed" {
 			t.Errorf("the copy: %s", v.raw)
 		}
-		// It is a copy: the source may go.
+		// The version is an independent copy, so the source can be deleted.
 		a := a.on(t)
 		a.wait(a.want(202, "", "DELETE", img+"/versions/1.0.0", nil))
 		s := g.want(200, "", "PUT", theirs+"/resourceGroups/rg/providers/Microsoft.Compute/snapshots/back", map[string]any{"location": "a", "properties": map[string]any{

@@ -22,7 +22,7 @@ import (
 // armVersion is the api-version of the newest clients.
 const armVersion = "2025-12-03"
 
-// arm is a client of Resource Manager that hides nothing.
+// arm is a raw Azure Resource Manager client.
 type arm struct {
 	t     *testing.T
 	c     *cluster
@@ -31,7 +31,7 @@ type arm struct {
 	token string
 }
 
-// reply is what was answered.
+// reply is an ARM response.
 type reply struct {
 	status int
 	header http.Header
@@ -138,7 +138,7 @@ func (a *arm) do(method, path string, body any, header ...string) reply {
 	return r
 }
 
-// want sends a request and checks status and, of a failure, code.
+// want sends a request and checks the status and, for a failure, the error code.
 func (a *arm) want(status int, code, method, path string, body any, header ...string) reply {
 	a.t.Helper()
 	r := a.do(method, path, body, header...)
@@ -151,7 +151,7 @@ func (a *arm) want(status int, code, method, path string, body any, header ...st
 	return r
 }
 
-// wait polls the operation of an answer until it ends.
+// wait polls a response's operation until it ends.
 func (a *arm) wait(r reply) map[string]any {
 	a.t.Helper()
 	link := r.header.Get("Azure-AsyncOperation")
@@ -168,7 +168,7 @@ func (a *arm) wait(r reply) map[string]any {
 	return op.body
 }
 
-// succeeds waits for the operation of an answer.
+// succeeds waits for a response's operation to succeed.
 func (a *arm) succeeds(r reply) {
 	a.t.Helper()
 	if op := a.wait(r); op["status"] != "Succeeded" {
@@ -176,7 +176,7 @@ func (a *arm) succeeds(r reply) {
 	}
 }
 
-// TestAzure walks the life of a gallery as Azure's clients do, on the wire.
+// TestAzure runs a gallery's life cycle with the HTTP requests that Azure's clients send.
 func TestAzure(t *testing.T) {
 	c := develop(t, "a,b")
 	a := newARM(t, c, "a")

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestOnlyWhatIsNewIsStored: whichever way a disk comes, what the last one like it holds is not stored again, though nobody names that.
+// However a disk arrives, it is deduplicated against the most recent similar disk, without an explicit base.
 func TestOnlyWhatIsNewIsStored(t *testing.T) {
 	dir := t.TempDir()
 	for n, from := 1, image(t, filepath.Join(dir, "0"), 32, 5); n < 8; n++ {

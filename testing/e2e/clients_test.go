@@ -43,15 +43,15 @@ func clientEnv(t *testing.T) []string {
 	}
 }
 
-// gallery of clients: three regions as processes, and the environment from which alone the clients work.
+// stage is a cluster of three server processes, and the environment that the Azure clients use to reach it.
 type stage struct {
 	*servers
 	arm  *arm
-	disk string // raw, what the snapshot holds
-	big  string // the same of the snapshot for those who wait
+	disk string // the snapshot's raw content
+	big  string // the raw content of the snapshot for the polling tests
 	env  []string
-	dir  string // of the stories
-	// codes are the errors that a client was shown.
+	dir  string // holds the client scripts
+	// codes are the error codes that clients received.
 	codes map[fault.Code]bool
 }
 
@@ -115,7 +115,7 @@ func newStage(t *testing.T) *stage {
 	return s
 }
 
-// pagedSnapshots are more than a page of a list holds, which is 200.
+// pagedSnapshots exceeds the page size of 200.
 const pagedSnapshots = 205
 
 // paged makes the snapshots that every client lists.
@@ -128,7 +128,7 @@ func (s *stage) paged(sub, source string) {
 	}
 }
 
-// command is one client; a client that is not installed fails.
+// command returns the command for a client. A missing client fails the test.
 func (s *stage) command(t *testing.T, ctx context.Context, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	path, err := exec.LookPath(name)
@@ -141,7 +141,7 @@ func (s *stage) command(t *testing.T, ctx context.Context, name string, args ...
 	return cmd
 }
 
-// story runs one client's story; what it prints is shown.
+// story runs one client's scenario and logs its output.
 func (s *stage) story(t *testing.T, name string, args ...string) {
 	t.Helper()
 	s.storyWith(t, nil, name, args...)
@@ -166,7 +166,7 @@ func (s *stage) storyWith(t *testing.T, env []string, name string, args ...strin
 	}
 }
 
-// sdk is the program of the Go SDK's stories, which its make target builds.
+// sdk returns the program with the Go SDK's scenarios, which its make target builds.
 func sdk(t *testing.T) string {
 	t.Helper()
 	path := os.Getenv("LOGGIA_GOSDK")
@@ -206,7 +206,7 @@ func TestClients(t *testing.T) {
 	})
 }
 
-// unseen are the codes that no client can be shown here, and why.
+// unseen lists the error codes that this test cannot trigger, with the reasons.
 var unseen = map[fault.Code]string{
 	fault.InvalidTemplate:     "TestClientsTemplates shows it",
 	fault.DeploymentNotFound:  "TestClientsTemplates shows it",
@@ -218,7 +218,8 @@ var unseen = map[fault.Code]string{
 	fault.OperationTimedOut:   "an operation fails by itself after a day only",
 }
 
-// full gives a region's store no room: the operation fails and names the region; with room again, the same request heals the version.
+// full fills a region's store. The operation must fail and name the region. Once there is space, the same request
+// repairs the version.
 func (s *stage) full(t *testing.T) {
 	for _, r := range s.regions {
 		s.ready(t, r)
@@ -228,7 +229,7 @@ func (s *stage) full(t *testing.T) {
 	if leader == "east" {
 		region = "south"
 	}
-	// What no region but the north has.
+	// Use data that only the north region has.
 	s.at("north").ok(t, "upload", image(t, filepath.Join(t.TempDir(), "new.raw"), 8, seeded.Seed(t)), "--name", "new", "--resource-group", "rg-base")
 	conf, err := os.ReadFile(s.conf[region])
 	if err != nil {
@@ -250,13 +251,13 @@ func (s *stage) full(t *testing.T) {
 	s.storyWith(t, env, sdk(t), "full")
 }
 
-// pollers are the clients that wait for an operation, by their versions' last number.
+// pollers lists the clients that wait for an operation, by the last component of their version number.
 func pollers(t *testing.T) [][]string {
 	return [][]string{{sdk(t)}, {"node", "story.mjs"}, {debianPython, "story.py"}, {debianPython, "az.py"}}
 }
 
-// polls starts every client: each makes a version of a snapshot in three regions, asking a region's node, and waits for it by its own poller. It
-// returns when all wait; wait returns when they are done, and says who did not end well.
+// polls starts every client against a region's node. Each creates a version in three regions and waits with its own
+// poller. polls returns once all are waiting. wait blocks until they exit and reports those that failed.
 func (s *stage) polls(t *testing.T, region, snapshot, version string) (wait func()) {
 	t.Helper()
 	var waits []func() (string, error)
@@ -304,12 +305,13 @@ func (s *stage) polling(t *testing.T, region, snapshot, version string, client .
 	}
 }
 
-// version is the resource of a kept version.
+// version returns the resource of a version that a client left behind.
 func (s *stage) version(name string) string {
 	return "/subscriptions/" + s.vars["LOGGIA_SUBSCRIPTION"] + "/resourceGroups/rg-keep/providers/Microsoft.Compute/galleries/gal_keep/images/debian/versions/" + name
 }
 
-// underWay checks that a version is whole in every region but one, and that its operation is in progress and names that one.
+// underWay checks that a version is complete in every region but one, and that its operation is in progress and names
+// that region.
 func (s *stage) underWay(t *testing.T, from, version, but string) {
 	t.Helper()
 	a := s.arm.on(t)
@@ -332,7 +334,8 @@ func (s *stage) underWay(t *testing.T, from, version, but string) {
 	})
 }
 
-// cutOff stops a target region: each client's operation stays in progress and names it, the others are usable, and it ends when the region is back.
+// cutOff stops a target region. Each client's operation must stay in progress and name the region, while the other
+// replicas are usable. The operations finish when the region returns.
 func (s *stage) cutOff(t *testing.T) {
 	leader := s.leader(t, "north")
 	gone := "south"
@@ -361,8 +364,8 @@ func (s *stage) cutOff(t *testing.T) {
 	wait()
 }
 
-// lostLeader kills the leader in the middle of a copy, while every client polls another node: they end without an error of their own. The copy cannot
-// be done before: the store of the leader's region is away. It ends when the region is back.
+// lostLeader kills the leader during a replication, while every client polls another node. No client may fail. The
+// replication cannot finish early because the store of the leader's region is unavailable until that region returns.
 func (s *stage) lostLeader(t *testing.T) {
 	for _, r := range s.regions {
 		s.ready(t, r)

@@ -14,8 +14,8 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestCollectBesidePublishes publishes, replicates, deletes and collects at the same time, with hardly a grace time: no version that is left
-// lacks a byte (D2).
+// The test publishes, replicates, deletes and runs GC concurrently, with a minimal grace period. No remaining version
+// may lose data (D2).
 func TestCollectBesidePublishes(t *testing.T) {
 	c := develop(t, "a,b", "--collection-grace", "50ms")
 	dir := t.TempDir()
@@ -45,7 +45,7 @@ func TestCollectBesidePublishes(t *testing.T) {
 		})
 	}
 	for n := range versions {
-		// Every third one is what was deleted a moment ago: its chunks are in the index, and condemned.
+		// Every third image was just deleted, so its chunks are indexed but marked for deletion.
 		f := file(n)
 		if n%3 == 2 && n >= keep {
 			f = file(n - keep)
@@ -76,8 +76,8 @@ func TestCollectBesidePublishes(t *testing.T) {
 	}
 }
 
-// TestRegionsCheckThemselves plants what a disk does to a store, and waits until the region has found it and made the copy whole again, unasked
-// (D9). What is the only copy is told of, and left (D11).
+// The test corrupts a store and waits until the scrubber finds and repairs the damage on its own (D9). A damaged last
+// replica is reported and left in place (D11).
 func TestRegionsCheckThemselves(t *testing.T) {
 	c := develop(t, "a,b", "--checks-period", "1s", "--checks-quick", "1s")
 	dir := t.TempDir()
@@ -138,7 +138,7 @@ func TestRegionsCheckThemselves(t *testing.T) {
 	if text := c.ok(t, "status"); !strings.Contains(text, "1 damaged") {
 		t.Errorf("status says\n%s", text)
 	}
-	c.at("b").ok(t, "publish", alone, "g/alone/1.0.1", "--regions", "b") // what it says to do: the bytes come anew
+	c.at("b").ok(t, "publish", alone, "g/alone/1.0.1", "--regions", "b") // follow the error's advice: upload the data again
 	eventually(t, "the only copy to be mended", func() error {
 		if x := region("b"); x.Bad() > 0 || x.Message != "" {
 			return fmt.Errorf("%+v", x)

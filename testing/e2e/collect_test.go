@@ -17,18 +17,18 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// stored is the objects of a region's store, by path.
+// stored returns the objects of a region's store, by path.
 func (c *cluster) stored(t *testing.T, region string) (files map[string]int64, bytes int64) {
 	t.Helper()
 	return objects(t, filepath.Join(c.dir, "data", region, "store"))
 }
 
-// objects is what a store's directory holds, by path.
+// objects returns the files in a store's directory, by path.
 func objects(t *testing.T, store string) (files map[string]int64, bytes int64) {
 	t.Helper()
 	files = map[string]int64{}
 	err := filepath.WalkDir(filepath.Join(store, "objects"), func(path string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) || err == nil && d.IsDir() { // it may go while we look
+		if errors.Is(err, fs.ErrNotExist) || err == nil && d.IsDir() { // it may be deleted during the walk
 			return nil
 		}
 		if err != nil {
@@ -62,7 +62,7 @@ func (c *cluster) packs(t *testing.T, region string) (out []string) {
 	return out
 }
 
-// check is what a check of a region found; code is how it ended.
+// check verifies a region and returns the findings. code is the expected exit code.
 func check(t *testing.T, u user, code int, args ...string) (counts map[string]int, all []v1.CheckEvent) {
 	t.Helper()
 	type checked struct {
@@ -80,7 +80,7 @@ func check(t *testing.T, u user, code int, args ...string) (counts map[string]in
 	return v.Counts, v.Findings
 }
 
-// TestCollect deletes versions, has their bytes collected, and finds and repairs what was planted in a region's store.
+// TestCollect deletes versions and runs GC, then detects and repairs damage injected into a region's store.
 func TestCollect(t *testing.T) {
 	c := develop(t, "a,b", "--collection-grace", "200ms")
 	dir := t.TempDir()
@@ -108,7 +108,7 @@ func TestCollect(t *testing.T) {
 		if _, now := c.stored(t, "a"); now != before || dry.Value[0].GarbageBytes == 0 || dry.Value[0].State != "DryRun" {
 			t.Errorf("a dry run: from %d to %d bytes, %+v", before, now, dry)
 		}
-		for _, region := range []string{"a", "b"} { // asked at a, done in both
+		for _, region := range []string{"a", "b"} { // requested at a, runs in both regions
 			_, before := c.stored(t, region)
 			got := read[v1.Collections](t, c.user, "operator", "collect", "--region", region)
 			_, after := c.stored(t, region)
@@ -167,7 +167,7 @@ func TestCollect(t *testing.T) {
 	})
 }
 
-// TestCollectSurvivesKill kills the cluster while it collects; started again, it ends the work by itself.
+// TestCollectSurvivesKill kills the cluster during GC. After the restart, GC must finish on its own.
 func TestCollectSurvivesKill(t *testing.T) {
 	c := develop(t, "a", "--collection-grace", "1s", "--collection-period", "2s")
 	dir := t.TempDir()
@@ -197,8 +197,8 @@ func TestCollectSurvivesKill(t *testing.T) {
 	check(t, c.user, 0, "--region", "a")
 }
 
-// TestCollectWithoutItsList loses the list of what is condemned: the region is checked, an interrupted publish goes on, and the next collection gives
-// the space back.
+// The test deletes the list of objects marked for deletion. The region must still verify, an interrupted publish must
+// resume, and the next GC run must reclaim the space.
 func TestCollectWithoutItsList(t *testing.T) {
 	c := develop(t, "a", "--collection-grace", "3s")
 	dir := t.TempDir()
@@ -235,7 +235,8 @@ func TestCollectWithoutItsList(t *testing.T) {
 	same(t, out, two)
 }
 
-// TestPurge deletes a version that shares its packs with another one: a collection leaves the little that only it had, a purge does not (D7).
+// TestPurge deletes a version that shares packs with another. Normal GC leaves its small amount of unique data in
+// place, but a purge removes it (D7).
 func TestPurge(t *testing.T) {
 	c := develop(t, "a", "--collection-grace", "200ms")
 	dir := t.TempDir()
@@ -247,7 +248,7 @@ func TestPurge(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	secret := b[(size/2)*mib+mib/2:][:32] // noise, which is stored as it is
+	secret := b[(size/2)*mib+mib/2:][:32] // incompressible, so it is stored verbatim
 	holds := func() bool {
 		t.Helper()
 		files, _ := c.stored(t, "a")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestCompletion asks as a shell does what could come next.
+// TestCompletion requests completions as a shell does.
 func TestCompletion(t *testing.T) {
 	t.Parallel()
 	c := develop(t, "west,east")

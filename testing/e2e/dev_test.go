@@ -11,11 +11,11 @@ import (
 	"loggia/api/v1"
 )
 
-// cluster is a running cluster and somebody who may do everything in it.
+// cluster is a running cluster and a user with all permissions.
 type cluster struct {
 	user
 	dir  string
-	vars map[string]string // what the environment of clients holds
+	vars map[string]string // the clients' environment
 	proc *daemon           // of loggia dev
 }
 
@@ -35,7 +35,7 @@ func develop(t *testing.T, regions string, more ...string) *cluster {
 	return c
 }
 
-// source reads the shell assignments that loggia dev writes.
+// source parses the shell assignments that loggia dev writes.
 func (c *cluster) source(file string) error {
 	b, err := os.ReadFile(file)
 	if err != nil {
@@ -60,7 +60,7 @@ func (c *cluster) address(region string) string {
 	return c.vars["LOGGIA_ADDRESS_"+strings.ToUpper(region)]
 }
 
-// at is the user as a client of a region.
+// at returns the user as a client of a region.
 func (c *cluster) at(region string) user {
 	return c.with("LOGGIA_ADDRESS=" + c.address(region))
 }
@@ -76,7 +76,7 @@ func read[T any](t *testing.T, u user, args ...string) T {
 	return v
 }
 
-// states sums a version's replicas up as region -> state.
+// states returns the state of a version's replicas, by region.
 func states(s v1.VersionStatus) map[string]string {
 	out := map[string]string{}
 	for _, r := range s.Regions {

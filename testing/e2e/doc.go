@@ -1,3 +1,3 @@
-// Package e2e shows that the whole product works: its tests run the real program, as processes,
-// through its command line and its HTTP surface.
+// Package e2e holds the end-to-end tests. They run the real binary as separate processes, through its CLI and HTTP
+// APIs.
 package e2e

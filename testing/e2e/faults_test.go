@@ -16,8 +16,9 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestFaultyStores fills, hides and damages stores and loses a region: each has a name and a bound,
-// the other regions go on, and nobody ever gets wrong bytes. It mounts file systems, so it needs root.
+// TestFaultyStores fills, removes and corrupts stores, and loses a region. Each fault must give a specific error in
+// bounded time, the other regions must keep working, and no client may get wrong data. It needs root to mount file
+// systems.
 func TestFaultyStores(t *testing.T) {
 	t.Parallel()
 	small := t.TempDir()
@@ -64,7 +65,7 @@ func replicaReason(t *testing.T, s *servers, seenFrom, version, region, want str
 	})
 }
 
-// fill writes a file until so many bytes are left in a file system, or no more.
+// fill writes a file until at most the given number of bytes is free in a file system.
 func fill(t *testing.T, dir string, left int64) string {
 	t.Helper()
 	var st syscall.Statfs_t
@@ -76,7 +77,7 @@ func fill(t *testing.T, dir string, left int64) string {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	// A store that has not seen the last filler yet writes until nothing is left, and may have left less.
+	// A store that has not noticed the last filler file may keep writing, so less space may be left.
 	if n := int64(st.Bavail)*st.Bsize - left; n > 0 {
 		if err := syscall.Fallocate(int(f.Fd()), 0, 0, n); err != nil {
 			t.Fatal(err)
@@ -85,7 +86,7 @@ func fill(t *testing.T, dir string, left int64) string {
 	return f.Name()
 }
 
-// filled pulls an image onto a disk that has no room for it. Once there is some, the same command succeeds.
+// filled pulls an image onto a full disk. The same command must succeed once there is space.
 func filled(t *testing.T, s *servers, big string) {
 	dir := t.TempDir()
 	tmpfs(t, dir, "12m")
@@ -101,7 +102,7 @@ func filled(t *testing.T, s *servers, big string) {
 	same(t, out, big)
 }
 
-// full fills the file system of region b's store, and then makes room.
+// full fills the file system of region b's store, and then frees space.
 func full(t *testing.T, s *servers, mount, big, tiny string) {
 	filler := fill(t, mount, 14*mib)
 	s.ok(t, "publish", big, "g/big/1.0.0", "--regions", "a,b,c", "--wait", "2")
@@ -111,7 +112,7 @@ func full(t *testing.T, s *servers, mount, big, tiny string) {
 	if st := storeState(t, s, "a", "b", "full"); st.Reason == "" {
 		t.Error("the full store gives no reason")
 	}
-	// A publish that would land there is refused with the store's state; others do not notice.
+	// A publish to that region fails with the store's state. Other regions are unaffected.
 	s.at("b").fails(t, 8, []string{"full"}, "publish", tiny, "g/full/1.0.0")
 	s.ok(t, "publish", tiny, "g/tiny/1.0.0", "--regions", "a,c")
 	if err := errors.Join(os.Remove(filler), os.Remove(rest)); err != nil {
@@ -124,7 +125,7 @@ func full(t *testing.T, s *servers, mount, big, tiny string) {
 	same(t, out, big)
 }
 
-// away takes the directory of region c's store away and puts it back.
+// away removes the directory of region c's store and puts it back.
 func away(t *testing.T, s *servers, dir, tiny string) {
 	store := filepath.Join(s.home("c"), "store")
 	if err := os.Rename(store, store+".away"); err != nil {
@@ -147,7 +148,7 @@ func away(t *testing.T, s *servers, dir, tiny string) {
 		t.Fatal(err)
 	}
 	storeState(t, s, "a", "c", "ok")
-	// The pull had no bytes to read, or went on from open files: either way it ends, and is right.
+	// The pull had nothing to read, or continued from open files. Either way it must finish with the right data.
 	if code, log := pulling.ended(t); code != 0 {
 		t.Errorf("pull while the store was away: exit %d\n%s", code, log)
 	}
@@ -178,7 +179,7 @@ func damaged(t *testing.T, s *servers, dir, big string) {
 	s.at("c").ok(t, "pull", "g/big/1.0.0", "-o", out) // the node reads the damaged chunks from another region
 	same(t, out, big)
 	s.at("c").ok(t, "wait", "g/big/1.0.0", "--through-failures", "--timeout", "60s")
-	// The same version in a new region comes from one that is whole, and is right.
+	// A new target region must replicate the version from an intact source.
 	s.ok(t, "publish", big, "g/spread/1.0.0", "--regions", "a,b")
 	s.at("b").ok(t, "pull", "g/spread/1.0.0", "-o", out+".spread")
 	same(t, out+".spread", big)

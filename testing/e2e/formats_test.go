@@ -37,7 +37,7 @@ func TestFormats(t *testing.T) {
 			if out := c.ok(t, "verify", path, "g/i/1.0.0"); !strings.Contains(out, "equal") {
 				t.Errorf("%s: %s", path, out)
 			}
-			if i%4 == 0 { // the way is the same for all
+			if i%4 == 0 { // the code path is the same for all formats
 				c.ok(t, "upload", path, "--name", fmt.Sprint("snap", i))
 			}
 		}
@@ -51,7 +51,7 @@ func TestFormats(t *testing.T) {
 			{"--format raw", "raw"}, {"--format qcow2", "qcow2"}, {"--format qcow2 --compress", "qcow2"}, {"--format vhd", "vpc"}, {"--format vhd-dynamic", "vpc"},
 		} {
 			path := filepath.Join(dir, "out")
-			for range 2 { // the second time over the first
+			for range 2 { // the second pull overwrites the first
 				c.ok(t, append([]string{"pull", "g/i/1.0.0", "-o", path}, strings.Fields(out.flags)...)...)
 				got, err := exec.Command("qemu-img", "compare", "-f", "raw", "-F", out.format, raw, path).CombinedOutput()
 				if err != nil || bytes.Contains(got, []byte("mismatch")) {
@@ -79,7 +79,7 @@ func TestFormats(t *testing.T) {
 	})
 }
 
-// wrap compresses a file with a tool, under a name that says nothing.
+// wrap compresses a file with a tool. The output's name does not reveal the format.
 func wrap(t *testing.T, from, tool string) string {
 	t.Helper()
 	args := strings.Fields(tool)

@@ -17,8 +17,8 @@ import (
 	"loggia/transfer/pull"
 )
 
-// TestFramesOfOthersStay: two galleries of one tenant share chunks, and so frames. Who may read only one of them pulls it, and no frame that is
-// sent for that holds a chunk of the other one alone; whoever may read both gets such frames as they are (S2).
+// Two galleries of one tenant share chunks, and therefore frames. A user who may read only one gallery must never
+// receive a chunk that belongs only to the other. A user who may read both gets the shared frames unchanged (S2).
 func TestFramesOfOthersStay(t *testing.T) {
 	c := develop(t, "a,b")
 	dir := t.TempDir()
@@ -51,15 +51,15 @@ func TestFramesOfOthersStay(t *testing.T) {
 	}
 }
 
-// sent is what a node sent of a disk.
+// sent records the chunks that a node sent for a disk.
 type sent struct {
-	asked   map[chunk.ID]bool // the disk's chunks: whether they came
-	foreign map[chunk.ID]bool // what came besides
+	asked   map[chunk.ID]bool // whether each of the disk's chunks arrived
+	foreign map[chunk.ID]bool // other chunks that arrived
 	frames  int
 }
 
-// frames asks a region for every chunk of the OS disk of a gallery's version base/1.0.0, as a user. It believes no frame: what it says that it holds is
-// all that it holds.
+// frames requests every chunk of the OS disk of a gallery's version base/1.0.0 from a region, as a user. It verifies
+// that each frame contains only the chunks that it declares.
 func (c *cluster) frames(t *testing.T, region string, u user, gallery string) sent {
 	t.Helper()
 	cl, err := client.New(client.Options{Addresses: []string{c.address(region)}, Token: u.value("LOGGIA_TOKEN"), CACert: u.value("LOGGIA_CACERT")})
@@ -108,7 +108,7 @@ func (c *cluster) frames(t *testing.T, region string, u user, gallery string) se
 	return out
 }
 
-// only are the chunks of a disk of one span.
+// only returns the chunks of a disk that has a single span.
 func only(t *testing.T, d *client.Disk) map[chunk.ID]bool {
 	t.Helper()
 	tree, err := d.Tree(t.Context())

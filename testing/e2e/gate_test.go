@@ -10,21 +10,21 @@ import (
 	"time"
 )
 
-// gate is a relay to a node that closes once so many bytes have gone through in one direction:
-// nothing more passes, and the connections stay open until they are cut.
+// gate is a TCP relay to a node that stops forwarding after a number of bytes in one direction. Its connections stay
+// open until cut is called.
 type gate struct {
 	listener net.Listener
 	target   string
 	shut     chan struct{} // closed when the gate has closed
 	done     chan struct{} // closed at the test's end
-	slow     atomic.Int64  // nanoseconds that every piece of at most 32 KiB waits
+	slow     atomic.Int64  // delay in nanoseconds for each piece of at most 32 KiB
 
 	mu       sync.Mutex
 	up, down int64 // bytes that may still pass to the node and from it
 	conns    []net.Conn
 }
 
-// shutAfter puts a gate before a node and returns its URL; a bound below 0 is none.
+// shutAfter starts a gate in front of a node and returns its URL. A negative budget means no limit.
 func shutAfter(t *testing.T, url string, up, down int64) (*gate, string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -71,7 +71,7 @@ func (g *gate) accept(work *sync.WaitGroup) {
 	}
 }
 
-// relay copies until its budget is spent, then holds.
+// relay copies until its budget is spent, then blocks.
 func (g *gate) relay(to, from net.Conn, budget *int64) {
 	buf := make([]byte, 32<<10)
 	for {
@@ -99,10 +99,10 @@ func (g *gate) relay(to, from net.Conn, budget *int64) {
 	}
 }
 
-// plenty is a budget that no test spends: left tells what has passed.
+// plenty is a budget that no test exhausts, so that left can measure the traffic.
 const plenty = 1 << 40
 
-// left is what may still pass to the node.
+// left returns the remaining budget toward the node.
 func (g *gate) left() int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -19,7 +19,7 @@ import (
 	"loggia/transfer/wire"
 )
 
-// routes is every route of package v1, and some that are not there.
+// routes lists every route of package v1, and some that do not exist.
 var routes = []string{
 	"GET /metrics", "GET /v1/status", "GET /v1/events", "GET /v1/regions", "GET /v1/regions/a", "DELETE /v1/regions/a",
 	"GET /v1/members", "DELETE /v1/members/x", "POST /v1/join-tokens", "GET /v1/tokens", "POST /v1/tokens", "DELETE /v1/tokens/x",
@@ -34,7 +34,7 @@ var routes = []string{
 	"GET /", "GET /v1", "GET /v3/status", "GET /debug/pprof/", "GET /peer", "POST /v1/forward", "TRACE /v1/status", "GET /v1/join", "PUT /livez",
 }
 
-// TestHostile sends what no client of ours would.
+// TestHostile sends malformed requests that Loggia's clients never send.
 func TestHostile(t *testing.T) {
 	c := develop(t, "a")
 	base, token := c.address("a"), c.vars["LOGGIA_TOKEN"]
@@ -115,7 +115,7 @@ func TestHostile(t *testing.T) {
 	})
 }
 
-// asking is a well-formed request for a chunk that no disk holds.
+// asking is a well-formed request for a chunk that is in no disk.
 func asking(t *testing.T, span int64) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -127,7 +127,7 @@ func asking(t *testing.T, span int64) []byte {
 	return b.Bytes()
 }
 
-// bodies sends JSON that breaks rules: each is refused with 400 and names the field.
+// bodies sends invalid JSON bodies. Each must get a 400 that names the field.
 func bodies(t *testing.T, c *cluster) {
 	base, token := c.address("a"), c.vars["LOGGIA_TOKEN"]
 	for _, bad := range []struct{ method, path, body, target string }{
@@ -188,7 +188,7 @@ func bodies(t *testing.T, c *cluster) {
 	}
 }
 
-// uploads sends batches that are no batches, commits what is not there, and abandons.
+// uploads sends malformed batches, commits missing data, and aborts an upload.
 func uploads(t *testing.T, c *cluster) {
 	base, token := c.address("a")+"/v1/uploads", c.vars["LOGGIA_TOKEN"]
 	id := uuid.NewString()
@@ -204,7 +204,7 @@ func uploads(t *testing.T, c *cluster) {
 	expect(421, "POST", "/"+id+"/batches", "x")
 	open := fmt.Sprintf(`{"id":%q,"size":%d}`, id, 8*mib)
 	expect(200, "POST", "", open)
-	expect(200, "POST", "", open) // again: the same upload
+	expect(200, "POST", "", open) // repeating it returns the same upload
 	expect(200, "POST", "/"+id+"/open", open)
 	expect(400, "POST", "/"+id+"/open", fmt.Sprintf(`{"id":%q,"size":512}`, uuid.NewString()))
 	for _, body := range []string{"no records", strings.Repeat("\x00", 1000), strings.Repeat("\xff", mib)} {

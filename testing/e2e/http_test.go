@@ -35,14 +35,14 @@ func (c *cluster) web(t *testing.T) *http.Client {
 	return &http.Client{Transport: tr, Timeout: patience}
 }
 
-// answer is what a request got.
+// answer is an HTTP response.
 type answer struct {
 	status int
 	body   string
 	fault  v1.Error
 }
 
-// ask sends a request to a region; token "" sends none.
+// ask sends a request to a region. An empty token sends no credentials.
 func (c *cluster) ask(t *testing.T, method, url, token string, body []byte, header ...string) answer {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader(body))
@@ -84,7 +84,7 @@ func regional(t *testing.T, c *cluster, g, i, v string) {
 	if a := c.ask(t, "PATCH", url, c.vars["LOGGIA_TOKEN"], body); a.status != http.StatusOK {
 		t.Fatalf("PATCH: %d %s", a.status, a.body)
 	}
-	// The write went through another region: both others must hear of it before they are asked.
+	// The write went through another region, so wait until the other two have applied it.
 	for _, region := range []string{"a", "b"} {
 		eventually(t, "the flag in region "+region, func() error {
 			got := read[v1.Version](t, c.at(region), "version", "show", g+"/"+i+"/"+v)
@@ -140,7 +140,7 @@ func (c *cluster) listen(t *testing.T, region, query string) <-chan v1.Event {
 	return events
 }
 
-// heard waits for an event that fits.
+// heard waits for a matching event.
 func heard(t *testing.T, events <-chan v1.Event, what string, fits func(v1.Event) bool) {
 	t.Helper()
 	limit := time.After(patience)

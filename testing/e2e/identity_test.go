@@ -16,7 +16,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// granted is what the token endpoint says.
+// granted is the response of the token endpoint.
 type granted struct {
 	status      int
 	Token       string `json:"access_token"`
@@ -38,14 +38,14 @@ func (c *cluster) post(t *testing.T, region, path string, form url.Values) grant
 	return a
 }
 
-// client logs a program in.
+// client logs in as a service principal.
 func (c *cluster) client(t *testing.T, region, id, secret string) granted {
 	t.Helper()
 	return c.post(t, region, "/adfs/oauth2/token", url.Values{"grant_type": {"client_credentials"}, "client_id": {id}, "client_secret": {secret},
 		"scope": {"https://gallery.loggia/x/.default"}})
 }
 
-// TestIdentity shows programs that log in, what their roles let them do, and that taking these away works everywhere.
+// TestIdentity covers service principal logins, their roles, and revocation on every node.
 func TestIdentity(t *testing.T) {
 	c := develop(t, "a,b")
 	id, secret := c.vars["LOGGIA_CLIENT_ID"], c.vars["LOGGIA_CLIENT_SECRET"]
@@ -94,7 +94,7 @@ func TestIdentity(t *testing.T) {
 	})
 }
 
-// documents are what clients read before they have a token.
+// documents checks the documents that clients read before they have a token.
 func documents(t *testing.T, c *cluster) {
 	for path, want := range map[string]string{
 		"//metadata/endpoints?api-version=2015-01-01":   `"loginEndpoint":"` + c.address("a") + `/adfs"`,
@@ -138,7 +138,7 @@ func roles(t *testing.T, c *cluster, owner user) {
 
 	owner.ok(t, "gallery", "create", "shared", "--location", "a")
 	subscription := "/subscriptions/" + c.vars["LOGGIA_SUBSCRIPTION"]
-	scope := subscription + "/resourcegroups/DEFAULT/providers/microsoft.compute/galleries/shared" // case does not count
+	scope := subscription + "/resourcegroups/DEFAULT/providers/microsoft.compute/galleries/shared" // scopes are case-insensitive
 	made := read[v1.Assignment](t, owner, "acl", "role", "assign", "Reader", p.ClientID, "--scope", scope)
 	if !strings.Contains(made.Scope, "/resourceGroups/") || !strings.Contains(made.Scope, "Microsoft.Compute") {
 		t.Errorf("the scope is not canonical: %s", made.Scope)
@@ -164,7 +164,7 @@ func roles(t *testing.T, c *cluster, owner user) {
 	c.gone(t, it, "gallery", "show", "shared")
 	owner.fails(t, 3, nil, "acl", "role", "unassign", made.ID)
 
-	// Through a group, and disabled: within a moment it is over everywhere.
+	// Grant access through a group, then disable it. Every node must deny access promptly.
 	g := read[v1.Principal](t, owner, "acl", "principal", "create", "readers", "--kind", "group")
 	owner.ok(t, "acl", "group", "add", "readers", p.ClientID)
 	owner.ok(t, "acl", "role", "assign", "Reader", "readers", "--scope", subscription)
@@ -190,7 +190,7 @@ func roles(t *testing.T, c *cluster, owner user) {
 	c.gone(t, it, "whoami")
 }
 
-// gone waits until every node refuses.
+// gone waits until every node denies access.
 func (c *cluster) gone(t *testing.T, u user, args ...string) {
 	t.Helper()
 	for _, region := range []string{"a", "b"} {
@@ -211,7 +211,7 @@ func ownedTokens(t *testing.T, c *cluster, owner user) {
 		t.Errorf("whoami: %+v", me)
 	}
 	robot.fails(t, 4, nil, "gallery", "list")
-	// An owner is not the operator: its own token stands for itself.
+	// An owner is not the operator: its token carries only its own identity.
 	own := read[v1.Token](t, owner, "token", "create", "own")
 	if own.Principal == "" {
 		t.Error("an owner made a token of the operator")
@@ -223,7 +223,7 @@ func ownedTokens(t *testing.T, c *cluster, owner user) {
 	c.gone(t, robot, "whoami")
 }
 
-// TestLoginsAreKeptPrivate holds what the file of logins must be.
+// TestLoginsAreKeptPrivate checks the protection of the credentials file.
 func TestLoginsAreKeptPrivate(t *testing.T) {
 	dir := t.TempDir()
 	u := user{environment(dir, "LOGGIA_ADDRESS=https://127.0.0.1:1")}
@@ -248,8 +248,8 @@ func TestLoginsAreKeptPrivate(t *testing.T) {
 	u.fails(t, 1, []string{"logins.json"}, "whoami")
 }
 
-// TestLoginsWithoutALeader leaves one region of three: programs log in there and read what their roles let them, and what
-// was taken away before stays taken away.
+// TestLoginsWithoutALeader stops two of three regions. In the third, service principals can still log in and read what
+// their roles allow, and earlier revocations still apply.
 func TestLoginsWithoutALeader(t *testing.T) {
 	t.Parallel()
 	s := federate(t, []string{"a", "b", "c"}, nil)
@@ -292,7 +292,7 @@ func TestLoginsWithoutALeader(t *testing.T) {
 	if a := s.client(t, "c", gone.ClientID, gone.ClientSecret); a.status != 401 {
 		t.Errorf("a disabled program: %d", a.status)
 	}
-	s.at("c").with("LOGGIA_TOKEN="+before.Token).fails(t, 7, nil, "gallery", "delete", "g") // what it may is for the leader to say
+	s.at("c").with("LOGGIA_TOKEN="+before.Token).fails(t, 7, nil, "gallery", "delete", "g") // only the leader can decide its permissions
 	for _, region := range []string{"a", "b"} {
 		s.begin(region)
 		s.ready(t, region)

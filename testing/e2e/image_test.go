@@ -15,7 +15,7 @@ import (
 
 const mib = 1 << 20
 
-// image writes a raw disk of so many MiB: half noise, a quarter text, a quarter hole.
+// image writes a raw disk of the given size in MiB: half random data, a quarter text and a quarter hole.
 func image(t *testing.T, path string, size int, seed uint64) string {
 	t.Helper()
 	f, err := os.Create(path)
@@ -73,7 +73,7 @@ func convert(t *testing.T, from, format, path string, options ...string) string 
 	return path
 }
 
-// same fails where two files differ.
+// same fails the test if two files differ.
 func same(t *testing.T, got, want string) {
 	t.Helper()
 	if a, b := flat(t, got), flat(t, want); a != b {

@@ -15,7 +15,8 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestInput gives the command line what breaks a rule: one error that names it, exit 2, nothing changed.
+// TestInput gives the CLI invalid input. Each case must print one error that names the rule, exit with 2 and change
+// nothing.
 func TestInput(t *testing.T) {
 	c := develop(t, "a,b")
 	dir := t.TempDir()
@@ -103,7 +104,7 @@ func TestInput(t *testing.T) {
 	})
 }
 
-// files publishes what is no sound disk image.
+// files publishes files that are not valid disk images.
 func files(t *testing.T, c *cluster, dir, good string) {
 	file := func(name string, b []byte) string {
 		path := filepath.Join(dir, name)
@@ -179,7 +180,7 @@ func files(t *testing.T, c *cluster, dir, good string) {
 	c.ok(t, "gallery", "delete", "x")
 }
 
-// unusual publishes disks that are not named in order, under the longest name there is.
+// unusual publishes disks that are given out of order, under a name of the maximum length.
 func unusual(t *testing.T, c *cluster, dir, good string) {
 	image := "x/" + strings.Repeat("i", 80)
 	five, one := changed(t, good, filepath.Join(dir, "five"), 5), changed(t, good, filepath.Join(dir, "one"), 1)
@@ -196,7 +197,7 @@ func unusual(t *testing.T, c *cluster, dir, good string) {
 	c.ok(t, "gallery", "delete", "x")
 }
 
-// changing writes to an image while it is published: the version never comes to be.
+// changing modifies an image while it is being published. The version must not be created.
 func changing(t *testing.T, c *cluster, dir string) {
 	path := image(t, filepath.Join(dir, "changing.raw"), 40, seeded.Seed(t))
 	cmd := c.command("publish", path, "g/i/4.0.0")
@@ -211,7 +212,7 @@ func changing(t *testing.T, c *cluster, dir string) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	// The file is written to until the command ends: whenever it was opened, it changes after.
+	// Keep writing until the command exits, so that the file changes after the command has opened it.
 	for n := byte(0); ; n++ {
 		edit(t, path, 20*mib, []byte{n})
 		select {

@@ -15,7 +15,7 @@ import (
 	"loggia/api/v1"
 )
 
-// TestJoining shows what does not become a member, and what does not start.
+// TestJoining covers nodes that must not be able to join or start.
 func TestJoining(t *testing.T) {
 	s := federate(t, []string{"a"}, nil)
 	target := strings.TrimPrefix(s.address("a"), "https://")
@@ -60,7 +60,7 @@ func TestJoining(t *testing.T) {
 
 	t.Run("a join that a stranger repeats", func(t *testing.T) {
 		stranger := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
-		for _, m := range read[[]v1.Member](t, s.user, "members") { // everybody who can reach a node can read its id from its certificate
+		for _, m := range read[[]v1.Member](t, s.user, "members") { // anyone who can reach a node can read its id from its certificate
 			body := fmt.Sprintf(`{"token":"00000000-0000-4000-8000-000000000001","secret":"AAAA","knows":1000000,"node":{"ID":%q,"Region":"b","Address":"127.0.0.1:1"}}`, m.ID)
 			req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "https://"+target+"/v1/join", strings.NewReader(body))
 			if err != nil {
@@ -105,7 +105,7 @@ func TestJoining(t *testing.T) {
 	})
 }
 
-// TestRemovingTheLeader: the others choose a new one, and everything goes on. The last node that votes stays.
+// After the leader is removed, the others elect a new one and keep working. The last voter cannot be removed.
 func TestRemovingTheLeader(t *testing.T) {
 	t.Parallel()
 	s := federate(t, []string{"a", "b", "c"}, nil)
@@ -142,7 +142,7 @@ func TestRemovingTheLeader(t *testing.T) {
 	}
 }
 
-// flip changes a letter of base64url.
+// flip changes one character of a base64url string.
 func flip(b byte) string {
 	if b == 'A' {
 		return "B"
@@ -150,7 +150,7 @@ func flip(b byte) string {
 	return "A"
 }
 
-// TestConfiguration starts servers whose configuration breaks rules: exit 2, and every fault is named.
+// TestConfiguration starts servers with invalid configurations. Each must exit with 2 and name every error.
 func TestConfiguration(t *testing.T) {
 	u := user{environment(t.TempDir())}
 	write := func(text string) string {

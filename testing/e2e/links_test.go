@@ -19,7 +19,7 @@ import (
 
 var mostByLinks = regexp.MustCompile(`MiB directly from the store, [0-9.]+ (B|KiB) through the node`)
 
-// bucket is the configuration of a store on a server of its own, that gives links to whom is said.
+// bucket returns the configuration of a store on its own S3 server, with the given audience for presigned URLs.
 func bucket(t *testing.T, kind s3servers.Kind, links string) string {
 	t.Helper()
 	srv := s3servers.Start(t, kind)
@@ -32,7 +32,7 @@ func bucket(t *testing.T, kind s3servers.Kind, links string) string {
 		links, srv.Endpoint, srv.NewBucket(t), srv.Region, srv.CAFile, file)
 }
 
-// TestCopyByLinks copies between real S3 servers past the nodes, unless a limit is on the way or the configuration says no.
+// Replication reads directly from real S3 servers, unless a bandwidth limit applies or the configuration disables it.
 func TestCopyByLinks(t *testing.T) {
 	t.Parallel()
 	s := federate(t, []string{"a", "b", "c"}, map[string]string{"a": bucket(t, s3servers.VersityGW, "all"), "b": bucket(t, s3servers.MinIO, "clients")})
@@ -53,7 +53,7 @@ func TestCopyByLinks(t *testing.T) {
 	for i, c := range []struct {
 		from, to string
 		limit    bool
-		least    float64 // bytes by links
+		least    float64 // minimum bytes read through presigned URLs
 	}{
 		{"a", "b", false, 16 * mib},
 		{"a", "b", true, 0},
@@ -67,7 +67,7 @@ func TestCopyByLinks(t *testing.T) {
 		}
 		way := linked(c.to)
 		if c.least > 0 {
-			// While a first request finds out whether the store can be read from there, the node sends what others ask for.
+			// While the first request probes whether the store is reachable, other requests still go through the node.
 			m := 0
 			eventually(t, "a copy by links from "+c.from+" to "+c.to, func() error {
 				m++
@@ -96,7 +96,8 @@ func TestCopyByLinks(t *testing.T) {
 
 var linkedBytes = regexp.MustCompile(`(?m)^loggia_frames_linked_bytes_total ([0-9.e+]+)$`)
 
-// TestPullByLinks pulls from real S3 servers past the node. A directory does not offer presigned URLs, and then everything comes through the node.
+// A pull reads directly from real S3 servers. A directory store has no presigned URLs, so all its data comes through
+// the node.
 func TestPullByLinks(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -121,13 +122,14 @@ func TestPullByLinks(t *testing.T) {
 	}
 	for _, region := range []string{"b", "c"} {
 		for version, want := range map[string]string{"g/i/1.0.0": one, "g/i/2.0.0": two} {
-			// A frame that lies alone in its pack, and is short, has no link.
+			// A short frame that is alone in its pack gets no presigned URL.
 			if said := pull(t, region, version, want, "--links"); !mostByLinks.MatchString(said) || strings.Contains(said, "direct read failed:") {
 				t.Errorf("region %s, %s: %s", region, version, said)
 			}
 		}
-		// Who is not told to goes there, too, once the store was reached. Until then the node gives what is asked for: of the large disk the first 256 MiB of 384.
-		// On a very busy machine one pull in sixteen still took nothing by links, for a reason that is not known: one time of five is asked for.
+		// By default, a client also reads directly once it has reached the store. Until then the node serves its
+		// requests: the first 256 MiB of the large disk's 384. On a very busy machine, 1 pull in 16 still used no
+		// presigned URL, for an unknown reason. The test therefore requires only 1 success in 5 attempts.
 		said := ""
 		for range 5 {
 			if said = pull(t, region, "g/i/3.0.0", large); strings.Contains(said, "directly from the store") {

@@ -15,7 +15,7 @@ import (
 	"loggia/api/v1"
 )
 
-// TestLogin shows people who log in at an outside issuer.
+// TestLogin covers user logins through an external OIDC provider.
 func TestLogin(t *testing.T) {
 	c := develop(t, "a,b")
 	p := newProvider(t)
@@ -42,7 +42,7 @@ func TestLogin(t *testing.T) {
 		if me.Kind != "User" || me.Name == "" || len(me.Groups) != 1 || me.Expires.IsZero() {
 			t.Errorf("whoami: %+v, want a user in one group", me)
 		}
-		// Her group is Contributor, so she may, but may not give rights.
+		// Her group is Contributor, so she can write but cannot assign roles.
 		alice.ok(t, "gallery", "create", "hers", "--location", "b")
 		alice.fails(t, 4, nil, "acl", "role", "assign", "Owner", me.ID)
 		alice.fails(t, 4, nil, "token", "create", "more")
@@ -129,7 +129,7 @@ func newProvider(t *testing.T) *provider {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		stdin.Close() // it ends with that
+		stdin.Close() // makes it exit
 		if err := cmd.Wait(); err != nil {
 			t.Errorf("the OpenID provider: %v", err)
 		}

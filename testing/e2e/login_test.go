@@ -35,7 +35,7 @@ var buildProvider = sync.OnceValues(func() (string, error) {
 	return out, nil
 })
 
-// browser is a person's: it keeps cookies and trusts the provider.
+// browser returns an HTTP client that keeps cookies and trusts the provider.
 func (p *provider) browser(t *testing.T) *http.Client {
 	t.Helper()
 	pem, err := os.ReadFile(p.ca)
@@ -77,7 +77,7 @@ func (u user) login(t *testing.T, args ...string) *login {
 	return l
 }
 
-// line reads what it tells the person, behind a word.
+// line returns the text that the command prints after a prefix.
 func (l *login) line(t *testing.T, word string) string {
 	t.Helper()
 	text, err := l.says.ReadString('\n')
@@ -87,10 +87,10 @@ func (l *login) line(t *testing.T, word string) string {
 	return strings.TrimSpace(strings.TrimPrefix(text, word))
 }
 
-// ended returns the exit code and everything that it said.
+// ended waits for the command and returns its exit code and output.
 func (l *login) ended() (int, string) {
 	_, _ = io.Copy(io.Discard, l.says)
-	_ = l.cmd.Wait() // the exit code says it
+	_ = l.cmd.Wait() // the caller checks the exit code
 	l.cancel()
 	return l.cmd.ProcessState.ExitCode(), l.rest.String()
 }
@@ -123,7 +123,7 @@ func visit(t *testing.T, b *http.Client, to string) string {
 	return page(t, resp)
 }
 
-// byDevice logs a person in with a code; action is allowed or denied.
+// byDevice logs a user in with a device code. action is "allowed" or "denied".
 func (p *provider) byDevice(t *testing.T, u user, name, action string) (int, string) {
 	t.Helper()
 	l := u.login(t, "--device")
@@ -137,7 +137,7 @@ func (p *provider) byDevice(t *testing.T, u user, name, action string) (int, str
 
 var hidden = regexp.MustCompile(`name="id" value="([^"]+)"`)
 
-// byBrowser logs a person in on this machine.
+// byBrowser logs a user in through a browser on this machine.
 func (p *provider) byBrowser(t *testing.T, u user, name string) (int, string) {
 	t.Helper()
 	l := u.login(t, "--browser")
@@ -154,7 +154,7 @@ func (p *provider) byBrowser(t *testing.T, u user, name string) (int, string) {
 
 var savedTokenText = regexp.MustCompile(`"token": "([^"]+)"`)
 
-// savedToken reads the token out of a person's file of logins.
+// savedToken reads the token from a user's credentials file.
 func savedToken(t *testing.T, u user) string {
 	t.Helper()
 	for _, e := range u.env {

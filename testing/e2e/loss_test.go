@@ -13,7 +13,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestLoss kills the home region of a version, with -9, and goes on without it.
+// The test kills a version's home region with SIGKILL and checks that the others keep working.
 func TestLoss(t *testing.T) {
 	t.Parallel()
 	s := federate(t, []string{"a", "b", "c"}, nil)
@@ -30,7 +30,7 @@ func TestLoss(t *testing.T) {
 	t.Run("a write from a surviving region", func(t *testing.T) {
 		began := time.Now()
 		s.at("b").ok(t, "gallery", "create", "after")
-		// How fast a leader follows is measured in cluster/consensus, in virtual time: here the machine may be busy.
+		// Failover time is not checked, because the machine may be busy. cluster/consensus measures it in virtual time.
 		if took := time.Since(began); took > patience {
 			t.Errorf("the write took %v", took)
 		}
@@ -67,7 +67,7 @@ func TestLoss(t *testing.T) {
 	t.Run("no leader", func(t *testing.T) { leaderless(t, s, dir, one, two) })
 }
 
-// planned stops the leader's region with SIGTERM: the next write waits for nothing.
+// planned stops the leader's region with SIGTERM. The next write must not be delayed.
 func planned(t *testing.T, s *servers) {
 	first := s.leader(t, "b")
 	other := map[string]string{"a": "b", "b": "c", "c": "a"}[first]
@@ -84,7 +84,7 @@ func planned(t *testing.T, s *servers) {
 	s.ready(t, first)
 }
 
-// leaderless leaves one region of three: it reads and pulls, and refuses to write with exit 7.
+// leaderless stops two of three regions. Reads and pulls must work in the third, and writes must exit with 7.
 func leaderless(t *testing.T, s *servers, dir, one, two string) {
 	s.at("c").ok(t, "gallery", "create", "strict", "--max-stale", "10s")
 	s.at("c").ok(t, "publish", one, "strict/i/1.0.0", "--wait", "local")

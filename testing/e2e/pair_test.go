@@ -22,9 +22,9 @@ import (
 // pair is a region b of two nodes and one store, in a cluster of three regions.
 type pair struct {
 	*servers
-	line  *gate // between the two and their store
+	line  *gate // between the two nodes and their store
 	two   *daemon
-	b2    user // of the second node
+	b2    user // a client of the second node
 	nodes map[string]*daemon
 }
 
@@ -56,8 +56,8 @@ func newPair(t *testing.T) *pair {
 	return &pair{servers: s, line: line, two: two, b2: b2, nodes: nodes}
 }
 
-// TestPausedHolder stops the process of a node that takes an upload in. The other one takes its place and finishes; then the first goes on, with its client, as if
-// nothing had been.
+// The test suspends the node that is receiving an upload. The other node takes over and finishes it. The first node and
+// its client then resume, unaware of the takeover.
 func TestPausedHolder(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
@@ -94,7 +94,7 @@ func TestPausedHolder(t *testing.T) {
 	}
 	one.signal(t, syscall.SIGCONT)
 	select {
-	case err := <-ended: // it may say that the version exists already
+	case err := <-ended: // it may report that the version already exists
 		t.Logf("the first client: %v\n%s", err, &said)
 	case <-time.After(patience):
 		t.Error("the first client did not end")
@@ -110,14 +110,14 @@ func TestPausedHolder(t *testing.T) {
 		same(t, out, file)
 	}
 	counts, _ := check(t, p.b2, 0, "--region", "b")
-	delete(counts, "orphaned") // what the first node wrote under its old claim: it is nobody's
+	delete(counts, "orphaned") // what the first node wrote under its expired lease is unreferenced
 	if len(counts) != 0 {
 		t.Errorf("a check of the region found %v", counts)
 	}
 }
 
-// TestTwoNodes has a region of two nodes and one store: each replica is made by one of them, and
-// when that one stands still or dies in the middle the other goes on.
+// TestTwoNodes runs a region with two nodes and one store. One node builds each replica, and the other takes over if
+// that node hangs or dies.
 func TestTwoNodes(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
@@ -140,7 +140,7 @@ func TestTwoNodes(t *testing.T) {
 		}
 	})
 
-	// The claim of who is dead, or stands still, stands for its lease, 2 minutes: nobody can know that it is not only slow.
+	// The lease of a dead or suspended node stays valid for 2 minutes, because the node might only be slow.
 	completes := func(t *testing.T, name string) v1.VersionStatus {
 		var st v1.VersionStatus
 		within(t, 4*time.Minute, "the other node to go on", func() error {
@@ -160,7 +160,7 @@ func TestTwoNodes(t *testing.T) {
 		line.slow.Store(0)
 		done := completes(t, "g/paused/1.0.0")
 		worker.signal(t, syscall.SIGCONT)
-		for name, u := range map[string]user{"one": s.at("b"), "two": b2} { // the first answer of who was stopped comes when it has looked around
+		for name, u := range map[string]user{"one": s.at("b"), "two": b2} { // the resumed node responds only after it has caught up
 			out := filepath.Join(dir, name)
 			u.ok(t, "pull", "g/paused/1.0.0", "-o", out)
 			same(t, out, file)
@@ -173,7 +173,7 @@ func TestTwoNodes(t *testing.T) {
 			t.Errorf("the copy was %+v\nand is %+v", replicas(done, "b"), now)
 		}
 		counts, _ := check(t, b2, 0, "--region", "b")
-		delete(counts, "orphaned") // what was written under the old claim: the other node took most of it over
+		delete(counts, "orphaned") // written under the expired lease; the other node reused most of it
 		if len(counts) != 0 {
 			t.Errorf("a check of the region found %v", counts)
 		}
@@ -195,7 +195,7 @@ func TestTwoNodes(t *testing.T) {
 	})
 }
 
-// copying publishes a file in region a and has region b copy it over a slow line. It returns the node that does.
+// copying publishes a file in region a and replicates it to b over a slow link. It returns the replicating node.
 func (p *pair) copying(t *testing.T, file, name string) (worker string) {
 	t.Helper()
 	p.ok(t, "publish", file, name, "--regions", "a", "--base", "")
@@ -213,7 +213,7 @@ func (p *pair) copying(t *testing.T, file, name string) (worker string) {
 	return worker
 }
 
-// replicas are those of a region.
+// replicas returns the replicas in a region.
 func replicas(s v1.VersionStatus, region string) []v1.Replica {
 	for _, r := range s.Regions {
 		if r.Region == region {

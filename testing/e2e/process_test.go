@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// patience is how long a test waits for anything that must come.
+// patience is the timeout for anything that a test waits for.
 const patience = 60 * time.Second
 
-// eventually waits until ok returns nil and fails with its last error when that takes too long.
+// eventually waits until ok returns nil. On timeout, it fails the test with the last error.
 func eventually(t *testing.T, what string, ok func() error) {
 	t.Helper()
 	within(t, patience, what, ok)
@@ -42,7 +42,7 @@ func within(t *testing.T, limit time.Duration, what string, ok func() error) {
 	}
 }
 
-// environment is the test's own without anything of Loggia's, and with state in a directory.
+// environment returns the test's environment without Loggia's variables, and with local state in a directory.
 func environment(state string, more ...string) []string {
 	var env []string
 	for _, v := range os.Environ() {
@@ -75,7 +75,7 @@ func start(t *testing.T, log string, args ...string) *daemon {
 	d := &daemon{cmd: exec.Command(loggia, args...), log: log, done: make(chan struct{})}
 	d.cmd.Env = environment(filepath.Dir(log))
 	d.cmd.Stdout, d.cmd.Stderr = f, f
-	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // a test process that is killed leaves none behind
+	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // kill the child if the test process dies
 	started := make(chan error)
 	go func() { // ends with the process
 		runtime.LockOSThread() // the signal comes when this thread ends, not the process (go.dev/issue/27505)
@@ -108,7 +108,7 @@ func (d *daemon) running() bool {
 	}
 }
 
-// sound fails the test where the daemon's log tells of a data race or a panic.
+// sound fails the test if the daemon's log contains a data race or a panic.
 func (d *daemon) sound(t *testing.T) {
 	t.Helper()
 	b, err := os.ReadFile(d.log)
@@ -155,7 +155,7 @@ func (d *daemon) signal(t *testing.T, s syscall.Signal) {
 	}
 }
 
-// ended waits for a daemon that must end by itself and returns its exit code and what it wrote.
+// ended waits for a daemon to exit on its own, and returns its exit code and output.
 func (d *daemon) ended(t *testing.T) (int, string) {
 	t.Helper()
 	select {
@@ -170,7 +170,7 @@ func (d *daemon) ended(t *testing.T) (int, string) {
 	return d.cmd.ProcessState.ExitCode(), string(b)
 }
 
-// user is somebody with a shell: an environment, and commands that run in it.
+// user runs commands with a given environment.
 type user struct {
 	env []string
 }
@@ -178,7 +178,7 @@ type user struct {
 // with returns the same user with other settings.
 func (u user) with(env ...string) user { return user{append(append([]string(nil), u.env...), env...)} }
 
-// value is that of a setting; the last one counts.
+// value returns the last value of an environment variable.
 func (u user) value(name string) (value string) {
 	for _, e := range u.env {
 		if v, ok := strings.CutPrefix(e, name+"="); ok {
@@ -188,7 +188,7 @@ func (u user) value(name string) (value string) {
 	return value
 }
 
-// result is what a command left.
+// result is a command's exit code and output.
 type result struct {
 	t    *testing.T
 	args []string
@@ -197,14 +197,14 @@ type result struct {
 	err  string
 }
 
-// command makes a command that has not begun.
+// command returns a command that has not been started.
 func (u user) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(loggia, args...)
 	cmd.Env = u.env
 	return cmd
 }
 
-// run runs the program to its end, which must come in bounded time.
+// run runs the program to completion, with a timeout.
 func (u user) run(t *testing.T, args ...string) result {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
@@ -237,7 +237,7 @@ func (u user) ok(t *testing.T, args ...string) string {
 	return strings.TrimSpace(r.out)
 }
 
-// fails expects an exit code and one message that holds every text.
+// fails expects an exit code and a single error message that contains every text.
 func (u user) fails(t *testing.T, code int, texts []string, args ...string) {
 	t.Helper()
 	u.run(t, args...).failed(code, texts...)

@@ -2,5 +2,5 @@
 
 package e2e
 
-// buildFlags make the program under test watch for data races, too.
+// buildFlags enable the race detector in the program under test.
 var buildFlags = []string{"-race"}

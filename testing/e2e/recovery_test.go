@@ -16,12 +16,13 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestRecovery loses three of five regions for good, with -9. One of the two that are left goes on alone, the other one follows it while it runs, and nobody hears the lost ones when they come back.
+// TestRecovery kills three of five regions. One survivor is recovered on its own, and the other rejoins it without a
+// restart. The lost nodes are rejected when they return.
 func TestRecovery(t *testing.T) {
 	t.Parallel()
 	s := federateWith(t, []string{"a", "b", "c", "d", "e"}, nil, "collection: {grace: 100ms}\n")
 	dir, n := t.TempDir(), seeded.Seed(t)
-	ca, err := os.ReadFile(s.vars["LOGGIA_CACERT"]) // it lies with the first region, which is lost
+	ca, err := os.ReadFile(s.vars["LOGGIA_CACERT"]) // it is in the directory of the first region, which will be lost
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +52,7 @@ func TestRecovery(t *testing.T) {
 		return append([]string{"operator", "recover", "--data", filepath.Join(s.home(region), "node")}, more...)
 	}
 	t.Run("what is refused", func(t *testing.T) {
-		d.fails(t, 1, []string{"another process"}, recover("d", "--lost", "a,b,c", "--yes")...) // it runs
+		d.fails(t, 1, []string{"another process"}, recover("d", "--lost", "a,b,c", "--yes")...) // the node is still running
 		s.daemons["d"].stop(t)
 		d.fails(t, 5, []string{"3 of 5", "still form a quorum"}, recover("d", "--lost", "a,b", "--yes")...)
 		d.fails(t, 5, []string{"5 of 5"}, recover("d", "--yes")...)
@@ -80,7 +81,7 @@ func TestRecovery(t *testing.T) {
 	t.Run("collection waits for an operator", func(t *testing.T) {
 		d.fails(t, 5, []string{"gc on"}, "operator", "collect", "--region", "d")
 		d.ok(t, "operator", "collect", "on")
-		for _, r := range []string{"d", "e"} { // the one was started again, the other one was not
+		for _, r := range []string{"d", "e"} { // only one of them was restarted
 			d.ok(t, "operator", "collect", "--region", r)
 			check(t, d, 0, "--region", r)
 		}
@@ -129,12 +130,12 @@ func TestRestore(t *testing.T) {
 	if st, err := os.Stat(file); err != nil || st.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v: the backup holds secrets", st.Mode(), err)
 	}
-	s.ok(t, "publish", two, "g/i/2.0.0") // the backup knows nothing of it
+	s.ok(t, "publish", two, "g/i/2.0.0") // not in the backup
 	t.Run("who may", func(t *testing.T) {
 		p := read[v1.Principal](t, s.user, "acl", "principal", "create", "builder", "--secret=false")
 		s.ok(t, "acl", "role", "assign", "Contributor", p.ID, "--scope", "/")
 		builder := s.with("LOGGIA_TOKEN=" + read[v1.Token](t, s.user, "token", "create", "builder", "--principal", p.ID).Secret)
-		builder.ok(t, "members") // it may nearly everything
+		builder.ok(t, "members") // it has nearly all permissions
 		builder.fails(t, 4, nil, "operator", "backup", filepath.Join(dir, "stolen"))
 		if _, err := os.Stat(filepath.Join(dir, "stolen")); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("a file is there: %v", err)
@@ -186,7 +187,7 @@ func TestRestore(t *testing.T) {
 	check(t, s.user, 0, "--region", "a", "--quick")
 }
 
-// lose kills a region's node and removes its data folder. It returns the CA that clients know.
+// lose kills a region's node and removes its data directory. It returns the CA that clients trust.
 func (s *servers) lose(t *testing.T, region string) string {
 	t.Helper()
 	ca, err := os.ReadFile(s.vars["LOGGIA_CACERT"])
@@ -200,7 +201,7 @@ func (s *servers) lose(t *testing.T, region string) string {
 	return string(ca)
 }
 
-// TestRestoreOfLongAgo: since the backup the packs that it knows were compacted, and deleted. It is restored twice.
+// The packs that the backup refers to have since been compacted and deleted. The test restores that backup twice.
 func TestRestoreOfLongAgo(t *testing.T) {
 	t.Parallel()
 	s := federateWith(t, []string{"a"}, nil, "collection: {grace: 50ms}\nchecks: {period: 0s}\n")
@@ -225,7 +226,7 @@ func TestRestoreOfLongAgo(t *testing.T) {
 		t.Fatal("no pack was deleted: this shows nothing")
 	}
 
-	for range 2 { // what the first life of the backup has written is there in the second, too
+	for range 2 { // the second restore also finds what was written after the first
 		s.lose(t, "a")
 		s.ok(t, "operator", "restore", file, "--config", s.conf["a"])
 		s.begin("a")
@@ -238,7 +239,7 @@ func TestRestoreOfLongAgo(t *testing.T) {
 			return nil
 		})
 		same(t, out, two)
-		check(t, s.user, 9, "--region", "a") // what only the first version had is gone, and the backup has its name
+		check(t, s.user, 9, "--region", "a") // the backup lists the first version, but its unique data is gone
 		s.ok(t, "version", "delete", "g/i/1.0.0")
 		check(t, s.user, 0, "--region", "a")
 		s.ok(t, "operator", "collect", "on")

@@ -13,8 +13,8 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestWhatIsLeftOfLostCopies: no copy of a version is whole any more, as a person let both go. That is said of it; and as each region still has what the
-// other lacks, both are made whole from what is left.
+// The test damages both replicas of a version, and its status must report that. Each region still has what the other
+// lacks, so both replicas are repaired from the remaining data.
 func TestWhatIsLeftOfLostCopies(t *testing.T) {
 	c := develop(t, "a,b", "--checks-period", "0")
 	dir := t.TempDir()
@@ -27,7 +27,7 @@ func TestWhatIsLeftOfLostCopies(t *testing.T) {
 	c.ok(t, "publish", two, version, "--base", "g/i/1.0.0", "--regions", "a,b")
 	c.ok(t, "version", "delete", "g/i/1.0.0")
 
-	// The one loses what the first version brought, the other what the second did.
+	// One region loses the first version's data, and the other loses the second's.
 	for _, p := range c.packs(t, "a") {
 		if !slices.Contains(first["a"], p) {
 			remove(t, p)
@@ -37,10 +37,10 @@ func TestWhatIsLeftOfLostCopies(t *testing.T) {
 		remove(t, p)
 	}
 	for _, way := range [][2]string{{"a", "b"}, {"b", "a"}} {
-		c.ok(t, "limit", "set", "64KiB/s", "--from", way[0], "--to", way[1]) // neither is whole before the other is given up
+		c.ok(t, "limit", "set", "64KiB/s", "--from", way[0], "--to", way[1]) // neither replica is repaired before the other is marked as damaged
 	}
 	c.run(t, "verify", "--region", "b", "--repair")
-	c.ok(t, "pause", version, "--region", "b") // what is under way there knows of a whole copy yet
+	c.ok(t, "pause", version, "--region", "b") // a running repair there still assumes a complete source
 	c.run(t, "verify", "--region", "a", "--repair")
 	why := func(want string) func() error {
 		return func() error {
@@ -76,7 +76,7 @@ func remove(t *testing.T, path string) {
 	}
 }
 
-// TestAStoreWithoutItsIdentity: a store that lost the object which says whose it is comes back as the one that it was, with all that it holds.
+// A store that lost its identity object must be recognized as the same store, with all its data.
 func TestAStoreWithoutItsIdentity(t *testing.T) {
 	s := federate(t, []string{"a"}, nil)
 	dir := t.TempDir()

@@ -10,7 +10,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestResume kills the command line in the middle of a transfer; the same command goes on.
+// TestResume kills the CLI during a transfer. Running the same command again resumes it.
 func TestResume(t *testing.T) {
 	c := develop(t, "a")
 	dir := t.TempDir()

@@ -12,8 +12,8 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestVanished lets a client's machine vanish without a word in the middle of a publish: its
-// connections stay open for ever. The same publish from elsewhere goes on and is not held up.
+// A client disappears during a publish and leaves its connections open. The same publish from another machine must
+// resume without delay.
 func TestVanished(t *testing.T) {
 	t.Parallel()
 	c := develop(t, "a")
@@ -24,7 +24,7 @@ func TestVanished(t *testing.T) {
 	c.ok(t, "verify", file, "g/i/1.0.0")
 }
 
-// killed starts a command, waits until the gate has closed on it, and kills it.
+// killed starts a command, waits until the gate blocks it, and kills it.
 func killed(t *testing.T, g *gate, cmd *exec.Cmd) {
 	t.Helper()
 	if err := cmd.Start(); err != nil {

@@ -30,7 +30,7 @@ func (c *cluster) join(t *testing.T, name string) (program, user) {
 	return p, c.with("LOGGIA_TOKEN=" + a.Token)
 }
 
-// TestRights shows people who may do some things with some galleries, and that nothing else is open to them.
+// TestRights checks that users with roles on some galleries can do exactly what those roles allow.
 func TestRights(t *testing.T) {
 	c := develop(t, "a,b")
 	dir := t.TempDir()
@@ -52,9 +52,9 @@ func TestRights(t *testing.T) {
 		p.ok(t, "publish", disk, "ours/new/1.0.0")
 		p.ok(t, "pull", "ours/base/1.0.1", "-o", filepath.Join(dir, "p"))
 		p.fails(t, 4, nil, "publish", disk, "secret/base/1.0.1")
-		p.fails(t, 4, nil, "publish", disk, "ours/base/1.0.2", "--base", "secret/base/1.0.0") // whose chunks it may not know of
+		p.fails(t, 4, nil, "publish", disk, "ours/base/1.0.2", "--base", "secret/base/1.0.0") // it must not learn about those chunks
 		p.fails(t, 4, nil, "publish", disk, "fresh/base/1.0.0")
-		p.fails(t, 4, []string{"blobs/read"}, "import", "https://vault.example/x", "ours/new/2.0.0", "--account", "vault") // the operator's credentials
+		p.fails(t, 4, []string{"blobs/read"}, "import", "https://vault.example/x", "ours/new/2.0.0", "--account", "vault") // that would use the operator's credentials
 		p.fails(t, 4, nil, "pull", "secret/base/1.0.0", "-o", filepath.Join(dir, "no"))
 	})
 	t.Run("a reader", func(t *testing.T) {
@@ -130,8 +130,7 @@ func (c *cluster) raw(t *testing.T, u user, method, path, body string) (int, str
 
 var routeVariable = regexp.MustCompile(`\{(\w+)\}`)
 
-// everyRoute walks the table against a real node with somebody who has no role: what exists, and what does not, answers
-// the same.
+// everyRoute calls every route as a user without a role. Existing and missing resources must give the same response.
 func everyRoute(t *testing.T, c *cluster, nobody user) {
 	exists := map[string]string{"g": "secret", "i": "base", "v": "1.0.0", "lun": "os", "region": "a", "group": "default"}
 	for _, route := range (v1routes.Handlers{}).Table() {

@@ -14,8 +14,8 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestS3Stores runs regions on real S3 servers. One of them becomes slow, then refuses: that has a
-// name, the other regions go on, and nothing is lost.
+// TestS3Stores runs regions on real S3 servers. One server becomes slow and then fails. The failure must be reported,
+// the other regions must keep working, and no data may be lost.
 func TestS3Stores(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -53,7 +53,7 @@ func TestS3Stores(t *testing.T) {
 		two, three := disk("two", 1), disk("three", 2)
 		line.slow.Store(int64(40 * time.Millisecond))
 		s.ok(t, "publish", two, "g/i/2.0.0", "--regions", "a,b,c", "--wait", "2")
-		s.ok(t, "publish", three, "g/i/3.0.0", "--regions", "a,c") // is not held up
+		s.ok(t, "publish", three, "g/i/3.0.0", "--regions", "a,c") // must not be delayed
 		s.ok(t, "wait", "g/i/2.0.0", "--timeout", "90s")
 		pulled(t, "b", "g/i/2.0.0", two)
 		line.slow.Store(0)

@@ -33,8 +33,8 @@ func port(t *testing.T) string {
 	return address
 }
 
-// federate starts a cluster of processes: the first founds it, the others join by token. store may
-// name another directory than the default for a region's store, or be the YAML of a store, "- ...".
+// federate starts a cluster of server processes. The first bootstraps it, and the others join with a token. store may
+// override a region's store with a directory, or with YAML that starts with "- ".
 func federate(t *testing.T, regions []string, store map[string]string) *servers {
 	t.Helper()
 	return federateWith(t, regions, store, "")
@@ -99,7 +99,7 @@ func (s *servers) begin(region string) {
 	s.daemons[region] = start(s.t, filepath.Join(s.home(region), "log"), "server", "--config", s.conf[region])
 }
 
-// found waits for the operator's token of a new cluster.
+// found waits for the operator token of a new cluster.
 func (s *servers) found(t *testing.T, region string) {
 	t.Helper()
 	ca, token := filepath.Join(s.home(region), "node", "ca.crt"), []byte(nil)
@@ -144,7 +144,7 @@ func (s *servers) ready(t *testing.T, region string) {
 	})
 }
 
-// voting waits until every region has its vote.
+// voting waits until every region is a voter.
 func (s *servers) voting(t *testing.T) {
 	t.Helper()
 	eventually(t, "every region to vote", func() error {
@@ -161,7 +161,7 @@ func (s *servers) voting(t *testing.T) {
 	})
 }
 
-// leader names the region that leads, as another one sees it.
+// leader returns the leader's region, as seen from another region.
 func (s *servers) leader(t *testing.T, seenFrom string) string {
 	t.Helper()
 	region := ""

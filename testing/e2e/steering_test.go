@@ -16,7 +16,7 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestSteering limits, pauses and frees a copy while it runs, and looks at it from a third region.
+// The test limits, pauses and resumes a running replication, and observes it from a third region.
 func TestSteering(t *testing.T) {
 	t.Parallel()
 	s := federate(t, []string{"a", "b", "c"}, nil)
@@ -54,7 +54,8 @@ func TestSteering(t *testing.T) {
 	began := time.Now()
 	eventually(t, "four more MiB under the limit", func() error {
 		now := copyOf()
-		// One-sided, so that a busy machine fails nothing: two frames on their way and a burst may come beside the limit.
+		// Check only the upper bound, so that a busy machine does not fail the test. Allow for a burst and two frames
+		// in flight.
 		if most := int64(time.Since(began).Seconds()*mib) + 2*mib; now.Sent-before.Sent > most {
 			t.Fatalf("%d bytes in %v under a limit of 1 MiB/s", now.Sent-before.Sent, time.Since(began))
 		}
@@ -111,7 +112,7 @@ func TestSteering(t *testing.T) {
 	s.fails(t, 3, nil, "limit", "remove", "--from", "a", "--to", "b")
 }
 
-// growing waits until events tell twice of more bytes that came to a region.
+// growing waits for two events that report progress in a region.
 func growing(t *testing.T, u user, version, region string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -127,7 +128,7 @@ func growing(t *testing.T, u user, version, region string) {
 	}
 	defer func() { cancel(); _ = cmd.Wait() }() // it was killed
 	sent := int64(0)
-	for events, more := json.NewDecoder(out), 0; more < 3; { // the first one is what there was
+	for events, more := json.NewDecoder(out), 0; more < 3; { // the first event is the initial state
 		var e v1.Event
 		if err := events.Decode(&e); err != nil {
 			t.Fatalf("after %d events with more bytes, the last with %d: %v", more, sent, err)

@@ -71,7 +71,7 @@ func TestStory(t *testing.T) {
 			}
 		}
 		seeded := filepath.Join(dir, "seeded")
-		for _, p := range []struct{ version, seed, want string }{{"g/i/1.0.1", one, two}, {"g/i/1.0.0", seeded, one}} { // the second takes from what it replaces
+		for _, p := range []struct{ version, seed, want string }{{"g/i/1.0.1", one, two}, {"g/i/1.0.0", seeded, one}} { // the second pull reuses the file that it replaces
 			r := c.at("c").run(t, "pull", p.version, "--seed", p.seed, "-o", seeded)
 			if r.code != 0 || strings.Contains(r.err, " 0 B reused") || !strings.Contains(r.err, "reused") {
 				t.Errorf("pull %s with the seed %s: exit %d: %s", p.version, p.seed, r.code, r.err)
@@ -103,7 +103,7 @@ func TestStory(t *testing.T) {
 	t.Run("delete", func(t *testing.T) { erase(t, c, one) })
 }
 
-// latest holds the regional flag against the global one.
+// latest checks how the regional and global exclude-from-latest flags interact.
 func latest(t *testing.T, c *cluster, file string) {
 	publish := func(name string, more ...string) {
 		c.ok(t, append([]string{"publish", file, name, "--regions", "a,b", "--base", "g/i/1.0.0"}, more...)...)
@@ -135,7 +135,7 @@ func latest(t *testing.T, c *cluster, file string) {
 	c.at("c").fails(t, 3, []string{"latest"}, "version", "show", "g/latest/latest")
 }
 
-// retarget changes where a version is wanted.
+// retarget changes a version's target regions.
 func retarget(t *testing.T, c *cluster, file string) {
 	c.ok(t, "publish", file, "g/moves/1.0.0", "--regions", "a", "--base", "g/i/1.0.0")
 	c.fails(t, 2, []string{"3 regions", "targets only 2"}, "version", "update", "g/moves/1.0.0", "--regions", "a,c=2", "--wait", "3")
@@ -168,7 +168,7 @@ func retarget(t *testing.T, c *cluster, file string) {
 	same(t, out, file)
 }
 
-// erase deletes from the leaves up and sees every region forget at once.
+// erase deletes the resources bottom up, and checks that they disappear from every region at once.
 func erase(t *testing.T, c *cluster, file string) {
 	c.ok(t, "publish", file, "gone/i/1.0.0", "--regions", "a,b,c", "--base", "g/i/1.0.0")
 	c.fails(t, 5, []string{"version"}, "image", "delete", "gone/i")
@@ -183,7 +183,7 @@ func erase(t *testing.T, c *cluster, file string) {
 	c.ok(t, "image", "delete", "gone/i")
 	c.ok(t, "gallery", "delete", "gone")
 	c.fails(t, 3, nil, "gallery", "show", "gone")
-	// The chunks are shared with a version that lives on.
+	// The chunks are shared with a version that still exists.
 	out := filepath.Join(t.TempDir(), "out")
 	c.at("c").ok(t, "pull", "g/i/1.0.0", "-o", out)
 	same(t, out, file)

@@ -10,10 +10,10 @@ import (
 	"loggia/gallery"
 )
 
-// regions have a letter each. The one in the middle has two nodes with one store.
+// Each region is named by one letter. The middle one has two nodes that share a store.
 var regions, nodes = []string{"a", "b", "c"}, []string{"a1", "b1", "b2", "c1"}
 
-// prepare makes what people publish into.
+// prepare creates the resources that the users publish into.
 func (c *cluster) prepare() {
 	c.t.Helper()
 	cl := c.client("a")
@@ -27,7 +27,7 @@ func (c *cluster) prepare() {
 	}
 }
 
-// open has everybody publish once more: what was mended serves again.
+// open has every user publish once more, to check that the cluster works after the faults.
 func (c *cluster) open(people []*person) {
 	for _, m := range c.nodes {
 		c.ready(m)
@@ -41,7 +41,7 @@ func (c *cluster) open(people []*person) {
 	}
 }
 
-// sound holds the cluster against what people were told.
+// sound verifies the cluster against the acknowledged writes.
 func (c *cluster) sound(b *book) {
 	for _, e := range b.gone() {
 		cl := c.client(e.targets[0])

@@ -29,7 +29,7 @@ import (
 	"loggia/testing/harness/simnet"
 )
 
-// cluster is region nodes as `loggia server` runs them, on a simulated network. It lives in a synctest bubble.
+// cluster runs nodes as `loggia server` does, on a simulated network inside a synctest bubble.
 type cluster struct {
 	t       *testing.T
 	net     *simnet.Network
@@ -38,7 +38,7 @@ type cluster struct {
 	nodes   []*machine
 	regions map[string]*region
 	token   string
-	ca      string // file that outlives the nodes' folders
+	ca      string // a copy of the CA file that outlives the nodes' directories
 
 	addressMu sync.Mutex // guards changes of machine.ip against clients that read it
 	moves     int
@@ -46,10 +46,10 @@ type cluster struct {
 	lost      []string     // versions whose last copy was on a lost store
 }
 
-// region is what outlives its nodes.
+// region holds the parts of a region that outlive its nodes.
 type region struct {
 	store  *faults.Store
-	person *simnet.Host // somebody there
+	person *simnet.Host // the host of the region's clients
 }
 
 // machine runs one node.
@@ -62,7 +62,7 @@ type machine struct {
 	log    *os.File
 	life   *faults.Store // the region's store as the running node sees it
 	host   *simnet.Host
-	skew   time.Duration // of its clock, from the next start on
+	skew   time.Duration // clock skew, applied at the next start
 }
 
 const (
@@ -74,7 +74,7 @@ const (
 	keyCacheTTL = 20 * time.Second
 )
 
-// found starts a cluster of nodes, each with the name of its region and a number.
+// found bootstraps a cluster. Each node is named by its region and a number.
 func found(t *testing.T, seed uint64, names ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: simnet.New(seed, distance), began: time.Now(), dir: t.TempDir(), regions: map[string]*region{}}
@@ -127,7 +127,7 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 // backups returns the directory to which all nodes write their scheduled backups.
 func (c *cluster) backups() string { return filepath.Join(c.dir, "backups") }
 
-// keys keeps what clients need.
+// keys saves the credentials that clients need.
 func (c *cluster) keys(dir member.Dir) {
 	c.t.Helper()
 	token, err := os.ReadFile(dir.TokenFile())
@@ -138,7 +138,7 @@ func (c *cluster) keys(dir member.Dir) {
 	}
 }
 
-// start starts a node with what its folder holds.
+// start starts a node from its data directory.
 func (c *cluster) start(m *machine) {
 	c.t.Helper()
 	if err := c.tryStart(m); err != nil {
@@ -175,7 +175,7 @@ func (c *cluster) tryStart(m *machine) error {
 	return err
 }
 
-// stop ends a node as a planned stop does.
+// stop shuts a node down gracefully.
 func (c *cluster) stop(m *machine) {
 	c.t.Helper()
 	if err := m.Stop(); err != nil {
@@ -185,7 +185,7 @@ func (c *cluster) stop(m *machine) {
 	c.lastStop.Store(time.Now().UnixNano())
 }
 
-// close ends all that runs.
+// close stops all nodes.
 func (c *cluster) close() {
 	c.net.HealAll()
 	for _, m := range c.nodes {
@@ -196,10 +196,10 @@ func (c *cluster) close() {
 	if c.t.Failed() {
 		c.tell()
 	}
-	<-time.After(2 * time.Minute) // connections and probes under way outlive who made them
+	<-time.After(2 * time.Minute) // connections and probes in flight outlive their nodes
 }
 
-// tell shows the ends of the nodes' logs.
+// tell logs the end of each node's log.
 func (c *cluster) tell() {
 	for _, m := range c.nodes {
 		f, err := os.Open(filepath.Join(c.dir, m.name+".log"))
@@ -215,7 +215,7 @@ func (c *cluster) tell() {
 	}
 }
 
-// client is somebody in a region, at their region's nodes.
+// client returns a client in a region that uses that region's nodes.
 func (c *cluster) client(region string) *client.Client {
 	host := c.regions[region].person
 	var at []string
@@ -229,18 +229,18 @@ func (c *cluster) client(region string) *client.Client {
 	cl, err := client.New(client.Options{Addresses: at, Token: c.token, CACert: c.ca,
 		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return host.Dial(ctx, addr) }})
 	if err != nil {
-		panic(err) // people call this, too, each in a goroutine of their own
+		panic(err) // may run outside the test's goroutine
 	}
 	return cl
 }
 
-// note writes what happens into the test's log, with the time since the beginning.
+// note logs an event with the elapsed time.
 func (c *cluster) note(format string, args ...any) {
 	c.t.Helper()
 	c.t.Logf("%8s  "+format, append([]any{time.Since(c.began).Round(time.Second)}, args...)...)
 }
 
-// within polls a condition in virtual time, less and less often, and returns its last error where it does not come.
+// within polls a condition in virtual time with backoff, and returns its last error on timeout.
 func (c *cluster) within(limit time.Duration, ok func() error) error {
 	began := time.Now()
 	for pause := 100 * time.Millisecond; ; pause = min(pause*5/4, time.Minute) {

@@ -23,7 +23,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// book is what people were told: a version that was acknowledged is there until somebody deletes it.
+// book records the acknowledged versions. Each must exist until a user deletes it.
 type book struct {
 	mu       sync.Mutex
 	versions []*entry
@@ -34,8 +34,8 @@ type entry struct {
 	name    string
 	targets []string
 	disk    servetest.Disk
-	deleted bool // or somebody has tried to
-	gone    bool // that was acknowledged
+	deleted bool // a deletion was attempted
+	gone    bool // the deletion was acknowledged
 }
 
 func (b *book) add(e *entry) {
@@ -44,7 +44,7 @@ func (b *book) add(e *entry) {
 	b.versions = append(b.versions, e)
 }
 
-// kept returns the versions that nobody has tried to delete.
+// kept returns the versions whose deletion was never attempted.
 func (b *book) kept() (out []*entry) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -68,7 +68,7 @@ func (b *book) gone() (out []*entry) {
 	return out
 }
 
-// take chooses a kept version, to be deleted or not.
+// take picks a kept version, and optionally marks it as being deleted.
 func (b *book) take(r *rand.Rand, remove bool) *entry {
 	all := b.kept()
 	if len(all) == 0 {
@@ -81,7 +81,7 @@ func (b *book) take(r *rand.Rand, remove bool) *entry {
 	return e
 }
 
-// person works in a region until ctx ends.
+// person is a simulated user, who works in a region until ctx ends.
 type person struct {
 	c       *cluster
 	region  string
@@ -102,10 +102,10 @@ func (p *person) work(ctx context.Context) {
 		cl := p.c.client(p.region)
 		switch n := p.r.IntN(10); {
 		case n < 6:
-			_ = p.publish(ctx, cl) // the store fails, or most nodes are away
+			_ = p.publish(ctx, cl) // may fail because of a store fault or a lost quorum
 		case n < 8:
 			if e := p.book.take(p.r, true); e != nil {
-				err := cl.DeleteVersion(ctx, "g", "i", e.name, client.Precondition{}) // who hears of a failure knows nothing
+				err := cl.DeleteVersion(ctx, "g", "i", e.name, client.Precondition{}) // after an error, the outcome is unknown
 				p.book.mu.Lock()
 				e.gone = err == nil
 				p.book.mu.Unlock()
@@ -119,7 +119,7 @@ func (p *person) work(ctx context.Context) {
 	}
 }
 
-// publish publishes a new disk, or the last one with changes, and notes it once that is acknowledged.
+// publish publishes a new disk or a modified copy of the last one, and records it once acknowledged.
 func (p *person) publish(ctx context.Context, cl *client.Client) error {
 	d := p.last
 	if d == nil || p.r.IntN(3) == 0 {
@@ -160,7 +160,7 @@ func (p *person) publish(ctx context.Context, cl *client.Client) error {
 	return nil
 }
 
-// pull fetches a version. It may fail; what it gives must be right.
+// pull fetches a version. It may fail, but must never return wrong data.
 func (p *person) pull(ctx context.Context, cl *client.Client, e *entry) {
 	if err := p.c.same(ctx, cl, e); errors.Is(err, errOther) {
 		p.c.t.Errorf("%s in %s: %v", e.name, p.region, err)

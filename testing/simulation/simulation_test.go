@@ -15,8 +15,10 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestWholeSystem lets people publish, delete and pull in three regions while one thing after the other goes wrong (LOGGIA_TROUBLES: so many). In the end what was acknowledged is there, in every region that it was
-// meant for, and nothing is lost or damaged in any store. The seed decides what is done when; in one moment the scheduler has a word, too, so a failure may need some runs to come again.
+// TestWholeSystem has users publish, delete and pull in three regions during a series of faults. LOGGIA_TROUBLES sets
+// their number. At the end, every acknowledged version must be in all its target regions, and no store may have missing
+// or corrupt data. The seed fixes the choices but not the goroutine schedule, so a failure can take a few runs to
+// repeat.
 func TestWholeSystem(t *testing.T) {
 	seed, troubles := seeded.Seed(t), 5
 	if n, err := strconv.Atoi(os.Getenv("LOGGIA_TROUBLES")); err == nil {
@@ -41,7 +43,7 @@ func TestWholeSystem(t *testing.T) {
 		c.note("calm; %d versions of %d are kept", len(b.kept()), len(b.versions))
 		c.open(people)
 		c.sound(b)
-		<-time.After(time.Hour) // what was garbage is collected
+		<-time.After(time.Hour) // lets garbage collection run
 		c.sound(b)
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"loggia/testing/harness/faults"
 )
 
-// mishap is one thing that goes wrong at a node or with its region's store, and how it is mended.
+// mishap is a fault of a node or of its region's store, together with its repair.
 type mishap struct {
 	name  string
 	begin func(c *cluster, m *machine, n int)
@@ -41,12 +41,12 @@ var mishaps = []mishap{
 
 func mendStore(c *cluster, m *machine, _ int) { c.regions[m.region].store.Heal() }
 
-// beside is another node.
+// beside returns another node.
 func (c *cluster) beside(m *machine, n int) *machine {
 	return c.nodes[(slices.Index(c.nodes, m)+1+n%max(1, len(c.nodes)-1))%len(c.nodes)]
 }
 
-// trouble has things go wrong for a while, one after the other, and mends each.
+// trouble injects faults one at a time, and repairs each after a while.
 func (c *cluster) trouble(r *rand.Rand, times int) {
 	for range times {
 		<-time.After(time.Duration(r.IntN(300)) * time.Second)
@@ -58,10 +58,10 @@ func (c *cluster) trouble(r *rand.Rand, times int) {
 	}
 }
 
-// badDays are what a store may say to everything.
+// badDays are the errors that a failing store can return for every call.
 var badDays = []error{blobstore.ErrUnavailable, blobstore.ErrThrottled, blobstore.ErrForbidden, blobstore.ErrFull}
 
-// kill ends a node as kill -9 does: what it had written stays, and nothing that it does from then on is seen by anybody.
+// kill simulates SIGKILL. The node's earlier writes remain, and its later actions have no visible effect.
 func (c *cluster) kill(m *machine) {
 	c.t.Helper()
 	synctest.Wait()

@@ -1,4 +1,4 @@
-// Command armbench times what people wait for on Azure's wire: the answer to a new version, and a full list of a thousand.
+// Command armbench measures two latencies of the ARM API: creating a version, and listing 1,000 versions.
 package main
 
 import (
@@ -32,7 +32,7 @@ func main() {
 	}
 }
 
-// wire is a client of Resource Manager.
+// wire is an Azure Resource Manager client.
 type wire struct {
 	http        *http.Client
 	base, token string
@@ -40,18 +40,18 @@ type wire struct {
 	pid         int // of the cluster
 }
 
-// cpu is the processor time that the cluster has used, in steps of 10 ms; zero where the system does not say.
+// cpu returns the cluster's CPU time, in steps of 10 ms, or 0 if the system does not report it.
 func (w *wire) cpu() time.Duration {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", w.pid))
 	if err != nil {
 		return 0
 	}
-	_, rest, _ := strings.Cut(string(b), ") ") // the name before may hold anything
+	_, rest, _ := strings.Cut(string(b), ") ") // the process name may contain any character
 	f := strings.Fields(rest)
 	if len(f) < 13 {
 		return 0
 	}
-	user, _ := strconv.Atoi(f[11]) // what is no number counts as none
+	user, _ := strconv.Atoi(f[11]) // an invalid number counts as 0
 	system, _ := strconv.Atoi(f[12])
 	return time.Duration(user+system) * 10 * time.Millisecond
 }
@@ -71,7 +71,7 @@ func run(loggia string, versions int) (err error) {
 	}
 	defer func() {
 		_ = dev.Process.Signal(os.Interrupt)
-		_ = dev.Wait() // it was told to end
+		_ = dev.Wait() // it was signaled to stop
 	}()
 	env, err := source(ctx, filepath.Join(dir, "env"))
 	if err != nil {
@@ -85,7 +85,7 @@ func run(loggia string, versions int) (err error) {
 	return w.measure(ctx, loggia, dir, env, versions)
 }
 
-// source waits for the environment of a cluster that is ready.
+// source waits until the cluster is ready and reads its environment file.
 func source(ctx context.Context, file string) (map[string]string, error) {
 	for {
 		b, err := os.ReadFile(file)

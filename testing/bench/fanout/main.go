@@ -1,4 +1,4 @@
-// Command fanout measures how one region's copy reaches four others over lines that are all equally slow.
+// Command fanout measures the replication from one region to four others over equally slow links.
 package main
 
 import (
@@ -26,7 +26,7 @@ func main() {
 	})
 }
 
-// bench is the run. Its exported fields go into the JSON.
+// bench is one run. Its exported fields go into the JSON.
 type bench struct {
 	Loggia   string `json:"-"`
 	Out      string `json:"-"`

@@ -9,14 +9,14 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// The goals: what the origin sends, in single copies, and when the last region is done, in the time
-// of a single copy.
+// The goals: the bytes that the origin sends and the time until the last region completes, both as multiples of a
+// replication to one region.
 const (
 	mostSent = 1.3
 	mostTime = 1.5
 )
 
-// found is what the JSON holds.
+// found is the content of the JSON report.
 type found struct {
 	*bench
 	Machine measure.Machine `json:"machine"`
@@ -46,7 +46,7 @@ func (f *found) judge(s *story, copied int64, base float64) {
 	f.AtMost(s.Name+": origin sends until the others are done, in single copies", float64(s.sent(0))/float64(copied), mostSent, "")
 	last := 0.0
 	for r := range s.Done {
-		if s.Name != "churn" || r != victim { // the killed one has no goal but to be done
+		if s.Name != "churn" || r != victim { // the killed region only has to complete
 			last = max(last, s.took(r))
 		}
 	}

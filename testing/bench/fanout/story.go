@@ -14,27 +14,27 @@ import (
 	"loggia/testing/harness/disks"
 )
 
-// One region has the image, the others want it.
+// One region has the image, and the others replicate it.
 const origin = "origin"
 
 var targets = []string{"r1", "r2", "r3", "r4"}
 
-// In the churn, victim is killed when it has received killAt of a copy, and late becomes a target
+// In the churn scenario, victim is killed when it has received the fraction killAt of the image. late becomes a target
 // when the first region has received joinAt.
 const (
 	victim, late   = "r2", "r4"
 	killAt, joinAt = 0.3, 0.5
 )
 
-// patience bounds one scenario, in multiples of what the bytes need on one line, plus a minute.
+// patience is the timeout of a scenario, as a multiple of the transfer time on one link. One minute is added.
 const patience = 20
 
-// story is one scenario: an image nobody has seen goes from the origin to some regions.
+// story is one scenario, in which a new image is replicated from the origin to some regions.
 type story struct {
 	Name   string             `json:"name"`
 	Copy   int64              `json:"imageBytes"`
 	Asked  map[string]float64 `json:"asked"` // seconds from the beginning at which a region became a target
-	Done   map[string]float64 `json:"done"`  // and at which it was Completed
+	Done   map[string]float64 `json:"done"`  // seconds from the beginning at which a region completed
 	Events []string           `json:"events,omitempty"`
 	Links  []link             `json:"links"`
 	Step   float64            `json:"sampleSeconds"`
@@ -45,7 +45,7 @@ type story struct {
 	version string
 }
 
-// sent is what a region has sent until the killed one was started again, or till the end.
+// sent returns the bytes that a region sent before the killed region was restarted, or in total if none was.
 func (s *story) sent(region int) int64 {
 	steps := s.Links[region].Sent
 	if s.Restart > 0 {
@@ -54,7 +54,7 @@ func (s *story) sent(region int) int64 {
 	return total(steps)
 }
 
-// took is how long a region waited, in seconds.
+// took returns how long a region's replication took, in seconds.
 func (s *story) took(region string) float64 { return s.Done[region] - s.Asked[region] }
 
 func (s *story) event(format string, args ...any) {
@@ -82,7 +82,7 @@ func (b *bench) scenarios(ctx context.Context, only string) ([]*story, error) {
 	return done, nil
 }
 
-// tell publishes a fresh image in the origin and samples the lines while run runs.
+// tell publishes a new image in the origin and samples the links while run executes.
 func (b *bench) tell(ctx context.Context, number int, s *story, run func(context.Context, *story) error) error {
 	s.Copy = int64(b.MiB) << 20
 	ideal := time.Duration(float64(s.Copy) * 8 / float64(b.RateMbit) / 1e6 * float64(time.Second))
@@ -115,7 +115,7 @@ func (b *bench) tell(ctx context.Context, number int, s *story, run func(context
 	return err
 }
 
-// target makes regions targets of the story's version, beside those that are.
+// target adds regions to the targets of the scenario's version.
 func (b *bench) target(ctx context.Context, s *story, regions ...string) error {
 	for _, r := range regions {
 		s.Asked[r] = time.Since(s.began).Seconds()
@@ -130,7 +130,7 @@ func (b *bench) target(ctx context.Context, s *story, regions ...string) error {
 	return err
 }
 
-// wait waits until regions are done and notes when.
+// wait waits for regions to complete and records the times.
 func (b *bench) wait(ctx context.Context, s *story, each func(v1.VersionStatus) error, regions ...string) error {
 	done, err := b.c.Completed(ctx, origin, s.version, regions, each)
 	for _, r := range slices.SortedFunc(maps.Keys(done), func(a, b string) int { return done[a].Compare(done[b]) }) {
@@ -143,7 +143,7 @@ func (b *bench) wait(ctx context.Context, s *story, each func(v1.VersionStatus) 
 	return err
 }
 
-// single is the yardstick: one region alone.
+// single is the baseline: replication to one region.
 func (b *bench) single(ctx context.Context, s *story) error {
 	if err := b.target(ctx, s, targets[0]); err != nil {
 		return err
@@ -151,7 +151,7 @@ func (b *bench) single(ctx context.Context, s *story) error {
 	return b.wait(ctx, s, nil, targets[0])
 }
 
-// fanout is four regions at once.
+// fanout replicates to four regions at once.
 func (b *bench) fanout(ctx context.Context, s *story) error {
 	if err := b.target(ctx, s, targets...); err != nil {
 		return err
@@ -159,8 +159,8 @@ func (b *bench) fanout(ctx context.Context, s *story) error {
 	return b.wait(ctx, s, nil, targets...)
 }
 
-// churn is three regions of which one is killed, and a fourth that comes later. The dead one is
-// started again when the others are done.
+// churn replicates to three regions, kills one of them and adds a fourth later. The killed region is restarted when the
+// others have completed.
 func (b *bench) churn(ctx context.Context, s *story) error {
 	start, err := b.received()
 	if err != nil {
@@ -205,7 +205,7 @@ func (b *bench) churn(ctx context.Context, s *story) error {
 	return b.wait(ctx, s, nil, victim)
 }
 
-// received is what each region's line has brought since the lab began, in bytes.
+// received returns the bytes that each region has received since the network was created.
 func (b *bench) received() (map[string]int64, error) {
 	all := map[string]int64{}
 	for _, r := range append([]string{origin}, targets...) {

@@ -7,14 +7,13 @@ import (
 	"loggia/testing/harness/netlab"
 )
 
-// link is a region's line over time: what crossed it in each step.
+// link holds the traffic of a region's link in each sampling interval.
 type link struct {
 	Region   string  `json:"region"`
 	Sent     []int64 `json:"sent"`
 	Received []int64 `json:"received"`
 }
 
-// total sums up steps.
 func total(steps []int64) (sum int64) {
 	for _, n := range steps {
 		sum += n
@@ -22,7 +21,7 @@ func total(steps []int64) (sum int64) {
 	return sum
 }
 
-// watch samples the kernel's counters of every line until its end is asked for.
+// watch samples the kernel's counters of every link until end is called.
 type watch struct {
 	every time.Duration
 	stop  context.CancelFunc
@@ -60,7 +59,7 @@ func (b *bench) follow(ctx context.Context, w *watch, last []netlab.Traffic) err
 	}
 }
 
-// sample reads all counters and notes what has changed since last, if asked to.
+// sample reads all counters and optionally records the change since last.
 func (b *bench) sample(links []link, last []netlab.Traffic, note bool) error {
 	for i := range links {
 		now, err := b.c.Lab.Counters(links[i].Region)
@@ -76,7 +75,7 @@ func (b *bench) sample(links []link, last []netlab.Traffic, note bool) error {
 	return nil
 }
 
-// end stops sampling and returns what was seen.
+// end stops sampling and returns the samples.
 func (w *watch) end() ([]link, error) {
 	w.stop()
 	err := <-w.ended

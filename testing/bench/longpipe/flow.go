@@ -7,30 +7,30 @@ import (
 	"loggia/testing/harness/netlab"
 )
 
-// flow is what went one way over the line for one job.
+// flow is the traffic of one job in one direction of the link.
 type flow struct {
 	Name    string        `json:"name"`
 	RTT     time.Duration `json:"rtt"`
 	Bytes   int64         `json:"bytes"`       // on the line, headers included, by the kernel's counter at the receiver
-	Between time.Duration `json:"firstToLast"` // byte
-	Whole   time.Duration `json:"whole"`       // from asking to done
-	Steps   []int64       `json:"steps"`       // bytes in each step of every
+	Between time.Duration `json:"firstToLast"` // from the first byte to the last
+	Whole   time.Duration `json:"whole"`       // from the request to completion
+	Steps   []int64       `json:"steps"`       // bytes per sampling interval
 }
 
 const every = 100 * time.Millisecond
 
-// edge is how many bytes at either end of a flow are not it: handshakes, and questions of other kinds.
+// edge is the number of bytes ignored at each end of a flow, which covers handshakes and unrelated requests.
 const edge = 256 << 10
 
-// share is the part of the line that was used from the first byte to the last.
+// share returns the link's utilization between the first byte and the last.
 func (f flow) share(rateMbit int) float64 {
 	return float64(f.Bytes) * 8 / f.Between.Seconds() / float64(rateMbit) / 1e6
 }
 
-// window is what best looks at.
+// window is the period over which best averages.
 const window = 5 * time.Second
 
-// best is the greatest part of the line that was used over a window, or over all if that was shorter.
+// best returns the highest utilization in any window, or that of the whole flow if it is shorter than a window.
 func (f flow) best(rateMbit int) float64 {
 	n := min(int(window/every), len(f.Steps))
 	var sum, most int64
@@ -44,12 +44,12 @@ func (f flow) best(rateMbit int) float64 {
 	return float64(most) * 8 / (time.Duration(n) * every).Seconds() / float64(rateMbit) / 1e6
 }
 
-// ideal is the time that the bytes need on the line.
+// ideal returns the transfer time of the bytes at the link's full rate.
 func (f flow) ideal(rateMbit int) time.Duration {
 	return time.Duration(float64(f.Bytes) * 8 / float64(rateMbit) / 1e6 * float64(time.Second))
 }
 
-// observe runs job and watches what the line to a region brings meanwhile.
+// observe runs job and samples the traffic that a region receives meanwhile.
 func observe(ctx context.Context, lab *netlab.Lab, from, to, name string, job func() error) (flow, error) {
 	f := flow{Name: name}
 	start, err := lab.Between(to, from)

@@ -1,4 +1,4 @@
-// Command longpipe measures how much of a fast line one replication uses over a distance.
+// Command longpipe measures how well one replication utilizes a fast link with high latency.
 package main
 
 import (
@@ -33,7 +33,7 @@ func main() {
 	})
 }
 
-// bench is the run. Its exported fields go into the JSON.
+// bench is one run. Its exported fields go into the JSON.
 type bench struct {
 	Loggia   string        `json:"-"`
 	Images   string        `json:"-"`
@@ -52,7 +52,7 @@ type bench struct {
 	dir string
 }
 
-// parts are what -only names, in their order.
+// parts lists the values of -only, in the order in which they run.
 var parts = []struct {
 	name string
 	run  func(*bench, context.Context) error

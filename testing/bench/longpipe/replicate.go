@@ -13,14 +13,14 @@ import (
 	"loggia/testing/harness/disks"
 )
 
-// Goals, from the table of what the engine must reach.
+// The goals for replication.
 const (
-	leastShare = 0.8 // of the long line
-	mostV1     = 1.1 // of the time that the bytes need on the line of the real images
+	leastShare = 0.8 // utilization of the high-latency link
+	mostV1     = 1.1 // times the ideal transfer time of the real image
 	mostV2     = 1.2
 )
 
-// long is one replication over the long line.
+// long measures one replication over the high-latency link.
 func (b *bench) long(ctx context.Context) error {
 	return b.between(ctx, "long", b.Far, func(c *clusterlab.Cluster) error {
 		file := filepath.Join(b.dir, "disk.raw")
@@ -38,10 +38,12 @@ func (b *bench) long(ctx context.Context) error {
 	})
 }
 
-// plain is how many TCP streams a copy is held against over the shorter line: about its flights there.
+// plain is the number of TCP streams in the baseline for the low-latency link. It is about the number of requests that
+// a replication has in flight there.
 const plain = 4
 
-// images are the real ones over a shorter line, and then as many bytes as the first one was, without a copy: how much of its time nobody could save.
+// images replicates the real images over the low-latency link. As a baseline, it then sends as many bytes as the first
+// image took over plain TCP.
 func (b *bench) images(ctx context.Context) error {
 	if err := b.copies(ctx); err != nil {
 		return err
@@ -67,7 +69,7 @@ func (b *bench) copies(ctx context.Context) error {
 	})
 }
 
-// between makes two regions with a line between them.
+// between creates two regions with a link between them.
 func (b *bench) between(ctx context.Context, name string, rtt time.Duration, job func(*clusterlab.Cluster) error) (err error) {
 	dir := filepath.Join(b.dir, name)
 	c, err := clusterlab.New(ctx, clusterlab.Options{Loggia: b.Loggia, Dir: dir, LogLevel: "warn",
@@ -79,7 +81,7 @@ func (b *bench) between(ctx context.Context, name string, rtt time.Duration, job
 	return job(c)
 }
 
-// replicate publishes a file near and observes how it comes to be far.
+// replicate publishes a file in the near region and observes its replication to the far one.
 func replicate(ctx context.Context, c *clusterlab.Cluster, file, number, name string) (flow, error) {
 	version := "longpipe/disk/" + number
 	if _, err := c.Run(ctx, io.Discard, near, "publish", file, version, "--wait", "local"); err != nil {
@@ -89,7 +91,7 @@ func replicate(ctx context.Context, c *clusterlab.Cluster, file, number, name st
 		if _, err := c.Run(ctx, io.Discard, near, "version", "update", version, "--regions", near+","+far); err != nil {
 			return err
 		}
-		_, err := c.Run(ctx, io.Discard, far, "wait", version) // hears of it at once, where looking now and then would be late
+		_, err := c.Run(ctx, io.Discard, far, "wait", version) // notified at once, whereas polling would add delay
 		return err
 	})
 }

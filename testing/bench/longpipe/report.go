@@ -10,7 +10,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// report prints what was seen, draws each flow, and fails where a goal was missed.
+// report prints the results, draws each flow, and fails if a goal was missed.
 func (b *bench) report() error {
 	fmt.Printf("\na line of %d Mbit/s; bytes by the kernel's counter at the receiving end\n\n", b.RateMbit)
 	t := measure.Table{Head: []string{"flow", "round trip", "MB", "needs s", "first to last s", "share", "best 5 s", "asked to done s", "of what it needs", "the line over time"}}

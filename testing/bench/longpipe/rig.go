@@ -19,14 +19,14 @@ const (
 	far  = "far"
 )
 
-// rig shows what the rig itself carries over the long line.
+// rig measures the throughput of the simulated high-latency link itself.
 func (b *bench) rig(ctx context.Context) error {
 	f, err := b.alone(ctx, b.Far, b.Streams, int64(b.MiB)<<20)
 	b.AtLeast("the rig alone: share of the line in its best "+window.String(), f.best(b.RateMbit), 0.95, "")
 	return err
 }
 
-// alone sends bytes over a line in plain TCP streams: no copy is quicker.
+// alone sends bytes over a link in plain TCP streams, which gives a lower bound for the replication time.
 func (b *bench) alone(ctx context.Context, rtt time.Duration, n int, bytes int64) (f flow, err error) {
 	lab, err := netlab.New(netlab.Options{Regions: []string{near, far}, RTT: rtt, RateMbit: b.RateMbit, TCPBuffer: b.Buffer})
 	if err != nil {
@@ -47,7 +47,7 @@ func streams(ctx context.Context, lab *netlab.Lab, n int, bytes int64) error {
 	if err != nil {
 		return err
 	}
-	conns := [2][]net.Conn{make([]net.Conn, n), make([]net.Conn, n)} // in no order: any end sends or takes in as much
+	conns := [2][]net.Conn{make([]net.Conn, n), make([]net.Conn, n)} // unordered, since every connection carries the same amount
 	var dials errgroup.Group
 	for i := range n {
 		dials.Go(func() (err error) {
@@ -65,7 +65,7 @@ func streams(ctx context.Context, lab *netlab.Lab, n int, bytes int64) error {
 	g, ctx := errgroup.WithContext(ctx)
 	stop := context.AfterFunc(ctx, func() {
 		for _, c := range append(conns[0], conns[1]...) {
-			_ = c.Close() // so that nobody waits for it
+			_ = c.Close() // unblocks the other end
 		}
 	})
 	defer stop()

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// Cost is what one run of a job took.
+// Cost is the resource usage of one run of a job.
 type Cost struct {
 	Wall    time.Duration         `json:"wall"` // nanoseconds, as all durations here
 	CPU     time.Duration         `json:"cpu"`  // of the command and all its children
-	RSS     int64                 `json:"rss"`  // peak of the command: its processes' own peaks together, bytes
+	RSS     int64                 `json:"rss"`  // sum of the peaks of the command's processes, in bytes
 	Servers map[string]ServerCost `json:"servers,omitempty"`
-	Foreign time.Duration         `json:"foreign"` // processor time of everybody else on the machine meanwhile
+	Foreign time.Duration         `json:"foreign"` // CPU time of all other processes during the job
 	Wire    map[string]int64      `json:"wire,omitempty"`
 }
 
@@ -25,7 +25,7 @@ type ServerCost struct {
 	RSS int64         `json:"rss"` // its peak during the job, bytes
 }
 
-// AllCPU is the processor time of the command and of every server.
+// AllCPU is the CPU time of the command and of every server.
 func (c Cost) AllCPU() time.Duration {
 	sum := c.CPU
 	for _, s := range c.Servers {
@@ -34,7 +34,7 @@ func (c Cost) AllCPU() time.Duration {
 	return sum
 }
 
-// ServerRSS is the greatest peak of the servers whose names are chosen.
+// ServerRSS returns the highest peak RSS among the selected servers.
 func (c Cost) ServerRSS(chosen func(name string) bool) (most int64) {
 	for name, s := range c.Servers {
 		if chosen(name) {
@@ -44,7 +44,7 @@ func (c Cost) ServerRSS(chosen func(name string) bool) (most int64) {
 	return most
 }
 
-// WireBytes is what crossed all the lines.
+// WireBytes returns the traffic on all links.
 func (c Cost) WireBytes() (sum int64) {
 	for _, n := range c.Wire {
 		sum += n
@@ -52,10 +52,10 @@ func (c Cost) WireBytes() (sum int64) {
 	return sum
 }
 
-// Probe watches what surrounds a job. Its fields may be nil.
+// Probe observes the servers and links that a job uses. Its fields may be nil.
 type Probe struct {
-	Servers map[string]int                   // processes that work for it, by name
-	Wire    func() (map[string]int64, error) // counters of the lines, bytes
+	Servers map[string]int                   // process ids, by name
+	Wire    func() (map[string]int64, error) // returns the links' byte counters
 }
 
 // look reads all counters.
@@ -75,8 +75,8 @@ func (p Probe) look() (cpu map[string]time.Duration, wire map[string]int64, busy
 	return cpu, wire, busy, err
 }
 
-// Run runs a command to its end and measures it. What the command prints is in the error where it
-// fails. The command gets a process group of its own, all of which is killed when ctx ends.
+// Run runs a command and measures it. If the command fails, the error includes its output. The command gets its own
+// process group, which is killed when ctx ends.
 func (p Probe) Run(ctx context.Context, cmd *exec.Cmd) (Cost, error) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}
@@ -120,7 +120,7 @@ func (p Probe) Run(ctx context.Context, cmd *exec.Cmd) (Cost, error) {
 	return c, err
 }
 
-// Around measures what happens in job: the time, the servers and the lines.
+// Around runs job and measures the elapsed time, the servers and the links.
 func (p Probe) Around(job func() error) (Cost, error) {
 	var c Cost
 	return c, p.around(&c, job)
@@ -167,7 +167,7 @@ func firstOf(errs ...error) error {
 	return nil
 }
 
-// stop kills a command's process group, since a child that lives holds the pipes, and waits for it.
+// stop kills a command's process group and waits for the command. A surviving child would keep the pipes open.
 func stop(cmd *exec.Cmd, ended <-chan error) error {
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // they may have ended
 	return <-ended

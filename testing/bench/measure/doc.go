@@ -1,2 +1,2 @@
-// Package measure says what a job cost, as a table for people and as JSON for machines.
+// Package measure measures the cost of jobs and reports it as tables and JSON.
 package measure

@@ -24,7 +24,7 @@ type Panel struct {
 	Series []Series
 }
 
-// Figure is diagrams below each other over one horizontal axis.
+// Figure is a stack of panels that share a horizontal axis.
 type Figure struct {
 	Title  string
 	Step   float64 // between two values
@@ -32,7 +32,7 @@ type Figure struct {
 	Panels []Panel
 }
 
-// Measures of the drawing, in pixels.
+// Dimensions of the drawing, in pixels.
 const (
 	figureWidth = 900
 	panelHeight = 110
@@ -124,7 +124,7 @@ func Sparkline(values []float64, most float64, width int) string {
 	return string(line)
 }
 
-// WriteSVG writes the figure into a file, and its folder where that is missing.
+// WriteSVG writes the figure to a file, and creates its directory if needed.
 func WriteSVG(file string, f Figure) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Machine is what a run ran on.
+// Machine describes the hardware and system of a run.
 type Machine struct {
 	CPUs   int    `json:"cpus"`
 	Model  string `json:"model"`
@@ -17,7 +17,7 @@ type Machine struct {
 	Go     string `json:"go"`
 }
 
-// ThisMachine describes the machine, as far as it tells.
+// ThisMachine describes the local machine, as far as the information is available.
 func ThisMachine() Machine {
 	m := Machine{CPUs: runtime.NumCPU(), Go: runtime.Version()}
 	if raw, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
@@ -36,7 +36,7 @@ func ThisMachine() Machine {
 	return m
 }
 
-// WriteJSON writes what a run found into a file, and its folder where that is missing.
+// WriteJSON writes a run's results to a file, and creates its directory if needed.
 func WriteJSON(file string, found any) error {
 	raw, err := json.MarshalIndent(found, "", "  ")
 	if err != nil {

@@ -50,7 +50,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-// TestRun measures a pipe: its processor time and memory are those of all its processes.
+// TestRun measures a pipe: its CPU time and memory are those of all its processes.
 func TestRun(t *testing.T) {
 	count := int64(0)
 	p := Probe{Servers: map[string]int{"me": os.Getpid()}, Wire: func() (map[string]int64, error) {

@@ -27,7 +27,7 @@ func stat(pid int) ([]string, error) {
 	return fields, nil
 }
 
-// CPU is the processor time that a process has used, its threads' but not its children's.
+// CPU returns the CPU time of a process, including its threads but not its children.
 func CPU(pid int) (time.Duration, error) {
 	fields, err := stat(pid)
 	if err != nil {
@@ -44,7 +44,7 @@ func CPU(pid int) (time.Duration, error) {
 	return sum, nil
 }
 
-// PeakRSS is the most memory that a process has had since its start or the last ResetPeak, in bytes.
+// PeakRSS returns a process's peak memory since its start or the last ResetPeak, in bytes.
 func PeakRSS(pid int) (int64, error) {
 	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -59,12 +59,12 @@ func PeakRSS(pid int) (int64, error) {
 	return 0, fmt.Errorf("process %d: no VmHWM", pid)
 }
 
-// ResetPeak makes PeakRSS begin anew with what the process has now.
+// ResetPeak resets PeakRSS to the process's current memory.
 func ResetPeak(pid int) error {
 	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)
 }
 
-// tree lists a process and all that descend from it, as far as they run.
+// tree lists a process and its running descendants.
 func tree(root int) ([]int, error) {
 	dirs, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil {
@@ -88,14 +88,15 @@ func tree(root int) ([]int, error) {
 }
 
 const (
-	// lookEvery is how often the memory of processes is looked at that are known. The kernel keeps their peaks, so what is missed is what
-	// one takes in the last moment before it ends.
+	// lookEvery is the interval for sampling the memory of known processes. The kernel tracks their peaks, so only
+	// growth just before a process exits is missed.
 	lookEvery = 50 * time.Millisecond
-	// searchEvery is after how many looks new ones are searched for, which reads all of /proc: at each look that took 4 % of two processors.
+	// searchEvery is the number of samples between searches for new processes. A search reads all of /proc, which took
+	// 4% of two CPUs when done for every sample.
 	searchEvery = 5
 )
 
-// peaks notes the greatest memory of each process below a root that is seen before it ends.
+// peaks records the peak memory of each descendant of a process that lives long enough to be sampled.
 type peaks struct {
 	of    map[int]int64
 	looks int
@@ -119,7 +120,7 @@ func (p *peaks) look(root int) error {
 	return nil
 }
 
-// sum is the memory of all, had each been at its greatest at once.
+// sum adds up the peaks, as if they had all occurred at the same time.
 func (p *peaks) sum() (n int64) {
 	for _, peak := range p.of {
 		n += peak
@@ -127,7 +128,7 @@ func (p *peaks) sum() (n int64) {
 	return n
 }
 
-// Busy is the processor time that the whole machine has used since it started.
+// Busy is the CPU time that the whole machine has used since it started.
 func Busy() (time.Duration, error) {
 	raw, err := os.ReadFile("/proc/stat")
 	if err != nil {

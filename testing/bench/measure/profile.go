@@ -14,22 +14,22 @@ import (
 	"strings"
 )
 
-// view is one way to look at a profile.
+// view is one way to summarize a profile.
 type view struct {
 	name, unit string
 	rows       int
 	flags      []string                     // of go tool pprof
-	group      func(function string) string // the row that a function counts for
+	group      func(function string) string // returns the row that a function is attributed to
 }
 
-// Heap and waiting count for the innermost function of Loggia's own; of waiting, only what lies in the data path.
+// Heap and blocking are attributed to the innermost Loggia function. Only blocking in the data path counts.
 var views = []view{
 	{"cpu", "s", 7, []string{"-hide=asyncPreempt"}, work},
 	{"heap", "MB", 3, []string{"-inuse_space", "-show=^loggia/"}, packageOf},
 	{"block", "s", 3, []string{"-focus=^loggia/transfer/", "-show=^loggia/"}, func(function string) string { return function }},
 }
 
-// kinds of work, by the functions that do them. The first that fits counts.
+// kinds classifies functions by the work that they do. The first match wins.
 var kinds = []struct {
 	name      string
 	functions *regexp.Regexp
@@ -58,7 +58,8 @@ func packageOf(function string) string {
 	return function[:last] + name
 }
 
-// PrintProfiles writes a line each for cpu.prof, heap.prof and block.prof of dir, with what is largest in them. It needs the go command.
+// PrintProfiles prints the largest entries of cpu.prof, heap.prof and block.prof in dir, one line per profile. It needs
+// the go command.
 func PrintProfiles(ctx context.Context, out io.Writer, dir string) error {
 	for _, v := range views {
 		args := slices.Concat([]string{"tool", "pprof", "-top", "-nodefraction=0", "-unit=" + v.unit}, v.flags, []string{filepath.Join(dir, v.name+".prof")})

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Spread sums up repetitions.
+// Spread summarizes repeated measurements.
 type Spread struct {
 	Median float64 `json:"median"`
 	Min    float64 `json:"min"`
@@ -13,7 +13,7 @@ type Spread struct {
 	N      int     `json:"n"`
 }
 
-// SpreadOf returns the spread of values; that of none is NaN.
+// SpreadOf returns the spread of values, which is NaN if there are none.
 func SpreadOf(values []float64) Spread {
 	if len(values) == 0 {
 		return Spread{Median: math.NaN(), Min: math.NaN(), Max: math.NaN()}
@@ -26,7 +26,7 @@ func SpreadOf(values []float64) Spread {
 	return Spread{Median: middle, Min: v[0], Max: v[len(v)-1], N: len(v)}
 }
 
-// Over is the spread of one number of things.
+// Over returns the spread of one value taken from each item.
 func Over[T any](things []T, number func(T) float64) Spread {
 	values := make([]float64, 0, len(things))
 	for _, t := range things {

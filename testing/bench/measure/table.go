@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 )
 
-// Table is rows of text under headings, the first column to the left and the others to the right.
+// Table is a text table. The first column is left-aligned and the others are right-aligned.
 type Table struct {
 	Head []string
 	rows [][]string

@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// maxRSS is the most memory that one process of an ended command has had, in bytes.
+// maxRSS returns the highest peak memory of any one process of a finished command, in bytes.
 func maxRSS(cmd *exec.Cmd) int64 {
 	if u, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
 		return u.Maxrss << 10
@@ -14,7 +14,7 @@ func maxRSS(cmd *exec.Cmd) int64 {
 	return 0
 }
 
-// Allocated is what a sparse file occupies, in bytes.
+// Allocated returns the disk space that a sparse file occupies, in bytes.
 func Allocated(path string) (int64, error) {
 	st, err := os.Stat(path)
 	if err != nil {

@@ -7,15 +7,15 @@ import (
 	"math"
 )
 
-// Verdict holds one measured number to its goal.
+// Verdict compares one measurement with its goal.
 type Verdict struct {
 	Name string  `json:"name"`
 	Got  float64 `json:"got"`
 	Goal float64 `json:"goal"`
 	Unit string  `json:"unit,omitempty"`
-	Most bool    `json:"atMost"` // else Goal is the least
+	Most bool    `json:"atMost"` // Goal is a maximum; otherwise a minimum
 	Met  bool    `json:"met"`
-	Note string  `json:"note,omitempty"` // what else is to be known of a goal that was missed
+	Note string  `json:"note,omitempty"` // explains a missed goal
 }
 
 // Verdicts are those of one run, in order.
@@ -23,20 +23,20 @@ type Verdicts struct {
 	All []Verdict `json:"verdicts"`
 }
 
-// AtMost notes a number that must not exceed its goal. NaN, which nobody measured, does.
+// AtMost records a measurement that must not exceed its goal. NaN means not measured, and fails.
 func (v *Verdicts) AtMost(name string, got, goal float64, unit string) {
 	v.add(Verdict{Name: name, Got: got, Goal: goal, Unit: unit, Most: true, Met: got <= goal})
 }
 
-// AtLeast notes a number that must reach its goal.
+// AtLeast records a measurement that must reach its goal.
 func (v *Verdicts) AtLeast(name string, got, goal float64, unit string) {
 	v.add(Verdict{Name: name, Got: got, Goal: goal, Unit: unit, Met: got >= goal})
 }
 
-// Explain adds to the last verdict what a reader wants to know where its goal was missed.
+// Explain adds a note to the last verdict, for the case that its goal was missed.
 func (v *Verdicts) Explain(note string) { v.All[len(v.All)-1].Note = note }
 
-// add keeps a verdict. JSON has no NaN: what was not measured is -1 there, and not met.
+// add records a verdict. JSON has no NaN, so a missing measurement is stored as -1 and fails.
 func (v *Verdicts) add(one Verdict) {
 	if math.IsNaN(one.Got) || math.IsInf(one.Got, 0) {
 		one.Got, one.Met = -1, false
@@ -63,7 +63,7 @@ func (v Verdict) String() string {
 	return fmt.Sprintf("NOT MET: %s: %.4g%s (%s %.4g, missed by %.1f %%)%s", v.Name, v.Got, unit, word, v.Goal, 100*math.Abs(v.Got-v.Goal)/v.Goal, note)
 }
 
-// Print writes a line for each.
+// Print writes one line per verdict.
 func (v *Verdicts) Print(out io.Writer) error {
 	for _, one := range v.All {
 		if _, err := fmt.Fprintln(out, one); err != nil {
@@ -73,7 +73,7 @@ func (v *Verdicts) Print(out io.Writer) error {
 	return nil
 }
 
-// Err joins the goals that were not met.
+// Err returns an error that lists the missed goals, or nil.
 func (v *Verdicts) Err() error {
 	var errs []error
 	for _, one := range v.All {

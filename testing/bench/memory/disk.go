@@ -15,7 +15,7 @@ import (
 	"loggia/testing/harness/disks"
 )
 
-// The regions: a publishes, b copies and is pulled from.
+// Images are published in region a, replicated to b, and pulled from b.
 const (
 	regionA = "a"
 	regionB = "b"
@@ -28,7 +28,7 @@ type result struct {
 	Cost measure.Cost `json:"cost"`
 }
 
-// span is what a leaf of the manifest covers: data in every span makes as many leaves as there can be.
+// span is the range that one manifest leaf covers. Data in every span gives the maximum number of leaves.
 const span = 64 << 20
 
 // disk runs every job over a disk of a size, on fresh daemons.
@@ -64,7 +64,7 @@ func (b *bench) disk(ctx context.Context, gib int64) (err error) {
 	return os.Remove(b.pulled(0))
 }
 
-// change rewrites sixteen places of a disk.
+// change overwrites 16 ranges of a disk.
 func change(file string, extents []disks.Extent, seed uint64) error {
 	for i := range min(16, len(extents)) {
 		e := extents[i*len(extents)/min(16, len(extents))]
@@ -75,7 +75,7 @@ func change(file string, extents []disks.Extent, seed uint64) error {
 	return nil
 }
 
-// keep notes a job's cost.
+// keep records a job's cost.
 func (b *bench) keep(job string, gib int64, c measure.Cost) {
 	b.Results = append(b.Results, result{Job: job, GiB: gib, Cost: c})
 	fmt.Printf("  %5d GiB  %-20s  command %4s MiB  node a %4s MiB  node b %4s MiB  %7.1f s\n", gib, job, measure.MiB(c.RSS), measure.MiB(node(c, regionA)), measure.MiB(node(c, regionB)), c.Wall.Seconds())
@@ -117,7 +117,7 @@ func (b *bench) replicate(ctx context.Context, gib int64, job, number string) er
 	return nil
 }
 
-// pulled is the file of one of the pulls.
+// pulled returns the output file of one pull.
 func (b *bench) pulled(i int) string { return filepath.Join(b.dir, fmt.Sprintf("pulled-%d.raw", i)) }
 
 func (b *bench) pull(ctx context.Context, gib int64, job, file, number string, more ...string) error {
@@ -137,7 +137,7 @@ func (b *bench) pull(ctx context.Context, gib int64, job, file, number string, m
 	return nil
 }
 
-// pulls are several at once, which share the node's pool of buffers.
+// pulls runs concurrent pulls, which share the node's buffer pool.
 func (b *bench) pulls(ctx context.Context, gib int64, number string) error {
 	job := fmt.Sprintf("%d pulls at once", b.Transfers)
 	c, err := b.probe().Around(func() error {

@@ -43,7 +43,7 @@ func main() {
 	})
 }
 
-// bench is the run. Its exported fields go into the JSON.
+// bench is one run. Its exported fields go into the JSON.
 type bench struct {
 	Loggia    string  `json:"-"`
 	Out       string  `json:"-"`
@@ -77,7 +77,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 	}
 	for _, gib := range slices.Sorted(slices.Values(b.Sizes)) {
 		if err := b.disk(ctx, gib); err != nil {
-			return errors.Join(fmt.Errorf("disk of %d GiB: %w", gib, err), b.report()) // what was seen is not lost
+			return errors.Join(fmt.Errorf("disk of %d GiB: %w", gib, err), b.report()) // still report the partial results
 		}
 	}
 	return b.report()

@@ -16,15 +16,15 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// A full disk of 1 TiB has more leaves, over 2 GB of them, than may be in memory: they are generated
-// when they are asked for, as a store would read them.
+// The leaves of a full 1 TiB disk take over 2 GB, which exceeds the memory goal. They are therefore generated on
+// demand, as if read from a store.
 const (
 	fullSize    = 1 << 40
 	differences = 16
 	frameChunks = 25 // of 20 KiB: 512 KB, as a publish makes frames
 )
 
-// manifestResult is what comparing two of them took.
+// manifestResult is the cost of comparing two manifests.
 type manifestResult struct {
 	Leaves      int   `json:"leaves"`
 	Chunks      int64 `json:"chunks"`
@@ -35,13 +35,13 @@ type manifestResult struct {
 	Cost measure.Cost `json:"cost"`
 }
 
-// place is whose leaf a node is.
+// place identifies the leaf that a tree node represents.
 type place struct {
 	release, span int64
 	table         bool
 }
 
-// generated is the manifests and frame tables of two releases, whose leaves are made anew at each reading.
+// generated holds the manifests and frame tables of two releases. It generates a leaf on every read.
 type generated struct {
 	inner  map[chunk.ID][]byte
 	leaves map[chunk.ID]place
@@ -51,12 +51,12 @@ type generated struct {
 	bytes  int64
 }
 
-// differs says whether a span has other leaves in each release.
+// differs reports whether a span's leaves differ between the releases.
 func differs(at int64) bool {
 	return at%(fullSize/int64(chunk.DefaultParams().Span)/differences) == 0
 }
 
-// leaf is that of a span in a release, where differences spans differ.
+// leaf returns the manifest leaf of a span in a release. differences is the number of spans that differ.
 func (g *generated) leaf(release, at int64) *manifest.Leaf {
 	p := chunk.DefaultParams()
 	var seed [24]byte
@@ -72,7 +72,7 @@ func (g *generated) leaf(release, at int64) *manifest.Leaf {
 	return l
 }
 
-// frames is the table's leaf for one of the manifest.
+// frames returns the frame table leaf for a manifest leaf.
 func frames(l *manifest.Leaf) *manifest.TableLeaf {
 	t := &manifest.TableLeaf{}
 	for refs := range slices.Chunk(l.Distinct(), frameChunks) {
@@ -83,7 +83,7 @@ func frames(l *manifest.Leaf) *manifest.TableLeaf {
 	return t
 }
 
-// encode returns the node of a leaf, or of the table's there, which is one node here.
+// encode returns the encoded manifest leaf or frame table leaf. Each is a single node here.
 func encode(l *manifest.Leaf, t *manifest.TableLeaf, table bool) ([]byte, error) {
 	if table {
 		node, _, err := t.Encode(l)
@@ -132,7 +132,8 @@ func (g *generated) refs(release, at int64) (refs [2]manifest.SpanRef, err error
 	return refs, nil
 }
 
-// build makes both trees of a release and keeps their inner nodes. Leaves of the release before are taken over where they are equal.
+// build builds both trees of a release and stores their inner nodes. It reuses unchanged leaves of the previous
+// release.
 func (g *generated) build(ctx context.Context, release int64) (pair manifest.Pair, err error) {
 	p := chunk.DefaultParams()
 	b, err := manifest.NewBuilder(p, fullSize, g.keep)
@@ -162,7 +163,8 @@ func (g *generated) build(ctx context.Context, release int64) (pair manifest.Pai
 	return pair, err
 }
 
-// compareManifests builds two releases, and reads of the second what a copy reads where the first is there.
+// compareManifests builds two releases. It reads the parts of the second that a replication reads when the target has
+// the first.
 func compareManifests(ctx context.Context) (manifestResult, error) {
 	g := &generated{inner: map[chunk.ID][]byte{}, leaves: map[chunk.ID]place{}, length: chunk.DefaultParams().Average,
 		spans: make([][2]manifest.SpanRef, fullSize/chunk.DefaultParams().Span)}
@@ -187,7 +189,7 @@ func compareManifests(ctx context.Context) (manifestResult, error) {
 	return r, err
 }
 
-// manifests compares in a process of its own, whose memory is measured.
+// manifests runs the comparison in a child process and measures its memory.
 func (b *bench) manifests(ctx context.Context) error {
 	self, err := os.Executable()
 	if err != nil {

@@ -10,14 +10,14 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// mostMemory is the goal for every process, whatever the disk; mostGrowth is how much more than
-// for the smallest disk a job may take for the largest, and still be flat.
+// mostMemory is the goal for every process and disk size. mostGrowth limits a job's memory for the largest disk
+// relative to the smallest.
 const (
 	mostMemory = 256 << 20
 	mostGrowth = 1.5
 )
 
-// process tells the memory of one of the three processes of a job.
+// process selects the memory of one of a job's three processes.
 type process struct {
 	name string
 	of   func(measure.Cost) int64

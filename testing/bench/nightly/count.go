@@ -8,7 +8,7 @@ import (
 // counter compares a disk with what it was the night before, block by block.
 type counter struct {
 	seed maphash.Seed
-	last map[int64]uint64 // of the blocks that are not zero
+	last map[int64]uint64 // hashes of the nonzero blocks
 }
 
 func newCounter() *counter { return &counter{seed: maphash.MakeSeed()} }

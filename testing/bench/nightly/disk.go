@@ -13,10 +13,10 @@ import (
 // blockSize is ext4's.
 const blockSize = 4096
 
-// run is consecutive blocks.
+// run is a range of consecutive blocks.
 type run struct{ first, count int64 }
 
-// data lists the runs of blocks of a file that hold anything but zeros.
+// data lists the runs of nonzero blocks in a file.
 func data(f *os.File) ([]run, error) {
 	var runs []run
 	err := eachBlock(f, func(n int64, block []byte) {
@@ -32,7 +32,7 @@ func data(f *os.File) ([]run, error) {
 	return runs, err
 }
 
-// eachBlock calls fn with every block of a file that is in no hole.
+// eachBlock calls fn for every block of a file that is not in a hole.
 func eachBlock(f *os.File, fn func(n int64, block []byte)) error {
 	buf := make([]byte, 1<<20)
 	return disks.Data(f, func(e disks.Extent) error {
@@ -63,7 +63,7 @@ func zero(b []byte) bool {
 	return true
 }
 
-// punch makes a run a hole.
+// punch turns a run into a hole.
 func punch(f *os.File, r run) error {
 	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, r.first*blockSize, r.count*blockSize)
 }
@@ -74,7 +74,7 @@ func copyRun(to *os.File, at int64, from *os.File, r run) error {
 	return err
 }
 
-// copySparse makes a copy of a file with its holes.
+// copySparse copies a file and preserves its holes.
 func copySparse(to, from string) (err error) {
 	in, err := os.Open(from)
 	if err != nil {

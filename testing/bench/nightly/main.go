@@ -1,4 +1,4 @@
-// Command nightly publishes a version a night, keeps the last seven, and watches what the store holds.
+// Command nightly publishes one version per simulated night, keeps the last 7, and tracks the store's size.
 package main
 
 import (
@@ -33,10 +33,10 @@ func main() {
 	})
 }
 
-// home is the one region.
+// home is the only region.
 const home = "home"
 
-// bench is the run. Its exported fields go into the JSON.
+// bench is one run. Its exported fields go into the JSON.
 type bench struct {
 	Loggia  string `json:"-"`
 	Images  string `json:"-"`
@@ -50,7 +50,7 @@ type bench struct {
 
 	Machine measure.Machine  `json:"machine"`
 	Log     []entry          `json:"log"`
-	Fresh   clusterlab.Usage `json:"fresh"` // a store of the last versions alone
+	Fresh   clusterlab.Usage `json:"fresh"` // a new store with only the retained versions
 	measure.Verdicts
 
 	small bool
@@ -74,12 +74,12 @@ func (b *bench) run(ctx context.Context) (err error) {
 	b.Machine = measure.ThisMachine()
 	fmt.Printf("%d nights, the last %d versions kept, a %s store, collection: %s; seed %d\n", b.Nights, b.Keep, b.Store, b.Collect, b.Seed)
 	if err := b.nights(ctx); err != nil {
-		return errors.Join(err, b.report()) // what was seen is not lost
+		return errors.Join(err, b.report()) // still report the partial results
 	}
 	return b.report()
 }
 
-// chooseCollect settles whether the store is collected each night.
+// chooseCollect decides whether garbage collection runs each night.
 func (b *bench) chooseCollect(ctx context.Context) error {
 	help, err := exec.CommandContext(ctx, b.Loggia, "operator", "--help").Output()
 	if err != nil {

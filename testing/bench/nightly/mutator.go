@@ -9,27 +9,27 @@ import (
 	"os"
 )
 
-// leastChange is the part of the disk's data blocks that a night changes at least.
+// leastChange is the minimum fraction of the disk's data blocks that changes each night.
 const leastChange = 0.05
 
-// drift is how far the amount of data may be from what it was at first.
+// drift is how far the amount of data may deviate from the initial amount.
 const drift = 0.1
 
-// mutator changes a disk night by night. It is for one goroutine.
+// mutator changes a disk night by night. It is not safe for concurrent use.
 type mutator struct {
 	disk  *os.File
 	stock *os.File // v2
 	rng   *rand.Rand
 
 	space    *space
-	files    []run // of the disk, apart from each other
+	files    []run // on the disk; they do not overlap
 	news     []run // files of v2 that updates come from
-	original int64 // blocks of data at first
+	original int64 // initial number of data blocks
 	serial   uint64
-	changed  map[int64]bool // blocks of this night
+	changed  map[int64]bool // blocks changed this night
 }
 
-// newMutator takes over a disk, and a later release of it as the stock of updates.
+// newMutator returns a mutator for a disk. Updates come from a later release of that disk.
 func newMutator(disk, stock *os.File, seed uint64) (*mutator, error) {
 	st, err := disk.Stat()
 	if err != nil {
@@ -71,22 +71,22 @@ func (m *mutator) size() int64 {
 	return max(1, min(4096, int64(math.Exp(math.Log(4)+2*m.rng.NormFloat64()))))
 }
 
-// night is what a night did, in blocks.
+// night summarizes one night's changes, in blocks.
 type night struct {
 	Moved    int64 `json:"moved"`
 	Updated  int64 `json:"updated"`
 	Grown    int64 `json:"grown"`
 	Removed  int64 `json:"removed"`
 	Data     int64 `json:"data"`     // blocks of data afterwards
-	Changed  int64 `json:"changed"`  // of them, by count of the file
-	Expected int64 `json:"expected"` // and by the model
+	Changed  int64 `json:"changed"`  // changed data blocks, counted in the file
+	Expected int64 `json:"expected"` // changed data blocks, according to the mutator
 }
 
-// next makes the disk of the next night.
+// next applies one night's changes to the disk.
 func (m *mutator) next() (night, error) {
 	var n night
 	m.changed = map[int64]bool{}
-	// A little more than the least: some blocks are written with what they held.
+	// Aim slightly above the minimum, because some writes leave a block unchanged.
 	for m.expected() < int64(1.1*leastChange*float64(m.space.used))+1 {
 		if err := m.step(&n); err != nil {
 			return n, err
@@ -96,12 +96,12 @@ func (m *mutator) next() (night, error) {
 	return n, m.disk.Sync()
 }
 
-// expected counts the blocks of this night that hold data.
+// expected counts the blocks that changed this night and hold data.
 func (m *mutator) expected() (sum int64) {
 	return int64(len(m.changed))
 }
 
-// step does one thing to one file.
+// step applies one operation to one file.
 func (m *mutator) step(n *night) error {
 	i := m.rng.IntN(len(m.files))
 	used, first := float64(m.space.used), float64(m.original)
@@ -133,7 +133,7 @@ func (m *mutator) move(i int, n *night) error {
 	return m.leave(old)
 }
 
-// update replaces a file by one of the stock, as much of it as there is room for.
+// update replaces a file with one from the later release, truncated to the available space.
 func (m *mutator) update(i int, n *night) error {
 	from := m.news[m.rng.IntN(len(m.news))]
 	count := min(from.count, m.files[i].count)
@@ -145,7 +145,7 @@ func (m *mutator) update(i int, n *night) error {
 	return nil
 }
 
-// grow adds fresh blocks to a file: behind it, or elsewhere as a file of its own.
+// grow appends new blocks to a file, or writes them as a separate file if there is no space after it.
 func (m *mutator) grow(i int, n *night) error {
 	count := m.size()
 	place := run{m.files[i].first + m.files[i].count, count}
@@ -169,7 +169,7 @@ func (m *mutator) grow(i int, n *night) error {
 	return nil
 }
 
-// fresh returns blocks that nobody has seen: the first half text that compresses, the other half not.
+// fresh returns unique blocks: half compressible text, then half incompressible data.
 func (m *mutator) fresh(count int64) []byte {
 	b := make([]byte, count*blockSize)
 	for at := int64(0); at < int64(len(b)); at += blockSize {
@@ -197,7 +197,7 @@ func (m *mutator) remove(i int, n *night) error {
 	return m.leave(old)
 }
 
-// leave makes blocks a hole.
+// leave turns blocks into a hole.
 func (m *mutator) leave(r run) error {
 	m.space.free(r)
 	for i := r.first; i < r.first+r.count; i++ {
@@ -206,7 +206,7 @@ func (m *mutator) leave(r run) error {
 	return punch(m.disk, r)
 }
 
-// wrote notes blocks that have new content.
+// wrote records blocks that have new content.
 func (m *mutator) wrote(r run) {
 	m.space.take(r)
 	for i := r.first; i < r.first+r.count; i++ {

@@ -85,7 +85,7 @@ func TestFind(t *testing.T) {
 		{3, 0, run{5, 3}, true},
 		{5, 7, run{5, 5}, true},
 		{6, 0, run{}, false},
-		{2, 9, run{0, 2}, true}, // 9 and 0 are no neighbours
+		{2, 9, run{0, 2}, true}, // runs do not wrap around from 9 to 0
 	} {
 		if got, ok := s.find(c.count, c.from); got != c.want || ok != c.ok {
 			t.Errorf("%d blocks from %d: got %v, %v, want %v, %v", c.count, c.from, got, ok, c.want, c.ok)

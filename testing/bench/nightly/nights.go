@@ -15,11 +15,11 @@ import (
 
 // entry is one night.
 type entry struct {
-	Night    int              `json:"night"` // from 1 on
+	Night    int              `json:"night"` // starts at 1
 	Change   night            `json:"change"`
-	Held     clusterlab.Usage `json:"held"`     // after the collection
-	Before   clusterlab.Usage `json:"before"`   // and before it
-	Requests map[string]int64 `json:"requests"` // to the store, since the evening before, by operation
+	Held     clusterlab.Usage `json:"held"`     // after garbage collection
+	Before   clusterlab.Usage `json:"before"`   // before garbage collection
+	Requests map[string]int64 `json:"requests"` // store requests since the previous night, by operation
 	Publish  float64          `json:"publishSeconds"`
 	Collect  float64          `json:"collectSeconds"`
 }
@@ -32,7 +32,7 @@ func (e entry) requests() (sum int64) {
 	return sum
 }
 
-// grace is the collector's, between condemning and deleting: nobody reads here meanwhile.
+// grace is the GC's delay between marking and deleting. It can be short because there are no concurrent readers.
 const grace = "1s"
 
 func (b *bench) cluster(ctx context.Context, name string) (*clusterlab.Cluster, error) {
@@ -48,7 +48,7 @@ func (b *bench) cluster(ctx context.Context, name string) (*clusterlab.Cluster, 
 
 func version(n int) string { return fmt.Sprintf("nightly/image/1.0.%d", n) }
 
-// nights is the whole story.
+// nights runs all nights.
 func (b *bench) nights(ctx context.Context) (err error) {
 	disk, m, err := b.open()
 	if err != nil {
@@ -109,7 +109,7 @@ func (b *bench) open() (*os.File, *mutator, error) {
 	return disk, m, nil
 }
 
-// night publishes, deletes what is too old, collects, and looks.
+// night publishes a version, deletes the expired one, runs garbage collection and measures the store.
 func (b *bench) night(ctx context.Context, c *clusterlab.Cluster, n int, change night, disk string) error {
 	e := entry{Night: n, Change: change}
 	evening, err := c.Requests(ctx, home)
@@ -153,7 +153,7 @@ func (b *bench) night(ctx context.Context, c *clusterlab.Cluster, n int, change 
 	return nil
 }
 
-// fresh publishes the versions that are kept in a cluster of their own, oldest first.
+// fresh publishes the retained versions to a new cluster, oldest first.
 func (b *bench) fresh(ctx context.Context, c *clusterlab.Cluster) (err error) {
 	f, err := b.cluster(ctx, "fresh")
 	if err != nil {

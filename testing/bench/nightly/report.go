@@ -10,15 +10,15 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// Goals: the store holds at most mostHeld times a fresh one, and stays flat from flatFrom on: the mean
-// of its last quarter is at most mostGrowth times that of its first.
+// The goals: the store is at most mostHeld times the size of a new one. From night flatFrom on, the mean size in the
+// last quarter is at most mostGrowth times that in the first.
 const (
 	mostHeld   = 1.3
 	mostGrowth = 1.1
-	flatFrom   = 9 // the first night that has more behind it than it keeps
+	flatFrom   = 9 // the first night of the steady state
 )
 
-// report prints the nights, draws them, and fails where the store grew.
+// report prints and plots the nights, and fails if the store grew.
 func (b *bench) report() error {
 	fmt.Println()
 	t := measure.Table{Head: []string{"night", "changed %", "held MB", "of a fresh store", "objects", "requests", "publish s", "collect s"}}
@@ -49,10 +49,10 @@ func (b *bench) series(number func(entry) float64) []float64 {
 	return all
 }
 
-// judge looks at the nights from flatFrom on.
+// judge evaluates the nights from flatFrom on.
 func (b *bench) judge(held []float64) {
 	if len(held) < flatFrom || b.Fresh.Bytes == 0 {
-		return // too short a run to say
+		return // the run is too short to evaluate
 	}
 	later := held[flatFrom-1:]
 	b.AtMost("stored at most, from night nine on, in a fresh store of the kept versions", slices.Max(later)*1e6/float64(b.Fresh.Bytes), mostHeld, "")

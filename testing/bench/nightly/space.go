@@ -1,6 +1,6 @@
 package main
 
-// space knows which blocks of a disk are free. Invariant: used is the number of blocks that are not.
+// space tracks the free blocks of a disk. Invariant: used is the number of allocated blocks.
 type space struct {
 	taken []bool
 	used  int64
@@ -11,7 +11,7 @@ func newSpace(blocks int64) *space { return &space{taken: make([]bool, blocks)} 
 // take marks the blocks of a run as used.
 func (s *space) take(r run) { s.mark(r, true, 1) }
 
-// free marks them as free.
+// free marks the blocks of a run as free.
 func (s *space) free(r run) { s.mark(r, false, -1) }
 
 func (s *space) mark(r run, taken bool, each int64) {
@@ -23,7 +23,7 @@ func (s *space) mark(r run, taken bool, each int64) {
 	}
 }
 
-// fits says whether a run lies on the disk and is free.
+// fits reports whether a run is within the disk and free.
 func (s *space) fits(r run) bool {
 	if r.first < 0 || r.first+r.count > int64(len(s.taken)) {
 		return false
@@ -36,14 +36,14 @@ func (s *space) fits(r run) bool {
 	return true
 }
 
-// find returns the first place of count free blocks at or after from, going round the disk once.
+// find returns the first run of count free blocks at or after from. The search wraps around once.
 func (s *space) find(count, from int64) (run, bool) {
 	n := int64(len(s.taken))
 	length := int64(0)
 	for step := range n + count {
 		at := (from + step) % n
 		if at == 0 {
-			length = 0 // a run does not go round
+			length = 0 // a run cannot wrap around
 		}
 		if s.taken[at] {
 			length = 0

@@ -13,8 +13,7 @@ import (
 	"loggia/testing/harness/gotools"
 )
 
-// fromProxy are peers that the Go module proxy has. The others are Debian's, or are measured where
-// they are on the path.
+// fromProxy lists the tools that are built from the Go module proxy. The others come from Debian or from PATH.
 var fromProxy = []string{
 	"github.com/minio/mc@v0.0.0-20250313080218-cf909e1063a9",
 	"github.com/rclone/rclone@v1.76.0",
@@ -29,7 +28,8 @@ func installAll(ctx context.Context) error {
 	return nil
 }
 
-// find puts the folder of tools first on the path: mc is also the name of a file manager. It tells scripts where this program is.
+// find puts the tools directory first in PATH, because mc is also the name of a file manager. It also exports this
+// program's path to the scripts.
 func find() error {
 	dir, err := gotools.Dir()
 	if err != nil {
@@ -45,7 +45,7 @@ func find() error {
 	return os.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 }
 
-// chooseTools settles which tools take part, and why the others do not.
+// chooseTools selects the tools to run, and records why the others are excluded.
 func (b *bench) chooseTools(ctx context.Context, names string) error {
 	if err := find(); err != nil {
 		return err
@@ -99,7 +99,7 @@ func haveProgram(name string) error {
 	return err
 }
 
-// lacks says why a tool cannot take part, or nothing.
+// lacks returns the reason why a tool cannot run, if there is one.
 func (t tool) lacks(store string) string {
 	if t.s3Only && store == "filesystem" {
 		return "it copies to S3 only"

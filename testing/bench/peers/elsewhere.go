@@ -13,7 +13,8 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// elsewhere are the goals in which no peer takes part: each has a rig of its own, which leaves its verdicts in a file.
+// elsewhere lists the goals that involve no other tool. Each has its own benchmark, which writes its verdicts to a
+// file.
 var elsewhere = []struct{ goals, target, file string }{
 	{"copies to four regions", "bench-fanout", "fanout/fanout.json"},
 	{"copies over long lines", "bench-longpipe", "longpipe/longpipe.json"},
@@ -21,7 +22,8 @@ var elsewhere = []struct{ goals, target, file string }{
 	{"bytes sent again after kill -9", "faults", "faults/faults.json"},
 }
 
-// printElsewhere completes the list of goals with what the other rigs last wrote below dir, and when. Their verdicts do not decide this run.
+// printElsewhere prints the latest verdicts of the other benchmarks below dir, with their dates. They do not affect
+// this run's result.
 func printElsewhere(out io.Writer, dir string) error {
 	for _, rig := range elsewhere {
 		found, at, err := readVerdicts(filepath.Join(dir, rig.file))

@@ -53,7 +53,7 @@ func (b *bench) of(job, tool string) []result {
 	return all
 }
 
-// ratio is what Loggia's number in a job is of another tool's, or in another job, repetition by repetition.
+// ratio divides Loggia's result in a job by that of another tool or job, for each repetition.
 func (b *bench) ratio(mine, other []result, number func(result) float64) measure.Spread {
 	var all []float64
 	for _, m := range mine {
@@ -70,7 +70,7 @@ func wireBytes(r result) float64 { return float64(r.Cost.WireBytes()) }
 
 func cpuSeconds(r result) float64 { return r.Cost.AllCPU().Seconds() }
 
-// grown is by how many bytes a publish made its tool's store grow.
+// grown returns the bytes that a publish added to its tool's store.
 func (b *bench) grown(r result) float64 {
 	var before int64
 	for _, o := range b.Results {
@@ -85,7 +85,7 @@ func (b *bench) grown(r result) float64 {
 	return float64(r.Stored - before)
 }
 
-// has says whether a job was asked for.
+// has reports whether a job is selected.
 func (b *bench) has(job string) bool {
 	for _, j := range b.jobs {
 		if j.Name == job {

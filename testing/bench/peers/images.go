@@ -8,10 +8,10 @@ import (
 	"loggia/testing/harness/disks"
 )
 
-// solidSize is the file that a sparse disk of the same data is compared with.
+// solidSize is the size of the dense file that is compared with a sparse disk of the same data.
 const solidSize = 1 << 30
 
-// image is the file of an image.
+// image returns the path of an image.
 func (b *bench) image(name string) string {
 	if name == "solid" || b.small {
 		return filepath.Join(b.dir, name+".raw")
@@ -19,7 +19,7 @@ func (b *bench) image(name string) string {
 	return filepath.Join(b.Images, name+".raw")
 }
 
-// prepareImages makes what is made for the run alone, and sees that the others are there.
+// prepareImages creates the images that are specific to this run, and checks that the others exist.
 func (b *bench) prepareImages() error {
 	if b.small {
 		return b.smallImages()
@@ -35,7 +35,7 @@ func (b *bench) prepareImages() error {
 	return disks.Random(b.image("solid"), solidSize, 4)
 }
 
-// smallImages stand for the real ones where only the rig is tried: v2 and v2b share most of v1.
+// smallImages creates small stand-ins for the real images, to test the benchmark itself. v2 and v2b share most of v1.
 func (b *bench) smallImages() error {
 	const size = 48 << 20
 	disk := func(name string, size int64, extents []disks.Extent, seed uint64) error {

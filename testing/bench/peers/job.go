@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// Steps are what a tool can do.
+// The steps that a tool can support.
 const (
 	publish   = "publish"   // image -> store of a
 	replicate = "replicate" // store of a -> store of b
 	pull      = "pull"      // store of a -> file
-	pullSeed  = "pull-seed" // the same with an older image at hand
+	pullSeed  = "pull-seed" // pull with an older image as the seed
 	pullLinks = "pull-links"
 )
 
@@ -21,16 +21,17 @@ type job struct {
 	step   string
 	image  string
 	number string   // of the version that Loggia publishes the image as
-	needs  []string // jobs that must have been done
-	only   []string // tools that have this job; empty: all that know the step
-	delta  bool     // nothing new for tools that copy whole files
-	seed   string   // image at hand
+	needs  []string // jobs that must run first
+	only   []string // tools that run this job; empty means all that support the step
+	delta  bool     // skipped for tools that copy whole files
+	seed   string   // the seed image
 }
 
-// nothingNew is a copy for which the target has every chunk: what is left is the claim, the trees and the record.
+// nothingNew is a replication whose target already has every chunk. It measures the lease, the trees and the version
+// record.
 const nothingNew = "replicate-v1-again"
 
-// allJobs in their order, the one in which a gallery meets them.
+// allJobs lists the jobs in the order of a gallery's life cycle.
 var allJobs = []job{
 	{Name: "publish-v1", step: publish, image: "v1", number: "1.0.0"},
 	{Name: "replicate-v1", step: replicate, image: "v1", number: "1.0.0", needs: []string{"publish-v1"}},
@@ -50,7 +51,7 @@ var allJobs = []job{
 	{Name: "pull-sparse", step: pull, image: "sparse", number: "5.0.0", only: []string{loggia}, needs: []string{"publish-sparse"}},
 }
 
-// deltaTools re-send less than a whole image; plainTools show what incompressible bytes cost.
+// deltaTools transfer only the changes of an image. plainTools show the cost of incompressible data.
 var (
 	deltaTools = []string{loggia, "restic", "kopia", "desync", "desync-256K"}
 	plainTools = []string{loggia, "mc", "rclone", "aws"}
@@ -64,7 +65,7 @@ func jobNames() []string {
 	return names
 }
 
-// chooseJobs returns the named jobs and what they need, in order.
+// chooseJobs returns the named jobs and their dependencies, in order.
 func chooseJobs(names string) ([]job, error) {
 	if names == "" {
 		return allJobs, nil
@@ -76,7 +77,7 @@ func chooseJobs(names string) ([]job, error) {
 		}
 		want[name] = true
 	}
-	for i := len(allJobs) - 1; i >= 0; i-- { // what is needed stands before
+	for i := len(allJobs) - 1; i >= 0; i-- { // dependencies come earlier in the list
 		if want[allJobs[i].Name] {
 			for _, n := range allJobs[i].needs {
 				want[n] = true

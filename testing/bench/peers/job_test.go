@@ -43,7 +43,7 @@ func TestRatio(t *testing.T) {
 	}
 }
 
-// TestEarlierRepetitionsCount: a run goes on with the numbers of another one.
+// A run can continue from the results of an earlier one.
 func TestEarlierRepetitionsCount(t *testing.T) {
 	old := bench{Store: "minio", Results: []result{{Tool: "loggia", Job: publish, Rep: 0}, {Tool: "loggia", Job: publish, Rep: 1}}}
 	file := filepath.Join(t.TempDir(), "old.json")

@@ -41,7 +41,7 @@ func main() {
 	})
 }
 
-// bench is the run. Its exported fields go into the JSON.
+// bench is one run. Its exported fields go into the JSON.
 type bench struct {
 	Loggia string `json:"-"`
 	Images string `json:"-"`
@@ -49,11 +49,11 @@ type bench struct {
 	Work   string `json:"-"`
 	Store  string `json:"store"`
 	Reps   int    `json:"-"`
-	Done   int    `json:"repetitions"` // with those of an earlier run
+	Done   int    `json:"repetitions"` // including those of an earlier run
 
 	Machine  measure.Machine   `json:"machine"`
-	Tools    map[string]string `json:"tools"`   // that took part, with their versions
-	Missing  map[string]string `json:"missing"` // and those that did not, with the reason
+	Tools    map[string]string `json:"tools"`   // versions of the tools that ran
+	Missing  map[string]string `json:"missing"` // why the other tools did not run
 	Results  []result          `json:"results"`
 	Failures []string          `json:"failures"`
 	measure.Verdicts
@@ -100,10 +100,10 @@ func (b *bench) run(ctx context.Context, jobs, names string) (err error) {
 	for rep := range b.Reps {
 		fmt.Printf("\nrepetition %d of %d\n", rep+1, b.Reps)
 		if err := b.pairedRepetition(ctx, b.Done); err != nil {
-			return errors.Join(err, b.report()) // what was measured is not lost
+			return errors.Join(err, b.report()) // still report the partial results
 		}
 		b.Done++
-		if err := measure.WriteJSON(b.file(), b); err != nil { // nor where the run is killed: -earlier goes on from here
+		if err := measure.WriteJSON(b.file(), b); err != nil { // lets -earlier resume a killed run
 			return err
 		}
 	}

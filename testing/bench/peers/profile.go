@@ -19,15 +19,16 @@ import (
 )
 
 const (
-	// debugAddress is where each node serves its profiles, in a network of its own.
+	// debugAddress is where each node serves its profiles, within its own network namespace.
 	debugAddress = "127.0.0.1:6060"
-	// sampleFor is how long a node is sampled: pprof wants to know beforehand, so it is longer than any job.
+	// sampleFor is how long a node is profiled. pprof needs the duration in advance, so it is longer than any job.
 	sampleFor = 20 * time.Second
-	// idleBelow is the processor time below which a process took no part in a job.
+	// idleBelow is the CPU time below which a process counts as idle during a job.
 	idleBelow = 100 * time.Millisecond
 )
 
-// profile does each job once with Loggia. It keeps the profiles of command and nodes, and prints what is largest in each.
+// profile runs each job once with Loggia. It saves the profiles of the command and the nodes, and prints their largest
+// entries.
 func (b *bench) profile(ctx context.Context) (err error) {
 	s, err := b.site(ctx, 0)
 	if err != nil {
@@ -90,7 +91,7 @@ func (s *site) sampled(ctx context.Context, t tool, j job, dir string) (cost mea
 	return cost, err
 }
 
-// fetchProfile writes what a region's node serves at a path below /debug/pprof/ into a file.
+// fetchProfile saves a path below /debug/pprof/ of a region's node to a file.
 func (s *site) fetchProfile(ctx context.Context, region, path, file string) error {
 	way := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		return s.c.Lab.Dial(ctx, region, network, address)
@@ -113,7 +114,7 @@ func (s *site) fetchProfile(ctx context.Context, region, path, file string) erro
 	return os.WriteFile(file, body, 0o644)
 }
 
-// printProfiles says for each process that took part in a job what it spent, and on what where it is Loggia's.
+// printProfiles prints the cost of each process that was active in a job, with a breakdown for Loggia's processes.
 func printProfiles(ctx context.Context, j job, cost measure.Cost, dir string) error {
 	fmt.Printf("\n%s: %.2f s, %.2f s of a processor\n", j.Name, cost.Wall.Seconds(), cost.AllCPU().Seconds())
 	all := maps.Clone(cost.Servers)

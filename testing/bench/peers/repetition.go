@@ -27,7 +27,8 @@ type result struct {
 // seconds is the job's time.
 func (r result) seconds() float64 { return r.Cost.Wall.Seconds() }
 
-// add takes the results of an earlier run in, and says how many repetitions that had. Ratios are of one repetition, so it may have been another machine.
+// add imports the results of an earlier run and returns its number of repetitions. Ratios are computed within a
+// repetition, so that run may come from another machine.
 func (b *bench) add(file string) (done int, err error) {
 	if file == "" {
 		return 0, nil
@@ -119,18 +120,18 @@ func (b *bench) fail(t tool, job string, rep int, err error) {
 	fmt.Println("  FAILED: " + text)
 }
 
-// does says whether a tool has a job.
+// does reports whether a tool runs a job.
 func (t tool) does(j job) bool {
 	_, knows := t.steps[j.step]
 	return knows && !(t.whole && j.delta) && (len(j.only) == 0 || slices.Contains(j.only, t.Name))
 }
 
-// needs says whether a tool has any of the jobs with an image.
+// needs reports whether a tool runs any job with an image.
 func (t tool) needs(image string, jobs []job) bool {
 	return slices.ContainsFunc(jobs, func(j job) bool { return j.image == image && t.does(j) })
 }
 
-// ready settles the machine for a job, and returns its command.
+// ready prepares the machine for a job and returns the job's command.
 func (s *site) ready(ctx context.Context, t tool, j job) (*exec.Cmd, error) {
 	where := client
 	if j.step == replicate {
@@ -145,7 +146,7 @@ func (s *site) ready(ctx context.Context, t tool, j job) (*exec.Cmd, error) {
 	return s.script(t, where, t.steps[j.step], vars...), settle(ctx, t.whole, inputs...)
 }
 
-// do runs one job and checks what came out.
+// do runs one job and checks its result.
 func (s *site) do(ctx context.Context, t tool, j job, rep int) (result, error) {
 	r := result{Tool: t.Name, Job: j.Name, Rep: rep}
 	cmd, err := s.ready(ctx, t, j)
@@ -166,7 +167,7 @@ func (s *site) do(ctx context.Context, t tool, j job, rep int) (result, error) {
 	return r, err
 }
 
-// compare holds what was pulled against the image, in the first repetition, and removes it.
+// compare verifies the pulled file against the image in the first repetition, and removes the file.
 func (s *site) compare(ctx context.Context, t tool, image string, rep int) (int64, error) {
 	dir := filepath.Join(s.work(t), "out")
 	var file string
@@ -205,7 +206,7 @@ func (s *site) probe(t tool) measure.Probe {
 	return p
 }
 
-// wire reads what each link has carried, both ways together.
+// wire returns each link's traffic, summed over both directions.
 func (s *site) wire() (map[string]int64, error) {
 	all := map[string]int64{}
 	for _, pair := range [][2]string{{client, regionA}, {client, regionB}, {regionA, regionB}} {
@@ -218,7 +219,7 @@ func (s *site) wire() (map[string]int64, error) {
 	return all, nil
 }
 
-// nodeRSS is the most memory that a node of Loggia's had, in bytes.
+// nodeRSS returns the highest peak memory of a Loggia node, in bytes.
 func nodeRSS(r result) int64 {
 	return r.Cost.ServerRSS(func(name string) bool { return name == "node-"+regionA || name == "node-"+regionB })
 }

@@ -43,7 +43,7 @@ func (b *bench) report() error {
 	return errors.Join(append(errs, b.Err())...)
 }
 
-// file is where the results go.
+// file returns the path of the results file.
 func (b *bench) file() string { return filepath.Join(b.Out, "peers-"+b.Store+".json") }
 
 // table prints a job's tools, the fastest first.
@@ -85,7 +85,7 @@ func (b *bench) table(j job) error {
 	return t.Print(os.Stdout)
 }
 
-// number prints a number, and nothing for one that is not there.
+// number formats a value. A missing value is left blank.
 func number(v float64, format string) string {
 	if math.IsNaN(v) || v == 0 {
 		return ""

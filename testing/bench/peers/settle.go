@@ -14,8 +14,8 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// settle makes the machine the same for every tool: the images are in memory, free memory was in use a moment ago, and the disk has written what waits. whole says
-// that the tool copies holes, too.
+// settle gives every tool the same starting conditions: the images are cached, free memory was recently touched, and
+// dirty pages are flushed. whole means that the tool also copies holes.
 func settle(ctx context.Context, whole bool, images ...string) error {
 	var need int64
 	for _, name := range images {
@@ -25,16 +25,16 @@ func settle(ctx context.Context, whole bool, images ...string) error {
 		}
 		need += size
 	}
-	// What is written is twice in files where a store joins parts, or where two regions have it.
+	// The data is written twice if a store joins multipart uploads, or if two regions hold it.
 	out, err := exec.CommandContext(ctx, os.Getenv("PEERS"), warmArg, strconv.FormatInt(1<<30+2*need, 10)).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("use free memory: %w: %s", err, out)
 	}
-	unix.Sync() // last: with some seconds between, writes stalled in the middle of a copy
+	unix.Sync() // must be last: a gap of some seconds after it made writes stall during a transfer
 	return nil
 }
 
-// read reads an image once and returns how much of it a tool has to move.
+// read reads an image once and returns the number of bytes that a tool must transfer.
 func read(name string, whole bool) (size int64, err error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -47,12 +47,13 @@ func read(name string, whole bool) (size int64, err error) {
 	return size, errors.Join(err, f.Close())
 }
 
-// warmArg is the first argument of this program where it is to use memory, as a process of its own: the peak of one that forks is that of its children, too.
+// warmArg is the first argument that makes this program run warm. That needs a separate process, because children
+// inherit the peak RSS of the process that forks them.
 const warmArg = "warm"
 
-// warm writes to so many bytes of free memory, and to no more than there is. A virtual machine gives back to its host what is free for some seconds, and has to get it
-// again page by page: 8 GiB took 11 s, and 0.6 at once after that. Without this a tool was faster when it came first, and
-// found what the last site had left.
+// warm touches the given amount of memory, or all free memory if that is less. A VM returns memory to its host after a
+// few idle seconds and must fault it in again: 8 GiB took 11 s, but 0.6 s when repeated at once. Without this, the
+// first tool was faster because it reused the memory that the previous site had just freed.
 func warm(bytes string) error {
 	n, err := strconv.Atoi(bytes)
 	if err != nil {

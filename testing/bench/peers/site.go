@@ -15,7 +15,7 @@ import (
 	"loggia/testing/harness/clusterlab"
 )
 
-// Regions, and the network of the client.
+// The regions, and the client's network namespace.
 const (
 	regionA = "a"
 	regionB = "b"
@@ -71,7 +71,7 @@ func (b *bench) site(ctx context.Context, rep int) (*site, error) {
 	return s, nil
 }
 
-// useS3 tells every tool in its own words where the two servers are.
+// useS3 configures every tool for the two S3 servers.
 func (s *site) useS3() error {
 	var bundle []byte
 	a, b := s.c.S3(regionA), s.c.S3(regionB)
@@ -101,7 +101,7 @@ func (s *site) useS3() error {
 	return nil
 }
 
-// useDirectories gives everybody a folder in each region.
+// useDirectories gives every tool a directory in each region.
 func (s *site) useDirectories() error {
 	s.lib = directoryLib
 	for _, name := range []string{"a", "b"} {
@@ -127,7 +127,7 @@ func (s *site) out(t tool, image string) string { return filepath.Join(s.work(t)
 func (s *site) script(t tool, where, script string, vars ...string) *exec.Cmd {
 	bucket := "peer-" + strings.ToLower(t.Name)
 	cmd := s.c.Lab.Command(where, "bash", "-e", "-o", "pipefail", "-c", s.lib+script)
-	cmd.SysProcAttr.Pdeathsig = 0 // the thread that forks may end; the lab's end kills it anyway
+	cmd.SysProcAttr.Pdeathsig = 0 // the forking thread may exit; closing the network kills the command anyway
 	work := s.work(t)
 	for _, v := range s.env {
 		cmd.Env = append(cmd.Env, strings.ReplaceAll(v, "$BUCKET", bucket))
@@ -138,7 +138,7 @@ func (s *site) script(t tool, where, script string, vars ...string) *exec.Cmd {
 	return cmd
 }
 
-// fresh gives a tool its buckets and its folder, and lets it make ready.
+// fresh creates a tool's buckets and directory, and runs its setup script.
 func (s *site) fresh(ctx context.Context, t tool) error {
 	if err := os.MkdirAll(filepath.Join(s.work(t), "out"), 0o700); err != nil {
 		return err
@@ -154,7 +154,7 @@ func (s *site) fresh(ctx context.Context, t tool) error {
 	return err
 }
 
-// empty removes what a tool has stored, where it keeps whole files: those of all tools together would fill most disks.
+// empty deletes the stored data of a tool that keeps whole files. The data of all tools would fill most disks.
 func (s *site) empty(ctx context.Context, t tool) error {
 	remove := `rm -rf "$A/$BUCKET"/* "$B/$BUCKET"/*`
 	if s.b.Store != "filesystem" {
@@ -164,7 +164,7 @@ func (s *site) empty(ctx context.Context, t tool) error {
 	return err
 }
 
-// stored is what a tool keeps in a region.
+// stored returns the size of a tool's data in a region.
 func (s *site) stored(t tool, region string) (bytes, objects int64, err error) {
 	bucket := "peer-" + strings.ToLower(t.Name)
 	dir := filepath.Join(s.dir, "folders", region, bucket)

@@ -12,22 +12,22 @@ func isPeer(name string) bool {
 	return name != loggia && name != release && name != hasty && name != synced
 }
 
-// tool is a row of the table: what it is called, which programs it takes, and how it does each step.
+// tool is one row of the table: a name, the required programs, and a script for each step.
 //
-// A script finds: $IMAGE the file of the image, $NAME its name (v1), $NUMBER its version, $OUT the file
-// to write, $SEED an older image at hand, $WORK a folder of the tool's own, $BUCKET its bucket;
-// $REPO_A and $REPO_B where restic keeps a repository, $CHUNKS_A and $CHUNKS_B where desync keeps
-// chunks, $KOPIA_A and $KOPIA_B the words with which kopia names them; a: and b: are remotes of
-// rclone. put, get and mirror move one object, or all objects from a to b, without any tool's help.
+// Scripts get these variables: $IMAGE (the image file), $NAME (its name, such as v1), $NUMBER (its version), $OUT (the
+// output file), $SEED (an older local image), $WORK (the tool's directory) and $BUCKET (its bucket). The repositories
+// are $REPO_A and $REPO_B for restic, $CHUNKS_A and $CHUNKS_B for desync, $KOPIA_A and $KOPIA_B for kopia, and the
+// remotes a: and b: for rclone. The functions put and get transfer one object, and mirror copies all objects from a to
+// b.
 type tool struct {
 	Name     string
 	programs []string // on the path, or in the folder of tools
 	version  string   // script that prints it
-	whole    bool     // copies whole files: v2 costs what v1 did, and is left out
+	whole    bool     // copies whole files, so v2 costs the same as v1 and is skipped
 	s3Only   bool
 	before   string
 	steps    map[string]string
-	perhaps  map[string]string // scripts that succeed where the tool at hand has the step
+	perhaps  map[string]string // scripts that succeed if the installed version supports the step
 }
 
 var allTools = []tool{
@@ -89,7 +89,8 @@ var allTools = []tool{
 		}},
 	{Name: "rclone", programs: []string{"rclone"}, version: `rclone version | head -1`, whole: true,
 		steps: map[string]string{
-			// With parts of 5 MiB, which is what it takes by itself, versitygw is not done with the last request before rclone sends it again.
+			// With rclone's default part size of 5 MiB, rclone retries the last request before versitygw has finished
+			// it.
 			publish:   `rclone copyto --s3-chunk-size 64M "$IMAGE" a:$BUCKET/$NAME.raw`,
 			replicate: `rclone copy --s3-chunk-size 64M a:$BUCKET b:$BUCKET`,
 			pull:      `rclone copyto a:$BUCKET/$NAME.raw "$OUT"`,
@@ -99,7 +100,7 @@ var allTools = []tool{
 			publish: `/usr/bin/aws --endpoint-url $A s3 cp --only-show-errors "$IMAGE" s3://$BUCKET/$NAME.raw`,
 			pull:    `/usr/bin/aws --endpoint-url $A s3 cp --only-show-errors s3://$BUCKET/$NAME.raw "$OUT"`,
 		}},
-	// casync has no S3 to write to: its chunks lie in a folder of the client.
+	// casync cannot write to S3, so its chunks are in a directory on the client.
 	{Name: "casync-local", programs: []string{"casync"}, version: `casync --version | head -1`,
 		steps: map[string]string{
 			publish:  `casync make --store="$WORK/chunks.castr" "$WORK/$NAME.caibx" "$IMAGE"`,
@@ -108,7 +109,7 @@ var allTools = []tool{
 		}},
 }
 
-// desync is desync with a chunk size; its indexes stay with the client, who has v1's from its publish.
+// desync returns the desync tool for a chunk size. Its indexes stay on the client, which has v1's from publishing it.
 func desync(name, size string) tool {
 	return tool{Name: name, programs: []string{"desync"}, version: `strings "$(command -v desync)" | grep -m 1 -oE 'folbricht/desync(@|[[:space:]])[^ ]*' || echo unknown`,
 		steps: map[string]string{

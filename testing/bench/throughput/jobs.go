@@ -24,10 +24,10 @@ const (
 type result struct {
 	wall   time.Duration
 	cpu    time.Duration // of the command and of all daemons
-	data   int64         // guest bytes that are no hole
+	data   int64         // guest bytes outside holes
 	link   int64         // bytes that crossed from home to away, by the kernel's counters
 	client int64         // peak RSS of the command, bytes
-	nodes  [3]int64      // peak RSS of each daemon during the job, bytes, as daemons names them
+	nodes  [3]int64      // peak RSS of each daemon during the job, in bytes, in the order of daemons
 }
 
 // daemons are the regions, one daemon each.
@@ -88,7 +88,7 @@ func (b *bench) repetition() (err error) {
 	return nil
 }
 
-// yardsticks are what others do with the same file on the same machine.
+// yardsticks runs other tools on the same file as a baseline.
 func (b *bench) yardsticks() error {
 	n, err := measure.Allocated(b.image("v1"))
 	if err != nil {
@@ -112,7 +112,7 @@ func (b *bench) yardsticks() error {
 	return os.Remove(copied)
 }
 
-// measure runs commands of a region, one after the other, and counts what they cost together.
+// measure runs commands in a region in sequence, and returns their total cost.
 func (b *bench) measure(job, image, region string, commands ...[]string) error {
 	data, err := measure.Allocated(b.image(image))
 	if err != nil {
@@ -152,7 +152,7 @@ func (b *bench) measure(job, image, region string, commands ...[]string) error {
 	return nil
 }
 
-// forgetPeaks begins the daemons' peaks of memory anew, so that each job has its own.
+// forgetPeaks resets the daemons' peak memory, so that each job is measured separately.
 func (b *bench) forgetPeaks() error {
 	for _, name := range daemons {
 		if err := measure.ResetPeak(b.c.Node(name).PID()); err != nil {
@@ -165,12 +165,12 @@ func (b *bench) forgetPeaks() error {
 func (b *bench) link() int64 {
 	t, err := b.c.Lab.Between(away, home)
 	if err != nil {
-		panic(err) // the lab is there as long as the bench is
+		panic(err) // the network outlives the benchmark
 	}
 	return t.Received
 }
 
-// cpu is the time that all daemons have used.
+// cpu returns the total CPU time of the daemons.
 func (b *bench) cpu() (time.Duration, error) {
 	var sum time.Duration
 	for _, name := range daemons {

@@ -11,7 +11,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// median picks the middle repetition by one of its numbers.
+// median returns the median repetition by one measurement.
 func median[T cmp.Ordered](rs []result, of func(result) T) T {
 	all := make([]T, 0, len(rs))
 	for _, r := range rs {
@@ -37,7 +37,7 @@ func (b *bench) table() error {
 	return t.Print(os.Stdout)
 }
 
-// verdicts hold the bytes and the memory, which do not depend on the machine, to what is promised.
+// verdicts checks the bytes and the memory against their goals. Neither depends on the machine.
 func (b *bench) verdicts() error {
 	fmt.Println()
 	var errs []error
@@ -64,7 +64,7 @@ func (b *bench) verdicts() error {
 	return errors.Join(errs...)
 }
 
-// peaks are the most that each party has had in any job with one of the images, in any repetition.
+// peaks holds each process's highest memory over all jobs and repetitions with one image.
 func (b *bench) peaks(images ...string) result {
 	var out result
 	for job, rs := range b.results {
@@ -82,7 +82,7 @@ func (b *bench) peaks(images ...string) result {
 	return out
 }
 
-// memory tells of each party's peak.
+// memory reports each process's peak.
 func (r result) memory() string {
 	s := fmt.Sprintf("command %d MiB", r.client>>20)
 	for i, name := range daemons {

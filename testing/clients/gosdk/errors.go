@@ -21,7 +21,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/resources/armresources"
 )
 
-// spoilKey is under which a call's context has what spoils its request: what the SDK itself would never send.
+// spoilKey is the context key of a function that corrupts a request in ways that the SDK never would.
 type spoilKey struct{}
 
 type spoiler struct{}
@@ -40,14 +40,14 @@ func spoiled(ctx context.Context, f func(*policy.Request) error) context.Context
 	return context.WithValue(ctx, spoilKey{}, f)
 }
 
-// body sends another body.
+// body replaces the request body.
 func body(ctx context.Context, text string) context.Context {
 	return spoiled(ctx, func(r *policy.Request) error {
 		return r.SetBody(streaming.NopCloser(bytes.NewReader([]byte(text))), "application/json")
 	})
 }
 
-// query sends another api-version, or none.
+// query replaces or removes the api-version.
 func query(ctx context.Context, version string) context.Context {
 	return spoiled(ctx, func(r *policy.Request) error {
 		q := r.Raw().URL.Query()
@@ -60,7 +60,7 @@ func query(ctx context.Context, version string) context.Context {
 	})
 }
 
-// bearer is a credential that is one token.
+// bearer is a credential with a fixed token.
 type bearer string
 
 // GetToken implements azcore.TokenCredential.
@@ -68,7 +68,7 @@ func (b bearer) GetToken(context.Context, policy.TokenRequestOptions) (azcore.Ac
 	return azcore.AccessToken{Token: string(b), ExpiresOn: time.Now().Add(time.Hour)}, nil
 }
 
-// clients are what the stories of errors call.
+// clients are the SDK clients of the error scenarios.
 type clients struct {
 	w      *world
 	f      *armcompute.ClientFactory
@@ -77,7 +77,7 @@ type clients struct {
 	roles  *armauthorization.RoleAssignmentsClient
 }
 
-// as makes the clients with a credential, of a subscription; they do not try again.
+// as returns clients for a credential and a subscription, with retries disabled.
 func (w *world) as(sub string, cred azcore.TokenCredential) (*clients, error) {
 	o := *w.options
 	o.PerCallPolicies = []policy.Policy{spoiler{}}
@@ -109,7 +109,7 @@ func (c *clients) image(ctx context.Context, gallery, name, offer string, os arm
 	return err
 }
 
-// version makes a version of a snapshot in so many of the regions.
+// version creates a version from a snapshot in the given number of regions.
 func (c *clients) version(ctx context.Context, gallery, name, snapshot string, regions int, safety *armcompute.GalleryImageVersionSafetyProfile) error {
 	counts := make([]int32, regions)
 	for i := range counts {
@@ -132,7 +132,7 @@ func (c *clients) grant(ctx context.Context, scope, name, role, principal string
 	return err
 }
 
-// expect runs cases, each of which must be refused with its status and code; it says which codes it saw.
+// expect runs cases that must each fail with their status and code. It prints the codes that it saw.
 func expect(cases []refusal) error {
 	var errs []error
 	for _, c := range cases {
@@ -158,7 +158,7 @@ const (
 	nowhere     = "00000000-0000-4000-8000-00000000dead"
 )
 
-// storyErrors gets every refusal that a healthy cluster has, by the SDK.
+// storyErrors triggers, through the SDK, every error that a healthy cluster can return.
 func storyErrors(ctx context.Context, w *world) error {
 	c, err := w.as(w.sub, w.cred)
 	if err != nil {
@@ -243,7 +243,7 @@ func storyErrors(ctx context.Context, w *world) error {
 	})
 }
 
-// missing makes an application version of a package that is not there: its operation fails.
+// missing creates an application version from a package that does not exist, so its operation fails.
 func (c *clients) missing(ctx context.Context) error {
 	w := c.w
 	p, err := c.f.NewGalleryApplicationsClient().BeginCreateOrUpdate(ctx, w.group, w.gallery, "agent", armcompute.GalleryApplication{Location: &w.regions[0],
@@ -264,7 +264,8 @@ func (c *clients) missing(ctx context.Context) error {
 	return err
 }
 
-// storyFull makes a version where a region's store is full: its operation fails and names the region. Told again, it is healed.
+// storyFull creates a version while a region's store is full. The operation fails and names the region. Repeating the
+// request repairs the version.
 func storyFull(ctx context.Context, w *world) error {
 	w.group, w.gallery = os.Getenv("STORY_GROUP"), os.Getenv("STORY_GALLERY")
 	c, err := w.as(w.sub, w.cred)
@@ -297,7 +298,7 @@ func storyAlone(ctx context.Context, w *world) error {
 	return expect([]refusal{{503, "ServiceUnavailable", "no leader", err}, {429, "TooManyRequests", "secrets guessed", guess}})
 }
 
-// try is a login with a wrong secret, through the SDK's pipeline.
+// try logs in with a wrong secret, through the SDK's pipeline.
 func try(ctx context.Context, p runtime.Pipeline, w *world) error {
 	req, err := runtime.NewRequest(ctx, http.MethodPost, w.base+"/adfs/oauth2/token")
 	if err != nil {
@@ -313,7 +314,7 @@ func try(ctx context.Context, p runtime.Pipeline, w *world) error {
 	}
 	defer resp.Body.Close()
 	_, _ = io.Copy(io.Discard, resp.Body)
-	if resp.StatusCode == http.StatusTooManyRequests && resp.Header.Get("Retry-After") != "" { // OAuth has no word for it: the status is the code
+	if resp.StatusCode == http.StatusTooManyRequests && resp.Header.Get("Retry-After") != "" { // OAuth has no error code for this, so use the status
 		return &azcore.ResponseError{StatusCode: resp.StatusCode, ErrorCode: "TooManyRequests"}
 	}
 	return runtime.NewResponseError(resp)

@@ -1,4 +1,5 @@
-// Command gosdk walks the life of a gallery with Azure's SDK for Go, unmodified, against the cluster that the environment names.
+// Command gosdk runs a gallery's life cycle with the unmodified Azure SDK for Go, against the cluster that the
+// environment names.
 package main
 
 import (
@@ -20,7 +21,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 )
 
-// world is what a story works with.
+// world holds what a scenario needs.
 type world struct {
 	base, sub, group, gallery string
 	regions                   []string
@@ -30,7 +31,7 @@ type world struct {
 	cred                      azcore.TokenCredential
 }
 
-// secret is a credential that asks Loggia's token endpoint, as azidentity asks Microsoft's.
+// secret is a credential that uses Loggia's token endpoint as azidentity uses Microsoft's.
 type secret struct {
 	endpoint, id, secret string
 	http                 *http.Client
@@ -77,7 +78,7 @@ func newWorld(story string) (*world, error) {
 	return w, nil
 }
 
-// step runs one step and says how long it took.
+// step runs one step and prints its duration.
 func step(name string, f func() error) error {
 	began := time.Now()
 	if err := f(); err != nil {

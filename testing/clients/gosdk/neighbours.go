@@ -15,7 +15,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/resources/armsubscriptions"
 )
 
-// count walks a list to its end and counts what each page has.
+// count returns the number of items on all pages of a list.
 func count[T any](ctx context.Context, pager *runtime.Pager[T], of func(T) int) (int, error) {
 	n := 0
 	for pager.More() {
@@ -28,7 +28,7 @@ func count[T any](ctx context.Context, pager *runtime.Pager[T], of func(T) int) 
 	return n, nil
 }
 
-// some says whether a list has something.
+// some checks that a list is not empty.
 func some[T any](ctx context.Context, what string, pager *runtime.Pager[T], of func(T) int) error {
 	n, err := count(ctx, pager, of)
 	if err == nil && n == 0 {
@@ -40,7 +40,7 @@ func some[T any](ctx context.Context, what string, pager *runtime.Pager[T], of f
 	return nil
 }
 
-// neighbours are the services around galleries that the SDK has modules of their own for.
+// neighbours exercises the related services that have their own SDK modules.
 func neighbours(ctx context.Context, w *world, f *armcompute.ClientFactory) error {
 	return errors.Join(
 		step("subscriptions, tenants, providers", func() error { return directory(ctx, w) }),
@@ -103,7 +103,7 @@ func tagging(ctx context.Context, w *world) error {
 	return err
 }
 
-// custom makes a role, gives it by id, finds it in every list, and takes both away.
+// custom creates a role, assigns it by id, finds it in every list, and deletes the assignment and the role.
 func custom(ctx context.Context, w *world) error {
 	defs, err1 := armauthorization.NewRoleDefinitionsClient(w.cred, w.options)
 	given, err2 := armauthorization.NewRoleAssignmentsClient(w.sub, w.cred, w.options)
@@ -114,7 +114,7 @@ func custom(ctx context.Context, w *world) error {
 	scope, name, who := "/subscriptions/"+w.sub, "00000000-0000-4000-8000-0000000000e1", os.Getenv("STORY_PRINCIPAL")
 	role := armauthorization.RoleDefinition{Properties: &armauthorization.RoleDefinitionProperties{RoleName: to.Ptr("Tagger"), RoleType: to.Ptr("CustomRole"),
 		AssignableScopes: []*string{&scope}, Permissions: []*armauthorization.Permission{{Actions: []*string{to.Ptr("Microsoft.Resources/tags/*")}}}}}
-	for range 2 { // made, and updated: the SDK takes 201 alone for both
+	for range 2 { // create, then update: the SDK accepts only 201 for both
 		if _, err := defs.CreateOrUpdate(ctx, scope, name, role, nil); err != nil {
 			return err
 		}

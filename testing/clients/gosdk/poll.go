@@ -10,7 +10,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/resources/armresources"
 )
 
-// storyWrite writes while there may be no leader: the SDK's own retries are all that it does about it.
+// storyWrite writes while there may be no leader, and relies only on the SDK's retries.
 func storyWrite(ctx context.Context, w *world) error {
 	groups, err := armresources.NewResourceGroupsClient(w.sub, w.cred, w.options)
 	if err != nil {
@@ -20,7 +20,7 @@ func storyWrite(ctx context.Context, w *world) error {
 	return err
 }
 
-// storyWithdrawn deletes a version that cannot be done, while its poller waits.
+// storyWithdrawn deletes a version that cannot complete, while its poller waits.
 func storyWithdrawn(ctx context.Context, w *world) error {
 	w.group, w.gallery = os.Getenv("STORY_GROUP"), os.Getenv("STORY_GALLERY")
 	c, err := w.as(w.sub, w.cred)
@@ -43,15 +43,15 @@ func storyWithdrawn(ctx context.Context, w *world) error {
 	return expect([]refusal{{200, "ResourceDeleted", "a version that is deleted while it is made", err}})
 }
 
-// versionOf is a version of the snapshot in every region.
+// versionOf returns a version of the snapshot that targets every region.
 func versionOf(w *world) armcompute.GalleryImageVersion {
 	return armcompute.GalleryImageVersion{Location: &w.regions[0], Properties: &armcompute.GalleryImageVersionProperties{
 		PublishingProfile: &armcompute.GalleryImageVersionPublishingProfile{TargetRegions: targets(w, 1, 1, 1)},
 		StorageProfile:    &armcompute.GalleryImageVersionStorageProfile{OSDiskImage: &armcompute.GalleryOSDiskImage{Source: &armcompute.GalleryDiskImageSource{ID: to.Ptr(w.snapshot)}}}}}
 }
 
-// storyPoll makes a version and waits for it by its poller, whatever happens meanwhile: the rig kills the leader, or cuts a region off. It says
-// "polling" when the wait begins.
+// storyPoll creates a version and waits with the SDK's poller, while the test kills the leader or partitions a region.
+// It prints "polling" when the wait begins.
 func storyPoll(ctx context.Context, w *world) error {
 	f, err := armcompute.NewClientFactory(w.sub, w.cred, w.options)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/resources/armresources"
 )
 
-// storyV5 is the life with an older SDK, whose writes must not destroy what it does not know.
+// storyV5 runs the life cycle with an older SDK, whose writes must preserve the fields that it does not know.
 func storyV5(ctx context.Context, w *world) error {
 	f, err := armcompute.NewClientFactory(w.sub, w.cred, w.options)
 	if err != nil {
@@ -74,7 +74,7 @@ func storyV5(ctx context.Context, w *world) error {
 		}))
 }
 
-// guard sets, by the newest SDK, what the older one does not know.
+// guard uses the newest SDK to set fields that the older one does not know.
 func guard(ctx context.Context, w *world, f *newer.ClientFactory, on bool) error {
 	regions := []*newer.TargetRegion{{Name: &w.regions[0], RegionalReplicaCount: to.Ptr(int32(2)),
 		AdditionalReplicaSets: []*newer.AdditionalReplicaSet{{RegionalReplicaCount: to.Ptr(int32(1)), StorageAccountType: to.Ptr(newer.StorageAccountTypeStandardLRS)}}}, {Name: &w.regions[1]}}

@@ -20,7 +20,7 @@ import (
 
 var often = &runtime.PollUntilDoneOptions{Frequency: time.Second}
 
-// storyV8 is the whole life with the newest SDK.
+// storyV8 runs the whole life cycle with the newest SDK.
 func storyV8(ctx context.Context, w *world) error {
 	f, err := armcompute.NewClientFactory(w.sub, w.cred, w.options)
 	if err != nil {
@@ -196,7 +196,7 @@ func versionLife(ctx context.Context, w *world, f *armcompute.ClientFactory) err
 		}))
 }
 
-// pages lists what does not fit into one page.
+// pages reads a list that has more than one page.
 func pages(ctx context.Context, w *world, f *armcompute.ClientFactory) error {
 	return step("a list of two pages", func() error {
 		names, pages := map[string]bool{}, 0
@@ -250,7 +250,7 @@ func applications(ctx context.Context, w *world, f *armcompute.ClientFactory) er
 		}))
 }
 
-// access lists roles and gives one; who has none may do nothing.
+// access lists roles and assigns one. A principal without a role must be denied.
 func access(ctx context.Context, w *world, _ *armcompute.ClientFactory) error {
 	defs, err := armauthorization.NewRoleDefinitionsClient(w.cred, w.options)
 	if err != nil {
@@ -280,7 +280,7 @@ func access(ctx context.Context, w *world, _ *armcompute.ClientFactory) error {
 	})
 }
 
-// assign gives a principal the Reader's role in the group, finds it by the principal, and takes it away.
+// assign gives a principal the Reader role on the group, finds the assignment by principal, and deletes it.
 func assign(ctx context.Context, w *world, c *armauthorization.RoleAssignmentsClient) error {
 	scope, name := "/subscriptions/"+w.sub+"/resourceGroups/"+w.group, "00000000-0000-4000-8000-0000000000c1"
 	role := "/subscriptions/" + w.sub + "/providers/Microsoft.Authorization/roleDefinitions/acdd72a7-3385-48ef-bd42-f606fba81ae7"

@@ -7,13 +7,14 @@ import (
 	"testing/synctest"
 )
 
-// processors is held by the bubble that has lowered GOMAXPROCS, which belongs to the whole process.
+// processors is held by the bubble that has lowered GOMAXPROCS, which is process-wide.
 var processors sync.Mutex
 
-// Test is [synctest.Test]. Under the race detector the process has one processor meanwhile, and bubbles of parallel tests take turns.
+// Test is like [synctest.Test]. Under the race detector it sets GOMAXPROCS to 1, and the bubbles of parallel tests run
+// one at a time.
 //
-// The runtime of Go 1.26 keeps one race context for all timers of a bubble, and a timer that is due fires on whichever thread receives from it. Two threads
-// that do so at once corrupt the context, and the process dies in the detector (docs/adr/0037).
+// The Go 1.26 runtime keeps one race context for all timers of a bubble, and a due timer fires on whichever thread
+// receives from it. Two threads that do so at once corrupt the context and crash the detector (docs/adr/0037).
 func Test(t *testing.T, f func(*testing.T)) {
 	t.Helper()
 	if race {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// TestTimersThatAreDueTogether kills the process where Test is no more than synctest.Test, given the race detector and two processors.
+// With plain synctest.Test, the race detector and two CPUs, this test crashes the process.
 func TestTimersThatAreDueTogether(t *testing.T) {
 	Test(t, func(*testing.T) {
 		var all sync.WaitGroup

@@ -1,2 +1,2 @@
-// Package bubble runs tests in virtual time in a way that the race detector survives.
+// Package bubble runs tests in virtual time, with a workaround for a crash of the race detector.
 package bubble

@@ -22,23 +22,23 @@ import (
 // Options describe a cluster.
 type Options struct {
 	Loggia   string // the binary
-	Dir      string // where everything is kept
+	Dir      string // the working directory
 	Regions  []string
-	Seconds  map[string]string // of Regions, those that are a second node of another one, with its store
+	Seconds  map[string]string // maps an entry of Regions to the region that it is a second node of, sharing its store
 	Extra    []string          // further network namespaces, for clients
-	Networks bool              // a network namespace for each region; else all on loopback
+	Networks bool              // gives each region a network namespace; otherwise all use loopback
 	RTT      time.Duration     // between any two of them; needs Networks
 	RateMbit int
 	Hub      bool     // one shaped line per region instead of a link per pair; needs Networks, and no RTT
-	Buffer   int      // the most that a TCP socket may buffer, in bytes; 0: the kernel's
+	Buffer   int      // maximum TCP socket buffer in bytes; 0 keeps the kernel's default
 	S3       string   // versitygw or minio; empty: the filesystem store
-	S3Helper []string // the command that calls ServeS3 with the arguments that are added; default: Main's
+	S3Helper []string // the command that calls ServeS3 with the appended arguments; defaults to Main's helper
 	Voters   int      // how many of the first regions vote; 0: all. The others run at a lower CPU priority.
 	LogLevel string
 	Config   string // further lines of every daemon's configuration
 }
 
-// Cluster is a running cluster. It is for one goroutine, but for CLI.
+// Cluster is a running cluster. Only its CLI method is safe for concurrent use.
 type Cluster struct {
 	o       Options
 	Lab     *netlab.Lab // nil without Networks
@@ -47,7 +47,7 @@ type Cluster struct {
 	ports   map[regionPort]int // nil with Networks
 	token   string
 	spawner *spawner
-	peak    int64 // the most memory that a command of Run has had, in bytes
+	peak    int64 // highest peak RSS of a command started by Run, in bytes
 }
 
 // New makes a cluster and waits until every region is ready.
@@ -102,7 +102,7 @@ func (c *Cluster) build(ctx context.Context) (err error) {
 
 func (c *Cluster) dir(region string) string { return filepath.Join(c.o.Dir, region) }
 
-// regionOf is the region that a node is of.
+// regionOf returns the region that a node belongs to.
 func (c *Cluster) regionOf(name string) string {
 	if first, ok := c.o.Seconds[name]; ok {
 		return first
@@ -170,7 +170,7 @@ func (c *Cluster) CACert() string {
 // Token is the operator's access token.
 func (c *Cluster) Token() string { return c.token }
 
-// configure writes the region's configuration: the one YAML file of its daemon.
+// configure writes the YAML configuration of a region's daemon.
 func (c *Cluster) configure(ctx context.Context, region string, first bool) error {
 	if err := os.MkdirAll(c.dir(region), 0o700); err != nil {
 		return err
@@ -223,11 +223,11 @@ func (c *Cluster) command(ctx context.Context, region, name string, args ...stri
 	return cmd
 }
 
-// CLI is the loggia command of somebody in a region, or in a client's namespace, asking that
-// region, or the first one.
+// CLI returns a loggia command that runs in a region and uses that region's node. In a client's namespace, it uses the
+// first region's node.
 func (c *Cluster) CLI(ctx context.Context, region string, args ...string) *exec.Cmd {
 	cmd := c.command(ctx, region, c.o.Loggia, args...)
-	cmd.SysProcAttr.Pdeathsig = 0 // it ends by itself, or with the lab
+	cmd.SysProcAttr.Pdeathsig = 0 // it exits on its own, or is killed when the network closes
 	at := region
 	if !c.isRegion(region) {
 		at = c.o.Regions[0]
@@ -246,7 +246,7 @@ func (c *Cluster) isRegion(name string) bool {
 	return false
 }
 
-// Run runs a loggia command and returns what it printed. Its own messages go to out.
+// Run runs a loggia command and returns its standard output. Its messages go to out.
 func (c *Cluster) Run(ctx context.Context, out io.Writer, region string, args ...string) (string, error) {
 	cmd := c.CLI(ctx, region, args...)
 	cmd.Stderr = out
@@ -260,10 +260,10 @@ func (c *Cluster) Run(ctx context.Context, out io.Writer, region string, args ..
 	return strings.TrimSpace(string(b)), nil
 }
 
-// CommandPeakRSS is the most memory that any command of Run has had, in bytes.
+// CommandPeakRSS returns the highest peak memory of any command started by Run, in bytes.
 func (c *Cluster) CommandPeakRSS() int64 { return c.peak }
 
-// describe adds what a command wrote to its standard error.
+// describe adds a command's standard error to its error.
 func describe(err error) error {
 	var e *exec.ExitError
 	if errors.As(err, &e) && len(e.Stderr) > 0 {

@@ -1,2 +1,2 @@
-// Package clusterlab runs a cluster of real region daemons, each a process of its own, for demonstrations and for faults.
+// Package clusterlab runs a cluster of real server processes for the demo, the benchmarks and the fault tests.
 package clusterlab

@@ -8,11 +8,11 @@ import (
 	"syscall"
 )
 
-// helperArg makes a rig's own binary the helper of its S3 servers.
+// helperArg is the argument that makes the calling binary run an S3 server.
 const helperArg = "s3"
 
-// Main is the main function of a rig: it ends with what run returns, interrupted by a signal. A rig
-// with S3 servers starts itself again to run them; then run is not called.
+// Main implements the main function of a test program. It calls run with a context that signals cancel, and exits with
+// its result. If the program was re-executed as an S3 helper, Main runs the server instead.
 func Main(name string, run func(context.Context) error) {
 	var err error
 	if len(os.Args) == 5 && os.Args[1] == helperArg {

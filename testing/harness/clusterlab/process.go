@@ -23,7 +23,7 @@ type Process struct {
 	cmd  *exec.Cmd
 	log  string
 	done chan struct{}
-	err  error // of the wait; valid after done
+	err  error // result of Wait; valid after done
 }
 
 func (c *Cluster) spawn(cmd *exec.Cmd, log string) (*Process, error) {
@@ -63,7 +63,7 @@ func (p *Process) alive() error {
 	}
 }
 
-// Exited returns an error, with the end of its log, for the first daemon that is no longer running.
+// Exited returns an error for the first daemon that is no longer running, including the end of its log.
 func (c *Cluster) Exited() error {
 	for _, region := range c.o.Regions {
 		if err := c.nodes[region].alive(); err != nil {
@@ -87,7 +87,7 @@ func (p *Process) signal(s syscall.Signal) error {
 	return nil
 }
 
-// PeakRSS is the most memory that the process has had, in bytes.
+// PeakRSS returns the process's peak memory, in bytes.
 func (p *Process) PeakRSS() (int64, error) {
 	select {
 	case <-p.done:
@@ -97,7 +97,7 @@ func (p *Process) PeakRSS() (int64, error) {
 	return measure.PeakRSS(p.PID())
 }
 
-// MaxRSS is the most memory that an ended command has had, in bytes.
+// MaxRSS returns the peak memory of a finished command, in bytes.
 func MaxRSS(cmd *exec.Cmd) int64 {
 	if u, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
 		return u.Maxrss << 10
@@ -119,7 +119,7 @@ func (c *Cluster) Start(ctx context.Context, region string) error {
 	return nil
 }
 
-// Node is a region's daemon, the one that was started last.
+// Node returns a region's most recently started daemon.
 func (c *Cluster) Node(region string) *Process { return c.nodes[region] }
 
 // Log is the file that a region's daemon writes to.
@@ -129,12 +129,12 @@ func (c *Cluster) Log(region string) string { return filepath.Join(c.dir(region)
 func (c *Cluster) HTTP(region string) *http.Client {
 	pool, err := certificates(c.CACert())
 	if err != nil {
-		pool = x509.NewCertPool() // before the first node is up there is no CA, and nobody to call
+		pool = x509.NewCertPool() // the CA does not exist until the first node has started
 	}
 	return &http.Client{Timeout: 30 * time.Second, Transport: c.transport(region, pool)}
 }
 
-// transport calls from inside a region.
+// transport returns a transport that dials from inside a region.
 func (c *Cluster) transport(region string, trusted *x509.CertPool) *http.Transport {
 	dial := (&net.Dialer{Timeout: 5 * time.Second}).DialContext
 	if c.Lab != nil {
@@ -145,7 +145,7 @@ func (c *Cluster) transport(region string, trusted *x509.CertPool) *http.Transpo
 	return &http.Transport{DialContext: dial, TLSClientConfig: &tls.Config{RootCAs: trusted}}
 }
 
-// certificates reads a PEM file of authorities.
+// certificates reads CA certificates from a PEM file.
 func certificates(file string) (*x509.CertPool, error) {
 	pem, err := os.ReadFile(file)
 	if err != nil {

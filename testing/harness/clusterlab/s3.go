@@ -14,19 +14,19 @@ import (
 	"loggia/testing/harness/s3servers"
 )
 
-// Bucket is a region's S3 server, a process beside its daemon, and the daemon's bucket in it.
+// Bucket describes a region's S3 server process and the daemon's bucket on it.
 type Bucket struct {
 	Endpoint, Bucket, AccessKey, SecretKey, CAFile string
 
 	PID    int      // of the server
-	helper *Process // runs it
+	helper *Process // the process that runs the server
 }
 
 // S3 is a region's S3 server, or nil where stores are directories.
 func (c *Cluster) S3(region string) *Bucket { return c.s3[region] }
 
-// ServeS3 runs an S3 server of a kind under dir until it gets a signal, and prints, as JSON, where
-// its bucket is. It is the helper command of Options.S3Helper.
+// ServeS3 runs an S3 server of the given kind in dir until it gets a signal, and prints its Bucket as JSON. It
+// implements the helper command of Options.S3Helper.
 func ServeS3(kind, dir, addr string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -49,7 +49,7 @@ func ServeS3(kind, dir, addr string) error {
 	return errors.Join(err, p.Stop())
 }
 
-// startS3 starts a server in the region's network, through a helper command that prints where it is.
+// startS3 starts a server in the region's network namespace, through a helper command that prints its address.
 func (c *Cluster) startS3(ctx context.Context, region string) (*Bucket, error) {
 	dir := filepath.Join(c.dir(region), "s3")
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -12,7 +12,7 @@ import (
 	"loggia/api/v1"
 )
 
-// Get asks a region's node, from inside the region, and decodes its JSON.
+// Get sends a request to a region's node from inside the region, and decodes the JSON response.
 func (c *Cluster) Get(ctx context.Context, region, path string, into any) error {
 	raw, err := c.get(ctx, region, path)
 	if err != nil {
@@ -41,7 +41,7 @@ func (c *Cluster) get(ctx context.Context, region, path string) ([]byte, error) 
 	return raw, err
 }
 
-// Status is what a region's node says of a version, GALLERY/IMAGE/VERSION.
+// Status returns the status of GALLERY/IMAGE/VERSION from a region's node.
 func (c *Cluster) Status(ctx context.Context, region, version string) (v1.VersionStatus, error) {
 	var s v1.VersionStatus
 	part := strings.SplitN(version, "/", 3)
@@ -52,14 +52,14 @@ func (c *Cluster) Status(ctx context.Context, region, version string) (v1.Versio
 	return s, err
 }
 
-// Completed waits until regions hold a version, as the node of another region sees it, and returns
-// when each was seen to be done. It calls each, which may be nil, at every look.
+// Completed polls the node of another region until the regions have a version, and returns when each was first seen
+// complete. It calls each, if not nil, after every poll.
 func (c *Cluster) Completed(ctx context.Context, at, version string, regions []string, each func(v1.VersionStatus) error) (map[string]time.Time, error) {
 	done := map[string]time.Time{}
 	err := c.until(ctx, version+" in "+strings.Join(regions, ", "), func() (bool, error) {
 		s, err := c.Status(ctx, at, version)
 		if err != nil {
-			return false, ctx.Err() // a node that is busy electing is asked again
+			return false, ctx.Err() // retry, since the node may be in an election
 		}
 		for _, r := range s.Regions {
 			if _, was := done[r.Region]; !was && r.State == "Completed" {

@@ -19,7 +19,7 @@ type Usage struct {
 	Objects int64 `json:"objects"`
 }
 
-// Usage counts the objects of a region's store, behind the daemon's back.
+// Usage counts the objects in a region's store directly, without the daemon.
 func (c *Cluster) Usage(ctx context.Context, region string) (Usage, error) {
 	if s := c.s3[region]; s != nil {
 		return c.listed(ctx, region, s)
@@ -38,7 +38,7 @@ func (c *Cluster) Usage(ctx context.Context, region string) (Usage, error) {
 	return u, err
 }
 
-// listed asks the S3 server.
+// listed counts the objects by listing the S3 bucket.
 func (c *Cluster) listed(ctx context.Context, region string, s *Bucket) (Usage, error) {
 	var u Usage
 	trusted, err := certificates(s.CAFile)
@@ -83,7 +83,7 @@ func (c *Cluster) Metric(ctx context.Context, region, prefix string) (sum float6
 	return sum, nil
 }
 
-// Requests is how many requests a region's node has made to its store since it started, by operation.
+// Requests returns the number of store requests that a region's node has made since it started, by operation.
 func (c *Cluster) Requests(ctx context.Context, region string) (map[string]int64, error) {
 	raw, err := c.get(ctx, region, "/metrics")
 	if err != nil {

@@ -1,2 +1,2 @@
-// Package disks makes disk images for rigs, the same bytes for the same seed.
+// Package disks generates test disk images. The same seed gives the same bytes.
 package disks

@@ -11,7 +11,7 @@ import (
 	"os"
 )
 
-// Stream is an endless stream of bytes that no compressor shrinks and that no other seed has.
+// Stream returns an endless stream of incompressible bytes that is unique to the seed.
 func Stream(seed uint64) io.Reader {
 	rng := rand.New(rand.NewPCG(seed, 0x10661a))
 	var key [32]byte
@@ -20,7 +20,7 @@ func Stream(seed uint64) io.Reader {
 	}
 	block, err := aes.NewCipher(key[:])
 	if err != nil {
-		panic(err) // the key has a length that AES has
+		panic(err) // the key length is valid for AES
 	}
 	return cipher.StreamReader{S: cipher.NewCTR(block, make([]byte, aes.BlockSize)), R: zeros{}}
 }
@@ -59,7 +59,7 @@ func Spread(file string, size int64, extents []Extent, seed uint64) (err error) 
 	return f.Sync()
 }
 
-// Evenly divides data into count extents that lie evenly over a disk, each on a boundary of 4 KiB.
+// Evenly divides data into count extents that are evenly spaced over a disk and aligned to 4 KiB.
 func Evenly(size, data int64, count int) []Extent {
 	const block = 4096
 	each := data / int64(count) / block * block

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Equal says how two files differ, or nothing. What is a hole in both is not read, so the time
-// follows the data and not the size.
+// Equal returns an error that describes how two files differ, or nil. It skips ranges that are holes in both, so its
+// run time depends on the data and not on the size.
 func Equal(a, b string) error {
 	fa, err := os.Open(a)
 	if err != nil {
@@ -37,7 +37,7 @@ func Equal(a, b string) error {
 	return errors.Join(same(fa, fb), same(fb, fa))
 }
 
-// same compares the data of a with what b has there.
+// same compares the data extents of a with the same ranges of b.
 func same(a, b *os.File) error {
 	x, y := make([]byte, 1<<20), make([]byte, 1<<20)
 	return Data(a, func(e Extent) error {
@@ -58,7 +58,7 @@ func same(a, b *os.File) error {
 	})
 }
 
-// Data calls fn with each extent of a file that is no hole, in order.
+// Data calls fn for each data extent of a sparse file, in order.
 func Data(f *os.File, fn func(Extent) error) error {
 	for at := int64(0); ; {
 		start, err := unix.Seek(int(f.Fd()), at, unix.SEEK_DATA)

@@ -1,4 +1,4 @@
-// Package faults makes object stores that fail by rule.
+// Package faults wraps object stores to inject failures according to rules.
 package faults
 
 import (
@@ -17,7 +17,7 @@ import (
 // Op names a call of blobstore.Store.
 type Op string
 
-// The calls. Any stands for all of them.
+// The operations. Any matches all of them.
 const (
 	Any      Op = ""
 	Put      Op = "put"
@@ -29,15 +29,15 @@ const (
 	Copy     Op = "copy"
 )
 
-// Rule says which calls fail, and how. The conditions are joined by "and"; so are the faults.
+// Rule defines which calls fail, and how. A call must match all conditions, and all of the rule's faults apply.
 type Rule struct {
 	Op     Op
-	Prefix string // of the key; of the prefix for List
+	Prefix string // matches the key, or the prefix argument of List
 	From   int    // the first matching call that fails, counted from 1; 0 means 1
-	Count  int    // how many fail from there on; 0 means all
+	Count  int    // number of failing calls from then on; 0 means all
 
-	Delay time.Duration // before anything else; ends with the context
-	// Err is answered in place of a result. With Late the call takes effect first: the answer is lost.
+	Delay time.Duration // applied first; interrupted by the context
+	// Err is returned instead of the result. With Late, the call takes effect first, as if the response were lost.
 	Err  error
 	Late bool
 
@@ -51,8 +51,8 @@ type Rule struct {
 	After int
 }
 
-// Store passes calls on to a store, except where a rule says otherwise. The first rule that
-// matches a call decides it. It is a Copier if the store below is.
+// Store forwards calls to another store and applies the first rule that matches each call. It supports Copy if the
+// wrapped store does.
 type Store struct {
 	next blobstore.Store
 
@@ -74,10 +74,10 @@ func New(next blobstore.Store, rules ...Rule) *Store {
 	return s
 }
 
-// Unwrap returns the store below.
+// Unwrap returns the wrapped store.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
-// Add adds rules behind those that are there.
+// Add appends rules.
 func (s *Store) Add(rules ...Rule) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,7 +93,7 @@ func (s *Store) Heal() {
 	s.rules = nil
 }
 
-// Calls says how often op was called, whatever came of it. Any counts all.
+// Calls returns how often op was called, including failed calls. Any counts all operations.
 func (s *Store) Calls(op Op) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -107,7 +107,7 @@ func (s *Store) Calls(op Op) int {
 	return n
 }
 
-// rule returns the rule for this call, or one without faults, after its delay.
+// rule returns the rule for this call after waiting for its delay. If none matches, it returns a rule without faults.
 func (s *Store) rule(ctx context.Context, op Op, key string) (Rule, error) {
 	r := s.match(op, key)
 	if r.Delay > 0 {
@@ -139,7 +139,7 @@ func (s *Store) match(op Op, key string) Rule {
 	return Rule{}
 }
 
-// do runs a call that has nothing but an error to answer with.
+// do runs a call that returns only an error.
 func (s *Store) do(ctx context.Context, op Op, key string, call func(Rule) error) error {
 	r, err := s.rule(ctx, op, key)
 	if err != nil {
@@ -159,7 +159,8 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return s.do(ctx, Put, key, func(r Rule) error { return s.next.Put(ctx, key, r.damaged(data)) })
 }
 
-// PutIfAbsent implements blobstore.ConditionalPutter, with ErrUnsupported where the store below does not. Its rules are those of Put.
+// PutIfAbsent implements blobstore.ConditionalPutter, or returns ErrUnsupported if the wrapped store does not. The
+// rules for Put apply.
 func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (stored bool, err error) {
 	c, ok := s.next.(blobstore.ConditionalPutter)
 	if !ok {
@@ -172,7 +173,7 @@ func (s *Store) PutIfAbsent(ctx context.Context, key string, data []byte) (store
 	return stored, err
 }
 
-// damaged is what a put stores of data.
+// damaged returns data with the rule's corruption applied.
 func (r Rule) damaged(data []byte) []byte {
 	if r.Damage && r.Flip < int64(len(data)) {
 		data = slices.Clone(data)
@@ -244,7 +245,7 @@ func (s *Store) Capacity(ctx context.Context) (c blobstore.Capacity, err error) 
 	return c, err
 }
 
-// Copy implements blobstore.Copier, with ErrUnsupported where the store below does not.
+// Copy implements blobstore.Copier, or returns ErrUnsupported if the wrapped store does not.
 func (s *Store) Copy(ctx context.Context, from, to string) error {
 	return s.do(ctx, Copy, to, func(Rule) error { return blobstore.Copy(ctx, s.next, from, to) })
 }

@@ -1,2 +1,2 @@
-// Package gotools builds programs that rigs need from the Go module proxy, once, into a folder for tools.
+// Package gotools builds the programs that tests need from the Go module proxy, and caches them in a tools directory.
 package gotools

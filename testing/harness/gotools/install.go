@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DirEnv names the folder of the binaries; without it <user cache>/loggia/tools/bin.
+// DirEnv is the variable that sets the tools directory. The default is <user cache>/loggia/tools/bin.
 const DirEnv = "LOGGIA_TOOLS"
 
 // Dir returns where the binaries are kept.
@@ -30,15 +30,15 @@ func Dir() (string, error) {
 	return filepath.Join(cache, "loggia", "tools", "bin"), nil
 }
 
-// Name is the binary's name of a package with its version, as `go install` chooses it.
+// Name returns the binary name that `go install` uses for package@version.
 func Name(pkg string) string {
 	importPath, _, _ := strings.Cut(pkg, "@")
 	return path.Base(importPath)
 }
 
-// Install returns the path of the binary of a package, given as for `go install`, and builds it
-// first where it is missing, saying so on progress. A binary that is there stays, whatever its
-// version. Concurrent callers, of other processes too, wait for one build.
+// Install returns the path of a package's binary. The package is given as for `go install`. A missing binary is built
+// first, with a message on progress. An existing binary is kept, whatever its version. Concurrent callers, even in
+// other processes, share one build.
 func Install(ctx context.Context, pkg string, progress io.Writer) (string, error) {
 	dir, err := Dir()
 	if err != nil {
@@ -55,12 +55,12 @@ func Install(ctx context.Context, pkg string, progress io.Writer) (string, error
 	if err != nil {
 		return "", err
 	}
-	defer lock.Close() // gives the lock back
+	defer lock.Close() // releases the lock
 	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", dir, err)
 	}
 	if executable(bin) {
-		return bin, nil // somebody else built it while we waited
+		return bin, nil // another caller built it while this one waited
 	}
 	return bin, build(ctx, pkg, dir, progress)
 }

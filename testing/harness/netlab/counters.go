@@ -8,15 +8,13 @@ import (
 	"strings"
 )
 
-// Traffic counts bytes of IP packets, headers included, as the kernel counts them at an interface
-// of the region. Segments that cross whole count one header. A veth counts its 14 bytes of
-// Ethernet header per packet as well.
+// Traffic counts the bytes of IP packets, including headers, at a region's interface. An offloaded segment counts one
+// header. A veth device also counts 14 bytes of Ethernet header per packet.
 type Traffic struct {
 	Received, Sent int64
 }
 
-// Counters returns what a region has exchanged with all others since the lab began. What its own
-// hosts say to each other is not in it.
+// Counters returns a region's traffic with all other regions since New. It excludes traffic within the region.
 func (l *Lab) Counters(region string) (Traffic, error) {
 	all, err := l.region(region).traffic()
 	var sum Traffic
@@ -27,8 +25,7 @@ func (l *Lab) Counters(region string) (Traffic, error) {
 	return sum, err
 }
 
-// Between returns what region has received from, and sent to, another region. It returns
-// ErrOneLine where the lab has a hub.
+// Between returns the traffic between region and another region. It returns ErrOneLine in hub mode.
 func (l *Lab) Between(region, other string) (Traffic, error) {
 	if l.hub != nil {
 		return Traffic{}, ErrOneLine

@@ -1,15 +1,13 @@
-// Package netlab makes regions out of network namespaces, with distance between them, for tests of real processes.
+// Package netlab simulates regions as network namespaces with latency between them, for tests with real processes.
 //
-// Every pair of regions has a link of its own, so the kernel's counters of an interface are the
-// bytes between two regions. Without delay and rate a link is a veth pair. Otherwise it is two TUN
-// devices, and this process carries the packets from one to the other when they are due. (The
-// kernels that we test on have no netem.) Packets cross with their offload header, so 64 KiB
-// segments stay whole and checksums are nobody's business.
+// Every pair of regions has its own link, so an interface's counters measure the traffic between two regions. A link
+// without latency or a rate limit is a veth pair. Otherwise it is two TUN devices, and this process relays each packet
+// when it is due, because many kernels lack netem. Packets keep their offload header, which avoids splitting 64 KiB
+// segments and computing checksums.
 //
-// With a hub each region has one line to a router instead, which the kernel shapes; then there is no
-// distance.
+// In hub mode, each region instead has one link to a router. The kernel shapes that link, and there is no latency.
 //
-// The namespaces have no names: when this process ends, however it ends, they go with the last
-// process in them. Commands die with this process; children of theirs that outlive a crash are
-// killed when the next lab is made. It takes root and /dev/net/tun.
+// The namespaces are unnamed, so after this process exits, even by a crash, each disappears with its last process.
+// Commands die with this process. Their children may survive a crash, and the next call of New kills them. The package
+// needs root and /dev/net/tun.
 package netlab

@@ -10,16 +10,16 @@ import (
 	"sync"
 )
 
-// hubIndex is the hub's place in the address plan: behind every region.
+// hubIndex is the hub's index in the address plan, after all regions.
 const hubIndex = 255
 
-// uplink is the name of a region's line to the hub, in the region.
+// uplink is the name of the device that connects a region to the hub.
 const uplink = "line"
 
-// minBurst is what a shaped line may send at once: the largest segment that the kernel hands over whole.
+// minBurst is the smallest burst of a shaped link: the largest offloaded segment.
 const minBurst = 64 << 10
 
-// hub is a router in the middle: a namespace that each region has one line to.
+// hub is a namespace that routes between the regions. Each region has one link to it.
 type hub struct {
 	ns *namespace
 
@@ -52,7 +52,7 @@ func (h *hub) forward() error {
 	})
 }
 
-// connect makes a region's line, whose far end is named after the region.
+// connect creates a region's link. The device at the hub is named after the region.
 func (h *hub) connect(r *namespace, rateMbit int) error {
 	const all = "10.77.0.0/16"
 	err := r.ip(
@@ -71,7 +71,7 @@ func (h *hub) connect(r *namespace, rateMbit int) error {
 	return nil
 }
 
-// shape bounds what a device sends. What waits longer than maxBacklog would take is dropped.
+// shape limits the rate at which a device sends. Packets that would queue for longer than maxBacklog are dropped.
 func (ns *namespace) shape(device string, rateMbit int) error {
 	perSecond := rateMbit * 1e6 / 8
 	return ns.tc(
@@ -95,7 +95,7 @@ func (ns *namespace) tc(script ...string) error {
 	})
 }
 
-// setCut changes what passes between a region and the one with a name, or with no name all others.
+// setCut blocks or unblocks the traffic between a region and the named one. An empty name means all other regions.
 func (h *hub) setCut(cut bool, region *namespace, name string, regions []*namespace) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -59,12 +59,14 @@ func TestHubCut(t *testing.T) {
 	must(t, l.Heal("asia"))
 }
 
-// TestHubRate sends from two regions to a third: its downlink is the limit, then each uplink.
+// TestHubRate sends from two regions to a third. It checks the limit of the receiver's downlink, then that of each
+// uplink.
 func TestHubRate(t *testing.T) {
 	l := newLab(t, Options{Regions: []string{"eu", "us", "asia"}, Hub: true, RateMbit: 100})
 	address := echo(t, l, "eu")
 	const n = 5 << 20
-	// Both ways at once, n bytes each: at least their time on the line. A machine that has other work, too, is slow now and then, not always.
+	// Send n bytes in both directions at once, which must take at least their time at the link's rate. A busy machine
+	// is sometimes slower, but not in every attempt.
 	ideal := time.Duration(n * 8 * int64(time.Second) / 100e6)
 	best := time.Hour
 	for range 4 {

@@ -12,8 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// processes lists the processes of every network namespace, this one excepted. Zombies have left
-// theirs already.
+// processes lists the processes of every network namespace, except this process. Zombies have no namespace.
 func processes() (map[uint64][]int, error) {
 	dirs, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil {
@@ -50,10 +49,10 @@ func inside(inodes map[uint64]bool) ([]int, error) {
 	return pids, err
 }
 
-// killPatience bounds the wait for killed processes: one that hangs in the kernel is an error.
+// killPatience bounds the wait for killed processes. A process that hangs in the kernel is reported as an error.
 const killPatience = 10 * time.Second
 
-// kill ends every process that is in one of the namespaces, until there is none.
+// kill kills the processes in the namespaces, and repeats until none is left.
 func kill(inodes map[uint64]bool) error {
 	deadline := time.Now().Add(killPatience)
 	tick := time.NewTicker(5 * time.Millisecond)
@@ -76,8 +75,8 @@ func kill(inodes map[uint64]bool) error {
 	return nil
 }
 
-// killInside kills a process by a handle, and only when what the handle holds is in a namespace:
-// the id alone could be another's by now.
+// killInside opens a handle to a process, and kills it only if it is in one of the namespaces. The pid alone might have
+// been reused.
 func killInside(pid int, inodes map[uint64]bool) error {
 	p, err := os.FindProcess(pid)
 	if err != nil {

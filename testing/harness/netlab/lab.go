@@ -17,37 +17,36 @@ const (
 	maxName    = 12 // "to-" and the name are an interface's name, which has 15 bytes
 	maxRTT     = 10 * time.Second
 
-	minTCPBuffer = 128 << 10 // the kernel's default at the start of a connection
-	maxTCPBuffer = 1 << 30   // the kernel's limit of a window
+	minTCPBuffer = 128 << 10 // the kernel's initial buffer size
+	maxTCPBuffer = 1 << 30   // the kernel's maximum window
 )
 
-// ErrForbidden says that this environment does not let us make network namespaces.
+// ErrForbidden means that the environment does not allow creating network namespaces.
 var ErrForbidden = errors.New("network namespaces are forbidden here: they need root (CAP_SYS_ADMIN, CAP_NET_ADMIN) and /dev/net/tun")
 
-// ErrNoRelay says that the kernel carries the packets of the lab: it was made without distance and
-// rate, or with a hub.
+// ErrNoRelay means that packets cannot be delayed, because the lab was created without latency and rate, or with a hub.
 var ErrNoRelay = errors.New("the lab was made without a round trip and without a rate, or with a hub")
 
-// ErrOneLine says that the lab has a hub: what a region exchanges with one other is not counted.
+// ErrOneLine means that the lab has a hub, so traffic is not counted per pair of regions.
 var ErrOneLine = errors.New("regions with a hub have one line each, which counts what they exchange with all others")
 
 // Options describe a lab.
 type Options struct {
 	Regions  []string
 	RTT      time.Duration // between any two regions
-	RateMbit int           // of each region's line, each way, in 10^6 bit/s; 0 is no limit
+	RateMbit int           // of each region's link, per direction, in 10^6 bit/s; 0 means no limit
 
-	// Hub gives each region one line to a router in the middle instead of a link to every other
-	// region. The kernel carries the packets and shapes both ends of a line (HTB), so there is no
-	// distance, and an interface counts all that crosses the region's line.
+	// Hub gives each region one link to a central router instead of a link to every other region. The kernel forwards
+	// the packets and shapes both ends of each link (HTB). There is no latency, and a region's one interface counts all
+	// its traffic.
 	Hub bool
 
-	// TCPBuffer is the most that a TCP socket may buffer each way, in bytes, and so what bounds one
-	// stream over a distance; 0 leaves the kernel's own (tcp_rmem, tcp_wmem).
+	// TCPBuffer is the maximum buffer of a TCP socket per direction, in bytes. It limits one stream's throughput under
+	// latency. 0 keeps the kernel's defaults (tcp_rmem, tcp_wmem).
 	TCPBuffer int
 }
 
-// Validate reports every fault at once.
+// Validate reports all invalid options at once.
 func (o Options) Validate() error {
 	var errs []error
 	if len(o.Regions) == 0 || len(o.Regions) > MaxRegions {
@@ -94,8 +93,8 @@ type Lab struct {
 	relays  errgroup.Group
 }
 
-// New makes the regions and their links, and ends what labs of crashed processes have left
-// running. Errors wrap ErrForbidden where the environment refuses.
+// New creates the regions and their links, and kills any processes that crashed labs left behind. The error wraps
+// ErrForbidden if the environment does not allow namespaces.
 func New(o Options) (*Lab, error) {
 	if err := o.Validate(); err != nil {
 		return nil, fmt.Errorf("network lab: %w", err)
@@ -158,8 +157,8 @@ func (l *Lab) region(name string) *namespace {
 	panic(fmt.Sprintf("netlab: no region %q", name))
 }
 
-// SetRTT changes the round trip between any two regions for packets that are sent from now on. It
-// returns ErrNoRelay where the lab has nothing to delay them with.
+// SetRTT changes the round-trip time between all regions for subsequent packets. It returns ErrNoRelay if the lab
+// cannot delay packets.
 func (l *Lab) SetRTT(d time.Duration) error {
 	if err := validRTT(d); err != nil {
 		return err
@@ -176,16 +175,16 @@ func (l *Lab) SetRTT(d time.Duration) error {
 	return nil
 }
 
-// Cut drops, silently, every packet between two regions; Join ends that.
+// Cut silently drops every packet between two regions, until Join is called.
 func (l *Lab) Cut(a, b string) error { return l.setCut(true, a, b) }
 
 // Join undoes Cut.
 func (l *Lab) Join(a, b string) error { return l.setCut(false, a, b) }
 
-// Partition cuts a region off from all others.
+// Partition cuts the links between a region and all others.
 func (l *Lab) Partition(region string) error { return l.setCut(true, region, "") }
 
-// Heal joins a region with all others.
+// Heal restores the links between a region and all others.
 func (l *Lab) Heal(region string) error { return l.setCut(false, region, "") }
 
 // setCut changes the link of a and b, or with an empty b every link of a.
@@ -220,8 +219,8 @@ func (l *Lab) inodes() map[uint64]bool {
 	return all
 }
 
-// Close kills every process in the lab, grandchildren too, and removes the lab. Whoever started a
-// command still has to Wait for it.
+// Close kills every process in the lab, including grandchildren, and removes the lab. Callers must still Wait for the
+// commands that they started.
 func (l *Lab) Close() error {
 	l.cancel()
 	errs := []error{kill(l.inodes())}

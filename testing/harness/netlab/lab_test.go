@@ -23,7 +23,7 @@ func newLab(t *testing.T, o Options) *Lab {
 	t.Helper()
 	l, err := New(o)
 	if err != nil {
-		t.Fatal(err) // it says what the environment forbids
+		t.Fatal(err) // the error explains what the environment forbids
 	}
 	t.Cleanup(func() {
 		if err := l.Close(); err != nil {
@@ -33,7 +33,7 @@ func newLab(t *testing.T, o Options) *Lab {
 	return l
 }
 
-// echo serves, on host 0 of a region, connections that send back what they get.
+// echo starts an echo server on host 0 of a region.
 func echo(t *testing.T, l *Lab, region string) string {
 	t.Helper()
 	ln, err := l.Listen(t.Context(), region, "tcp", netip.AddrPortFrom(l.Addr(region, 0), 0).String())
@@ -54,7 +54,7 @@ func echo(t *testing.T, l *Lab, region string) string {
 		}
 	})
 	t.Cleanup(func() {
-		_ = ln.Close() // that is its end
+		_ = ln.Close() // stops the server
 		_ = conns.Wait()
 	})
 	return ln.Addr().String()
@@ -193,7 +193,8 @@ func TestCounters(t *testing.T) {
 	}
 }
 
-// still reads what us and its link to eu have counted, once nothing is counted any more: TCP may acknowledge a moment after the last byte has come.
+// still returns the counters of region us and its link to eu once they stop changing. TCP may send an acknowledgement
+// shortly after the last byte.
 func still(t *testing.T, l *Lab) (sum, link Traffic) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); ; {
@@ -219,7 +220,7 @@ func TestPartition(t *testing.T) {
 			server := echo(t, l, "eu")
 			us, asia := dial(t, l, "us", server), dial(t, l, "asia", server)
 			must(t, l.Partition("us"))
-			must(t, l.Partition("us")) // again changes nothing
+			must(t, l.Partition("us")) // idempotent
 			if _, err := ping(us, 10, 300*time.Millisecond); !timedOut(err) {
 				t.Errorf("across the partition: %v, want a timeout", err)
 			}
@@ -227,7 +228,7 @@ func TestPartition(t *testing.T) {
 				t.Errorf("beside the partition: %v", err)
 			}
 			must(t, l.Heal("us"))
-			// The bytes sent meanwhile are sent again by TCP, and come back first.
+			// TCP retransmits the bytes that were sent during the partition, so they come back first.
 			if _, err := ping(us, 10, 30*time.Second); err != nil {
 				t.Errorf("after it: %v", err)
 			}
@@ -291,7 +292,7 @@ type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
-// best measures again, a few times, where the machine was busy with other things: it is so now and then, not always.
+// best repeats a measurement a few times, because a busy machine slows down some attempts.
 func best(measure func() float64, enough float64) (most float64) {
 	for range 3 {
 		if most = max(most, measure()); most >= enough {
@@ -305,7 +306,7 @@ func TestParallelStreamsFillALongLink(t *testing.T) {
 	l := newLab(t, Options{Regions: []string{"eu", "us"}, RTT: 100 * time.Millisecond})
 	got := best(func() float64 { return throughput(t, l, 8, 128<<20) }, 200)
 	t.Logf("%.0f Mbit/s", got)
-	if got < 200 { // a busy machine still carries it
+	if got < 200 { // low enough for a busy machine
 		t.Errorf("%.0f Mbit/s over 100 ms, want more than 200", got)
 	}
 }
@@ -326,7 +327,7 @@ func TestCommandRunsInItsRegionAndDiesWithTheLab(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), l.Addr("us", 3).String()) {
 		t.Errorf("got %q, %v, want the addresses of us", out, err)
 	}
-	// A shell with a child of its own, which outlives it unless the lab looks for it.
+	// A shell with a child, which survives the shell unless the lab finds and kills it.
 	cmd := l.Command("eu", "sh", "-c", "sleep 1000 & echo $!; wait")
 	pipe, err := cmd.StdoutPipe()
 	must(t, err)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// link joins two regions. Exactly one of veth and the two devices with their relays is in use.
+// link connects two regions, either with a veth pair or with two TUN devices and their relays.
 type link struct {
 	a, b    *namespace
 	veth    bool
@@ -16,7 +16,7 @@ type link struct {
 	cut     atomic.Bool
 }
 
-// connect makes the link of a and b, whose lines share their rates among all their links.
+// connect creates the link between a and b. All links of a region share its rate.
 func (l *Lab) connect(a, b *namespace, lineA, lineB *line) (*link, error) {
 	k := &link{a: a, b: b, veth: l.options.RTT == 0 && l.options.RateMbit == 0}
 	if err := k.devicesUp(); err != nil {
@@ -81,23 +81,23 @@ func (k *link) peer(ns *namespace) *namespace {
 	return nil
 }
 
-// setCut makes the link drop everything, or carry again.
+// setCut makes the link drop all packets, or forward them again.
 func (k *link) setCut(cut bool) error {
 	if was := k.cut.Swap(cut); was == cut || !k.veth {
-		return nil // the relays look at it
+		return nil // the relays check the flag
 	}
 	verb := "del"
 	if cut {
 		verb = "add"
 	}
-	// What arrives is dropped; what is sent is not, so that senders notice nothing.
+	// Drop packets on arrival and not on sending, so that senders get no error.
 	rule := func(from *namespace) string {
 		return fmt.Sprintf("rule %s pref %d iif %s blackhole", verb, 10+from.index, from.device())
 	}
 	return errors.Join(k.a.ip(rule(k.b)), k.b.ip(rule(k.a)))
 }
 
-// close removes the TUN devices; veth pairs go with their namespaces.
+// close removes the TUN devices. Veth pairs disappear with their namespaces.
 func (k *link) close() error {
 	var errs []error
 	for _, d := range k.devices {

@@ -17,7 +17,7 @@ import (
 // namespace is a region: a network namespace that lives as long as handle is open or a process is in it.
 type namespace struct {
 	name   string
-	index  int      // in the lab, and in the addresses
+	index  int      // position in the lab; part of the region's addresses
 	handle *os.File // of the namespace
 	inode  uint64   // its identity
 }
@@ -45,7 +45,7 @@ func newNamespace(index int, name string) (*namespace, error) {
 	return ns, nil
 }
 
-// prepare gives the namespace its addresses. They are the loopback's, since they belong to no link.
+// prepare assigns the namespace's addresses to its loopback device, because they belong to no single link.
 func (ns *namespace) prepare() error {
 	var st unix.Stat_t
 	if err := unix.Fstat(int(ns.handle.Fd()), &st); err != nil {
@@ -60,18 +60,18 @@ func (ns *namespace) prepare() error {
 	for h := range MaxHosts {
 		script = append(script, fmt.Sprintf("addr add %s/32 dev lo scope global", ns.addr(h)))
 	}
-	// The local table moves behind the rules with which a veth link is cut.
+	// Move the local table after the rules that cut veth links.
 	script = append(script, "rule add pref 100 lookup local", "rule del pref 0")
 	return ns.ip(script...)
 }
 
-// setTCPBuffer sets the largest buffers of TCP sockets that are made from now on; 0 changes nothing.
+// setTCPBuffer sets the maximum buffer size of new TCP sockets. 0 changes nothing.
 func (ns *namespace) setTCPBuffer(n int) error {
 	if n == 0 {
 		return nil
 	}
 	return ns.do(func() error {
-		// Least, at first, and most; the first two are the kernel's own.
+		// Minimum, initial and maximum size. The first two are the kernel's defaults.
 		rmem := os.WriteFile("/proc/sys/net/ipv4/tcp_rmem", fmt.Appendf(nil, "4096 131072 %d", n), 0)
 		wmem := os.WriteFile("/proc/sys/net/ipv4/tcp_wmem", fmt.Appendf(nil, "4096 16384 %d", n), 0)
 		return errors.Join(rmem, wmem)
@@ -85,10 +85,10 @@ func (ns *namespace) addr(host int) netip.Addr {
 // subnet holds every address of the region.
 func (ns *namespace) subnet() string { return fmt.Sprintf("10.77.%d.0/24", ns.index) }
 
-// device is the name, in another region, of the link to this one.
+// device returns the name of the device that leads to this region from another.
 func (ns *namespace) device() string { return "to-" + ns.name }
 
-// path opens the namespace for other processes while this one lives.
+// path returns a path through which other processes can open the namespace while this process runs.
 func (ns *namespace) path() string {
 	return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), ns.handle.Fd())
 }
@@ -107,8 +107,8 @@ func (ns *namespace) ip(script ...string) error {
 	})
 }
 
-// do runs f on a thread that is in the namespace: sockets, devices and processes that f makes, on
-// its own goroutine, are in it too.
+// do runs f on a thread inside the namespace. Sockets, devices and processes that f creates on its own goroutine belong
+// to the namespace.
 func (ns *namespace) do(f func() error) error {
 	return onThread(func() error {
 		if err := unix.Setns(int(ns.handle.Fd()), unix.CLONE_NEWNET); err != nil {
@@ -118,17 +118,16 @@ func (ns *namespace) do(f func() error) error {
 	})
 }
 
-// onThread runs f on a thread that f may move to another namespace, and brings the thread home.
-// A thread must not end here: the kernel then kills the children that it forked for anybody, if
-// they have a parent-death signal. The main thread stays home: to other labs, the namespace that it
-// is in is the one that the process is in, and they kill what is in theirs.
+// onThread runs f on a locked thread that f may move to another namespace, and moves the thread back afterwards. The
+// thread must not exit, because the kernel would kill every child that it forked with a parent-death signal. The main
+// thread is never used: other labs take its namespace for that of the whole process, and might kill the process.
 func onThread(f func() error) error {
 	done := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread()
 		if unix.Gettid() == unix.Getpid() {
 			defer runtime.UnlockOSThread()
-			done <- onThread(f) // on another: this one is held meanwhile
+			done <- onThread(f) // uses another thread, since this one is locked
 			return
 		}
 		home, err := os.Open("/proc/thread-self/ns/net")
@@ -141,7 +140,7 @@ func onThread(f func() error) error {
 		back := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET)
 		if back == nil {
 			runtime.UnlockOSThread()
-		} // else it ends after all, rather than leak the namespace to others
+		} // otherwise the thread exits, so that no other goroutine runs in the namespace
 		if e := errors.Join(back, home.Close()); e != nil {
 			err = errors.Join(err, fmt.Errorf("leave the namespace: %w", e))
 		}

@@ -7,14 +7,14 @@ import (
 	"syscall"
 )
 
-// Command is exec.Command for a process of a region. It gets SIGKILL when the lab is closed and
-// when this process dies, and is in a process group of its own: a signal from the terminal is for
-// this process to pass on. The caller starts it and waits for it; its pid is the program's own.
+// Command is like exec.Command, but the process runs in a region. It gets SIGKILL when the lab is closed or this
+// process dies. It has its own process group, so the caller must forward terminal signals. The caller starts it and
+// waits for it. Its pid is that of the program itself.
 func (l *Lab) Command(region, name string, args ...string) *exec.Cmd {
 	return l.command(l.ctx, region, name, args...)
 }
 
-// CommandContext is Command with a context at whose end the process is killed.
+// CommandContext is like Command, but kills the process when the context ends.
 func (l *Lab) CommandContext(ctx context.Context, region, name string, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(l.ctx, cancel)

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A child with a parent-death signal dies with the thread that forked it. The lab moves threads
-// between namespaces, and must not end one.
+// A child with a parent-death signal dies with the thread that forked it, so the lab must not let a thread exit after
+// moving it between namespaces.
 func TestCommandOutlivesOtherUsesOfTheLab(t *testing.T) {
 	l := newLab(t, Options{Regions: []string{"eu", "us"}})
 	cmd := l.Command("eu", "sleep", "1000")

@@ -12,53 +12,52 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Bounds of one direction of a link; what comes on top is dropped, as a router would.
+// Limits for one direction of a link. Excess packets are dropped, as in a router.
 const (
-	maxQueued      = 1 << 16                // packets on their way
+	maxQueued      = 1 << 16                // packets in flight
 	maxQueuedBytes = 64 << 20               // 50 ms at 10 Gbit/s
-	maxBacklog     = 250 * time.Millisecond // waiting for the line, where it has a rate
+	maxBacklog     = 250 * time.Millisecond // queueing delay on a rate-limited link
 )
 
-// packet is one packet with its offload header, and when it arrives.
+// packet is one packet with its offload header and its arrival time.
 type packet struct {
 	due  time.Time
 	data []byte
-	room *room // that data lies in, to be given back; nil where data is a copy
+	room *room // the pooled buffer that holds data; nil if data is a copy
 }
 
-// room is where a device's packets are read to.
+// room is a buffer for reading one packet from a device.
 type room [maxPacket]byte
 
 var rooms = sync.Pool{New: func() any { return new(room) }}
 
-// smallPacket is what is copied rather than let occupy a room: acknowledgements, mostly. What is
-// larger crosses without a copy, since on two cores copying segments would be the line's limit.
+// smallPacket is the size up to which a packet, usually an acknowledgement, is copied instead of occupying a whole
+// buffer. Larger packets are not copied, because on two cores that would limit the link's throughput.
 const smallPacket = 4 << 10
 
-// relay carries packets one way. The time at which a packet arrives is fixed when it is sent:
-// the sender's line, then the distance, then the receiver's line. It never reorders: where the
-// distance shrinks, packets wait for those before them.
+// relay forwards packets in one direction. A packet's arrival time is computed when it is sent, from the sender's
+// uplink, the latency and the receiver's downlink. Packets are never reordered, even when the latency decreases.
 type relay struct {
 	from, to *tun
-	delay    atomic.Int64 // time.Duration; of packets that are sent from now on
+	delay    atomic.Int64 // a time.Duration; applies to subsequent packets
 	cut      *atomic.Bool
-	rate     int64 // bit/s of the lines; 0 is no limit
+	rate     int64 // in bit/s; 0 means no limit
 	up, down *turnstile
 
 	queue  chan packet
 	queued atomic.Int64 // bytes in queue <= maxQueuedBytes
 }
 
-// line is what a region's links share.
+// line is a region's uplink and downlink, which all its links share.
 type line struct{ up, down turnstile }
 
-// turnstile is a line that carries one packet after the other.
+// turnstile models a rate-limited link that transmits one packet at a time.
 type turnstile struct {
 	mu   sync.Mutex
-	free time.Time // when the last packet is through
+	free time.Time // when the last packet has been transmitted
 }
 
-// pass returns when n bytes that arrive at t are through, or false when the line's buffer is full.
+// pass returns the time at which n bytes that arrive at t have been transmitted, or false if the queue is full.
 func (s *turnstile) pass(t time.Time, n int, rate int64) (time.Time, bool) {
 	if rate == 0 {
 		return t, true
@@ -98,14 +97,14 @@ func (r *relay) read(ctx context.Context) error {
 	}
 }
 
-// drop gives the packet's room back.
+// drop returns the packet's buffer to the pool.
 func (p packet) drop() {
 	if p.room != nil {
 		rooms.Put(p.room)
 	}
 }
 
-// enqueue queues a packet and says whether there was space on the way for it.
+// enqueue queues a packet and reports whether there was space for it.
 func (r *relay) enqueue(p packet) bool {
 	size := int64(len(p.data))
 	if r.cut.Load() || size <= headerLen || r.queued.Load()+size > maxQueuedBytes {
@@ -163,7 +162,7 @@ func (r *relay) deliver(p packet) error {
 	return nil
 }
 
-// transient says whether the kernel refused one packet: the device is down, or memory is short.
+// transient reports whether an error affects only one packet: the device is down, or memory is short.
 func transient(err error) bool {
 	for _, e := range []error{unix.EIO, unix.ENETDOWN, unix.ENOBUFS, unix.ENOMEM, unix.EINVAL, os.ErrClosed} {
 		if errors.Is(err, e) {

@@ -12,15 +12,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// owner is the process whose lab a namespace belongs to. The start time tells it from a later
-// process with the same id, the namespace of ids from one of another container.
+// owner identifies the process whose lab a namespace belongs to. The start time distinguishes it from a later process
+// with the same pid, and the pid namespace from a process in another container.
 type owner struct {
 	pids, pid, started string
 }
 
 const markPrefix = "netlab"
 
-// mark is an alias of a namespace's loopback device, and the only sign by which a sweep knows it.
+// mark returns the alias for a namespace's loopback device. A sweep recognizes namespaces only by this alias.
 func (o owner) mark() string {
 	return strings.Join([]string{markPrefix, o.pids, o.pid, o.started}, ",")
 }
@@ -33,7 +33,7 @@ func parseMark(s string) (owner, bool) {
 	return owner{pids: f[1], pid: f[2], started: f[3]}, true
 }
 
-// self is this process as an owner.
+// self returns the owner that identifies this process.
 func self() (owner, error) {
 	pids, err := os.Readlink("/proc/self/ns/pid")
 	if err != nil {
@@ -58,17 +58,17 @@ func startTime(pid string) (string, error) {
 	return fields[19], nil
 }
 
-// gone says whether the owner certainly no longer runs.
+// gone reports whether the owner has definitely exited.
 func (o owner) gone(now owner) bool {
 	if o.pids != now.pids {
-		return false // no telling from here
+		return false // cannot be determined from this pid namespace
 	}
 	started, err := startTime(o.pid)
 	return errors.Is(err, os.ErrNotExist) || err == nil && started != o.started
 }
 
-// sweep kills what crashed labs left: the children of their commands. A command itself dies with
-// its lab, and a namespace with its last process.
+// sweep kills the processes that crashed labs left behind, which are the children of their commands. The commands
+// themselves die with their lab, and a namespace disappears with its last process.
 func sweep() error {
 	now, err := self()
 	if err != nil {
@@ -88,7 +88,7 @@ func sweep() error {
 	return kill(left)
 }
 
-// ownerOf reads the mark of the namespace that a process is in. What cannot be entered is not ours.
+// ownerOf reads the mark of a process's namespace. A namespace that cannot be entered is not treated as a lab's.
 func ownerOf(pid int) (o owner, ok bool) {
 	f, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", pid))
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// crashEnv makes the test's binary a process that holds a lab until it is killed.
+// crashEnv makes the test binary keep a lab open until it is killed.
 const crashEnv = "LOGGIA_NETLAB_CRASH"
 
 func TestMain(m *testing.M) {
@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// holdLab prints the process of a command and its child, and waits for the end of standard input.
+// holdLab prints the pids of a command and its child, and waits for the end of standard input.
 func holdLab() error {
 	l, err := New(Options{Regions: []string{"eu", "us"}, RTT: time.Millisecond})
 	if err != nil {
@@ -81,7 +81,7 @@ func within(t *testing.T, inode uint64) []int {
 	return pids
 }
 
-// await looks every few milliseconds, for ten seconds.
+// await polls a condition for up to 10 seconds.
 func await(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)

@@ -15,8 +15,7 @@ const headerLen = 10
 // maxPacket is the largest read from a device: a segment of 64 KiB with its headers.
 const maxPacket = 64<<10 + 512
 
-// tun is a TUN device. Each Read is one packet from the kernel, each Write one to it; closing it
-// removes the device.
+// tun is a TUN device. Each Read and Write transfers one packet. Closing it removes the device.
 type tun struct{ *os.File }
 
 // openTUN makes a TUN device in the namespace.
@@ -30,7 +29,7 @@ func (ns *namespace) openTUN(name string) (*tun, error) {
 		if err := configure(fd, name); err != nil {
 			return errors.Join(err, unix.Close(fd))
 		}
-		t = &tun{os.NewFile(uintptr(fd), name)} // after configure: before, the poller sees an error
+		t = &tun{os.NewFile(uintptr(fd), name)} // must follow configure, or the poller sees an error
 		return nil
 	})
 	if err != nil {

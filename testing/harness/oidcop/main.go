@@ -1,5 +1,5 @@
-// Command oidcop is an OpenID provider for tests: the example server of a certified library, with people and groups of
-// its own, on a free loopback port with TLS. It is a module of its own, so that Loggia's stays clean of it.
+// Command oidcop is an OpenID provider for tests. It runs the example server of a certified library with test users and
+// groups, on a free loopback port with TLS. It is a separate module to keep that library out of Loggia's dependencies.
 package main
 
 import (
@@ -29,7 +29,7 @@ import (
 // Client is the client that is registered for Loggia's command line: public, with PKCE, a loopback redirect and the device flow.
 const Client = "loggia-cli"
 
-// password is everybody's.
+// password is the password of every user.
 const password = "verysecure"
 
 // people are the users and their groups.
@@ -49,7 +49,7 @@ func main() {
 	}
 }
 
-// run serves until standard input ends: whoever started the provider holds that.
+// run serves until standard input is closed, so the provider exits with the process that started it.
 func run(ca, console string) error {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -92,7 +92,7 @@ func certificate() (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }
 
-// users is the library's store of users: names are ids, since its device flow takes one for the other.
+// users implements the library's user store. Names equal ids, because its device flow confuses the two.
 type users struct{ issuer string }
 
 func (u users) GetUserByID(id string) *storage.User {

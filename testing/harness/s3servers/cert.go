@@ -19,7 +19,7 @@ type certs struct {
 	dir, ca, cert, key string
 }
 
-// lifetime of the certificates: longer than any test or demo.
+// lifetime is the certificates' validity, which is longer than any test or demo.
 const lifetime = 30 * 24 * time.Hour
 
 // makeCerts makes a CA and a certificate for ip and localhost. The names public.crt and

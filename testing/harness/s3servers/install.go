@@ -20,7 +20,7 @@ const (
 // Kinds lists the servers that need only Go.
 func Kinds() []Kind { return []Kind{VersityGW, MinIO} }
 
-// pkg is what `go install` is given. MinIO is pinned to its last commit that builds this way.
+// pkg returns the argument for `go install`. MinIO is pinned to its last commit that builds this way.
 func (k Kind) pkg() (string, error) {
 	switch k {
 	case VersityGW:
@@ -31,8 +31,7 @@ func (k Kind) pkg() (string, error) {
 	return "", fmt.Errorf("unknown S3 server %q", k)
 }
 
-// Install returns the path of the server's binary, and builds it first where it is missing, saying
-// so on progress.
+// Install returns the path of the server's binary. A missing binary is built first, with a message on progress.
 func Install(ctx context.Context, kind Kind, progress io.Writer) (string, error) {
 	switch kind {
 	case Garage:

@@ -18,7 +18,7 @@ import (
 	"loggia/testing/harness/ports"
 )
 
-// Process is a running server. Its credentials are for tests: everybody may know them.
+// Process is a running server. Its credentials are only for tests and are not secret.
 type Process struct {
 	Kind      Kind
 	Endpoint  string // https://ip:port
@@ -26,21 +26,21 @@ type Process struct {
 	SecretKey string
 	Region    string
 	CAFile    string // PEM of the CA that signed its certificate
-	LogFile   string // what it printed
+	LogFile   string // the server's output
 
 	bin    string
 	data   string // where it keeps its buckets
 	pid    int
-	exited chan struct{} // closed when it has been waited for
-	err    error         // of the wait; valid after exited
+	exited chan struct{} // closed when Wait has returned
+	err    error         // result of Wait; valid after exited
 }
 
 // startPatience bounds the start of a server on a loaded machine.
 const startPatience = time.Minute
 
-// StartProcess starts a server that keeps everything under dir and listens on addr (ip:port;
-// port 0 picks a free one), and returns when it answers. It is killed by Stop, when ctx ends, and
-// when this process dies. Install says on standard error what it builds.
+// StartProcess starts a server that stores its data in dir and listens on addr (ip:port, where port 0 picks a free
+// one). It returns once the server responds. The server is killed by Stop, when ctx ends, or when this process dies.
+// Build messages go to standard error.
 func StartProcess(ctx context.Context, kind Kind, dir, addr string) (*Process, error) {
 	bin, err := Install(ctx, kind, os.Stderr)
 	if err != nil {
@@ -48,7 +48,7 @@ func StartProcess(ctx context.Context, kind Kind, dir, addr string) (*Process, e
 	}
 	for attempt := 0; ; attempt++ {
 		p, err := start(ctx, kind, bin, dir, addr)
-		// A free port may be taken by somebody else before the server has it.
+		// Another process may take the free port before the server binds it.
 		if err == nil || attempt == 2 || ctx.Err() != nil {
 			return p, err
 		}
@@ -130,7 +130,7 @@ func (p *Process) run(ctx context.Context, cmd *exec.Cmd) error {
 		if err == nil {
 			p.err = cmd.Wait()
 		}
-		_ = log.Close() // the child wrote it, not we
+		_ = log.Close() // only the child writes to it
 		close(p.exited)
 	}()
 	if err := <-started; err != nil {
@@ -146,16 +146,16 @@ func (p *Process) run(ctx context.Context, cmd *exec.Cmd) error {
 
 func (p *Process) kill() {
 	select {
-	case <-p.exited: // its pid may be somebody else's by now
+	case <-p.exited: // its pid may have been reused
 	default:
-		_ = syscall.Kill(p.pid, syscall.SIGKILL) // already gone is as good
+		_ = syscall.Kill(p.pid, syscall.SIGKILL) // it may have exited already
 	}
 }
 
 // PID is the server's process id.
 func (p *Process) PID() int { return p.pid }
 
-// Stop kills the server and waits for its end. It may be called again.
+// Stop kills the server and waits for it to exit. It is idempotent.
 func (p *Process) Stop() error {
 	p.kill()
 	<-p.exited
@@ -163,7 +163,7 @@ func (p *Process) Stop() error {
 	if p.err != nil && !errors.As(p.err, &exit) {
 		return p.err
 	}
-	return nil // killed is what we asked for
+	return nil // the kill was intended
 }
 
 // Exited is closed when the server has ended.
@@ -178,7 +178,7 @@ func (p *Process) Log() string {
 	return string(tail(b, 8000))
 }
 
-// ready waits until the server answers.
+// ready waits until the server responds.
 func (p *Process) ready(ctx context.Context) error {
 	client, err := p.Client()
 	if err != nil {

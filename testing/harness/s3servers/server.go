@@ -19,9 +19,8 @@ type Server struct {
 	buckets *atomic.Int64 // made by NewBucket
 }
 
-// Start starts a server for the rest of the test and its subtests. When the test fails, the end
-// of the server's output is shown. Tests that need no server of their own share one by being
-// subtests.
+// Start starts a server for the rest of the test, which its subtests can share. If the test fails, the end of the
+// server's output is logged.
 func Start(t testing.TB, kind Kind) Server {
 	t.Helper()
 	p, err := StartProcess(context.Background(), kind, t.TempDir(), "127.0.0.1:0")
@@ -49,7 +48,7 @@ func (s Server) NewBucket(t testing.TB) string {
 	return name
 }
 
-// MakeBucket makes a bucket; one that is there already is no error.
+// MakeBucket creates a bucket unless it exists.
 func (p *Process) MakeBucket(ctx context.Context, name string) error {
 	if p.Kind == Garage {
 		return p.makeGarageBucket(ctx, name)
@@ -67,7 +66,7 @@ func (p *Process) MakeBucket(ctx context.Context, name string) error {
 	return nil
 }
 
-// S3 returns a plain client with the server's own rights, to arrange and to look behind.
+// S3 returns a client with the server's root credentials, for setting up and inspecting buckets.
 func (p *Process) S3() (*minio.Client, error) {
 	client, err := p.Client()
 	if err != nil {

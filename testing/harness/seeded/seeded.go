@@ -1,4 +1,4 @@
-// Package seeded makes random tests repeatable: each prints its seed, and takes LOGGIA_SEED for one where that is set.
+// Package seeded makes random tests repeatable. Each test logs its seed, and LOGGIA_SEED overrides it.
 package seeded
 
 import (
@@ -22,7 +22,7 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// Rand returns random numbers that follow from the test's seed.
+// Rand returns a random number generator with the test's seed.
 func Rand(t testing.TB) *rand.Rand {
 	t.Helper()
 	return rand.New(rand.NewPCG(Seed(t), 1))

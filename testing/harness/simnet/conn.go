@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// window bounds what is on its way in one direction of a stream, in bytes: a writer waits beyond it.
+// window is the maximum number of bytes in flight in one direction of a stream. Writes block beyond it.
 const window = 4 << 20
 
 // pipe is one direction of a stream. Network.mu guards it.
@@ -19,13 +19,13 @@ type pipe struct {
 	bytes   int
 	ended   bool // the writer has closed
 	gone    bool // the reader has closed
-	reset   bool // one of the hosts has fallen
+	reset   bool // one of the hosts has crashed
 	changed chan struct{}
 
 	readBy, writeBy time.Time // deadlines
 }
 
-// segment is what one write has sent; an empty one is the end.
+// segment is the data of one write. An empty segment marks the end of the stream.
 type segment struct {
 	at   time.Time // of arrival
 	data []byte
@@ -36,7 +36,7 @@ func (p *pipe) wakeLocked() {
 	p.changed = make(chan struct{})
 }
 
-// healedLocked sends anew what had not arrived when the link was cut.
+// healedLocked retransmits the segments that were in flight when the link was cut.
 func (p *pipe) healedLocked(cut time.Time) {
 	again := time.Now().Add(p.net.wayLocked(p.link))
 	for i := range p.segs {
@@ -57,7 +57,7 @@ func (p *pipe) putLocked(data []byte) {
 	p.wakeLocked()
 }
 
-// writeLocked sends what there is room for.
+// writeLocked sends as much as fits in the window.
 func (p *pipe) writeLocked(b []byte) (int, error) {
 	switch {
 	case p.ended:
@@ -67,7 +67,7 @@ func (p *pipe) writeLocked(b []byte) (int, error) {
 	case past(p.writeBy):
 		return 0, os.ErrDeadlineExceeded
 	case p.gone:
-		return len(b), nil // the writer learns of it when the reader's end arrives
+		return len(b), nil // the writer notices only when the reader's close arrives
 	}
 	n := min(len(b), window-p.bytes)
 	if n > 0 {
@@ -76,8 +76,8 @@ func (p *pipe) writeLocked(b []byte) (int, error) {
 	return n, nil
 }
 
-// readLocked takes what has arrived; 0 without an error means to look again after a change or at
-// the time given.
+// readLocked reads the data that has arrived. If it returns 0 and no error, the caller must retry after a change or at
+// the returned time.
 func (p *pipe) readLocked(b []byte) (n int, again time.Time, err error) {
 	switch {
 	case p.gone:
@@ -111,7 +111,7 @@ func (p *pipe) readLocked(b []byte) (n int, again time.Time, err error) {
 
 func past(t time.Time) bool { return !t.IsZero() && !t.After(time.Now()) }
 
-// wait blocks until changed closes or one of the times has come.
+// wait blocks until changed is closed or one of the times is reached.
 func wait(changed <-chan struct{}, times ...time.Time) {
 	var first time.Time
 	for _, t := range times {
@@ -146,7 +146,7 @@ func connect(n *Network, l link, from, to address) (*conn, *conn) {
 	return &conn{in: back, out: there, local: from, remote: to}, &conn{in: there, out: back, local: to, remote: from}
 }
 
-// Read implements net.Conn, as do all that follow.
+// Read and the following methods implement net.Conn.
 func (c *conn) Read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil

@@ -1,3 +1,2 @@
-// Package simnet is a network in memory for tests in virtual time: hosts with distance between them,
-// links that are cut and healed, hosts that fall.
+// Package simnet is an in-memory network for tests in virtual time. It simulates latency, partitions and host crashes.
 package simnet

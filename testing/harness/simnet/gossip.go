@@ -65,7 +65,7 @@ func (g *gossip) accept() {
 	}
 }
 
-// FinalAdvertiseAddr implements memberlist.Transport, as do all that follow.
+// FinalAdvertiseAddr and the following methods implement memberlist.Transport.
 func (g *gossip) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return net.ParseIP(g.host.name), g.port, nil
 }

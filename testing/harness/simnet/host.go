@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Host is a machine on the network. Its addresses are "name:port", with any word for a port.
+// Host is a machine on the network. Its addresses have the form "name:port", where port is any string.
 type Host struct {
 	net  *Network
 	name string
@@ -26,13 +26,13 @@ type Packet struct {
 	Data []byte
 }
 
-// address is a place on the network.
+// address implements net.Addr.
 type address string
 
 func (a address) Network() string { return "sim" }
 func (a address) String() string  { return string(a) }
 
-// backlog bounds connections that nobody has accepted yet.
+// backlog is the maximum number of connections that wait for Accept.
 const backlog = 128
 
 // listener is an open port.
@@ -87,10 +87,10 @@ func (l *listener) Close() error {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return address(l.host.name + ":" + l.port) }
 
-// trips is what a connection costs before it carries data: one round trip for TCP, one for TLS 1.3.
+// trips is the number of round trips to open a connection: one for TCP and one for TLS 1.3.
 const trips = 2
 
-// look is how often a handshake that does not get through is tried again.
+// look is the retry interval of a handshake over a cut link.
 const look = 100 * time.Millisecond
 
 // Dial connects to "name:port". Over a cut link it waits, until ctx ends, for the link to heal.
@@ -130,7 +130,7 @@ func (h *Host) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	mine, theirs := connect(h.net, l, address(h.name), address(addr))
 	select {
-	case <-to.over: // asked alone first, since the queue may have room, too
+	case <-to.over: // checked first, because select might otherwise pick the queue
 	default:
 		select {
 		case to.conns <- theirs:
@@ -154,7 +154,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Packets opens a port for datagrams. What finds the queue full is lost.
+// Packets opens a port for datagrams. Datagrams are dropped while the queue is full.
 func (h *Host) Packets(port string) <-chan Packet {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -166,7 +166,7 @@ func (h *Host) Packets(port string) <-chan Packet {
 	return ch
 }
 
-// Send sends a datagram to "name:port". Nobody is told whether it arrives.
+// Send sends a datagram to "name:port", without reporting whether it arrives.
 func (h *Host) Send(addr string, data []byte) {
 	name, port, err := net.SplitHostPort(addr)
 	peer := h.net.host(name)

@@ -6,23 +6,23 @@ import (
 	"time"
 )
 
-// Network joins hosts. It is safe for use by many goroutines, and made for a testing/synctest bubble:
-// whatever waits, waits on channels and timers.
+// Network connects hosts. It is safe for concurrent use. It blocks only on channels and timers, so it works inside a
+// testing/synctest bubble.
 //
-// A cut link is a black hole, as in the real world: nothing arrives and nobody is told. Streams
-// keep what was sent and deliver it, in order, once the link is healed; packets are lost.
+// A cut link silently drops all traffic. Streams keep their data and deliver it in order once the link is healed.
+// Datagrams are lost.
 type Network struct {
 	delay time.Duration // one way, on average
 
 	mu    sync.Mutex
 	rand  *rand.Rand
 	hosts map[string]*Host
-	cuts  map[link]time.Time // since when
+	cuts  map[link]time.Time // when each link was cut
 	pipes map[*pipe]bool
 	loss  float64
 }
 
-// link has the lesser name first.
+// link is a pair of host names, in sorted order.
 type link [2]string
 
 func between(a, b string) link {
@@ -32,7 +32,7 @@ func between(a, b string) link {
 	return link{a, b}
 }
 
-// New returns a network whose links have that round trip, give or take a tenth: the seed decides.
+// New returns a network whose links have the given round-trip time, with 10% jitter determined by the seed.
 func New(seed uint64, rtt time.Duration) *Network {
 	return &Network{delay: rtt / 2, rand: rand.New(rand.NewPCG(seed, 0)), hosts: map[string]*Host{}, cuts: map[link]time.Time{}, pipes: map[*pipe]bool{}}
 }
@@ -46,7 +46,7 @@ func (n *Network) Host(name string) *Host {
 	return h
 }
 
-// Lose makes the network drop that part of all packets, between 0 and 1. Streams repair such losses.
+// Lose sets the fraction of packets to drop, from 0 to 1. Streams recover from such losses.
 func (n *Network) Lose(part float64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -62,7 +62,7 @@ func (n *Network) Cut(a, b string) {
 	}
 }
 
-// Heal mends the link between two hosts.
+// Heal restores the link between two hosts.
 func (n *Network) Heal(a, b string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -89,8 +89,8 @@ func (n *Network) Isolate(name string) {
 	}
 }
 
-// Fall ends what a host has open, as when its process is killed: whoever speaks to it hears that the connection is gone, and what had not arrived never does. From then on nobody reaches
-// it, nor it anybody, until its links are healed.
+// Fall simulates a crash of a host's process. Its connections are reset and their data in flight is lost. The host then
+// stays isolated until its links are healed.
 func (n *Network) Fall(name string) {
 	n.Isolate(name)
 	n.mu.Lock()
@@ -110,7 +110,7 @@ func (n *Network) Rise(name string) {
 	}
 }
 
-// Partition leaves only the links inside each group.
+// Partition cuts all links except those within each group.
 func (n *Network) Partition(groups ...[]string) {
 	side := map[string]int{}
 	for i, g := range groups {
@@ -130,7 +130,7 @@ func (n *Network) Partition(groups ...[]string) {
 	}
 }
 
-// HealAll mends every link.
+// HealAll restores every link.
 func (n *Network) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -156,7 +156,7 @@ func (n *Network) cut(l link) bool {
 	return ok
 }
 
-// way is how long the next message of a link takes.
+// way returns the one-way delay of the next message.
 func (n *Network) way(l link) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -170,7 +170,7 @@ func (n *Network) wayLocked(l link) time.Duration {
 	return time.Duration(float64(n.delay) * (0.9 + 0.2*n.rand.Float64()))
 }
 
-// drops says whether the next packet is lost.
+// drops reports whether the next packet is lost.
 func (n *Network) drops(l link) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

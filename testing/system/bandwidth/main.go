@@ -1,4 +1,5 @@
-// Command pacelab holds limits to their word: it sets and changes them on a real cluster while copies run, and compares with the kernel's counters.
+// Command pacelab tests bandwidth limits. It changes them on a real cluster during replication, and compares them with
+// the kernel's counters.
 package main
 
 import (
@@ -21,11 +22,11 @@ import (
 	"loggia/testing/harness/clusterlab"
 )
 
-// The measures of the proof.
+// The test's parameters.
 const (
 	window    = 10 * time.Second
 	tolerance = 0.05             // above a limit and below it
-	settle    = time.Second      // after which a change must have taken effect
+	settle    = time.Second      // the time that a change may take to apply
 	phaseTime = 13 * time.Second // of each limit
 	look      = 100 * time.Millisecond
 )
@@ -42,7 +43,7 @@ func main() {
 	}
 }
 
-// lab is a cluster of four regions, of which d has two nodes, and what it said that is wrong.
+// lab is a cluster of four regions, of which d has two nodes. It collects the failures.
 type lab struct {
 	ctx   context.Context
 	dir   string
@@ -113,7 +114,7 @@ func (l *lab) do(at string, args ...string) error {
 	return err
 }
 
-// received is what regions have got from others, by the kernel's counters.
+// received returns the bytes that regions have received from others, by the kernel's counters.
 func (l *lab) received(pairs [][2]string) (int64, error) {
 	var sum int64
 	for _, p := range pairs {
@@ -126,7 +127,7 @@ func (l *lab) received(pairs [][2]string) (int64, error) {
 	return sum, nil
 }
 
-// hold sets a limit while bytes flow and holds every window to it, from a second after the change on.
+// hold sets a limit during a transfer, and checks every window against it, starting one second after the change.
 func (l *lab) hold(what string, mbit int, flags []string, pairs ...[2]string) error {
 	if err := l.do("d", append([]string{"limit", "set", fmt.Sprintf("%dMbit/s", mbit)}, flags...)...); err != nil {
 		return err
@@ -178,7 +179,7 @@ func (l *lab) pause(d time.Duration) error {
 	}
 }
 
-// begin starts copies under a small limit, so that nothing is done before the first phase.
+// begin starts replications under a low limit, so that none finishes before the first phase.
 func (l *lab) begin(flags []string, mib int64, number, at, regions string) (name string, err error) {
 	if err := l.do("d", append([]string{"limit", "set", "8Mbit/s"}, flags...)...); err != nil {
 		return "", err
@@ -186,7 +187,7 @@ func (l *lab) begin(flags []string, mib int64, number, at, regions string) (name
 	return l.publish(mib, number, at, regions)
 }
 
-// finish lifts a limit, and lets the copies end or takes them away.
+// finish removes a limit, and completes or cancels the replications.
 func (l *lab) finish(flags []string, name string, keep bool) error {
 	if err := l.do("d", append([]string{"limit", "remove"}, flags...)...); err != nil {
 		return err
@@ -212,7 +213,7 @@ func (l *lab) pair() error {
 	return l.finish(flags, name, false)
 }
 
-// out limits what leaves a region that two others copy from.
+// out limits the outbound traffic of a region that two others replicate from.
 func (l *lab) out() error {
 	flags := []string{"--from", "a"}
 	name, err := l.begin(flags, 260, "2.0.0", "a", "a,b,c")
@@ -225,7 +226,8 @@ func (l *lab) out() error {
 	return l.finish(flags, name, true)
 }
 
-// in limits what arrives in a region that copies from three others, which hold the version of out.
+// in limits the inbound traffic of a region that replicates from three others. They hold the version that out
+// published.
 func (l *lab) in() error {
 	flags := []string{"--to", "d"}
 	if err := l.do("d", "limit", "set", "8Mbit/s", "--to", "d"); err != nil {
@@ -241,7 +243,7 @@ func (l *lab) in() error {
 	return l.finish(flags, "pace/disk/2.0.0", true)
 }
 
-// node limits what leaves a node.
+// node limits the outbound traffic of a node.
 func (l *lab) node() error {
 	var s v1.Status
 	if err := l.c.Get(l.ctx, "a", "/v1/status", &s); err != nil {
@@ -258,7 +260,7 @@ func (l *lab) node() error {
 	return l.finish(flags, name, false)
 }
 
-// nodes limits what arrives in a region whose two nodes make a copy each.
+// nodes limits the inbound traffic of a region whose two nodes each run a replication.
 func (l *lab) nodes() error {
 	flags := []string{"--to", "d"}
 	one, err := l.begin(flags, 180, "4.0.0", "a", "a,d")

@@ -71,7 +71,7 @@ func (l *lab) elections(kinds []string) (err error) {
 	return e.nothingLost()
 }
 
-// leader returns the region whose node leads, as another region sees it.
+// leader returns the leader's region, as seen from another region.
 func (e *electionLab) leader() (string, error) {
 	ctx, cancel := context.WithTimeout(e.ctx, time.Minute)
 	defer cancel()
@@ -103,8 +103,8 @@ func (e *electionLab) leader() (string, error) {
 	}
 }
 
-// once loses the leader's region, with or without warning, measures until a write from another
-// region succeeds, and brings it back.
+// once stops or kills the leader's region, measures the time until a write from another region succeeds, and restarts
+// the region.
 func (e *electionLab) once(planned bool) (time.Duration, error) {
 	lost, err := e.leader()
 	if err != nil {
@@ -116,7 +116,7 @@ func (e *electionLab) once(planned bool) (time.Duration, error) {
 	if err := w.warm(); err != nil {
 		return 0, err
 	}
-	// The moment is anywhere in the heartbeat's period.
+	// Pick a random point in the heartbeat interval.
 	select {
 	case <-time.After(time.Duration(e.rng.IntN(1000)) * time.Millisecond):
 	case <-e.ctx.Done():
@@ -125,7 +125,7 @@ func (e *electionLab) once(planned bool) (time.Duration, error) {
 	var stopping sync.WaitGroup
 	began := time.Now()
 	if planned {
-		stopping.Go(func() { _ = e.c.Node(lost).Stop() }) // what counts is that it ends
+		stopping.Go(func() { _ = e.c.Node(lost).Stop() }) // only its exit matters
 	} else {
 		if err := e.c.Lab.Partition(lost); err != nil {
 			return 0, err
@@ -150,7 +150,7 @@ func (e *electionLab) once(planned bool) (time.Duration, error) {
 	return took, e.c.WaitReady(e.ctx, lost)
 }
 
-// written is the gallery that all writes are to: a subscription may have a thousand images, and a hundred galleries.
+// written is the gallery for all writes, because a subscription may have 1,000 images but only 100 galleries.
 const written = "faults"
 
 // writer creates images through one region's node.
@@ -169,7 +169,7 @@ func (w *writer) warm() error {
 	return err
 }
 
-// write creates one image and says whether that was acknowledged.
+// write creates one image and reports whether that was acknowledged.
 func (w *writer) write(ctx context.Context) (bool, error) {
 	w.e.serial++
 	name := fmt.Sprintf("i%d", w.e.serial)
@@ -201,7 +201,7 @@ func (w *writer) write(ctx context.Context) (bool, error) {
 	return false, &refusal{resp.Status, b}
 }
 
-// refusal is an answer that no election explains.
+// refusal is an error that an election cannot explain.
 type refusal struct {
 	status string
 	body   []byte
@@ -210,8 +210,8 @@ type refusal struct {
 // Error implements error.
 func (r *refusal) Error() string { return fmt.Sprintf("write was refused: %s %s", r.status, r.body) }
 
-// until writes until writes succeed for good: without warning the first acknowledgement that began
-// after the loss counts. In a planned stop what counts is the longest time that a write took.
+// until repeats writes until they succeed reliably. After a kill, it measures up to the first acknowledged write that
+// began after the kill. After a graceful stop, it measures the slowest write.
 func (w *writer) until(began time.Time, planned bool) (time.Duration, error) {
 	var longest time.Duration
 	since := began
@@ -242,7 +242,7 @@ func (w *writer) until(began time.Time, planned bool) (time.Duration, error) {
 	return 0, fmt.Errorf("no write succeeded for 30 s")
 }
 
-// nothingLost looks every acknowledged image up in every region.
+// nothingLost checks that every region has every acknowledged image.
 func (e *electionLab) nothingLost() error {
 	for _, r := range e.regions {
 		var all []v1.Image

@@ -1,4 +1,4 @@
-// Command faultlab breaks a real cluster on purpose and counts what it costs.
+// Command faultlab injects faults into a real cluster and measures their cost.
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// lab is one run of the faults.
+// lab is one run of the fault tests.
 type lab struct {
 	ctx    context.Context
 	loggia string
@@ -26,7 +26,7 @@ type lab struct {
 	count  int
 	rng    *rand.Rand
 	failed []string
-	out    string // file of resent; empty: none
+	out    string // file for the report on resent bytes; empty means none
 	resent measure.Verdicts
 }
 
@@ -112,7 +112,7 @@ func (l *lab) run(loggia string, kinds []string) (err error) {
 	return nil
 }
 
-// check notes a claim that does not hold.
+// check records a failure unless a condition holds.
 func (l *lab) check(ok bool, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if ok {

@@ -13,10 +13,10 @@ import (
 	"loggia/testing/harness/clusterlab"
 )
 
-// second is another region that holds a whole copy before the target copies.
+// second is an additional source region, which has a complete replica before the target starts.
 const second = "second"
 
-// sourcesLab kills parties of a copy that has more than one region to take from.
+// sourcesLab kills processes during a replication that has several sources.
 type sourcesLab struct {
 	*transferLab
 	holders []string
@@ -42,7 +42,7 @@ func (l *lab) sources(kinds []string) (err error) {
 	return nil
 }
 
-// held publishes a fresh disk and waits until every holder has it.
+// held publishes a new disk and waits until every source has it.
 func (s *sourcesLab) held() (file, name string, err error) {
 	if file, name, err = s.disk(); err != nil {
 		return "", "", err
@@ -51,7 +51,7 @@ func (s *sourcesLab) held() (file, name string, err error) {
 	return file, name, err
 }
 
-// arrived is what the target has received from each holder, by the kernel's counters.
+// arrived returns the bytes that the target has received from each source, by the kernel's counters.
 func (s *sourcesLab) arrived() (sum int64, by map[string]int64) {
 	by = map[string]int64{}
 	for _, h := range s.holders {
@@ -61,13 +61,13 @@ func (s *sourcesLab) arrived() (sum int64, by map[string]int64) {
 	return sum, by
 }
 
-// copy makes the target a target.
+// copy starts the replication to the target region.
 func (s *sourcesLab) copy(name string) error {
 	_, err := s.c.Run(s.ctx, io.Discard, witness, "version", "update", name, "--regions", source+","+second+","+target)
 	return err
 }
 
-// wait waits until the target has its copy, as the witness sees it.
+// wait waits until the witness region reports the target's replica as complete.
 func (s *sourcesLab) wait(name string) error {
 	ctx, cancel := context.WithTimeout(s.ctx, 5*time.Minute)
 	defer cancel()
@@ -75,7 +75,7 @@ func (s *sourcesLab) wait(name string) error {
 	return err
 }
 
-// undisturbed measures what a stored byte costs on the lines, and who sends.
+// undisturbed measures, without faults, the network bytes per stored byte and each source's share.
 func (s *sourcesLab) undisturbed() error {
 	file, name, err := s.held()
 	if err != nil {
@@ -95,8 +95,8 @@ func (s *sourcesLab) undisturbed() error {
 	return s.verify(file, name)
 }
 
-// kind kills one party at random moments, as often as asked. As with one source, a kill counts where
-// the process was gone in the middle.
+// kind kills one kind of process at random moments, the requested number of times. As with a single source, a kill
+// counts only if the process died in the middle of the transfer.
 func (s *sourcesLab) kind(kind string) error {
 	var again []int64
 	var took []time.Duration
@@ -123,7 +123,7 @@ func (s *sourcesLab) kind(kind string) error {
 	return nil
 }
 
-// once copies a fresh disk and kills in the middle. It says what that cost, and who was killed.
+// once replicates a new disk and kills a process midway. It returns the cost and the victim.
 func (s *sourcesLab) once(kind string, aim float64) (k kill, killed string, err error) {
 	file, name, err := s.held()
 	if err != nil {
@@ -156,8 +156,8 @@ func (s *sourcesLab) once(kind string, aim float64) (k kill, killed string, err 
 	return k, killed, s.verify(file, name)
 }
 
-// recover starts what was killed again and waits for the copy. A killed source comes back only when
-// the copy is done: the others must do its work.
+// recover restarts the killed process and waits for the replica. A killed source is restarted only after the replica is
+// complete, so that the other sources must take over.
 func (s *sourcesLab) recover(killed, name string) error {
 	if killed != target {
 		if err := s.wait(name); err != nil {

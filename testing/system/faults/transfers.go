@@ -17,24 +17,24 @@ import (
 	"loggia/testing/harness/disks"
 )
 
-// The set-up of transfers: a client, the region it publishes in, and the one that copies, each in a
-// network of its own with a line that makes a transfer last.
+// Transfers involve a client, the region that it publishes in, and a target region. Each has its own network namespace
+// and a link slow enough to interrupt a transfer.
 const (
 	client   = "client"
 	source   = "source"
 	target   = "target"
 	witness  = "witness"
 	lineMbit = 400
-	diskSize = 192 << 20 // does not compress: stored bytes are guest bytes
+	diskSize = 192 << 20 // incompressible, so stored bytes equal guest bytes
 
-	// limit is the most stored bytes that a kill may make go over a link again.
+	// limit is the maximum number of stored bytes that may be resent after a kill.
 	limit = 64 << 20
 )
 
 type transferLab struct {
 	*lab
 	c        *clusterlab.Cluster
-	overhead map[string]float64 // bytes on a link for each stored byte, where nothing goes wrong
+	overhead map[string]float64 // network bytes per stored byte, without faults
 	serial   int
 }
 
@@ -63,23 +63,23 @@ func (l *lab) transfers(kinds []string) (err error) {
 	return nil
 }
 
-// disk makes an image that nobody has seen and returns its path and the name to publish it under.
+// disk creates a new, unique image and returns its path and the name to publish it under.
 func (t *transferLab) disk() (string, string, error) {
 	t.serial++
 	file := filepath.Join(t.dir, "disk.raw")
 	return file, fmt.Sprintf("faults/disk/1.0.%d", t.serial), disks.Random(file, diskSize, t.rng.Uint64())
 }
 
-// sent is what one side of a link has sent to the other, by the kernel's counters.
+// sent returns the bytes that one side of a link has sent to the other, by the kernel's counters.
 func (t *transferLab) sent(from, to string) int64 {
 	n, err := t.c.Lab.Between(to, from)
 	if err != nil {
-		panic(err) // the lab is there as long as the test is
+		panic(err) // the network outlives the test
 	}
 	return n.Received
 }
 
-// calibrate measures an undisturbed transfer: what a stored byte costs on the link.
+// calibrate measures the network bytes per stored byte of a transfer without faults.
 func (t *transferLab) calibrate() error {
 	file, name, err := t.disk()
 	if err != nil {
@@ -114,7 +114,7 @@ func (t *transferLab) pull(name string) *exec.Cmd {
 // pulled is the file that pulls write.
 func (t *transferLab) pulled() string { return filepath.Join(t.dir, "pulled.raw") }
 
-// victims are the kinds of kills in a transfer: who is killed, and in which phases, by turns.
+// victims lists the processes to kill, each with the phases in which it is killed alternately.
 var victims = map[string]struct {
 	name   string
 	phases []string
@@ -125,20 +125,20 @@ var victims = map[string]struct {
 	"target": {"the target node", []string{"replicate"}},
 }
 
-// A kill counts only between these parts of the transfer's bytes.
+// A kill counts only between these fractions of the transfer.
 const (
 	earliest = 0.10
 	latest   = 0.90
 )
 
-// kill is what one kill came to.
+// kill is the result of one kill.
 type kill struct {
-	at    float64 // part of the phase's bytes that had crossed the link when the process was gone
-	again int64   // stored bytes that crossed twice
+	at    float64 // fraction of the phase's bytes that had been sent when the process died
+	again int64   // stored bytes that were sent twice
 }
 
-// kind kills one party at random moments, as often as asked. A process that was gone only when the
-// transfer was nearly done does not count: another round is made for it.
+// kind kills one kind of process at random moments, the requested number of times. A round is repeated if the process
+// died when the transfer was nearly complete.
 func (t *transferLab) kind(kind string) error {
 	victim := victims[kind]
 	var again []int64
@@ -167,7 +167,7 @@ func (t *transferLab) kind(kind string) error {
 	return nil
 }
 
-// checkKills holds what the kills of one victim had sent again to the limit.
+// checkKills checks the bytes that were resent after one victim's kills against the limit.
 func (l *lab) checkKills(victim string, again []int64, took []time.Duration) {
 	worst := slices.Max(again)
 	l.check(worst <= limit, "kill -9 of %s: %d times between %.0f and %.0f %%, worst %.1f MiB of stored bytes sent again (at most %d MiB), all verified, longest %s",
@@ -175,8 +175,8 @@ func (l *lab) checkKills(victim string, again []int64, took []time.Duration) {
 	l.resent.AtMost(fmt.Sprintf("kill -9 of %s: sent again, the worst of %d", victim, len(again)), float64(worst)/(1<<20), limit>>20, "MiB")
 }
 
-// once publishes a fresh disk, kills when that part of the phase's bytes has crossed the link, lets
-// it go on, verifies, and says what that cost.
+// once publishes a new disk and kills the victim when the given fraction of the phase's bytes has been sent. It then
+// resumes the transfer, verifies the result and returns the cost.
 func (t *transferLab) once(kind, phase string, aim float64) (kill, error) {
 	var k kill
 	file, name, err := t.disk()
@@ -226,7 +226,7 @@ func (t *transferLab) once(kind, phase string, aim float64) (kill, error) {
 	return k, t.verify(file, name)
 }
 
-// killClient kills a command, and gives it again.
+// killClient kills a command and runs it again.
 func killClient(cmd *exec.Cmd, ended <-chan error, gone func(), again *exec.Cmd) error {
 	if err := cmd.Process.Kill(); err != nil {
 		return err
@@ -239,7 +239,7 @@ func killClient(cmd *exec.Cmd, ended <-chan error, gone func(), again *exec.Cmd)
 	return nil
 }
 
-// killNode kills a region's node and starts it again; the command goes on by itself.
+// killNode kills and restarts a region's node. The command must resume on its own.
 func (t *transferLab) killNode(region string, ended <-chan error, gone func()) error {
 	if err := t.c.Node(region).Kill(); err != nil {
 		return err
@@ -259,7 +259,7 @@ func (t *transferLab) killNode(region string, ended <-chan error, gone func()) e
 	}
 }
 
-// await polls closely: the moment of a kill must be met. It waits five minutes at most.
+// await polls at short intervals, so that a kill happens at the intended moment. It times out after 5 minutes.
 func (t *transferLab) await(ok func() bool, ended <-chan error) error {
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
@@ -296,7 +296,7 @@ func (t *transferLab) verify(file, name string) error {
 	return err
 }
 
-// compare holds every byte of what was pulled against a file, and removes it.
+// compare verifies the pulled file against the original, and removes it.
 func (t *transferLab) compare(file string) error {
 	if msg, err := exec.CommandContext(t.ctx, "cmp", file, t.pulled()).CombinedOutput(); err != nil {
 		return fmt.Errorf("what was pulled differs: %s", strings.TrimSpace(string(msg)))

@@ -1,4 +1,4 @@
-// Command netlab runs a command in a lab of network namespaces with distance between them.
+// Command netlab runs a command in a set of network namespaces with latency between them.
 package main
 
 import (
@@ -27,7 +27,7 @@ netlab with its exit status: 2 is wrong usage, 125 no lab, 127 no such command. 
 
 `
 
-// Exit statuses of our own. That of COMMAND is passed on; 128 and the signal's number, if one killed it.
+// netlab's own exit statuses. Otherwise it exits with COMMAND's status, or 128 plus the signal that killed COMMAND.
 const (
 	exitUsage   = 2
 	exitNoLab   = 125
@@ -35,7 +35,7 @@ const (
 )
 
 var (
-	errUsage     = errors.New("wrong usage") // what is wrong has been printed
+	errUsage     = errors.New("wrong usage") // the details have already been printed
 	errNoCommand = errors.New("cannot run the command")
 )
 
@@ -46,8 +46,8 @@ func (e exitError) Error() string { return fmt.Sprintf("exit status %d", int(e))
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGHUP)
-	// Ctrl-C is for COMMAND, which is in the same process group; a shell goes on after it. To ignore
-	// the signal instead would make COMMAND ignore it too.
+	// Catch Ctrl-C, so that it only affects COMMAND, which is in the same process group and may be a shell that
+	// survives it. An ignored signal would be inherited by COMMAND.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	err := run(ctx, os.Args[1:], os.Stderr)
 	stop()
@@ -67,7 +67,7 @@ func main() {
 	}
 }
 
-// task is what the arguments ask for.
+// task holds the parsed arguments.
 type task struct {
 	lab     netlab.Options
 	in      string
@@ -124,7 +124,7 @@ func (t task) validate() error {
 	return errors.Join(errs...)
 }
 
-// variable is a region's name as part of an environment variable's.
+// variable converts a region's name for use in the name of an environment variable.
 func variable(region string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
@@ -150,7 +150,7 @@ func run(ctx context.Context, args []string, out io.Writer) (err error) {
 	cmd := lab.CommandContext(ctx, t.in, t.command[0], t.command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), environment(lab, t.lab.Regions)...)
-	// The command stays with the terminal, so that a shell can be one.
+	// Keep the command attached to the terminal, so that it can be an interactive shell.
 	cmd.SysProcAttr.Setpgid = false
 	return status(cmd.Run())
 }
@@ -164,7 +164,7 @@ func environment(lab *netlab.Lab, regions []string) (env []string) {
 	return env
 }
 
-// status is the command's exit status as a shell counts it.
+// status returns the command's exit status as a shell reports it.
 func status(err error) error {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
