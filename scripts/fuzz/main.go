@@ -87,7 +87,7 @@ func (t target) run(ctx context.Context, each time.Duration) error {
 	// By default, minimizing an interesting input takes a minute.
 	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-run=^$", "-fuzz=^"+t.name+"$", "-fuzztime="+each.String(), "-fuzzminimizetime=10x", t.pkg)
 	out, err := cmd.CombinedOutput()
-	if err != nil && ranOut(out) {
+	if err != nil && onlyTimedOut(out) {
 		return nil
 	}
 	if err != nil {
@@ -96,9 +96,9 @@ func (t target) run(ctx context.Context, each time.Duration) error {
 	return err
 }
 
-// ranOut reports whether a target failed only because its time ended. Before Go 1.27, the coordinator sometimes reports
+// onlyTimedOut reports whether a target failed only because its time ended. Before Go 1.27, the coordinator sometimes reports
 // the -fuzztime deadline as a failure (go.dev/issue/75804). A real finding always names its input file.
-func ranOut(out []byte) bool {
+func onlyTimedOut(out []byte) bool {
 	return deadline.Match(out) && !bytes.Contains(out, []byte("Failing input")) && !bytes.Contains(out, []byte("panic:"))
 }
 

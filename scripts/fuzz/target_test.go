@@ -16,7 +16,7 @@ func TestFindSeesThisRepository(t *testing.T) {
 	}
 }
 
-func TestChooseReachesAll(t *testing.T) {
+func TestChooseCoversAllTargets(t *testing.T) {
 	var all []target
 	for i := range 25 {
 		all = append(all, target{"./p", fmt.Sprint("Fuzz", i)})
@@ -54,7 +54,7 @@ func FuzzDayOf(f *testing.F) {
 	})
 }
 
-func TestOnlyTheDeadlineIsNoFinding(t *testing.T) {
+func TestDeadlineAloneIsNotAFailure(t *testing.T) {
 	const progress = "fuzz: elapsed: 10s, execs: 86074 (11743/sec), new interesting: 208 (total: 286)\n"
 	for name, c := range map[string]struct {
 		out  string
@@ -66,7 +66,7 @@ func TestOnlyTheDeadlineIsNoFinding(t *testing.T) {
 		"a target that says so": {"--- FAIL: FuzzDecode (0.00s)\n    x_test.go:3: context deadline exceeded\nFAIL\n", false},
 		"does not build":        {"# loggia/x\nx.go:1: undefined: y\nFAIL\tloggia/x [build failed]\n", false},
 	} {
-		if got := ranOut([]byte(c.out)); got != c.want {
+		if got := onlyTimedOut([]byte(c.out)); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -10,18 +10,18 @@ import (
 func check(all map[string]pkg) []string {
 	var faults []string
 	for _, p := range all {
-		if forTests(p.room()) {
+		if forTests(p.relPath()) {
 			continue
 		}
 		for _, imported := range p.Imports {
-			if why := upward(p, imported); why != "" {
-				faults = append(faults, fmt.Sprintf("%s imports %s: %s", p.room(), imported, why))
+			if why := checkLayer(p, imported); why != "" {
+				faults = append(faults, fmt.Sprintf("%s imports %s: %s", p.relPath(), imported, why))
 			}
-			if why := disowned(p, imported); why != "" {
-				faults = append(faults, fmt.Sprintf("%s imports %s: %s", p.room(), imported, why))
+			if why := checkOwner(p, imported); why != "" {
+				faults = append(faults, fmt.Sprintf("%s imports %s: %s", p.relPath(), imported, why))
 			}
-			if room, ok := strings.CutPrefix(imported, module); in(imported, testOnly) || ok && forTests(room) {
-				faults = append(faults, fmt.Sprintf("%s imports %s: it is for tests only", p.room(), imported))
+			if relPath, ok := strings.CutPrefix(imported, module); in(imported, testOnly) || ok && forTests(relPath) {
+				faults = append(faults, fmt.Sprintf("%s imports %s: it is for tests only", p.relPath(), imported))
 			}
 		}
 		faults = append(faults, banned(all, p)...)
@@ -31,38 +31,38 @@ func check(all map[string]pkg) []string {
 }
 
 // level returns a room's place in layers, 0 outermost, or -1.
-func level(room string) int {
-	return slices.IndexFunc(layers, func(rooms []string) bool { return in(room, rooms) })
+func level(relPath string) int {
+	return slices.IndexFunc(layers, func(dirs []string) bool { return in(relPath, dirs) })
 }
 
-// upward says what is wrong with an import's direction.
-func upward(p pkg, imported string) string {
-	room, ok := strings.CutPrefix(imported, module)
-	if !ok || forTests(room) {
+// checkLayer says what is wrong with an import's direction.
+func checkLayer(p pkg, imported string) string {
+	relPath, ok := strings.CutPrefix(imported, module)
+	if !ok || forTests(relPath) {
 		return ""
 	}
-	from, to := level(p.room()), level(room)
+	from, to := level(p.relPath()), level(relPath)
 	switch {
 	case from < 0:
-		return fmt.Sprintf("room %s has no layer", p.room())
+		return fmt.Sprintf("room %s has no layer", p.relPath())
 	case to < 0:
-		return fmt.Sprintf("room %s has no layer", room)
+		return fmt.Sprintf("room %s has no layer", relPath)
 	case from > to:
-		return fmt.Sprintf("%s stands above %s", top(room), top(p.room()))
+		return fmt.Sprintf("%s stands above %s", top(relPath), top(p.relPath()))
 	}
 	return ""
 }
 
-func top(room string) string {
-	first, _, _ := strings.Cut(room, "/")
+func top(relPath string) string {
+	first, _, _ := strings.Cut(relPath, "/")
 	return first
 }
 
-// disowned says why a library is not for the package.
-func disowned(p pkg, imported string) string {
+// checkOwner says why a library is not for the package.
+func checkOwner(p pkg, imported string) string {
 	for _, o := range owners {
-		if in(imported, []string{o.library}) && !in(p.room(), o.rooms) {
-			return fmt.Sprintf("only %s may: %s", strings.Join(o.rooms, ", "), o.reason)
+		if in(imported, []string{o.library}) && !in(p.relPath(), o.dirs) {
+			return fmt.Sprintf("only %s may: %s", strings.Join(o.dirs, ", "), o.reason)
 		}
 	}
 	return ""
@@ -72,7 +72,7 @@ func disowned(p pkg, imported string) string {
 func banned(all map[string]pkg, p pkg) []string {
 	var faults []string
 	for _, b := range bans {
-		if !in(p.room(), b.rooms) {
+		if !in(p.relPath(), b.dirs) {
 			continue
 		}
 		reached := []pkg{p}
@@ -82,7 +82,7 @@ func banned(all map[string]pkg, p pkg) []string {
 		for _, q := range reached {
 			for _, imported := range q.Imports {
 				if in(imported, b.packages) {
-					faults = append(faults, fmt.Sprintf("%s%s imports %s: %s", p.room(), through(p, q), imported, b.reason))
+					faults = append(faults, fmt.Sprintf("%s%s imports %s: %s", p.relPath(), through(p, q), imported, b.reason))
 				}
 			}
 		}
@@ -94,5 +94,5 @@ func through(p, q pkg) string {
 	if p.ImportPath == q.ImportPath {
 		return ""
 	}
-	return ", through " + q.room() + ","
+	return ", through " + q.relPath() + ","
 }

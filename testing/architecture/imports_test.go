@@ -30,18 +30,18 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
-func TestEveryPackageHasASentence(t *testing.T) {
+func TestEveryPackageHasAComment(t *testing.T) {
 	for _, p := range repository(t) {
 		if len(p.GoFiles) > 0 && !strings.HasSuffix(p.Doc, ".") {
-			t.Errorf("%s: its comment begins %q; want one sentence", p.room(), p.Doc)
+			t.Errorf("%s: its comment begins %q; want one sentence", p.relPath(), p.Doc)
 		}
 	}
 }
 
-func TestPackagesHaveNames(t *testing.T) {
+func TestNamesAreDescriptive(t *testing.T) {
 	for _, p := range repository(t) {
-		if name := path.Base(p.room()); slices.Contains(slices.Concat(nameless, taken), name) {
-			t.Errorf("%s: no package is called %s: name its subject", p.room(), name)
+		if name := path.Base(p.relPath()); slices.Contains(slices.Concat(vagueNames, reservedNames), name) {
+			t.Errorf("%s: no package is called %s: name its subject", p.relPath(), name)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func TestSources(t *testing.T) {
 	}
 }
 
-func TestTestingHoldsNoFile(t *testing.T) {
+func TestNoGoFilesDirectlyInTesting(t *testing.T) {
 	entries, err := os.ReadDir("..")
 	if err != nil {
 		t.Fatal(err)
@@ -118,7 +118,7 @@ func TestSourceFinds(t *testing.T) {
 		helper = `package p; import ("time"; "testing/synctest"); var _ = synctest.Wait; func wait() { time.Sleep(1) }`
 	)
 	for name, c := range map[string]struct {
-		file, room, text, want string
+		file, relPath, text, want string
 	}{
 		"clock":           {"a.go", "fsm/machine", `package p; import "time"; var x = time.Now()`, "time.Now in pure code"},
 		"clock, renamed":  {"a.go", "gallery", `package p; import clock "time"; var x = clock.Now`, "time.Now in pure code"},
@@ -140,7 +140,7 @@ func TestSourceFinds(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := strings.Join(source(fset, f, c.room), "\n")
+			got := strings.Join(source(fset, f, c.relPath), "\n")
 			if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
@@ -151,9 +151,9 @@ func TestSourceFinds(t *testing.T) {
 func TestRulesAreNotEmpty(t *testing.T) {
 	all := repository(t)
 	for _, o := range owners {
-		for _, room := range o.rooms {
-			if !slices.ContainsFunc(slices.Collect(maps.Values(all)), func(p pkg) bool { return in(p.room(), []string{room}) }) {
-				t.Errorf("%s belongs to %s, which does not exist", o.library, room)
+		for _, relPath := range o.dirs {
+			if !slices.ContainsFunc(slices.Collect(maps.Values(all)), func(p pkg) bool { return in(p.relPath(), []string{relPath}) }) {
+				t.Errorf("%s belongs to %s, which does not exist", o.library, relPath)
 			}
 		}
 	}

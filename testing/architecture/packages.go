@@ -53,8 +53,8 @@ func decode(r io.Reader) (map[string]pkg, error) {
 	}
 }
 
-// room is the package's place in the repository.
-func (p pkg) room() string { return strings.TrimPrefix(p.ImportPath, module) }
+// relPath is the package's place in the repository.
+func (p pkg) relPath() string { return strings.TrimPrefix(p.ImportPath, module) }
 
 // in says whether path is one of tops, or below one.
 func in(path string, tops []string) bool {

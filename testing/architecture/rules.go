@@ -21,7 +21,7 @@ var layers = [][]string{
 // owner is a library that few rooms may import.
 type owner struct {
 	library string
-	rooms   []string
+	dirs    []string
 	reason  string
 }
 
@@ -47,19 +47,19 @@ var owners = []owner{
 
 // ban keeps packages out of rooms. It holds for what the rooms import of ours, too, where deep is set.
 type ban struct {
-	rooms    []string
+	dirs     []string
 	packages []string // each with all below it
 	deep     bool
 	reason   string
 }
 
-// world is what a pure function has no business with.
-var world = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "crypto/rand", "github.com/google/uuid", "log"}
+// impure is what a pure function has no business with.
+var impure = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "crypto/rand", "github.com/google/uuid", "log"}
 
 var bans = []ban{
 	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal"}, false, "workflows run without flags or a terminal, so that tests and other programs can call them"},
-	{[]string{"fsm"}, world, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},
-	{[]string{"gallery"}, world, true, "rules are pure: they run in apply"},
+	{[]string{"fsm"}, impure, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},
+	{[]string{"gallery"}, impure, true, "rules are pure: they run in apply"},
 	{[]string{"fsm"}, []string{"loggia/transfer", "loggia/blobstore", "loggia/diskformat"}, true, "the machine knows names and digests of content, not content"},
 	{[]string{"transfer"}, []string{"loggia/gallery"}, true, "content has no names: it moves between stores without knowing whose it is"},
 	{[]string{"blobstore"}, []string{"loggia/gallery", "loggia/diskformat"}, true, "a store holds objects by key and knows nothing of what they mean"},
@@ -72,15 +72,15 @@ var bans = []ban{
 var tests = []string{"testing", "scripts"}
 
 // forTests says whether a room is never shipped.
-func forTests(room string) bool {
-	return in(room, tests) || strings.HasSuffix(room, "test")
+func forTests(relPath string) bool {
+	return in(relPath, tests) || strings.HasSuffix(relPath, "test")
 }
 
 // testOnly are other packages that shipped code never imports.
 var testOnly = []string{"testing", "net/http/httptest", "github.com/google/go-cmp"}
 
-// nameless are names that say nothing, of packages and files.
-var nameless = []string{"util", "utils", "common", "helper", "helpers", "misc"}
+// vagueNames are names that say nothing, of packages and files.
+var vagueNames = []string{"util", "utils", "common", "helper", "helpers", "misc"}
 
-// taken are further names that no package has: they say nothing, or every reader thinks of another.
-var taken = []string{"types", "errors", "testing"}
+// reservedNames are further names that no package has: they say nothing, or every reader thinks of another.
+var reservedNames = []string{"types", "errors", "testing"}

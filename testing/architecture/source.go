@@ -15,13 +15,13 @@ import (
 var clock = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"}
 
 // source returns a sentence for each broken rule in a file of a package.
-func source(fset *token.FileSet, f *ast.File, room string) []string {
+func source(fset *token.FileSet, f *ast.File, relPath string) []string {
 	name := filepath.Base(fset.Position(f.Package).Filename)
-	s := scan{fset: fset, file: room + "/" + name, test: strings.HasSuffix(name, "_test.go")}
-	s.shipped = !s.test && !forTests(room)
-	s.pure = s.shipped && in(room, []string{"fsm", "gallery"})
+	s := scan{fset: fset, file: relPath + "/" + name, test: strings.HasSuffix(name, "_test.go")}
+	s.shipped = !s.test && !forTests(relPath)
+	s.pure = s.shipped && in(relPath, []string{"fsm", "gallery"})
 	s.time, s.synctest, s.virtual = imported(f, "time"), imported(f, "testing/synctest"), imported(f, "loggia/testing/harness/bubble")
-	if slices.Contains(nameless, strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")) {
+	if slices.Contains(vagueNames, strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")) {
 		s.fault(f.Package, "the file's name names no subject")
 	}
 	ast.Walk(&s, f)
@@ -119,7 +119,7 @@ func sources(p pkg) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		faults = append(faults, source(fset, f, p.room())...)
+		faults = append(faults, source(fset, f, p.relPath())...)
 	}
 	return faults, nil
 }

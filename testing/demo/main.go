@@ -39,7 +39,7 @@ func run(s *story, keep bool) (err error) {
 	} else {
 		defer func() { err = errors.Join(err, os.RemoveAll(s.dir)) }()
 	}
-	return s.tell()
+	return s.play()
 }
 
 // prepareImages ensures that s.images is a directory with v1.raw and v2.raw.

@@ -55,9 +55,9 @@ func (s *story) check(ok bool, what, came string, args ...any) {
 	s.note(what, verdict+came, args...)
 }
 
-func (s *story) tell() error {
+func (s *story) play() error {
 	s.began = time.Now()
-	steps := []func() error{s.prepareImages, s.cluster, s.publishFirst, s.publishSecond, s.loseHome, s.goOn, s.pullBoth, s.memory}
+	steps := []func() error{s.prepareImages, s.cluster, s.publishFirst, s.publishSecond, s.loseHome, s.checkSurvivors, s.pullBoth, s.memory}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			if s.c != nil {
@@ -227,9 +227,9 @@ func (s *story) publishFirst() (err error) {
 	return err
 }
 
-// mostRebuilt is the limit for transferring a rebuilt image, in percent of a full transfer. The share of new data grows
+// maxRebuiltPercent is the limit for transferring a rebuilt image, in percent of a full transfer. The share of new data grows
 // as Debian publishes updates: it was measured at 44%, and at 46% a month later.
-const mostRebuilt = 60
+const maxRebuiltPercent = 60
 
 func (s *story) publishSecond() error {
 	second, err := s.publish(filepath.Join(s.images, "v2.raw"), version("2.0.0"))
@@ -242,7 +242,7 @@ func (s *story) publishSecond() error {
 			s.note("changed image to "+r, "%s, after %s for the first version", mb(second.into(r)), mb(s.first.into(r)))
 			continue
 		}
-		s.check(part <= mostRebuilt, "rebuilt image to "+r, "%.1f %% of the first version's traffic (at most %d %%)", part, mostRebuilt)
+		s.check(part <= maxRebuiltPercent, "rebuilt image to "+r, "%.1f %% of the first version's traffic (at most %d %%)", part, maxRebuiltPercent)
 	}
 	return nil
 }
@@ -252,8 +252,8 @@ func (s *story) loseHome() error {
 	return s.c.Node(regions[0]).Kill()
 }
 
-// goOn shows that the remaining regions keep working.
-func (s *story) goOn() error {
+// checkSurvivors shows that the remaining regions keep working.
+func (s *story) checkSurvivors() error {
 	began := time.Now()
 	if _, err := s.run(regions[1], "gallery", "create", "after", "--description", "made while the home region is down"); err != nil {
 		return err

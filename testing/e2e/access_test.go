@@ -18,7 +18,7 @@ import (
 
 // TestAccess checks which credentials are accepted, and that all others get one clear error.
 func TestAccess(t *testing.T) {
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	token := func(v string) user { return c.with("LOGGIA_TOKEN=" + v) }
 	own := c.vars["LOGGIA_TOKEN"]
 
@@ -120,21 +120,21 @@ func private(t *testing.T, c *cluster) {
 // events follows a version's events from creation to deletion.
 func events(t *testing.T, c *cluster) {
 	all := c.listen(t, "a", "")
-	heard(t, all, "hello", func(e v1.Event) bool { return e.Type == "hello" })
+	awaitStreamEvent(t, all, "hello", func(e v1.Event) bool { return e.Type == "hello" })
 	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 4, 1), "ev/i/1.0.0")
-	heard(t, all, "the version Completed", func(e v1.Event) bool {
+	awaitStreamEvent(t, all, "the version Completed", func(e v1.Event) bool {
 		return e.Type == "version" && e.Key == "ev/i/1.0.0" && e.Version != nil && e.Version.State == "Completed"
 	})
 	one := c.listen(t, "a", "?version=ev/i/1.0.0")
-	heard(t, one, "the version as it is", func(e v1.Event) bool { return e.Version != nil && e.Version.Name == "1.0.0" })
+	awaitStreamEvent(t, one, "the version as it is", func(e v1.Event) bool { return e.Version != nil && e.Version.Name == "1.0.0" })
 	c.ok(t, "version", "delete", "ev/i/1.0.0")
 	for _, stream := range []<-chan v1.Event{all, one} {
-		heard(t, stream, "deleted", func(e v1.Event) bool { return e.Type == "deleted" && e.Key == "ev/i/1.0.0" })
+		awaitStreamEvent(t, stream, "deleted", func(e v1.Event) bool { return e.Type == "deleted" && e.Key == "ev/i/1.0.0" })
 	}
-	if a := c.ask(t, "GET", c.address("a")+"/v1/events?version=ev/i/1.0.0", c.vars["LOGGIA_TOKEN"], nil); a.status != 404 {
+	if a := c.sendRequest(t, "GET", c.address("a")+"/v1/events?version=ev/i/1.0.0", c.vars["LOGGIA_TOKEN"], nil); a.status != 404 {
 		t.Errorf("events of a version that is gone: %d %s", a.status, a.body)
 	}
-	if a := c.ask(t, "GET", c.address("a")+"/v1/events?version=ev", c.vars["LOGGIA_TOKEN"], nil); a.status != 400 || a.fault.Target != "version" {
+	if a := c.sendRequest(t, "GET", c.address("a")+"/v1/events?version=ev", c.vars["LOGGIA_TOKEN"], nil); a.status != 400 || a.fault.Target != "version" {
 		t.Errorf("events of half a name: %d %s", a.status, a.body)
 	}
 }
@@ -142,7 +142,7 @@ func events(t *testing.T, c *cluster) {
 // watch interrupts `status --watch`, which must exit with 130.
 func watch(t *testing.T, c *cluster) {
 	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 4, 2), "watch/i/1.0.0")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, loggia, "status", "--watch", "watch/i/1.0.0")
 	cmd.Env = c.env

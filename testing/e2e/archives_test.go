@@ -29,7 +29,7 @@ func TestArchivesAndPipes(t *testing.T) {
 	}
 	web := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(web.Close)
-	s := federateWith(t, []string{"a"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", web.URL))
+	s := startServersWith(t, []string{"a"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", web.URL))
 	pulls := func(want, version string, flags ...string) {
 		t.Helper()
 		if r := s.run(t, append([]string{"pull", version, "-o", "-"}, flags...)...); r.code != 0 || r.out != want {

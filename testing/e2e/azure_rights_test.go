@@ -39,7 +39,7 @@ func (a *arm) grant(scope, role, principal string) reply {
 
 // TestAzureRights checks the ARM API's authorization, with roles that were assigned through that API.
 func TestAzureRights(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	a := newARM(t, c, "a")
 	sub := "/subscriptions/" + c.vars["LOGGIA_SUBSCRIPTION"]
 	group := sub + "/resourceGroups/rg"
@@ -188,7 +188,7 @@ func TestAzureRights(t *testing.T) {
 
 // TestAzureInput sends invalid requests, which must get clear errors and never a 500.
 func TestAzureInput(t *testing.T) {
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	a := newARM(t, c, "a")
 	sub := "/subscriptions/" + c.vars["LOGGIA_SUBSCRIPTION"]
 	group := sub + "/resourceGroups/rg"
@@ -239,7 +239,7 @@ func TestApplications(t *testing.T) {
 		http.ServeContent(w, r, "", time.Unix(1e9, 0), strings.NewReader(strings.Repeat("a package ", 50_000)+"!"))
 	}))
 	t.Cleanup(packages.Close)
-	s := federateWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", packages.URL))
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", packages.URL))
 	s.bootstrap(t)
 	dir := t.TempDir()
 	pack, config := filepath.Join(dir, "pack"), filepath.Join(dir, "config")

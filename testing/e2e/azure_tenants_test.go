@@ -12,7 +12,7 @@ import (
 // TestAzureTenants covers two tenants in one cluster: their isolation, a guest, and a version that is copied from the
 // other tenant.
 func TestAzureTenants(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	a := newARM(t, c, "a")
 	other := read[v1.Tenant](t, c.user, "acl", "tenant", "create", "Other")
 	subscription := read[v1.Subscription](t, c.user, "acl", "subscription", "create", "Theirs", "--tenant", other.ID)

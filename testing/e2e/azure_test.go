@@ -63,7 +63,7 @@ func newARM(t *testing.T, c *cluster, region string) *arm {
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
-	a := &arm{t: t, c: c, base: c.address(region), http: &http.Client{Timeout: patience,
+	a := &arm{t: t, c: c, base: c.address(region), http: &http.Client{Timeout: waitTimeout,
 		Transport:     &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("a redirect") }}}
 	a.token = a.login(c.vars["LOGGIA_CLIENT_ID"], c.vars["LOGGIA_CLIENT_SECRET"])
@@ -178,7 +178,7 @@ func (a *arm) succeeds(r reply) {
 
 // TestAzure runs a gallery's life cycle with the HTTP requests that Azure's clients send.
 func TestAzure(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	a := newARM(t, c, "a")
 	sub := "/subscriptions/" + c.vars["LOGGIA_SUBSCRIPTION"]
 	group := sub + "/resourceGroups/RG1"

@@ -11,14 +11,14 @@ import (
 )
 
 // However a disk arrives, it is deduplicated against the most recent similar disk, without an explicit base.
-func TestOnlyWhatIsNewIsStored(t *testing.T) {
+func TestDeduplicatesWithoutExplicitBase(t *testing.T) {
 	dir := t.TempDir()
 	for n, from := 1, image(t, filepath.Join(dir, "0"), 32, 5); n < 8; n++ {
 		from = changed(t, from, filepath.Join(dir, fmt.Sprint(n)), uint64(n))
 	}
 	srv := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(srv.Close)
-	s := federateWith(t, []string{"a"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", srv.URL))
+	s := startServersWith(t, []string{"a"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", srv.URL))
 	s.bootstrap(t)
 	a := newARM(t, &s.cluster, "a")
 	group := "/subscriptions/" + s.vars["LOGGIA_SUBSCRIPTION"] + "/resourceGroups/default/providers/Microsoft.Compute"

@@ -44,7 +44,7 @@ func contents(t *testing.T, path string) []byte {
 
 func TestBundles(t *testing.T) {
 	t.Parallel()
-	hq, site, dir := develop(t, "hq"), develop(t, "site"), t.TempDir()
+	hq, site, dir := startDev(t, "hq"), startDev(t, "site"), t.TempDir()
 	offline := user{environment(filepath.Join(dir, "state"))}
 	at := func(name string) string { return filepath.Join(dir, name) }
 	key, pub := keyFiles(t)

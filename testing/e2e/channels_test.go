@@ -47,7 +47,7 @@ func awaitContent(t *testing.T, file, want string) {
 
 func TestChannelsAndRevocation(t *testing.T) {
 	t.Parallel()
-	c, dir := develop(t, "a,b"), t.TempDir()
+	c, dir := startDev(t, "a,b"), t.TempDir()
 	one, two := image(t, filepath.Join(dir, "one"), 2, 1), image(t, filepath.Join(dir, "two"), 2, 2)
 	out := filepath.Join(dir, "out")
 	sub, guest, consumer := c.secondTenant(t)

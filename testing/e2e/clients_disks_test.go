@@ -11,7 +11,7 @@ import (
 func TestClientsDisks(t *testing.T) { azDisks(t, debianPython) }
 
 func azDisks(t *testing.T, python string) {
-	c, dir := develop(t, "a,b"), t.TempDir()
+	c, dir := startDev(t, "a,b"), t.TempDir()
 	raw := image(t, filepath.Join(dir, "disk.raw"), 12, 1)
 	vhd := convert(t, raw, "vpc", filepath.Join(dir, "disk.vhd"), "-o", "subformat=fixed,force_size=on")
 	c.at("a").ok(t, "publish", image(t, filepath.Join(dir, "old.raw"), 1, 2), "g/i/0.1.0")

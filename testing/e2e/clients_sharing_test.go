@@ -13,7 +13,7 @@ import (
 func TestClientsSharing(t *testing.T) { azSharing(t, debianPython) }
 
 func azSharing(t *testing.T, python string) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	disk := image(t, filepath.Join(dir, "disk.raw"), 4, 1)
 	c.ok(t, "publish", disk, "prod/debian/1.0.0", "--regions", "a,b")

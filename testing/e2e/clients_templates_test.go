@@ -13,7 +13,7 @@ import (
 func TestClientsTemplates(t *testing.T) { azTemplates(t, debianPython) }
 
 func azTemplates(t *testing.T, python string) {
-	c, dir := develop(t, "a,b"), t.TempDir()
+	c, dir := startDev(t, "a,b"), t.TempDir()
 	disk := image(t, filepath.Join(dir, "disk.raw"), 4, 1)
 	c.ok(t, "upload", disk, "--name", "base")
 

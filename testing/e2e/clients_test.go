@@ -74,7 +74,7 @@ func newStage(t *testing.T) *stage {
 	}))
 	t.Cleanup(packages.Close)
 	imports := fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", packages.URL)
-	s := &stage{codes: map[fault.Code]bool{}, disk: disk, servers: federateWith(t, []string{"north", "east", "south"}, nil, imports)}
+	s := &stage{codes: map[fault.Code]bool{}, disk: disk, servers: startServersWith(t, []string{"north", "east", "south"}, nil, imports)}
 	dir, err := filepath.Abs("../clients")
 	if err != nil {
 		t.Fatal(err)
@@ -189,7 +189,7 @@ func TestClients(t *testing.T) {
 		same(t, s.disk, out)
 	})
 	t.Run("errors", func(t *testing.T) { s.story(t, sdk(t), "errors") })
-	t.Run("a region that is cut off", func(t *testing.T) { s.cutOff(t) })
+	t.Run("a region that is cut off", func(t *testing.T) { s.regionDown(t) })
 	t.Run("the leader is lost in a poll", func(t *testing.T) { s.lostLeader(t) })
 	t.Run("a store that is full", func(t *testing.T) { s.full(t) })
 	t.Run("no leader", func(t *testing.T) {
@@ -199,15 +199,15 @@ func TestClients(t *testing.T) {
 	})
 	t.Run("every code was shown", func(t *testing.T) {
 		for _, code := range fault.Codes() {
-			if why := unseen[code]; s.codes[code] == (why != "") {
+			if why := untriggeredCodes[code]; s.codes[code] == (why != "") {
 				t.Errorf("%s: shown %t, though %q", code, s.codes[code], why)
 			}
 		}
 	})
 }
 
-// unseen lists the error codes that this test cannot trigger, with the reasons.
-var unseen = map[fault.Code]string{
+// untriggeredCodes lists the error codes that this test cannot trigger, with the reasons.
+var untriggeredCodes = map[fault.Code]string{
 	fault.InvalidTemplate:     "TestClientsTemplates shows it",
 	fault.DeploymentNotFound:  "TestClientsTemplates shows it",
 	fault.DeploymentFailed:    "TestClientsTemplates shows it",
@@ -310,9 +310,9 @@ func (s *stage) version(name string) string {
 	return "/subscriptions/" + s.vars["LOGGIA_SUBSCRIPTION"] + "/resourceGroups/rg-keep/providers/Microsoft.Compute/galleries/gal_keep/images/debian/versions/" + name
 }
 
-// underWay checks that a version is complete in every region but one, and that its operation is in progress and names
+// checkInProgress checks that a version is complete in every region but one, and that its operation is in progress and names
 // that region.
-func (s *stage) underWay(t *testing.T, from, version, but string) {
+func (s *stage) checkInProgress(t *testing.T, from, version, but string) {
 	t.Helper()
 	a := s.arm.on(t)
 	eventually(t, version+" to be whole but in "+but, func() error {
@@ -334,9 +334,9 @@ func (s *stage) underWay(t *testing.T, from, version, but string) {
 	})
 }
 
-// cutOff stops a target region. Each client's operation must stay in progress and name the region, while the other
+// regionDown stops a target region. Each client's operation must stay in progress and name the region, while the other
 // replicas are usable. The operations finish when the region returns.
-func (s *stage) cutOff(t *testing.T) {
+func (s *stage) regionDown(t *testing.T) {
 	leader := s.leader(t, "north")
 	gone := "south"
 	if leader == gone {
@@ -345,7 +345,7 @@ func (s *stage) cutOff(t *testing.T) {
 	s.daemons[gone].kill(t)
 	wait := s.polls(t, leader, "big", "2.0")
 	for i := range pollers(t) {
-		s.underWay(t, leader, fmt.Sprintf("2.0.%d", i), gone)
+		s.checkInProgress(t, leader, fmt.Sprintf("2.0.%d", i), gone)
 	}
 	made := s.arm.on(t).want(201, "", "PUT", s.address(leader)+s.version("2.1.0"), map[string]any{"location": "north", "properties": map[string]any{
 		"publishingProfile": map[string]any{"targetRegions": []any{map[string]any{"name": "north"}, map[string]any{"name": gone}}},
@@ -379,7 +379,7 @@ func (s *stage) lostLeader(t *testing.T) {
 	}
 	wait := s.polls(t, other, "lost", "3.0")
 	for i := range pollers(t) {
-		s.underWay(t, other, fmt.Sprintf("3.0.%d", i), leader)
+		s.checkInProgress(t, other, fmt.Sprintf("3.0.%d", i), leader)
 	}
 	s.daemons[leader].kill(t)
 	s.storyWith(t, []string{"LOGGIA_ADDRESS=" + s.address(other)}, sdk(t), "write")
@@ -390,7 +390,7 @@ func (s *stage) lostLeader(t *testing.T) {
 		return nil
 	})
 	for i := range pollers(t) {
-		s.underWay(t, other, fmt.Sprintf("3.0.%d", i), leader)
+		s.checkInProgress(t, other, fmt.Sprintf("3.0.%d", i), leader)
 	}
 	if err := os.Rename(store+".away", store); err != nil {
 		t.Fatal(err)

@@ -16,8 +16,8 @@ import (
 
 // The test publishes, replicates, deletes and runs GC concurrently, with a minimal grace period. No remaining version
 // may lose data (D2).
-func TestCollectBesidePublishes(t *testing.T) {
-	c := develop(t, "a,b", "--collection-grace", "50ms")
+func TestCollectDuringPublishes(t *testing.T) {
+	c := startDev(t, "a,b", "--collection-grace", "50ms")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
 	const versions, keep = 10, 3
@@ -78,8 +78,8 @@ func TestCollectBesidePublishes(t *testing.T) {
 
 // The test corrupts a store and waits until the scrubber finds and repairs the damage on its own (D9). A damaged last
 // replica is reported and left in place (D11).
-func TestRegionsCheckThemselves(t *testing.T) {
-	c := develop(t, "a,b", "--checks-period", "1s", "--checks-quick", "1s")
+func TestScrubRepairsDamage(t *testing.T) {
+	c := startDev(t, "a,b", "--checks-period", "1s", "--checks-quick", "1s")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one.raw"), 24, s)

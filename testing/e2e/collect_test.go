@@ -82,7 +82,7 @@ func check(t *testing.T, u user, code int, args ...string) (counts map[string]in
 
 // TestCollect deletes versions and runs GC, then detects and repairs damage injected into a region's store.
 func TestCollect(t *testing.T) {
-	c := develop(t, "a,b", "--collection-grace", "200ms")
+	c := startDev(t, "a,b", "--collection-grace", "200ms")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one.raw"), 24, s)
@@ -169,7 +169,7 @@ func TestCollect(t *testing.T) {
 
 // TestCollectSurvivesKill kills the cluster during GC. After the restart, GC must finish on its own.
 func TestCollectSurvivesKill(t *testing.T) {
-	c := develop(t, "a", "--collection-grace", "1s", "--collection-period", "2s")
+	c := startDev(t, "a", "--collection-grace", "1s", "--collection-period", "2s")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one.raw"), 24, s)
@@ -199,15 +199,15 @@ func TestCollectSurvivesKill(t *testing.T) {
 
 // The test deletes the list of objects marked for deletion. The region must still verify, an interrupted publish must
 // resume, and the next GC run must reclaim the space.
-func TestCollectWithoutItsList(t *testing.T) {
-	c := develop(t, "a", "--collection-grace", "3s")
+func TestCollectAfterLosingDeletionList(t *testing.T) {
+	c := startDev(t, "a", "--collection-grace", "3s")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one.raw"), 24, s)
 	two := image(t, filepath.Join(dir, "two.raw"), 24, s+1)
 	c.ok(t, "publish", one, "g/i/1.0.0")
 	c.ok(t, "publish", image(t, filepath.Join(dir, "kept.raw"), 4, s+2), "g/kept/1.0.0")
-	g, url := shutAfter(t, c.address("a"), 6*mib, -1)
+	g, url := startGate(t, c.address("a"), 6*mib, -1)
 	killed(t, g, c.with("LOGGIA_ADDRESS="+url).command("publish", two, "g/i/2.0.0", "--base", ""))
 	g.cut()
 	c.ok(t, "version", "delete", "g/i/1.0.0")
@@ -238,7 +238,7 @@ func TestCollectWithoutItsList(t *testing.T) {
 // TestPurge deletes a version that shares packs with another. Normal GC leaves its small amount of unique data in
 // place, but a purge removes it (D7).
 func TestPurge(t *testing.T) {
-	c := develop(t, "a", "--collection-grace", "200ms")
+	c := startDev(t, "a", "--collection-grace", "200ms")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
 	const size = 32

@@ -10,7 +10,7 @@ import (
 // TestCompletion requests completions as a shell does.
 func TestCompletion(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "west,east")
+	c := startDev(t, "west,east")
 	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 4, 1), "golden/debian/1.0.0")
 	proposes := func(u user, want []string, typed ...string) {
 		t.Helper()

@@ -13,7 +13,7 @@ import (
 // TestConvertedImagesAreTheSameDisk publishes and verifies qemu-img's conversions of one raw image.
 func TestConvertedImagesAreTheSameDisk(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	dir := t.TempDir()
 	one := image(t, filepath.Join(dir, "one.raw"), 24, seeded.Seed(t))
 	c.ok(t, "publish", one, "g/i/1.0.0")

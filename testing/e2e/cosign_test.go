@@ -16,7 +16,7 @@ func TestCosign(t *testing.T) {
 	if tools == "" {
 		t.Fatal("LOGGIA_FEED_CLIENTS is not set; run make test-feed-clients")
 	}
-	c, dir := develop(t, "a"), t.TempDir()
+	c, dir := startDev(t, "a"), t.TempDir()
 	disk := image(t, filepath.Join(c.dir, "disk"), 2, 1)
 	c.ok(t, "publish", disk, "prod/debian/1.0.0")
 	const tampered = `sed s/1.0.0/1.0.1/ statement.txt > other.txt

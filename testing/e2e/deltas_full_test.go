@@ -16,7 +16,7 @@ import (
 
 func TestEncryptedDeltas(t *testing.T) {
 	t.Parallel()
-	s := federateWith(t, []string{"a", "b", "c"}, nil, "deltas: {mode: always}\n")
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, "deltas: {mode: always}\n")
 	one := markedImage(t)
 	two := rebuild(t, one, one+".2")
 	s.ok(t, "encryption-set", "create", "prod")
@@ -35,7 +35,7 @@ func TestEncryptedDeltas(t *testing.T) {
 func TestDeltasResumeAfterKill(t *testing.T) {
 	t.Parallel()
 	const size = 96 * mib
-	s := federateWith(t, []string{"a", "b", "c"}, nil, "deltas: {mode: always}\n")
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, "deltas: {mode: always}\n")
 	one := filepath.Join(t.TempDir(), "disk.raw")
 	if err := disks.Random(one, size, seeded.Seed(t)); err != nil {
 		t.Fatal(err)

@@ -46,7 +46,7 @@ func TestDeployCommand(t *testing.T) {
 	release := make(chan struct{})
 	close(release)
 	origin, template := serveImport(t, release)
-	c := develop(t, "a", "--imports-allow", origin)
+	c := startDev(t, "a", "--imports-allow", origin)
 	const example = "../../docs/examples/templates/gallery.json"
 	c.fails(t, 2, []string{"--parameters", "nope"}, "deploy", "-f", example, "-p", "nope=1")
 	c.fails(t, 2, []string{"parameters.galleryName"}, "deploy", "-f", example)
@@ -73,8 +73,8 @@ func TestDeploymentSurvivesTheLeader(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
 	origin, template := serveImport(t, release)
-	s := federateWith(t, []string{"a", "b", "c"}, nil, "imports: {allow: ['"+origin+"'], networks: ['127.0.0.0/8']}\n")
-	s.voting(t)
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, "imports: {allow: ['"+origin+"'], networks: ['127.0.0.0/8']}\n")
+	s.awaitVoters(t)
 	leader := s.leader(t, "a")
 	survivor := s.at(map[string]string{"a": "b", "b": "c", "c": "a"}[leader])
 	shows := func(text string) {

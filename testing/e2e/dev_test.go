@@ -19,8 +19,8 @@ type cluster struct {
 	proc *daemon           // of loggia dev
 }
 
-// develop starts `loggia dev` in its own directory, with further flags.
-func develop(t *testing.T, regions string, more ...string) *cluster {
+// startDev starts `loggia dev` in its own directory, with further flags.
+func startDev(t *testing.T, regions string, more ...string) *cluster {
 	t.Helper()
 	c := &cluster{dir: t.TempDir()}
 	c.proc = start(t, filepath.Join(c.dir, "log"), append([]string{"dev", "--regions", regions, "--data", filepath.Join(c.dir, "data"),

@@ -41,7 +41,7 @@ func (c *cluster) wantDownload(t *testing.T, url string, status int, want string
 
 func TestDownloadURLs(t *testing.T) {
 	t.Parallel()
-	c, dir := develop(t, "a,b"), t.TempDir()
+	c, dir := startDev(t, "a,b"), t.TempDir()
 	disk := image(t, filepath.Join(dir, "disk"), 6, 1)
 	content := loadText(t, disk)
 	version := read[v1.Version](t, c.user, "publish", disk, "g/i/1.0.0", "--regions", "a,b")
@@ -79,7 +79,7 @@ func TestDownloadURLs(t *testing.T) {
 		c.wantDownload(t, unsigned, 401, "token")
 		c.wantDownload(t, unsigned, 200, content, "Authorization", "Bearer "+c.value("LOGGIA_TOKEN"))
 		eventually(t, "the URL to expire", func() error {
-			if a := c.ask(t, "GET", expiring, "", nil, "Range", "bytes=0-0"); a.status != 403 || !strings.Contains(a.body, "expired") {
+			if a := c.sendRequest(t, "GET", expiring, "", nil, "Range", "bytes=0-0"); a.status != 403 || !strings.Contains(a.body, "expired") {
 				return fmt.Errorf("%d %s", a.status, a.body)
 			}
 			return nil

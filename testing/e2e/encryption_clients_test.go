@@ -10,7 +10,7 @@ import (
 )
 
 func TestClientsEncryption(t *testing.T) {
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	s.bootstrap(t)
 	env := append(os.Environ(), "REQUESTS_CA_BUNDLE="+s.vars["LOGGIA_CACERT"], "AZURE_CONFIG_DIR="+t.TempDir(),
 		"AZURE_CORE_COLLECT_TELEMETRY=no")

@@ -97,7 +97,7 @@ func newKeyLine() string {
 
 func TestEncryptedVersions(t *testing.T) {
 	t.Parallel()
-	s := federateWith(t, []string{"a", "b", "c"}, nil, "collection: {grace: 50ms}\nencryption: {cache_ttl: 1s}\n")
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, "collection: {grace: 50ms}\nencryption: {cache_ttl: 1s}\n")
 	keyFile := func(region string) string { return filepath.Join(s.home(region), "node", "encryption.key") }
 	one := markedImage(t)
 	two := duplicate(t, one, one+".2")
@@ -145,7 +145,7 @@ func TestEncryptedVersions(t *testing.T) {
 		saveText(t, keyFile("b"), newKeyLine())
 		pullEnds(t, s.at("b"), 8, "g/i/2.0.0", "").failed(8, "encryption set default/prod", "region b")
 		pullEnds(t, s.with("LOGGIA_ADDRESS="+s.address("b")+","+s.address("a")), 0, "g/i/2.0.0", two)
-		if a := s.ask(t, "GET", download, s.vars["LOGGIA_TOKEN"], nil); !strings.Contains(a.body, "EncryptionKeyUnavailable") {
+		if a := s.sendRequest(t, "GET", download, s.vars["LOGGIA_TOKEN"], nil); !strings.Contains(a.body, "EncryptionKeyUnavailable") {
 			t.Errorf("download: %d %.200q", a.status, a.body)
 		}
 		s.at("b").fails(t, 8, []string{"encryption set"}, "publish", one, "g/i/3.0.0", "--encryption-set", "prod")
@@ -167,7 +167,7 @@ func TestEncryptedVersions(t *testing.T) {
 		})
 		saveText(t, keyFile("b"), key)
 		pullEnds(t, s.at("b"), 0, "g/i/2.0.0", two)
-		if a := s.ask(t, "GET", download, s.vars["LOGGIA_TOKEN"], nil, "Range", "bytes=0-2097151"); a.body != loadText(t, two)[:2*mib] {
+		if a := s.sendRequest(t, "GET", download, s.vars["LOGGIA_TOKEN"], nil, "Range", "bytes=0-2097151"); a.body != loadText(t, two)[:2*mib] {
 			t.Errorf("download: status %d, %d bytes", a.status, len(a.body))
 		}
 	})
@@ -232,7 +232,7 @@ func TestSnapshotProtectionAndEncryptedRestore(t *testing.T) {
 	file := markedImage(t)
 	web := httptest.NewServer(http.FileServer(http.Dir(filepath.Dir(file))))
 	defer web.Close()
-	s := federateWith(t, []string{"a"}, nil,
+	s := startServersWith(t, []string{"a"}, nil,
 		"collection: {grace: 50ms}\nimports: {allow: ['"+web.URL+"'], networks: ['127.0.0.0/8']}\n")
 	s.bootstrap(t)
 	owner := newARM(t, &s.cluster, "a")
@@ -245,7 +245,7 @@ func TestSnapshotProtectionAndEncryptedRestore(t *testing.T) {
 		url := a.want(200, "", "POST", snapshot+"/beginGetAccess", grant).at("accessSAS").(string)
 		download := func(token string, want int) {
 			t.Helper()
-			if got := s.ask(t, "GET", url, token, nil, "Range", "bytes=0-9"); got.status != want {
+			if got := s.sendRequest(t, "GET", url, token, nil, "Range", "bytes=0-9"); got.status != want {
 				t.Errorf("status %d, want %d: %q", got.status, want, got.body)
 			}
 		}

@@ -65,7 +65,7 @@ func startVault(t *testing.T) (configuration string, write func(path, body strin
 func TestEncryptionWithVault(t *testing.T) {
 	t.Parallel()
 	configuration, vault := startVault(t)
-	s := federateWith(t, []string{"a", "b", "c"}, map[string]string{"a": bucket(t, s3servers.VersityGW, "all")}, configuration)
+	s := startServersWith(t, []string{"a", "b", "c"}, map[string]string{"a": bucket(t, s3servers.VersityGW, "all")}, configuration)
 	file := markedImage(t)
 	s.fails(t, 8, []string{"loggia-prod", "no such key"}, "encryption-set", "create", "prod")
 	vault("transit/keys/loggia-prod", "{}")

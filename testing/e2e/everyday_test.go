@@ -23,7 +23,7 @@ func (u user) says(t *testing.T, line string, code int, texts ...string) result 
 // TestEverydayCommands covers what the CLI adds to the API: views, suggestions, names, tag edits and recursion.
 func TestEverydayCommands(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "west,east")
+	c := startDev(t, "west,east")
 	dir := t.TempDir()
 	disk := image(t, filepath.Join(dir, "raw"), 2, 1)
 	publish, publishApp := "publish "+disk+" ", "app publish --install setup --remove teardown "+disk+" "

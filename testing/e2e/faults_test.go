@@ -23,7 +23,7 @@ func TestFaultyStores(t *testing.T) {
 	t.Parallel()
 	small := t.TempDir()
 	tmpfs(t, small, "64m")
-	s := federate(t, []string{"a", "b", "c"}, map[string]string{"b": filepath.Join(small, "store")})
+	s := startServers(t, []string{"a", "b", "c"}, map[string]string{"b": filepath.Join(small, "store")})
 	dir := t.TempDir()
 	n := seeded.Seed(t)
 	big, tiny := image(t, filepath.Join(dir, "big"), 40, n), image(t, filepath.Join(dir, "tiny"), 4, n+1)

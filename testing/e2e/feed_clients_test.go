@@ -41,7 +41,7 @@ func (c *feedClients) command(ctx context.Context, dir, program string, args ...
 }
 
 func (c *feedClients) try(t *testing.T, dir, program string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	out, err := c.command(ctx, dir, program, args...).CombinedOutput()
 	return strings.TrimSpace(string(out)), err

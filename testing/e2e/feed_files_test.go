@@ -38,7 +38,7 @@ func (c *cluster) runRecipe(t *testing.T, f v1.Feed, script string) string {
 
 func TestFeedFilesWithCurlAndWget(t *testing.T) {
 	t.Parallel()
-	s, dir := develop(t, "a,b"), t.TempDir()
+	s, dir := startDev(t, "a,b"), t.TempDir()
 	one, two, data := image(t, filepath.Join(dir, "one"), 8, 1), image(t, filepath.Join(dir, "two"), 8, 2), image(t, filepath.Join(dir, "data"), 4, 3)
 	s.ok(t, "publish", one, "g/debian/1.0.0", "--regions", "a,b")
 	s.ok(t, "channel", "set", "g/debian/stable", "1.0.0")

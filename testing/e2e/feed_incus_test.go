@@ -88,7 +88,7 @@ func TestFeedClientsIncusDaemon(t *testing.T) {
 	d.ok(t, "image", "create", "g/WS2022", "--os-type", "Windows")
 	d.ok(t, "publish", d.disks["2.0.0"], "g/WS2022/1.0.0")
 	eventually(t, "the Windows image", func() error {
-		if a := d.ask(t, "GET", d.address("a")+"/v2/public/ws2022/manifests/latest", "", nil); a.status != 200 {
+		if a := d.sendRequest(t, "GET", d.address("a")+"/v2/public/ws2022/manifests/latest", "", nil); a.status != 200 {
 			return fmt.Errorf("%d %s", a.status, a.body)
 		}
 		return nil

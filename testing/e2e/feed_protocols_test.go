@@ -28,7 +28,7 @@ type feedFixture struct {
 
 func newFeedFixture(t *testing.T) *feedFixture {
 	t.Helper()
-	f := &feedFixture{cluster: develop(t, "a,b"), disks: map[string]string{}}
+	f := &feedFixture{cluster: startDev(t, "a,b"), disks: map[string]string{}}
 	for seed, version := range []string{"1.0.0", "2.0.0"} {
 		f.disks[version] = image(t, filepath.Join(f.dir, version), 8, uint64(seed))
 		f.ok(t, "publish", f.disks[version], "g/debian/"+version, "--regions", "a,b")
@@ -51,7 +51,7 @@ func (f *feedFixture) awaitTag(t *testing.T, tag, version string) {
 	t.Helper()
 	for _, region := range []string{"a", "b"} {
 		eventually(t, "the tag "+tag+" in region "+region, func() error {
-			a := f.ask(t, "GET", f.address(region)+"/v2/public/debian/manifests/"+tag, "", nil)
+			a := f.sendRequest(t, "GET", f.address(region)+"/v2/public/debian/manifests/"+tag, "", nil)
 			if !strings.Contains(a.body, `"org.opencontainers.image.version":"`+version+`"`) {
 				return fmt.Errorf("%d %s", a.status, a.body)
 			}
@@ -163,7 +163,7 @@ func TestFeedProtocols(t *testing.T) {
 		t.Errorf("the server log has the feed's secret:\n%s", log)
 	}
 	data := filepath.Join(f.dir, "data")
-	f.cluster = develop(t, "a,b", "--data", data)
+	f.cluster = startDev(t, "a,b", "--data", data)
 	f.awaitTag(t, "stable", "1.0.0")
 	for _, region := range []string{"a", "b"} {
 		if got := f.digestsOf(t, region, "stable"); got != first {
@@ -264,7 +264,7 @@ func checkRegistryErrors(t *testing.T, f *feedFixture, d ociDigests) {
 		{"PUT", "private/debian/manifests/3.0.0", 405, "UNSUPPORTED"},
 		{"DELETE", "public/debian/manifests/" + d.index, 405, "UNSUPPORTED"},
 	} {
-		a := f.ask(t, c.method, f.address("a")+"/v2/"+c.path, "", nil)
+		a := f.sendRequest(t, c.method, f.address("a")+"/v2/"+c.path, "", nil)
 		if a.status != c.status || !strings.HasPrefix(a.body, `{"errors":[{"code":"`+c.code+`","message":"`) {
 			t.Errorf("%+v: got %d %s", c, a.status, a.body)
 		}
@@ -351,7 +351,7 @@ func checkSimplestreams(t *testing.T, f *feedFixture, qcow2 []byte) {
 		f.wantDownload(t, base+path, 404, "")
 	}
 	f.wantDownload(t, strings.Replace(base, f.private.Secret, f.value("LOGGIA_TOKEN"), 1)+index.Path, 401, "")
-	if a := f.ask(t, "PUT", base+index.Path, "", nil); a.status != http.StatusMethodNotAllowed {
+	if a := f.sendRequest(t, "PUT", base+index.Path, "", nil); a.status != http.StatusMethodNotAllowed {
 		t.Errorf("PUT: %d %s", a.status, a.body)
 	}
 }

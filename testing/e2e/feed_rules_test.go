@@ -99,7 +99,7 @@ func publishForFeed(t *testing.T, u user, version string, seed uint64, flags ...
 
 func TestFeedsObeyTheRulesOfReads(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a"}, nil)
+	s := startServers(t, []string{"a"}, nil)
 	one := publishForFeed(t, s.user, "1.0.0", 1)
 	s.ok(t, "feed", "create", "private", "--gallery", "g")
 	s.ok(t, "feed", "create", "public", "--gallery", "g", "--anonymous")
@@ -203,7 +203,7 @@ func TestFeedsObeyTheRulesOfReads(t *testing.T) {
 
 func TestFeedsWithoutAQuorum(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	qcow2 := publishForFeed(t, s.user, "1.0.0", 1, "--regions", "a,b")
 	s.ok(t, "gallery", "create", "strict", "--max-stale", "10s")
 	s.ok(t, "feed", "create", "strict", "--gallery", "strict")

@@ -18,10 +18,10 @@ import (
 // bashIn runs a script in a directory, with args as $1 and so on.
 func bashIn(t *testing.T, dir, script string, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", append([]string{"-ec", script, "bash"}, args...)...)
-	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, append(os.Environ(), "no_proxy=127.0.0.1,localhost"), patience/10
+	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, append(os.Environ(), "no_proxy=127.0.0.1,localhost"), waitTimeout/10
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Errorf("%s: %v\n%s", script, err, out)
@@ -40,7 +40,7 @@ func (u user) startNBD(t *testing.T, args ...string) (d *daemon, uri string) {
 func TestHypervisorTools(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s := federate(t, []string{"a"}, nil)
+	s := startServers(t, []string{"a"}, nil)
 	disk := image(t, filepath.Join(dir, "disk"), 8, 1)
 	s.ok(t, "publish", disk, "g/i/1.0.0")
 	const copyAndCompare = `rm -f copy; nbdcopy "$1" copy; cmp copy disk`
@@ -144,7 +144,7 @@ func TestHypervisorTools(t *testing.T) {
 // TestAppInstallsADebianPackage repacks Debian's hello as two versions and installs them into a scratch root.
 func TestAppInstallsADebianPackage(t *testing.T) {
 	t.Parallel()
-	c, dir := develop(t, "a"), t.TempDir()
+	c, dir := startDev(t, "a"), t.TempDir()
 	bashIn(t, dir, `mkdir -p root/var/lib/dpkg tree/DEBIAN; touch root/var/lib/dpkg/status
 		dpkg-query -s hello | grep -v ^Status: >tree/DEBIAN/control
 		dpkg-query -L hello | grep ^/usr | tar -c --no-recursion --ignore-failed-read -T - | tar -x -C tree

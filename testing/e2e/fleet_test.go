@@ -47,7 +47,7 @@ func (d *daemon) awaitOutput(t *testing.T, text string) {
 
 func TestPullFollow(t *testing.T) {
 	t.Parallel()
-	c, dir := develop(t, "a"), t.TempDir()
+	c, dir := startDev(t, "a"), t.TempDir()
 	first := image(t, filepath.Join(dir, "first"), 4, 1)
 	second := duplicate(t, first, filepath.Join(dir, "second"))
 	edit(t, second, mib, []byte("changed"))
@@ -81,7 +81,7 @@ func TestPullFollow(t *testing.T) {
 
 func TestAppCommands(t *testing.T) {
 	t.Parallel()
-	c, dir := develop(t, "a"), t.TempDir()
+	c, dir := startDev(t, "a"), t.TempDir()
 	vm := c.with("LOGGIA_APP_DIR="+filepath.Join(dir, "apps"), "OUT="+filepath.Join(dir, "out"))
 	script := writeIn(t, dir, "script", "#!/bin/sh\necho \"$1 $(cat web_config)$LOGGIA_TOKEN\" >>\"$OUT\"\n")
 	web := read[v1.Version](t, c.user, "app", "publish", script, "g/web/1.0.0", "--config", writeIn(t, dir, "config", "port=80"),

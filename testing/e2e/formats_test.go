@@ -17,7 +17,7 @@ import (
 // TestFormats publishes one disk in every format and wrapper, each time as the same content, and pulls it
 // as every format.
 func TestFormats(t *testing.T) {
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	dir := t.TempDir()
 	raw := image(t, filepath.Join(dir, "disk.raw"), 12, seeded.Seed(t))
 	c.ok(t, "publish", raw, "g/i/1.0.0")

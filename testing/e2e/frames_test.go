@@ -19,8 +19,8 @@ import (
 
 // Two galleries of one tenant share chunks, and therefore frames. A user who may read only one gallery must never
 // receive a chunk that belongs only to the other. A user who may read both gets the shared frames unchanged (S2).
-func TestFramesOfOthersStay(t *testing.T) {
-	c := develop(t, "a,b")
+func TestFramesDoNotLeakOtherGalleries(t *testing.T) {
+	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	n := seeded.Seed(t)
 	secret := image(t, filepath.Join(dir, "secret"), 8, n)

@@ -24,8 +24,8 @@ type gate struct {
 	conns    []net.Conn
 }
 
-// shutAfter starts a gate in front of a node and returns its URL. A negative budget means no limit.
-func shutAfter(t *testing.T, url string, up, down int64) (*gate, string) {
+// startGate starts a gate in front of a node and returns its URL. A negative budget means no limit.
+func startGate(t *testing.T, url string, up, down int64) (*gate, string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -99,8 +99,8 @@ func (g *gate) relay(to, from net.Conn, budget *int64) {
 	}
 }
 
-// plenty is a budget that no test exhausts, so that left can measure the traffic.
-const plenty = 1 << 40
+// unlimitedBudget is a budget that no test exhausts, so that left can measure the traffic.
+const unlimitedBudget = 1 << 40
 
 // left returns the remaining budget toward the node.
 func (g *gate) left() int64 {

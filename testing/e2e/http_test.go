@@ -32,7 +32,7 @@ func (c *cluster) web(t *testing.T) *http.Client {
 	}
 	tr := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, ForceAttemptHTTP2: true}
 	t.Cleanup(tr.CloseIdleConnections)
-	return &http.Client{Transport: tr, Timeout: patience}
+	return &http.Client{Transport: tr, Timeout: waitTimeout}
 }
 
 // answer is an HTTP response.
@@ -42,8 +42,8 @@ type answer struct {
 	fault  v1.Error
 }
 
-// ask sends a request to a region. An empty token sends no credentials.
-func (c *cluster) ask(t *testing.T, method, url, token string, body []byte, header ...string) answer {
+// sendRequest sends a request to a region. An empty token sends no credentials.
+func (c *cluster) sendRequest(t *testing.T, method, url, token string, body []byte, header ...string) answer {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader(body))
 	if err != nil {
@@ -81,7 +81,7 @@ func regional(t *testing.T, c *cluster, g, i, v string) {
 		t.Fatal(err)
 	}
 	url := fmt.Sprintf("%s/v1/galleries/%s/images/%s/versions/%s", c.address("c"), g, i, v)
-	if a := c.ask(t, "PATCH", url, c.vars["LOGGIA_TOKEN"], body); a.status != http.StatusOK {
+	if a := c.sendRequest(t, "PATCH", url, c.vars["LOGGIA_TOKEN"], body); a.status != http.StatusOK {
 		t.Fatalf("PATCH: %d %s", a.status, a.body)
 	}
 	// The write went through another region, so wait until the other two have applied it.
@@ -140,10 +140,10 @@ func (c *cluster) listen(t *testing.T, region, query string) <-chan v1.Event {
 	return events
 }
 
-// heard waits for a matching event.
-func heard(t *testing.T, events <-chan v1.Event, what string, fits func(v1.Event) bool) {
+// awaitStreamEvent waits for a matching event.
+func awaitStreamEvent(t *testing.T, events <-chan v1.Event, what string, fits func(v1.Event) bool) {
 	t.Helper()
-	limit := time.After(patience)
+	limit := time.After(waitTimeout)
 	for {
 		select {
 		case e, ok := <-events:
@@ -154,7 +154,7 @@ func heard(t *testing.T, events <-chan v1.Event, what string, fits func(v1.Event
 				return
 			}
 		case <-limit:
-			t.Fatalf("no event within %v: %s", patience, what)
+			t.Fatalf("no event within %v: %s", waitTimeout, what)
 		}
 	}
 }

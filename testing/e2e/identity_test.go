@@ -47,7 +47,7 @@ func (c *cluster) client(t *testing.T, region, id, secret string) granted {
 
 // TestIdentity covers service principal logins, their roles, and revocation on every node.
 func TestIdentity(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	id, secret := c.vars["LOGGIA_CLIENT_ID"], c.vars["LOGGIA_CLIENT_SECRET"]
 	if id == "" || len(secret) != 43 || c.vars["LOGGIA_TENANT"] == "" || c.vars["LOGGIA_SUBSCRIPTION"] == "" {
 		t.Fatalf("the environment names no owner: %v", c.vars)
@@ -252,7 +252,7 @@ func TestLoginsAreKeptPrivate(t *testing.T) {
 // their roles allow, and earlier revocations still apply.
 func TestLoginsWithoutALeader(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	disk := image(t, filepath.Join(t.TempDir(), "disk"), 4, seeded.Seed(t))
 	s.ok(t, "publish", disk, "g/i/1.0.0", "--regions", "a,c")
 	boot := read[v1.Bootstrap](t, s.user, "acl", "bootstrap")

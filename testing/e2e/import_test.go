@@ -32,7 +32,7 @@ func TestImport(t *testing.T) {
 	if _, err := store.FPutObject(t.Context(), bucket, "images/disk.qcow2", filepath.Join(dir, "disk.qcow2"), minio.PutObjectOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	s := federateWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf(`imports:
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf(`imports:
   allow: ['%s']
   networks: ['127.0.0.0/8']
   accounts: {vault: {url: 'https://vault.example/', s3: {endpoint: '%s', bucket: %s, region: %s, ca_file: %s, access_key: %s, secret_key: %s}}}

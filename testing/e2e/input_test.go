@@ -18,7 +18,7 @@ import (
 // TestInput gives the CLI invalid input. Each case must print one error that names the rule, exit with 2 and change
 // nothing.
 func TestInput(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	good := image(t, filepath.Join(dir, "good.raw"), 4, seeded.Seed(t))
 	c.ok(t, "publish", good, "g/i/1.0.0")

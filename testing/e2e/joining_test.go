@@ -17,7 +17,7 @@ import (
 
 // TestJoining covers nodes that must not be able to join or start.
 func TestJoining(t *testing.T) {
-	s := federate(t, []string{"a"}, nil)
+	s := startServers(t, []string{"a"}, nil)
 	target := strings.TrimPrefix(s.address("a"), "https://")
 	token := func(more ...string) string {
 		return s.ok(t, append([]string{"members", "join-token", "--region", "b"}, more...)...)
@@ -80,7 +80,7 @@ func TestJoining(t *testing.T) {
 	})
 
 	t.Run("a token of another cluster", func(t *testing.T) {
-		other := federate(t, []string{"b"}, nil)
+		other := startServers(t, []string{"b"}, nil)
 		foreign := other.ok(t, "members", "join-token", "--region", "b")
 		refused(server("b", "--join", target, "--token", foreign), "does not belong to the join token's cluster")
 	})
@@ -108,7 +108,7 @@ func TestJoining(t *testing.T) {
 // After the leader is removed, the others elect a new one and keep working. The last voter cannot be removed.
 func TestRemovingTheLeader(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	eventually(t, "three voters", func() error {
 		voters := 0
 		for _, p := range read[[]v1.RaftPeer](t, s.user, "operator", "raft", "list-peers") {

@@ -17,7 +17,7 @@ import (
 
 // TestLogin covers user logins through an external OIDC provider.
 func TestLogin(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	p := newProvider(t)
 	person := func(t *testing.T) user {
 		return user{environment(t.TempDir(), "LOGGIA_ADDRESS="+c.address("b"), "LOGGIA_CACERT="+c.vars["LOGGIA_CACERT"])}

@@ -50,7 +50,7 @@ func (p *provider) browser(t *testing.T) *http.Client {
 	}
 	tr := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}
 	t.Cleanup(tr.CloseIdleConnections)
-	return &http.Client{Transport: tr, Jar: jar, Timeout: patience}
+	return &http.Client{Transport: tr, Jar: jar, Timeout: waitTimeout}
 }
 
 // login is a running `loggia login`.
@@ -63,7 +63,7 @@ type login struct {
 
 func (u user) login(t *testing.T, args ...string) *login {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	l := &login{cmd: exec.CommandContext(ctx, loggia, append([]string{"login"}, args...)...), cancel: cancel}
 	l.cmd.Env = u.env
 	out, err := l.cmd.StderrPipe()

@@ -17,7 +17,7 @@ import (
 )
 
 func TestManagedDisksAndCost(t *testing.T) {
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	s.bootstrap(t)
 	t.Run("cost and dry runs", func(t *testing.T) { costAndDryRuns(t, s.at("a")) })
 	t.Run("shared references", func(t *testing.T) { disksFromSharedImages(t, s) })

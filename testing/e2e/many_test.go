@@ -13,7 +13,7 @@ import (
 
 func TestListsAndUntrustedText(t *testing.T) {
 	const versions = 205 // more than one ARM page
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	a, base, token := newARM(t, c, "a"), c.address("a"), c.vars["LOGGIA_TOKEN"]
 	file := image(t, filepath.Join(t.TempDir(), "raw"), 1, 3)
 	c.ok(t, "publish", file, "g/i/1.0.0")
@@ -72,7 +72,7 @@ func TestListsAndUntrustedText(t *testing.T) {
 		for group, count := range map[string]int{"x": 200, "x-y": 3} { // "x-y/" sorts before "x/"
 			a.want(http.StatusCreated, "", "PUT", subscription+"/resourceGroups/"+group+"?api-version=2021-04-01", `{"location":"a"}`)
 			for n := range count {
-				got := c.ask(t, "PUT", fmt.Sprint(base, "/v1/groups/", group, "/snapshots/s", n), token, []byte(`{"disk":"`+disk+`"}`))
+				got := c.sendRequest(t, "PUT", fmt.Sprint(base, "/v1/groups/", group, "/snapshots/s", n), token, []byte(`{"disk":"`+disk+`"}`))
 				if got.status/100 != 2 {
 					t.Fatal(got.status, got.body)
 				}
@@ -120,7 +120,7 @@ func TestListsAndUntrustedText(t *testing.T) {
 				`{"location":"` + strings.Repeat(key, 6) + `"}`: http.StatusRequestEntityTooLarge,
 				`{"location":"a"}` + strings.Repeat(" ", 1<<20): http.StatusRequestEntityTooLarge,
 			} {
-				if got := c.ask(t, "PUT", base+path, token, []byte(body)); got.status != want || len(got.body) > 4096 {
+				if got := c.sendRequest(t, "PUT", base+path, token, []byte(body)); got.status != want || len(got.body) > 4096 {
 					t.Errorf("%s with %.30s: status %d, want %d; %d bytes: %.200s", path, body, got.status, want, len(got.body), got.body)
 				}
 			}

@@ -51,7 +51,7 @@ func TestMirrorSources(t *testing.T) {
 	fmt.Fprint(zip, first)
 	zip.Close()
 
-	s := federate(t, []string{"a"}, nil)
+	s := startServers(t, []string{"a"}, nil)
 	versions := func(name string, want int) {
 		t.Helper()
 		if got := read[[]v1.Version](t, s.user, "version", "list", name); len(got) != want {

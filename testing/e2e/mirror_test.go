@@ -57,8 +57,8 @@ func TestMirrorImportsEachChangeOnce(t *testing.T) {
 	}
 	web := httptest.NewServer(upstream)
 	t.Cleanup(web.Close)
-	s := federateWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", web.URL))
-	s.voting(t)
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", web.URL))
+	s.awaitVoters(t)
 	mirrorAt := func(region string) (m v1.Mirror) {
 		_ = json.Unmarshal([]byte(s.at(region).run(t, "mirror", "show", "g/i", "-o", "json").out), &m) // empty without a leader
 		return m

@@ -84,7 +84,7 @@ func startPrometheus(t *testing.T, c *cluster) string {
 
 // hasSamples fails unless the query returns at least one number.
 func hasSamples(address, query string) error {
-	client := http.Client{Timeout: patience}
+	client := http.Client{Timeout: waitTimeout}
 	response, err := client.PostForm("http://"+address+"/api/v1/query", url.Values{"query": {query}})
 	if err != nil {
 		return err
@@ -106,7 +106,7 @@ func hasSamples(address, query string) error {
 
 func TestMonitoringWithPrometheus(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "a,b,c")
+	c := startDev(t, "a,b,c")
 	address := startPrometheus(t, c)
 	expect := func(query string) {
 		t.Helper()
@@ -114,7 +114,7 @@ func TestMonitoringWithPrometheus(t *testing.T) {
 	}
 	call := func(method, path, body string) {
 		t.Helper()
-		if a := c.ask(t, method, c.address("a")+path, c.vars["LOGGIA_TOKEN"], []byte(body)); a.status != http.StatusOK {
+		if a := c.sendRequest(t, method, c.address("a")+path, c.vars["LOGGIA_TOKEN"], []byte(body)); a.status != http.StatusOK {
 			t.Fatalf("%s %s: %d %s", method, path, a.status, a.body)
 		}
 	}

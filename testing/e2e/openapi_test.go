@@ -36,7 +36,7 @@ func TestOpenAPI(t *testing.T) {
 	t.Parallel()
 	vendor := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(vendor.Close)
-	c := develop(t, "a,b,c", "--zones", "2", "--imports-allow", vendor.URL)
+	c := startDev(t, "a,b,c", "--zones", "2", "--imports-allow", vendor.URL)
 	proxy := newSpecProxy(t, c)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: proxy.Certificate().Raw})
 	cli := c.with("LOGGIA_ADDRESS="+proxy.URL, "LOGGIA_SUBSCRIPTION=",
@@ -84,7 +84,7 @@ func (s specScript) send(method, path, body string) *http.Response {
 		s.t.Fatal(err)
 	}
 	request.Header.Set("Authorization", "Bearer "+s.token)
-	response, err := (&http.Client{Transport: s.proxy.Client().Transport, Timeout: patience}).Do(request)
+	response, err := (&http.Client{Transport: s.proxy.Client().Transport, Timeout: waitTimeout}).Do(request)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestOperatorSafeguards(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	a := s.at("a")
 
 	t.Run("expiry hold", func(t *testing.T) {

@@ -14,13 +14,13 @@ import (
 	"time"
 )
 
-// patience is the timeout for anything that a test waits for.
-const patience = 60 * time.Second
+// waitTimeout is the timeout for anything that a test waits for.
+const waitTimeout = 60 * time.Second
 
 // eventually waits until ok returns nil. On timeout, it fails the test with the last error.
 func eventually(t *testing.T, what string, ok func() error) {
 	t.Helper()
-	within(t, patience, what, ok)
+	within(t, waitTimeout, what, ok)
 }
 
 func within(t *testing.T, limit time.Duration, what string, ok func() error) {
@@ -94,7 +94,7 @@ func start(t *testing.T, log string, args ...string) *daemon {
 		if d.running() {
 			d.stop(t)
 		}
-		d.sound(t)
+		d.checkLog(t)
 	})
 	return d
 }
@@ -108,8 +108,8 @@ func (d *daemon) running() bool {
 	}
 }
 
-// sound fails the test if the daemon's log contains a data race or a panic.
-func (d *daemon) sound(t *testing.T) {
+// checkLog fails the test if the daemon's log contains a data race or a panic.
+func (d *daemon) checkLog(t *testing.T) {
 	t.Helper()
 	b, err := os.ReadFile(d.log)
 	if err != nil {
@@ -142,8 +142,8 @@ func (d *daemon) stop(t *testing.T) {
 		if d.err != nil {
 			t.Errorf("the daemon did not end well: %v", d.err)
 		}
-	case <-time.After(patience):
-		t.Errorf("the daemon did not end within %v of SIGTERM", patience)
+	case <-time.After(waitTimeout):
+		t.Errorf("the daemon did not end within %v of SIGTERM", waitTimeout)
 		d.kill(t)
 	}
 }
@@ -160,8 +160,8 @@ func (d *daemon) ended(t *testing.T) (int, string) {
 	t.Helper()
 	select {
 	case <-d.done:
-	case <-time.After(patience):
-		t.Fatalf("the daemon still runs after %v", patience)
+	case <-time.After(waitTimeout):
+		t.Fatalf("the daemon still runs after %v", waitTimeout)
 	}
 	b, err := os.ReadFile(d.log)
 	if err != nil {
@@ -207,7 +207,7 @@ func (u user) command(args ...string) *exec.Cmd {
 // run runs the program to completion, with a timeout.
 func (u user) run(t *testing.T, args ...string) result {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, loggia, args...)
 	cmd.Env = u.env

@@ -15,7 +15,7 @@ import (
 // TestClientsProtection uses locks, soft delete and the activity log through the unmodified Azure CLI.
 func TestClientsProtection(t *testing.T) {
 	dir := t.TempDir()
-	s := &stage{dir: dir, servers: federateWith(t, []string{"a"}, nil,
+	s := &stage{dir: dir, servers: startServersWith(t, []string{"a"}, nil,
 		"activity: {destinations: [{name: audit, file: "+dir+"/audit.jsonl}]}\n")}
 	s.bootstrap(t)
 	s.env = append(os.Environ(), "AZURE_CONFIG_DIR="+dir, "AZURE_CORE_COLLECT_TELEMETRY=no", "REQUESTS_CA_BUNDLE="+s.vars["LOGGIA_CACERT"])

@@ -64,7 +64,7 @@ func TestProtectionAndActivity(t *testing.T) {
 	hook := httptest.NewServer(receiver)
 	t.Cleanup(hook.Close)
 	saveText(t, dir+"/token", "hook-secret\n")
-	s := federateWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf(`collection: {grace: 0s}
+	s := startServersWith(t, []string{"a", "b", "c"}, nil, fmt.Sprintf(`collection: {grace: 0s}
 activity:
   destinations:
   - {name: file, file: %s/audit.jsonl}

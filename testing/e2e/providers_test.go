@@ -61,7 +61,7 @@ func TestLoginAndImportThroughProxy(t *testing.T) {
 	redirect := "http://" + strings.Replace(port(t), "127.0.0.1", "localhost", 1) + "/done"
 	disk := image(t, filepath.Join(t.TempDir(), "disk"), 2, 1)
 	provider := strictProvider(t, redirect, disk)
-	s := federateWith(t, []string{"a"}, nil, fmt.Sprintf(
+	s := startServersWith(t, []string{"a"}, nil, fmt.Sprintf(
 		"issuers: {proxy: '%[1]s'}\nimports: {proxy: '%[1]s', allow: ['%[1]s'], networks: [127.0.0.1/32]}\n", provider.URL))
 
 	s.ok(t, "acl", "issuer", "add", "corp", "--url", provider.URL, "--client-id", "cli",

@@ -43,11 +43,11 @@ func balancedRegion(t *testing.T) *servers {
 			strings.NewReplacer("region: "+node, "region: west", "rtt: 10ms, ", "").Replace(string(contents(t, s.conf[node]))))
 		s.begin(node)
 		if i == 0 {
-			s.found(t, node)
+			s.awaitOperatorToken(t, node)
 		}
 		s.ready(t, node)
 	}
-	s.voting(t)
+	s.awaitVoters(t)
 	s.bootstrap(t)
 	return s
 }
@@ -207,7 +207,7 @@ func proxiedUploads(t *testing.T, c *cluster, g, file string) {
 	c.ok(t, "bundle", "create", g+"/i/1.0.0", "-o", bundle)
 	c.ok(t, "version", "delete", g+"/i/1.0.0", "--yes")
 	c.ok(t, "bundle", "import", bundle)
-	if a := c.ask(t, "PUT", c.address("west")+"/v1/galleries/"+g+"/images/i/versions/2.0.0/file", c.vars["LOGGIA_TOKEN"],
+	if a := c.sendRequest(t, "PUT", c.address("west")+"/v1/galleries/"+g+"/images/i/versions/2.0.0/file", c.vars["LOGGIA_TOKEN"],
 		contents(t, file)); a.status/100 != 2 {
 		t.Errorf("file upload: %d %s", a.status, a.body)
 	}
@@ -289,7 +289,7 @@ func proxiedAddresses(t *testing.T, c *cluster, g, address string) {
 		}
 	}
 	for i := range 3 {
-		a := c.ask(t, "GET", fmt.Sprintf("%s/v1/activity?correlationId=%s-%d", base, g, i), c.vars["LOGGIA_TOKEN"], nil)
+		a := c.sendRequest(t, "GET", fmt.Sprintf("%s/v1/activity?correlationId=%s-%d", base, g, i), c.vars["LOGGIA_TOKEN"], nil)
 		if !strings.Contains(a.body, `"`+address+`"`) {
 			t.Errorf("the activity log lacks the address %s: %s", address, a.body)
 		}
@@ -318,7 +318,7 @@ func proxiedAddresses(t *testing.T, c *cluster, g, address string) {
 // proxiedFailover kills the node that holds an upload in the middle of a publish.
 func proxiedFailover(t *testing.T, s *servers, c *cluster, g string, seed uint64) {
 	file := image(t, filepath.Join(t.TempDir(), "disk"), 64, seed)
-	link, address := shutAfter(t, c.address("west"), plenty, -1)
+	link, address := startGate(t, c.address("west"), unlimitedBudget, -1)
 	link.slow.Store(int64(50 * time.Millisecond))
 	publish := c.with("LOGGIA_ADDRESS="+address).command("publish", file, g+"/failover/1.0.0")
 	var said bytes.Buffer
@@ -326,12 +326,12 @@ func proxiedFailover(t *testing.T, s *servers, c *cluster, g string, seed uint64
 	if err := publish.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer time.AfterFunc(3*patience, func() { _ = publish.Process.Signal(os.Kill) }).Stop()
+	defer time.AfterFunc(3*waitTimeout, func() { _ = publish.Process.Signal(os.Kill) }).Stop()
 	var holder string
 	eventually(t, "a node to hold the upload", func() error {
 		for _, holder = range s.regions {
-			if plenty-link.left() > 6*mib &&
-				strings.Contains(s.ask(t, "GET", s.address(holder)+"/metrics", s.vars["LOGGIA_TOKEN"], nil).body, "\nloggia_uploads_open 1") {
+			if unlimitedBudget-link.left() > 6*mib &&
+				strings.Contains(s.sendRequest(t, "GET", s.address(holder)+"/metrics", s.vars["LOGGIA_TOKEN"], nil).body, "\nloggia_uploads_open 1") {
 				return nil
 			}
 		}

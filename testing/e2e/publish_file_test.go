@@ -12,7 +12,7 @@ import (
 
 func TestPublishFileFollowsTheRulesOfPublishing(t *testing.T) {
 	t.Parallel()
-	c, dir := develop(t, "a,b"), t.TempDir()
+	c, dir := startDev(t, "a,b"), t.TempDir()
 	disk := image(t, filepath.Join(dir, "disk.raw"), 4, 1)
 	content, err := os.ReadFile(disk)
 	if err != nil {
@@ -27,7 +27,7 @@ func TestPublishFileFollowsTheRulesOfPublishing(t *testing.T) {
 	token := read[v1.Token](t, c.user, "token", "create", "ci", "--principal", "ci").Secret
 	put := func(pathAndQuery string, status int, message string) {
 		t.Helper()
-		got := c.ask(t, http.MethodPut, c.address("b")+"/v1/galleries/g/images/i/versions/"+pathAndQuery, token, content)
+		got := c.sendRequest(t, http.MethodPut, c.address("b")+"/v1/galleries/g/images/i/versions/"+pathAndQuery, token, content)
 		if got.status != status || !strings.Contains(got.body, message) {
 			t.Fatalf("%s: got %d %s, want %d and %q", pathAndQuery, got.status, got.body, status, message)
 		}

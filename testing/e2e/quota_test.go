@@ -19,7 +19,7 @@ func TestFullBucket(t *testing.T) {
 	bucket := srv.NewBucket(t)
 	store := fmt.Sprintf("- {kind: s3, s3: {endpoint: '%s', bucket: %s, ca_file: %s, access_key: %s, secret_key: %s, quota: 1GiB}}",
 		srv.Endpoint, bucket, srv.CAFile, srv.AccessKey, srv.SecretKey)
-	s := federateWith(t, []string{"a"}, map[string]string{"a": store}, "collection: {grace: 100ms}\n")
+	s := startServersWith(t, []string{"a"}, map[string]string{"a": store}, "collection: {grace: 100ms}\n")
 	small, large := image(t, filepath.Join(t.TempDir(), "small"), 2, 1), image(t, filepath.Join(t.TempDir(), "large"), 40, 2)
 	s.ok(t, "publish", small, "g/i/1.0.0")
 	s.ok(t, "publish", large, "g/i/2.0.0")

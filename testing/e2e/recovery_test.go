@@ -20,7 +20,7 @@ import (
 // restart. The lost nodes are rejected when they return.
 func TestRecovery(t *testing.T) {
 	t.Parallel()
-	s := federateWith(t, []string{"a", "b", "c", "d", "e"}, nil, "collection: {grace: 100ms}\n")
+	s := startServersWith(t, []string{"a", "b", "c", "d", "e"}, nil, "collection: {grace: 100ms}\n")
 	dir, n := t.TempDir(), seeded.Seed(t)
 	ca, err := os.ReadFile(s.vars["LOGGIA_CACERT"]) // it is in the directory of the first region, which will be lost
 	if err != nil {
@@ -112,14 +112,14 @@ func TestRecovery(t *testing.T) {
 		pulls("a", "g/i/1.0.0", one)
 		s.regions = []string{"a", "d", "e"}
 		s.user = d
-		s.voting(t)
+		s.awaitVoters(t)
 	})
 }
 
 // TestRestore loses all nodes of a cluster, and only the stores and a backup are left.
 func TestRestore(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a"}, nil)
+	s := startServers(t, []string{"a"}, nil)
 	dir, n := t.TempDir(), seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one"), 8, n)
 	two := changed(t, one, filepath.Join(dir, "two"), n+1)
@@ -202,9 +202,9 @@ func (s *servers) lose(t *testing.T, region string) string {
 }
 
 // The packs that the backup refers to have since been compacted and deleted. The test restores that backup twice.
-func TestRestoreOfLongAgo(t *testing.T) {
+func TestRestoreAfterCompaction(t *testing.T) {
 	t.Parallel()
-	s := federateWith(t, []string{"a"}, nil, "collection: {grace: 50ms}\nchecks: {period: 0s}\n")
+	s := startServersWith(t, []string{"a"}, nil, "collection: {grace: 50ms}\nchecks: {period: 0s}\n")
 	dir, n := t.TempDir(), seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one"), 8, n)
 	two := changed(t, one, filepath.Join(dir, "two"), n+1)

@@ -19,7 +19,7 @@ import (
 // first line, and a host in each region runs the block for hosts.
 func TestReleasing(t *testing.T) {
 	t.Parallel()
-	c, dir, ci := develop(t, "west,east"), t.TempDir(), ciissuer.Start(t, httptest.NewServer)
+	c, dir, ci := startDev(t, "west,east"), t.TempDir(), ciissuer.Start(t, httptest.NewServer)
 	first := image(t, filepath.Join(dir, "debian-1.raw"), 4, 1)
 	disks := map[string]string{"1.0.0": first, "1.1.0": changed(t, first, filepath.Join(dir, "debian-2.raw"), 2)}
 	anonymous := func(region string) user {

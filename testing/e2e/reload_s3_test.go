@@ -17,7 +17,7 @@ func TestReloadStoreCredentials(t *testing.T) {
 	store := fmt.Sprintf("- {kind: s3, s3: {endpoint: '%s', bucket: %s, region: %s, style: path, ca_file: %s, "+
 		"access_key: %s, secret_key: %s}}",
 		server.Endpoint, server.NewBucket(t), server.Region, server.CAFile, server.AccessKey, server.SecretKey)
-	s := federate(t, []string{"a"}, map[string]string{"a": store})
+	s := startServers(t, []string{"a"}, map[string]string{"a": store})
 	good := loadText(t, s.conf["a"])
 	bad := strings.Replace(good, "secret_key: ", "secret_key: wrong", 1)
 	disk, pulled := image(t, filepath.Join(s.dir, "disk"), 2, 1), filepath.Join(s.dir, "pulled")

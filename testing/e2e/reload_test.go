@@ -17,7 +17,7 @@ import (
 // TestReloadAndRotate changes the configuration and the keys of running servers, then stops them.
 func TestReloadAndRotate(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	base, address := loadText(t, s.conf["a"]), strings.TrimPrefix(s.address("a"), "https://")
 	certFile, keyFile, caFile := filepath.Join(s.dir, "api.crt"), filepath.Join(s.dir, "api.key"), filepath.Join(s.dir, "ca")
 	ownCertificate := fmt.Sprintf("tls: {cert_file: %s, key_file: %s}\n", certFile, keyFile)
@@ -58,7 +58,7 @@ func TestReloadAndRotate(t *testing.T) {
 		if err := errors.Join(presents("first.example"), presents("added.example")); err != nil {
 			t.Error(err)
 		}
-		metrics := s.ask(t, "GET", s.address("a")+"/metrics", s.vars["LOGGIA_TOKEN"], nil).body
+		metrics := s.sendRequest(t, "GET", s.address("a")+"/metrics", s.vars["LOGGIA_TOKEN"], nil).body
 		if got := strings.Count(metrics, "\nloggia_certificate_expiry_timestamp_seconds{"); got != 3 {
 			t.Errorf("%d expiry metrics, want node, ca and api", got)
 		}

@@ -13,7 +13,7 @@ import (
 func postTwice[T any](t *testing.T, c *cluster, path, body string) (result T) {
 	t.Helper()
 	post := func() answer {
-		return c.ask(t, http.MethodPost, c.address("a")+path, c.value("LOGGIA_TOKEN"), []byte(body), v1.RequestIDHeader, t.Name())
+		return c.sendRequest(t, http.MethodPost, c.address("a")+path, c.value("LOGGIA_TOKEN"), []byte(body), v1.RequestIDHeader, t.Name())
 	}
 	first, second := post(), post()
 	if first.status >= 300 || second.body != first.body {
@@ -28,7 +28,7 @@ func postTwice[T any](t *testing.T, c *cluster, path, body string) (result T) {
 // A client that lost a response repeats its request, and must get a secret that works.
 func TestRepeatedRequestGetsItsSecret(t *testing.T) {
 	t.Parallel()
-	c := &federate(t, []string{"a"}, nil).cluster
+	c := &startServers(t, []string{"a"}, nil).cluster
 	logIn := func(t *testing.T, id, secret string) {
 		c.with("LOGGIA_TOKEN=", "LOGGIA_CLIENT_ID="+id, "LOGGIA_CLIENT_SECRET="+secret).ok(t, "whoami")
 	}
@@ -40,7 +40,7 @@ func TestRepeatedRequestGetsItsSecret(t *testing.T) {
 	t.Run("secret", func(t *testing.T) {
 		logIn(t, owner.ClientID, postTwice[v1.Secret](t, c, "/v1/acl/principals/owner/secrets", `{}`).Secret)
 		c.ok(t, "acl", "principal", "create", "other")
-		if a := c.ask(t, http.MethodPost, c.address("a")+"/v1/acl/principals/other/secrets", c.value("LOGGIA_TOKEN"), []byte(`{}`),
+		if a := c.sendRequest(t, http.MethodPost, c.address("a")+"/v1/acl/principals/other/secrets", c.value("LOGGIA_TOKEN"), []byte(`{}`),
 			v1.RequestIDHeader, t.Name()); a.status != http.StatusConflict {
 			t.Errorf("the same request id for another principal: %d %s", a.status, a.body)
 		}
@@ -59,7 +59,7 @@ func TestRepeatedRequestGetsItsSecret(t *testing.T) {
 	t.Run("sas", func(t *testing.T) {
 		snapshot := read[v1.Snapshot](t, c.user, "upload", disk, "--name", "s")
 		for range 2 {
-			if a := c.ask(t, http.MethodPost, c.address("a")+snapshot.ID+"/beginGetAccess?api-version=2024-03-02", c.value("LOGGIA_TOKEN"),
+			if a := c.sendRequest(t, http.MethodPost, c.address("a")+snapshot.ID+"/beginGetAccess?api-version=2024-03-02", c.value("LOGGIA_TOKEN"),
 				[]byte(`{"access": "Read", "durationInSeconds": 600}`), v1.RequestIDHeader, t.Name(), "Content-Type", "application/json"); a.status >= 300 {
 				t.Errorf("got %d %s", a.status, a.body)
 			}

@@ -12,12 +12,12 @@ import (
 
 // TestResume kills the CLI during a transfer. Running the same command again resumes it.
 func TestResume(t *testing.T) {
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	dir := t.TempDir()
 	file := image(t, filepath.Join(dir, "raw"), 40, seeded.Seed(t))
 
 	t.Run("publish", func(t *testing.T) {
-		g, url := shutAfter(t, c.address("a"), 6*mib, -1)
+		g, url := startGate(t, c.address("a"), 6*mib, -1)
 		killed(t, g, c.with("LOGGIA_ADDRESS="+url).command("publish", file, "g/i/1.0.0"))
 		g.cut()
 		c.fails(t, 3, nil, "version", "show", "g/i/1.0.0")
@@ -40,7 +40,7 @@ func TestResume(t *testing.T) {
 
 	t.Run("pull", func(t *testing.T) {
 		out := filepath.Join(dir, "out")
-		g, url := shutAfter(t, c.address("a"), -1, 12*mib)
+		g, url := startGate(t, c.address("a"), -1, 12*mib)
 		killed(t, g, c.with("LOGGIA_ADDRESS="+url).command("pull", "g/i/1.0.0", "-o", out))
 		if m, err := filepath.Glob(out); err != nil || len(m) != 0 {
 			t.Errorf("an unfinished pull already has its name: %v, %v", m, err)
@@ -58,7 +58,7 @@ func TestResume(t *testing.T) {
 
 	t.Run("pull over a damaged unfinished file", func(t *testing.T) {
 		out := filepath.Join(dir, "again")
-		g, url := shutAfter(t, c.address("a"), -1, 12*mib)
+		g, url := startGate(t, c.address("a"), -1, 12*mib)
 		killed(t, g, c.with("LOGGIA_ADDRESS="+url).command("pull", "g/i/1.0.0", "-o", out))
 		m, err := filepath.Glob(filepath.Join(dir, ".again.*.partial"))
 		if err != nil || len(m) != 1 {

@@ -14,11 +14,11 @@ import (
 
 // A client disappears during a publish and leaves its connections open. The same publish from another machine must
 // resume without delay.
-func TestVanished(t *testing.T) {
+func TestResumeAfterClientDisappears(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	file := image(t, filepath.Join(t.TempDir(), "raw"), 40, seeded.Seed(t))
-	g, url := shutAfter(t, c.address("a"), 6*mib, -1)
+	g, url := startGate(t, c.address("a"), 6*mib, -1)
 	killed(t, g, c.with("LOGGIA_ADDRESS="+url).command("publish", file, "g/i/1.0.0"))
 	c.ok(t, "publish", file, "g/i/1.0.0")
 	c.ok(t, "verify", file, "g/i/1.0.0")
@@ -36,7 +36,7 @@ func killed(t *testing.T, g *gate, cmd *exec.Cmd) {
 	case <-g.shut:
 	case err := <-done:
 		t.Fatalf("the command ended before it was killed: %v", err)
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Error("the transfer did not come to the gate")
 	}
 	if err := cmd.Process.Kill(); err != nil {

@@ -32,7 +32,7 @@ func (c *cluster) join(t *testing.T, name string) (program, user) {
 
 // TestRights checks that users with roles on some galleries can do exactly what those roles allow.
 func TestRights(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	disk := image(t, filepath.Join(dir, "disk"), 8, 1)
 	c.ok(t, "publish", disk, "ours/base/1.0.0", "--regions", "a,b")
@@ -103,7 +103,7 @@ func TestRights(t *testing.T) {
 			t.Errorf("its own: %d", status)
 		}
 	})
-	t.Run("every route", func(t *testing.T) { everyRoute(t, c, nobody) })
+	t.Run("every route", func(t *testing.T) { checkEveryRoute(t, c, nobody) })
 }
 
 // raw sends a request as a user.
@@ -130,8 +130,8 @@ func (c *cluster) raw(t *testing.T, u user, method, path, body string) (int, str
 
 var routeVariable = regexp.MustCompile(`\{(\w+)\}`)
 
-// everyRoute calls every route as a user without a role. Existing and missing resources must give the same response.
-func everyRoute(t *testing.T, c *cluster, nobody user) {
+// checkEveryRoute calls every route as a user without a role. Existing and missing resources must give the same response.
+func checkEveryRoute(t *testing.T, c *cluster, nobody user) {
 	exists := map[string]string{"g": "secret", "i": "base", "v": "1.0.0", "lun": "os", "region": "a", "group": "default"}
 	for _, route := range (v1routes.Handlers{}).Table() {
 		if route.Public() {

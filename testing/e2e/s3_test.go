@@ -32,8 +32,8 @@ func TestS3Stores(t *testing.T) {
 			endpoint, srv.NewBucket(t), srv.Region, srv.CAFile, credentials(srv, srv.SecretKey))
 	}
 	far, near := s3servers.Start(t, s3servers.VersityGW), s3servers.Start(t, s3servers.MinIO)
-	line, url := shutAfter(t, far.Endpoint, -1, -1)
-	s := federateWith(t, []string{"a", "b", "c"}, map[string]string{"b": store(far, url), "c": store(near, near.Endpoint)}, "collection: {grace: 100ms}\n")
+	line, url := startGate(t, far.Endpoint, -1, -1)
+	s := startServersWith(t, []string{"a", "b", "c"}, map[string]string{"b": store(far, url), "c": store(near, near.Endpoint)}, "collection: {grace: 100ms}\n")
 	n := seeded.Seed(t)
 	disk := func(name string, k uint64) string { return image(t, filepath.Join(dir, name), 12, n+k) }
 	pulled := func(t *testing.T, region, version, want string) {

@@ -22,7 +22,7 @@ func TestSafePublishing(t *testing.T) {
 	two, data := changed(t, one, filepath.Join(dir, "two.raw"), 2), image(t, filepath.Join(dir, "data.raw"), 2, 3)
 	web := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(web.Close)
-	s := develop(t, "a,b", "--imports-allow", web.URL)
+	s := startDev(t, "a,b", "--imports-allow", web.URL)
 	s.ok(t, "encryption-set", "create", "k")
 	first := read[v1.Version](t, s.user, "publish", one, "g/i/1.0.0", "--regions", "a,b", "--encryption-set", "k", "--data-disk", "0="+data)
 	imageID := strings.TrimSuffix(first.ID, "/versions/1.0.0")
@@ -63,10 +63,10 @@ func TestSafePublishing(t *testing.T) {
 		s.at("b").ok(t, "pull", "g/i/1.0.0", "-o", filepath.Join(t.TempDir(), "out"))
 		file := s.address("a") + "/v1/galleries/g/images/i/versions/1.0.0/disks/os/content/disk.raw"
 		token := s.value("LOGGIA_TOKEN")
-		s.ask(t, http.MethodHead, file, token, nil)
-		s.ask(t, http.MethodGet, file+".sha256", token, nil)
+		s.sendRequest(t, http.MethodHead, file, token, nil)
+		s.sendRequest(t, http.MethodGet, file+".sha256", token, nil)
 		for _, part := range []string{"0-0", "0-999", "1000-"} {
-			s.ask(t, http.MethodGet, file, token, nil, "Range", "bytes="+part)
+			s.sendRequest(t, http.MethodGet, file, token, nil, "Range", "bytes="+part)
 		}
 		preview := read[v1.Retention](t, s.user, "retention", "set", "g/i", "--max-versions", "1", "--keep-used", "30d", "--dry-run")
 		if d := preview.Versions[1]; d.Action != "keep" {

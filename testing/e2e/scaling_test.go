@@ -13,7 +13,7 @@ import (
 // TestScalingGuide follows docs/scaling.md.
 func TestScalingGuide(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "a,b", "--zones", "3", "--premium")
+	c := startDev(t, "a,b", "--zones", "3", "--premium")
 	dir := t.TempDir()
 	file, out := image(t, filepath.Join(dir, "image"), 16, 1), filepath.Join(dir, "out")
 	c.ok(t, "publish", file, "g/i/1.0.0", "--regions", "a=4,b=1=Standard_ZRS")
@@ -44,7 +44,7 @@ func TestScalingGuide(t *testing.T) {
 	id := read[v1.Version](t, c.user, "version", "show", "g/i/1.0.0").ID
 	patch := `{"properties":{"publishingProfile":{"targetRegions":[{"name":"a","regionalReplicaCount":4},
 		{"name":"b","additionalReplicaSets":[{"storageAccountType":"Premium_LRS","regionalReplicaCount":1}]}]}}}`
-	if a := c.ask(t, "PATCH", c.address("a")+id+"?api-version=2024-03-03", c.vars["LOGGIA_TOKEN"], []byte(patch),
+	if a := c.sendRequest(t, "PATCH", c.address("a")+id+"?api-version=2024-03-03", c.vars["LOGGIA_TOKEN"], []byte(patch),
 		"Content-Type", "application/json"); a.status/100 != 2 {
 		t.Fatalf("adding a replica set: %d %s", a.status, a.body)
 	}

@@ -12,7 +12,7 @@ import (
 
 // TestResourceCommands covers scopes, partial updates and repeated publishes through the CLI.
 func TestResourceCommands(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	disk := image(t, filepath.Join(dir, "disk.raw"), 4, 1)
 	otherDisk := image(t, filepath.Join(dir, "other.raw"), 4, 2)

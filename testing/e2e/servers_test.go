@@ -33,15 +33,15 @@ func port(t *testing.T) string {
 	return address
 }
 
-// federate starts a cluster of server processes. The first bootstraps it, and the others join with a token. store may
+// startServers starts a cluster of server processes. The first bootstraps it, and the others join with a token. store may
 // override a region's store with a directory, or with YAML that starts with "- ".
-func federate(t *testing.T, regions []string, store map[string]string) *servers {
+func startServers(t *testing.T, regions []string, store map[string]string) *servers {
 	t.Helper()
-	return federateWith(t, regions, store, "")
+	return startServersWith(t, regions, store, "")
 }
 
-// federateWith adds lines to every region's configuration.
-func federateWith(t *testing.T, regions []string, store map[string]string, more string) *servers {
+// startServersWith adds lines to every region's configuration.
+func startServersWith(t *testing.T, regions []string, store map[string]string, more string) *servers {
 	t.Helper()
 	s := &servers{cluster: cluster{dir: t.TempDir(), vars: map[string]string{}}, t: t, regions: regions,
 		conf: map[string]string{}, daemons: map[string]*daemon{}}
@@ -60,11 +60,11 @@ func federateWith(t *testing.T, regions []string, store map[string]string, more 
 		s.configure(t, r, how, store[r], more)
 		s.begin(r)
 		if n == 0 {
-			s.found(t, r)
+			s.awaitOperatorToken(t, r)
 		}
 		s.ready(t, r)
 	}
-	s.voting(t)
+	s.awaitVoters(t)
 	return s
 }
 
@@ -99,8 +99,8 @@ func (s *servers) begin(region string) {
 	s.daemons[region] = start(s.t, filepath.Join(s.home(region), "log"), "server", "--config", s.conf[region])
 }
 
-// found waits for the operator token of a new cluster.
-func (s *servers) found(t *testing.T, region string) {
+// awaitOperatorToken waits for the operator token of a new cluster.
+func (s *servers) awaitOperatorToken(t *testing.T, region string) {
 	t.Helper()
 	ca, token := filepath.Join(s.home(region), "node", "ca.crt"), []byte(nil)
 	eventually(t, "the operator's token", func() (err error) {
@@ -137,15 +137,15 @@ func (s *servers) ready(t *testing.T, region string) {
 		if _, err := os.Stat(s.vars["LOGGIA_CACERT"]); err != nil {
 			return err
 		}
-		if a := s.ask(t, "GET", s.address(region)+"/readyz", "", nil); a.status != 200 {
+		if a := s.sendRequest(t, "GET", s.address(region)+"/readyz", "", nil); a.status != 200 {
 			return errors.New(a.body)
 		}
 		return nil
 	})
 }
 
-// voting waits until every region is a voter.
-func (s *servers) voting(t *testing.T) {
+// awaitVoters waits until every region is a voter.
+func (s *servers) awaitVoters(t *testing.T) {
 	t.Helper()
 	eventually(t, "every region to vote", func() error {
 		voters := 0

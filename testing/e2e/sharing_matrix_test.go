@@ -226,7 +226,7 @@ func (m *sharingMatrix) etags() (all string) {
 
 // TestSharingMatrix compares principal × scope × sharing state × route with a model, over HTTP on both APIs.
 func TestSharingMatrix(t *testing.T) {
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	m := &sharingMatrix{arm: newARM(t, c, "a"), publisher: v1.Subscription{ID: c.vars["LOGGIA_SUBSCRIPTION"], Tenant: c.vars["LOGGIA_TENANT"]}}
 	m.token = c.vars["LOGGIA_TOKEN"]
 	m.consumer = m.subscription("consumer", "")

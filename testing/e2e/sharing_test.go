@@ -21,7 +21,7 @@ func (c *cluster) secondTenant(t *testing.T) (v1.Subscription, program, user) {
 }
 
 func TestSharingCommands(t *testing.T) {
-	c := develop(t, "a,b")
+	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	secret := image(t, filepath.Join(dir, "secret"), 4, 1)
 	disk := duplicate(t, secret, filepath.Join(dir, "disk"))
@@ -57,9 +57,9 @@ func TestSharingCommands(t *testing.T) {
 		}
 		consumer.ok(t, "version", "copy", id+"/Images/base", "mine/base/1.0.0", "--regions", "a,b")
 		link := read[v1.DownloadURL](t, consumer, "url", id+"/Images/base").URL
-		before := c.ask(t, "GET", link, "", nil).status
+		before := c.sendRequest(t, "GET", link, "", nil).status
 		c.ok(t, "share", "reset", "g")
-		if after := c.ask(t, "GET", link, "", nil).status; before != 200 || after != 403 {
+		if after := c.sendRequest(t, "GET", link, "", nil).status; before != 200 || after != 403 {
 			t.Errorf("download URL: %d while shared, %d after the reset", before, after)
 		}
 		for _, want := range [][]string{

@@ -21,7 +21,7 @@ func keyFiles(t *testing.T) (private, public string) {
 
 func TestSignaturesAndServiceLogins(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "a")
+	c := startDev(t, "a")
 	disk := image(t, filepath.Join(c.dir, "disk"), 2, 1)
 	key, pub := keyFiles(t)
 	_, otherPub := keyFiles(t)

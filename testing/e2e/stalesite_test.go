@@ -13,7 +13,7 @@ import (
 // Region c misses a revocation, and is then the only one that hosts can reach.
 func TestSiteThatMissedARevocation(t *testing.T) {
 	t.Parallel()
-	s, dir := federate(t, []string{"a", "b", "c"}, nil), t.TempDir()
+	s, dir := startServers(t, []string{"a", "b", "c"}, nil), t.TempDir()
 	good, bad := image(t, filepath.Join(dir, "good"), 1, 1), image(t, filepath.Join(dir, "bad"), 1, 2)
 	followed, pulled := filepath.Join(dir, "followed"), filepath.Join(dir, "pulled")
 	s.ok(t, "publish", good, "g/i/1.0.0", "--regions", "a,c", "--wait", "all")

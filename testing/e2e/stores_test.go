@@ -29,7 +29,7 @@ func (s *servers) restartWithStores(t *testing.T, region string, stores ...strin
 // TestStoreRunbook follows docs/operations/stores.md: drain a store that holds a last copy, then lose its successor.
 func TestStoreRunbook(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	dir := t.TempDir()
 	store := func(name, path string) string {
 		return fmt.Sprintf("{name: %s, kind: filesystem, path: %s, reserve: 1MiB}", name, filepath.Join(s.home("b"), path))
@@ -70,7 +70,7 @@ func TestStoreRunbook(t *testing.T) {
 		return nil
 	})
 	contains(s.ok(t, "status"), "b/second", "StoreUnavailable")
-	contains(s.ask(t, "GET", s.address("a")+"/metrics", s.vars["LOGGIA_TOKEN"], nil).body,
+	contains(s.sendRequest(t, "GET", s.address("a")+"/metrics", s.vars["LOGGIA_TOKEN"], nil).body,
 		`loggia_store_available{region="b",store="second"} 0`,
 		`loggia_store_replicas{region="b",state="unavailable",store="second"} 2`)
 	s.ok(t, "publish", shared, "g/i/3.0.0", "--regions", "a,b")

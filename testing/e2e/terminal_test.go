@@ -51,7 +51,7 @@ func (u user) atTerminal(t *testing.T, line, answer string, code int, texts ...s
 	if slave.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := master.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := master.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	screen, asked := "", false
@@ -86,7 +86,7 @@ func wantTexts(t *testing.T, output string, texts ...string) {
 
 func TestDeletionAsksOnATerminal(t *testing.T) {
 	t.Parallel()
-	c := develop(t, "west")
+	c := startDev(t, "west")
 	u := c.with("CI=")
 	disk := image(t, filepath.Join(t.TempDir(), "raw"), 2, 1)
 	for _, version := range []string{"1.0.0", "2.0.0", "3.0.0", "4.0.0", "5.0.0", "6.0.0", "7.0.0"} {

@@ -92,7 +92,7 @@ var bugs = []bug{
 	// What an operator relies on.
 	{name: "an urgent copy waits for others below a small limit", file: "transfer/pace/flow.go", pkg: "node/data/bandwidth", tests: "SmallLimits",
 		right: "return f.virtual < o.virtual", wrong: "return f.virtual > o.virtual"},
-	{name: "a store without its identity is taken for a new one", file: "node/data/stores/identity.go", pkg: "testing/e2e", tests: "TestAStoreWithoutItsIdentity",
+	{name: "a store without its identity is taken for a new one", file: "node/data/stores/identity.go", pkg: "testing/e2e", tests: "TestStoreWithoutIdentityObject",
 		right: "former, err := k.former(ctx, c, s)", wrong: "former, err := gallery.StoreID(\"\"), error(nil)"},
 	{name: "a copy counts as unreachable at once", rule: "D8", file: "node/controller/leader/upkeep.go", pkg: "node/controller/leader", tests: "Unreachable",
 		right: "now.Sub(r.Wanted) < l.o.Unreachable {", wrong: "now.Sub(r.Wanted) < 0 {"},

@@ -57,8 +57,8 @@ func run(ctx context.Context, only string) error {
 	return nil
 }
 
-// broken is the file with the bug in it. The place must be there once: code that moved on takes its bug along.
-func (b *bug) broken(root string) ([]byte, error) {
+// mutatedSource is the file with the bug in it. The place must be there once: code that moved on takes its bug along.
+func (b *bug) mutatedSource(root string) ([]byte, error) {
 	source, err := os.ReadFile(filepath.Join(root, b.file))
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (b *bug) caught(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer os.RemoveAll(dir)
-	source, err := b.broken(".")
+	source, err := b.mutatedSource(".")
 	if err != nil {
 		return false, err
 	}

@@ -41,8 +41,8 @@ func (c *cluster) open(people []*person) {
 	}
 }
 
-// sound verifies the cluster against the acknowledged writes.
-func (c *cluster) sound(b *book) {
+// checkAcknowledged verifies the cluster against the acknowledged writes.
+func (c *cluster) checkAcknowledged(b *book) {
 	for _, e := range b.gone() {
 		cl := c.client(e.targets[0])
 		if _, err := cl.Version(c.t.Context(), "g", "i", e.name, ""); !errors.Is(err, gallery.ErrNotFound) {

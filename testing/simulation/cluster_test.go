@@ -194,13 +194,13 @@ func (c *cluster) close() {
 		}
 	}
 	if c.t.Failed() {
-		c.tell()
+		c.dumpLogs()
 	}
 	<-time.After(2 * time.Minute) // connections and probes in flight outlive their nodes
 }
 
-// tell logs the end of each node's log.
-func (c *cluster) tell() {
+// dumpLogs logs the end of each node's log.
+func (c *cluster) dumpLogs() {
 	for _, m := range c.nodes {
 		f, err := os.Open(filepath.Join(c.dir, m.name+".log"))
 		if err != nil {

@@ -336,6 +336,6 @@ func TestDeltasKeepToLimitsAndSurviveKills(t *testing.T) {
 				t.Errorf("%d bytes took %v at a limit of %d B/s", r.Sent, r.Finished.Sub(began), rate)
 			}
 		}
-		c.sound(&book{versions: []*entry{last}})
+		c.checkAcknowledged(&book{versions: []*entry{last}})
 	})
 }

@@ -77,7 +77,7 @@ func TestLargeSwarm(t *testing.T) {
 		}
 		c.net.HealAll()
 		c.awaitSwarm(cl, troubled)
-		c.sound(&book{versions: []*entry{calm, troubled}})
+		c.checkAcknowledged(&book{versions: []*entry{calm, troubled}})
 	})
 }
 

@@ -149,6 +149,6 @@ func TestNodesRejoinAtNewAddresses(t *testing.T) {
 		}
 		publisher := &person{c: c, region: "b", r: rand.New(rand.NewPCG(1, 1)), book: &book{}}
 		c.open([]*person{publisher})
-		c.sound(publisher.book)
+		c.checkAcknowledged(publisher.book)
 	})
 }

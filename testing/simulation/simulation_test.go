@@ -37,13 +37,13 @@ func TestWholeSystem(t *testing.T) {
 			people = append(people, p)
 			work.Go(func() { p.work(ctx) })
 		}
-		c.trouble(rand.New(rand.NewPCG(seed, 99)), troubles)
+		c.injectFaults(rand.New(rand.NewPCG(seed, 99)), troubles)
 		cancel()
 		work.Wait()
 		c.note("calm; %d versions of %d are kept", len(b.kept()), len(b.versions))
 		c.open(people)
-		c.sound(b)
+		c.checkAcknowledged(b)
 		<-time.After(time.Hour) // lets garbage collection run
-		c.sound(b)
+		c.checkAcknowledged(b)
 	})
 }

@@ -147,7 +147,7 @@ func TestLostStoreIsReplaced(t *testing.T) {
 
 		loseStore(c, c.nodes[1], 0)
 		removeLostStore(c, c.nodes[1], 0)
-		c.sound(&book{versions: []*entry{shared}})
+		c.checkAcknowledged(&book{versions: []*entry{shared}})
 	})
 }
 
@@ -183,7 +183,7 @@ func TestReadRepairsCorruption(t *testing.T) {
 			c.await(0, "pull during the repair", pull)
 			c.regions["a"].store.Heal()
 			c.awaitReplica(time.Minute, e, "a", "Completed", "")
-			c.sound(&book{versions: []*entry{e}})
+			c.checkAcknowledged(&book{versions: []*entry{e}})
 		}
 
 		e = c.publishTo(cl, 2, "a")

@@ -32,8 +32,8 @@ func main() {
 	}
 }
 
-// wire is an Azure Resource Manager client.
-type wire struct {
+// armClient is an Azure Resource Manager client.
+type armClient struct {
 	http        *http.Client
 	base, token string
 	sub         string
@@ -41,7 +41,7 @@ type wire struct {
 }
 
 // cpu returns the cluster's CPU time, in steps of 10 ms, or 0 if the system does not report it.
-func (w *wire) cpu() time.Duration {
+func (w *armClient) cpu() time.Duration {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", w.pid))
 	if err != nil {
 		return 0
@@ -77,7 +77,7 @@ func run(loggia string, versions int) (err error) {
 	if err != nil {
 		return err
 	}
-	w, err := newWire(env)
+	w, err := newARMClient(env)
 	if err != nil {
 		return err
 	}
@@ -105,18 +105,18 @@ func source(ctx context.Context, file string) (map[string]string, error) {
 	}
 }
 
-func newWire(env map[string]string) (*wire, error) {
+func newARMClient(env map[string]string) (*armClient, error) {
 	pem, err := os.ReadFile(env["LOGGIA_CACERT"])
 	if err != nil {
 		return nil, err
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
-	return &wire{http: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, MaxIdleConnsPerHost: 16}},
+	return &armClient{http: &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, MaxIdleConnsPerHost: 16}},
 		base: env["LOGGIA_ADDRESS"], token: env["LOGGIA_TOKEN"], sub: "/subscriptions/" + env["LOGGIA_SUBSCRIPTION"]}, nil
 }
 
-func (w *wire) do(ctx context.Context, method, path string, body, out any) error {
+func (w *armClient) do(ctx context.Context, method, path string, body, out any) error {
 	var in bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&in).Encode(body); err != nil {
@@ -151,7 +151,7 @@ func (w *wire) do(ctx context.Context, method, path string, body, out any) error
 
 type object = map[string]any
 
-func (w *wire) measure(ctx context.Context, loggia, dir string, env map[string]string, versions int) error {
+func (w *armClient) measure(ctx context.Context, loggia, dir string, env map[string]string, versions int) error {
 	group := w.sub + "/resourceGroups/bench"
 	gal := group + "/providers/Microsoft.Compute/galleries/bench"
 	image := gal + "/images/i"
@@ -204,7 +204,7 @@ func (w *wire) measure(ctx context.Context, loggia, dir string, env map[string]s
 }
 
 // lists reads the whole list, page by page, several times.
-func (w *wire) lists(ctx context.Context, path string, want int) error {
+func (w *armClient) lists(ctx context.Context, path string, want int) error {
 	var took []time.Duration
 	before := w.cpu()
 	for range 10 {

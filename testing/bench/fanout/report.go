@@ -20,15 +20,15 @@ const (
 type found struct {
 	*bench
 	Machine measure.Machine `json:"machine"`
-	Stories []*story        `json:"runs"`
+	Stories []*scenarioRun  `json:"runs"`
 	measure.Verdicts
 }
 
-func (b *bench) report(stories []*story) error {
-	f := found{bench: b, Machine: measure.ThisMachine(), Stories: stories}
-	single := stories[0]
+func (b *bench) report(runs []*scenarioRun) error {
+	f := found{bench: b, Machine: measure.ThisMachine(), Stories: runs}
+	single := runs[0]
 	copied, base := total(single.Links[0].Sent), single.took(targets[0])
-	for _, s := range stories {
+	for _, s := range runs {
 		if err := b.show(s, copied, base); err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ func (b *bench) report(stories []*story) error {
 	return errors.Join(err, measure.WriteJSON(filepath.Join(b.Out, "fanout.json"), f), f.Err())
 }
 
-func (f *found) judge(s *story, copied int64, base float64) {
+func (f *found) judge(s *scenarioRun, copied int64, base float64) {
 	f.AtMost(s.Name+": origin sends until the others are done, in single copies", float64(s.sent(0))/float64(copied), mostSent, "")
 	last := 0.0
 	for r := range s.Done {
@@ -54,7 +54,7 @@ func (f *found) judge(s *story, copied int64, base float64) {
 }
 
 // show prints a scenario's table and draws its figure.
-func (b *bench) show(s *story, copied int64, base float64) error {
+func (b *bench) show(s *scenarioRun, copied int64, base float64) error {
 	most := float64(b.RateMbit) * 1e6 / 8 * s.Step
 	t := measure.Table{Head: []string{s.Name, "asked s", "done s", "of a single copy", "sent MB", "received MB", "copies sent", "line out", "line in"}}
 	f := measure.Figure{Title: fmt.Sprintf("%s: bytes per line over time, %d Mbit/s each way", s.Name, b.RateMbit), Step: s.Step, Unit: "s"}

@@ -15,9 +15,9 @@ import (
 
 // The goals for replication.
 const (
-	leastShare = 0.8 // utilization of the high-latency link
-	mostV1     = 1.1 // times the ideal transfer time of the real image
-	mostV2     = 1.2
+	minUtilization = 0.8 // utilization of the high-latency link
+	maxV1Slowdown  = 1.1 // times the ideal transfer time of the real image
+	mostV2         = 1.2
 )
 
 // long measures one replication over the high-latency link.
@@ -33,7 +33,7 @@ func (b *bench) long(ctx context.Context) error {
 		}
 		f.RTT = b.Far
 		b.Flows = append(b.Flows, f)
-		b.AtLeast("long line: share of the line, first to last byte", f.share(b.RateMbit), leastShare, "")
+		b.AtLeast("long line: share of the line, first to last byte", f.share(b.RateMbit), minUtilization, "")
 		return os.Remove(file)
 	})
 }
@@ -49,13 +49,13 @@ func (b *bench) images(ctx context.Context) error {
 		return err
 	}
 	v1 := b.Flows[len(b.Flows)-2]
-	_, err := b.alone(ctx, b.Near, plain, v1.Bytes)
+	_, err := b.plainTCP(ctx, b.Near, plain, v1.Bytes)
 	return err
 }
 
 func (b *bench) copies(ctx context.Context) error {
 	return b.between(ctx, "images", b.Near, func(c *clusterlab.Cluster) error {
-		for i, goal := range []float64{mostV1, mostV2} {
+		for i, goal := range []float64{maxV1Slowdown, mostV2} {
 			name := fmt.Sprintf("v%d", i+1)
 			f, err := replicate(ctx, c, filepath.Join(b.Images, name+".raw"), fmt.Sprintf("%d.0.0", i+1), "replicate "+name)
 			if err != nil {

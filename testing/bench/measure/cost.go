@@ -58,8 +58,8 @@ type Probe struct {
 	Wire    func() (map[string]int64, error) // returns the links' byte counters
 }
 
-// look reads all counters.
-func (p Probe) look() (cpu map[string]time.Duration, wire map[string]int64, busy time.Duration, err error) {
+// readCounters reads all counters.
+func (p Probe) readCounters() (cpu map[string]time.Duration, wire map[string]int64, busy time.Duration, err error) {
 	cpu = map[string]time.Duration{}
 	for name, pid := range p.Servers {
 		if cpu[name], err = CPU(pid); err != nil {
@@ -97,7 +97,7 @@ func (p Probe) Run(ctx context.Context, cmd *exec.Cmd) (Cost, error) {
 		ended := make(chan error, 1)
 		go func() { ended <- cmd.Wait() }() // ends with the command
 		seen := peaks{of: map[int]int64{}}
-		tick := time.NewTicker(lookEvery)
+		tick := time.NewTicker(sampleInterval)
 		defer tick.Stop()
 		for {
 			select {
@@ -106,7 +106,7 @@ func (p Probe) Run(ctx context.Context, cmd *exec.Cmd) (Cost, error) {
 				c.RSS = max(seen.sum(), maxRSS(cmd))
 				return err
 			case <-tick.C:
-				if err := seen.look(cmd.Process.Pid); err != nil {
+				if err := seen.readCounters(cmd.Process.Pid); err != nil {
 					return fmt.Errorf("%w (and %w)", err, stop(cmd, ended))
 				}
 			case <-ctx.Done():
@@ -132,14 +132,14 @@ func (p Probe) around(c *Cost, job func() error) error {
 			return fmt.Errorf("server %s: %w", name, err)
 		}
 	}
-	cpu, wire, busy, err := p.look()
+	cpu, wire, busy, err := p.readCounters()
 	if err != nil {
 		return err
 	}
 	began := time.Now()
 	failed := job()
 	c.Wall = time.Since(began)
-	cpu2, wire2, busy2, err := p.look()
+	cpu2, wire2, busy2, err := p.readCounters()
 	if failed != nil || err != nil {
 		return firstOf(failed, err)
 	}

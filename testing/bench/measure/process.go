@@ -88,12 +88,12 @@ func tree(root int) ([]int, error) {
 }
 
 const (
-	// lookEvery is the interval for sampling the memory of known processes. The kernel tracks their peaks, so only
+	// sampleInterval is the interval for sampling the memory of known processes. The kernel tracks their peaks, so only
 	// growth just before a process exits is missed.
-	lookEvery = 50 * time.Millisecond
-	// searchEvery is the number of samples between searches for new processes. A search reads all of /proc, which took
+	sampleInterval = 50 * time.Millisecond
+	// samplesPerSearch is the number of samples between searches for new processes. A search reads all of /proc, which took
 	// 4% of two CPUs when done for every sample.
-	searchEvery = 5
+	samplesPerSearch = 5
 )
 
 // peaks records the peak memory of each descendant of a process that lives long enough to be sampled.
@@ -102,8 +102,8 @@ type peaks struct {
 	looks int
 }
 
-func (p *peaks) look(root int) error {
-	if p.looks++; p.looks%searchEvery == 1 {
+func (p *peaks) readCounters(root int) error {
+	if p.looks++; p.looks%samplesPerSearch == 1 {
 		pids, err := tree(root)
 		if err != nil {
 			return err

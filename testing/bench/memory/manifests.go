@@ -35,8 +35,8 @@ type manifestResult struct {
 	Cost measure.Cost `json:"cost"`
 }
 
-// place identifies the leaf that a tree node represents.
-type place struct {
+// leafID identifies the leaf that a tree node represents.
+type leafID struct {
 	release, span int64
 	table         bool
 }
@@ -44,7 +44,7 @@ type place struct {
 // generated holds the manifests and frame tables of two releases. It generates a leaf on every read.
 type generated struct {
 	inner  map[chunk.ID][]byte
-	leaves map[chunk.ID]place
+	leaves map[chunk.ID]leafID
 	spans  [][2]manifest.SpanRef // of the newest release: the leaves of manifest and table
 	length uint32                // of every chunk but a span's last
 	read   int
@@ -127,7 +127,7 @@ func (g *generated) refs(release, at int64) (refs [2]manifest.SpanRef, err error
 			return refs, err
 		}
 		refs[i] = manifest.SpanRef{Span: at, ID: digest.Of(node), Sums: sums}
-		g.leaves[refs[i].ID] = place{release, at, i == 1}
+		g.leaves[refs[i].ID] = leafID{release, at, i == 1}
 	}
 	return refs, nil
 }
@@ -166,7 +166,7 @@ func (g *generated) build(ctx context.Context, release int64) (pair manifest.Pai
 // compareManifests builds two releases. It reads the parts of the second that a replication reads when the target has
 // the first.
 func compareManifests(ctx context.Context) (manifestResult, error) {
-	g := &generated{inner: map[chunk.ID][]byte{}, leaves: map[chunk.ID]place{}, length: chunk.DefaultParams().Average,
+	g := &generated{inner: map[chunk.ID][]byte{}, leaves: map[chunk.ID]leafID{}, length: chunk.DefaultParams().Average,
 		spans: make([][2]manifest.SpanRef, fullSize/chunk.DefaultParams().Span)}
 	var pairs [2]manifest.Pair
 	for i := range pairs {

@@ -10,11 +10,11 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// mostMemory is the goal for every process and disk size. mostGrowth limits a job's memory for the largest disk
+// maxMemory is the goal for every process and disk size. maxGrowth limits a job's memory for the largest disk
 // relative to the smallest.
 const (
-	mostMemory = 256 << 20
-	mostGrowth = 1.5
+	maxMemory = 256 << 20
+	maxGrowth = 1.5
 )
 
 // process selects the memory of one of a job's three processes.
@@ -64,12 +64,12 @@ func (b *bench) report() error {
 	if m := b.Manifest; m != nil {
 		fmt.Printf("\ntwo manifests of a full disk of 1 TiB, %d leaves and %d chunks each, %d leaves differ: %d nodes of %s MB read to tell, peak %s MiB\n\n",
 			m.Leaves, m.Chunks, m.Differences, m.NodesRead, measure.MB(m.NodeBytes), measure.MiB(m.Cost.RSS))
-		b.AtMost("comparing manifests of 1 TiB: peak memory", float64(m.Cost.RSS)/(1<<20), mostMemory>>20, "MiB")
+		b.AtMost("comparing manifests of 1 TiB: peak memory", float64(m.Cost.RSS)/(1<<20), maxMemory>>20, "MiB")
 	}
 	for _, p := range processes {
-		b.AtMost(p.name+": peak memory over all jobs and disks", float64(most[p.name])/(1<<20), mostMemory>>20, "MiB")
+		b.AtMost(p.name+": peak memory over all jobs and disks", float64(most[p.name])/(1<<20), maxMemory>>20, "MiB")
 		if len(b.Sizes) > 1 {
-			b.AtMost(p.name+": flat: a job over a larger disk, in the smallest's memory", worst[p.name], mostGrowth, "")
+			b.AtMost(p.name+": flat: a job over a larger disk, in the smallest's memory", worst[p.name], maxGrowth, "")
 		}
 	}
 	errs = append(errs, b.Print(os.Stdout), measure.WriteJSON(filepath.Join(b.Out, "memory.json"), b))

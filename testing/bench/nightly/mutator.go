@@ -9,8 +9,8 @@ import (
 	"os"
 )
 
-// leastChange is the minimum fraction of the disk's data blocks that changes each night.
-const leastChange = 0.05
+// minChange is the minimum fraction of the disk's data blocks that changes each night.
+const minChange = 0.05
 
 // drift is how far the amount of data may deviate from the initial amount.
 const drift = 0.1
@@ -45,7 +45,7 @@ func newMutator(disk, stock *os.File, seed uint64) (*mutator, error) {
 		return nil, err
 	}
 	for _, r := range mine {
-		m.space.take(r)
+		m.space.allocate(r)
 	}
 	m.files, m.news = m.cut(mine), m.cut(theirs)
 	m.original = m.space.used
@@ -87,7 +87,7 @@ func (m *mutator) next() (night, error) {
 	var n night
 	m.changed = map[int64]bool{}
 	// Aim slightly above the minimum, because some writes leave a block unchanged.
-	for m.expected() < int64(1.1*leastChange*float64(m.space.used))+1 {
+	for m.expected() < int64(1.1*minChange*float64(m.space.used))+1 {
 		if err := m.step(&n); err != nil {
 			return n, err
 		}
@@ -130,7 +130,7 @@ func (m *mutator) move(i int, n *night) error {
 	m.wrote(place)
 	m.files[i] = place
 	n.Moved += old.count
-	return m.leave(old)
+	return m.discard(old)
 }
 
 // update replaces a file with one from the later release, truncated to the available space.
@@ -194,11 +194,11 @@ func (m *mutator) remove(i int, n *night) error {
 	m.files[i] = m.files[len(m.files)-1]
 	m.files = m.files[:len(m.files)-1]
 	n.Removed += old.count
-	return m.leave(old)
+	return m.discard(old)
 }
 
-// leave turns blocks into a hole.
-func (m *mutator) leave(r run) error {
+// discard turns blocks into a hole.
+func (m *mutator) discard(r run) error {
 	m.space.free(r)
 	for i := r.first; i < r.first+r.count; i++ {
 		delete(m.changed, i)
@@ -208,7 +208,7 @@ func (m *mutator) leave(r run) error {
 
 // wrote records blocks that have new content.
 func (m *mutator) wrote(r run) {
-	m.space.take(r)
+	m.space.allocate(r)
 	for i := r.first; i < r.first+r.count; i++ {
 		m.changed[i] = true
 	}

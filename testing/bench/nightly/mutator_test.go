@@ -55,7 +55,7 @@ func TestEachNightChangesEnough(t *testing.T) {
 				t.Fatal(err)
 			}
 			blocks, changed, err := c.count(disk)
-			if err != nil || blocks != did.Data || changed > did.Expected || float64(changed) < leastChange*float64(blocks) {
+			if err != nil || blocks != did.Data || changed > did.Expected || float64(changed) < minChange*float64(blocks) {
 				t.Fatalf("night %d: %d of %d blocks changed, %v; the model says %+v", n, changed, blocks, err, did)
 			}
 			if part := float64(blocks) / float64(first); part < 0.8 || part > 1.2 {
@@ -75,7 +75,7 @@ func TestEachNightChangesEnough(t *testing.T) {
 
 func TestFind(t *testing.T) {
 	s := newSpace(10)
-	s.take(run{2, 3})
+	s.allocate(run{2, 3})
 	for _, c := range []struct {
 		count, from int64
 		want        run

@@ -71,8 +71,8 @@ func (b *bench) nights(ctx context.Context) (err error) {
 		if change.Data, change.Changed, err = counter.count(disk); err != nil {
 			return err
 		}
-		if n > 1 && float64(change.Changed) < leastChange*float64(change.Data) {
-			return fmt.Errorf("night %d changed %d of %d blocks, less than %.0f %%", n, change.Changed, change.Data, 100*leastChange)
+		if n > 1 && float64(change.Changed) < minChange*float64(change.Data) {
+			return fmt.Errorf("night %d changed %d of %d blocks, less than %.0f %%", n, change.Changed, change.Data, 100*minChange)
 		}
 		if err := b.night(ctx, c, n, change, disk.Name()); err != nil {
 			return fmt.Errorf("night %d: %w", n, err)

@@ -10,12 +10,12 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// The goals: the store is at most mostHeld times the size of a new one. From night flatFrom on, the mean size in the
-// last quarter is at most mostGrowth times that in the first.
+// The goals: the store is at most maxStoredRatio times the size of a new one. From night flatFrom on, the mean size in the
+// last quarter is at most maxGrowth times that in the first.
 const (
-	mostHeld   = 1.3
-	mostGrowth = 1.1
-	flatFrom   = 9 // the first night of the steady state
+	maxStoredRatio = 1.3
+	maxGrowth      = 1.1
+	flatFrom       = 9 // the first night of the steady state
 )
 
 // report prints and plots the nights, and fails if the store grew.
@@ -55,10 +55,10 @@ func (b *bench) judge(held []float64) {
 		return // the run is too short to evaluate
 	}
 	later := held[flatFrom-1:]
-	b.AtMost("stored at most, from night nine on, in a fresh store of the kept versions", slices.Max(later)*1e6/float64(b.Fresh.Bytes), mostHeld, "")
+	b.AtMost("stored at most, from night nine on, in a fresh store of the kept versions", slices.Max(later)*1e6/float64(b.Fresh.Bytes), maxStoredRatio, "")
 	if quarter := len(later) / 4; quarter > 0 {
 		first, last := measure.SpreadOf(later[:quarter]), measure.SpreadOf(later[len(later)-quarter:])
-		b.AtMost("stored, the median of the last quarter in that of the first", last.Median/first.Median, mostGrowth, "")
+		b.AtMost("stored, the median of the last quarter in that of the first", last.Median/first.Median, maxGrowth, "")
 	}
 }
 
@@ -67,11 +67,11 @@ func (b *bench) figure() measure.Figure {
 		return []measure.Series{{Name: name, Values: b.series(number)}}
 	}
 	return measure.Figure{Title: fmt.Sprintf("%d nights, %d versions kept, collection: %s", b.Nights, b.Keep, b.Collect), Step: 1, Unit: "nights", Panels: []measure.Panel{
-		{Title: "stored bytes; dashed: 1.3 times a fresh store of the last versions", Unit: "MB", Limit: mostHeld * float64(b.Fresh.Bytes) / 1e6, Series: append(
+		{Title: "stored bytes; dashed: 1.3 times a fresh store of the last versions", Unit: "MB", Limit: maxStoredRatio * float64(b.Fresh.Bytes) / 1e6, Series: append(
 			one("after collection", func(e entry) float64 { return float64(e.Held.Bytes) / 1e6 }), one("before it", func(e entry) float64 { return float64(e.Before.Bytes) / 1e6 })...)},
 		{Title: "objects", Series: one("objects", func(e entry) float64 { return float64(e.Held.Objects) })},
 		{Title: "requests to the store per night", Series: one("requests", func(e entry) float64 { return float64(e.requests()) })},
 		{Title: "time", Unit: "s", Series: append(one("publish", func(e entry) float64 { return e.Publish }), one("collect", func(e entry) float64 { return e.Collect })...)},
-		{Title: "changed data blocks; dashed: the least", Unit: "%", Limit: 100 * leastChange, Series: one("changed", func(e entry) float64 { return 100 * float64(e.Change.Changed) / float64(max(1, e.Change.Data)) })},
+		{Title: "changed data blocks; dashed: the least", Unit: "%", Limit: 100 * minChange, Series: one("changed", func(e entry) float64 { return 100 * float64(e.Change.Changed) / float64(max(1, e.Change.Data)) })},
 	}}
 }

@@ -8,8 +8,8 @@ type space struct {
 
 func newSpace(blocks int64) *space { return &space{taken: make([]bool, blocks)} }
 
-// take marks the blocks of a run as used.
-func (s *space) take(r run) { s.mark(r, true, 1) }
+// allocate marks the blocks of a run as used.
+func (s *space) allocate(r run) { s.mark(r, true, 1) }
 
 // free marks the blocks of a run as free.
 func (s *space) free(r run) { s.mark(r, false, -1) }

@@ -61,7 +61,7 @@ func (b *bench) chooseTools(ctx context.Context, names string) error {
 			return fmt.Errorf("-tools: no tool %q; there are: %s", name, strings.Join(toolNames(), " "))
 		}
 		t := allTools[i]
-		if why := t.lacks(b.Store); why != "" {
+		if why := t.unavailableReason(b.Store); why != "" {
 			b.Missing[name] = why
 			fmt.Printf("left out: %s: %s\n", name, why)
 			continue
@@ -72,7 +72,7 @@ func (b *bench) chooseTools(ctx context.Context, names string) error {
 		if err != nil {
 			return fmt.Errorf("%s: its version: %w: %s", name, err, out)
 		}
-		for step, script := range t.perhaps {
+		for step, script := range t.supportChecks {
 			cmd := exec.CommandContext(ctx, "bash", "-o", "pipefail", "-c", script)
 			cmd.Env = append(os.Environ(), "LOGGIA="+b.Loggia)
 			if cmd.Run() != nil {
@@ -99,8 +99,8 @@ func haveProgram(name string) error {
 	return err
 }
 
-// lacks returns the reason why a tool cannot run, if there is one.
-func (t tool) lacks(store string) string {
+// unavailableReason returns the reason why a tool cannot run, if there is one.
+func (t tool) unavailableReason(store string) string {
 	if t.s3Only && store == "filesystem" {
 		return "it copies to S3 only"
 	}

@@ -8,7 +8,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-func TestGoalsOfOtherRigsAreListed(t *testing.T) {
+func TestListsVerdictsOfOtherBenchmarks(t *testing.T) {
 	dir := t.TempDir()
 	var found measure.Verdicts
 	found.AtMost("origin sends", 2, 1.3, "")

@@ -35,11 +35,11 @@ const (
 
 // Limits that do not depend on the machine.
 const (
-	mostReplicaV2b    = 24e6 // bytes
-	mostRandStored    = 1.02 // of the image's size
-	mostSparse        = 1.2  // of the time for a dense file with the same data
-	mostMemory        = 256 << 20
-	mostPulledOfDelta = 1.1 // of the bytes that replicating the same change transfers
+	maxReplicaV2b    = 24e6 // bytes
+	maxRandStored    = 1.02 // of the image's size
+	maxSparse        = 1.2  // of the time for a dense file with the same data
+	mostMemory       = 256 << 20
+	maxPulledOfDelta = 1.1 // of the bytes that replicating the same change transfers
 )
 
 // of lists the results of a job by a tool, in the order of repetitions.
@@ -140,21 +140,21 @@ func (b *bench) judgeTime(job, peer string, published float64) {
 func (b *bench) judgeBytes() {
 	wire := func(job string) float64 { return measure.Over(b.of(job, loggia), wireBytes).Median }
 	if b.has("replicate-v2b") {
-		b.AtMost("replicate-v2b: MB over the wire", wire("replicate-v2b")/1e6, mostReplicaV2b/1e6, "MB")
+		b.AtMost("replicate-v2b: MB over the wire", wire("replicate-v2b")/1e6, maxReplicaV2b/1e6, "MB")
 	}
 	if b.has("pull-v2-with-v1") && b.has("replicate-v2") {
-		b.AtMost("pull-v2-with-v1: bytes over the wire, in those of replicate-v2", wire("pull-v2-with-v1")/wire("replicate-v2"), mostPulledOfDelta, "")
+		b.AtMost("pull-v2-with-v1: bytes over the wire, in those of replicate-v2", wire("pull-v2-with-v1")/wire("replicate-v2"), maxPulledOfDelta, "")
 	}
 	if info, err := os.Stat(b.image("rand")); err == nil && b.has("publish-rand") {
-		b.AtMost("publish-rand: bytes stored, in those of the image", measure.Over(b.of("publish-rand", loggia), b.grown).Median/float64(info.Size()), mostRandStored, "")
+		b.AtMost("publish-rand: bytes stored, in those of the image", measure.Over(b.of("publish-rand", loggia), b.grown).Median/float64(info.Size()), maxRandStored, "")
 	}
 	if b.has("publish-rand") && b.Store != "filesystem" && b.selected("mc") {
-		b.AtMost("publish-rand: bytes over the wire, in those of mc", b.ratio(b.of("publish-rand", loggia), b.of("publish-rand", "mc"), wireBytes).Median, mostRandStored, "")
+		b.AtMost("publish-rand: bytes over the wire, in those of mc", b.ratio(b.of("publish-rand", loggia), b.of("publish-rand", "mc"), wireBytes).Median, maxRandStored, "")
 	}
 	for _, step := range []string{publish, pull} {
 		if b.has(step + "-sparse") {
 			got := b.ratio(b.of(step+"-sparse", loggia), b.of(step+"-solid", loggia), result.seconds).Median
-			b.AtMost(step+"-sparse: time of 20 GiB with 1 GiB of data, in that of a 1 GiB file", got, mostSparse, "")
+			b.AtMost(step+"-sparse: time of 20 GiB with 1 GiB of data, in that of a 1 GiB file", got, maxSparse, "")
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-func TestJobsStandAfterWhatTheyNeed(t *testing.T) {
+func TestJobsFollowTheirDependencies(t *testing.T) {
 	names := jobNames()
 	for i, j := range allJobs {
 		for _, n := range j.needs {

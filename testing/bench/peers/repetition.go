@@ -88,7 +88,7 @@ func (b *bench) repetition(ctx context.Context, rep int) (err error) {
 	for at, j := range b.jobs {
 		for i := range b.tools {
 			t := b.tools[(i+rep)%len(b.tools)]
-			if out[t.Name] || !t.does(j) {
+			if out[t.Name] || !t.runsJob(j) {
 				continue
 			}
 			r, err := s.do(ctx, t, j, rep)
@@ -120,15 +120,15 @@ func (b *bench) fail(t tool, job string, rep int, err error) {
 	fmt.Println("  FAILED: " + text)
 }
 
-// does reports whether a tool runs a job.
-func (t tool) does(j job) bool {
+// runsJob reports whether a tool runs a job.
+func (t tool) runsJob(j job) bool {
 	_, knows := t.steps[j.step]
 	return knows && !(t.whole && j.delta) && (len(j.only) == 0 || slices.Contains(j.only, t.Name))
 }
 
 // needs reports whether a tool runs any job with an image.
 func (t tool) needs(image string, jobs []job) bool {
-	return slices.ContainsFunc(jobs, func(j job) bool { return j.image == image && t.does(j) })
+	return slices.ContainsFunc(jobs, func(j job) bool { return j.image == image && t.runsJob(j) })
 }
 
 // ready prepares the machine for a job and returns the job's command.
@@ -199,7 +199,7 @@ func (s *site) probe(t tool) measure.Probe {
 		if s3 := s.c.S3(r); s3 != nil {
 			p.Servers["s3-"+r] = s3.PID
 		}
-		if t.Name == loggia || t.Name == hasty {
+		if t.Name == loggia || t.Name == loggiaNoSync {
 			p.Servers["node-"+r] = s.c.Node(r).PID()
 		}
 	}

@@ -2,14 +2,14 @@ package main
 
 // Rows that do not count as competing tools.
 const (
-	loggia  = "loggia"
-	release = "loggia-release" // the binary given by -baseline
-	hasty   = "loggia-no-sync" // pulls without fsync, as the other tools do
-	synced  = "zstd-pipe-sync" // the zstd pipe followed by fsync, as Loggia does
+	loggia       = "loggia"
+	release      = "loggia-release" // the binary given by -baseline
+	loggiaNoSync = "loggia-no-sync" // pulls without fsync, as the other tools do
+	synced       = "zstd-pipe-sync" // the zstd pipe followed by fsync, as Loggia does
 )
 
 func isPeer(name string) bool {
-	return name != loggia && name != release && name != hasty && name != synced
+	return name != loggia && name != release && name != loggiaNoSync && name != synced
 }
 
 // tool is one row of the table: a name, the required programs, and a script for each step.
@@ -20,19 +20,19 @@ func isPeer(name string) bool {
 // remotes a: and b: for rclone. The functions put and get transfer one object, and mirror copies all objects from a to
 // b.
 type tool struct {
-	Name     string
-	programs []string // on the path, or in the folder of tools
-	version  string   // script that prints it
-	whole    bool     // copies whole files, so v2 costs the same as v1 and is skipped
-	s3Only   bool
-	before   string
-	steps    map[string]string
-	perhaps  map[string]string // scripts that succeed if the installed version supports the step
+	Name          string
+	programs      []string // on the path, or in the folder of tools
+	version       string   // script that prints it
+	whole         bool     // copies whole files, so v2 costs the same as v1 and is skipped
+	s3Only        bool
+	before        string
+	steps         map[string]string
+	supportChecks map[string]string // scripts that succeed if the installed version supports the step
 }
 
 var allTools = []tool{
 	{Name: loggia, version: `"$LOGGIA" --version`,
-		perhaps: map[string]string{pullLinks: `"$LOGGIA" pull --help | grep -c -- --links`},
+		supportChecks: map[string]string{pullLinks: `"$LOGGIA" pull --help | grep -c -- --links`},
 		steps: map[string]string{
 			publish:   `"$LOGGIA" publish "$IMAGE" peers/image/$NUMBER --wait local`,
 			replicate: `"$LOGGIA" version update peers/image/$NUMBER --regions a,b --wait all`,
@@ -40,7 +40,7 @@ var allTools = []tool{
 			pullSeed:  `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT" --seed "$SEED"`,
 			pullLinks: `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT" --links`,
 		}},
-	{Name: hasty, version: `"$LOGGIA" --version`,
+	{Name: loggiaNoSync, version: `"$LOGGIA" --version`,
 		steps: map[string]string{
 			pull:      `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT" --no-sync --links=never`,
 			pullSeed:  `"$LOGGIA" pull peers/image/$NUMBER -o "$OUT" --no-sync --seed "$SEED"`,

@@ -58,7 +58,7 @@ func (b *bench) keep(job string, r result) {
 func (b *bench) image(name string) string { return filepath.Join(b.images, name+".raw") }
 
 func (b *bench) repetition() (err error) {
-	if err := b.yardsticks(); err != nil {
+	if err := b.baselines(); err != nil {
 		return err
 	}
 	o := clusterlab.Options{Loggia: b.loggia, Dir: filepath.Join(b.dir, "cluster"), Regions: []string{home, away, rest}, Networks: true, LogLevel: "warn", S3: b.store}
@@ -88,8 +88,8 @@ func (b *bench) repetition() (err error) {
 	return nil
 }
 
-// yardsticks runs other tools on the same file as a baseline.
-func (b *bench) yardsticks() error {
+// baselines runs other tools on the same file as a baseline.
+func (b *bench) baselines() error {
 	n, err := measure.Allocated(b.image("v1"))
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (b *bench) measure(job, image, region string, commands ...[]string) error {
 	if err != nil {
 		return err
 	}
-	if err := b.forgetPeaks(); err != nil {
+	if err := b.resetPeaks(); err != nil {
 		return err
 	}
 	before, err := b.cpu()
@@ -152,8 +152,8 @@ func (b *bench) measure(job, image, region string, commands ...[]string) error {
 	return nil
 }
 
-// forgetPeaks resets the daemons' peak memory, so that each job is measured separately.
-func (b *bench) forgetPeaks() error {
+// resetPeaks resets the daemons' peak memory, so that each job is measured separately.
+func (b *bench) resetPeaks() error {
 	for _, name := range daemons {
 		if err := measure.ResetPeak(b.c.Node(name).PID()); err != nil {
 			return fmt.Errorf("peak memory of %s: %w", name, err)

@@ -8,7 +8,7 @@ import (
 )
 
 // With plain synctest.Test, the race detector and two CPUs, this test crashes the process.
-func TestTimersThatAreDueTogether(t *testing.T) {
+func TestSimultaneousTimers(t *testing.T) {
 	Test(t, func(*testing.T) {
 		var all sync.WaitGroup
 		for range 4 {
@@ -27,7 +27,7 @@ func TestTimersThatAreDueTogether(t *testing.T) {
 	})
 }
 
-func TestProcessorsAreGivenBack(t *testing.T) {
+func TestRestoresGOMAXPROCS(t *testing.T) {
 	want := runtime.GOMAXPROCS(0)
 	t.Cleanup(func() {
 		if got := runtime.GOMAXPROCS(0); got != want {

@@ -89,7 +89,7 @@ func (c *Cluster) build(ctx context.Context) (err error) {
 			return err
 		}
 		if i == 0 {
-			if c.token, err = readWhenThere(ctx, filepath.Join(c.dir(r), "node", "admin.token")); err != nil {
+			if c.token, err = awaitFile(ctx, filepath.Join(c.dir(r), "node", "admin.token")); err != nil {
 				return err
 			}
 		}
@@ -110,8 +110,8 @@ func (c *Cluster) regionOf(name string) string {
 	return name
 }
 
-// seat is the Raft role that a region joins with.
-func (c *Cluster) seat(region string) string {
+// raftRole is the Raft role that a region joins with.
+func (c *Cluster) raftRole(region string) string {
 	if c.o.Voters > 0 && slices.Index(c.o.Regions, region) >= c.o.Voters {
 		return "standby"
 	}
@@ -183,7 +183,7 @@ func (c *Cluster) configure(ctx context.Context, region string, first bool) erro
 	if first {
 		cluster += ", bootstrap: true"
 	} else {
-		token, err := c.CLI(ctx, region, "members", "join-token", "--region", c.regionOf(region), "--seat", c.seat(region), "--address", c.Address(c.o.Regions[0])).Output()
+		token, err := c.CLI(ctx, region, "members", "join-token", "--region", c.regionOf(region), "--seat", c.raftRole(region), "--address", c.Address(c.o.Regions[0])).Output()
 		if err != nil {
 			return fmt.Errorf("join token for %s: %w", region, describe(err))
 		}
@@ -331,7 +331,7 @@ func (c *Cluster) Close() error {
 	return errors.Join(errs...)
 }
 
-func readWhenThere(ctx context.Context, file string) (string, error) {
+func awaitFile(ctx context.Context, file string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {

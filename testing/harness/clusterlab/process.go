@@ -108,7 +108,7 @@ func MaxRSS(cmd *exec.Cmd) int64 {
 // Start starts a region's daemon; it does not wait.
 func (c *Cluster) Start(ctx context.Context, region string) error {
 	args := []string{c.o.Loggia, "server", "--config", filepath.Join(c.dir(region), "loggia.yaml")}
-	if c.seat(region) != "voter" {
+	if c.raftRole(region) != "voter" {
 		args = append([]string{"nice", "-n", "19"}, args...)
 	}
 	p, err := c.spawn(c.command(ctx, region, args[0], args[1:]...), filepath.Join(c.dir(region), "log"))

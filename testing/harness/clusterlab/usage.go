@@ -22,7 +22,7 @@ type Usage struct {
 // Usage counts the objects in a region's store directly, without the daemon.
 func (c *Cluster) Usage(ctx context.Context, region string) (Usage, error) {
 	if s := c.s3[region]; s != nil {
-		return c.listed(ctx, region, s)
+		return c.bucketUsage(ctx, region, s)
 	}
 	var u Usage
 	err := filepath.WalkDir(filepath.Join(c.dir(region), "store"), func(_ string, e fs.DirEntry, err error) error {
@@ -38,8 +38,8 @@ func (c *Cluster) Usage(ctx context.Context, region string) (Usage, error) {
 	return u, err
 }
 
-// listed counts the objects by listing the S3 bucket.
-func (c *Cluster) listed(ctx context.Context, region string, s *Bucket) (Usage, error) {
+// bucketUsage counts the objects by listing the S3 bucket.
+func (c *Cluster) bucketUsage(ctx context.Context, region string, s *Bucket) (Usage, error) {
 	var u Usage
 	trusted, err := certificates(s.CAFile)
 	if err != nil {

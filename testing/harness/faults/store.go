@@ -57,12 +57,12 @@ type Store struct {
 	next blobstore.Store
 
 	mu    sync.Mutex
-	rules []*counted
+	rules []*countedRule
 	calls map[Op]int
 }
 
-// counted is a rule and how many calls matched its conditions.
-type counted struct {
+// countedRule is a rule and how many calls matched its conditions.
+type countedRule struct {
 	Rule
 	matched int
 }
@@ -82,7 +82,7 @@ func (s *Store) Add(rules ...Rule) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range rules {
-		s.rules = append(s.rules, &counted{Rule: r})
+		s.rules = append(s.rules, &countedRule{Rule: r})
 	}
 }
 
@@ -195,7 +195,7 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 	if err != nil || !r.Short && !r.Damage {
 		return body, err
 	}
-	return &broken{rule: r, next: body}, nil
+	return &faultyBody{rule: r, next: body}, nil
 }
 
 // Stat implements blobstore.Store.
@@ -250,14 +250,14 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	return s.do(ctx, Copy, to, func(Rule) error { return blobstore.Copy(ctx, s.next, from, to) })
 }
 
-// broken is a body that ends early or has a wrong byte.
-type broken struct {
+// faultyBody is a body that ends early or has a wrong byte.
+type faultyBody struct {
 	rule Rule
 	next io.ReadCloser
 	at   int64 // bytes read so far
 }
 
-func (b *broken) Read(p []byte) (int, error) {
+func (b *faultyBody) Read(p []byte) (int, error) {
 	if b.rule.Short {
 		left := b.rule.Keep - b.at
 		if left <= 0 {
@@ -273,11 +273,11 @@ func (b *broken) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (b *broken) end() error {
+func (b *faultyBody) end() error {
 	if b.rule.Err != nil {
 		return b.rule.Err
 	}
 	return fmt.Errorf("%w: the body ended after %d bytes", blobstore.ErrDamaged, b.at)
 }
 
-func (b *broken) Close() error { return b.next.Close() }
+func (b *faultyBody) Close() error { return b.next.Close() }

@@ -32,7 +32,7 @@ func TestNthCallFails(t *testing.T) {
 	}
 }
 
-func TestLostAnswer(t *testing.T) {
+func TestLostResponse(t *testing.T) {
 	s := New(memory.New(nil, 0), Rule{Op: Put, Err: blobstore.ErrUnavailable, Late: true})
 	if err := s.Put(t.Context(), "a", nil); !errors.Is(err, blobstore.ErrUnavailable) {
 		t.Fatal(err)

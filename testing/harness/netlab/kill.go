@@ -49,12 +49,12 @@ func inside(inodes map[uint64]bool) ([]int, error) {
 	return pids, err
 }
 
-// killPatience bounds the wait for killed processes. A process that hangs in the kernel is reported as an error.
-const killPatience = 10 * time.Second
+// killTimeout bounds the wait for killed processes. A process that hangs in the kernel is reported as an error.
+const killTimeout = 10 * time.Second
 
 // kill kills the processes in the namespaces, and repeats until none is left.
 func kill(inodes map[uint64]bool) error {
-	deadline := time.Now().Add(killPatience)
+	deadline := time.Now().Add(killTimeout)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for len(inodes) > 0 {

@@ -158,7 +158,7 @@ func TestCommandContext(t *testing.T) {
 	}
 }
 
-func TestHostsOfARegionAreNear(t *testing.T) {
+func TestNoLatencyWithinARegion(t *testing.T) {
 	l := newLab(t, Options{Regions: []string{"eu", "us"}, RTT: time.Second})
 	took, err := ping(dial(t, l, "eu", echo(t, l, "eu")), 1<<16, 10*time.Second)
 	if err != nil || took > 500*time.Millisecond {
@@ -177,7 +177,7 @@ func TestCounters(t *testing.T) {
 			if _, err := ping(dial(t, l, "us", echo(t, l, "eu")), n, 30*time.Second); err != nil {
 				t.Fatal(err)
 			}
-			sum, link := still(t, l)
+			sum, link := stableCounters(t, l)
 			for _, got := range []int64{sum.Received, sum.Sent} {
 				if got < n || got > n+n/10 {
 					t.Errorf("counted %d bytes of %d each way", got, n)
@@ -193,9 +193,9 @@ func TestCounters(t *testing.T) {
 	}
 }
 
-// still returns the counters of region us and its link to eu once they stop changing. TCP may send an acknowledgement
+// stableCounters returns the counters of region us and its link to eu once they stop changing. TCP may send an acknowledgement
 // shortly after the last byte.
-func still(t *testing.T, l *Lab) (sum, link Traffic) {
+func stableCounters(t *testing.T, l *Lab) (sum, link Traffic) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); ; {
 		before, err := l.Counters("us")

@@ -76,7 +76,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestTheMainThreadStaysHome(t *testing.T) {
+func TestMainThreadKeepsItsNamespace(t *testing.T) {
 	for range 500 {
 		must(t, onThread(func() error {
 			if unix.Gettid() == unix.Getpid() {

@@ -23,13 +23,13 @@ const (
 type packet struct {
 	due  time.Time
 	data []byte
-	room *room // the pooled buffer that holds data; nil if data is a copy
+	buf  *packetBuffer // the pooled buffer that holds data; nil if data is a copy
 }
 
-// room is a buffer for reading one packet from a device.
-type room [maxPacket]byte
+// packetBuffer is a buffer for reading one packet from a device.
+type packetBuffer [maxPacket]byte
 
-var rooms = sync.Pool{New: func() any { return new(room) }}
+var packetBuffers = sync.Pool{New: func() any { return new(packetBuffer) }}
 
 // smallPacket is the size up to which a packet, usually an acknowledgement, is copied instead of occupying a whole
 // buffer. Larger packets are not copied, because on two cores that would limit the link's throughput.
@@ -42,23 +42,23 @@ type relay struct {
 	delay    atomic.Int64 // a time.Duration; applies to subsequent packets
 	cut      *atomic.Bool
 	rate     int64 // in bit/s; 0 means no limit
-	up, down *turnstile
+	up, down *shaper
 
 	queue  chan packet
 	queued atomic.Int64 // bytes in queue <= maxQueuedBytes
 }
 
 // line is a region's uplink and downlink, which all its links share.
-type line struct{ up, down turnstile }
+type line struct{ up, down shaper }
 
-// turnstile models a rate-limited link that transmits one packet at a time.
-type turnstile struct {
+// shaper models a rate-limited link that transmits one packet at a time.
+type shaper struct {
 	mu   sync.Mutex
 	free time.Time // when the last packet has been transmitted
 }
 
 // pass returns the time at which n bytes that arrive at t have been transmitted, or false if the queue is full.
-func (s *turnstile) pass(t time.Time, n int, rate int64) (time.Time, bool) {
+func (s *shaper) pass(t time.Time, n int, rate int64) (time.Time, bool) {
 	if rate == 0 {
 		return t, true
 	}
@@ -77,19 +77,19 @@ func (s *turnstile) pass(t time.Time, n int, rate int64) (time.Time, bool) {
 func (r *relay) read(ctx context.Context) error {
 	defer close(r.queue)
 	for {
-		buf := rooms.Get().(*room)
+		buf := packetBuffers.Get().(*packetBuffer)
 		n, err := r.from.Read(buf[:])
 		if err != nil {
-			rooms.Put(buf)
+			packetBuffers.Put(buf)
 			if ctx.Err() != nil || errors.Is(err, os.ErrClosed) {
 				return nil
 			}
 			return fmt.Errorf("read from %s: %w", r.from.Name(), err)
 		}
-		p := packet{data: buf[:n], room: buf}
+		p := packet{data: buf[:n], buf: buf}
 		if n <= smallPacket {
 			p = packet{data: append([]byte(nil), buf[:n]...)}
-			rooms.Put(buf)
+			packetBuffers.Put(buf)
 		}
 		if !r.enqueue(p) {
 			p.drop()
@@ -99,8 +99,8 @@ func (r *relay) read(ctx context.Context) error {
 
 // drop returns the packet's buffer to the pool.
 func (p packet) drop() {
-	if p.room != nil {
-		rooms.Put(p.room)
+	if p.buf != nil {
+		packetBuffers.Put(p.buf)
 	}
 }
 

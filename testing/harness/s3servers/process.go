@@ -35,8 +35,8 @@ type Process struct {
 	err    error         // result of Wait; valid after exited
 }
 
-// startPatience bounds the start of a server on a loaded machine.
-const startPatience = time.Minute
+// startTimeout bounds the start of a server on a loaded machine.
+const startTimeout = time.Minute
 
 // StartProcess starts a server that stores its data in dir and listens on addr (ip:port, where port 0 picks a free
 // one). It returns once the server responds. The server is killed by Stop, when ctx ends, or when this process dies.
@@ -186,12 +186,12 @@ func (p *Process) ready(ctx context.Context) error {
 	}
 	defer client.CloseIdleConnections()
 	path := map[Kind]string{VersityGW: "/health", MinIO: "/minio/health/ready"}[p.Kind]
-	return p.poll(ctx, 20*time.Millisecond, func(ctx context.Context) error { return answers(ctx, client, p.Endpoint+path) })
+	return p.poll(ctx, 20*time.Millisecond, func(ctx context.Context) error { return responds(ctx, client, p.Endpoint+path) })
 }
 
 // poll repeats try until it succeeds, the server exits or the start times out.
 func (p *Process) poll(ctx context.Context, interval time.Duration, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -210,7 +210,7 @@ func (p *Process) poll(ctx context.Context, interval time.Duration, try func(con
 	}
 }
 
-func answers(ctx context.Context, client *http.Client, url string) error {
+func responds(ctx context.Context, client *http.Client, url string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
@@ -238,7 +238,7 @@ func (p *Process) Client() (*http.Client, error) {
 	if !pool.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("%s holds no certificate", p.CAFile)
 	}
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}, Timeout: startPatience}, nil
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}, Timeout: startTimeout}, nil
 }
 
 // pickPort replaces port 0 by one that is free now.

@@ -38,7 +38,7 @@ func (p *pipe) wakeLocked() {
 
 // healedLocked retransmits the segments that were in flight when the link was cut.
 func (p *pipe) healedLocked(cut time.Time) {
-	again := time.Now().Add(p.net.wayLocked(p.link))
+	again := time.Now().Add(p.net.nextDelayLocked(p.link))
 	for i := range p.segs {
 		if p.segs[i].at.After(cut) {
 			p.segs[i].at = again
@@ -48,7 +48,7 @@ func (p *pipe) healedLocked(cut time.Time) {
 }
 
 func (p *pipe) putLocked(data []byte) {
-	at := time.Now().Add(p.net.wayLocked(p.link))
+	at := time.Now().Add(p.net.nextDelayLocked(p.link))
 	if k := len(p.segs); k > 0 && p.segs[k-1].at.After(at) {
 		at = p.segs[k-1].at
 	}

@@ -87,11 +87,11 @@ func (l *listener) Close() error {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return address(l.host.name + ":" + l.port) }
 
-// trips is the number of round trips to open a connection: one for TCP and one for TLS 1.3.
-const trips = 2
+// handshakeRoundTrips is the number of round trips to open a connection: one for TCP and one for TLS 1.3.
+const handshakeRoundTrips = 2
 
-// look is the retry interval of a handshake over a cut link.
-const look = 100 * time.Millisecond
+// handshakeRetry is the retry interval of a handshake over a cut link.
+const handshakeRetry = 100 * time.Millisecond
 
 // Dial connects to "name:port". Over a cut link it waits, until ctx ends, for the link to heal.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -108,12 +108,12 @@ func (h *Host) dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, err
 	}
 	l := between(h.name, name)
-	for range 2 * trips {
-		if err := sleep(ctx, h.net.way(l)); err != nil {
+	for range 2 * handshakeRoundTrips {
+		if err := sleep(ctx, h.net.nextDelay(l)); err != nil {
 			return nil, err
 		}
 		for h.net.cut(l) {
-			if err := sleep(ctx, look); err != nil {
+			if err := sleep(ctx, handshakeRetry); err != nil {
 				return nil, err
 			}
 		}
@@ -175,7 +175,7 @@ func (h *Host) Send(addr string, data []byte) {
 		return
 	}
 	p := Packet{From: h.name, Data: append([]byte(nil), data...)}
-	time.AfterFunc(h.net.way(l), func() {
+	time.AfterFunc(h.net.nextDelay(l), func() {
 		peer.mu.Lock()
 		defer peer.mu.Unlock()
 		select {

@@ -156,14 +156,14 @@ func (n *Network) cut(l link) bool {
 	return ok
 }
 
-// way returns the one-way delay of the next message.
-func (n *Network) way(l link) time.Duration {
+// nextDelay returns the one-way delay of the next message.
+func (n *Network) nextDelay(l link) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.wayLocked(l)
+	return n.nextDelayLocked(l)
 }
 
-func (n *Network) wayLocked(l link) time.Duration {
+func (n *Network) nextDelayLocked(l link) time.Duration {
 	if l[0] == l[1] {
 		return 0
 	}

@@ -53,7 +53,7 @@ func expect(t *testing.T, c net.Conn, want string) {
 	}
 }
 
-func TestBytesTakeTheirTimeAndKeepTheirOrder(t *testing.T) {
+func TestStreamsAreDelayedAndOrdered(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, b := pair(t, New(1, rtt))
 		start := time.Now()
@@ -96,7 +96,7 @@ func TestCutLinkHoldsStreamsUntilItHeals(t *testing.T) {
 	})
 }
 
-func TestWriterWaitsForRoom(t *testing.T) {
+func TestWriteBlocksOnFullWindow(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		a, b := pair(t, New(1, rtt))
 		_ = a.SetWriteDeadline(time.Now().Add(time.Second))
@@ -113,7 +113,7 @@ func TestWriterWaitsForRoom(t *testing.T) {
 	})
 }
 
-func TestNobodyListens(t *testing.T) {
+func TestDialClosedPort(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		n := New(1, rtt)
 		h := n.Host("a")

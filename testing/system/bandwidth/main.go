@@ -127,8 +127,8 @@ func (l *lab) received(pairs [][2]string) (int64, error) {
 	return sum, nil
 }
 
-// hold sets a limit during a transfer, and checks every window against it, starting one second after the change.
-func (l *lab) hold(what string, mbit int, flags []string, pairs ...[2]string) error {
+// checkLimit sets a limit during a transfer, and checks every window against it, starting one second after the change.
+func (l *lab) checkLimit(what string, mbit int, flags []string, pairs ...[2]string) error {
 	if err := l.do("d", append([]string{"limit", "set", fmt.Sprintf("%dMbit/s", mbit)}, flags...)...); err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (l *lab) pair() error {
 		return err
 	}
 	for _, mbit := range []int{100, 20, 150} {
-		if err := l.hold("pair a->b", mbit, flags, [2]string{"a", "b"}); err != nil {
+		if err := l.checkLimit("pair a->b", mbit, flags, [2]string{"a", "b"}); err != nil {
 			return err
 		}
 	}
@@ -220,7 +220,7 @@ func (l *lab) out() error {
 	if err != nil {
 		return err
 	}
-	if err := l.hold("out of a, to b and c", 120, flags, [2]string{"a", "b"}, [2]string{"a", "c"}); err != nil {
+	if err := l.checkLimit("out of a, to b and c", 120, flags, [2]string{"a", "b"}, [2]string{"a", "c"}); err != nil {
 		return err
 	}
 	return l.finish(flags, name, true)
@@ -236,7 +236,7 @@ func (l *lab) in() error {
 	if err := l.do("d", "version", "update", "pace/disk/2.0.0", "--regions", "a,b,c,d"); err != nil {
 		return err
 	}
-	if err := l.hold("into d, from a, b and c", 100, flags, [2]string{"a", "d"}, [2]string{"b", "d"}, [2]string{"c", "d"},
+	if err := l.checkLimit("into d, from a, b and c", 100, flags, [2]string{"a", "d"}, [2]string{"b", "d"}, [2]string{"c", "d"},
 		[2]string{"a", "d2"}, [2]string{"b", "d2"}, [2]string{"c", "d2"}); err != nil {
 		return err
 	}
@@ -254,7 +254,7 @@ func (l *lab) node() error {
 	if err != nil {
 		return err
 	}
-	if err := l.hold("out of the node of a", 100, flags, [2]string{"a", "b"}); err != nil {
+	if err := l.checkLimit("out of the node of a", 100, flags, [2]string{"a", "b"}); err != nil {
 		return err
 	}
 	return l.finish(flags, name, false)
@@ -271,7 +271,7 @@ func (l *lab) nodes() error {
 	if err != nil {
 		return err
 	}
-	if err := l.hold("into d, by its two nodes", 100, flags, [2]string{"a", "d"}, [2]string{"a", "d2"}); err != nil {
+	if err := l.checkLimit("into d, by its two nodes", 100, flags, [2]string{"a", "d"}, [2]string{"a", "d2"}); err != nil {
 		return err
 	}
 	return errors.Join(l.do("d", "version", "delete", one), l.finish(flags, two, false))

@@ -68,7 +68,7 @@ func (l *lab) elections(kinds []string) (err error) {
 		l.check(fast*20 >= len(took)*18 && took[len(took)-1] <= 10*time.Second, "loss of the leader's region: %d times, %d within 5 s (at least 18 of 20), median %s, worst %s (at most 10 s)",
 			len(took), fast, took[len(took)/2].Round(time.Millisecond), took[len(took)-1].Round(time.Millisecond))
 	}
-	return e.nothingLost()
+	return e.checkNothingLost()
 }
 
 // leader returns the leader's region, as seen from another region.
@@ -242,8 +242,8 @@ func (w *writer) until(began time.Time, planned bool) (time.Duration, error) {
 	return 0, fmt.Errorf("no write succeeded for 30 s")
 }
 
-// nothingLost checks that every region has every acknowledged image.
-func (e *electionLab) nothingLost() error {
+// checkNothingLost checks that every region has every acknowledged image.
+func (e *electionLab) checkNothingLost() error {
 	for _, r := range e.regions {
 		var all []v1.Image
 		out, err := e.c.Run(e.ctx, io.Discard, r, "image", "list", written, "-o", "json")

@@ -35,15 +35,15 @@ func (l *lab) sources(kinds []string) (err error) {
 		return err
 	}
 	for _, k := range kinds {
-		if err := s.kind(k); err != nil {
+		if err := s.killRepeatedly(k); err != nil {
 			return fmt.Errorf("kind %s: %w", k, err)
 		}
 	}
 	return nil
 }
 
-// held publishes a new disk and waits until every source has it.
-func (s *sourcesLab) held() (file, name string, err error) {
+// publishToSources publishes a new disk and waits until every source has it.
+func (s *sourcesLab) publishToSources() (file, name string, err error) {
 	if file, name, err = s.disk(); err != nil {
 		return "", "", err
 	}
@@ -77,7 +77,7 @@ func (s *sourcesLab) wait(name string) error {
 
 // undisturbed measures, without faults, the network bytes per stored byte and each source's share.
 func (s *sourcesLab) undisturbed() error {
-	file, name, err := s.held()
+	file, name, err := s.publishToSources()
 	if err != nil {
 		return err
 	}
@@ -95,9 +95,9 @@ func (s *sourcesLab) undisturbed() error {
 	return s.verify(file, name)
 }
 
-// kind kills one kind of process at random moments, the requested number of times. As with a single source, a kill
+// killRepeatedly kills one kind of process at random moments, the requested number of times. As with a single source, a kill
 // counts only if the process died in the middle of the transfer.
-func (s *sourcesLab) kind(kind string) error {
+func (s *sourcesLab) killRepeatedly(kind string) error {
 	var again []int64
 	var took []time.Duration
 	for round := 0; len(again) < s.count; round++ {
@@ -125,7 +125,7 @@ func (s *sourcesLab) kind(kind string) error {
 
 // once replicates a new disk and kills a process midway. It returns the cost and the victim.
 func (s *sourcesLab) once(kind string, aim float64) (k kill, killed string, err error) {
-	file, name, err := s.held()
+	file, name, err := s.publishToSources()
 	if err != nil {
 		return k, "", err
 	}

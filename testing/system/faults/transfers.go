@@ -56,7 +56,7 @@ func (l *lab) transfers(kinds []string) (err error) {
 		return err
 	}
 	for _, k := range kinds {
-		if err := t.kind(k); err != nil {
+		if err := t.killRepeatedly(k); err != nil {
 			return fmt.Errorf("kind %s: %w", k, err)
 		}
 	}
@@ -137,9 +137,9 @@ type kill struct {
 	again int64   // stored bytes that were sent twice
 }
 
-// kind kills one kind of process at random moments, the requested number of times. A round is repeated if the process
+// killRepeatedly kills one kind of process at random moments, the requested number of times. A round is repeated if the process
 // died when the transfer was nearly complete.
-func (t *transferLab) kind(kind string) error {
+func (t *transferLab) killRepeatedly(kind string) error {
 	victim := victims[kind]
 	var again []int64
 	var took []time.Duration

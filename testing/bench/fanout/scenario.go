@@ -26,11 +26,11 @@ const (
 	killAt, joinAt = 0.3, 0.5
 )
 
-// patience is the timeout of a scenario, as a multiple of the transfer time on one link. One minute is added.
-const patience = 20
+// timeoutFactor is the timeout of a scenario, as a multiple of the transfer time on one link. One minute is added.
+const timeoutFactor = 20
 
-// story is one scenario, in which a new image is replicated from the origin to some regions.
-type story struct {
+// scenarioRun is one scenario, in which a new image is replicated from the origin to some regions.
+type scenarioRun struct {
 	Name   string             `json:"name"`
 	Copy   int64              `json:"imageBytes"`
 	Asked  map[string]float64 `json:"asked"` // seconds from the beginning at which a region became a target
@@ -46,7 +46,7 @@ type story struct {
 }
 
 // sent returns the bytes that a region sent before the killed region was restarted, or in total if none was.
-func (s *story) sent(region int) int64 {
+func (s *scenarioRun) sent(region int) int64 {
 	steps := s.Links[region].Sent
 	if s.Restart > 0 {
 		steps = steps[:min(len(steps), int(s.Restart/s.Step))]
@@ -55,26 +55,26 @@ func (s *story) sent(region int) int64 {
 }
 
 // took returns how long a region's replication took, in seconds.
-func (s *story) took(region string) float64 { return s.Done[region] - s.Asked[region] }
+func (s *scenarioRun) took(region string) float64 { return s.Done[region] - s.Asked[region] }
 
-func (s *story) event(format string, args ...any) {
+func (s *scenarioRun) event(format string, args ...any) {
 	text := fmt.Sprintf("%5.1f s: ", time.Since(s.began).Seconds()) + fmt.Sprintf(format, args...)
 	fmt.Println("   " + text)
 	s.Events = append(s.Events, text)
 }
 
-func (b *bench) scenarios(ctx context.Context, only string) ([]*story, error) {
+func (b *bench) scenarios(ctx context.Context, only string) ([]*scenarioRun, error) {
 	all := []struct {
 		name string
-		run  func(context.Context, *story) error
+		run  func(context.Context, *scenarioRun) error
 	}{{"single", b.single}, {"fanout", b.fanout}, {"churn", b.churn}}
-	var done []*story
+	var done []*scenarioRun
 	for i, one := range all {
 		if i > 0 && !slices.Contains(strings.Split(only, ","), one.name) {
 			continue
 		}
-		s := &story{Name: one.name, Asked: map[string]float64{}, Done: map[string]float64{}}
-		if err := b.tell(ctx, i+1, s, one.run); err != nil {
+		s := &scenarioRun{Name: one.name, Asked: map[string]float64{}, Done: map[string]float64{}}
+		if err := b.runScenario(ctx, i+1, s, one.run); err != nil {
 			return nil, fmt.Errorf("%s: %w", one.name, err)
 		}
 		done = append(done, s)
@@ -82,11 +82,11 @@ func (b *bench) scenarios(ctx context.Context, only string) ([]*story, error) {
 	return done, nil
 }
 
-// tell publishes a new image in the origin and samples the links while run executes.
-func (b *bench) tell(ctx context.Context, number int, s *story, run func(context.Context, *story) error) error {
+// runScenario publishes a new image in the origin and samples the links while run executes.
+func (b *bench) runScenario(ctx context.Context, number int, s *scenarioRun, run func(context.Context, *scenarioRun) error) error {
 	s.Copy = int64(b.MiB) << 20
 	ideal := time.Duration(float64(s.Copy) * 8 / float64(b.RateMbit) / 1e6 * float64(time.Second))
-	ctx, cancel := context.WithTimeout(ctx, patience*ideal+time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, timeoutFactor*ideal+time.Minute)
 	defer cancel()
 	file := filepath.Join(b.dir, "disk.raw")
 	if err := disks.Random(file, s.Copy, b.Seed+uint64(number)); err != nil {
@@ -116,7 +116,7 @@ func (b *bench) tell(ctx context.Context, number int, s *story, run func(context
 }
 
 // target adds regions to the targets of the scenario's version.
-func (b *bench) target(ctx context.Context, s *story, regions ...string) error {
+func (b *bench) target(ctx context.Context, s *scenarioRun, regions ...string) error {
 	for _, r := range regions {
 		s.Asked[r] = time.Since(s.began).Seconds()
 	}
@@ -131,7 +131,7 @@ func (b *bench) target(ctx context.Context, s *story, regions ...string) error {
 }
 
 // wait waits for regions to complete and records the times.
-func (b *bench) wait(ctx context.Context, s *story, each func(v1.VersionStatus) error, regions ...string) error {
+func (b *bench) wait(ctx context.Context, s *scenarioRun, each func(v1.VersionStatus) error, regions ...string) error {
 	done, err := b.c.Completed(ctx, origin, s.version, regions, each)
 	for _, r := range slices.SortedFunc(maps.Keys(done), func(a, b string) int { return done[a].Compare(done[b]) }) {
 		if _, known := s.Done[r]; !known && r != origin {
@@ -144,7 +144,7 @@ func (b *bench) wait(ctx context.Context, s *story, each func(v1.VersionStatus) 
 }
 
 // single is the baseline: replication to one region.
-func (b *bench) single(ctx context.Context, s *story) error {
+func (b *bench) single(ctx context.Context, s *scenarioRun) error {
 	if err := b.target(ctx, s, targets[0]); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (b *bench) single(ctx context.Context, s *story) error {
 }
 
 // fanout replicates to four regions at once.
-func (b *bench) fanout(ctx context.Context, s *story) error {
+func (b *bench) fanout(ctx context.Context, s *scenarioRun) error {
 	if err := b.target(ctx, s, targets...); err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (b *bench) fanout(ctx context.Context, s *story) error {
 
 // churn replicates to three regions, kills one of them and adds a fourth later. The killed region is restarted when the
 // others have completed.
-func (b *bench) churn(ctx context.Context, s *story) error {
+func (b *bench) churn(ctx context.Context, s *scenarioRun) error {
 	start, err := b.received()
 	if err != nil {
 		return err

@@ -17,9 +17,9 @@ import (
 )
 
 // The test limits, pauses and resumes a running replication, and observes it from a third region.
-func TestSteering(t *testing.T) {
+func TestLimitAndPauseReplication(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	dir := t.TempDir()
 	one := image(t, filepath.Join(dir, "one"), 96, seeded.Seed(t))
 	const version = "g/i/1.0.0"
@@ -115,7 +115,7 @@ func TestSteering(t *testing.T) {
 // growing waits for two events that report progress in a region.
 func growing(t *testing.T, u user, version, region string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, loggia, "status", "--watch", version, "--output", "json")
 	cmd.Env = u.env

@@ -32,7 +32,7 @@ var mishaps = []mishap{
 	{"changes its address", changeAddress, func(c *cluster, m *machine, _ int) { c.start(m); c.waitForAddresses() }},
 	{"and all others change their addresses", changeAllAddresses, startWithOneSeed},
 	{"has a store that fails", func(c *cluster, m *machine, n int) {
-		c.regions[m.region].store.Add(faults.Rule{Err: badDays[n%len(badDays)], Late: n >= 50})
+		c.regions[m.region].store.Add(faults.Rule{Err: storeErrors[n%len(storeErrors)], Late: n >= 50})
 	}, mendStore},
 	{"has a store that is slow", func(c *cluster, m *machine, n int) {
 		c.regions[m.region].store.Add(faults.Rule{Delay: time.Duration(n%10) * time.Second})
@@ -46,8 +46,8 @@ func (c *cluster) beside(m *machine, n int) *machine {
 	return c.nodes[(slices.Index(c.nodes, m)+1+n%max(1, len(c.nodes)-1))%len(c.nodes)]
 }
 
-// trouble injects faults one at a time, and repairs each after a while.
-func (c *cluster) trouble(r *rand.Rand, times int) {
+// injectFaults injects faults one at a time, and repairs each after a while.
+func (c *cluster) injectFaults(r *rand.Rand, times int) {
 	for range times {
 		<-time.After(time.Duration(r.IntN(300)) * time.Second)
 		one, lasts, m, n := c.nodes[r.IntN(len(c.nodes))], time.Duration(1+r.IntN(120))*time.Second, mishaps[r.IntN(len(mishaps))], r.IntN(100)
@@ -58,8 +58,8 @@ func (c *cluster) trouble(r *rand.Rand, times int) {
 	}
 }
 
-// badDays are the errors that a failing store can return for every call.
-var badDays = []error{blobstore.ErrUnavailable, blobstore.ErrThrottled, blobstore.ErrForbidden, blobstore.ErrFull}
+// storeErrors are the errors that a failing store can return for every call.
+var storeErrors = []error{blobstore.ErrUnavailable, blobstore.ErrThrottled, blobstore.ErrForbidden, blobstore.ErrFull}
 
 // kill simulates SIGKILL. The node's earlier writes remain, and its later actions have no visible effect.
 func (c *cluster) kill(m *machine) {

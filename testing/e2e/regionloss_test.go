@@ -14,9 +14,9 @@ import (
 )
 
 // The test kills a version's home region with SIGKILL and checks that the others keep working.
-func TestLoss(t *testing.T) {
+func TestRegionLoss(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, nil)
+	s := startServers(t, []string{"a", "b", "c"}, nil)
 	dir := t.TempDir()
 	n := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one"), 16, n)
@@ -31,7 +31,7 @@ func TestLoss(t *testing.T) {
 		began := time.Now()
 		s.at("b").ok(t, "gallery", "create", "after")
 		// Failover time is not checked, because the machine may be busy. cluster/consensus measures it in virtual time.
-		if took := time.Since(began); took > patience {
+		if took := time.Since(began); took > waitTimeout {
 			t.Errorf("the write took %v", took)
 		}
 	})
@@ -74,7 +74,7 @@ func planned(t *testing.T, s *servers) {
 	s.daemons[first].stop(t)
 	began := time.Now()
 	s.at(other).ok(t, "gallery", "create", "handed")
-	if took := time.Since(began); took > patience/2 {
+	if took := time.Since(began); took > waitTimeout/2 {
 		t.Errorf("a write after a planned stop took %v", took)
 	}
 	if next := s.leader(t, other); next == first {
@@ -105,10 +105,10 @@ func leaderless(t *testing.T, s *servers, dir, one, two string) {
 	r := s.at("c").run(t, "publish", one, "g/i/3.0.0")
 	r.failed(7, "leader", "nothing was sent")
 	s.at("c").fails(t, 7, []string{"leader"}, "gallery", "create", "alone")
-	if a := s.ask(t, "GET", s.address("c")+"/v1/galleries?consistency=strong", s.vars["LOGGIA_TOKEN"], nil); a.status != 503 {
+	if a := s.sendRequest(t, "GET", s.address("c")+"/v1/galleries?consistency=strong", s.vars["LOGGIA_TOKEN"], nil); a.status != 503 {
 		t.Errorf("a strong read without a leader: %d %s", a.status, a.body)
 	}
-	if a := s.ask(t, "GET", s.address("c")+"/readyz", "", nil); a.status != 503 || !strings.Contains(a.body, "leader") {
+	if a := s.sendRequest(t, "GET", s.address("c")+"/readyz", "", nil); a.status != 503 || !strings.Contains(a.body, "leader") {
 		t.Errorf("ready without a leader: %d %s", a.status, a.body)
 	}
 	eventually(t, "a gallery to be read no longer than it allows", func() error {

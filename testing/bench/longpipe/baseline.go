@@ -21,13 +21,13 @@ const (
 
 // rig measures the throughput of the simulated high-latency link itself.
 func (b *bench) rig(ctx context.Context) error {
-	f, err := b.alone(ctx, b.Far, b.Streams, int64(b.MiB)<<20)
+	f, err := b.plainTCP(ctx, b.Far, b.Streams, int64(b.MiB)<<20)
 	b.AtLeast("the rig alone: share of the line in its best "+window.String(), f.best(b.RateMbit), 0.95, "")
 	return err
 }
 
-// alone sends bytes over a link in plain TCP streams, which gives a lower bound for the replication time.
-func (b *bench) alone(ctx context.Context, rtt time.Duration, n int, bytes int64) (f flow, err error) {
+// plainTCP sends bytes over a link in plain TCP streams, which gives a lower bound for the replication time.
+func (b *bench) plainTCP(ctx context.Context, rtt time.Duration, n int, bytes int64) (f flow, err error) {
 	lab, err := netlab.New(netlab.Options{Regions: []string{near, far}, RTT: rtt, RateMbit: b.RateMbit, TCPBuffer: b.Buffer})
 	if err != nil {
 		return f, err

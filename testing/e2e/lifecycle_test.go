@@ -11,9 +11,9 @@ import (
 	"loggia/testing/harness/seeded"
 )
 
-// TestStory publishes every format, replicates, pulls anywhere and deletes, on one development cluster.
-func TestStory(t *testing.T) {
-	c := develop(t, "a,b,c")
+// TestVersionLifeCycle publishes every format, replicates, pulls anywhere and deletes, on one development cluster.
+func TestVersionLifeCycle(t *testing.T) {
+	c := startDev(t, "a,b,c")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one.raw"), 24, s)

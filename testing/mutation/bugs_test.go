@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestBugsFit: each bug finds its place in the program as it is, and what comes out can be parsed.
-func TestBugsFit(t *testing.T) {
+// TestBugsApplyToCurrentCode: each bug finds its place in the program as it is, and what comes out can be parsed.
+func TestBugsApplyToCurrentCode(t *testing.T) {
 	if len(bugs) < 25 {
 		t.Errorf("%d bugs, want 25 at least", len(bugs))
 	}
@@ -17,7 +17,7 @@ func TestBugsFit(t *testing.T) {
 			t.Errorf("two bugs are called %q", b.name)
 		}
 		names[b.name] = true
-		source, err := b.broken("../..")
+		source, err := b.mutatedSource("../..")
 		if err != nil {
 			t.Errorf("%s: %v", b.name, err)
 			continue

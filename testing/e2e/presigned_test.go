@@ -33,12 +33,12 @@ func bucket(t *testing.T, kind s3servers.Kind, links string) string {
 }
 
 // Replication reads directly from real S3 servers, unless a bandwidth limit applies or the configuration disables it.
-func TestCopyByLinks(t *testing.T) {
+func TestReplicateWithPresignedURLs(t *testing.T) {
 	t.Parallel()
-	s := federate(t, []string{"a", "b", "c"}, map[string]string{"a": bucket(t, s3servers.VersityGW, "all"), "b": bucket(t, s3servers.MinIO, "clients")})
+	s := startServers(t, []string{"a", "b", "c"}, map[string]string{"a": bucket(t, s3servers.VersityGW, "all"), "b": bucket(t, s3servers.MinIO, "clients")})
 	linked := func(region string) float64 {
 		t.Helper()
-		a := s.ask(t, http.MethodGet, s.address(region)+"/metrics", s.vars["LOGGIA_TOKEN"], nil)
+		a := s.sendRequest(t, http.MethodGet, s.address(region)+"/metrics", s.vars["LOGGIA_TOKEN"], nil)
 		m := linkedBytes.FindStringSubmatch(string(a.body))
 		if m == nil {
 			t.Fatalf("metrics of region %s: %d without the count", region, a.status)
@@ -98,10 +98,10 @@ var linkedBytes = regexp.MustCompile(`(?m)^loggia_frames_linked_bytes_total ([0-
 
 // A pull reads directly from real S3 servers. A directory store has no presigned URLs, so all its data comes through
 // the node.
-func TestPullByLinks(t *testing.T) {
+func TestPullWithPresignedURLs(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s := federate(t, []string{"a", "b", "c"}, map[string]string{"b": bucket(t, s3servers.VersityGW, "all"), "c": bucket(t, s3servers.MinIO, "clients")})
+	s := startServers(t, []string{"a", "b", "c"}, map[string]string{"b": bucket(t, s3servers.VersityGW, "all"), "c": bucket(t, s3servers.MinIO, "clients")})
 	n := seeded.Seed(t)
 	one, two := image(t, filepath.Join(dir, "one"), 24, n), image(t, filepath.Join(dir, "two"), 24, n+1)
 	s.ok(t, "publish", one, "g/i/1.0.0", "--regions", "a,b,c")
@@ -153,7 +153,7 @@ func TestPullByLinks(t *testing.T) {
 	t.Run("who may not", func(t *testing.T) {
 		for token, want := range map[string]int{"": http.StatusUnauthorized, s.vars["LOGGIA_TOKEN"]: http.StatusBadRequest} {
 			path := s.address("b") + "/v1/galleries/g/images/i/versions/1.0.0/disks/os/links"
-			if a := s.ask(t, http.MethodPost, path, token, []byte("no stream")); a.status != want {
+			if a := s.sendRequest(t, http.MethodPost, path, token, []byte("no stream")); a.status != want {
 				t.Errorf("got %d %s, want %d", a.status, a.body, want)
 			}
 		}

@@ -34,9 +34,9 @@ var routes = []string{
 	"GET /", "GET /v1", "GET /v3/status", "GET /debug/pprof/", "GET /peer", "POST /v1/forward", "TRACE /v1/status", "GET /v1/join", "PUT /livez",
 }
 
-// TestHostile sends malformed requests that Loggia's clients never send.
-func TestHostile(t *testing.T) {
-	c := develop(t, "a")
+// TestMalformedRequests sends malformed requests that Loggia's clients never send.
+func TestMalformedRequests(t *testing.T) {
+	c := startDev(t, "a")
 	base, token := c.address("a"), c.vars["LOGGIA_TOKEN"]
 	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 8, 3), "g/i/1.0.0")
 	before := c.ok(t, "version", "show", "g/i/1.0.0", "--output", "json")
@@ -46,17 +46,17 @@ func TestHostile(t *testing.T) {
 		for _, route := range routes {
 			method, path, _ := strings.Cut(route, " ")
 			for _, bad := range []string{"", "nonsense"} {
-				if a := c.ask(t, method, base+path, bad, []byte("{}")); a.status != http.StatusUnauthorized || a.fault.Code == "" {
+				if a := c.sendRequest(t, method, base+path, bad, []byte("{}")); a.status != http.StatusUnauthorized || a.fault.Code == "" {
 					t.Errorf("%s with token %q: %d %s", route, bad, a.status, a.body)
 				}
 			}
 		}
 		for _, path := range []string{"/livez", "/readyz"} {
-			if a := c.ask(t, "GET", base+path, "", nil); a.status != http.StatusOK {
+			if a := c.sendRequest(t, "GET", base+path, "", nil); a.status != http.StatusOK {
 				t.Errorf("%s: %d %s", path, a.status, a.body)
 			}
 		}
-		if a := c.ask(t, "POST", base+"/v1/join", "", []byte(`{"token":"x"}`)); a.status/100 != 4 || strings.Contains(a.body, "PRIVATE") {
+		if a := c.sendRequest(t, "POST", base+"/v1/join", "", []byte(`{"token":"x"}`)); a.status/100 != 4 || strings.Contains(a.body, "PRIVATE") {
 			t.Errorf("join with a forged token: %d %s", a.status, a.body)
 		}
 	})
@@ -67,7 +67,7 @@ func TestHostile(t *testing.T) {
 			"POST /v1/galleries/g": 405, "DELETE /v1/status": 405, "PATCH /v1/tokens": 405, "DELETE /v1/galleries": 405,
 		} {
 			method, path, _ := strings.Cut(route, " ")
-			if a := c.ask(t, method, base+path, token, nil); a.status != want {
+			if a := c.sendRequest(t, method, base+path, token, nil); a.status != want {
 				t.Errorf("%s: %d, want %d: %s", route, a.status, want, a.body)
 			} else if want == 404 && a.fault.Code == "" {
 				t.Errorf("%s: the error is not in the API's form: %s", route, a.body)
@@ -96,7 +96,7 @@ func TestHostile(t *testing.T) {
 			{"-1/frames", nil, 400},
 			{"x/frames", nil, 400},
 		} {
-			if a := c.ask(t, "POST", path+bad.route, token, bad.body); a.status != bad.want {
+			if a := c.sendRequest(t, "POST", path+bad.route, token, bad.body); a.status != bad.want {
 				t.Errorf("%s with %d bytes: %d, want %d: %.200s", bad.route, len(bad.body), a.status, bad.want, a.body)
 			}
 		}
@@ -167,7 +167,7 @@ func bodies(t *testing.T, c *cluster) {
 		{"GET", "/v1/galleries?consistency=maybe", ``, "consistency"},
 		{"GET", "/v1/galleries/g/images/i/versions/latest?region=-", ``, ""},
 	} {
-		a := c.ask(t, bad.method, base+bad.path, token, []byte(bad.body))
+		a := c.sendRequest(t, bad.method, base+bad.path, token, []byte(bad.body))
 		if a.status != http.StatusBadRequest || a.fault.Message == "" {
 			t.Errorf("%s %s %.60s: %d %.300s", bad.method, bad.path, bad.body, a.status, a.body)
 			continue
@@ -177,11 +177,11 @@ func bodies(t *testing.T, c *cluster) {
 		}
 	}
 	large := []byte(`{"description":"` + strings.Repeat("x", 2*mib) + `"}`)
-	if a := c.ask(t, "PUT", base+"/v1/galleries/new", token, large); a.status/100 != 4 || a.fault.Target != "body" {
+	if a := c.sendRequest(t, "PUT", base+"/v1/galleries/new", token, large); a.status/100 != 4 || a.fault.Target != "body" {
 		t.Errorf("a body of 2 MiB: %d %s", a.status, a.body)
 	}
 	for _, header := range [][2]string{{"If-Match", `"nonsense"`}, {"If-Match", "999999"}} {
-		a := c.ask(t, "PATCH", base+"/v1/galleries/g/images/i/versions/1.0.0", token, []byte(`{"replicaCount":2}`), header[0], header[1])
+		a := c.sendRequest(t, "PATCH", base+"/v1/galleries/g/images/i/versions/1.0.0", token, []byte(`{"replicaCount":2}`), header[0], header[1])
 		if a.status != http.StatusPreconditionFailed {
 			t.Errorf("%v: %d %s", header, a.status, a.body)
 		}
@@ -194,7 +194,7 @@ func uploads(t *testing.T, c *cluster) {
 	id := uuid.NewString()
 	expect := func(want int, method, path, body string) answer {
 		t.Helper()
-		a := c.ask(t, method, base+path, token, []byte(body))
+		a := c.sendRequest(t, method, base+path, token, []byte(body))
 		if a.status != want {
 			t.Errorf("%s %s: %d, want %d: %.300s", method, path, a.status, want, a.body)
 		}
@@ -217,15 +217,15 @@ func uploads(t *testing.T, c *cluster) {
 			t.Errorf("worker %s: %q does not name the field", worker, a.fault.Message)
 		}
 	}
-	if a := c.ask(t, "POST", base+"/"+id+"/commit", token, []byte(`{"root":"00"}`)); a.status/100 != 4 {
+	if a := c.sendRequest(t, "POST", base+"/"+id+"/commit", token, []byte(`{"root":"00"}`)); a.status/100 != 4 {
 		t.Errorf("commit of a wrong root: %d %s", a.status, a.body)
 	}
 	root := strings.Repeat("ab", 32)
-	if a := c.ask(t, "POST", base+"/"+id+"/commit", token, []byte(fmt.Sprintf(`{"root":%q}`, root))); a.status/100 != 4 {
+	if a := c.sendRequest(t, "POST", base+"/"+id+"/commit", token, []byte(fmt.Sprintf(`{"root":%q}`, root))); a.status/100 != 4 {
 		t.Errorf("commit of a root whose disk was not sent: %d %s", a.status, a.body)
 	}
 	expect(204, "DELETE", "/"+id, "")
-	if a := c.ask(t, "POST", base+"/"+id+"/batches", token, []byte("x")); a.status/100 != 4 {
+	if a := c.sendRequest(t, "POST", base+"/"+id+"/batches", token, []byte("x")); a.status/100 != 4 {
 		t.Errorf("a batch for an abandoned upload: %d %s", a.status, a.body)
 	}
 }

@@ -31,10 +31,10 @@ type pair struct {
 func newPair(t *testing.T) *pair {
 	t.Helper()
 	srv := s3servers.Start(t, s3servers.VersityGW)
-	line, url := shutAfter(t, srv.Endpoint, plenty, -1)
+	line, url := startGate(t, srv.Endpoint, unlimitedBudget, -1)
 	store := fmt.Sprintf("- {name: main, kind: s3, s3: {endpoint: '%s', bucket: %s, region: %s, style: path, ca_file: %s, access_key: %s, secret_key: %s}}",
 		url, srv.NewBucket(t), srv.Region, srv.CAFile, srv.AccessKey, srv.SecretKey)
-	s := federate(t, []string{"a", "b", "c"}, map[string]string{"b": store})
+	s := startServers(t, []string{"a", "b", "c"}, map[string]string{"b": store})
 	nodes := map[string]*daemon{nodeID(t, s, "b"): s.daemons["b"]}
 	config, address := s.second(t, "b", store)
 	two := start(t, filepath.Join(s.home("b"), "log2"), "server", "--config", config)
@@ -47,7 +47,7 @@ func newPair(t *testing.T) *pair {
 		if r := b2.run(t, "status"); r.code != 0 {
 			return errors.New(r.err)
 		}
-		if a := s.ask(t, "GET", address+"/readyz", "", nil); a.status != 200 {
+		if a := s.sendRequest(t, "GET", address+"/readyz", "", nil); a.status != 200 {
 			return errors.New(a.body)
 		}
 		return nil
@@ -58,7 +58,7 @@ func newPair(t *testing.T) *pair {
 
 // The test suspends the node that is receiving an upload. The other node takes over and finishes it. The first node and
 // its client then resume, unaware of the takeover.
-func TestPausedHolder(t *testing.T) {
+func TestUploadTakeoverFromSuspendedNode(t *testing.T) {
 	t.Parallel()
 	p := newPair(t)
 	dir := t.TempDir()
@@ -96,7 +96,7 @@ func TestPausedHolder(t *testing.T) {
 	select {
 	case err := <-ended: // it may report that the version already exists
 		t.Logf("the first client: %v\n%s", err, &said)
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Error("the first client did not end")
 		_ = first.Process.Kill()
 	}

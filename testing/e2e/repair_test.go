@@ -15,8 +15,8 @@ import (
 
 // The test damages both replicas of a version, and its status must report that. Each region still has what the other
 // lacks, so both replicas are repaired from the remaining data.
-func TestWhatIsLeftOfLostCopies(t *testing.T) {
-	c := develop(t, "a,b", "--checks-period", "0")
+func TestRepairFromTwoDamagedReplicas(t *testing.T) {
+	c := startDev(t, "a,b", "--checks-period", "0")
 	dir := t.TempDir()
 	n := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one"), 16, n)
@@ -77,8 +77,8 @@ func remove(t *testing.T, path string) {
 }
 
 // A store that lost its identity object must be recognized as the same store, with all its data.
-func TestAStoreWithoutItsIdentity(t *testing.T) {
-	s := federate(t, []string{"a"}, nil)
+func TestStoreWithoutIdentityObject(t *testing.T) {
+	s := startServers(t, []string{"a"}, nil)
 	dir := t.TempDir()
 	file := image(t, filepath.Join(dir, "one"), 8, seeded.Seed(t))
 	s.ok(t, "publish", file, "g/i/1.0.0")
