@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// check returns a sentence for each broken rule, sorted.
+// check returns a sorted list of messages, one for each broken rule.
 func check(all map[string]pkg) []string {
 	var faults []string
 	for _, p := range all {
@@ -30,12 +30,12 @@ func check(all map[string]pkg) []string {
 	return slices.Compact(faults)
 }
 
-// level returns a room's place in layers, 0 outermost, or -1.
+// level returns the index of a directory in layers, where 0 is the outermost, or -1.
 func level(relPath string) int {
 	return slices.IndexFunc(layers, func(dirs []string) bool { return in(relPath, dirs) })
 }
 
-// checkLayer says what is wrong with an import's direction.
+// checkLayer returns why an import violates the layering, or "".
 func checkLayer(p pkg, imported string) string {
 	relPath, ok := strings.CutPrefix(imported, module)
 	if !ok || forTests(relPath) {
@@ -58,7 +58,7 @@ func top(relPath string) string {
 	return first
 }
 
-// checkOwner says why a library is not for the package.
+// checkOwner returns why the package may not import a library, or "".
 func checkOwner(p pkg, imported string) string {
 	for _, o := range owners {
 		if in(imported, []string{o.library}) && !in(p.relPath(), o.dirs) {
@@ -68,7 +68,7 @@ func checkOwner(p pkg, imported string) string {
 	return ""
 }
 
-// banned lists what the package, or for deep bans one that it reaches, may not import.
+// banned lists the package's forbidden imports. For deep bans, it includes those of its dependencies.
 func banned(all map[string]pkg, p pkg) []string {
 	var faults []string
 	for _, b := range bans {

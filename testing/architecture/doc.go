@@ -1,3 +1,3 @@
-// Package architecture holds the shape of the code: which room may import which, and the rules that a
-// compiler does not know.
+// Package architecture enforces the structure of the code: which package may import which, and other rules that the
+// compiler does not check.
 package architecture

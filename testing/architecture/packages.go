@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// module is the start of our import paths.
+// module is the prefix of Loggia's import paths.
 const module = "loggia/"
 
-// pkg is what `go list` says of a package.
+// pkg is the output of `go list` for one package.
 type pkg struct {
 	ImportPath   string
 	Dir          string
@@ -24,7 +24,7 @@ type pkg struct {
 	XTestGoFiles []string
 }
 
-// list returns the packages of the module that stands in or above dir.
+// list returns the packages of the module that contains dir.
 func list(dir string) (map[string]pkg, error) {
 	cmd := exec.Command("go", "list", "-e", "-tags=full,clients,devices,realimages",
 		"-json=ImportPath,Dir,Doc,Imports,GoFiles,TestGoFiles,XTestGoFiles", module+"...")
@@ -53,17 +53,17 @@ func decode(r io.Reader) (map[string]pkg, error) {
 	}
 }
 
-// relPath is the package's place in the repository.
+// relPath returns the package's directory, relative to the repository.
 func (p pkg) relPath() string { return strings.TrimPrefix(p.ImportPath, module) }
 
-// in says whether path is one of tops, or below one.
+// in reports whether path is one of tops, or below one.
 func in(path string, tops []string) bool {
 	return slices.ContainsFunc(tops, func(top string) bool {
 		return path == top || strings.HasPrefix(path, top+"/")
 	})
 }
 
-// reach returns the packages of ours that p imports, directly or not, and p.
+// reach returns p and the packages of this module that it imports, directly or indirectly.
 func reach(all map[string]pkg, p pkg) []pkg {
 	seen := map[string]bool{p.ImportPath: true}
 	found := []pkg{p}

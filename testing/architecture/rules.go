@@ -2,30 +2,29 @@ package architecture
 
 import "strings"
 
-// layers are the top-level rooms from the outside in. A room imports only rooms that stand below
-// it; rooms of one line do not know each other.
+// layers lists the top-level directories, outermost first. A package may import only from its own and lower layers.
 var layers = [][]string{
 	{"cmd"},        // commands and their workflows
-	{"node"},       // assembly: the only place that knows all the parts
-	{"api"},        // surfaces: they ask for what they need through interfaces
-	{"web"},        // the embedded page
-	{"cluster"},    // carries commands; what they mean is below
-	{"fsm"},        // what the log means
-	{"transfer"},   // large content between two stores
+	{"node"},       // wires all the parts together
+	{"api"},        // HTTP APIs, which reach the node through interfaces
+	{"web"},        // the embedded console
+	{"cluster"},    // replicates commands without interpreting them
+	{"fsm"},        // the replicated state machine
+	{"transfer"},   // moves disk content between stores
 	{"blobstore"},  // objects of one store
-	{"gallery"},    // words and rules of the domain
+	{"gallery"},    // domain types and rules
 	{"diskformat"}, // guest bytes of disk files
-	{"internal"},   // leaves that know nothing of Loggia
+	{"internal"},   // general-purpose libraries
 }
 
-// owner is a library that few rooms may import.
+// owner restricts a library to a few directories.
 type owner struct {
 	library string
 	dirs    []string
 	reason  string
 }
 
-// owners lists libraries with the rooms (and all below them) that may import them.
+// owners lists libraries with the directories that may import them, including subdirectories.
 var owners = []owner{
 	{"github.com/hashicorp/raft", []string{"cluster/consensus"}, "its traps are handled in one place"},
 	{"github.com/hashicorp/raft-boltdb/v2", []string{"cluster/consensus"}, "it is used only behind our checking decorator"},
@@ -45,15 +44,15 @@ var owners = []owner{
 	{"go.yaml.in/yaml/v3", []string{"node/config", "cmd/loggia/internal"}, "files are read by the configuration and printed by the command"},
 }
 
-// ban keeps packages out of rooms. It holds for what the rooms import of ours, too, where deep is set.
+// ban forbids imports in some directories. With deep, it also covers their dependencies within this module.
 type ban struct {
 	dirs     []string
-	packages []string // each with all below it
+	packages []string // including subpackages
 	deep     bool
 	reason   string
 }
 
-// impure is what a pure function has no business with.
+// impure lists the packages that deterministic code must not use.
 var impure = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "crypto/rand", "github.com/google/uuid", "log"}
 
 var bans = []ban{
@@ -67,11 +66,11 @@ var bans = []ban{
 	{[]string{"diskformat"}, []string{"net", "os/exec"}, true, "images are hostile: only our bounded parsers look at them"},
 }
 
-// tests are the rooms that are never shipped. So are helpers of one package, which stand beside it
-// and are called after it: storetest, servetest.
+// tests lists the directories that are never shipped. Test helper packages such as storetest and servetest, which are
+// next to the package that they support, are not shipped either.
 var tests = []string{"testing", "scripts"}
 
-// forTests says whether a room is never shipped.
+// forTests reports whether a directory is never shipped.
 func forTests(relPath string) bool {
 	return in(relPath, tests) || strings.HasSuffix(relPath, "test")
 }
@@ -79,8 +78,8 @@ func forTests(relPath string) bool {
 // testOnly are other packages that shipped code never imports.
 var testOnly = []string{"testing", "net/http/httptest", "github.com/google/go-cmp"}
 
-// vagueNames are names that say nothing, of packages and files.
+// vagueNames are forbidden as names of packages and files.
 var vagueNames = []string{"util", "utils", "common", "helper", "helpers", "misc"}
 
-// reservedNames are further names that no package has: they say nothing, or every reader thinks of another.
+// reservedNames are forbidden as package names, because they are vague or clash with well-known packages.
 var reservedNames = []string{"types", "errors", "testing"}

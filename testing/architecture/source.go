@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// clock are the functions of package time that read a clock or wait for one.
+// clock lists the functions of package time that read the clock or wait.
 var clock = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"}
 
-// source returns a sentence for each broken rule in a file of a package.
+// source returns a message for each rule that a file breaks.
 func source(fset *token.FileSet, f *ast.File, relPath string) []string {
 	name := filepath.Base(fset.Position(f.Package).Filename)
 	s := scan{fset: fset, file: relPath + "/" + name, test: strings.HasSuffix(name, "_test.go")}
@@ -28,7 +28,7 @@ func source(fset *token.FileSet, f *ast.File, relPath string) []string {
 	return s.faults
 }
 
-// imported returns the name under which a file knows a package, or "".
+// imported returns the name under which a file imports a package, or "".
 func imported(f *ast.File, path string) string {
 	for _, spec := range f.Imports {
 		if got, err := strconv.Unquote(spec.Path.Value); err != nil || got != path {
@@ -42,13 +42,13 @@ func imported(f *ast.File, path string) string {
 	return ""
 }
 
-// scan looks for calls that a room may not make.
+// scan looks for calls that a package may not make.
 type scan struct {
 	fset                    *token.FileSet
 	file                    string // for messages
 	test, shipped, pure     bool
 	time, synctest, virtual string // names of packages time, synctest and bubble
-	bubble                  bool   // inside a call of bubble.Test, or where one may be around the caller
+	bubble                  bool   // inside a call of bubble.Test, or in a helper that may run in one
 	faults                  []string
 }
 
@@ -67,7 +67,7 @@ func (s *scan) Visit(n ast.Node) ast.Visitor {
 		if s.shipped && n.Recv == nil && n.Name.Name == "init" {
 			s.fault(n.Pos(), "work in init")
 		}
-		// Files that know of bubbles have helpers that are called inside a bubble; tests themselves are not.
+		// In a file that imports bubble, any function but a test may be a helper that runs inside a bubble.
 		s.bubble = (s.virtual != "" || s.synctest != "") && !isTest(n)
 	case *ast.SelectorExpr:
 		s.selector(n)
@@ -84,14 +84,14 @@ func (s *scan) Visit(n ast.Node) ast.Visitor {
 	return s
 }
 
-// isTest says whether go test calls the function.
+// isTest reports whether go test calls the function.
 func isTest(f *ast.FuncDecl) bool {
 	return f.Recv == nil && slices.ContainsFunc([]string{"Test", "Benchmark", "Fuzz"}, func(kind string) bool {
 		return strings.HasPrefix(f.Name.Name, kind)
 	})
 }
 
-// of says whether the selector names something of the package known as name.
+// of reports whether the selector refers to the package imported as name.
 func (s *scan) of(sel *ast.SelectorExpr, name string) bool {
 	id, ok := sel.X.(*ast.Ident)
 	return ok && name != "" && id.Name == name

@@ -1,14 +1,14 @@
 package main
 
-// bug is one place of the program as it is right, and as it would be wrong.
+// bug is a mutation: a piece of correct code and its faulty replacement.
 type bug struct {
 	name  string // what goes wrong
-	rule  string // the invariant that it breaks, where it is one of those
+	rule  string // the invariant that it breaks, if any
 	file  string
-	right string // stands in the file once
+	right string // must occur exactly once in the file
 	wrong string
-	pkg   string // whose tests own the place
-	tests string // as of go test -run
+	pkg   string // the package whose tests must catch it
+	tests string // a pattern for go test -run
 
 	violates string // for the simulation: the start of the failure that it must report
 }
@@ -52,7 +52,7 @@ var bugs = []bug{
 	{name: "a follower's old snapshot is newer than a recovery", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "RecoveryWithoutQuorum",
 		right: "p.Term + leap}", wrong: "p.Term + 1}"},
 
-	// Chunks, packs and copies.
+	// Chunks, packs and replication.
 	{name: "a client's word is taken for what a frame holds", rule: "D3", file: "transfer/intake/frames.go", pkg: "transfer/intake", tests: ".",
 		right: "if got := ids[1+i]; got != ref.ID {", wrong: "if got := ids[1+i]; got.IsZero() {"},
 	{name: "spans are adopted whose base is gone", rule: "D2", file: "transfer/intake/adopt.go", pkg: "transfer/intake", tests: ".",
@@ -79,7 +79,7 @@ var bugs = []bug{
 	{name: "a copy is compared with a disk of another LUN", file: "node/controller/replication/job.go", pkg: "node/controller/replication", tests: "BaseSelection",
 		right: "if d.LUN != version.Disks[at].LUN || d.Disk == disk.ID {", wrong: "if at < 0 || d.Disk == disk.ID {"},
 
-	// Stores and what comes from outside.
+	// Stores and untrusted input.
 	{name: "a short body passes for a whole one", rule: "D10", file: "blobstore/exact.go", pkg: "blobstore/...", tests: "Exact|Short|Suite|Contract|Store",
 		right: "case err == io.EOF && e.left > 0:", wrong: "case err == io.EOF && e.left < 0:"},
 	{name: "a range beyond the object is cut", rule: "D10", file: "blobstore/exact.go", pkg: "blobstore/...", tests: "Exact|Range|Suite|Contract|Store",

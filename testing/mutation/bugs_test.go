@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestBugsApplyToCurrentCode: each bug finds its place in the program as it is, and what comes out can be parsed.
+// Each bug's quoted code must exist, and the mutated file must parse.
 func TestBugsApplyToCurrentCode(t *testing.T) {
 	if len(bugs) < 25 {
 		t.Errorf("%d bugs, want 25 at least", len(bugs))

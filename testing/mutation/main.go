@@ -1,5 +1,5 @@
-// Command planted breaks the program in one place at a time and runs the tests that own the place: a test that does not notice is no test.
-// The bugs stand in a table (bugs.go) and come in by the compiler's overlay, so that no line of the program knows of them.
+// Command mutation injects one bug at a time and runs the tests that cover the code, which must fail. The bugs are
+// listed in bugs.go and applied with the compiler's -overlay flag, so the source files stay unchanged.
 package main
 
 import (
@@ -57,7 +57,8 @@ func run(ctx context.Context, only string) error {
 	return nil
 }
 
-// mutatedSource is the file with the bug in it. The place must be there once: code that moved on takes its bug along.
+// mutatedSource returns the file with the bug applied. The quoted code must occur exactly once, so a change to that
+// code requires an update of the bug.
 func (b *bug) mutatedSource(root string) ([]byte, error) {
 	source, err := os.ReadFile(filepath.Join(root, b.file))
 	if err != nil {
@@ -69,7 +70,7 @@ func (b *bug) mutatedSource(root string) ([]byte, error) {
 	return []byte(strings.Replace(string(source), b.right, b.wrong, 1)), nil
 }
 
-// caught runs the tests that own the place with the bug in it. What does not compile is an error.
+// caught runs the bug's tests with the bug applied, and reports whether they fail. A build failure is an error.
 func (b *bug) caught(ctx context.Context) (bool, error) {
 	dir, err := os.MkdirTemp("", "planted-")
 	if err != nil {
@@ -119,7 +120,7 @@ func (b *bug) caught(ctx context.Context) (bool, error) {
 	return false, fmt.Errorf("the tests did not run:\n%s", out)
 }
 
-// ran says whether any package had a test to run.
+// ran reports whether any package had a test to run.
 func ran(out string) bool {
 	for line := range strings.Lines(out) {
 		if strings.HasPrefix(line, "ok") && !strings.Contains(line, "no tests to run") {
