@@ -44,11 +44,11 @@ func checkLayer(p pkg, imported string) string {
 	from, to := level(p.relPath()), level(relPath)
 	switch {
 	case from < 0:
-		return fmt.Sprintf("room %s has no layer", p.relPath())
+		return fmt.Sprintf("%s has no layer", p.relPath())
 	case to < 0:
-		return fmt.Sprintf("room %s has no layer", relPath)
+		return fmt.Sprintf("%s has no layer", relPath)
 	case from > to:
-		return fmt.Sprintf("%s stands above %s", top(relPath), top(p.relPath()))
+		return fmt.Sprintf("%s is in a layer above %s", top(relPath), top(p.relPath()))
 	}
 	return ""
 }

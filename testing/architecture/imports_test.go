@@ -84,8 +84,8 @@ func TestCheckFinds(t *testing.T) {
 	for name, c := range map[string]struct {
 		from, imports, want string
 	}{
-		"upward":           {"transfer/pack", "loggia/fsm/state", "fsm stands above transfer"},
-		"no layer":         {"transfer/pack", "loggia/misc", "room misc has no layer"},
+		"upward":           {"transfer/pack", "loggia/fsm/state", "fsm is in a layer above transfer"},
+		"no layer":         {"transfer/pack", "loggia/misc", "misc has no layer"},
 		"owned":            {"node/service", "github.com/hashicorp/raft", "only cluster/consensus may"},
 		"owned below":      {"node/service", "github.com/klauspost/compress/zstd", "only transfer/codec may"},
 		"not its namesake": {"node/service", "github.com/hashicorp/raftier", ""},

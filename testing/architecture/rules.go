@@ -26,21 +26,21 @@ type owner struct {
 
 // owners lists libraries with the directories that may import them, including subdirectories.
 var owners = []owner{
-	{"github.com/hashicorp/raft", []string{"cluster/consensus"}, "its traps are handled in one place"},
+	{"github.com/hashicorp/raft", []string{"cluster/consensus"}, "its pitfalls are handled in one place"},
 	{"github.com/hashicorp/raft-boltdb/v2", []string{"cluster/consensus"}, "it is used only behind our checking decorator"},
 	{"go.etcd.io/bbolt", []string{"cluster/consensus"}, "it is the log's file, pinned with raft-boltdb"},
-	{"github.com/hashicorp/memberlist", []string{"cluster/gossip"}, "gossip is a hint: no other room may decide by it"},
-	{"github.com/minio/minio-go/v7", []string{"blobstore/s3"}, "its defaults (retries, checksums, unknown sizes) are not ours"},
+	{"github.com/hashicorp/memberlist", []string{"cluster/gossip"}, "gossip is only a hint, so no other package may base decisions on it"},
+	{"github.com/minio/minio-go/v7", []string{"blobstore/s3"}, "its defaults (retries, checksums, unknown sizes) must be overridden in one place"},
 	{"github.com/klauspost/compress", []string{"transfer/codec"}, "codecs have ids in our formats, and limits on output"},
 	{"github.com/hashicorp/go-memdb", []string{"fsm/state"}, "rows belong to the state: they are read through its views"},
 	{"github.com/fxamacker/cbor/v2", []string{"fsm"}, "one encoding of commands and snapshots, with one set of limits"},
-	{"github.com/go-jose/go-jose/v4", []string{"node/auth/tokens"}, "whoever can make it accept a forged token is the operator: one place holds its algorithms and keys"},
+	{"github.com/go-jose/go-jose/v4", []string{"node/auth/tokens"}, "a forged token grants operator access, so algorithms and keys are handled in one place"},
 	{"github.com/hashicorp/vault/api", []string{"node/data/keyring"}, "only the keyring talks to key providers"},
 	{"github.com/pires/go-proxyproto", []string{"cluster/port"}, "only the port sees a connection before TLS"},
 	{"github.com/ProtonMail/go-crypto", []string{"internal/pgp"}, "one place decides which signatures count"},
-	{"golang.org/x/oauth2", []string{"api/login"}, "a person logs in at one place of the client"},
-	{"github.com/spf13/cobra", []string{"cmd/loggia/internal"}, "flags end at the command"},
-	{"golang.org/x/term", []string{"cmd/loggia/internal"}, "only a command knows of terminals"},
+	{"golang.org/x/oauth2", []string{"api/login"}, "the client has one implementation of user login"},
+	{"github.com/spf13/cobra", []string{"cmd/loggia/internal"}, "only the CLI handles flags"},
+	{"golang.org/x/term", []string{"cmd/loggia/internal"}, "only the CLI uses the terminal"},
 	{"go.yaml.in/yaml/v3", []string{"node/config", "cmd/loggia/internal"}, "files are read by the configuration and printed by the command"},
 }
 
@@ -60,9 +60,9 @@ var bans = []ban{
 	{[]string{"fsm"}, impure, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},
 	{[]string{"gallery"}, impure, true, "rules are pure: they run in apply"},
 	{[]string{"fsm"}, []string{"loggia/transfer", "loggia/blobstore", "loggia/diskformat"}, true, "the machine knows names and digests of content, not content"},
-	{[]string{"transfer"}, []string{"loggia/gallery"}, true, "content has no names: it moves between stores without knowing whose it is"},
+	{[]string{"transfer"}, []string{"loggia/gallery"}, true, "transfers move content by digest, independently of names and owners"},
 	{[]string{"blobstore"}, []string{"loggia/gallery", "loggia/diskformat"}, true, "a store holds objects by key and knows nothing of what they mean"},
-	{[]string{"api"}, []string{"loggia/fsm", "loggia/cluster", "loggia/blobstore", "loggia/diskformat"}, false, "handlers decode, ask one use case through an interface, and encode"},
+	{[]string{"api"}, []string{"loggia/fsm", "loggia/cluster", "loggia/blobstore", "loggia/diskformat"}, false, "handlers decode, call one use case through an interface, and encode"},
 	{[]string{"diskformat"}, []string{"net", "os/exec"}, true, "images are hostile: only our bounded parsers look at them"},
 }
 

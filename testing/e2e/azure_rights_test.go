@@ -154,7 +154,7 @@ func TestAzureRights(t *testing.T) {
 		a.want(204, "", "DELETE", role, nil)
 	})
 
-	t.Run("a role is changed only by who may where it can be assigned", func(t *testing.T) {
+	t.Run("changing a role needs rights on its assignable scopes", func(t *testing.T) {
 		const id = "/providers/Microsoft.Authorization/roleDefinitions/00000000-0000-4000-8000-0000000000dd"
 		role := func(action, scope string) map[string]any {
 			return map[string]any{"properties": map[string]any{"roleName": "Wide", "permissions": []any{map[string]any{"actions": []string{action}}}, "assignableScopes": []string{scope}}}
@@ -168,7 +168,7 @@ func TestAzureRights(t *testing.T) {
 		a.on(t).want(200, "", "DELETE", sub+id, nil)
 	})
 
-	t.Run("an application is no source of a disk", func(t *testing.T) {
+	t.Run("an application cannot be a disk source", func(t *testing.T) {
 		a.on(t).want(400, "InvalidParameter", "PUT", img+"/versions/9.0.0", version(gal+"/applications/i/versions/1.0.0"))
 	})
 
@@ -287,7 +287,7 @@ func TestApplications(t *testing.T) {
 		}
 	})
 
-	t.Run("links that lead nowhere", func(t *testing.T) {
+	t.Run("invalid source URLs", func(t *testing.T) {
 		for i, test := range []struct{ link, reason string }{
 			{packages.URL + "/none", "SourceMissing"}, {strings.Replace(packages.URL, "127.0.0.1", "localhost", 1) + "/x", "SourceForbidden"}, {"http://127.0.0.1:1/x", "SourceForbidden"},
 		} {

@@ -42,7 +42,7 @@ func TestAzureTenants(t *testing.T) {
 	source := map[string]any{"location": "a", "properties": map[string]any{"publishingProfile": map[string]any{"targetRegions": []any{map[string]any{"name": "a"}, map[string]any{"name": "b"}}},
 		"storageProfile": map[string]any{"source": map[string]any{"id": img + "/versions/1.0.0"}}}}
 
-	t.Run("nothing is learnt", func(t *testing.T) {
+	t.Run("tenant isolation", func(t *testing.T) {
 		g := g.on(t)
 		there := g.want(404, "SubscriptionNotFound", "GET", img, nil)
 		not := g.want(404, "SubscriptionNotFound", "GET", "/subscriptions/00000000-0000-4000-8000-000000000000/resourceGroups/rg/providers/Microsoft.Compute/galleries/g/images/i", nil)

@@ -186,7 +186,7 @@ func TestAzure(t *testing.T) {
 	img := gal + "/images/debian"
 	ver := img + "/versions/1.0.0"
 
-	t.Run("places", func(t *testing.T) {
+	t.Run("scopes", func(t *testing.T) {
 		a := *a
 		a.t = t
 		if r := a.want(200, "", "GET", "/subscriptions", nil); !strings.Contains(r.raw, c.vars["LOGGIA_SUBSCRIPTION"]) {

@@ -189,7 +189,7 @@ func TestClients(t *testing.T) {
 		same(t, s.disk, out)
 	})
 	t.Run("errors", func(t *testing.T) { s.story(t, sdk(t), "errors") })
-	t.Run("a region that is cut off", func(t *testing.T) { s.regionDown(t) })
+	t.Run("an unreachable region", func(t *testing.T) { s.regionDown(t) })
 	t.Run("the leader is lost in a poll", func(t *testing.T) { s.lostLeader(t) })
 	t.Run("a store that is full", func(t *testing.T) { s.full(t) })
 	t.Run("no leader", func(t *testing.T) {

@@ -100,7 +100,7 @@ func TestCollect(t *testing.T) {
 		}
 	}
 
-	t.Run("bytes go with their versions", func(t *testing.T) {
+	t.Run("deleted versions are collected", func(t *testing.T) {
 		_, before := c.stored(t, "a")
 		c.ok(t, "version", "delete", "g/i/1.0.0")
 		c.ok(t, "version", "delete", "g/other/1.0.0")
@@ -131,7 +131,7 @@ func TestCollect(t *testing.T) {
 		same(t, out, one)
 	})
 
-	t.Run("what is planted is found and repaired", func(t *testing.T) {
+	t.Run("injected damage is found and repaired", func(t *testing.T) {
 		packs := c.packs(t, "b")
 		if err := os.Remove(packs[0]); err != nil {
 			t.Fatal(err)

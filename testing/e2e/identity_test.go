@@ -74,14 +74,14 @@ func TestIdentity(t *testing.T) {
 			t.Errorf("whoami of the operator: %+v", me)
 		}
 	})
-	t.Run("refusals are alike", func(t *testing.T) {
+	t.Run("login failures are indistinguishable", func(t *testing.T) {
 		wrong, unknown := c.client(t, "a", id, "wrong"), c.client(t, "b", "00000000-0000-4000-8000-000000000000", secret)
 		cut := func(a granted) string { text, _, _ := strings.Cut(a.Description, "Trace ID"); return text }
 		if wrong.status != 401 || unknown.status != 401 || wrong.Error != unknown.Error || cut(wrong) != cut(unknown) {
 			t.Errorf("a wrong secret: %+v, an unknown client: %+v", wrong, unknown)
 		}
 	})
-	t.Run("bootstrap is once", func(t *testing.T) { c.fails(t, 5, nil, "acl", "bootstrap") })
+	t.Run("bootstrap works only once", func(t *testing.T) { c.fails(t, 5, nil, "acl", "bootstrap") })
 	t.Run("a program's roles", func(t *testing.T) { roles(t, c, owner) })
 	t.Run("tokens of principals", func(t *testing.T) { ownedTokens(t, c, owner) })
 	t.Run("stolen keys", func(t *testing.T) {

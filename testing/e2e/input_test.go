@@ -93,7 +93,7 @@ func TestInput(t *testing.T) {
 	})
 
 	t.Run("files", func(t *testing.T) { files(t, c, dir, good) })
-	t.Run("unusual and right", func(t *testing.T) { unusual(t, c, dir, good) })
+	t.Run("unusual but valid input", func(t *testing.T) { unusual(t, c, dir, good) })
 	t.Run("a source that changes", func(t *testing.T) { changing(t, c, dir) })
 
 	t.Run("nothing changed", func(t *testing.T) {

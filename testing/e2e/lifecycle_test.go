@@ -60,7 +60,7 @@ func TestVersionLifeCycle(t *testing.T) {
 		c.fails(t, 3, []string{"has no disk 5"}, "pull", "g/i/1.0.0", "--disk", "5", "-o", filepath.Join(dir, "none"))
 	})
 
-	t.Run("a delta crosses", func(t *testing.T) {
+	t.Run("only changes are transferred", func(t *testing.T) {
 		c.ok(t, "publish", two, "g/i/1.0.1", "--regions", "a,b,c")
 		st := read[v1.VersionStatus](t, c.user, "status", "g/i/1.0.1")
 		for _, r := range st.Regions {

@@ -75,7 +75,7 @@ func TestLogin(t *testing.T) {
 			}
 		}
 	})
-	t.Run("one user, however often", func(t *testing.T) {
+	t.Run("repeated logins create one user", func(t *testing.T) {
 		if code, said := p.byDevice(t, alice, "alice", "allowed"); code != 0 {
 			t.Fatalf("exit %d: %s", code, said)
 		}
@@ -83,7 +83,7 @@ func TestLogin(t *testing.T) {
 			t.Errorf("users %+v, want alice and bob", users)
 		}
 	})
-	t.Run("disabling ends it", func(t *testing.T) {
+	t.Run("disabling a user ends access", func(t *testing.T) {
 		me := read[v1.Identity](t, alice, "whoami")
 		c.ok(t, "acl", "principal", "disable", me.ID)
 		for _, region := range []string{"a", "b"} {
@@ -98,7 +98,7 @@ func TestLogin(t *testing.T) {
 			t.Errorf("a disabled user logs in: exit %d: %s", code, said)
 		}
 	})
-	t.Run("an issuer that is trusted no more", func(t *testing.T) {
+	t.Run("a removed issuer", func(t *testing.T) {
 		c.ok(t, "acl", "issuer", "remove", "corp")
 		eventually(t, "the issuer to be gone in b", func() error {
 			if r := person(t).run(t, "login"); r.code != 3 {

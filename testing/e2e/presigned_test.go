@@ -150,7 +150,7 @@ func TestPullWithPresignedURLs(t *testing.T) {
 	if said := pull(t, "a", "g/i/1.0.0", one); strings.Contains(said, "direct") {
 		t.Errorf("region a, where nobody asked for links: %s", said)
 	}
-	t.Run("who may not", func(t *testing.T) {
+	t.Run("missing permissions", func(t *testing.T) {
 		for token, want := range map[string]int{"": http.StatusUnauthorized, s.vars["LOGGIA_TOKEN"]: http.StatusBadRequest} {
 			path := s.address("b") + "/v1/galleries/g/images/i/versions/1.0.0/disks/os/links"
 			if a := s.sendRequest(t, http.MethodPost, path, token, []byte("no stream")); a.status != want {

@@ -51,7 +51,7 @@ func TestRecovery(t *testing.T) {
 	recover := func(region string, more ...string) []string {
 		return append([]string{"operator", "recover", "--data", filepath.Join(s.home(region), "node")}, more...)
 	}
-	t.Run("what is refused", func(t *testing.T) {
+	t.Run("rejected requests", func(t *testing.T) {
 		d.fails(t, 1, []string{"another process"}, recover("d", "--lost", "a,b,c", "--yes")...) // the node is still running
 		s.daemons["d"].stop(t)
 		d.fails(t, 5, []string{"3 of 5", "still form a quorum"}, recover("d", "--lost", "a,b", "--yes")...)
@@ -131,7 +131,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("%v, %v: the backup holds secrets", st.Mode(), err)
 	}
 	s.ok(t, "publish", two, "g/i/2.0.0") // not in the backup
-	t.Run("who may", func(t *testing.T) {
+	t.Run("permissions", func(t *testing.T) {
 		p := read[v1.Principal](t, s.user, "acl", "principal", "create", "builder", "--secret=false")
 		s.ok(t, "acl", "role", "assign", "Contributor", p.ID, "--scope", "/")
 		builder := s.with("LOGGIA_TOKEN=" + read[v1.Token](t, s.user, "token", "create", "builder", "--principal", p.ID).Secret)
@@ -145,7 +145,7 @@ func TestRestore(t *testing.T) {
 	s.fails(t, 5, []string{"already exists", "empty data directory"}, restore(file, s.conf["a"])...)
 
 	ca := s.lose(t, "a")
-	t.Run("what is refused", func(t *testing.T) {
+	t.Run("rejected requests", func(t *testing.T) {
 		whole, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -73,7 +73,7 @@ func TestRights(t *testing.T) {
 		r.fails(t, 4, nil, "gallery", "show", "ours") // rights on images are not rights on the gallery
 		r.fails(t, 4, nil, "pull", "secret/base/1.0.0", "-o", filepath.Join(dir, "no"))
 	})
-	t.Run("a disk of others", func(t *testing.T) {
+	t.Run("another user's disk", func(t *testing.T) {
 		v := read[v1.Version](t, c.user, "version", "show", "secret/base/1.0.0")
 		body := `{"location":"a","targetRegions":[{"name":"a"}],"disks":[{"lun":-1,"disk":"` + v.Disks[0].Disk + `"}]}`
 		none := strings.Replace(body, v.Disks[0].Disk, "00000000-0000-4000-8000-000000000000", 1)
@@ -84,7 +84,7 @@ func TestRights(t *testing.T) {
 			t.Errorf("somebody else's disk: %d %s, one that is not there: %d %s", status, text, status2, text2)
 		}
 	})
-	t.Run("an upload of others", func(t *testing.T) {
+	t.Run("another user's upload", func(t *testing.T) {
 		const id = "6a1b8f04-0000-4000-8000-00000000aaaa"
 		if status, text := c.raw(t, p, "POST", "/v1/uploads", `{"id":"`+id+`","size":512,"target":"`+ours.ID+`/images/base/versions/2.0.0"}`); status != 200 {
 			t.Fatalf("open: %d %s", status, text)

@@ -152,7 +152,7 @@ func TestTwoNodes(t *testing.T) {
 		return st
 	}
 
-	t.Run("the node at work stands still", func(t *testing.T) {
+	t.Run("the replicating node hangs", func(t *testing.T) {
 		file := image(t, filepath.Join(dir, "paused"), 40, n+8)
 		worker := nodes[p.copying(t, file, "g/paused/1.0.0")]
 		worker.signal(t, syscall.SIGSTOP)
@@ -179,7 +179,7 @@ func TestTwoNodes(t *testing.T) {
 		}
 	})
 
-	t.Run("the node at work dies", func(t *testing.T) {
+	t.Run("the replicating node dies", func(t *testing.T) {
 		file := image(t, filepath.Join(dir, "big"), 40, n+9)
 		worker := nodes[p.copying(t, file, "g/big/1.0.0")]
 		worker.kill(t)

@@ -15,7 +15,7 @@ var simulatedBugs = []bug{
 		right: "keeper.CheckUnowned(ctx); err != nil {", wrong: "keeper.CheckUnowned(ctx); err != nil && false {"},
 	{name: "a restore leaves no operator token", file: "node/recovery/restore.go", violates: documented + "the restore left no",
 		right: "token.save(l.Dir); err != nil {", wrong: "error(nil); err != nil {"},
-	{name: "GC stays off unseen", file: "node/status/checks.go", violates: documented + "status does not say",
+	{name: "status does not report that GC is off", file: "node/status/checks.go", violates: documented + "status does not say",
 		right: "if !v.Cluster().CollectionOff {", wrong: "if true {"},
 	{name: "a fast clock purges soft-deleted versions", file: "node/raftclient/clockguard.go", violates: "nothing protected",
 		right: "hold == nil && to.Sub(from) > maxUnconfirmedJump {", wrong: "hold == nil && to.Sub(from) > 100*maxUnconfirmedJump {"},
