@@ -64,7 +64,7 @@ func TestLimitAndPauseReplication(t *testing.T) {
 		}
 		return nil
 	})
-	eventually(t, "the truth, told by a region that has no part in it", func() error {
+	eventually(t, "an uninvolved region to report the right status", func() error {
 		p := copyOf()
 		if p.Step != "copying" || p.Rate <= 0 || p.ETA <= 0 || p.ETANote == "" || p.Priority != "high" || p.Left <= 0 || p.Left != p.Total-p.Have-p.Sent ||
 			len(p.Sources) == 0 || p.Sources[0].Name != "a" {
@@ -88,12 +88,12 @@ func TestLimitAndPauseReplication(t *testing.T) {
 		return nil
 	})
 	if rest.Sent < 4*mib || rest.Left <= 0 || rest.Left != rest.Total-rest.Have-rest.Sent {
-		t.Errorf("the paused copy says that it has nothing: %+v", rest)
+		t.Errorf("the paused replica reports no progress: %+v", rest)
 	}
 	s.fails(t, 3, nil, "pause", "g/i/9.9.9")
 	s.fails(t, 2, []string{"regions", "not a target region"}, "pause", version, "--region", "c")
 	s.ok(t, "resume", version)
-	eventually(t, "the copy to go on with what it had", func() error {
+	eventually(t, "the replication to resume", func() error {
 		if p := copyOf(); p.Paused != nil || p.Have < 3*mib {
 			return fmt.Errorf("%+v", p)
 		}

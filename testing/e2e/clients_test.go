@@ -325,7 +325,7 @@ func (s *stage) checkInProgress(t *testing.T, from, version, but string) {
 			}
 		}
 		if done != 2 {
-			return fmt.Errorf("%d regions are whole: %s", done, r.raw)
+			return fmt.Errorf("%d regions are complete: %s", done, r.raw)
 		}
 		if r.at("properties.provisioningState") != "Creating" || r.at("properties.replicationStatus.aggregatedState") != "InProgress" {
 			t.Fatalf("with a region missing: %s", r.raw)

@@ -126,7 +126,7 @@ func TestScrubRepairsDamage(t *testing.T) {
 			break
 		}
 	}
-	eventually(t, "the only copy to be told of", func() error {
+	eventually(t, "the damaged last replica to be reported", func() error {
 		if x := region("b"); x.Damaged != 1 || !strings.Contains(x.Message, "no healthy source") {
 			return fmt.Errorf("%+v", x)
 		}

@@ -93,7 +93,7 @@ func filled(t *testing.T, s *servers, big string) {
 	out := filepath.Join(dir, "out.raw")
 	s.fails(t, 1, []string{"no space left"}, "pull", "g/big/1.0.0", "-o", out)
 	if _, err := os.Stat(out); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("half a disk has the name of a whole one: %v", err)
+		t.Errorf("an incomplete disk exists under the output's name: %v", err)
 	}
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT, "size=128m"); err != nil {
 		t.Fatal(err)

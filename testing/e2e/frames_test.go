@@ -40,7 +40,7 @@ func TestFramesDoNotLeakOtherGalleries(t *testing.T) {
 		}
 		some := c.frames(t, region, r, "ours")
 		if len(some.foreign) > 0 {
-			t.Errorf("region %s: who may read one version got %d chunks of another", region, len(some.foreign))
+			t.Errorf("region %s: a reader of one version got %d chunks of another", region, len(some.foreign))
 		}
 		t.Logf("region %s: %d chunks in %d frames to who may read everything, %d of them foreign; %d frames to who may not", region, len(all.asked), all.frames, len(all.foreign), some.frames)
 		out := filepath.Join(dir, "out-"+region)

@@ -265,7 +265,7 @@ func TestLoginsWithoutALeader(t *testing.T) {
 	gone := read[program](t, s.user, "acl", "principal", "create", "gone")
 	s.ok(t, "acl", "principal", "disable", gone.ID)
 	before := s.client(t, "c", reader.ClientID, reader.ClientSecret)
-	eventually(t, "region c to hear of it", func() error {
+	eventually(t, "region c to apply the change", func() error {
 		if a := s.client(t, "c", gone.ClientID, gone.ClientSecret); a.status != 401 {
 			return errors.New("it logs in")
 		}
@@ -274,7 +274,7 @@ func TestLoginsWithoutALeader(t *testing.T) {
 
 	s.daemons["a"].kill(t)
 	s.daemons["b"].kill(t)
-	eventually(t, "region c to see that nobody leads", func() error {
+	eventually(t, "region c to notice that there is no leader", func() error {
 		if st := read[v1.Status](t, s.at("c"), "status"); st.Leader != "" {
 			return errors.New("a leader is known")
 		}

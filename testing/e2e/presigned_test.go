@@ -137,10 +137,10 @@ func TestPullWithPresignedURLs(t *testing.T) {
 			}
 		}
 		if !strings.Contains(said, "directly from the store") {
-			t.Errorf("region %s, where nobody forbade links: %s", region, said)
+			t.Errorf("region %s, with presigned URLs allowed: %s", region, said)
 		}
 		if said := pull(t, region, "g/i/2.0.0", two, "--links=never"); strings.Contains(said, "direct") {
-			t.Errorf("region %s, without links: %s", region, said)
+			t.Errorf("region %s, without presigned URLs: %s", region, said)
 		}
 		pull(t, region, "g/i/2.0.0", "", "--format", "qcow2")
 	}
@@ -148,7 +148,7 @@ func TestPullWithPresignedURLs(t *testing.T) {
 		t.Errorf("region a: %s", said)
 	}
 	if said := pull(t, "a", "g/i/1.0.0", one); strings.Contains(said, "direct") {
-		t.Errorf("region a, where nobody asked for links: %s", said)
+		t.Errorf("region a, with the default for presigned URLs: %s", said)
 	}
 	t.Run("missing permissions", func(t *testing.T) {
 		for token, want := range map[string]int{"": http.StatusUnauthorized, s.vars["LOGGIA_TOKEN"]: http.StatusBadRequest} {

@@ -232,7 +232,7 @@ func TestRestoreAfterCompaction(t *testing.T) {
 		s.begin("a")
 		s.ready(t, "a")
 		out := filepath.Join(t.TempDir(), "out")
-		eventually(t, "the store to be looked through", func() error {
+		eventually(t, "the store to be scrubbed", func() error {
 			if r := s.run(t, "pull", "g/i/2.0.0", "-o", out); r.code != 0 {
 				return errors.New(r.err)
 			}

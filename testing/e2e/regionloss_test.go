@@ -91,7 +91,7 @@ func leaderless(t *testing.T, s *servers, dir, one, two string) {
 	s.at("c").ok(t, "channel", "set", "g/i/stable", "1.0.0")
 	s.daemons["a"].kill(t)
 	s.daemons["b"].kill(t)
-	eventually(t, "region c to see that nobody leads", func() error {
+	eventually(t, "region c to notice that there is no leader", func() error {
 		if st := read[v1.Status](t, s.at("c"), "status"); st.Leader != "" {
 			return os.ErrExist
 		}

@@ -55,7 +55,7 @@ func TestRepairFromTwoDamagedReplicas(t *testing.T) {
 			return nil
 		}
 	}
-	eventually(t, "both to say that there is no source", why("NoSource"))
+	eventually(t, "both replicas to report NoSource", why("NoSource"))
 	for _, way := range [][2]string{{"a", "b"}, {"b", "a"}} {
 		c.ok(t, "limit", "remove", "--from", way[0], "--to", way[1])
 	}

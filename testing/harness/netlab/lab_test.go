@@ -316,7 +316,7 @@ func TestRate(t *testing.T) {
 	got := best(func() float64 { return throughput(t, l, 2, 24<<20) }, 40)
 	t.Logf("%.0f Mbit/s", got)
 	if got < 40 || got > 105 {
-		t.Errorf("%.0f Mbit/s over a line of 100", got)
+		t.Errorf("%.0f Mbit/s over a link of 100 Mbit/s", got)
 	}
 }
 

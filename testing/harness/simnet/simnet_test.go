@@ -83,7 +83,7 @@ func TestCutLinkHoldsStreamsUntilItHeals(t *testing.T) {
 		send(t, a, "sent while cut")
 		_ = b.SetReadDeadline(time.Now().Add(time.Hour))
 		if k, err := b.Read(make([]byte, 1)); k != 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("over a cut link came %d bytes, %v", k, err)
+			t.Fatalf("a cut link delivered %d bytes, %v", k, err)
 		}
 		_ = b.SetReadDeadline(time.Time{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
