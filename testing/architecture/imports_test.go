@@ -92,7 +92,7 @@ func TestCheckFinds(t *testing.T) {
 		"owner":            {"cluster/consensus", "github.com/hashicorp/raft", ""},
 		"banned":           {"fsm/machine", "net/http", "no network"},
 		"banned deep":      {"fsm/machine", "loggia/internal/leaf", "fsm/machine, through internal/leaf, imports os"},
-		"own rule":         {"transfer/pack", "loggia/gallery", "content has no names"},
+		"own rule":         {"transfer/pack", "loggia/gallery", "transfers move content by digest"},
 		"testing":          {"gallery", "testing", "for tests only"},
 		"rig":              {"node", "loggia/testing/harness/faults", "for tests only"},
 		"helper":           {"node", "loggia/blobstore/storetest", "for tests only"},
