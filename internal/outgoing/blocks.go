@@ -2,6 +2,7 @@ package outgoing
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -23,6 +24,9 @@ const (
 
 // Blocks provides random access to a remote file, through a cache of 4 MiB blocks. If the access pattern makes it fetch
 // blocks repeatedly, it downloads the whole file to disk. It is safe for concurrent use.
+//
+// A block that is fetched again must have the same content, or the read fails with ErrChanged. A checksum that was
+// verified in one pass therefore holds for all later reads, whatever the server's ETag says.
 type Blocks struct {
 	ctx      context.Context
 	size     int64
@@ -33,6 +37,8 @@ type Blocks struct {
 	mu      sync.Mutex
 	blocks  []*block // guarded by mu; most recently used last
 	fetched int64    // guarded by mu; bytes
+
+	sums map[int64][sha256.Size]byte // guarded by mu; of each block's first fetch, by offset
 
 	copying sync.Once
 	spool   *os.File // set by the download to disk
@@ -53,7 +59,7 @@ func NewBlocks(ctx context.Context, size int64, dir string, progress func(done i
 	if progress == nil {
 		progress = func(int64) {}
 	}
-	return &Blocks{ctx: ctx, size: size, dir: dir, progress: progress, fetch: fetch}
+	return &Blocks{ctx: ctx, size: size, dir: dir, progress: progress, fetch: fetch, sums: map[int64][sha256.Size]byte{}}
 }
 
 // Size is the length in bytes.
@@ -139,7 +145,7 @@ func (f *Blocks) block(n int64) ([]byte, error) {
 	return b.data, b.err
 }
 
-// fetchWithRetry fills b from offset off, retrying transient errors.
+// fetchWithRetry fills b with the block at offset off, retrying transient errors.
 func (f *Blocks) fetchWithRetry(b []byte, off int64) error {
 	f.mu.Lock()
 	f.fetched += int64(len(b))
@@ -147,10 +153,25 @@ func (f *Blocks) fetchWithRetry(b []byte, off int64) error {
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 10 * time.Second}, nil)
 	for try := 1; ; try++ {
 		err := f.fetch(b, off)
-		if err == nil || try == maxTries || !transient(err) || backoff.Sleep(f.ctx, waits.Next()) != nil {
+		if err == nil {
+			return f.checkUnchanged(b, off)
+		}
+		if try == maxTries || !transient(err) || backoff.Sleep(f.ctx, waits.Next()) != nil {
 			return err
 		}
 	}
+}
+
+// checkUnchanged records the SHA-256 of a block, and fails if an earlier fetch had another.
+func (f *Blocks) checkUnchanged(b []byte, off int64) error {
+	sum := sha256.Sum256(b)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if first, ok := f.sums[off]; ok && first != sum {
+		return fmt.Errorf("%w: the server sent different data for offset %d than before", ErrChanged, off)
+	}
+	f.sums[off] = sum
+	return nil
 }
 
 // Final marks a fetch error as permanent.

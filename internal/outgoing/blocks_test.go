@@ -67,3 +67,25 @@ func TestBlocksAreRetried(t *testing.T) {
 		})
 	}
 }
+
+// The bytes that were verified in a first pass must be the only ones that later reads return.
+func TestBlocksDetectChangedData(t *testing.T) {
+	for name, passes := range map[string]int{"read in place": 1, "copied to disk": scattered + 1} {
+		var fill byte
+		const size = (maxBlocks + 1) * blockSize
+		f := NewBlocks(t.Context(), size, t.TempDir(), nil, func(b []byte, _ int64) error {
+			b[0] = fill
+			return nil
+		})
+		for n := range int64(passes * (maxBlocks + 1)) {
+			if _, err := f.ReadAt(make([]byte, 1), n*blockSize%size); err != nil {
+				t.Fatal(err)
+			}
+		}
+		fill = 1
+		if n, err := f.ReadAt(make([]byte, 1), 0); n != 0 || !errors.Is(err, ErrChanged) || f.outOfOrder() != (passes > 1) {
+			t.Errorf("%s: %d bytes, %v", name, n, err)
+		}
+		f.Close()
+	}
+}

@@ -53,13 +53,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 	if total, ok := total(resp); ok && f.etag != "" && contentCoding(resp) == "" && !c.unstable.contains(url) {
 		f.size, f.validators = total, validators(resp)
 		f.follow(resp)
-		f.blocks = NewBlocks(ctx, total, dir, progress, func(b []byte, from int64) error {
-			err := f.fetch(b, from)
-			if errors.Is(err, ErrChanged) {
-				c.unstable.add(url)
-			}
-			return err
-		})
+		f.blocks = NewBlocks(ctx, total, dir, progress, f.fetch)
 		return f, tooLarge(total, max)
 	}
 	if resp.StatusCode == http.StatusPartialContent { // the ranges cannot be combined safely
@@ -203,7 +197,11 @@ func (f *File) ReadAt(p []byte, off int64) (int, error) {
 	if f.spool != nil {
 		return f.spool.ReadAt(p, off)
 	}
-	return f.blocks.ReadAt(p, off)
+	n, err := f.blocks.ReadAt(p, off)
+	if errors.Is(err, ErrChanged) {
+		f.c.unstable.add(f.url)
+	}
+	return n, err
 }
 
 // follow records the URL that a response came from, after redirects.

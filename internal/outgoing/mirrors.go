@@ -7,7 +7,7 @@ import (
 
 const maxUnstableURLs = 256
 
-// unstableURLs lists the URLs whose ETag changed between two range requests. Mirrors with different ETags look
+// unstableURLs lists the URLs whose ETag or data changed between range requests. Mirrors with different ETags look
 // the same as a file that was replaced, so their ranges must not be combined. The next attempt downloads such
 // a file in a single response, which is right in both cases.
 type unstableURLs struct {

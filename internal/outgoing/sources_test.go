@@ -142,3 +142,28 @@ func TestProxy(t *testing.T) {
 		}
 	}
 }
+
+func TestValidatorIncludesETagWithoutRedirect(t *testing.T) {
+	var build atomic.Int32
+	c, url := startSource(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/redirect" {
+			http.Redirect(w, r, "/direct", http.StatusFound)
+			return
+		}
+		w.Header().Set("ETag", fmt.Sprintf(`"%d"`, build.Load()))
+		http.ServeContent(w, r, "", time.Unix(1e9, 0), strings.NewReader("image"))
+	})
+	for path, wantSame := range map[string]bool{"/direct": false, "/redirect": true} {
+		before, err1 := c.Stat(t.Context(), url+path)
+		build.Add(1)
+		after, err2 := c.Stat(t.Context(), url+path)
+		f, err3 := c.Open(t.Context(), url+path, 1<<20, t.TempDir(), nil)
+		if err := errors.Join(err1, err2, err3); err != nil {
+			t.Fatal(err)
+		}
+		if (before == after) != wantSame || f.Matches(before.Validator) != wantSame || !f.Matches(after.Validator) {
+			t.Errorf("%s: %v, then %v", path, before, after)
+		}
+		f.Close()
+	}
+}

@@ -42,12 +42,15 @@ func (c *Client) Stat(ctx context.Context, url string) (Info, error) {
 	}
 	if all := validators(resp); len(all) > 0 {
 		out.Validator = all[0]
+		if redirected := resp.Request.Response != nil; !redirected {
+			out.Validator = all[len(all)-1]
+		}
 	}
 	return out, nil
 }
 
-// validators lists the usable validators of a response. Last-Modified comes first, because the servers of a mirror
-// network agree on it and not on the ETag.
+// validators lists the usable validators of a response: Last-Modified, the ETag, and both combined. After a redirect
+// only the first is reliable, because the servers of a mirror network agree on Last-Modified and not on the ETag.
 func validators(resp *http.Response) (out []string) {
 	add := func(value string) {
 		sum := sha256.Sum256([]byte(value))
@@ -62,6 +65,9 @@ func validators(resp *http.Response) (out []string) {
 	}
 	if etag := resp.Header.Get("ETag"); strings.HasPrefix(etag, `"`) {
 		add(etag)
+	}
+	if len(out) == 2 {
+		add(out[0] + out[1])
 	}
 	return out
 }
