@@ -31,8 +31,11 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		blob, err := diskformat.Blob(content)
 		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
 	}
-	if err := verifySignature(f, o, func(done int64) { j.moved(&j.verified, done) }); err != nil {
-		return nil, err
+	if o.Signature != "" {
+		if err := verifySigned(f, o, func(done int64) { j.moved(&j.verified, done) }); err != nil {
+			return nil, err
+		}
+		o.Checksum = "" // verified with the signature
 	}
 	room, err := outgoing.Room(l.o.TempDir)
 	if err != nil {

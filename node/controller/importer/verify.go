@@ -1,20 +1,23 @@
 package importer
 
 import (
+	"crypto/sha256"
+	"crypto/sha512"
 	"encoding/base64"
+	"encoding/hex"
 	"fmt"
 	"io"
 
 	"loggia/gallery"
+	"loggia/internal/checksum"
 	"loggia/internal/outgoing"
 	"loggia/internal/pgp"
+	"loggia/transfer/image"
 )
 
-// verifySignature checks the file against the import's detached signature, if it has one.
-func verifySignature(f File, o gallery.ImportOptions, progress func(done int64)) error {
-	if o.Signature == "" {
-		return nil
-	}
+// verifySigned checks the file against the import's detached signature and its checksum, if it has one. It reads the
+// file once, because each pass can be a download.
+func verifySigned(f File, o gallery.ImportOptions, progress func(done int64)) error {
 	signature, err := base64.StdEncoding.DecodeString(o.Signature)
 	if err != nil {
 		return fmt.Errorf("%w: %w", pgp.ErrSignature, err)
@@ -23,8 +26,26 @@ func verifySignature(f File, o gallery.ImportOptions, progress func(done int64))
 	if err != nil {
 		return fmt.Errorf("%w: the keyring: %w", pgp.ErrSignature, err)
 	}
-	_, err = keyring.Verify(&progressReader{Reader: io.NewSectionReader(f, 0, f.Size()), report: progress}, signature)
-	return err
+	content := &progressReader{Reader: io.NewSectionReader(f, 0, f.Size()), report: progress}
+	if o.Checksum == "" {
+		_, err = keyring.Verify(content, signature)
+		return err
+	}
+	want, err := checksum.Parse(o.Checksum)
+	if err != nil {
+		return fmt.Errorf("%w: %w", image.ErrChecksum, err)
+	}
+	hash := sha256.New()
+	if want.Algorithm == "sha512" {
+		hash = sha512.New()
+	}
+	if _, err := keyring.Verify(io.TeeReader(content, hash), signature); err != nil {
+		return err
+	}
+	if got := hex.EncodeToString(hash.Sum(nil)); got != want.Hex {
+		return fmt.Errorf("%w: %s is %s, expected %s", image.ErrChecksum, want.Algorithm, got, want.Hex)
+	}
+	return nil
 }
 
 type progressReader struct {
