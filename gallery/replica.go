@@ -40,6 +40,7 @@ const (
 	ReasonSourceForbidden  Reason = "SourceForbidden" // an import was denied by policy or by its source
 	ReasonSourceMissing    Reason = "SourceMissing"
 	ReasonSourceInvalid    Reason = "SourceInvalid" // not a readable disk image, or too large
+	ReasonLimitExceeded    Reason = "LimitExceeded" // a mirror's file exceeds a quota or a size limit
 )
 
 // Progress counts the bytes of one replication. It never decreases within one lease epoch (D6).

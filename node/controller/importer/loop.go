@@ -79,11 +79,14 @@ type Loop struct {
 	mu      sync.Mutex
 	running map[gallery.ImportID]context.CancelFunc
 	slots   chan struct{}
+
+	overLimit map[mirroredFile]limitFailure // guarded by mu
 }
 
 // New returns a loop; Run makes it work.
 func New(o Options) *Loop {
-	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, atOnce)}
+	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, atOnce),
+		overLimit: map[mirroredFile]limitFailure{}}
 }
 
 func (l *Loop) maxSize() int64 {
@@ -256,7 +259,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 	for {
 		var err error
 		if !whole {
-			err = l.once(ctx, &j)
+			err = l.withinLimits(&j, func() error { return l.once(ctx, &j) })
 			whole = err == nil
 		}
 		if err == nil {
@@ -274,6 +277,9 @@ func (l *Loop) do(ctx context.Context, j job) {
 			j.patience.Progressed()
 		}
 		reason, final := reasonOf(err)
+		if reason == gallery.ReasonSourceInvalid && j.exceedsLimit(err) {
+			reason = gallery.ReasonLimitExceeded // so that the mirror does not reject the file
+		}
 		if final || j.patience.Expired(l.o.Now()) {
 			log.Warn("import failed permanently", "reason", reason, "error", err)
 			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(err.Error()))); err != nil && ctx.Err() == nil {
