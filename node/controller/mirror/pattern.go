@@ -87,22 +87,48 @@ func unescape(text string) string {
 	return text
 }
 
-// matchSegment reports whether a name from a server matches a segment. No name that leaves the directory does.
-func matchSegment(segment, name string) bool {
-	if name == "" || name == "." || name == ".." || len(name) > maxName || strings.ContainsAny(name, `/\`) {
-		return false
-	}
-	parts := strings.Split(segment, "*")
-	name, ok := strings.CutPrefix(name, unescape(parts[0]))
-	if !ok || len(parts) == 1 {
-		return ok && name == ""
-	}
-	for _, part := range parts[1 : len(parts)-1] {
-		if _, name, ok = strings.Cut(name, unescape(part)); !ok {
-			return false
+// compare orders two lists of names that match the segments from i on, by what their wildcards matched.
+func (p pattern) compare(i int, a, b []string) int {
+	for n := range min(len(a), len(b)) {
+		x, _ := splitMatch(p.segments[i+n], a[n])
+		y, _ := splitMatch(p.segments[i+n], b[n])
+		if order := slices.CompareFunc(x, y, compareNatural); order != 0 {
+			return order
 		}
 	}
-	return strings.HasSuffix(name, unescape(parts[len(parts)-1]))
+	return 0
+}
+
+// matchSegment reports whether a name from a server matches a segment. No name that leaves the directory does.
+func matchSegment(segment, name string) bool {
+	_, ok := splitMatch(segment, name)
+	return ok
+}
+
+// splitMatch returns what each wildcard of a segment matches in a name. Each match includes the literal text before it,
+// so that a number stays whole in a segment like os-1*.img.
+func splitMatch(segment, name string) (matches []string, ok bool) {
+	if name == "" || name == "." || name == ".." || len(name) > maxName || strings.ContainsAny(name, `/\`) {
+		return nil, false
+	}
+	parts := strings.Split(segment, "*")
+	name, ok = strings.CutPrefix(name, unescape(parts[0]))
+	if !ok || len(parts) == 1 {
+		return nil, ok && name == ""
+	}
+	for n := 1; n < len(parts); n++ {
+		var match string
+		if n < len(parts)-1 {
+			match, name, ok = strings.Cut(name, unescape(parts[n]))
+		} else {
+			match, ok = strings.CutSuffix(name, unescape(parts[n]))
+		}
+		if !ok {
+			return nil, false
+		}
+		matches = append(matches, unescape(parts[n-1])+match)
+	}
+	return matches, true
 }
 
 // compareNatural orders runs of digits by their value, so that 9 comes before 10, and everything else by bytes.
@@ -128,7 +154,7 @@ func compareNatural(a, b string) int {
 
 var link = regexp.MustCompile(`(?i)\shref\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s>]+))`)
 
-// indexNames returns the entries of the directory dir that its HTML index links to, the highest first. Absolute links
+// indexNames returns the entries of the directory dir that its HTML index links to, each once. Absolute links
 // count if their parent has the directory's name, because a redirect may have led to a server with another prefix.
 func indexNames(page []byte, dir string) (names []string) {
 	for _, m := range link.FindAllSubmatch(page, -1) {
@@ -141,6 +167,6 @@ func indexNames(page []byte, dir string) (names []string) {
 			names = append(names, name)
 		}
 	}
-	slices.SortFunc(names, func(a, b string) int { return compareNatural(b, a) })
+	slices.Sort(names)
 	return slices.Compact(names)
 }

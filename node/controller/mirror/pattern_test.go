@@ -37,7 +37,7 @@ const indexPage = `<a href="?C=N;O=D">Name</a> <a href="/pub/">Parent</a> <A HRE
 <a href="mailto:99@example.org">mail</a> <a href="9/">again</a>`
 
 func TestIndexNames(t *testing.T) {
-	if got, want := indexNames([]byte(indexPage), "/pub/releases/"), []string{"a b&c", "11", "10", "9"}; !slices.Equal(got, want) {
+	if got, want := indexNames([]byte(indexPage), "/pub/releases/"), []string{"10", "11", "9", "a b&c"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -123,7 +123,7 @@ func (s *search) walkList(ctx context.Context, file pattern, list checksum.List,
 		for _, name := range names {
 			parts := strings.Split(name, "/")
 			tail := parts[max(0, len(parts)-depth):]
-			if len(tail) == depth && file.matches(from, tail...) && slices.CompareFunc(tail, best, compareNatural) > 0 {
+			if len(tail) == depth && file.matches(from, tail...) && (best == nil || file.compare(from, tail, best) > 0) {
 				best, bestName = tail, name
 			}
 		}
@@ -149,11 +149,10 @@ func (s *search) walk(ctx context.Context, p pattern, visit func(pattern) error)
 	if err != nil {
 		return fmt.Errorf("cannot read the directory index %s: %w", dir, err)
 	}
+	names := slices.DeleteFunc(indexNames(page, dir.path()), func(name string) bool { return !p.matches(i, name) })
+	slices.SortFunc(names, func(a, b string) int { return p.compare(i, []string{b}, []string{a}) })
 	var first error
-	for _, name := range indexNames(page, dir.path()) {
-		if !p.matches(i, name) {
-			continue
-		}
+	for _, name := range names {
 		err := s.walk(ctx, p.with(i, name), visit)
 		if !isAbsent(err) {
 			return err
@@ -205,7 +204,7 @@ func checkNotOlder(m *gallery.Mirror, found string) error {
 	names := func(p pattern) []string { return strings.Split(p.path()[1:], "/") }
 	p, last, next := parsePattern(m.URL), parsePattern(m.Status.Last.File.URL), parsePattern(found)
 	if p.origin != last.origin || len(p.segments) != len(last.segments) || !p.matches(0, names(last)...) ||
-		slices.CompareFunc(names(next), names(last), compareNatural) >= 0 {
+		p.compare(0, names(next), names(last)) >= 0 {
 		return nil
 	}
 	return fmt.Errorf("the highest match, %s, is older than the last import, %s; if the vendor has withdrawn that, "+

@@ -169,3 +169,28 @@ func TestPatternDoesNotGoBack(t *testing.T) {
 		t.Error("the last import does not match the new pattern, so it must not count")
 	}
 }
+
+func TestOrderIgnoresLiteralSuffix(t *testing.T) {
+	for _, c := range [][3]string{
+		{"os-*.qcow2", "os-24.04.qcow2", "os-24.04.1.qcow2"}, {"os-*_amd64.img", "os-3.9_amd64.img", "os-3.9.1_amd64.img"},
+		{"os-*_r*.img", "os-3.9_r7.img", "os-3.9.1_r0.img"}, {"os-1*.img", "os-19.img", "os-100.img"},
+		{"*_x/d.img", "3.9_x/d.img", "3.9.1_x/d.img"},
+	} {
+		pattern, older, newer := c[0], c[1], c[2]
+		files := site{older: "old", newer: "new", "SUMS": gnu("old", older) + gnu("new", newer)}
+		for _, list := range []string{"", "SUMS"} {
+			if offer, err := files.find(t, gallery.Mirror{URL: pattern, Checksums: list}); err != nil || offer.File.URL != newer {
+				t.Errorf("%s with the list %q: %+v, %v", pattern, list, offer, err)
+			}
+		}
+		check := func(last, next string) error {
+			const origin = "https://a.example/"
+			m := &gallery.Mirror{URL: origin + pattern}
+			m.Status.Last = &gallery.MirrorImport{File: gallery.MirrorFile{URL: origin + last}}
+			return checkNotOlder(m, origin+next)
+		}
+		if check(older, newer) != nil || check(newer, older) == nil {
+			t.Errorf("%s must follow %s, and not the reverse", newer, older)
+		}
+	}
+}
