@@ -55,7 +55,7 @@ func parse(b []byte) (*Manifest, error) {
 	}
 	b, ok := bytes.CutPrefix(b, []byte(magic))
 	if !ok {
-		return nil, fmt.Errorf("%w: the backup header is missing", ErrDamaged)
+		return nil, fmt.Errorf("%w: it does not start with the manifest file header", ErrDamaged)
 	}
 	m := &Manifest{nodes: make(map[chunk.ID][]byte)}
 	for len(b) >= recordHead {

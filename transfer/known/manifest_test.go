@@ -1,0 +1,13 @@
+package known
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestWrongMagic(t *testing.T) {
+	if _, err := parse([]byte("other")); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "manifest file header") {
+		t.Errorf("got %v", err)
+	}
+}
