@@ -16,8 +16,8 @@ import (
 type MirrorService interface {
 	Mirrors(context.Context) ([]resource.Mirror, error)
 	Mirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
-	PutMirror(context.Context, gallery.Mirror) (resource.Mirror, error)
-	PreviewMirror(context.Context, gallery.Mirror) (resource.MirrorPreview, error)
+	PutMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.Mirror, error)
+	PreviewMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.MirrorPreview, error)
 	SyncMirror(context.Context, gallery.ImageRef) (resource.Mirror, error)
 	DeleteMirror(context.Context, gallery.ImageRef) error
 }
@@ -36,14 +36,14 @@ func (h *Handler) GetMirror(r *http.Request) (v1.Mirror, error) {
 // PutMirror serves PUT .../{i}/mirror.
 func (h *Handler) PutMirror(r *http.Request, in v1.MirrorSettings) (v1.Mirror, error) {
 	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
-		return h.s.Mirrors.PutMirror(ctx, fromMirrorSettings(ref, in))
+		return h.s.Mirrors.PutMirror(ctx, fromMirrorSettings(ref, in), in.RemoveKeyring)
 	}, toMirror)
 }
 
 // PreviewMirror serves POST .../{i}/mirror/preview.
 func (h *Handler) PreviewMirror(r *http.Request, in v1.MirrorSettings) (v1.MirrorPreview, error) {
 	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.MirrorPreview, error) {
-		return h.s.Mirrors.PreviewMirror(ctx, fromMirrorSettings(ref, in))
+		return h.s.Mirrors.PreviewMirror(ctx, fromMirrorSettings(ref, in), in.RemoveKeyring)
 	}, toMirrorPreview)
 }
 

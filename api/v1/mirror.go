@@ -20,7 +20,10 @@ type MirrorSettings struct {
 	IntervalSeconds int64  `json:"intervalSeconds,omitempty"` // default 6 hours
 	Location        string `json:"location,omitempty"`        // the region that downloads
 	// Keyring has armored PGP public keys. If it is set, one of them must have signed the list or the file.
+	// A request without it keeps the stored keyring.
 	Keyring string `json:"keyring,omitempty"`
+	// RemoveKeyring turns signature checking off. It is used only in requests, and excludes Keyring.
+	RemoveKeyring bool `json:"removeKeyring,omitempty"`
 }
 
 // Mirror imports a file as a new version of an image whenever it has content that the image has not had.

@@ -26,6 +26,8 @@ func mirrorDefs() []Def {
 // source due at once. It fails with ErrQuota above gallery.MaxMirrors. Its result is the *gallery.Mirror.
 type MirrorPut struct {
 	Mirror gallery.Mirror `cbor:"1,keyasint"`
+	// RemoveKeyring lets an empty Mirror.Keyring replace the stored one, which is otherwise kept.
+	RemoveKeyring bool `cbor:"2,keyasint,omitempty" since:"12"`
 }
 
 // MirrorDelete removes a mirror. Its versions stay, and a running import continues.

@@ -33,6 +33,9 @@ func mirrorPut(e *entry, c *command.MirrorPut) (*gallery.Mirror, error) {
 	row.Image, row.CreatedBy, row.Status = image.Ref, e.Principal, gallery.MirrorStatus{}
 	if old := e.Mirror(row.Image); old != nil {
 		row.Status = old.Status
+		if row.Keyring == "" && !c.RemoveKeyring { // no keyring is stored below cluster version 12
+			row.Keyring = old.Keyring
+		}
 	} else if len(e.Mirrors(row.Image.Subscription)) >= gallery.MaxMirrors {
 		return nil, fail(gallery.ErrQuota, name, "a subscription can have at most %d mirrors; delete one first", gallery.MaxMirrors)
 	} else if len(e.Versions(row.Image)) == 0 {

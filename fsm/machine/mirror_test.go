@@ -288,3 +288,30 @@ func TestMirrorLeavesRegion(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorRetriesFileOverLimit(t *testing.T) {
+	r := newMirrorHarness(t)
+	report := r.report("1", "")
+	r.do(report)
+	r.do(&command.VersionImportFailed{Ref: r.start(), Import: report.Import, Reason: gallery.ReasonLimitExceeded})
+	r.do(r.report("1", "over the quota"))
+	if r.do(r.report("1", "")); r.status().Pending == nil || r.status().Rejected != nil {
+		t.Errorf("the file was rejected: %+v", r.status())
+	}
+}
+
+func TestMirrorKeepsKeyringUntilRemoved(t *testing.T) {
+	r := newMirrorHarness(t)
+	for _, step := range []struct {
+		keyring string
+		remove  bool
+		want    string
+	}{{"a", false, "a"}, {"", false, "a"}, {"b", false, "b"}, {"", true, ""}} {
+		row := *r.m.View().Mirror(r.image)
+		row.Keyring = step.keyring
+		r.do(&command.MirrorPut{Mirror: row, RemoveKeyring: step.remove})
+		if got := r.m.View().Mirror(r.image).Keyring; got != step.want {
+			t.Errorf("%+v: the keyring is %q", step, got)
+		}
+	}
+}

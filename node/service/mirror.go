@@ -67,26 +67,31 @@ func (s *Mirrors) Mirror(ctx context.Context, ref gallery.ImageRef) (resource.Mi
 }
 
 // PutMirror creates or replaces a mirror, which then uses the caller's rights.
-func (s *Mirrors) PutMirror(ctx context.Context, m gallery.Mirror) (resource.Mirror, error) {
+// Without m.Keyring, the stored keyring is kept unless removeKeyring is set.
+func (s *Mirrors) PutMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.Mirror, error) {
 	v := s.o.State()
 	_, err := found(v.Image(m.Image), "create mirror", m.Image.String())
 	if err == nil {
 		err = s.MayImport(ctx, m.Image)
 	}
 	if err == nil {
-		err = prepareMirror(ctx, v, &m)
+		err = prepareMirror(ctx, v, &m, removeKeyring)
 	}
 	if err != nil {
 		return resource.Mirror{}, err
 	}
 	caller, _ := authn.From(ctx)
 	m.Principal, m.Groups, m.Token = caller.ID, vouchedGroups(v, caller), caller.Token
-	row, err := put[gallery.Mirror](ctx, s.core, &command.MirrorPut{Mirror: m})
+	removeKeyring = removeKeyring && v.Cluster().Version >= feature.MirrorSources // older clusters have no keyrings
+	row, err := put[gallery.Mirror](ctx, s.core, &command.MirrorPut{Mirror: m, RemoveKeyring: removeKeyring})
 	return s.describe(ctx, row), err
 }
 
 // prepareMirror validates a mirror, chooses its region and compacts its keyring.
-func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror) error {
+func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror, removeKeyring bool) error {
+	if removeKeyring && m.Keyring != "" {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "removeKeyring", Message: "cannot be combined with keyring"}
+	}
 	region := resource.CallerOf(ctx).Region
 	version := gallery.ImageVersion{Location: m.Location}
 	if image := v.Image(m.Image); image != nil {
@@ -118,9 +123,9 @@ func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror) error 
 }
 
 // PreviewMirror finds the file that a mirror would import, with this node's imports configuration.
-func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror) (resource.MirrorPreview, error) {
+func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.MirrorPreview, error) {
 	v := s.o.State()
-	if err := prepareMirror(ctx, v, &m); err != nil {
+	if err := prepareMirror(ctx, v, &m, removeKeyring); err != nil {
 		return resource.MirrorPreview{}, err
 	}
 	if err := checkRegionExists(v, m.Location); err != nil {
@@ -128,6 +133,9 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror) (resource
 	}
 	if old := v.Mirror(m.Image); old != nil {
 		m.Status = old.Status
+		if !removeKeyring {
+			m.Keyring = cmp.Or(m.Keyring, old.Keyring)
+		}
 	}
 	slot, err := s.previews.Acquire(ctx, admission.RequestFor(ctx, 1))
 	if err != nil {

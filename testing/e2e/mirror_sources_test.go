@@ -82,6 +82,12 @@ func TestMirrorSources(t *testing.T) {
 
 	release(11, second, "other content")
 	s.fails(t, 1, []string{"PGP signature does not verify"}, "mirror", "sync", "g/i")
+	withoutKeyring := create[:7:7]
+	s.fails(t, 1, []string{"PGP signature does not verify"}, withoutKeyring...)
+	if p := read[v1.MirrorPreview](t, s.user, append(withoutKeyring, "--dry-run")...); !p.FileSigned {
+		t.Errorf("the dry run ignores the stored keyring: %+v", p)
+	}
+	s.fails(t, 2, []string{"--remove-keyring"}, append(create, "--remove-keyring")...)
 	release(11, second, second)
 	s.ok(t, "operator", "expiry", "hold", "test")
 	s.fails(t, 1, []string{"waiting", "operator expiry resume"}, "mirror", "sync", "g/i")
@@ -89,6 +95,9 @@ func TestMirrorSources(t *testing.T) {
 	s.ok(t, "operator", "expiry", "resume")
 	s.ok(t, "mirror", "sync", "g/i")
 	versions("g/i", 1)
+	if m := read[v1.Mirror](t, s.user, append(withoutKeyring, "--remove-keyring")...); m.Keyring != "" {
+		t.Error("the keyring was not removed")
+	}
 
 	serve("plain.img", first)
 	s.ok(t, "mirror", "create", "g/plain", "--url", web.URL+"/plain.img")

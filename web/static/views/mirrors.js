@@ -2,7 +2,7 @@ import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { ago, parsePeriod, period } from '../lib/format.js';
-import { fieldRow, optionalField, periodField, selectField, textArea, textField } from '../lib/forms.js';
+import { checkbox, fieldRow, optionalField, periodField, selectField, textArea, textField } from '../lib/forms.js';
 import { listCard } from '../lib/paging.js';
 import { imageAction } from '../lib/permissions.js';
 import { href, resourcePath } from '../lib/route.js';
@@ -73,12 +73,16 @@ function edit(gallery, images, mirror) {
       fieldRow(periodField('Check every', 'interval', { required: true, value: period(mirror?.intervalSeconds ?? 6 * 3600) }),
         optionalField('Name of the disk, in an archive', 'member', { value: mirror?.member })),
       textArea('The vendor’s PGP public keys, to require a signature', 'keyring', mirror?.keyring),
+      Boolean(mirror?.keyring) && checkbox('Remove the keys and stop checking signatures', 'removeKeyring'),
     ],
-    command: ({ image = mirror?.image, url, checksums, interval, member, keyring }) => cli('mirror', 'create', `${gallery}/${image}`, `--url=${url || 'URL'}`,
-      checksums && `--checksums=${checksums}`, `--interval=${interval}`, member && `--member=${member}`, keyring && '--keyring=vendor.asc',
+    command: ({ image = mirror?.image, url, checksums, interval, member, keyring, removeKeyring }) => cli('mirror', 'create', `${gallery}/${image}`,
+      `--url=${url || 'URL'}`, checksums && `--checksums=${checksums}`, `--interval=${interval}`, member && `--member=${member}`,
+      removeKeyring ? '--remove-keyring' : keyring && '--keyring=vendor.asc',
       Boolean(mirror?.location) && `--location=${mirror?.location}`),
-    run: ({ image, interval, ...settings }) => v1(mirrorPath(gallery, mirror?.image ?? image),
-      { method: 'PUT', body: { ...settings, intervalSeconds: parsePeriod(interval), location: mirror?.location } }),
+    run: ({ image, interval, keyring, removeKeyring, ...settings }) => v1(mirrorPath(gallery, mirror?.image ?? image), {
+      method: 'PUT',
+      body: { ...settings, ...(removeKeyring ? { removeKeyring: true } : { keyring }), intervalSeconds: parsePeriod(interval), location: mirror?.location },
+    }),
   });
 }
 

@@ -65,11 +65,16 @@ func mirrorCreate(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if s.RemoveKeyring && keyring != "" {
+			return clierr.Usagef("give either --keyring or --remove-keyring")
+		}
 		if s.Keyring, err = readKeyring(keyring); err != nil {
 			return clierr.Usagef("--keyring: %w", err)
 		}
 		if s.Checksums == "" && s.Keyring == "" {
-			fmt.Fprintln(env.UI.Err, "warning: without --checksums or --keyring, downloads are not verified")
+			if old, _ := cl.Mirror(ctx, g, i); old.Keyring == "" || s.RemoveKeyring {
+				fmt.Fprintln(env.UI.Err, "warning: without --checksums or --keyring, downloads are not verified")
+			}
 		}
 		s.IntervalSeconds = int64(interval / time.Second)
 		if dryRun {
@@ -91,7 +96,8 @@ imports configuration must allow both URLs. A missing image is created for Linux
 In the paths of both URLs, * matches any part of a segment. It is matched against the checksum list or the server's
 directory index, and the highest match in natural order wins. Try a pattern with --dry-run.
 
-With --keyring, the list or the file must have a PGP signature by one of its keys.
+With --keyring, the list or the file must have a PGP signature by one of its keys. An existing mirror keeps its
+keyring unless you give --keyring or --remove-keyring.
 
 The command waits for the first import. If that fails, the mirror stays and retries.`
 	cmd.Example = `  loggia mirror create golden/debian --url https://images.example.org/debian-12.qcow2 \
@@ -102,6 +108,7 @@ The command waits for the first import. If that fails, the mirror stays and retr
 	f.StringVar(&s.URL, "url", "", "URL of the disk image; may contain * (required)")
 	f.StringVar(&s.Checksums, "checksums", "", "URL of a list with the image's SHA-256 or SHA-512; may contain *")
 	f.StringVar(&keyring, "keyring", "", "file with the vendor's PGP public keys, armored or binary")
+	f.BoolVar(&s.RemoveKeyring, "remove-keyring", false, "remove the stored keyring and stop checking signatures")
 	f.BoolVar(&dryRun, "dry-run", false, "show the file that would be imported, and change nothing")
 	f.DurationVar(&interval, "interval", gallery.DefaultMirrorInterval, "time between checks, 1m to 90d")
 	f.StringVar(&s.Member, "member", "", "the disk's name, if the file is an archive")
