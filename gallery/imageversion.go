@@ -95,6 +95,10 @@ type ImageVersion struct {
 	Imports       []DiskImport      `cbor:"17,keyasint,omitempty" since:"2"` // pending disks; replication waits for all of them
 
 	Encryption []DiskEncryption `cbor:"40,keyasint,omitempty" since:"10"`
+
+	// ExcludedByDrain means that a region drain, not the owner, took the version out of latest, so retention still counts
+	// it as a release. Only apply sets it.
+	ExcludedByDrain bool `cbor:"41,keyasint,omitempty" since:"12"`
 }
 
 // DiskImport is a version's disk that is still to be imported. It moves to Disks when the import completes.
@@ -142,6 +146,11 @@ func (p *PublishingProfile) Target(r RegionName) (TargetRegion, bool) {
 		}
 	}
 	return TargetRegion{}, false
+}
+
+// ExcludedEverywhere reports whether `latest` skips the version in all its target regions.
+func (p *PublishingProfile) ExcludedEverywhere() bool {
+	return !slices.ContainsFunc(p.TargetRegions, func(t TargetRegion) bool { return !p.ExcludedFromLatest(t.Region) })
 }
 
 // ExcludedFromLatest reports whether `latest` skips the version in region r. The region's flag, if set, overrides the

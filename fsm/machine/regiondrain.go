@@ -31,6 +31,9 @@ func regionDrain(e *entry, c *command.RegionDrain) (*command.RegionDrained, erro
 		switch e.NextDrainStep(old, c.Region) {
 		case state.DrainDropTarget:
 			dropTarget(&row, c.Region)
+			if e.knows(feature.DrainKeepsLatest) && row.Publishing.ExcludedEverywhere() && !old.Publishing.ExcludedEverywhere() {
+				row.ExcludedByDrain = true
+			}
 		case state.DrainAddTarget:
 			if err := addTarget(e.Tx, &row, old, c.Region, c.To); err != nil {
 				return withResource(err, old.Ref.String())
@@ -125,7 +128,7 @@ func keepLatest(view *state.View, row *gallery.ImageVersion, region gallery.Regi
 	if latest == nil || row.Ref.Version.Compare(latest.Ref.Version) < 0 || row.Publishing.ExcludedFromLatest(region) {
 		return false
 	}
-	row.Publishing.ExcludeFromLatest = true
+	row.Publishing.ExcludeFromLatest, row.ExcludedByDrain = true, true
 	for i := range row.Publishing.TargetRegions { // addTarget has cloned them
 		t := &row.Publishing.TargetRegions[i]
 		if t.ExcludeFromLatest = nil; t.Region != region {
@@ -133,6 +136,13 @@ func keepLatest(view *state.View, row *gallery.ImageVersion, region gallery.Regi
 		}
 	}
 	return true
+}
+
+// staysExcludedByDrain reports whether a write keeps ExcludedByDrain: it must not change the exclusion in any region.
+func staysExcludedByDrain(row, old *gallery.ImageVersion) bool {
+	return old != nil && old.ExcludedByDrain && !slices.ContainsFunc(row.Publishing.TargetRegions, func(t gallery.TargetRegion) bool {
+		return row.Publishing.ExcludedFromLatest(t.Region) != old.Publishing.ExcludedFromLatest(t.Region)
+	})
 }
 
 // dropTarget removes a region from a version. The encryption sets of its location stay, since they select the data keys.

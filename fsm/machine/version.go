@@ -66,6 +66,7 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 	if err := checkRequiredEncryption(image, &row, old, c.Restore); err != nil {
 		return nil, err
 	}
+	row.ExcludedByDrain = staysExcludedByDrain(&row, old)
 	row.Operation = e.waitForVersion(&row)
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	putVersion(e.Tx, &row)

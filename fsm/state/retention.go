@@ -11,20 +11,33 @@ import (
 	"loggia/internal/printable"
 )
 
-// Retention evaluates a policy for the versions of one definition. The preview and apply both use it.
+// Retention evaluates a policy for the versions of one definition. The preview and apply both use it. It caches its
+// lookups, and is not safe for concurrent use.
 type Retention struct {
 	view   *View
+	image  gallery.ImageRef
 	policy gallery.RetentionPolicy
 	now    time.Time
 	// protectsReleases turns on the separate count of excluded versions and the fallback of latest.
-	protectsReleases   bool
-	releases, excluded ranking
-	latest             map[gallery.RegionName]regionLatest
-	channels           map[gallery.Version]string // see channelExemptions
+	protectsReleases bool
+	rankings         [classCount]*ranking // see rankingOf
+	incomplete       map[*gallery.ImageVersion][]gallery.RegionName
+	latest           map[gallery.RegionName]regionLatest
+	channels         map[gallery.Version]string // see channelExemptions
 }
 
-// ranking holds the highest versions of one class (releases, or versions excluded from latest), in descending order. It
-// omits versions that are revoked or being imported.
+// versionClass selects the versions that a version is ranked against.
+type versionClass int
+
+const (
+	classRelease  versionClass = iota
+	classExcluded              // the owner excluded it from latest in all its regions
+	classDrained               // a drain did; releases push it out, but it pushes out none
+	classCount
+)
+
+// ranking holds the highest versions that count for one class, in descending order. It omits versions that are revoked
+// or being imported.
 type ranking struct {
 	// healthy are readable in all their regions. Only these count towards the policy's numbers, so failed builds and
 	// damaged versions cannot push out the good ones.
@@ -48,45 +61,62 @@ type RetentionDecision struct {
 
 // Retention prepares the evaluation of a policy.
 func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, now time.Time) *Retention {
-	r := &Retention{view: v, policy: policy, now: now, latest: map[gallery.RegionName]regionLatest{}}
-	r.protectsReleases = v.Cluster() != nil && v.Cluster().Version >= feature.RetentionProtectsReleases
-	r.channels = v.channelExemptions(ref)
-	limit := max(policy.Keep, policy.MaxVersions)
-	for next := range v.iterate(versions.name, "id", imageKey(ref), true) {
-		if len(r.releases.healthy) >= limit && (!r.protectsReleases || len(r.excluded.healthy) >= limit) {
+	return &Retention{view: v, image: ref, policy: policy, now: now,
+		protectsReleases: v.Cluster() != nil && v.Cluster().Version >= feature.RetentionProtectsReleases,
+		incomplete:       map[*gallery.ImageVersion][]gallery.RegionName{},
+		latest:           map[gallery.RegionName]regionLatest{},
+		channels:         v.channelExemptions(ref)}
+}
+
+// rankingOf builds a class's ranking on first use, because a class with few members takes a scan of all versions.
+func (r *Retention) rankingOf(class versionClass) *ranking {
+	if r.rankings[class] != nil {
+		return r.rankings[class]
+	}
+	out, limit := &ranking{}, max(r.policy.Keep, r.policy.MaxVersions)
+	for next := range r.view.iterate(versions.name, "id", imageKey(r.image), true) {
+		if len(out.healthy) >= limit {
 			break
 		}
 		row := next.(*gallery.ImageVersion)
-		class := r.classOf(row)
-		if len(class.healthy) >= limit || len(row.Imports) > 0 || len(row.Publishing.TargetRegions) == 0 || v.Revocation(row.Ref) != nil {
+		other := r.classOf(row)
+		counts := other == class || class == classDrained && other == classRelease
+		if !counts || len(row.Imports) > 0 || len(row.Publishing.TargetRegions) == 0 || r.view.Revocation(row.Ref) != nil {
 			continue
 		}
-		if len(class.all) < limit {
-			class.all = append(class.all, row)
+		if len(out.all) < limit {
+			out.all = append(out.all, row)
 		}
 		if len(r.lacking(row)) == 0 {
-			class.healthy = append(class.healthy, row)
+			out.healthy = append(out.healthy, row)
 		}
 	}
-	return r
+	r.rankings[class] = out
+	return out
 }
 
-// classOf returns the versions that row is counted with.
-func (r *Retention) classOf(row *gallery.ImageVersion) *ranking {
-	included := func(t gallery.TargetRegion) bool { return !row.Publishing.ExcludedFromLatest(t.Region) }
-	if !r.protectsReleases || slices.ContainsFunc(row.Publishing.TargetRegions, included) {
-		return &r.releases
+func (r *Retention) classOf(row *gallery.ImageVersion) versionClass {
+	switch {
+	case !r.protectsReleases || !row.Publishing.ExcludedEverywhere():
+		return classRelease
+	case row.ExcludedByDrain:
+		return classDrained
 	}
-	return &r.excluded
+	return classExcluded
 }
 
 // lacking returns the target regions in which a version is not readable.
-func (r *Retention) lacking(row *gallery.ImageVersion) (regions []gallery.RegionName) {
+func (r *Retention) lacking(row *gallery.ImageVersion) []gallery.RegionName {
+	regions, known := r.incomplete[row]
+	if known {
+		return regions
+	}
 	for _, s := range r.view.ObservedStatus(row) {
 		if !s.Present {
 			regions = append(regions, s.Region)
 		}
 	}
+	r.incomplete[row] = regions
 	return regions
 }
 
@@ -101,7 +131,7 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 	keep := func(reason string) RetentionDecision {
 		return RetentionDecision{Action: gallery.RetentionKeep, Reason: reason}
 	}
-	class := r.classOf(row)
+	class := r.rankingOf(r.classOf(row))
 	action, reason := r.rule(row, class.healthy)
 	wanted, wantedReason := action, reason
 	if action == gallery.RetentionKeep {
@@ -131,7 +161,7 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 // rule applies the policy's numbers and age to a version, given the highest versions that count.
 func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersion) (gallery.RetentionAction, string) {
 	p, among := r.policy, ""
-	if r.classOf(row) == &r.excluded {
+	if r.classOf(row) == classExcluded {
 		among = " excluded from latest"
 	}
 	beyond := func(n int) bool {
@@ -157,13 +187,16 @@ func (r *Retention) waitingFor(blocked gallery.RetentionAction, newest []*galler
 		if newer.Ref.Version.Compare(row.Ref.Version) <= 0 {
 			break
 		}
-		regions := r.lacking(newer)
-		if d.WaitsFor = append(d.WaitsFor, regions...); len(regions) > 0 && (d.Since.IsZero() || newer.Updated.Before(d.Since)) {
-			d.Since = newer.Updated
+		for _, region := range r.lacking(newer) {
+			if !slices.Contains(d.WaitsFor, region) {
+				d.WaitsFor = append(d.WaitsFor, region)
+			}
+			if d.Since.IsZero() || newer.Updated.Before(d.Since) {
+				d.Since = newer.Updated
+			}
 		}
 	}
 	slices.Sort(d.WaitsFor)
-	d.WaitsFor = slices.Compact(d.WaitsFor)
 	return d
 }
 

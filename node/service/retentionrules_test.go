@@ -45,6 +45,57 @@ func TestExcludedBuildsDoNotPushOutReleases(t *testing.T) {
 	}
 }
 
+func TestDrainedVersionsStayReleases(t *testing.T) {
+	c := memservice.New(t)
+	image := c.AddImage()
+	update := func(major uint32, change func(*gallery.ImageVersion)) {
+		ref := gallery.VersionRef{ImageRef: image.Ref, Version: gallery.Version{Major: major}}
+		c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{},
+			func(v *gallery.ImageVersion) error { change(v); return nil }))
+	}
+	for _, major := range []uint32{0, 1, 2, 4, 8, 9} {
+		putInRegions(c, image, major, "north", "south")
+	}
+	putInRegions(c, image, 3, "north")
+	update(4, func(v *gallery.ImageVersion) { v.Publishing.TargetRegions[1].ExcludeFromLatest = new(true) })
+	for _, major := range []uint32{8, 9} { // a writer cannot set the marker
+		update(major, func(v *gallery.ImageVersion) { v.Publishing.ExcludeFromLatest, v.ExcludedByDrain = true, true })
+	}
+	for range 2 {
+		finishInSouth(c)
+		c.Apply(&command.RegionDrain{Region: "north", To: "south"})
+	}
+	update(3, func(v *gallery.ImageVersion) { v.Tags, v.ExcludedByDrain = map[string]string{"a": "b"}, false })
+	policy := gallery.RetentionPolicy{MaxVersions: 2}
+	wantDecisions(t, c.Galleries, image, policy, "delete", "keep within", "keep within", "keep within", "keep within", "keep", "keep")
+	wantDecisions(t, c.Galleries, image, gallery.RetentionPolicy{MaxVersions: 1},
+		"delete", "delete", "keep within", "delete", "keep within", "delete", "keep")
+
+	update(3, func(v *gallery.ImageVersion) { v.Publishing.ExcludeFromLatest = false })
+	update(3, func(v *gallery.ImageVersion) { v.Publishing.ExcludeFromLatest = true })
+	wantDecisions(t, c.Galleries, image, policy, "delete", "keep", "keep",
+		"delete beyond the maximum of 2 versions excluded from latest", "keep", "keep", "keep")
+}
+
+// Allocations stand in for CPU time, which a test cannot rely on.
+func TestRetentionCostDoesNotGrowWithOlderVersions(t *testing.T) {
+	cost := func(count uint32) float64 {
+		c := memservice.New(t)
+		image := c.AddImage()
+		for major := range count {
+			putInRegions(c, image, major, "north")
+		}
+		v := c.Machine.View()
+		oldest := v.Versions(image.Ref)[0]
+		return testing.AllocsPerRun(5, func() {
+			v.Retention(image.Ref, gallery.RetentionPolicy{MaxVersions: 2}, time.Now()).Decide(oldest)
+		})
+	}
+	if few, many := cost(10), cost(100); many > few+10 {
+		t.Errorf("a decision takes %.0f allocations with 10 versions and %.0f with 100", few, many)
+	}
+}
+
 func TestRetentionSparesTheFallbackOfLatest(t *testing.T) {
 	c := memservice.New(t)
 	image := c.AddImage()
