@@ -13,7 +13,9 @@ import (
 
 	"loggia/api/azure/fault"
 	"loggia/api/resource"
+	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/testing/harness/memservice"
 )
 
@@ -176,6 +178,36 @@ func TestCommunityQueryPages(t *testing.T) {
 	if len(seen) != 5 || string(token) != "null" {
 		t.Errorf("3 pages list %v and end with the token %s", seen, token)
 	}
+}
+
+func TestModerationWorksWhileDownloadsAreHeld(t *testing.T) {
+	f := newSharingFixture(t, feature.DownloadHold)
+	own, disk := gallery.VersionRef{ImageRef: f.image.Ref, Version: gallery.Version{Major: 1}}, f.UploadDisk("north")
+	f.Must(f.Galleries.UpdateVersion(f.Operator, own, resource.Write{}, func(v *gallery.ImageVersion) error {
+		v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
+		return nil
+	}))
+	f.write(f.Operator, "PUT", toCommunity, "")
+	f.write(f.Operator, "POST", enableCommunity, "")
+	f.Apply(&command.DownloadHold{Held: true})
+	name, _ := f.row().SharedName()
+	ref, latest := gallery.SharedRef{Gallery: name, Image: "i", Version: "1.0.0"}, gallery.SharedRef{Gallery: name, Image: "i"}
+
+	_, download := f.Galleries.Find(resource.WithSharedRoute(f.Operator), f.Machine.View(), name.String(), "i", "1.0.0", "north")
+	_, source := f.Sharing.SharedVersionByID(f.Operator, ref.ID(), "north")
+	_, alias := f.Sharing.SharedVersion(f.Operator, latest, resource.SharedQuery{})
+	for what, err := range map[string]error{"download": download, "source": source, "latest": alias} {
+		if !errors.Is(err, gallery.ErrUnavailable) {
+			t.Errorf("%s is not held: %v", what, err)
+		}
+	}
+	f.Must(f.Sharing.SharedVersion(f.Operator, latest, resource.SharedQuery{Listing: true}))
+	f.Must(f.Sharing.SharedVersion(f.Operator, ref, resource.SharedQuery{}))
+	f.Must(f.Galleries.SharedSignatures(f.Operator, ref))
+	reason := gallery.Violation{Category: "Other", Details: "unsafe"}
+	f.Must(nil, f.Sharing.DecideReports(f.Operator, ref.ID(), &reason))
+	f.Must(nil, f.Sharing.DecideReports(f.Operator, ref.ID(), nil))
+	f.Must(nil, f.Sharing.ReportVersion(f.Operator, ref, reason))
 }
 
 // Routes that are not open to consumers, such as status and events, also resolve names with Find.

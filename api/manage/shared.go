@@ -25,6 +25,7 @@ func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], er
 		return out, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "the catalogs are shared and community"}
 	}
 	_, q, _ := sharedRequest(r)
+	q.Listing = true
 	galleries, err := h.s.Sharing.SharedGalleries(ctx, kind, q)
 	if err != nil {
 		return out, err

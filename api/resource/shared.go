@@ -14,6 +14,8 @@ type SharedQuery struct {
 	Region gallery.RegionName // empty for all regions
 	// Subscription selects what is shared directly with it or its tenant. Empty means any of the caller's.
 	Subscription gallery.SubscriptionID
+	// Listing resolves "latest" for a catalog, which stays readable while downloads are held.
+	Listing bool
 }
 
 // SharedGallery is a gallery as consumers see it.

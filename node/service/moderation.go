@@ -22,7 +22,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 		q.Region = resource.CallerOf(ctx).Region
 	}
 	v := s.o.State()
-	row, err := s.sharedVersion(ctx, v, ref, q)
+	row, err := s.lookUpShared(ctx, v, ref, q)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (s *Sharing) DecideReports(ctx context.Context, id string, reason *gallery.
 		}
 	}
 	if c.PublicID == "" {
-		row, err := s.sharedVersion(ctx, v, ref, resource.SharedQuery{})
+		row, err := s.lookUpShared(ctx, v, ref, resource.SharedQuery{})
 		if err != nil {
 			return err
 		}

@@ -82,9 +82,27 @@ func (s *Sharing) sharedImage(ctx context.Context, v *state.View, ref gallery.Sh
 	return nil, notShared(ref)
 }
 
-// sharedVersion resolves a version. A reference without one means latest.
-// The error for a version that is only missing in the region has the Field "region".
+// sharedVersion is lookUpShared for a read of the version's bytes, which the download hold refuses.
 func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.SharedRef,
+	q resource.SharedQuery) (*gallery.ImageVersion, error) {
+	if err := state.CheckDownloads(v); err != nil {
+		return nil, err
+	}
+	return s.lookUpShared(ctx, v, ref, q)
+}
+
+// sharedMetadata is lookUpShared for uses that send no bytes. The download hold refuses only "latest" and channels.
+func (s *Sharing) sharedMetadata(ctx context.Context, v *state.View, ref gallery.SharedRef,
+	q resource.SharedQuery) (*gallery.ImageVersion, error) {
+	if ref.Numbered() || q.Listing {
+		return s.lookUpShared(ctx, v, ref, q)
+	}
+	return s.sharedVersion(ctx, v, ref, q)
+}
+
+// lookUpShared resolves a version, and ignores the download hold. A reference without a version means latest.
+// The error for a version that is only missing in the region has the Field "region".
+func (s *Sharing) lookUpShared(ctx context.Context, v *state.View, ref gallery.SharedRef,
 	q resource.SharedQuery) (*gallery.ImageVersion, error) {
 	image, err := s.sharedImage(ctx, v, ref, q)
 	if err != nil {
@@ -93,9 +111,6 @@ func (s *Sharing) sharedVersion(ctx context.Context, v *state.View, ref gallery.
 	selector, err := gallery.ParseSelector(cmp.Or(ref.Version, "latest"))
 	if err != nil {
 		return nil, notShared(ref)
-	}
-	if err := state.CheckDownloads(v); err != nil {
-		return nil, err
 	}
 	row, err := v.Resolve(image.Ref, selector, q.Region, state.Consumer)
 	switch {

@@ -80,7 +80,7 @@ func (s *Sharing) SharedVersions(ctx context.Context, ref gallery.SharedRef, q r
 // SharedVersion returns one version of a shared image, which may be named by "latest" or a channel.
 func (s *Sharing) SharedVersion(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedVersion, error) {
 	v := s.o.State()
-	row, err := s.sharedVersion(ctx, v, ref, q)
+	row, err := s.sharedMetadata(ctx, v, ref, q)
 	if err != nil {
 		return resource.SharedVersion{}, err
 	}

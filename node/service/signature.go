@@ -29,7 +29,7 @@ func oldestFirst(rows []*gallery.Signature) []gallery.Signature {
 // under a public name, since any other digest would let them confirm a guess of the private name.
 func (s *Galleries) SharedSignatures(ctx context.Context, ref gallery.SharedRef) ([]gallery.Signature, error) {
 	v := s.o.State()
-	version, err := s.sharing.sharedVersion(ctx, v, ref, resource.SharedQuery{})
+	version, err := s.sharing.sharedMetadata(ctx, v, ref, resource.SharedQuery{})
 	if err != nil {
 		return nil, err
 	}
