@@ -34,6 +34,13 @@ func (h *Handler) GetStatus(w http.ResponseWriter, r *http.Request) {
 func parseQuery(values url.Values) (v1.StatusQuery, error) {
 	q := v1.StatusQuery{Versions: strings.ToLower(values.Get("versions")), Gallery: values.Get("gallery"), Image: values.Get("image"),
 		Region: values.Get("region"), State: values.Get("state"), After: values.Get("after")}
+	switch text := values.Get("problems"); strings.ToLower(text) {
+	case "", "all":
+	case "none":
+		q.NoProblems = true
+	default:
+		return q, &gallery.Error{Kind: gallery.ErrInvalid, Field: "problems", Message: fmt.Sprintf("%q must be all or none", text)}
+	}
 	if text := values.Get("limit"); text != "" {
 		var err error
 		if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 0 {

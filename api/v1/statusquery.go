@@ -21,6 +21,9 @@ type StatusQuery struct {
 	State    string // Unknown, InProgress, Completed or Failed
 	Limit    int    // page size; 0: no limit
 	After    string // Status.Next of the previous page
+
+	// NoProblems omits Status.Problems, which take a scan of all definitions. Older servers ignore it.
+	NoProblems bool
 }
 
 // Values returns the query parameters of GET /v1/status.
@@ -32,6 +35,9 @@ func (q StatusQuery) Values() url.Values {
 		if value != "" {
 			values.Set(name, value)
 		}
+	}
+	if q.NoProblems {
+		values.Set("problems", "none")
 	}
 	if q.Limit != 0 {
 		values.Set("limit", strconv.Itoa(q.Limit))

@@ -105,6 +105,7 @@ var Parameters = map[string]Parameter{
 	"status.state":    query("state", oneOf("Unknown", "InProgress", "Completed", "Failed"), "Version state"),
 	"status.limit":    query("limit", integer, "Page size; default: unlimited"),
 	"status.after":    query("after", text, "The previous page's next"),
+	"status.problems": query("problems", oneOf("all", "none"), "Problems to list; none makes the request cheaper"),
 
 	"file.regions":           query("regions", text, "REGION[=COUNT[=CLASS]], comma-separated; default: the image's, or the home region"),
 	"file.location":          query("location", text, "Home region; default: that of the node"),

@@ -11,7 +11,7 @@ func (h Handlers) status() []Route {
 			Mode: Local, Action: statusType + "/read", At: authz.Root, Handler: custom(h.Metrics, nil, nil)},
 		{Pattern: "GET /v1/status", ID: "getStatus", Summary: "Get the cluster's status",
 			Mode: Local, Action: statusType + "/read", At: authz.Root,
-			Params:  "status.versions gallery image region status.state status.limit status.after",
+			Params:  "status.versions gallery image region status.state status.limit status.after status.problems",
 			Handler: custom(h.Status.GetStatus, nil, v1.Status{})},
 		{Pattern: "GET /v1/events", ID: "watchEvents", Summary: "Stream version changes",
 			Mode: Local, Action: statusType + "/read", At: authz.VersionOrRoot,

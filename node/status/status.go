@@ -91,11 +91,14 @@ func (b *Board) Status(ctx context.Context, given v1.StatusQuery) (v1.Status, it
 	if err != nil {
 		return v1.Status{}, nil, err
 	}
+	if !q.NoProblems { // those of retention are warnings, which come last
+		out.Problems = append(Problems(v, b.o.Now()), retentionProblems(v, b.o.Now(), out.Members)...)
+	}
 	versions := b.selectVersions(ctx, v, q, &out)
 	return out, versions, nil
 }
 
-// cluster returns the status without versions.
+// cluster returns the status without versions and problems.
 func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1.Status, err error) {
 	out = v1.Status{Region: string(b.o.Region), Node: string(b.o.Self), Version: b.o.Version, Applied: v.Index(), StateAge: age}
 	if c := v.Cluster(); c != nil {
@@ -108,7 +111,6 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 		}
 	}
 	out.ClusterTime = b.o.Now().UTC()
-	out.Problems = Problems(v, b.o.Now())
 	if l, ok := b.o.Leader(); ok {
 		out.Leader = string(l)
 	}
@@ -118,7 +120,6 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 	if out.Members, err = b.o.Metadata.Members(ctx); err != nil {
 		return out, err
 	}
-	out.Problems = append(out.Problems, retentionProblems(v, b.o.Now(), out.Members)...) // warnings, which come last
 	limits, err := b.o.Metadata.Limits(ctx)
 	for _, l := range limits {
 		out.Limits = append(out.Limits, manage.ShowLimit(l))

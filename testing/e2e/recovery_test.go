@@ -173,7 +173,17 @@ func TestRestore(t *testing.T) {
 		s.ok(t, "version", "revoke", "g/i/1.0.0", "--reason", "again")
 		s.ok(t, "version", "revoke", "g/i/1.0.0", "--undo")
 		s.ok(t, "publish", two, "g/i/0.1.0")
+		s.ok(t, "publish", one, "g/i/0.2.0", "--base", "g/i/1.0.0")
+		s.ok(t, "channel", "set", "g/i/stable", "0.2.0")
+		s.ok(t, "channel", "set", "g/i/stable", "0.1.0")
+		s.ok(t, "channel", "rollback", "g/i/stable")
+		s.ok(t, "channel", "delete", "g/i/stable")
+		s.ok(t, "version", "delete", "g/i/0.2.0")
+		s.ok(t, "url", "list", "g/i/1.0.0")
 		s.awaitText(t, "operator downloads resume", "status")
+		if status, text := s.raw(t, s.user, "GET", "/v1/status?problems=none", ""); status != 200 || strings.Contains(text, "downloads resume") {
+			t.Errorf("status without problems: %d %.200s", status, text)
+		}
 	})
 	s.ok(t, "operator", "downloads", "resume")
 	if now, err := os.ReadFile(s.vars["LOGGIA_CACERT"]); err != nil || string(now) != ca {

@@ -68,7 +68,7 @@ func (r Request) definition() v1.Image {
 // regions returns the connected node's region and the cluster's regions. It fails if the cluster has no leader.
 // A caller who may not read the cluster's status gets no list, and learns of a missing leader from the write.
 func (p Publisher) regions(ctx context.Context, op string) (connected string, all []v1.Region, err error) {
-	s, err := p.Client.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
+	s, err := p.Client.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone, NoProblems: true})
 	if errors.Is(err, gallery.ErrForbidden) {
 		me, err := p.Client.Me(ctx)
 		return me.Region, nil, err
