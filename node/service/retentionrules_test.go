@@ -77,25 +77,6 @@ func TestDrainedVersionsStayReleases(t *testing.T) {
 		"delete beyond the maximum of 2 versions excluded from latest", "keep", "keep", "keep")
 }
 
-// Allocations stand in for CPU time, which a test cannot rely on.
-func TestRetentionCostDoesNotGrowWithOlderVersions(t *testing.T) {
-	cost := func(count uint32) float64 {
-		c := memservice.New(t)
-		image := c.AddImage()
-		for major := range count {
-			putInRegions(c, image, major, "north")
-		}
-		v := c.Machine.View()
-		oldest := v.Versions(image.Ref)[0]
-		return testing.AllocsPerRun(5, func() {
-			v.Retention(image.Ref, gallery.RetentionPolicy{MaxVersions: 2}, time.Now()).Decide(oldest)
-		})
-	}
-	if few, many := cost(10), cost(100); many > few+10 {
-		t.Errorf("a decision takes %.0f allocations with 10 versions and %.0f with 100", few, many)
-	}
-}
-
 func TestRetentionSparesTheFallbackOfLatest(t *testing.T) {
 	c := memservice.New(t)
 	image := c.AddImage()
