@@ -13,9 +13,9 @@ import (
 
 	"loggia/api/authn"
 	"loggia/api/azure"
-	"loggia/api/files"
-	"loggia/api/links"
+	"loggia/api/fileserver"
 	"loggia/api/peer"
+	"loggia/api/sas"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -40,7 +40,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	settled := raftclient.NewReads(n.id.Node, n.raft, n.peers, time.Now, n.m.View().Meta().Time)
 	who, rights, sts := n.access(settled)
-	signer, err := links.NewSigner(n.id.Secret)
+	signer, err := sas.NewSigner(n.id.Secret)
 	if err != nil {
 		return err
 	}
@@ -87,10 +87,10 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 			}
 			return 0
 		}}
-	disks, fileServer := download.NewFiles(r.reader), files.NewServer(r.log("files"))
+	disks, fileServer := download.NewFiles(r.reader), fileserver.NewServer(r.log("files"))
 	feeds, feedDigests := r.newFeeds(who, disks)
-	shown := links.Handler(signer, download.Links{Files: disks, Allowed: rights.Allowed, Now: n.clock.Now}, fileServer, n.clock.Now, n.log.With("component", "links"))
-	shown = links.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
+	shown := sas.Handler(signer, download.SASDisks{Files: disks, Allowed: rights.Allowed, Now: n.clock.Now}, fileServer, n.clock.Now, n.log.With("component", "links"))
+	shown = sas.PageBlobs{Signer: signer, Route: r.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
 		Now: n.clock.Now, Log: r.log("links")}.Handler(shown)
 	shown = authn.Optional(who, shown)
 	ui, err := n.newConsole(svc, who, board)
@@ -102,7 +102,7 @@ func (n *Node) assemble(ctx context.Context, local member.Local) error {
 		URL: n.opts.API.URL, Self: n.id.Node, Region: n.id.Region,
 		Position: n.position, Confirm: settled.Confirm,
 		Leader: n.raft, Peers: n.peers, Services: svc.ForV1(), Access: who, Names: rights.Names, Tokens: sts, Own: n.ownOrigin, CaughtUp: settled.CaughtUp, Status: board,
-		Files:   files.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
+		Files:   fileserver.Options{Service: svc.Downloads, Server: fileServer, Resolve: disks.Resolve, Sign: signer.SignDownload, Creator: who.URLCreator},
 		Uploads: r.uploads, Ingest: importer.NewStreams(r.importing), Disks: r.reader, Check: r.checker, Record: n.recordActivity, Count: n.downloads.Add, Keys: n.keyRotation(), Console: ui,
 		Backup: source, Nodes: n.nodesIn, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}), Join: door, Log: n.log.With("component", "api")})
 	peers := peer.Handler(&peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer}, peerOf, n.log.With("component", "peers"))

@@ -131,13 +131,13 @@ func (r *regional) doors(rights access.Rights) {
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
 	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
 		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache), Deltas: r.deltas, MayRead: r.mayRead(rights),
-		Linked: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
+		MayPresign: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
 		Settle: func(ctx context.Context) (time.Duration, error) {
 			age, _, err := r.settled.Settle(ctx, "")
 			return age, err
 		}, Newest: r.strong})
 	r.pages = &pages.Store{Dir: n.dir.Pages(), Self: n.id.Node, Region: n.id.Region, State: n.m.View, Settle: r.strong,
-		Nodes: n.nodesIn, Authorize: download.Links{Allowed: rights.Allowed}.Authorize, Now: n.clock.Now, Log: r.log("uploads")}
+		Nodes: n.nodesIn, Authorize: download.SASDisks{Allowed: rights.Allowed}.Authorize, Now: n.clock.Now, Log: r.log("uploads")}
 }
 
 // between makes what finds other regions and holds what goes to them below its limits.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/data"
-	"loggia/api/files"
+	"loggia/api/chunks"
+	"loggia/api/fileserver"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
 )
@@ -43,13 +43,13 @@ type Feed interface {
 	// It is ErrNotFound, or ErrRevoked for a revoked version, or ErrUnavailable while digests are pending.
 	Resolve(image Image, selector string) (Version, error)
 	// Source returns one disk of a version as a file.
-	Source(v Version, lun int, format files.Format, hints data.Hints) (files.Source, error)
+	Source(v Version, lun int, format fileserver.Format, hints chunks.Hints) (fileserver.Source, error)
 }
 
 // OpenDisk admits a request for one disk of a version. The caller closes the result.
-func OpenDisk(w http.ResponseWriter, r *http.Request, server *files.Server, f Feed, v Version, lun int,
-	format files.Format) (*files.Download, error) {
-	source, err := f.Source(v, lun, format, data.HintsOf(r))
+func OpenDisk(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f Feed, v Version, lun int,
+	format fileserver.Format) (*fileserver.Download, error) {
+	source, err := f.Source(v, lun, format, chunks.HintsOf(r))
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ type Options struct {
 	Log      *slog.Logger
 }
 
-// Handler has one method for each /v1 route that manages resources or the cluster. node/routes lists them.
+// Handler has one method for each /v1 route that manages resources or the cluster. node/apitable lists them.
 type Handler struct {
 	s Services
 	o Options

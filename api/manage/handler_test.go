@@ -18,7 +18,7 @@ import (
 	"loggia/api/respond"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/node/routes"
+	"loggia/node/apitable"
 	"loggia/testing/harness/memservice"
 )
 
@@ -29,9 +29,9 @@ func newCaller(ctx context.Context, t *testing.T, c *memservice.Cluster) caller 
 	log := slog.New(slog.DiscardHandler)
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
 	here := func(h http.Handler) http.Handler { return h }
-	table := routes.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log})}.Table()
-	h := routes.NewMux(table, routes.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
-		ToLeader: here, ToRegion: here, FindHolder: here, ToHolder: here, Refuse: refuse})
+	table := apitable.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log})}.Table()
+	h := apitable.NewMux(table, apitable.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
+		ToLeader: here, ToRegion: here, Refuse: refuse})
 	return func(status int, request, body string, texts ...string) string {
 		t.Helper()
 		method, path, _ := strings.Cut(request, " ")

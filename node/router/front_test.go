@@ -17,7 +17,7 @@ import (
 	"loggia/api/authn"
 	"loggia/api/authz"
 	"loggia/api/azure"
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/manage"
 	"loggia/api/peer"
 	"loggia/api/resource"
@@ -25,7 +25,7 @@ import (
 	"loggia/api/sts"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
-	"loggia/node/routes"
+	"loggia/node/apitable"
 	"loggia/node/service"
 )
 
@@ -91,10 +91,10 @@ func (leads) Applied() uint64              { return 1 }
 
 type board struct{ status.Service }
 type uploads struct {
-	data.Uploads
+	chunks.Uploads
 	holder gallery.NodeID // of every upload; empty is this node
 }
-type disks struct{ data.Disks }
+type disks struct{ chunks.Disks }
 
 func (board) Ready() error { return nil }
 
@@ -202,7 +202,7 @@ type everything struct{ azure.Access }
 
 // TestEveryRoute walks the table with somebody who has no role, with the operator, and with nobody at all (S1).
 func TestEveryRoute(t *testing.T) {
-	for _, route := range (routes.Handlers{}).Table() {
+	for _, route := range (apitable.Handlers{}).Table() {
 		if route.Public() {
 			continue
 		}

@@ -16,20 +16,20 @@ import (
 	"loggia/api/authn"
 	"loggia/api/authz"
 	"loggia/api/azure"
+	"loggia/api/chunks"
 	"loggia/api/console"
-	"loggia/api/data"
 	"loggia/api/feed"
-	"loggia/api/files"
-	"loggia/api/links"
+	"loggia/api/fileserver"
 	"loggia/api/manage"
 	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/respond"
+	"loggia/api/sas"
 	"loggia/api/status"
 	"loggia/api/sts"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/node/routes"
+	"loggia/node/apitable"
 )
 
 // Leadership is what the front asks of consensus.
@@ -71,10 +71,10 @@ type Options struct {
 	Status   status.Service
 	Uploads  Uploads
 	Ingest   manage.FileIngester
-	Disks    data.Disks
-	Files    files.Options
+	Disks    chunks.Disks
+	Files    fileserver.Options
 	Feeds    feed.Catalog
-	Links    http.Handler  // GET and HEAD below links.Path: the link is the right
+	Links    http.Handler  // GET and HEAD below sas.Path: the link is the right
 	Azure    azure.Options // of Resource Manager; what is the front's own is filled in here
 	Check    manage.ScrubService
 	Backup   manage.BackupService
@@ -102,38 +102,38 @@ func New(o Options) *Front {
 	f := &Front{o: o}
 	refuse := refusal(func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(o.Log, w, r, err) })
 	forward, current := f.forward(refuse), f.current(refuse)
-	downloads := files.New(o.Files, f.Base, o.Log)
-	var inner *routes.Mux
+	downloads := fileserver.New(o.Files, f.Base, o.Log)
+	var inner *apitable.Mux
 	api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { inner.ServeHTTP(w, r) })
-	table := routes.Handlers{
+	table := apitable.Handlers{
 		Manage:  manage.New(manage.Options{Services: o.Services, Keys: o.Keys, Backup: o.Backup, Scrub: o.Check, Base: f.Base, Files: o.Ingest, API: api, Log: o.Log}),
-		Data:    data.New(o.Uploads, o.Disks, o.Log),
+		Chunks:  chunks.New(o.Uploads, o.Disks, o.Log),
 		Files:   downloads,
 		Status:  status.New(o.Status, o.Log),
 		Metrics: func(w http.ResponseWriter, r *http.Request) { o.Metrics.ServeHTTP(w, r) },
 		Join:    func(w http.ResponseWriter, r *http.Request) { o.Join.ServeHTTP(w, r) },
 	}.Table()
-	inner = routes.NewMux(table, routes.Options{Guard: authz.New(o.Access, o.Names, refuse), Reads: o.Services.Reads,
+	inner = apitable.NewMux(table, apitable.Options{Guard: authz.New(o.Access, o.Names, refuse), Reads: o.Services.Reads,
 		ToLeader: forward, ToRegion: f.regional(refuse), FindHolder: f.confirmUpload, ToHolder: f.toHolder(refuse), Refuse: refuse})
 	guarded := authn.Require(o.Access, f.monotonic(refuse, f.caller(inner)), refuse)
 	outer := http.NewServeMux()
 	for _, route := range table {
 		switch route.Auth {
-		case routes.TokenOrSignature:
+		case apitable.TokenOrSignature:
 			outer.Handle(route.Pattern, current(downloads.Authenticate(f.caller(inner), guarded)))
-		case routes.Anonymous:
+		case apitable.Anonymous:
 			outer.Handle(route.Pattern, current(inner.Handler(route)))
-		case routes.OwnToken:
+		case apitable.OwnToken:
 			outer.Handle(route.Pattern, inner.Handler(route))
 		}
 	}
 	health := status.Health(o.Status)
 	outer.Handle("GET /livez", health)
 	outer.Handle("GET /readyz", health)
-	outer.Handle(links.Path, current(o.Links))
+	outer.Handle(sas.Path, current(o.Links))
 	f.mountFeeds(outer)
 	outer.Handle("/", current(guarded))
-	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(links.AcceptEscaped(outer))), o.Record, o.Count, forwarded)
+	f.clients = audit.Handler(f.withConsole(refuse, f.dispatch(sas.AcceptEscaped(outer))), o.Record, o.Count, forwarded)
 	return f
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"loggia/api/audit"
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/admission"
@@ -20,7 +20,7 @@ import (
 
 // Uploads serves the uploads of this node, and finds the node that holds any other.
 type Uploads interface {
-	data.Uploads
+	chunks.Uploads
 	// Confirm brings the state up to date if the upload may have moved.
 	Confirm(ctx context.Context, id string)
 	// Holder returns the node that holds the upload, unless this node can serve the request.

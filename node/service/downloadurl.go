@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/authn"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
@@ -20,7 +20,7 @@ import (
 	"loggia/gallery"
 )
 
-// CreateDownloadURL implements files.Service.
+// CreateDownloadURL implements fileserver.Service.
 func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 	r v1.DownloadURLRequest) (gallery.DownloadURL, error) {
 	v, region := s.o.State(), resource.CallerOf(ctx).Region
@@ -65,7 +65,7 @@ func downloadFile(row *gallery.ImageVersion, r v1.DownloadURLRequest) (gallery.D
 		return "", "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "format",
 			Message: fmt.Sprintf("%.40q must be raw, or for an image also qcow2 or vhd", format)}
 	}
-	lun, err := files.ParseDisk(disk)
+	lun, err := fileserver.ParseDisk(disk)
 	if err != nil {
 		return "", "", err
 	}
@@ -91,7 +91,7 @@ func (s *Downloads) managesURLs(ctx context.Context, row *gallery.ImageVersion) 
 	return s.o.Allowed(ctx, action, row.Scope(), "") == nil
 }
 
-// DownloadURLs implements files.Service.
+// DownloadURLs implements fileserver.Service.
 func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]gallery.DownloadURL, error) {
 	v, caller := s.o.State(), resource.CallerOf(ctx)
 	row, err := s.galleries.FindMetadata(ctx, v, g, i, number, caller.Region)
@@ -106,7 +106,7 @@ func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]ga
 	return urls, nil
 }
 
-// RevokeDownloadURLs implements files.Service.
+// RevokeDownloadURLs implements fileserver.Service.
 func (s *Downloads) RevokeDownloadURLs(ctx context.Context, g, i, number string, id gallery.AccessID) error {
 	row, err := s.galleries.FindMetadata(ctx, s.o.State(), g, i, number, resource.CallerOf(ctx).Region)
 	if err == nil {
@@ -115,7 +115,7 @@ func (s *Downloads) RevokeDownloadURLs(ctx context.Context, g, i, number string,
 	return err
 }
 
-// ValidDownloadURL implements files.Service.
+// ValidDownloadURL implements fileserver.Service.
 func (s *Downloads) ValidDownloadURL(_ context.Context, id gallery.AccessID) (*gallery.DownloadURL, error) {
 	v := s.o.State()
 	u := v.DownloadURL(id)

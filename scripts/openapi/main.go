@@ -1,5 +1,5 @@
 // Command openapi prints the OpenAPI document of /v1. Run it from the repository's root, or use make docs.
-// Operations come from node/routes, and schemas from the Go types.
+// Operations come from node/apitable, and schemas from the Go types.
 package main
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"loggia/api/v1"
-	"loggia/node/routes"
+	"loggia/node/apitable"
 )
 
 func main() {
@@ -35,7 +35,7 @@ func generate(root string) ([]byte, error) {
 	}
 	types := newSchemas(comments)
 	doc := newDocument(types)
-	for _, route := range (routes.Handlers{}).Table() {
+	for _, route := range (apitable.Handlers{}).Table() {
 		method, path, _ := strings.Cut(route.Pattern, " ")
 		if !strings.HasPrefix(path, "/v1/") {
 			continue
@@ -51,7 +51,7 @@ func generate(root string) ([]byte, error) {
 
 func parameters() openapi3.ParametersMap {
 	out := openapi3.ParametersMap{}
-	for key, p := range routes.Parameters {
+	for key, p := range apitable.Parameters {
 		schema := openapi3.Schema{Type: &openapi3.Types{p.Schema.Type}, Format: p.Schema.Format, Enum: p.Schema.Enum}
 		out[key] = &openapi3.ParameterRef{Value: &openapi3.Parameter{
 			In: p.In, Name: p.Name, Required: p.Required, Schema: schema.NewRef(), Description: p.Description}}
@@ -83,7 +83,7 @@ func newDocument(types *schemas) *openapi3.T {
 
 var placeholder = regexp.MustCompile(`\{(\w+)\}`)
 
-func describe(o routes.Route, types *schemas) *openapi3.Operation {
+func describe(o apitable.Route, types *schemas) *openapi3.Operation {
 	out := &openapi3.Operation{OperationID: o.ID, Summary: o.Summary, Tags: []string{o.Tag}, Responses: &openapi3.Responses{}}
 	var keys []string
 	for _, match := range placeholder.FindAllStringSubmatch(o.Pattern, -1) {
@@ -93,9 +93,9 @@ func describe(o routes.Route, types *schemas) *openapi3.Operation {
 		keys = append(keys, "subscription", "resourceGroup")
 	}
 	switch o.Mode {
-	case routes.Read:
+	case apitable.Read:
 		keys = append(keys, "consistency")
-	case routes.Write:
+	case apitable.Write:
 		keys = append(keys, "requestId")
 	}
 	for _, key := range append(keys, strings.Fields(o.Params)...) {
@@ -117,7 +117,7 @@ func describe(o routes.Route, types *schemas) *openapi3.Operation {
 	switch {
 	case o.Public():
 		out.Security = &openapi3.SecurityRequirements{}
-	case o.Auth == routes.TokenOrSignature:
+	case o.Auth == apitable.TokenOrSignature:
 		describeDownload(out)
 	}
 	return out

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"loggia/gallery/rbac"
-	"loggia/node/routes"
+	"loggia/node/apitable"
 )
 
 // TestReferencePages compares the pages on routes and roles with the code. `make docs` runs it to rewrite them.

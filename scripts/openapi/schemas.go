@@ -17,7 +17,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/node/routes"
+	"loggia/node/apitable"
 )
 
 // schemas converts Go types as encoding/json does. A type has separate schemas for requests and responses: a response
@@ -33,7 +33,7 @@ func newSchemas(comments map[string]string) *schemas {
 }
 
 func (s *schemas) content(body any, request bool) openapi3.Content {
-	streamed, ok := body.(routes.Stream)
+	streamed, ok := body.(apitable.Stream)
 	if !ok {
 		return openapi3.NewContentWithJSONSchemaRef(s.of(reflect.TypeOf(body), request))
 	}

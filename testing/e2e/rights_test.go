@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"loggia/api/v1"
-	v1routes "loggia/node/routes"
+	"loggia/node/apitable"
 )
 
 // join makes a service principal and logs it in.
@@ -133,7 +133,7 @@ var routeVariable = regexp.MustCompile(`\{(\w+)\}`)
 // checkEveryRoute calls every route as a user without a role. Existing and missing resources must give the same response.
 func checkEveryRoute(t *testing.T, c *cluster, nobody user) {
 	exists := map[string]string{"g": "secret", "i": "base", "v": "1.0.0", "lun": "os", "region": "a", "group": "default"}
-	for _, route := range (v1routes.Handlers{}).Table() {
+	for _, route := range (apitable.Handlers{}).Table() {
 		if route.Public() {
 			continue
 		}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"loggia/api/feed"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/gallery"
 )
 
@@ -67,20 +67,20 @@ func notFound(format string, args ...any) error {
 	return &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf(format, args...)}
 }
 
-func serveFile(w http.ResponseWriter, r *http.Request, server *files.Server, f feed.Feed, image feed.Image, file file) error {
+func serveFile(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f feed.Feed, image feed.Image, file file) error {
 	version, err := f.Resolve(image, file.selector)
 	if err != nil {
 		return err
 	}
 	at := slices.IndexFunc(version.Digests.Files, func(disk gallery.FileDigests) bool { return disk.LUN == file.lun })
-	format := files.Raw
+	format := fileserver.Raw
 	if file.extension == "qcow2" {
-		format = files.QCOW2
+		format = fileserver.QCOW2
 	}
 	switch {
 	case at < 0:
 		return notFound("version %s has no disk at LUN %d", version.Number(), file.lun)
-	case file.checksum != "" && format == files.QCOW2:
+	case file.checksum != "" && format == fileserver.QCOW2:
 		return sendLines(w, r, []string{checksumLine(version.Digests.Files[at], file.checksum == ".sha512", file.diskName())})
 	case file.checksum == "" && file.selector != version.Number():
 		redirect(w, r, file, version)
@@ -125,7 +125,7 @@ func redirect(w http.ResponseWriter, r *http.Request, alias file, version feed.V
 }
 
 // checkISO requires the first volume descriptor of an ISO 9660 or UDF file system.
-func checkISO(disk files.File) error {
+func checkISO(disk fileserver.File) error {
 	const identifierOffset = 32<<10 + 1
 	identifier := make([]byte, 5)
 	if _, err := disk.ReadAt(identifier, identifierOffset); err != nil && err != io.EOF {

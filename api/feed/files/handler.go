@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"loggia/api/feed"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -26,7 +26,7 @@ import (
 
 // Handler serves the paths below feed.FilesPath. For clients that cannot send a password, the feed's secret may follow
 // its address as a path segment.
-func Handler(catalog feed.Catalog, server *files.Server, log *slog.Logger) http.Handler {
+func Handler(catalog feed.Catalog, server *fileserver.Server, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			w.Header().Set("Allow", "GET, HEAD")
@@ -55,7 +55,7 @@ func Handler(catalog feed.Catalog, server *files.Server, log *slog.Logger) http.
 	})
 }
 
-func serve(w http.ResponseWriter, r *http.Request, server *files.Server, f feed.Feed, path string) error {
+func serve(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f feed.Feed, path string) error {
 	var lines []string
 	if path == "" {
 		for _, image := range f.Images() {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"loggia/api/feed"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/gallery"
 )
 
@@ -21,14 +21,14 @@ var (
 
 type handler struct {
 	catalog feed.Catalog
-	server  *files.Server
+	server  *fileserver.Server
 	base    func(*http.Request) string
 	log     *slog.Logger
 	pulls   pulls
 }
 
 // Handler serves the paths below feed.RegistryPath. base returns the origin that the client used.
-func Handler(catalog feed.Catalog, server *files.Server, base func(*http.Request) string, log *slog.Logger) http.Handler {
+func Handler(catalog feed.Catalog, server *fileserver.Server, base func(*http.Request) string, log *slog.Logger) http.Handler {
 	return &handler{catalog: catalog, server: server, base: base, log: log, pulls: newPulls()}
 }
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"testing"
 
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/internal/feedformat"
 	"loggia/testing/harness/seeded"
 )
@@ -23,11 +23,11 @@ func TestLayerKeepsTheFramesOfItsDisk(t *testing.T) {
 			p[i] ^= 0xff
 		}
 	}
-	qcow2 := files.File{ReaderAt: bytes.NewReader(disk), Size: int64(len(disk))}
-	qcow2.ReadFrames = func(p []byte, offset int64) (int, []files.Frame, error) {
+	qcow2 := fileserver.File{ReaderAt: bytes.NewReader(disk), Size: int64(len(disk))}
+	qcow2.ReadFrames = func(p []byte, offset int64) (int, []fileserver.Frame, error) {
 		n := copy(p, disk[offset:offset+int64(min(len(p), frameSize))]) // panics outside the file
 		complement(p[:n])
-		return n, []files.Frame{{Length: n, Stored: n}}, nil
+		return n, []fileserver.Frame{{Length: n, Stored: n}}, nil
 	}
 	layer := layerAround(qcow2)
 	want, err := io.ReadAll(io.NewSectionReader(feedformat.Layer(qcow2, qcow2.Size), 0, layer.Size))

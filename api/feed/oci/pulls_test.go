@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"loggia/api/audit"
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/feed"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/gallery"
 	"loggia/internal/digest"
 )
@@ -28,9 +28,9 @@ type sameDiskFeed struct {
 func (f *sameDiskFeed) Open(context.Context, string, string) (feed.Feed, error) { return f, nil }
 func (f *sameDiskFeed) Image(string) (feed.Image, error)                        { return f.image, nil }
 
-func (f *sameDiskFeed) Source(v feed.Version, _ int, _ files.Format, _ data.Hints) (files.Source, error) {
+func (f *sameDiskFeed) Source(v feed.Version, _ int, _ fileserver.Format, _ chunks.Hints) (fileserver.Source, error) {
 	f.served = append(f.served, v.Number())
-	return files.Source{}, gallery.ErrUnavailable
+	return fileserver.Source{}, gallery.ErrUnavailable
 }
 
 func TestAPullCountsForTheVersionOfItsManifest(t *testing.T) {

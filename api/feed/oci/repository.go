@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"loggia/api/feed"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -31,7 +31,7 @@ type repository struct {
 	feed   feed.Feed
 	image  feed.Image
 	pulls  pulls
-	server *files.Server
+	server *fileserver.Server
 }
 
 // parseDigest returns the zero digest, which matches nothing, for a valid SHA-512 digest.
@@ -99,7 +99,7 @@ func (repo *repository) blob(w http.ResponseWriter, r *http.Request, reference s
 }
 
 func (repo *repository) sendDisk(w http.ResponseWriter, r *http.Request, v feed.Version, blob digest.Digest) error {
-	d, err := feed.OpenDisk(w, r, repo.server, repo.feed, v, gallery.LUNOS, files.QCOW2)
+	d, err := feed.OpenDisk(w, r, repo.server, repo.feed, v, gallery.LUNOS, fileserver.QCOW2)
 	if err != nil {
 		return err
 	}

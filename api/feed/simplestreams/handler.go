@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"loggia/api/feed"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
@@ -27,7 +27,7 @@ const (
 var filePattern = regexp.MustCompile(`^images/([^/]+)/(\d+\.\d+\.\d+)/(metadata\.tar\.xz|disk\.qcow2)$`)
 
 // Handler serves the paths below feed.SimplestreamsPath: ADDRESS/FILE, or ADDRESS/SECRET/FILE for a private feed.
-func Handler(catalog feed.Catalog, server *files.Server, log *slog.Logger) http.Handler {
+func Handler(catalog feed.Catalog, server *fileserver.Server, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "private, no-cache")
@@ -58,7 +58,7 @@ func Handler(catalog feed.Catalog, server *files.Server, log *slog.Logger) http.
 	})
 }
 
-func serve(w http.ResponseWriter, r *http.Request, server *files.Server, f feed.Feed, path string) error {
+func serve(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f feed.Feed, path string) error {
 	switch path {
 	case indexPath:
 		respond.JSON(w, http.StatusOK, newIndex(f.Images()))
@@ -84,7 +84,7 @@ func serve(w http.ResponseWriter, r *http.Request, server *files.Server, f feed.
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(feedformat.IncusMetadata(v.Identity())))
 		return nil
 	}
-	d, err := feed.OpenDisk(w, r, server, f, v, gallery.LUNOS, files.QCOW2)
+	d, err := feed.OpenDisk(w, r, server, f, v, gallery.LUNOS, fileserver.QCOW2)
 	if err != nil {
 		return err
 	}

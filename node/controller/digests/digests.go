@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -33,7 +33,7 @@ type Options struct {
 	Self    gallery.NodeID
 	Watched func() (*state.View, *state.Watch)
 	Alive   func(gallery.NodeID) bool
-	Disks   files.Versions
+	Disks   fileserver.Versions
 	Report  func(context.Context, command.Command) (command.Result, error)
 	Now     func() time.Time
 	Log     *slog.Logger

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/api/data"
-	"loggia/api/files"
+	"loggia/api/chunks"
+	"loggia/api/fileserver"
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
@@ -52,15 +52,15 @@ type disks struct {
 	region gallery.RegionName
 }
 
-func (d disks) Source(_ context.Context, row *gallery.ImageVersion, lun int, _ files.Format, _ data.Hints) (files.Source, error) {
+func (d disks) Source(_ context.Context, row *gallery.ImageVersion, lun int, _ fileserver.Format, _ chunks.Hints) (fileserver.Source, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.reads = append(d.reads, string(d.region)+" "+row.Ref.Version.String()); d.unreadable {
-		return files.Source{}, errors.New(strings.Repeat("ü", 300) + " is unreadable")
+		return fileserver.Source{}, errors.New(strings.Repeat("ü", 300) + " is unreadable")
 	}
 	disk := row.Disks[lun+1].Disk
-	return files.Source{Open: func(context.Context) (files.File, error) {
-		return files.File{ReaderAt: strings.NewReader(string(disk)), Size: int64(len(disk)), Disk: disk}, nil
+	return fileserver.Source{Open: func(context.Context) (fileserver.File, error) {
+		return fileserver.File{ReaderAt: strings.NewReader(string(disk)), Size: int64(len(disk)), Disk: disk}, nil
 	}}, nil
 }
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/data"
-	"loggia/api/files"
+	"loggia/api/chunks"
+	"loggia/api/fileserver"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feedformat"
@@ -41,7 +41,7 @@ func (j *job) needed(v *state.View) bool {
 func (j *job) file() *gallery.FileDigests { return &j.digests.Files[j.current] }
 
 // advance hashes up to limit bytes of the current disk, and reports whether all disks are done.
-func (j *job) advance(ctx context.Context, disks files.Versions, limit int64) (done bool, err error) {
+func (j *job) advance(ctx context.Context, disks fileserver.Versions, limit int64) (done bool, err error) {
 	if j.hasher == nil {
 		if err := j.open(ctx, disks); err != nil {
 			return false, err
@@ -60,9 +60,9 @@ func (j *job) advance(ctx context.Context, disks files.Versions, limit int64) (d
 	return j.current == len(j.digests.Files), nil
 }
 
-func (j *job) open(ctx context.Context, disks files.Versions) error {
+func (j *job) open(ctx context.Context, disks fileserver.Versions) error {
 	ctx, j.close = context.WithCancel(ctx)
-	source, err := disks.Source(ctx, j.row, j.file().LUN, files.QCOW2, data.Hints{})
+	source, err := disks.Source(ctx, j.row, j.file().LUN, fileserver.QCOW2, chunks.Hints{})
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/authn"
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/diskformat"
@@ -157,7 +157,7 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 
 // remote is an upload in this process.
 type remote struct {
-	u        data.Uploads
+	u        chunks.Uploads
 	id       string
 	patience *backoff.ProgressTimeout
 }

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/diskformat"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -50,7 +50,7 @@ type Options struct {
 	Watched func() (*state.View, *state.Watch)
 	State   func() *state.View
 	Alive   func(gallery.NodeID) bool // by rumour; wrong only costs work
-	Uploads data.Uploads
+	Uploads chunks.Uploads
 	Reports Reporter
 	Fetch   Fetcher
 	// Staged opens the content of an uploaded or empty managed disk.

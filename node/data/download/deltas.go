@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/peer"
 	"loggia/gallery"
 	"loggia/internal/admission"
@@ -43,7 +43,7 @@ func (r *Reader) sendPeerDeltas(ctx context.Context, to gallery.RegionName, disk
 }
 
 // sendClientDeltas sends chunks to a client, as deltas where possible. The chunks are known to be in their spans.
-func (s *replicaSet) sendClientDeltas(ctx context.Context, d data.Version, asks []data.Ask, want []chunk.ID, o serve.Options,
+func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, asks []chunks.Ask, want []chunk.ID, o serve.Options,
 	w serve.FrameWriter) error {
 	r := s.reader
 	sendFrames := func(ids []chunk.ID) error { return s.sendFrames(ctx, ids, o, w) }
@@ -78,7 +78,7 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d data.Version, asks 
 // openBase opens the disk that a client's seed most likely is, or returns nil. That is the disk with the seed's root in
 // another version of the image, or else the same disk of the preceding version. Only versions that the client may read
 // count, because a delta reveals the ids of its base chunks and something of their content.
-func (s *replicaSet) openBase(ctx context.Context, d data.Version) *replica {
+func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 	type candidate struct {
 		version gallery.Version
 		disk    *gallery.Disk

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/node/data/stores"
@@ -16,12 +16,12 @@ import (
 	"loggia/transfer/wire"
 )
 
-// linkLife is how long a client may use a link: some hundred MiB over a slow line, and far less than the grace of a collection.
-const linkLife = 5 * time.Minute
+// presignedURLLifetime is how long a client may use a link: some hundred MiB over a slow line, and far less than the grace of a collection.
+const presignedURLLifetime = 5 * time.Minute
 
-// Links implements data.Disks. A range holds frames of which every chunk is in the spans that the client asks of, and so in the
+// Presign implements chunks.Disks. A range holds frames of which every chunk is in the spans that the client asks of, and so in the
 // disk that it may read: what the pack holds beside them, of other disks, no link opens.
-func (r *Reader) Links(ctx context.Context, d data.Version, asks []data.Ask) (v1.Links, error) {
+func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.Ask) (v1.Links, error) {
 	local, err := r.open(ctx, d)
 	if err != nil {
 		return v1.Links{}, err
@@ -41,37 +41,37 @@ func (r *Reader) Links(ctx context.Context, d data.Version, asks []data.Ask) (v1
 	if d.Hints.Trial {
 		load.chunks = 1
 	}
-	var links v1.Links
+	var presigned v1.Links
 	err = local.withReplica(ctx, load, func(ctx context.Context, chosen *replica) (err error) {
 		// Clients never get a data key, so they read encrypted disks through the node.
-		if chosen.view == nil || chosen.row.Domain.Encrypted() || !r.o.Linked(chosen.row.Store, true) {
+		if chosen.view == nil || chosen.row.Domain.Encrypted() || !r.o.MayPresign(chosen.row.Store, true) {
 			return nil
 		}
-		if links, err = link(ctx, chosen.view, ids, may); err != nil {
+		if presigned, err = presignRanges(ctx, chosen.view, ids, may); err != nil {
 			return err
 		}
 		if all, _ := local.candidates(); onSeveralStores(all) {
-			links.Store = string(chosen.row.Store)
+			presigned.Store = string(chosen.row.Store)
 		}
 		if !d.Hints.Trial {
-			for _, x := range links.Ranges {
+			for _, x := range presigned.Ranges {
 				r.countRead(chosen.row, 0, x.Length)
 			}
 		}
 		return nil
 	})
-	return links, damaged(err)
+	return presigned, damaged(err)
 }
 
-// link makes the links to what can be read directly. A store that gives none is no error.
-func link(ctx context.Context, view *stores.Lease, ids []chunk.ID, may func(chunk.ID) bool) (v1.Links, error) {
+// presignRanges makes the links to what can be read directly. A store that gives none is no error.
+func presignRanges(ctx context.Context, view *stores.Lease, ids []chunk.ID, may func(chunk.ID) bool) (v1.Links, error) {
 	ranges, err := serve.Ranges(view.View, ids, may)
 	if err != nil {
 		return v1.Links{}, damaged(err)
 	}
-	out := v1.Links{Seconds: int(linkLife / time.Second)}
+	out := v1.Links{Seconds: int(presignedURLLifetime / time.Second)}
 	for _, x := range ranges {
-		l, err := view.Link(ctx, x.First, x.Length, linkLife)
+		l, err := view.Link(ctx, x.First, x.Length, presignedURLLifetime)
 		if errors.Is(err, errors.ErrUnsupported) {
 			return v1.Links{}, nil
 		}
@@ -84,20 +84,20 @@ func link(ctx context.Context, view *stores.Lease, ids []chunk.ID, may func(chun
 	return out, nil
 }
 
-// sendLinks writes links to what a node of another region can read directly, and returns the other chunks. It may read all of the domain.
-func sendLinks(ctx context.Context, view *stores.Lease, want []chunk.ID, w *wire.Writer) ([]chunk.ID, error) {
+// sendPresigned writes links to what a node of another region can read directly, and returns the other chunks. It may read all of the domain.
+func sendPresigned(ctx context.Context, view *stores.Lease, want []chunk.ID, w *wire.Writer) ([]chunk.ID, error) {
 	ranges, err := serve.Ranges(view.View, want, func(chunk.ID) bool { return true })
 	if err != nil {
 		return nil, damaged(err)
 	}
 	for i, x := range ranges {
-		l, err := view.Link(ctx, x.First, x.Length, linkLife)
+		l, err := view.Link(ctx, x.First, x.Length, presignedURLLifetime)
 		if err != nil || !strings.HasPrefix(l.Origin, "https://") { // what leaves a region is encrypted
 			ranges = ranges[:i] // and the rest is sent
 			break
 		}
 		if i == 0 {
-			if err := w.Store(wire.Store{Origin: l.Origin, CA: string(l.CA), Life: linkLife}); err != nil {
+			if err := w.Store(wire.Store{Origin: l.Origin, CA: string(l.CA), Life: presignedURLLifetime}); err != nil {
 				return nil, err
 			}
 		}

@@ -3,7 +3,7 @@ package download
 import (
 	"context"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/gallery"
 	"loggia/transfer/frame"
 	"loggia/transfer/serve"
@@ -11,7 +11,7 @@ import (
 
 // readable returns the replicas of a disk. It fails for an unavailable key, so that readers learn of it before they
 // send response headers.
-func (r *Reader) readable(ctx context.Context, disk *gallery.Disk, hints data.Hints) (*replicaSet, error) {
+func (r *Reader) readable(ctx context.Context, disk *gallery.Disk, hints chunks.Hints) (*replicaSet, error) {
 	set, err := r.replicas(disk, hints)
 	if err == nil {
 		_, err = r.o.Depot.DataKey(ctx, disk.Domain)

@@ -8,7 +8,7 @@ import (
 )
 
 // Authorize enforces a resource's export policy on each download or upload, so that a change also stops existing URLs.
-func (l Links) Authorize(ctx context.Context, s *gallery.Snapshot) error {
+func (l SASDisks) Authorize(ctx context.Context, s *gallery.Snapshot) error {
 	policy := gallery.ExportPolicyOf(s.Wire)
 	if err := policy.Check(); err != nil {
 		return &gallery.Error{Kind: gallery.ErrForbidden, Message: err.Error()}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/blobstore"
 	"loggia/blobstore/compose"
 	"loggia/gallery"
@@ -22,12 +22,12 @@ const maxStallTimeout = 16 * stallTimeout
 type replicaSet struct {
 	reader  *Reader
 	disk    *gallery.Disk
-	hints   data.Hints
+	hints   chunks.Hints
 	version *gallery.ImageVersion // through which the disk was found, if any
 }
 
 // replicas fails if this node has no replica of the disk.
-func (r *Reader) replicas(disk *gallery.Disk, hints data.Hints) (*replicaSet, error) {
+func (r *Reader) replicas(disk *gallery.Disk, hints chunks.Hints) (*replicaSet, error) {
 	s := &replicaSet{reader: r, disk: disk, hints: hints}
 	_, err := s.candidates()
 	return s, err

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/blobstore"
 	"loggia/blobstore/compose"
 	"loggia/fsm/state"
@@ -107,7 +107,7 @@ func newZones(t *testing.T, cacheBytes int64) *zones {
 }
 
 func (z *zones) read(ctx context.Context, disk *gallery.Disk, zone string) error {
-	set := &replicaSet{reader: z.reader, disk: disk, hints: data.Hints{Zone: zone}}
+	set := &replicaSet{reader: z.reader, disk: disk, hints: chunks.Hints{Zone: zone}}
 	root, err := manifest.Open(ctx, set, disk.Root)
 	if err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
-	"loggia/api/data"
-	"loggia/api/files"
+	"loggia/api/chunks"
+	"loggia/api/fileserver"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/transfer/manifest"
@@ -44,13 +44,13 @@ func (d unbuffered) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // Resolve finds a disk of a version by the names of a /v1 request.
-func (fs *Files) Resolve(ctx context.Context, d data.Version, format string) (files.Source, error) {
+func (fs *Files) Resolve(ctx context.Context, d chunks.Version, format string) (fileserver.Source, error) {
 	local, err := fs.reader.open(ctx, d)
 	if err != nil {
-		return files.Source{}, err
+		return fileserver.Source{}, err
 	}
 	if local.version.Ref.Kind == gallery.ArtifactApplication && diskformat.Output(format) != diskformat.OutputRaw {
-		return files.Source{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
+		return fileserver.Source{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
 	}
 	number, modified := local.version.Ref.Version.String(), local.version.Created
 	if d.Number != number {
@@ -68,35 +68,35 @@ func (fs *Files) Resolve(ctx context.Context, d data.Version, format string) (fi
 	return source, nil
 }
 
-// Source implements files.Versions.
-func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun int, format files.Format,
-	hints data.Hints) (files.Source, error) {
+// Source implements fileserver.Versions.
+func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun int, format fileserver.Format,
+	hints chunks.Hints) (fileserver.Source, error) {
 	var disk *gallery.Disk
 	if at := slices.IndexFunc(version.Disks, func(d gallery.VersionDisk) bool { return d.LUN == lun }); at >= 0 {
 		disk = fs.reader.o.State().Disk(version.Disks[at].Disk)
 	}
 	if disk == nil {
-		return files.Source{}, &gallery.Error{Kind: gallery.ErrNotFound,
+		return fileserver.Source{}, &gallery.Error{Kind: gallery.ErrNotFound,
 			Message: fmt.Sprintf("version %s has no disk at LUN %d", version.Ref.Version, lun)}
 	}
 	local, err := fs.reader.readable(ctx, disk, hints)
 	if err != nil {
-		return files.Source{}, err
+		return fileserver.Source{}, err
 	}
 	local.version = version
 	return fs.source(local, diskformat.Output(format), version.Created), nil
 }
 
-func (fs *Files) source(local *replicaSet, format diskformat.Output, modified time.Time) files.Source {
+func (fs *Files) source(local *replicaSet, format diskformat.Output, modified time.Time) fileserver.Source {
 	version := local.version
-	source := files.Source{Type: "Microsoft.Compute/galleries/images/versions", ID: version.Scope()}
+	source := fileserver.Source{Type: "Microsoft.Compute/galleries/images/versions", ID: version.Scope()}
 	if version.Ref.Kind == gallery.ArtifactApplication {
 		source.Type = "Microsoft.Compute/galleries/applications/versions"
 	}
 	if sub := fs.reader.o.State().Subscription(version.Ref.Subscription); sub != nil {
 		source.Tenant = sub.Tenant
 	}
-	source.Open = func(ctx context.Context) (files.File, error) {
+	source.Open = func(ctx context.Context) (fileserver.File, error) {
 		f, err := fs.open(ctx, local, format, version.Created)
 		f.Modified = modified
 		if format == diskformat.OutputVHD {
@@ -108,13 +108,13 @@ func (fs *Files) source(local *replicaSet, format diskformat.Output, modified ti
 }
 
 // open presents a disk as a file. created goes into the footer of a VHD.
-func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.Output, created time.Time) (files.File, error) {
+func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.Output, created time.Time) (fileserver.File, error) {
 	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {
-		return files.File{}, damaged(err)
+		return fileserver.File{}, damaged(err)
 	}
 	d := unbuffered{&Disk{ctx: ctx, replicaSet: local, root: root}}
-	f := files.File{ReaderAt: d, Size: d.Size(), Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format),
+	f := fileserver.File{ReaderAt: d, Size: d.Size(), Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format),
 		Extents: d.extents, ReadFrames: d.readFrames}
 	switch format {
 	case diskformat.OutputVHD:

@@ -5,27 +5,27 @@ import (
 	"io"
 	"slices"
 
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
 	"loggia/transfer/manifest"
 )
 
-// framesWithin returns the files.FrameReader of a file that contains the disk. locate maps an offset of the file to n
+// framesWithin returns the fileserver.FrameReader of a file that contains the disk. locate maps an offset of the file to n
 // bytes at a guest address, or at -1 if the format adds them.
-func (d unbuffered) framesWithin(file io.ReaderAt, locate func(off int64) (guest, n int64)) files.FrameReader {
-	return func(p []byte, off int64) (int, []files.Frame, error) {
+func (d unbuffered) framesWithin(file io.ReaderAt, locate func(off int64) (guest, n int64)) fileserver.FrameReader {
+	return func(p []byte, off int64) (int, []fileserver.Frame, error) {
 		guest, n := locate(off)
 		if p = p[:min(int64(len(p)), n)]; guest < 0 {
-			return files.ReadPlain(file, p, off)
+			return fileserver.ReadPlain(file, p, off)
 		}
 		return d.readFrames(p, guest)
 	}
 }
 
-// readFrames is a files.FrameReader of guest bytes. The range must lie within the disk.
-func (d unbuffered) readFrames(p []byte, off int64) (int, []files.Frame, error) {
+// readFrames is a fileserver.FrameReader of guest bytes. The range must lie within the disk.
+func (d unbuffered) readFrames(p []byte, off int64) (int, []fileserver.Frame, error) {
 	n, err := d.blockLength(off, int64(len(p)))
 	if err != nil {
 		return 0, nil, damaged(err)
@@ -38,7 +38,7 @@ func (d unbuffered) readFrames(p []byte, off int64) (int, []files.Frame, error) 
 	if err := d.fill(d.ctx, b, out); err != nil {
 		return 0, nil, damaged(err)
 	}
-	slices.SortFunc(out.frames, func(a, b files.Frame) int { return a.Offset - b.Offset })
+	slices.SortFunc(out.frames, func(a, b fileserver.Frame) int { return a.Offset - b.Offset })
 	return int(n), out.frames, nil
 }
 
@@ -81,7 +81,7 @@ func (d unbuffered) blockLength(off, limit int64) (int64, error) {
 // Such a frame was verified by its id, and its chunks when it was stored.
 type passthrough struct {
 	*block
-	frames []files.Frame
+	frames []fileserver.Frame
 }
 
 // Frame implements serve.FrameWriter.
@@ -90,7 +90,7 @@ func (w *passthrough) Frame(refs []chunk.Ref, stored []byte) error {
 		payload := stored[h.Size():]
 		if at, ok := w.position(refs); ok && len(payload) <= int(h.Plain) {
 			copy(w.p[at:], payload)
-			w.frames = append(w.frames, files.Frame{Offset: int(at), Length: int(h.Plain), Stored: len(payload)})
+			w.frames = append(w.frames, fileserver.Frame{Offset: int(at), Length: int(h.Plain), Stored: len(payload)})
 			w.skip(refs, at)
 		}
 	}

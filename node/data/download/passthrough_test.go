@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/blobstore/compose"
 	"loggia/diskformat"
 	"loggia/fsm/state"
@@ -17,7 +17,7 @@ import (
 )
 
 // storedAs publishes disks into one repository and opens the last one in each format.
-func storedAs(t *testing.T, versions ...servetest.Disk) (*servetest.Region, map[diskformat.Output]files.File) {
+func storedAs(t *testing.T, versions ...servetest.Disk) (*servetest.Region, map[diskformat.Output]fileserver.File) {
 	region, s := servetest.In(t, servetest.Memory(), "00000001", 1), state.New()
 	disk := &gallery.Disk{ID: "d", Domain: "00000001"}
 	for _, content := range versions {
@@ -37,7 +37,7 @@ func storedAs(t *testing.T, versions ...servetest.Disk) (*servetest.Region, map[
 	t.Cleanup(func() { _ = depot.Close() })
 	depot.Add("s", compose.Wrap(region.Store, compose.Options{}))
 	reader := New(Options{Region: "a", State: s.View, Depot: depot, Serve: serve.Options{Pool: pool, Decoder: region.Decoder}})
-	out := map[diskformat.Output]files.File{}
+	out := map[diskformat.Output]fileserver.File{}
 	for _, format := range []diskformat.Output{diskformat.OutputRaw, diskformat.OutputQCOW2, diskformat.OutputVHD} {
 		f, err := NewFiles(reader).open(t.Context(), &replicaSet{reader: reader, disk: disk}, format, time.Unix(1e9, 0))
 		if err != nil {
@@ -49,7 +49,7 @@ func storedAs(t *testing.T, versions ...servetest.Disk) (*servetest.Region, map[
 }
 
 // checkFrames compares ReadFrames with ReadAt, and returns the number of bytes that stayed compressed.
-func checkFrames(t *testing.T, region *servetest.Region, f files.File, blockSize int) (passed int) {
+func checkFrames(t *testing.T, region *servetest.Region, f fileserver.File, blockSize int) (passed int) {
 	t.Helper()
 	want := make([]byte, f.Size)
 	if _, err := f.ReadAt(want, 0); err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -39,9 +39,9 @@ type Options struct {
 	Seeds  *Seeds // copies in the making
 	// All says whether who asks may read everything in a domain. Who may not gets no frame that holds a chunk which is not of the disk: another
 	// version's that shared the rest of it, or, once packs were compacted, anybody's.
-	All    func(ctx context.Context, d gallery.Domain) bool
-	Linked func(id gallery.StoreID, clients bool) bool // whether links to a store's objects are given to clients, or to other regions
-	Damage *stores.DamageQueue
+	All        func(ctx context.Context, d gallery.Domain) bool
+	MayPresign func(id gallery.StoreID, clients bool) bool // whether links to a store's objects are given to clients, or to other regions
+	Damage     *stores.DamageQueue
 	// Fallbacks returns the sources for chunks that a replica cannot supply, best first.
 	Fallbacks func(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
 	// CacheBytes is the size of the cache that concurrent clients share. 0 turns it off.
@@ -85,8 +85,8 @@ func New(o Options) *Reader {
 	return r
 }
 
-// Tree implements data.Disks.
-func (r *Reader) Tree(ctx context.Context, d data.Version, w *wire.Writer) error {
+// Tree implements chunks.Disks.
+func (r *Reader) Tree(ctx context.Context, d chunks.Version, w *wire.Writer) error {
 	local, err := r.open(ctx, d)
 	if err != nil {
 		return err
@@ -94,8 +94,8 @@ func (r *Reader) Tree(ctx context.Context, d data.Version, w *wire.Writer) error
 	return damaged(serve.Tree(ctx, local, local.disk.Root, w))
 }
 
-// Frames implements data.Disks.
-func (r *Reader) Frames(ctx context.Context, d data.Version, asks []data.Ask, unchecked bool, w *wire.Writer) error {
+// Frames implements chunks.Disks.
+func (r *Reader) Frames(ctx context.Context, d chunks.Version, asks []chunks.Ask, unchecked bool, w *wire.Writer) error {
 	local, err := r.open(ctx, d)
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (r *Reader) Frames(ctx context.Context, d data.Version, asks []data.Ask, un
 	return damaged(local.sendClientDeltas(ctx, d, asks, ids, o, w))
 }
 
-func asked(asks []data.Ask) []serve.Ask {
+func asked(asks []chunks.Ask) []serve.Ask {
 	out := make([]serve.Ask, 0, len(asks))
 	for _, a := range asks {
 		out = append(out, serve.Ask{Span: a.Span, IDs: a.IDs})
@@ -130,8 +130,8 @@ func asked(asks []data.Ask) []serve.Ask {
 // DiskFrames writes frames for another node, which may read all of the domain. Of a copy that is being made here it
 // sends what is there, and so of one that is no longer whole. Where the other node can follow links, it gets such
 // to what it can read from the store. to is the other node's region. The error is a *replicate.Busy, and nothing was written, where too many are sent to already.
-func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
-	return r.sendToPeer(ctx, to, id, nil, want, links, w)
+func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, presign bool, w *wire.Writer) error {
+	return r.sendToPeer(ctx, to, id, nil, want, presign, w)
 }
 
 // DiskDeltas is DiskFrames without links, but writes deltas against base where it can.
@@ -139,7 +139,7 @@ func (r *Reader) DiskDeltas(ctx context.Context, to gallery.RegionName, id galle
 	return r.sendToPeer(ctx, to, id, &base, want, false, w)
 }
 
-func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base *peer.Base, want []chunk.ID, links bool, w *wire.Writer) error {
+func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base *peer.Base, want []chunk.ID, presign bool, w *wire.Writer) error {
 	disk := r.o.State().Disk(id)
 	if disk == nil {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
@@ -169,8 +169,8 @@ func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id galle
 	if want, err = serve.Beginning(ctx, local.view.View, disk.Root, disk.Table, want, r.o.Serve, w); err != nil || len(want) == 0 {
 		return damaged(err)
 	}
-	if links && r.o.Linked(local.row.Store, false) {
-		if want, err = sendLinks(ctx, local.view, want, w); err != nil {
+	if presign && r.o.MayPresign(local.row.Store, false) {
+		if want, err = sendPresigned(ctx, local.view, want, w); err != nil {
 			return err
 		}
 	}
@@ -193,7 +193,7 @@ func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *w
 
 // open finds a disk of a version, and this node's replicas of it. What an old state lacks proves nothing: before it refuses
 // for that, or because of its age, it waits for the newest.
-func (r *Reader) open(ctx context.Context, d data.Version) (*replicaSet, error) {
+func (r *Reader) open(ctx context.Context, d chunks.Version) (*replicaSet, error) {
 	age, err := r.o.Settle(ctx)
 	if err != nil {
 		return nil, err
@@ -206,7 +206,7 @@ func (r *Reader) open(ctx context.Context, d data.Version) (*replicaSet, error) 
 }
 
 // held is open in a state of some age.
-func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*replicaSet, error) {
+func (r *Reader) held(ctx context.Context, d chunks.Version, age time.Duration) (*replicaSet, error) {
 	version, disk, err := r.find(ctx, d, age)
 	if err != nil {
 		return nil, err
@@ -217,7 +217,7 @@ func (r *Reader) held(ctx context.Context, d data.Version, age time.Duration) (*
 }
 
 // find resolves a disk of a version that this region holds.
-func (r *Reader) find(ctx context.Context, d data.Version, age time.Duration) (*gallery.ImageVersion, *gallery.Disk, error) {
+func (r *Reader) find(ctx context.Context, d chunks.Version, age time.Duration) (*gallery.ImageVersion, *gallery.Disk, error) {
 	v := r.o.State()
 	row, err := r.o.Find(ctx, v, d.Gallery, d.Image, d.Number, r.o.Region)
 	if err != nil {

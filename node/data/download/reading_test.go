@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
@@ -107,7 +107,7 @@ func TestAnOldStateProvesNothing(t *testing.T) {
 				}
 				return nil, missing
 			}})
-		if err := r.Tree(t.Context(), data.Version{}, nil); !errors.Is(err, tc.want) {
+		if err := r.Tree(t.Context(), chunks.Version{}, nil); !errors.Is(err, tc.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
 		}
 	}

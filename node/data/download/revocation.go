@@ -8,7 +8,7 @@ func errNotGranted() error {
 
 // checkRevoked fails once the access or the exported version is revoked, or the snapshot is deleted. opened is the
 // snapshot as it was when the download started. Expiry alone does not stop a download that has started.
-func (l Links) checkRevoked(opened *gallery.Snapshot, access gallery.AccessID) error {
+func (l SASDisks) checkRevoked(opened *gallery.Snapshot, access gallery.AccessID) error {
 	v := l.Files.reader.o.State()
 	current, now := v.Snapshot(opened.Ref), l.Now()
 	// A new grant also drops expired URLs from the list, but only a revocation leaves it empty.

@@ -9,9 +9,9 @@ import (
 	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/authz"
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/feed"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -30,7 +30,7 @@ type Options struct {
 		authn.Verifier
 		authz.Access
 	}
-	Disks files.Versions
+	Disks fileserver.Versions
 }
 
 // Catalog implements feed.Catalog.
@@ -153,7 +153,7 @@ func (f *view) readable(image *gallery.Image) bool {
 }
 
 // Source implements feed.Feed.
-func (f *view) Source(v feed.Version, lun int, format files.Format, hints data.Hints) (files.Source, error) {
+func (f *view) Source(v feed.Version, lun int, format fileserver.Format, hints chunks.Hints) (fileserver.Source, error) {
 	source, err := f.catalog.o.Disks.Source(f.ctx, f.state.Version(v.Ref), lun, format, hints)
 	source.Anonymous, source.Caller, source.Note, source.Gzip = f.row.Anonymous(), f.principal, "feed "+f.row.Name, f.row.Gzip
 	source.Check = func() error { return f.stillAllowed(v) }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
@@ -148,8 +148,8 @@ func TestDownloadsStopWhenAccessEnds(t *testing.T) {
 }
 
 func TestDownloadsNeedASlot(t *testing.T) {
-	defer func(limits admission.Options) { files.DownloadLimits = limits }(files.DownloadLimits)
-	files.DownloadLimits = admission.Options{Capacity: 1, MaxWait: time.Millisecond}
+	defer func(limits admission.Options) { fileserver.DownloadLimits = limits }(fileserver.DownloadLimits)
+	fileserver.DownloadLimits = admission.Options{Capacity: 1, MaxWait: time.Millisecond}
 	r := newRig(t)
 	r.commitDigests(r.publish(r.image, 1))
 	r.createFeed("f", true)

@@ -12,10 +12,10 @@ import (
 
 	"loggia/api/audit"
 	"loggia/api/authn"
-	"loggia/api/data"
+	"loggia/api/chunks"
 	"loggia/api/feed"
 	feedfiles "loggia/api/feed/files"
-	"loggia/api/files"
+	"loggia/api/fileserver"
 	"loggia/api/resource"
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
@@ -31,7 +31,7 @@ type rig struct {
 	t       *testing.T
 	image   gallery.Image
 	options feeds.Options
-	server  *files.Server
+	server  *fileserver.Server
 	age     time.Duration
 	readErr error
 	events  []gallery.Event
@@ -46,7 +46,7 @@ func newRig(t *testing.T) *rig {
 	r.options = feeds.Options{Region: "north", State: r.Machine.View, CaughtUp: func() bool { return true },
 		Settle:        func(context.Context, string) (time.Duration, bool, error) { return r.age, r.age > 0, nil },
 		ClusterSecret: make([]byte, pki.SecretSize), Access: r.Rights.Access, Disks: r}
-	r.server = files.NewServer(slog.New(slog.DiscardHandler))
+	r.server = fileserver.NewServer(slog.New(slog.DiscardHandler))
 	return r
 }
 
@@ -63,20 +63,20 @@ func (h hookedReader) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 // Source returns a disk that starts with its version number. The one at LUN 9 is an ISO.
-func (r *rig) Source(_ context.Context, row *gallery.ImageVersion, lun int, format files.Format, _ data.Hints) (files.Source, error) {
+func (r *rig) Source(_ context.Context, row *gallery.ImageVersion, lun int, format fileserver.Format, _ chunks.Hints) (fileserver.Source, error) {
 	content := row.Ref.Version.String()
 	if lun != gallery.LUNOS {
 		content += " data"
 	}
-	if format == files.Raw {
+	if format == fileserver.Raw {
 		content += " raw"
 	}
 	if lun == 9 {
 		content += strings.Repeat(" ", 32<<10-len(content)) + "\x01CD001"
 	}
 	content += strings.Repeat(" ", diskSize-len(content))
-	return files.Source{Type: "versions", ID: row.Scope(), Open: func(context.Context) (files.File, error) {
-		return files.File{ReaderAt: hookedReader{r, strings.NewReader(content)}, Size: diskSize, Disk: row.Disks[0].Disk,
+	return fileserver.Source{Type: "versions", ID: row.Scope(), Open: func(context.Context) (fileserver.File, error) {
+		return fileserver.File{ReaderAt: hookedReader{r, strings.NewReader(content)}, Size: diskSize, Disk: row.Disks[0].Disk,
 			ETag: strings.ReplaceAll(content[:16], " ", ""), Modified: row.Created}, nil
 	}}, r.readErr
 }

@@ -45,7 +45,7 @@ func (s sparseFile) update(change func(*os.File) error) (err error) {
 	return errors.Join(change(f), f.Sync())
 }
 
-// extents implements links.Extents with the file's allocated blocks.
+// extents implements sas.Extents with the file's allocated blocks.
 func (s sparseFile) extents(offset, length int64, add func(offset, length int64) error) error {
 	if info, err := os.Stat(s.path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() != s.size {
 		return nil // nothing was written yet

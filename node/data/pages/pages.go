@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"loggia/api/links"
+	"loggia/api/sas"
 	"loggia/diskformat"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -53,7 +53,7 @@ func (s *Store) granted(ref gallery.SnapshotRef, access gallery.AccessID) (*gall
 }
 
 // Route says who serves a SAS URL of a managed disk.
-func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID) (links.Route, error) {
+func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID) (sas.Route, error) {
 	row, err := s.granted(ref, access)
 	if err != nil { // the grant may be newer than this node's state
 		if err = s.Settle(ctx); err == nil {
@@ -63,14 +63,14 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 	here := func(r *gallery.Replica) bool { return r.Key.Region == s.Region && r.Whole() }
 	switch {
 	case err != nil:
-		return links.Route{}, err
+		return sas.Route{}, err
 	case !row.AwaitsUpload():
 		if row.Location == s.Region || slices.ContainsFunc(s.State().ReplicasOfDisk(row.Disk), here) {
-			return links.Route{}, nil
+			return sas.Route{}, nil
 		}
-		return links.Route{Tenant: row.Tenant, Nodes: s.Nodes(row.Location)}, nil
+		return sas.Route{Tenant: row.Tenant, Nodes: s.Nodes(row.Location)}, nil
 	case row.Staging.Node != s.Self:
-		return links.Route{Tenant: row.Tenant, Nodes: []gallery.NodeID{row.Staging.Node}}, nil
+		return sas.Route{Tenant: row.Tenant, Nodes: []gallery.NodeID{row.Staging.Node}}, nil
 	}
 	file := sparseFile{s.path(row), row.Staging.Size + gallery.PageSize}
 	whileGranted := func(change func(*os.File) error) error {
@@ -84,7 +84,7 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 		}
 		return file.update(change)
 	}
-	return links.Route{Tenant: row.Tenant, Upload: &links.Upload{Size: file.size, ETag: row.UniqueID, Modified: row.Created,
+	return sas.Route{Tenant: row.Tenant, Upload: &sas.Upload{Size: file.size, ETag: row.UniqueID, Modified: row.Created,
 		Extents: file.extents,
 		Write: func(offset int64, pages []byte) error {
 			return whileGranted(func(f *os.File) error { return writePages(f, offset, pages) })

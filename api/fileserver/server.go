@@ -1,0 +1,200 @@
+package fileserver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"runtime"
+	"strings"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"loggia/api/audit"
+	"loggia/api/authn"
+	"loggia/api/chunks"
+	"loggia/api/respond"
+	"loggia/gallery"
+	"loggia/internal/admission"
+	"loggia/transfer/codec"
+)
+
+// Downloads divide bufferBudget among themselves, within these bounds. Larger reads need fewer store requests.
+const (
+	bufferBudget = 32 << 20
+	minBuffer    = 256 << 10
+	maxBuffer    = 4 << 20
+)
+
+// maxEncoders limits the cores that compress responses.
+const maxEncoders = 8
+
+// DownloadLimits are the limits of one node's file downloads.
+var DownloadLimits = admission.Options{Capacity: 256, Headroom: true, MaxQueued: 1024, MaxWait: 30 * time.Second,
+	StallTimeout: admission.StallTimeout}
+
+// anonymousShare is the part of the download slots that requests without credentials can hold together, in percent.
+const anonymousShare = 75
+
+// Format is the format in which a disk is served.
+type Format string
+
+// The formats of feeds.
+const (
+	Raw   Format = "raw"
+	QCOW2 Format = "qcow2"
+)
+
+// Versions presents the disks of resolved versions as files.
+type Versions interface {
+	// Source checks no rights and leaves Source.Check to the caller.
+	Source(ctx context.Context, version *gallery.ImageVersion, lun int, format Format, hints chunks.Hints) (Source, error)
+}
+
+// Source is a resolved disk that the caller may read. It holds no resources until it is opened.
+type Source struct {
+	Type, ID, Note string           // for the activity log: the ARM resource, and how it was reached
+	Caller         *authn.Principal // if the protocol has its own authentication
+	Tenant         gallery.TenantID // charged if the caller is no principal
+	Anonymous      bool             // the request needs no credentials at all
+	Gzip           bool             // offers gzip to clients that do not accept zstd
+	Check          func() error     // fails once access has ended
+	// Open returns a file that is usable until ctx ends.
+	Open func(ctx context.Context) (File, error)
+}
+
+// File is an open disk in one format.
+type File struct {
+	io.ReaderAt
+	Name     string
+	Size     int64
+	Disk     gallery.DiskID
+	ETag     string    // without quotes; equal tags mean equal bytes
+	Modified time.Time // zero if the URL can go back to older content
+	// Extents calls add, in order, for the parts of a range that may hold data. It is nil for qcow2.
+	Extents func(offset, length int64, add func(offset, length int64) error) error
+	// ReadFrames reads the same bytes as ReadAt, partly compressed. If it is nil, responses are never compressed.
+	ReadFrames FrameReader
+}
+
+// Server sends disks as files, for every protocol of a node.
+type Server struct {
+	log                           *slog.Logger
+	downloads, anonymous, hashing *admission.Limiter
+	checksums                     *lru.Cache[checksumKey, *checksum]
+	encoder                       *codec.Encoder
+}
+
+// NewServer returns a Server.
+func NewServer(log *slog.Logger) *Server {
+	checksums, _ := lru.New[checksumKey, *checksum](maxChecksums)                     // fails only for a size below 1
+	encoder, _ := codec.NewEncoder(min(runtime.GOMAXPROCS(0), maxEncoders), maxFrame) // fails only for sizes out of range
+	anonymous := DownloadLimits
+	anonymous.Capacity = max(1, anonymous.Capacity*anonymousShare/100)
+	return &Server{log: log, checksums: checksums, encoder: encoder, downloads: admission.New(DownloadLimits),
+		anonymous: admission.New(anonymous), hashing: admission.New(admission.Options{Capacity: maxHashing})}
+}
+
+// Download is an admitted request for a file. The handler may rename the File or replace it by a view of it.
+type Download struct {
+	File
+	Writer  http.ResponseWriter
+	request *http.Request
+	server  *Server
+	source  Source
+	slots   []*admission.Slot
+}
+
+// Open admits a request, checks the access again, opens the file and records the download. The caller closes the
+// result, and writes an error in the form of its protocol. Overload is a gallery.ErrLimit.
+func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*Download, error) {
+	ctx := r.Context()
+	if source.Note != "" {
+		ctx = audit.WithNote(ctx, source.Note)
+	}
+	if source.Caller != nil {
+		ctx = authn.With(ctx, *source.Caller)
+	}
+	owner, limiters := respond.OwnerOf(ctx), []*admission.Limiter{s.downloads}
+	if source.Anonymous { // anyone can send these, so they must not use up the tenant's share of anything
+		owner = admission.Owner{Tenant: "anonymous " + string(source.Tenant), User: source.ID}
+		limiters = []*admission.Limiter{s.anonymous, s.downloads}
+	} else if _, ok := authn.From(ctx); !ok {
+		owner = admission.Owner{Tenant: string(source.Tenant), User: source.ID}
+	}
+	d := &Download{server: s, source: source}
+	d.Writer, d.request = respond.Watch(w, r.WithContext(ctx), owner)
+	ctx = d.request.Context()
+	opened := false
+	defer func() {
+		if !opened {
+			d.Close()
+		}
+	}()
+	for _, limiter := range limiters {
+		slot, err := limiter.Acquire(ctx, admission.RequestFor(ctx, 1))
+		if errors.Is(err, admission.ErrBusy) {
+			w.Header().Set("Retry-After", "5")
+			return nil, &gallery.Error{Kind: gallery.ErrLimit, Message: "the node is serving too many downloads; retry shortly"}
+		} else if err != nil {
+			return nil, err
+		}
+		d.slots = append(d.slots, slot)
+	}
+	if err := d.check(); err != nil {
+		return nil, err
+	}
+	file, err := source.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	audit.Download(ctx, source.Type, source.ID)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Cache-Control", "private, no-cache")
+	d.File, opened = file, true
+	return d, nil
+}
+
+// Close releases the download's slots.
+func (d *Download) Close() {
+	for _, slot := range d.slots {
+		slot.Release()
+	}
+}
+
+func (d *Download) check() error { return cmp.Or(d.request.Context().Err(), d.source.Check()) }
+
+// Send responds with the file or the requested range. If reading fails midway, it aborts the connection.
+func (d *Download) Send() error {
+	header, r := d.Writer.Header(), d.request
+	audit.Content(r.Context())
+	header.Set("Content-Type", "application/octet-stream")
+	header.Set("Content-Disposition", `attachment; filename="`+d.Name+`"`)
+	header.Set("ETag", `"`+d.ETag+`"`)
+	if strings.Contains(r.Header.Get("Range"), ",") { // each part would cost a store request; RFC 9110 allows ignoring them
+		r.Header.Del("Range")
+	}
+	if d.ReadFrames != nil {
+		header.Add("Vary", "Accept-Encoding, User-Agent")
+	}
+	out := &bodyWriter{ResponseWriter: d.Writer, download: d, encoding: d.encoding()}
+	http.ServeContent(out, r, "", d.Modified, io.NewSectionReader(d, 0, d.Size))
+	if out.readErr != nil {
+		if r.Context().Err() == nil { // the path is not logged, because it can be a secret
+			d.server.log.Warn("download aborted", "name", d.Name, "disk", d.Disk, "error", out.readErr)
+		}
+		panic(http.ErrAbortHandler) // the status is already sent, so the client learns from the short body
+	}
+	return nil
+}
+
+func (s *Server) bufferSize() int64 {
+	size, downloads := int64(maxBuffer), s.downloads.Held()
+	for size > minBuffer && size*downloads > bufferBudget {
+		size /= 2
+	}
+	return size
+}

@@ -1,0 +1,67 @@
+package sas
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"loggia/api/audit"
+	"loggia/api/fileserver"
+	"loggia/api/respond"
+	"loggia/gallery"
+)
+
+// Disks resolves SAS URLs.
+type Disks interface {
+	// Resolve finds the disk of a snapshot, as a fixed VHD or raw. It fails with gallery.ErrNotFound if the access does
+	// not exist or was revoked, and with gallery.ErrUnavailable if this region has no replica.
+	Resolve(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID, raw bool) (fileserver.Source, error)
+}
+
+// Handler serves Path: GET and HEAD, with ranges. The URL is the credential.
+func Handler(s *Signer, d Disks, server *fileserver.Server, now func() time.Time, log *slog.Logger) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			w.Header().Set("Allow", "GET, HEAD")
+			http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
+			return
+		}
+		ref, access, err := s.Read(strings.TrimPrefix(r.URL.Path, Path), now())
+		var source fileserver.Source
+		if err == nil {
+			audit.Download(r.Context(), ref.Kind.Type(), ref.Scope()) // so that a refusal is logged too
+			source, err = d.Resolve(r.Context(), ref, access, strings.EqualFold(r.URL.Query().Get("format"), "raw"))
+		}
+		if err == nil {
+			err = sendBlob(server, w, r, source)
+		}
+		switch {
+		case errors.Is(err, errInvalidURL), errors.Is(err, gallery.ErrNotFound):
+			http.Error(w, errInvalidURL.Error(), http.StatusForbidden)
+		case errors.Is(err, gallery.ErrLimit), errors.As(err, new(*blobError)):
+			writeBlobError(w, err, log)
+		case err != nil:
+			nameless := r.Clone(r.Context())
+			nameless.URL.Path = Path // the URL is a secret and must not be logged
+			respond.Error(log, w, nameless, err)
+		}
+	})
+}
+
+func sendBlob(server *fileserver.Server, w http.ResponseWriter, r *http.Request, source fileserver.Source) error {
+	d, err := server.Open(w, r, source)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	describePageBlob(d.Writer, d.Size)
+	if r.URL.Query().Get("comp") == "pagelist" {
+		return writePageList(d.Writer, r, d.Size, d.Extents)
+	}
+	r.Header.Set("Range", requestedRange(r.Header))
+	return d.Send()
+}

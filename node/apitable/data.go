@@ -1,0 +1,70 @@
+package apitable
+
+import (
+	"loggia/api/authz"
+	"loggia/api/v1"
+)
+
+func (h Handlers) downloads() []Route {
+	return []Route{
+		{Pattern: "GET " + contentPath, ID: "downloadDisk", Summary: "Download a disk or its SHA-256",
+			Mode: Local, Action: versionsType + "/read", At: authz.Version, Shared: true, Auth: TokenOrSignature,
+			Params: "zone range", Handler: custom(h.Files.DownloadDisk, nil, file)},
+		{Pattern: "GET " + versionPath + "/urls", ID: "listDownloadURLs", Summary: "List download URLs",
+			Mode: Local, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Params: "consistency", Handler: jsonOut(h.Files.ListDownloadURLs)},
+		{Pattern: "POST " + versionPath + "/urls", ID: "createDownloadURL", Summary: "Create a download URL",
+			Mode: Write, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Handler: custom(h.Files.CreateDownloadURL, v1.DownloadURLRequest{}, v1.DownloadURL{})},
+		// Other creators' URLs need write.
+		{Pattern: "DELETE " + versionPath + "/urls", ID: "revokeDownloadURLs", Summary: "Revoke all download URLs",
+			Mode: Write, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Handler: noBody(h.Files.RevokeDownloadURLs)},
+		{Pattern: "DELETE " + versionPath + "/urls/{id}", ID: "revokeDownloadURL", Summary: "Revoke a download URL",
+			Mode: Write, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Handler: noBody(h.Files.RevokeDownloadURLs)},
+		{Pattern: "GET " + diskPath + "/tree", ID: "getManifest", Summary: "Read a disk's manifest",
+			Mode: Local, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Params: "zone avoidStores", Handler: custom(h.Chunks.GetManifest, nil, records)},
+		{Pattern: "POST " + diskPath + "/frames", ID: "readFrames", Summary: "Read chunks",
+			Mode: Local, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Params: "zone avoidStores unchecked", Handler: custom(h.Chunks.ReadFrames, records, records)},
+		{Pattern: "POST " + diskPath + "/links", ID: "presignFrames", Summary: "Get presigned store URLs for chunks",
+			Mode: Local, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Params: "zone avoidStores trial", Handler: custom(h.Chunks.PresignFrames, records, v1.Links{})},
+	}
+}
+
+func (h Handlers) uploads() []Route {
+	return []Route{
+		// The body names what it is for.
+		{Pattern: "POST /v1/uploads", ID: "createUpload", Summary: "Start an upload",
+			Mode: Local, At: authz.ByHandler, NoChange: true,
+			Params: "subscription", Handler: custom(h.Chunks.CreateUpload, v1.UploadRequest{}, v1.Upload{})},
+		{Pattern: "GET " + uploadPath, ID: "getUpload", Summary: "Get an upload",
+			Mode: Holder, At: authz.Upload, Handler: custom(h.Chunks.GetUpload, nil, v1.Upload{})},
+		// May open it anew, for what the body names.
+		{Pattern: "POST " + uploadPath + "/open", ID: "resumeUpload", Summary: "Resume an upload on this node",
+			Mode: Local, At: authz.ByHandler, NoChange: true,
+			Params: "subscription", Handler: custom(h.Chunks.ResumeUpload, v1.UploadRequest{}, v1.Upload{})},
+		{Pattern: "GET " + uploadPath + "/known", ID: "listKnownChunks",
+			Summary: "List chunks that need not be sent",
+			Mode:    Holder, At: authz.Upload, Handler: custom(h.Chunks.ListKnownChunks, nil, records)},
+		{Pattern: "GET " + uploadPath + "/spans", ID: "listUploadedSpans", Summary: "List completed spans",
+			Mode: Holder, At: authz.Upload, Handler: custom(h.Chunks.ListUploadedSpans, nil, records)},
+		{Pattern: "POST " + uploadPath + "/batches", ID: "sendBatch", Summary: "Send a batch of chunks",
+			Mode: Holder, At: authz.Upload, NoChange: true,
+			Params: "worker", Handler: custom(h.Chunks.SendBatch, records, nil)},
+		{Pattern: "POST " + uploadPath + "/commit", ID: "commitUpload", Summary: "Complete an upload",
+			Mode: Holder, At: authz.Upload, NoChange: true,
+			Handler: custom(h.Chunks.CommitUpload, v1.UploadCommit{}, v1.Upload{})},
+		{Pattern: "DELETE " + uploadPath, ID: "abandonUpload", Summary: "Abandon an upload",
+			Mode: Holder, At: authz.Upload, NoChange: true, Handler: custom(h.Chunks.AbandonUpload, nil, nil)},
+		{Pattern: "GET " + snapshotPath, ID: "getSnapshot", Summary: "Get a snapshot",
+			Mode: Read, Action: snapshotsType + "/read", At: authz.Snapshot,
+			Params: "subscription", Handler: jsonOut(h.Manage.GetSnapshot)},
+		{Pattern: "PUT " + snapshotPath, ID: "putSnapshot", Summary: "Create or replace a snapshot",
+			Mode: Write, Action: snapshotsType + "/write", At: authz.Snapshot,
+			Params: "ifMatch ifNoneMatch subscription", Handler: jsonInOut(h.Manage.PutSnapshot)},
+	}
+}

@@ -1,0 +1,130 @@
+package apitable
+
+import (
+	"loggia/api/authz"
+	"loggia/api/v1"
+)
+
+func (h Handlers) galleries() []Route {
+	return []Route{
+		{Pattern: "GET " + galleriesPath, ID: "listGalleries", Summary: "List galleries",
+			Mode: Read, Action: galleriesType + "/read", At: authz.GroupOrSubscription, Filtered: true,
+			Handler: jsonOut(h.Manage.ListGalleries)},
+		{Pattern: "GET " + galleryPath, ID: "getGallery", Summary: "Get a gallery",
+			Mode: Read, Action: galleriesType + "/read", At: authz.Gallery, Handler: jsonOut(h.Manage.GetGallery)},
+		{Pattern: "PUT " + galleryPath, ID: "putGallery", Summary: "Create or replace a gallery",
+			Mode: Write, Action: galleriesType + "/write", At: authz.Gallery,
+			Params: conditional, Handler: jsonInOut(h.Manage.PutGallery)},
+		{Pattern: "PATCH " + galleryPath, ID: "patchGallery", Summary: "Update a gallery",
+			Mode: Write, Action: galleriesType + "/write", At: authz.Gallery,
+			Params: conditional, Handler: jsonInOut(h.Manage.PatchGallery)},
+		{Pattern: "DELETE " + galleryPath, ID: "deleteGallery", Summary: "Delete a gallery",
+			Mode: Write, Action: galleriesType + "/delete", At: authz.Gallery,
+			Params: conditional, Handler: noBody(h.Manage.DeleteGallery)},
+	}
+}
+
+func (h Handlers) images() []Route {
+	return []Route{
+		{Pattern: "GET " + galleryPath + "/images", ID: "listImages", Summary: "List image definitions",
+			Mode: Read, Action: imagesType + "/read", At: authz.Gallery, Shared: true, Filtered: true,
+			Handler: jsonOut(h.Manage.ListImages)},
+		{Pattern: "GET " + imagePath, ID: "getImage", Summary: "Get a definition",
+			Mode: Read, Action: imagesType + "/read", At: authz.Image, Shared: true,
+			Handler: jsonOut(h.Manage.GetImage)},
+		{Pattern: "PUT " + imagePath, ID: "putImage", Summary: "Create or replace a definition",
+			Mode: Write, Action: imagesType + "/write", At: authz.Image,
+			Params: conditional, Handler: jsonInOut(h.Manage.PutImage)},
+		{Pattern: "PATCH " + imagePath, ID: "patchImage", Summary: "Update a definition",
+			Mode: Write, Action: imagesType + "/write", At: authz.Image,
+			Params: conditional, Handler: jsonInOut(h.Manage.PatchImage)},
+		{Pattern: "DELETE " + imagePath, ID: "deleteImage", Summary: "Delete a definition",
+			Mode: Write, Action: imagesType + "/delete", At: authz.Image,
+			Params: conditional, Handler: noBody(h.Manage.DeleteImage)},
+		{Pattern: "GET " + imagePath + "/retention", ID: "getRetention",
+			Summary: "Get the retention policy and its effect",
+			Mode:    Read, Action: versionsType + "/read", At: authz.Image, Handler: jsonOut(h.Manage.GetRetention)},
+		{Pattern: "PUT " + imagePath + "/retention", ID: "putRetention", Summary: "Set the retention policy",
+			Mode: Write, Action: imagesType + "/write", At: authz.Image, Handler: jsonInOut(h.Manage.PutRetention)},
+		{Pattern: "DELETE " + imagePath + "/retention", ID: "deleteRetention",
+			Summary: "Remove the retention policy",
+			Mode:    Write, Action: imagesType + "/write", At: authz.Image, Handler: noBody(h.Manage.DeleteRetention)},
+		{Pattern: "POST " + imagePath + "/retention/preview", ID: "previewRetention",
+			Summary: "Preview a retention policy",
+			Mode:    Read, Action: versionsType + "/read", At: authz.Image,
+			Handler: jsonInOut(h.Manage.PreviewRetention)},
+	}
+}
+
+func (h Handlers) versions() []Route {
+	return []Route{
+		{Pattern: "GET " + imagePath + "/versions", ID: "listVersions", Summary: "List versions",
+			Mode: Read, Action: versionsType + "/read", At: authz.Image, Shared: true, Filtered: true,
+			Handler: jsonOut(h.Manage.ListVersions)},
+		{Pattern: "GET " + versionPath, ID: "getVersion", Summary: "Get a version, or a region's latest",
+			Mode: Read, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Params: "region", Handler: jsonOut(h.Manage.GetVersion)},
+		{Pattern: "PUT " + versionPath, ID: "putVersion", Summary: "Create or replace a version",
+			Mode: Write, Action: versionsType + "/write", At: authz.NewVersion,
+			Params: conditional, Handler: jsonInOut(h.Manage.PutVersion)},
+		// The file stays on this node. The handler then sends putVersion, which is forwarded.
+		{Pattern: "PUT " + versionPath + "/file", ID: "publishFile", Summary: "Create a version from an image file",
+			Mode: Read, Action: versionsType + "/write", At: authz.NewVersion,
+			Params: "file.regions file.location file.encryptionSet file.excludeFromLatest file.endOfLifeDate file.tag " +
+				"file.checksum file.member file.asIs",
+			Handler: custom(h.Manage.PublishFile, file, v1.Version{})},
+		{Pattern: "PATCH " + versionPath, ID: "patchVersion", Summary: "Update a version",
+			Mode: Write, Action: versionsType + "/write", At: authz.Version,
+			Params: conditional, Handler: jsonInOut(h.Manage.PatchVersion)},
+		{Pattern: "DELETE " + versionPath, ID: "deleteVersion", Summary: "Delete a version",
+			Mode: Write, Action: versionsType + "/delete", At: authz.Version,
+			Params: conditional, Handler: noBody(h.Manage.DeleteVersion)},
+		{Pattern: "GET " + versionPath + "/status", ID: "getVersionStatus", Summary: "Get the state of each replica",
+			Mode: Local, Action: versionsType + "/read", At: authz.Version,
+			Params: "reads", Handler: jsonOut(h.Status.GetVersionStatus)},
+		{Pattern: "GET " + versionPath + "/actions", ID: "getAppActions",
+			Summary: "Get an application's custom actions",
+			Mode:    Read, Action: versionsType + "/read", At: authz.Version, Handler: jsonOut(h.Manage.GetAppActions)},
+		{Pattern: "POST " + versionPath + "/pause", ID: "pauseVersion", Summary: "Pause replication",
+			Mode: Write, Action: versionsType + "/write", At: authz.Version,
+			Handler: jsonInOut(h.Manage.PauseVersion)},
+		{Pattern: "POST " + versionPath + "/resume", ID: "resumeVersion", Summary: "Resume replication",
+			Mode: Write, Action: versionsType + "/write", At: authz.Version,
+			Handler: jsonInOut(h.Manage.ResumeVersion)},
+		{Pattern: "POST " + versionPath + "/estimate", ID: "estimateVersion",
+			Summary: "Estimate the bytes that a change moves",
+			Mode:    Read, Action: versionsType + "/write", At: authz.NewVersion, NoChange: true,
+			Handler: jsonInOut(h.Manage.EstimateVersion)},
+		{Pattern: "GET " + imagePath + "/deleted-versions", ID: "listDeletedVersions",
+			Summary: "List soft-deleted versions",
+			Mode:    Read, Action: versionsType + "/read", At: authz.Image, Filtered: true,
+			Handler: jsonOut(h.Manage.ListDeletedVersions)},
+		{Pattern: "POST " + imagePath + "/deleted-versions/{v}/restore", ID: "restoreVersion",
+			Summary: "Restore a soft-deleted version",
+			Mode:    Write, Action: versionsType + "/write", At: authz.Version,
+			Handler: jsonOut(h.Manage.RestoreVersion)},
+		{Pattern: "DELETE " + imagePath + "/deleted-versions/{v}", ID: "purgeVersion",
+			Summary: "Purge a soft-deleted version",
+			Mode:    Write, Action: versionsType + "/purge/action", At: authz.Version,
+			Handler: noBody(h.Manage.PurgeVersion)},
+	}
+}
+
+func (h Handlers) sharing() []Route {
+	return []Route{
+		// Lists only what is shared with the caller.
+		{Pattern: "GET /v1/catalog/{kind}", ID: "listCatalog", Summary: "List shared or community images",
+			Mode: Read, At: authz.ByHandler, Params: "subscription region", Handler: jsonOut(h.Manage.ListCatalog)},
+		{Pattern: "POST " + versionPath + "/report", ID: "reportVersion", Summary: "Report a community version",
+			Mode: Write, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Handler: jsonIn(h.Manage.ReportVersion)},
+		{Pattern: "GET /v1/reports", ID: "listReports", Summary: "List reported versions",
+			Mode: Read, Action: "Loggia.Cluster/reports/read", At: authz.Root, Handler: jsonOut(h.Manage.ListReports)},
+		{Pattern: "DELETE /v1/reports", ID: "dismissReports", Summary: "Dismiss reports and end a quarantine",
+			Mode: Write, Action: "Loggia.Cluster/reports/delete", At: authz.Root,
+			Params: "report.id", Handler: noBody(h.Manage.DismissReports)},
+		{Pattern: "POST /v1/reports/quarantine", ID: "quarantineVersion", Summary: "Quarantine a community version",
+			Mode: Write, Action: "Loggia.Cluster/reports/quarantine/action", At: authz.Root,
+			Params: "report.id", Handler: jsonIn(h.Manage.QuarantineVersion)},
+	}
+}
