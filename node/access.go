@@ -15,7 +15,7 @@ import (
 )
 
 // access makes the parts that know who asks and what they may do.
-func (n *Node) access(current *raftclient.Reads) (*access.Access, access.Rights, *tokens.Service) {
+func (n *Node) access(current *raftclient.Reads) (access.Rights, *tokens.Service) {
 	rows := func() access.View { return n.m.View() }
 	log := n.log.With("component", "access")
 	settle := func(ctx context.Context) { _, _, _ = current.Settle(ctx, "default") } // it answers from what is at hand where no leader does
@@ -23,7 +23,7 @@ func (n *Node) access(current *raftclient.Reads) (*access.Access, access.Rights,
 	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log,
 		Proxy: proxy})
 	a := access.New(access.Options{State: rows, Tokens: issuing, Settle: settle, Now: time.Now, Log: log})
-	return a, access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
+	return access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
 }
 
 // ownOrigin says whether an origin is one of this node's names: the configured one, and those in its certificate.

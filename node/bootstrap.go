@@ -6,8 +6,15 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
+	"github.com/google/uuid"
+
+	"loggia/api/authn"
 	"loggia/cluster/consensus"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/internal/atomicfile"
 	"loggia/node/data/stores"
 	"loggia/node/member"
 )
@@ -58,4 +65,125 @@ func (n *Node) soleWriterIndex() uint64 {
 		return 0
 	}
 	return v.Index()
+}
+
+// afterFounding lets a loop begin when this node knows of its cluster and is a member.
+func (n *Node) afterFounding(loop func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for {
+			v, watch := n.m.Watched()
+			if v.Cluster() != nil && v.Node(n.id.Node) != nil {
+				return loop(ctx)
+			}
+			if err := watch.Wait(ctx); err != nil {
+				return nil
+			}
+		}
+	}
+}
+
+// found puts a new cluster into its log, if this node founds one. Every step may be repeated: a crash in between is made good
+// by the next start. Then it notes that the node has a log: without that it must never begin anew under its name (C2).
+func (n *Node) found(ctx context.Context) error {
+	wait := func() {
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+	for n.id.Bootstrap && ctx.Err() == nil {
+		err := n.foundOnce(ctx)
+		if err == nil {
+			break
+		}
+		n.log.Debug("the cluster is not bootstrapped yet", "error", err)
+		wait()
+	}
+	return n.afterFounding(func(ctx context.Context) error {
+		id := n.id
+		if id.Began && !id.Bootstrap {
+			return nil
+		}
+		id.Bootstrap, id.Began = false, true
+		for ctx.Err() == nil {
+			err := n.dir.Save(id)
+			if err == nil {
+				break
+			}
+			n.log.Warn("failed to save the node identity; retrying", "error", err)
+			wait()
+		}
+		return nil
+	})(ctx)
+}
+
+func (n *Node) foundOnce(ctx context.Context) error {
+	leader, err := n.raft.WaitLeader(ctx)
+	if err != nil {
+		return err
+	}
+	if leader != n.id.Node {
+		return nil // the cluster has grown beyond its founder
+	}
+	propose := func(c command.Command) error {
+		res, err := n.reports.Propose(ctx, command.Header{Principal: "founder", Time: time.Now()}, c)
+		if err != nil {
+			return err
+		}
+		return res.Failure()
+	}
+	if n.m.View().Cluster() == nil {
+		if err := n.refuseIfDialed(); err != nil {
+			return err
+		}
+		c, err := n.newCluster()
+		if err != nil {
+			return err
+		}
+		if err := propose(&command.ClusterInit{Cluster: c}); err != nil && !errors.Is(err, gallery.ErrConflict) {
+			return err
+		}
+	}
+	v := n.m.View()
+	if v.Node(n.id.Node) == nil {
+		self := gallery.Node{ID: n.id.Node, Region: n.id.Region, Zone: n.opts.Zone, Address: n.opts.Advertise,
+			GossipAddress: n.opts.Gossip.Advertise, Seat: gallery.SeatVoter, Version: n.version}
+		if err := propose(&command.NodeJoin{Node: self}); err != nil {
+			return err
+		}
+	}
+	if len(v.AccessTokens()) > 0 {
+		return nil
+	}
+	return n.firstToken(propose)
+}
+
+func (n *Node) newCluster() (gallery.Cluster, error) {
+	sealed, err := n.dir.Sealed()
+	if err != nil {
+		return gallery.Cluster{}, fmt.Errorf("sealed CA key: %w", err)
+	}
+	_, _, ca, err := n.dir.Keys()
+	if err != nil {
+		return gallery.Cluster{}, err
+	}
+	return gallery.Cluster{ID: n.id.Cluster, Tenant: gallery.TenantID(newUUID()), Subscription: gallery.SubscriptionID(newUUID()),
+		CACert: ca, CAKey: sealed, Generation: n.id.Generation, Version: n.versionLimit()}, nil
+}
+
+func newUUID() string { return uuid.NewString() }
+
+// firstToken makes the operator's access token: its text is left in a file of the founder, mode
+// 0600, before the log takes its hash, so that no crash leaves a cluster without a way in.
+func (n *Node) firstToken(propose func(command.Command) error) error {
+	id := newUUID()
+	text, hash := authn.NewToken(id)
+	if err := atomicfile.Write(n.dir.TokenFile(), []byte(text+"\n"), 0o600); err != nil {
+		return err
+	}
+	err := propose(&command.AccessTokenPut{Token: gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin", Principal: "admin"}})
+	if err == nil {
+		n.log.Info("cluster bootstrapped", "cluster", n.id.Cluster, "token", n.dir.TokenFile())
+	}
+	return err
 }

@@ -7,11 +7,10 @@ import (
 	"loggia/node/data/keyring"
 )
 
-func (r *regional) newKeyring() (*keyring.Keyring, error) {
-	n := r.n
+func (n *Node) newKeyring() (*keyring.Keyring, error) {
 	return keyring.New(keyring.Options{Self: n.id.Node, Region: n.id.Region, Config: n.opts.Encryption, DataDir: n.opts.Data,
 		State: n.m.View, Watched: n.m.Watched, Report: n.reports.Report, Fetch: n.peers.DataKey, Probe: n.peers.UsableKeys,
-		Log: r.log("encryption")})
+		Log: n.log.With("component", "encryption")})
 }
 
 // exportDataKey decides on the current state, so that a node that was just removed gets no key.

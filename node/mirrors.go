@@ -12,7 +12,7 @@ import (
 )
 
 // newMirrors returns the two halves of mirroring. Both act with the current rights of a mirror's creator.
-func (n *Node) newMirrors(r *regional, mirrors *service.Mirrors, who *access.Access) (mirror.Checker, mirror.Publisher) {
+func (n *Node) newMirrors(finder mirror.Finder, mirrors *service.Mirrors, who *access.Access) (mirror.Checker, mirror.Publisher) {
 	asCreator := func(use func(context.Context, *gallery.Mirror) error) func(context.Context, *gallery.Mirror) error {
 		return func(ctx context.Context, m *gallery.Mirror) error {
 			creator, err := who.MirrorCreator(m)
@@ -22,13 +22,16 @@ func (n *Node) newMirrors(r *regional, mirrors *service.Mirrors, who *access.Acc
 			return use(authn.With(ctx, creator), m)
 		}
 	}
-	checker := mirror.Checker{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, Reports: n.reports, Now: n.clock.Now,
-		State: n.m.View, Web: func() mirror.Web { return r.web.Client() },
+	checker := mirror.Checker{Finder: finder, Self: n.id.Node, Watched: n.m.Watched, Reports: n.reports, Now: n.clock.Now,
 		Authorize: asCreator(func(ctx context.Context, m *gallery.Mirror) error { return mirrors.MayImport(ctx, m.Image) })}
-	mirrors.SetFinder(func(ctx context.Context, m *gallery.Mirror) (resource.MirrorPreview, error) {
-		offer, err := checker.Find(ctx, m)
-		return resource.MirrorPreview{CheckedIn: n.id.Region, File: offer.File, List: offer.List,
-			Checksum: offer.Checksum, Signer: offer.Signer}, err
-	})
 	return checker, mirror.Publisher{Watched: n.m.Watched, Reports: n.reports, Import: asCreator(mirrors.Import)}
+}
+
+// previewWith implements service.Options.FindMirrorFile.
+func previewWith(finder mirror.Finder) func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error) {
+	return func(ctx context.Context, m *gallery.Mirror) (resource.MirrorPreview, error) {
+		offer, err := finder.Find(ctx, m)
+		return resource.MirrorPreview{CheckedIn: finder.Region, File: offer.File, List: offer.List,
+			Checksum: offer.Checksum, Signer: offer.Signer}, err
+	}
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"runtime"
 	"slices"
@@ -32,14 +31,13 @@ import (
 	"loggia/internal/trustedproxy"
 	"loggia/node/activity"
 	"loggia/node/config"
-	"loggia/node/controller/deployer"
-	"loggia/node/controller/mirror"
+	"loggia/node/controller/importer"
+	"loggia/node/data/stores"
 	"loggia/node/debug"
 	"loggia/node/discovery"
 	"loggia/node/member"
 	"loggia/node/raftclient"
 	"loggia/node/recovery"
-	"loggia/node/router"
 )
 
 // Node is a running region node.
@@ -53,10 +51,8 @@ type Node struct {
 	fatal chan error
 	halt  halted
 
-	reloaded      reloadable
-	proxies       atomic.Pointer[trustedproxy.List]
-	reloadImports func(config.Imports) error
-	reloadStores  func([]config.Store) error
+	reloaded reloadable
+	proxies  atomic.Pointer[trustedproxy.List]
 
 	cred *member.Credentials
 	port *port.Port
@@ -72,13 +68,10 @@ type Node struct {
 	reports   *raftclient.Proposer
 	clock     *steady.Clock // of the log's times
 	reg       *prometheus.Registry
-	front     *router.Front
-	deployer  deployer.Deployer
-	mirrors   mirror.Publisher
-	version   string                   // of the binary
-	serving   func() map[string]string // stores that are not in service, and why
-
-	caughtUp func() bool
+	reads     *raftclient.Reads
+	stores    *stores.Keeper
+	web       *importer.Web // fetches imports and mirrors
+	version   string        // of the binary
 
 	dialedBy     atomic.Pointer[net.Addr] // the first node that connected
 	soleWriterAt uint64                   // see soleWriterIndex
@@ -151,7 +144,7 @@ func (n *Node) start(ctx context.Context) error {
 			return err
 		}
 	}
-	return n.assemble(ctx, local)
+	return n.assemble()
 }
 
 // local is what a node with these options says of itself.
@@ -354,57 +347,16 @@ func (n *Node) Ready() error {
 	if _, ok := n.raft.Leader(); !ok {
 		return errors.New("no leader is known")
 	}
-	if !n.caughtUp() {
+	if !n.reads.CaughtUp() {
 		return errors.New("this node is catching up with the cluster")
 	}
 	if command.Allowed(command.KindSigningKeyPut, v.Cluster().Version) && len(v.SigningKeys()) == 0 {
 		return errors.New("the cluster has no token signing key yet")
 	}
-	for name, why := range n.serving() {
+	for name, why := range n.stores.Faults() {
 		return fmt.Errorf("store %s is not in service: %s", name, why)
 	}
 	return nil
-}
-
-// serve runs HTTP servers for clients and for peers.
-func (n *Node) serve(peers http.Handler) {
-	run := func(name string, l net.Listener, h http.Handler) {
-		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 5 * time.Minute, MaxHeaderBytes: 64 << 10, ConnContext: port.PeerContext,
-			ErrorLog: slog.NewLogLogger(n.log.With("component", name).Handler(), slog.LevelDebug)}
-		port.ConfigureHTTP(s)
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			if err := s.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-				n.log.Error("HTTP server stopped", "server", name, "error", err)
-			}
-		}()
-		n.life.after(name, func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-			defer cancel()
-			// Streams do not end by themselves: what is left after a moment is cut.
-			err := s.Shutdown(ctx)
-			if errors.Is(err, context.DeadlineExceeded) {
-				err = s.Close()
-			}
-			<-done
-			return err
-		})
-	}
-	run("peer server", n.port.Peers(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Date", n.world.Now().UTC().Format(http.TimeFormat)) // a new leader compares its clock with this
-		peers.ServeHTTP(w, r)
-	}))
-	run("client server", n.port.Clients(), n.behindProxies(n.front.Clients()))
-}
-
-// peerOf tells which node sent a request over the peer port.
-func peerOf(r *http.Request) (gallery.NodeID, error) {
-	id, ok := port.PeerFrom(r.Context())
-	if !ok {
-		return "", &gallery.Error{Kind: gallery.ErrForbidden, Message: "not a peer connection"}
-	}
-	return gallery.NodeID(id), nil
 }
 
 // background runs the node's loops; they end together before anything that they use does.

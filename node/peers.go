@@ -25,6 +25,8 @@ type peerService struct {
 	seeds  *download.Seeds
 	live   *status.Registry
 	steer  *bandwidth.Limiter
+
+	forwarded http.Handler
 }
 
 // Member implements peer.Service. A node that this one's state does not know yet may call, too, while
@@ -105,9 +107,26 @@ func (p *peerService) Shares(from gallery.NodeID, s peer.Shares) peer.Shares {
 }
 
 func (p *peerService) Forwarded() http.Handler {
-	// The front is made after this: it is asked for when the request comes.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer p.expedite(r.Context())
-		p.n.front.Forwarded().ServeHTTP(w, r)
+		p.forwarded.ServeHTTP(w, r)
 	})
+}
+
+// ownLive tells what this node's transfers do.
+func ownLive(r *status.Registry) []peer.Live {
+	all, _ := r.All()
+	out := make([]peer.Live, 0, len(all))
+	for _, d := range all {
+		l := peer.Live{Disk: gallery.DiskID(d.Disk), Slot: d.Slot, Source: d.Source, Total: d.Total, Have: d.Have, Sent: d.Sent, Rate: d.Rate, Started: d.Started.Unix(),
+			Still: max(0, d.At.Sub(d.Moved).Seconds()), Retries: d.Retries, Wasted: d.Wasted, Deltas: d.Deltas, Saved: d.Saved}
+		for _, s := range d.Sources {
+			l.Sources = append(l.Sources, peer.LiveSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate, InFlight: s.InFlight, Failed: s.Failed})
+		}
+		if eta, ok := d.ETA(); ok {
+			l.ETA = eta.Seconds()
+		}
+		out = append(out, l)
+	}
+	return out
 }

@@ -21,7 +21,6 @@ import (
 	"loggia/node/data/pages"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
-	"loggia/node/raftclient"
 	"loggia/node/service"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
@@ -32,9 +31,8 @@ import (
 
 // regional is the part of a node that holds its region's bytes and moves them: what takes in, hands out, copies, collects and checks.
 type regional struct {
-	n       *Node
-	settled *raftclient.Reads
-	svc     service.Services
+	n   *Node
+	svc service.Services
 
 	mem     *memory
 	keys    *keyring.Keyring
@@ -56,21 +54,17 @@ type regional struct {
 	loop      *replication.Loop
 	keeper    *stores.Keeper
 	importing *importer.Loop
-	web       *importer.Web
 }
 
 // newRegional makes the parts, each of those before it. Nothing runs yet.
-func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc service.Services) (*regional, error) {
-	r := &regional{n: n, settled: settled, svc: svc, live: status.NewRegistry(time.Now), seeds: download.NewSeeds()}
+func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *keyring.Keyring, live *status.Registry) (*regional, error) {
+	r := &regional{n: n, svc: svc, keys: keys, live: live, seeds: download.NewSeeds()}
 	var err error
 	if r.mem, err = newMemory(int64(n.opts.Memory.Buffers)); err != nil {
 		return nil, err
 	}
 	counted, err := metrics.New(n.reg)
 	if err != nil {
-		return nil, err
-	}
-	if r.keys, err = r.newKeyring(); err != nil {
 		return nil, err
 	}
 	r.depot = stores.NewDepot(stores.DepotOptions{DataKey: r.keys.DataKey, Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
@@ -83,15 +77,15 @@ func (n *Node) newRegional(settled *raftclient.Reads, rights access.Rights, svc 
 	if r.deltas, err = r.newDeltas(); err != nil {
 		return nil, err
 	}
+	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.opts.Stores, State: n.m.View, Settle: r.strong, Reports: n.reports, Metrics: counted,
+		Fence: n.raft.raft.Fence, SoleWriterAt: n.soleWriterAt,
+		Self: n.id.Node, Ready: r.ready, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
 	r.between()
 	r.doors(rights)
 	r.duties()
 	r.loop = r.replication()
-	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.opts.Stores, State: n.m.View, Settle: r.strong, Reports: n.reports, Metrics: counted,
-		Fence: n.raft.raft.Fence, SoleWriterAt: n.soleWriterAt,
-		Self: n.id.Node, Ready: r.ready, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
-	r.importing, err = r.imports()
-	return r, err
+	r.importing = r.imports()
+	return r, nil
 }
 
 func (r *regional) log(component string) *slog.Logger { return r.n.log.With("component", component) }
@@ -104,12 +98,12 @@ func (r *regional) catchUp(ctx context.Context) error {
 	if !resumed {
 		r.n.log.Info("the data directory has no valid applied index; serving starts once a leader is reachable")
 	}
-	return r.settled.CatchUp(ctx, resumed)
+	return r.n.reads.CatchUp(ctx, resumed)
 }
 
 // strong waits for the state of this moment.
 func (r *regional) strong(ctx context.Context) error {
-	_, _, err := r.settled.Settle(ctx, "strong")
+	_, _, err := r.n.reads.Settle(ctx, "strong")
 	return err
 }
 
@@ -126,14 +120,14 @@ func (r *regional) doors(rights access.Rights) {
 	n := r.n
 	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Galleries.FindMetadata,
 		Allowed:     rights.Allowed,
-		Settle:      func(ctx context.Context) { _, _, _ = r.settled.Settle(ctx, "") }, // without a leader, the local state serves
-		StoreFaults: func() map[string]string { return r.keeper.Faults() },
+		Settle:      func(ctx context.Context) { _, _, _ = r.n.reads.Settle(ctx, "") }, // without a leader, the local state serves
+		StoreFaults: r.keeper.Faults,
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
 	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
 		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache), Deltas: r.deltas, MayRead: r.mayRead(rights),
-		MayPresign: func(id gallery.StoreID, clients bool) bool { return r.keeper.Linked(id, clients) }, // the keeper is made before anybody reads
+		MayPresign: r.keeper.Linked,
 		Settle: func(ctx context.Context) (time.Duration, error) {
-			age, _, err := r.settled.Settle(ctx, "")
+			age, _, err := r.n.reads.Settle(ctx, "")
 			return age, err
 		}, Newest: r.strong})
 	r.pages = &pages.Store{Dir: n.dir.Pages(), Self: n.id.Node, Region: n.id.Region, State: n.m.View, Settle: r.strong,
@@ -172,18 +166,12 @@ func (r *regional) replication() *replication.Loop {
 		Return: r.claims.Return, Now: n.clock.Now, Log: r.log("replication")})
 }
 
-func (r *regional) imports() (*importer.Loop, error) {
+func (r *regional) imports() *importer.Loop {
 	n := r.n
-	web, err := importer.NewWeb(n.opts.Imports, n.defaultSubscription, n.world.Network.Dial)
-	if err != nil {
-		return nil, err
-	}
-	r.web, n.reloadImports = web, web.Reload
-	n.life.after("imports", func(context.Context) error { return web.Close() })
-	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: web,
+	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: n.web,
 		Staged: r.pages.Open,
 		Disk:   func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
-		Pool:   buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: web.MaxSize, Now: time.Now, Log: r.log("imports")}), nil
+		Pool:   buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: n.web.MaxSize, Now: time.Now, Log: r.log("imports")})
 }
 
 // loops are what runs in a member of a cluster.
@@ -192,6 +180,6 @@ func (r *regional) loops() map[string]func(context.Context) error {
 		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
 		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run, "page uploads": r.pages.Run, "encryption keys": r.keys.Run,
 		"adoption":  r.checker.RunAdoption,
-		"freshness": func(ctx context.Context) error { return r.settled.KeepFresh(ctx, r.n.tightestMaxStale) },
+		"freshness": func(ctx context.Context) error { return r.n.reads.KeepFresh(ctx, r.n.tightestMaxStale) },
 	}
 }

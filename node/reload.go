@@ -37,7 +37,7 @@ func (n *Node) Reload(o config.Options) (needRestart []string, err error) {
 	applied.Hosts, applied.TLS = o.Hosts, o.TLS
 	n.reloaded.options.Store(&applied)
 	err = errors.Join(n.installKeys(n.m.View().Cluster(), hosts(applied)), n.loadAPICertificate(o.TLS),
-		n.setTrustedProxies(o.TrustedProxies), n.reloadStores(o.Stores), n.reloadImports(o.Imports))
+		n.setTrustedProxies(o.TrustedProxies), n.stores.ReloadCredentials(o.Stores), n.web.Reload(o.Imports))
 	return slices.DeleteFunc(config.ChangedKeys(n.opts, o), noRestartNeeded.MatchString), err
 }
 

@@ -30,8 +30,9 @@ func newCaller(ctx context.Context, t *testing.T, c *memservice.Cluster) caller 
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
 	here := func(h http.Handler) http.Handler { return h }
 	table := apitable.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log})}.Table()
-	h := apitable.NewMux(table, apitable.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
+	h := apitable.NewMux(apitable.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
 		ToLeader: here, ToRegion: here, Refuse: refuse})
+	h.Register(table)
 	return func(status int, request, body string, texts ...string) string {
 		t.Helper()
 		method, path, _ := strings.Cut(request, " ")

@@ -30,15 +30,16 @@ type Mux struct {
 	mux *http.ServeMux
 }
 
-// NewMux registers the routes that are not public.
-func NewMux(table []Route, o Options) *Mux {
-	m := &Mux{o: o, mux: http.NewServeMux()}
+// NewMux returns a Mux without routes. It exists before the handlers, because one of them sends requests through it.
+func NewMux(o Options) *Mux { return &Mux{o: o, mux: http.NewServeMux()} }
+
+// Register adds the routes that are not public.
+func (m *Mux) Register(table []Route) {
 	for _, route := range table {
 		if !route.Public() {
 			m.mux.Handle(route.Pattern, m.Handler(route))
 		}
 	}
-	return m
 }
 
 // Handler wraps the handler of a route in its mode and its permission check. It panics if the route lacks either.

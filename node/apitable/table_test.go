@@ -51,7 +51,7 @@ func TestIncompleteRouteDoesNotStart(t *testing.T) {
 					t.Errorf("got panic %q", got)
 				}
 			}()
-			NewMux([]Route{route}, Options{Guard: authz.New(nil, nil, nil)})
+			NewMux(Options{Guard: authz.New(nil, nil, nil)}).Register([]Route{route})
 		})
 	}
 }

@@ -34,7 +34,7 @@ func newViews(t testing.TB) (*memservice.Cluster, Views, gallery.Image) {
 			return nil
 		}))
 	}
-	board := status.New(status.Options{Own: func() []peer.Live { return nil }, Now: time.Now})
+	board := status.New(status.Options{Transfers: &status.Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now})
 	return c, Views{State: c.Machine.View, Reads: c.Reads, Roles: c.Roles, Access: c.Rights.Access, Board: board}, image
 }
 

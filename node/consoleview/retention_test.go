@@ -22,7 +22,7 @@ func (southOffline) Members(context.Context) ([]v1.Member, error) {
 
 func TestVersionsSayWhyRetentionIsBlocked(t *testing.T) {
 	c, views, image := newViews(t)
-	views.Board = status.New(status.Options{Own: func() []peer.Live { return nil }, Now: time.Now, Metadata: southOffline{}})
+	views.Board = status.New(status.Options{Transfers: &status.Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now, Metadata: southOffline{}})
 	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, gallery.RetentionPolicy{MaxVersions: 5}))
 	page, err := views.Versions(c.Operator, console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i"})
 	if err != nil || !strings.HasSuffix(page.RetentionBlocked, "1 version: versions are incomplete in south") {

@@ -13,16 +13,16 @@ import (
 )
 
 // withConsole serves the web console, if there is one, in front of the APIs.
-func (f *Front) withConsole(refuse refusal, api http.Handler) http.Handler {
-	if f.o.Console == nil {
+func (rt *Router) withConsole(ui *console.Console, api http.Handler) http.Handler {
+	if ui == nil {
 		return api
 	}
-	return f.o.Console.Handler(console.Router{API: api, Base: f.Base, Current: f.current(refuse), Relay: f.relayToNode})
+	return ui.Handler(console.Router{API: api, Base: rt.Base, Current: rt.current(rt.refuseV1), Relay: rt.relayToNode})
 }
 
 // relayToNode lets a member serve a request. If it returns an error, nothing was written.
-func (f *Front) relayToNode(w http.ResponseWriter, r *http.Request, node gallery.NodeID) error {
-	if forwarded(r) || !slices.Contains(f.o.Nodes(""), node) {
+func (rt *Router) relayToNode(w http.ResponseWriter, r *http.Request, node gallery.NodeID) error {
+	if IsForwarded(r) || !slices.Contains(rt.o.Nodes(""), node) {
 		return errors.New("no route to the node")
 	}
 	body, err := io.ReadAll(respond.Body(w, r, maxBody))
@@ -31,10 +31,10 @@ func (f *Front) relayToNode(w http.ResponseWriter, r *http.Request, node gallery
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), patience)
 	defer cancel()
-	resp, err := f.o.Peers.Forward(r.WithContext(ctx), node, body)
+	resp, err := rt.o.Peers.Forward(r.WithContext(ctx), node, body)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
-	return f.relay(w, r, resp)
+	return rt.relay(w, r, resp)
 }

@@ -12,10 +12,10 @@ import (
 // The position is compared before the handler reads the state and reported afterwards, so both err on the safe side.
 // A node that a leader confirms as current serves any client: the position that it was sent then belongs to another
 // cluster, or to a history that was lost.
-func (f *Front) monotonic(refuse refusal, next http.Handler) http.Handler {
+func (rt *Router) monotonic(refuse refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text := r.Header.Get(v1.MinPositionHeader)
-		if text == "" || forwarded(r) {
+		if text == "" || IsForwarded(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -24,13 +24,13 @@ func (f *Front) monotonic(refuse refusal, next http.Handler) http.Handler {
 			refuse(w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: v1.MinPositionHeader, Message: err.Error()})
 			return
 		}
-		if !f.o.Position().Includes(seen) && !f.o.Confirm(r.Context()) && !f.o.Position().Includes(seen) {
-			refuse(w, r, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node in " + string(f.o.Region) +
+		if !rt.o.Position().Includes(seen) && !rt.o.Confirm(r.Context()) && !rt.o.Position().Includes(seen) {
+			refuse(w, r, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node in " + string(rt.o.Region) +
 				" cannot reach a leader, and its state is older than one that this client has seen, so it may lack a " +
 				"revocation; wait until it reconnects, or use another node"})
 			return
 		}
-		next.ServeHTTP(&positioned{ResponseWriter: w, position: f.o.Position}, r)
+		next.ServeHTTP(&positioned{ResponseWriter: w, position: rt.o.Position}, r)
 	})
 }
 
@@ -61,9 +61,9 @@ func (p *positioned) Write(b []byte) (int, error) {
 func (p *positioned) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 
 // reportUnapplied gives a response the position of a forwarded write that this node has not applied yet.
-func (f *Front) reportUnapplied(w http.ResponseWriter, r *http.Request, index uint64) {
+func (rt *Router) reportUnapplied(w http.ResponseWriter, r *http.Request, index uint64) {
 	if r.Header.Get(v1.MinPositionHeader) != "" {
-		position := f.o.Position()
+		position := rt.o.Position()
 		position.Index = max(position.Index, index)
 		w.Header().Set(v1.PositionHeader, position.String())
 	}

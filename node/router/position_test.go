@@ -28,14 +28,14 @@ func TestOlderStateIsNotServed(t *testing.T) {
 		{"nonsense", "c:1", true, 400, ""},
 	} {
 		index := uint64(10)
-		f := &Front{o: Options{Confirm: func(context.Context) bool { return tc.leader },
+		rt := &Router{o: Options{Confirm: func(context.Context) bool { return tc.leader },
 			Position: func() v1.Position { return v1.Position{Cluster: "c", Generation: 1, Index: index} }}}
 		refuse := func(w http.ResponseWriter, r *http.Request, err error) {
 			respond.Error(slog.New(slog.DiscardHandler), w, r, err)
 		}
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/galleries", nil)
 		r.Header.Set(v1.MinPositionHeader, tc.seen)
-		f.monotonic(refuse, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		rt.monotonic(refuse, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			index++ // the handler may have seen this entry
 			_, _ = w.Write([]byte("{}"))
 		})).ServeHTTP(w, r)

@@ -9,11 +9,11 @@ import (
 )
 
 // regional wraps what only a node of the region in the path can do: this node serves it where it is one, else such a node does.
-func (f *Front) regional(refuse refusal) func(next http.Handler) http.Handler {
+func (rt *Router) regional(refuse refusal) func(next http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			region := gallery.RegionName(r.PathValue("region"))
-			if forwarded(r) || region == f.o.Region {
+			if IsForwarded(r) || region == rt.o.Region {
 				next.ServeHTTP(w, r)
 				return
 			}
@@ -22,8 +22,8 @@ func (f *Front) regional(refuse refusal) func(next http.Handler) http.Handler {
 				refuse(w, r, unread(err))
 				return
 			}
-			f.describeEntry(r)
-			if err := f.passTo(w, r, region, body); err != nil {
+			rt.describeEntry(r)
+			if err := rt.passTo(w, r, region, body); err != nil {
 				refuse(w, r, err)
 			}
 		})
@@ -31,14 +31,14 @@ func (f *Front) regional(refuse refusal) func(next http.Handler) http.Handler {
 }
 
 // passTo asks the nodes of a region in turn and streams the answer of the first that can be reached.
-func (f *Front) passTo(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
-	nodes := f.o.Nodes(region)
+func (rt *Router) passTo(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
+	nodes := rt.o.Nodes(region)
 	if len(nodes) == 0 {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "forward to region", Resource: string(region), Message: "it has no nodes"}
 	}
 	var last error
 	for _, n := range nodes {
-		resp, err := f.o.Peers.Forward(r, n, body)
+		resp, err := rt.o.Peers.Forward(r, n, body)
 		if err != nil {
 			last = err
 			continue

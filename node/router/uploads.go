@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"loggia/api/audit"
-	"loggia/api/chunks"
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/admission"
@@ -18,9 +17,8 @@ import (
 	"loggia/transfer/publish"
 )
 
-// Uploads serves the uploads of this node, and finds the node that holds any other.
+// Uploads finds the node that holds an upload.
 type Uploads interface {
-	chunks.Uploads
 	// Confirm brings the state up to date if the upload may have moved.
 	Confirm(ctx context.Context, id string)
 	// Holder returns the node that holds the upload, unless this node can serve the request.
@@ -38,25 +36,25 @@ const (
 )
 
 // confirmUpload runs before the permission check, which needs the upload's row.
-func (f *Front) confirmUpload(next http.Handler) http.Handler {
+func (rt *Router) confirmUpload(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		f.o.Uploads.Confirm(r.Context(), r.PathValue("id"))
+		rt.o.Uploads.Confirm(r.Context(), r.PathValue("id"))
 		next.ServeHTTP(w, r)
 	})
 }
 
 // toHolder streams a request to the node that holds the upload in its path, so that a load balancer needs no affinity.
 // If that node is gone, the client resumes the upload, which moves it to the node that receives that request.
-func (f *Front) toHolder(refuse refusal) func(next http.Handler) http.Handler {
+func (rt *Router) toHolder(refuse refusal) func(next http.Handler) http.Handler {
 	slots := admission.New(uploadForwardLimits)
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			holder, other := f.o.Uploads.Holder(r.PathValue("id"))
-			if !other || forwarded(r) {
+			holder, other := rt.o.Uploads.Holder(r.PathValue("id"))
+			if !other || IsForwarded(r) {
 				next.ServeHTTP(w, r)
 				return
 			}
-			switch err := f.streamTo(w, r, holder, slots); {
+			switch err := rt.streamTo(w, r, holder, slots); {
 			case err == nil:
 			case r.Method != http.MethodPost: // any node can describe or abandon an upload
 				next.ServeHTTP(w, r)
@@ -68,7 +66,7 @@ func (f *Front) toHolder(refuse refusal) func(next http.Handler) http.Handler {
 }
 
 // streamTo lets another node serve a request. If it returns an error, nothing was written.
-func (f *Front) streamTo(w http.ResponseWriter, r *http.Request, node gallery.NodeID, slots *admission.Limiter) error {
+func (rt *Router) streamTo(w http.ResponseWriter, r *http.Request, node gallery.NodeID, slots *admission.Limiter) error {
 	w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
 	slot, err := slots.Acquire(r.Context(), admission.RequestFor(r.Context(), 1))
 	if err != nil {
@@ -78,17 +76,17 @@ func (f *Front) streamTo(w http.ResponseWriter, r *http.Request, node gallery.No
 	defer slot.Release()
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	go f.cancelIfSilent(ctx, node, cancel)
+	go rt.cancelIfSilent(ctx, node, cancel)
 
-	f.describeEntry(r)
+	rt.describeEntry(r)
 	body := &lentBody{body: respond.Body(w, r, publish.MaxBatch), done: ctx.Done()}
-	resp, err := f.o.Peers.ForwardStream(r.WithContext(ctx), node, body)
+	resp, err := rt.o.Peers.ForwardStream(r.WithContext(ctx), node, body)
 	readErr := body.reclaim()
 	if err != nil {
 		if errors.As(readErr, new(*http.MaxBytesError)) {
 			return readErr
 		}
-		f.o.Log.Debug("failed to forward an upload request", "to", node, "error", err)
+		rt.o.Log.Debug("failed to forward an upload request", "to", node, "error", err)
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Resource: r.PathValue("id"),
 			Message: "the node that holds the upload did not respond; resume the upload"}
 	}
@@ -103,11 +101,11 @@ func (f *Front) streamTo(w http.ResponseWriter, r *http.Request, node gallery.No
 }
 
 // cancelIfSilent calls cancel when ctx ends or the node does not respond to a ping.
-func (f *Front) cancelIfSilent(ctx context.Context, node gallery.NodeID, cancel context.CancelFunc) {
+func (rt *Router) cancelIfSilent(ctx context.Context, node gallery.NodeID, cancel context.CancelFunc) {
 	defer cancel()
 	for backoff.Sleep(ctx, holderPingInterval) == nil {
 		ping, done := context.WithTimeout(ctx, holderPingTimeout)
-		_, err := f.o.Peers.Term(ping, node)
+		_, err := rt.o.Peers.Term(ping, node)
 		done()
 		if err != nil {
 			return

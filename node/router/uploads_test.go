@@ -27,10 +27,10 @@ func (u uploads) Holder(string) (gallery.NodeID, bool) { return u.holder, u.hold
 func forwarder(t *testing.T, dial peer.Dial) http.Handler {
 	log, peers := slog.New(slog.DiscardHandler), peer.NewClient(dial)
 	t.Cleanup(peers.Close)
-	f := &Front{o: Options{Uploads: uploads{holder: "holder"}, Peers: peers, Log: log}}
+	rt := &Router{o: Options{Uploads: uploads{holder: "holder"}, Peers: peers, Log: log}}
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
 	local := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
-	return audit.Handler(f.toHolder(refuse)(local), nil, nil, forwarded)
+	return audit.Handler(rt.toHolder(refuse)(local), nil, nil, IsForwarded)
 }
 
 func forwarderTo(t *testing.T, holder http.HandlerFunc) http.Handler {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"loggia/api/audit"
 	"loggia/api/authn"
@@ -23,14 +22,7 @@ import (
 type Mirrors struct {
 	*core
 	galleries *Galleries
-
-	find     func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)
-	previews *admission.Limiter
-}
-
-// SetFinder gives PreviewMirror its way to the sources. It must be called before requests are served.
-func (s *Mirrors) SetFinder(find func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)) {
-	s.find, s.previews = find, admission.New(admission.Options{Capacity: 4, Headroom: true, MaxWait: 20 * time.Second})
+	previews  *admission.Limiter
 }
 
 // Mirrors lists the mirrors of the request's subscription whose images the caller may read.
@@ -143,7 +135,7 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKey
 			Message: "this node is running too many previews; try again later"}
 	}
 	defer slot.Release()
-	out, err := s.find(ctx, &m)
+	out, err := s.o.FindMirrorFile(ctx, &m)
 	if err != nil {
 		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrConflict, Op: "preview mirror", Message: err.Error()}
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -37,8 +38,10 @@ type Options struct {
 	Sees func(ctx context.Context, sub gallery.SubscriptionID) bool
 	// AllowedWithin reports whether the caller may do an action on a subscription or one of its resource groups.
 	AllowedWithin func(ctx context.Context, sub *gallery.Subscription, action string) bool
-	// Link signs a SAS URL for the disk of a snapshot and returns its path.
-	Link func(ref gallery.SnapshotRef, access gallery.Access) string
+	// SignSAS signs a SAS URL for the disk of a snapshot and returns its path.
+	SignSAS func(ref gallery.SnapshotRef, access gallery.Access) string
+	// FindMirrorFile returns the file that a mirror would import, as seen from this node.
+	FindMirrorFile func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)
 	// Notes describes the running transfers of a version.
 	Notes func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string
 	// Disk says whether the caller of a context may make something of a disk that it names.

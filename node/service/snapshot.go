@@ -91,7 +91,7 @@ func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w
 		return "", err
 	}
 	// The grant is the last one. After a repeated request, it has the id of the first run.
-	return s.o.Link(row.Ref, row.Access[len(row.Access)-1]), nil
+	return s.o.SignSAS(row.Ref, row.Access[len(row.Access)-1]), nil
 }
 
 // RevokeAccess revokes all SAS URLs of the snapshot.

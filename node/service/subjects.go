@@ -1,5 +1,11 @@
 package service
 
+import (
+	"time"
+
+	"loggia/internal/admission"
+)
+
 // Services lists the subjects. It has no use cases of its own: give each consumer only the subjects that it needs.
 type Services struct {
 	Reads       *Reads
@@ -33,7 +39,8 @@ func New(o Options) Services {
 	s.Galleries = &Galleries{core: c, directory: s.Directory, encryption: s.Encryption, sharing: s.Sharing, sources: s.Sources}
 	s.Snapshots = &Snapshots{core: c, directory: s.Directory, sources: s.Sources}
 	s.Downloads = &Downloads{core: c, Reads: s.Reads, galleries: s.Galleries}
-	s.Mirrors = &Mirrors{core: c, galleries: s.Galleries}
+	s.Mirrors = &Mirrors{core: c, galleries: s.Galleries,
+		previews: admission.New(admission.Options{Capacity: 4, Headroom: true, MaxWait: 20 * time.Second})}
 	s.Feeds = &Feeds{core: c}
 	s.Resources = &Resources{core: c}
 	s.Deployments = &Deployments{core: c}

@@ -95,9 +95,9 @@ func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRe
 	var rows []*gallery.ImageVersion
 	var live map[gallery.ReplicaKey]detail
 	if only == nil {
-		rows, live = v.AllVersions(), b.live(ctx, v)
+		rows, live = v.AllVersions(), b.o.Transfers.live(ctx, v)
 	} else if row := v.Version(*only); row != nil {
-		rows, live = append(rows, row), b.liveOf(ctx, v, row)
+		rows, live = append(rows, row), b.o.Transfers.liveOf(ctx, v, row)
 	}
 	for _, row := range rows {
 		delete(gone, row.Ref)

@@ -78,7 +78,7 @@ func TestAnOldStateSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	board := func(m aged) *Board {
-		return New(Options{Barrier: m, Find: m.Find, State: s.View, Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Own: func() []peer.Live { return nil }, Now: time.Now})
+		return New(Options{Barrier: m, Find: m.Find, State: s.View, Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Transfers: &Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now})
 	}
 	for _, age := range []time.Duration{0, 90 * time.Second} {
 		var got []v1.Event
@@ -113,7 +113,7 @@ func (a *agedOnce) Settle(context.Context, string) (time.Duration, bool, error) 
 func TestBusyStreamReportsThatItsStateIsCurrentAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := state.New()
-		b := New(Options{Barrier: &agedOnce{}, State: s.View, Now: time.Now,
+		b := New(Options{Barrier: &agedOnce{}, Transfers: &Transfers{Now: time.Now}, State: s.View, Now: time.Now,
 			Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }})
 		ctx, cancel := context.WithTimeout(t.Context(), silence/2)
 		defer cancel()

@@ -7,9 +7,36 @@ import (
 	"time"
 
 	"loggia/api/peer"
+	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
+
+// Peers asks other nodes for their transfers.
+type Peers interface {
+	Live(ctx context.Context, node gallery.NodeID) ([]peer.Live, error)
+}
+
+// Transfers describes replicas, with the progress that it polls from the nodes that replicate them.
+// Its methods are safe for concurrent use.
+type Transfers struct {
+	Self  gallery.NodeID
+	State func() *state.View
+	Own   func() []peer.Live // the transfers of this node
+	Peers Peers
+	Now   func() time.Time
+
+	queues queues
+
+	mu     sync.Mutex
+	seen   map[gallery.NodeID]sighting // the last response of each node
+	polled map[gallery.NodeID]time.Time
+}
+
+type sighting struct {
+	live []peer.Live
+	at   time.Time
+}
 
 // detail is a transfer and how old the word of it is.
 type detail struct {
@@ -29,21 +56,21 @@ const (
 )
 
 // live gathers the transfers of all nodes that hold a claim.
-func (b *Board) live(ctx context.Context, v *state.View) map[gallery.ReplicaKey]detail {
-	return b.gather(ctx, v.ClaimedReplicas())
+func (t *Transfers) live(ctx context.Context, v *state.View) map[gallery.ReplicaKey]detail {
+	return t.gather(ctx, v.ClaimedReplicas())
 }
 
 // liveOf gathers the transfers of one version, and those that may share a bandwidth limit with them.
-func (b *Board) liveOf(ctx context.Context, v *state.View, row *gallery.ImageVersion) map[gallery.ReplicaKey]detail {
+func (t *Transfers) liveOf(ctx context.Context, v *state.View, row *gallery.ImageVersion) map[gallery.ReplicaKey]detail {
 	var replicas []*gallery.Replica
 	for _, d := range row.Disks {
 		replicas = append(replicas, v.ReplicasOfDisk(d.Disk)...)
 	}
 	replicas = slices.DeleteFunc(replicas, func(r *gallery.Replica) bool { return r.Claim == nil })
 	if len(replicas) > 0 && len(v.Limits()) > 0 {
-		return b.live(ctx, v)
+		return t.live(ctx, v)
 	}
-	return b.gather(ctx, replicas)
+	return t.gather(ctx, replicas)
 }
 
 // pollInterval is the least time between two polls of one of so many nodes.
@@ -55,20 +82,23 @@ func pollInterval(workers int) time.Duration {
 }
 
 // due returns the workers that are to be polled now, and records that they are.
-func (b *Board) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	now, interval := b.o.Now(), pollInterval(len(workers))
+func (t *Transfers) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.polled == nil {
+		t.polled, t.seen = map[gallery.NodeID]time.Time{}, map[gallery.NodeID]sighting{}
+	}
+	now, interval := t.Now(), pollInterval(len(workers))
 	for id := range workers {
-		if id == b.o.Self || now.Sub(b.polled[id]).Abs() >= interval {
-			b.polled[id], out = now, append(out, id)
+		if id == t.Self || now.Sub(t.polled[id]).Abs() >= interval {
+			t.polled[id], out = now, append(out, id)
 		}
 	}
 	return out
 }
 
 // gather returns the transfers of claimed replicas. Of a copy only the node that has its claim tells: what another one said last may be older.
-func (b *Board) gather(ctx context.Context, claimed []*gallery.Replica) map[gallery.ReplicaKey]detail {
+func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica) map[gallery.ReplicaKey]detail {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
 	workers := map[gallery.NodeID]bool{}
@@ -76,16 +106,16 @@ func (b *Board) gather(ctx context.Context, claimed []*gallery.Replica) map[gall
 		workers[r.Claim.Node] = true
 	}
 	var work sync.WaitGroup
-	for _, id := range b.due(workers) {
-		work.Go(func() { b.ask(ctx, id) })
+	for _, id := range t.due(workers) {
+		work.Go(func() { t.ask(ctx, id) })
 	}
 	work.Wait()
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	out := map[gallery.ReplicaKey]detail{}
-	now := b.o.Now()
+	now := t.Now()
 	for _, r := range claimed {
-		s := b.seen[r.Claim.Node]
+		s := t.seen[r.Claim.Node]
 		if i := slices.IndexFunc(s.live, func(l peer.Live) bool { return l.Disk == r.Key.Disk && l.Slot == r.Key.Slot }); i >= 0 {
 			d := detail{s.live[i], now.Sub(s.at)}
 			if d.age <= pollInterval(len(workers))+askFor {
@@ -97,18 +127,91 @@ func (b *Board) gather(ctx context.Context, claimed []*gallery.Replica) map[gall
 	return out
 }
 
-func (b *Board) ask(ctx context.Context, id gallery.NodeID) {
+func (t *Transfers) ask(ctx context.Context, id gallery.NodeID) {
 	var live []peer.Live
 	var err error
-	if id == b.o.Self {
-		live = b.o.Own()
+	if id == t.Self {
+		live = t.Own()
 	} else {
-		live, err = b.o.Peers.Live(ctx, id)
+		live, err = t.Peers.Live(ctx, id)
 	}
 	if err != nil {
 		return
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.seen[id] = sighting{live, b.o.Now()}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.seen[id] = sighting{live, t.Now()}
+}
+
+// replica describes one copy: the log's word, and over it the worker's, if that is about the same.
+func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[gallery.ReplicaKey]detail) v1.Replica {
+	out := v1.Replica{Disk: string(p.Key.Disk), LUN: lun, Slot: p.Key.Slot, State: string(p.State), Total: p.Progress.Total, Have: p.Progress.Have,
+		Sent: p.Progress.Sent, Left: p.Progress.Left, Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
+		NextRetry: p.NextRetry, Started: p.Started, Finished: p.Finished, SentLocally: p.CopiedLocally}
+	if s := v.Store(p.Store); s != nil {
+		out.Store, out.Zone = s.Name, s.Zone
+	}
+	if p.Claim != nil {
+		out.Node = string(p.Claim.Node)
+	}
+	if p.Whole() {
+		out.Left = 0
+		if out.Total == 0 {
+			out.Total = p.Stored // it was uploaded here
+			out.Sent, out.SentLocally = p.Stored, p.Stored
+		}
+		if p.Attempts == 0 { // created by the upload
+			out.SentLocally = out.Sent
+		}
+		return out
+	}
+	d, ok := live[p.Key]
+	if ok {
+		worker(&out, d)
+		out.SentLocally = sentLocally(p.Key.Region, d.Live)
+		t.explain(v, p, &d, &out)
+		if out.Rate > 0 {
+			out.ETANote = assumption(v, p, d.Live, live)
+		}
+	} else {
+		t.explain(v, p, nil, &out)
+	}
+	if disk := v.Disk(p.Key.Disk); out.Total == 0 && disk != nil {
+		out.Total = disk.Stored // until it is known what is there already
+		out.Left = max(0, out.Total-out.Have-out.Sent)
+	}
+	out.UpperBound = out.Left > 0 && (!ok || d.Deltas || d.Total == 0)
+	return out
+}
+
+// worker puts what a worker says over the log's word.
+func worker(out *v1.Replica, d detail) {
+	out.Total, out.Have, out.Sent = d.Total, d.Have, d.Sent
+	out.Left = max(0, d.Total-d.Have-d.Sent)
+	out.Rate, out.ETA = d.Rate, d.ETA
+	out.Retries, out.Wasted, out.SavedByDeltas = d.Retries, d.Wasted, d.Saved
+	if d.Source != "" {
+		out.Source = d.Source
+	}
+	for _, s := range d.Sources {
+		out.Sources = append(out.Sources, v1.ReplicaSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate, InFlight: s.InFlight, Failed: s.Failed})
+	}
+	if d.age > time.Second {
+		out.Age = d.age.Seconds()
+	}
+}
+
+// Notes says in words how the copies of a version stand that are not whole.
+func (t *Transfers) Notes(ctx context.Context, row *gallery.ImageVersion) map[gallery.ReplicaKey]string {
+	v := t.State()
+	live := t.liveOf(ctx, v, row)
+	out := map[gallery.ReplicaKey]string{}
+	for _, r := range v.ObservedStatus(row) {
+		for _, p := range r.Replicas {
+			if !p.Whole() {
+				out[p.Key] = note(t.replica(v, p, 0, live))
+			}
+		}
+	}
+	return out
 }

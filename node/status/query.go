@@ -78,7 +78,7 @@ func (b *Board) selectVersions(ctx context.Context, v *state.View, q query, out 
 	if q.after == nil {
 		out.Summary = &v1.VersionSummary{}
 	}
-	live := b.live(ctx, v)
+	live := b.o.Transfers.live(ctx, v)
 	var page []*gallery.ImageVersion
 	for row := range v.VersionsAfter(q.after) {
 		if !q.matchesRow(row) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"sync"
 	"time"
 
 	"loggia/api/manage"
@@ -19,11 +18,6 @@ import (
 	"loggia/gallery"
 )
 
-// Peers asks other nodes for their transfers.
-type Peers interface {
-	Live(ctx context.Context, node gallery.NodeID) ([]peer.Live, error)
-}
-
 // Metadata is the part of the service that is shown here, too.
 type Metadata interface {
 	Regions(ctx context.Context) ([]v1.Region, error)
@@ -33,18 +27,17 @@ type Metadata interface {
 
 // Options is what a Board needs.
 type Options struct {
-	Self     gallery.NodeID
-	Region   gallery.RegionName
-	Version  string // of the binary
-	Watched  func() (*state.View, *state.Watch)
-	State    func() *state.View
-	Metadata Metadata
-	Barrier  resource.Reads
+	Self      gallery.NodeID
+	Region    gallery.RegionName
+	Version   string // of the binary
+	Watched   func() (*state.View, *state.Watch)
+	State     func() *state.View
+	Metadata  Metadata
+	Barrier   resource.Reads
+	Transfers *Transfers
 	// Find looks up a version by its /v1 names.
 	Find   func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 	Leader func() (gallery.NodeID, bool)
-	Own    func() []peer.Live
-	Peers  Peers
 	Ready  func() error
 	Now    func() time.Time
 
@@ -53,25 +46,11 @@ type Options struct {
 	Reads func(context.Context, gallery.NodeID, []gallery.DiskID) ([]peer.ReplicaReads, error)
 }
 
-// Board implements the service of package api/status. It is safe for use by many goroutines.
-type Board struct {
-	o      Options
-	queues queues
+// Board implements the service of package api/status. It is safe for concurrent use.
+type Board struct{ o Options }
 
-	mu     sync.Mutex
-	seen   map[gallery.NodeID]sighting // what nodes last said of themselves
-	polled map[gallery.NodeID]time.Time
-}
-
-type sighting struct {
-	live []peer.Live
-	at   time.Time
-}
-
-// New returns a board.
-func New(o Options) *Board {
-	return &Board{o: o, seen: map[gallery.NodeID]sighting{}, polled: map[gallery.NodeID]time.Time{}}
-}
+// New returns a Board.
+func New(o Options) *Board { return &Board{o: o} }
 
 // Ready says why the node cannot serve.
 func (b *Board) Ready() error { return b.o.Ready() }
@@ -141,7 +120,7 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 	if err != nil {
 		return v1.VersionStatus{}, err
 	}
-	out := b.version(v, row, b.liveOf(ctx, v, row))
+	out := b.version(v, row, b.o.Transfers.liveOf(ctx, v, row))
 	out.StateAge = age
 	return out, nil
 }
@@ -184,82 +163,9 @@ func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[galle
 	for _, r := range regions {
 		rs := v1.RegionStatus{Region: string(r.Region), State: string(r.State), Progress: r.Progress, Replicas: []v1.Replica{}}
 		for _, p := range r.Replicas {
-			rs.Replicas = append(rs.Replicas, b.replica(v, p, luns[p.Key.Disk], live))
+			rs.Replicas = append(rs.Replicas, b.o.Transfers.replica(v, p, luns[p.Key.Disk], live))
 		}
 		out.Regions = append(out.Regions, rs)
-	}
-	return out
-}
-
-// replica describes one copy: the log's word, and over it the worker's, if that is about the same.
-func (b *Board) replica(v *state.View, p gallery.Replica, lun int, live map[gallery.ReplicaKey]detail) v1.Replica {
-	out := v1.Replica{Disk: string(p.Key.Disk), LUN: lun, Slot: p.Key.Slot, State: string(p.State), Total: p.Progress.Total, Have: p.Progress.Have,
-		Sent: p.Progress.Sent, Left: p.Progress.Left, Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
-		NextRetry: p.NextRetry, Started: p.Started, Finished: p.Finished, SentLocally: p.CopiedLocally}
-	if s := v.Store(p.Store); s != nil {
-		out.Store, out.Zone = s.Name, s.Zone
-	}
-	if p.Claim != nil {
-		out.Node = string(p.Claim.Node)
-	}
-	if p.Whole() {
-		out.Left = 0
-		if out.Total == 0 {
-			out.Total = p.Stored // it was uploaded here
-			out.Sent, out.SentLocally = p.Stored, p.Stored
-		}
-		if p.Attempts == 0 { // created by the upload
-			out.SentLocally = out.Sent
-		}
-		return out
-	}
-	d, ok := live[p.Key]
-	if ok {
-		worker(&out, d)
-		out.SentLocally = sentLocally(p.Key.Region, d.Live)
-		b.explain(v, p, &d, &out)
-		if out.Rate > 0 {
-			out.ETANote = assumption(v, p, d.Live, live)
-		}
-	} else {
-		b.explain(v, p, nil, &out)
-	}
-	if disk := v.Disk(p.Key.Disk); out.Total == 0 && disk != nil {
-		out.Total = disk.Stored // until it is known what is there already
-		out.Left = max(0, out.Total-out.Have-out.Sent)
-	}
-	out.UpperBound = out.Left > 0 && (!ok || d.Deltas || d.Total == 0)
-	return out
-}
-
-// worker puts what a worker says over the log's word.
-func worker(out *v1.Replica, d detail) {
-	out.Total, out.Have, out.Sent = d.Total, d.Have, d.Sent
-	out.Left = max(0, d.Total-d.Have-d.Sent)
-	out.Rate, out.ETA = d.Rate, d.ETA
-	out.Retries, out.Wasted, out.SavedByDeltas = d.Retries, d.Wasted, d.Saved
-	if d.Source != "" {
-		out.Source = d.Source
-	}
-	for _, s := range d.Sources {
-		out.Sources = append(out.Sources, v1.ReplicaSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate, InFlight: s.InFlight, Failed: s.Failed})
-	}
-	if d.age > time.Second {
-		out.Age = d.age.Seconds()
-	}
-}
-
-// Notes says in words how the copies of a version stand that are not whole.
-func (b *Board) Notes(ctx context.Context, row *gallery.ImageVersion) map[gallery.ReplicaKey]string {
-	v := b.o.State()
-	live := b.liveOf(ctx, v, row)
-	out := map[gallery.ReplicaKey]string{}
-	for _, r := range v.ObservedStatus(row) {
-		for _, p := range r.Replicas {
-			if !p.Whole() {
-				out[p.Key] = note(b.replica(v, p, 0, live))
-			}
-		}
 	}
 	return out
 }

@@ -29,7 +29,7 @@ const (
 const silent = 10 * time.Second
 
 // explain says what happens to a copy that is not whole, what comes next, and what its ETA takes for granted.
-func (b *Board) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Replica) {
+func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Replica) {
 	out.Priority = string(p.Priority)
 	if p.Paused != nil {
 		out.Step, out.StepAt, out.Paused = stepPaused, p.Paused.Since, &v1.Pause{Since: p.Paused.Since, By: p.Paused.By}
@@ -51,13 +51,13 @@ func (b *Board) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Rep
 		out.Step = stepSource
 	case d != nil || p.Claim != nil:
 		out.Step = stepCopying
-	case p.NextRetry.After(b.o.Now()):
+	case p.NextRetry.After(t.Now()):
 		out.Step, out.StepAt = stepRetry, p.NextRetry
 	case p.Reason == gallery.ReasonNoSource:
 		out.Step = stepSource
 	default:
 		out.Step = stepSlot
-		if n := b.queues.ahead(v, p); n > 0 {
+		if n := t.queues.ahead(v, p); n > 0 {
 			out.ETANote = fmt.Sprintf("behind %d transfers", n)
 			if n == 1 {
 				out.ETANote = "behind 1 transfer"

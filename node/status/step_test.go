@@ -70,7 +70,7 @@ func TestSteps(t *testing.T) {
 				state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{From: "a", To: "b"}, Rate: 12_500_000})
 				state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{To: "elsewhere"}, Rate: 1_000_000})
 			})
-			b := New(Options{Now: func() time.Time { return now }})
+			b := &Transfers{Now: func() time.Time { return now }}
 			live := map[gallery.ReplicaKey]detail{}
 			if x.live != nil {
 				live[x.row.Key] = *x.live
@@ -94,7 +94,7 @@ func TestSteps(t *testing.T) {
 // TestWhatIsNotKnownYetIsTheDisk holds that a copy whose bytes were not counted yet is said to need all of the disk's, and one that rests what it has not.
 func TestWhatIsNotKnownYetIsTheDisk(t *testing.T) {
 	v := stateWith(t, func(tx *state.Tx) { state.Put(tx, &gallery.Disk{ID: "d", Stored: 100}) })
-	b := New(Options{Now: func() time.Time { return now }})
+	b := &Transfers{Now: func() time.Time { return now }}
 	paused, some := &gallery.Pause{Since: now}, gallery.Progress{Total: 90, Have: 10, Sent: 30, Left: 50}
 	for name, x := range map[string]struct {
 		row  gallery.Replica
@@ -138,7 +138,7 @@ func TestAnyNodeTells(t *testing.T) {
 	})
 	at := now
 	others := nodes{worker1: {{Disk: "d", Slot: 1, Total: 100, Have: 10, Sent: 40, Rate: 5, ETA: 10, Retries: 2, Wasted: 3, Sources: []peer.LiveSource{{Name: "a", Bytes: 40, InFlight: 1}}}}}
-	b := New(Options{Self: "me", Peers: others, Now: func() time.Time { return at }})
+	b := &Transfers{Self: "me", Peers: others, Now: func() time.Time { return at }}
 	got := b.replica(v, row, 0, b.live(t.Context(), v))
 	if got.Left != 50 || got.Retries != 2 || got.Wasted != 3 || len(got.Sources) != 1 || got.Age != 0 || got.ETANote == "" {
 		t.Errorf("%+v", got)
@@ -162,7 +162,7 @@ func TestOnlyTheClaimsNodeTells(t *testing.T) {
 		})
 	}
 	others := nodes{worker1: {{Disk: "d", Slot: 1, Sent: 10}, {Disk: "e", Slot: 1, Sent: 20}}}
-	b := New(Options{Self: "me", Peers: others, Now: func() time.Time { return now }})
+	b := &Transfers{Self: "me", Peers: others, Now: func() time.Time { return now }}
 	b.live(t.Context(), claimed(worker1))
 	delete(others, worker1)
 	others[worker2] = []peer.Live{{Disk: "d", Slot: 1, Sent: 60}}
@@ -219,7 +219,7 @@ func TestAssumption(t *testing.T) {
 func TestAnImportThatFailedSaysWhy(t *testing.T) {
 	row := gallery.ImageVersion{Imports: []gallery.DiskImport{{LUN: 1}, {Import: gallery.Import{Reason: gallery.ReasonSourceMissing, Message: "404"}}},
 		Publishing: gallery.PublishingProfile{TargetRegions: []gallery.TargetRegion{{Region: "a"}}}}
-	b := New(Options{})
+	b := New(Options{Transfers: &Transfers{}})
 	if s := b.version(state.New().View(), &row, nil); s.State != "Failed" || s.Reason != string(gallery.ReasonSourceMissing) || s.LastError != "404" {
 		t.Errorf("%+v", s)
 	}
@@ -240,7 +240,7 @@ func TestTransfersThatShareALimitNameIt(t *testing.T) {
 		state.Put(tx, &second)
 	})
 	half := detail{Live: peer.Live{Total: 1 << 30, Rate: .48e6, Sources: []peer.LiveSource{{Name: "a", Rate: .48e6}}}}
-	got := New(Options{}).replica(v, first, 0, map[gallery.ReplicaKey]detail{first.Key: half, second.Key: half})
+	got := (&Transfers{}).replica(v, first, 0, map[gallery.ReplicaKey]detail{first.Key: half, second.Key: half})
 	if want := "limited to 1 MB/s by a->b, shared by 2 transfers"; got.ETANote != want {
 		t.Errorf("got %q, want %q", got.ETANote, want)
 	}
@@ -260,7 +260,7 @@ func TestBytesFromTheSameRegion(t *testing.T) {
 		"running":    {gallery.Replica{Store: "s", Claim: &gallery.Claim{Node: worker1}}, 30},
 	} {
 		x.row.Key = keyOf("d")
-		got := New(Options{}).replica(state.New().View(), x.row, 0, map[gallery.ReplicaKey]detail{x.row.Key: {Live: mixed}})
+		got := (&Transfers{}).replica(state.New().View(), x.row, 0, map[gallery.ReplicaKey]detail{x.row.Key: {Live: mixed}})
 		if got.SentLocally != x.want {
 			t.Errorf("%s: %d bytes, want %d", name, got.SentLocally, x.want)
 		}

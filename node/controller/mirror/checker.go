@@ -26,14 +26,19 @@ const (
 	takeOver = 10 * time.Second
 )
 
+// Finder reads the sources of mirrors from one region.
+type Finder struct {
+	Region gallery.RegionName
+	State  func() *state.View
+	Web    func() Web // for the present configuration
+}
+
 // Checker checks the sources of one region's mirrors.
 type Checker struct {
+	Finder
 	Self    gallery.NodeID
-	Region  gallery.RegionName
 	Watched func() (*state.View, *state.Watch)
 	Reports Reporter
-	State   func() *state.View
-	Web     func() Web // for the present configuration
 	// Authorize fails if the mirror's creator may no longer add versions.
 	Authorize func(context.Context, *gallery.Mirror) error
 	Now       func() time.Time
@@ -91,7 +96,7 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 }
 
 // Find returns the file that a mirror would import. It downloads no image and changes nothing.
-func (c Checker) Find(ctx context.Context, m *gallery.Mirror) (Offer, error) {
+func (c Finder) Find(ctx context.Context, m *gallery.Mirror) (Offer, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	imported := func(checksum string, file gallery.MirrorFile) bool {

@@ -6,33 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
-
-	"loggia/api/authn"
-	"loggia/api/peer"
-	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/atomicfile"
 	"loggia/internal/backoff"
-	"loggia/node/status"
 )
-
-func newUUID() string { return uuid.NewString() }
-
-// firstToken makes the operator's access token: its text is left in a file of the founder, mode
-// 0600, before the log takes its hash, so that no crash leaves a cluster without a way in.
-func (n *Node) firstToken(propose func(command.Command) error) error {
-	id := newUUID()
-	text, hash := authn.NewToken(id)
-	if err := atomicfile.Write(n.dir.TokenFile(), []byte(text+"\n"), 0o600); err != nil {
-		return err
-	}
-	err := propose(&command.AccessTokenPut{Token: gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin", Principal: "admin"}})
-	if err == nil {
-		n.log.Info("cluster bootstrapped", "cluster", n.id.Cluster, "token", n.dir.TokenFile())
-	}
-	return err
-}
 
 // mingleEvery is how often a node that hears of fewer members than there are joins gossip anew.
 const mingleEvery = 10 * time.Second
@@ -115,20 +91,15 @@ func (n *Node) keepWarm(ctx context.Context) error {
 	}
 }
 
-// ownLive tells what this node's transfers do.
-func ownLive(r *status.Registry) []peer.Live {
-	all, _ := r.All()
-	out := make([]peer.Live, 0, len(all))
-	for _, d := range all {
-		l := peer.Live{Disk: gallery.DiskID(d.Disk), Slot: d.Slot, Source: d.Source, Total: d.Total, Have: d.Have, Sent: d.Sent, Rate: d.Rate, Started: d.Started.Unix(),
-			Still: max(0, d.At.Sub(d.Moved).Seconds()), Retries: d.Retries, Wasted: d.Wasted, Deltas: d.Deltas, Saved: d.Saved}
-		for _, s := range d.Sources {
-			l.Sources = append(l.Sources, peer.LiveSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate, InFlight: s.InFlight, Failed: s.Failed})
+// nodesIn lists the nodes of a region; those that gossip thinks dead come last.
+func (n *Node) nodesIn(region gallery.RegionName) []gallery.NodeID {
+	var alive, dead []gallery.NodeID
+	for _, row := range n.m.View().Nodes(region) {
+		if n.gossip.State(string(row.ID)) == "dead" {
+			dead = append(dead, row.ID)
+		} else {
+			alive = append(alive, row.ID)
 		}
-		if eta, ok := d.ETA(); ok {
-			l.ETA = eta.Seconds()
-		}
-		out = append(out, l)
 	}
-	return out
+	return append(alive, dead...)
 }

@@ -18,6 +18,7 @@ import (
 	"loggia/api/authz"
 	"loggia/api/azure"
 	"loggia/api/chunks"
+	"loggia/api/fileserver"
 	"loggia/api/manage"
 	"loggia/api/peer"
 	"loggia/api/resource"
@@ -98,17 +99,34 @@ type disks struct{ chunks.Disks }
 
 func (board) Ready() error { return nil }
 
+// newHandler returns the client API of a node with the given Raft role and without services.
+func newHandler(d *door, leader Leadership, peers *peer.Client, caughtUp bool) http.Handler {
+	log, services := slog.New(slog.DiscardHandler), absentServices()
+	rt := New(Options{Leader: leader, Peers: peers, Uploads: uploads{}, CaughtUp: func() bool { return caughtUp }, Log: log})
+	mux, health := rt.NewMux(d, names{}, services.Reads), status.Health(board{})
+	return rt.Handler(Handlers{Mux: mux, Verifier: d,
+		V1: apitable.Handlers{
+			Manage:  manage.New(manage.Options{Services: services, Base: rt.Base, API: mux, Log: log}),
+			Chunks:  chunks.New(uploads{}, disks{}, log),
+			Files:   fileserver.New(fileserver.Options{}, rt.Base, log),
+			Status:  status.New(board{}, log),
+			Metrics: func(http.ResponseWriter, *http.Request) { panic(reached) },
+			Join:    http.NotFound,
+		},
+		ARM:    rt.ARM(azure.Options{Verifier: d, Access: everything{}, Now: time.Now}),
+		STS:    rt.STS(tokens{}, func(string) bool { return true }),
+		Direct: map[string]http.Handler{"GET /livez": health, "GET /readyz": health}})
+}
+
 func newFront(d *door) http.Handler {
-	f := New(Options{Leader: leads{}, Services: absentServices(), Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
-		CaughtUp: func() bool { return true }, Status: board{}, Uploads: uploads{}, Disks: disks{}, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler),
-		Metrics: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(reached) })})
+	h := newHandler(d, leads{}, &peer.Client{}, true)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			if recover() != nil {
 				w.Header().Set("Test", reached)
 			}
 		}()
-		f.Clients().ServeHTTP(w, r)
+		h.ServeHTTP(w, r)
 	})
 }
 
@@ -152,13 +170,11 @@ func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 			if want == "" {
 				continue
 			}
-			d := &door{}
-			f := New(Options{Leader: lost{}, Services: absentServices(), Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
-				CaughtUp: func() bool { return state != "catching up" }, Azure: azure.Options{Verifier: d, Access: everything{}, Now: time.Now}, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler)})
+			h := newHandler(&door{}, lost{}, &peer.Client{}, state != "catching up")
 			r := httptest.NewRequest(test.method, test.path, strings.NewReader("{}"))
 			r.Header.Set("Authorization", "Bearer operator")
 			w := httptest.NewRecorder()
-			f.Clients().ServeHTTP(w, r)
+			h.ServeHTTP(w, r)
 			if w.Code != 503 || !strings.Contains(w.Body.String(), want) || w.Header().Get("Retry-After") == "" {
 				t.Errorf("%s %s, %s: %d, Retry-After %q, %s; want 503 with %s", test.method, test.path, state, w.Code, w.Header().Get("Retry-After"), w.Body, want)
 			}
@@ -168,9 +184,7 @@ func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 
 // What is too large to be passed on to the leader is refused for that: a client that is told to come back later would send it for ever.
 func TestBodiesThatAreNotPassedOn(t *testing.T) {
-	d := &door{}
-	f := New(Options{Leader: lost{}, Services: absentServices(), Access: d, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: &peer.Client{},
-		CaughtUp: func() bool { return true }, Azure: azure.Options{Verifier: d, Access: everything{}, Now: time.Now}, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler)})
+	h := newHandler(&door{}, lost{}, &peer.Client{}, true)
 	const path = "/subscriptions/00000000-0000-4000-8000-000000000001/resourceGroups/g?api-version=2021-04-01"
 	for name, test := range map[string]struct {
 		body io.Reader
@@ -183,7 +197,7 @@ func TestBodiesThatAreNotPassedOn(t *testing.T) {
 		r := httptest.NewRequest("PUT", path, test.body)
 		r.Header.Set("Authorization", "Bearer operator")
 		w := httptest.NewRecorder()
-		f.Clients().ServeHTTP(w, r)
+		h.ServeHTTP(w, r)
 		if w.Code != test.want || !strings.Contains(w.Body.String(), test.code) {
 			t.Errorf("%s: %d %s, want %d with %s", name, w.Code, w.Body, test.want, test.code)
 		}

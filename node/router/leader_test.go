@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -83,12 +82,11 @@ func TestWhatBecameOfAWrite(t *testing.T) {
 				return (&net.Dialer{}).DialContext(ctx, "tcp", leader.Listener.Addr().String())
 			})
 			defer peers.Close()
-			f := New(Options{Leader: l, Services: absentServices(), Access: &door{}, Names: names{}, Tokens: tokens{}, Own: func(string) bool { return true }, Peers: peers,
-				CaughtUp: func() bool { return true }, Join: http.NotFoundHandler(), Log: slog.New(slog.DiscardHandler)})
+			h := newHandler(&door{}, l, peers, true)
 			r := httptest.NewRequest(http.MethodPut, "/v1/galleries/g", strings.NewReader("{}"))
 			r.Header.Set("Authorization", "Bearer operator")
 			w := httptest.NewRecorder()
-			f.Clients().ServeHTTP(w, r)
+			h.ServeHTTP(w, r)
 			var got v1.ErrorBody
 			if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusServiceUnavailable || got.Error.Code != string(tc.want) {
 				t.Errorf("%d %s, want 503 with %s", w.Code, w.Body, tc.want)
@@ -144,10 +142,10 @@ func TestAForwarderThatIsElectedRepeatsTheSameWrite(t *testing.T) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", leader.Listener.Addr().String())
 	})
 	defer peers.Close()
-	f := &Front{o: Options{Self: "self", Leader: &elected{}, Peers: peers}}
+	rt := &Router{o: Options{Self: "self", Leader: &elected{}, Peers: peers}}
 	var key string
 	var refused error
-	handler := f.caller(f.forwardTo(func(_ http.ResponseWriter, _ *http.Request, err error) { refused = err },
+	handler := rt.caller(rt.forwardTo(func(_ http.ResponseWriter, _ *http.Request, err error) { refused = err },
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			key = resource.CallerOf(r.Context()).RequestID
 			said(gallery.ErrNoLeader)(w)

@@ -1,0 +1,153 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"loggia/api/audit"
+	"loggia/api/authn"
+	"loggia/api/chunks"
+	"loggia/api/feed"
+	"loggia/api/feed/files"
+	"loggia/api/feed/oci"
+	"loggia/api/feed/simplestreams"
+	"loggia/api/fileserver"
+	"loggia/api/manage"
+	"loggia/api/peer"
+	"loggia/api/sas"
+	"loggia/api/status"
+	"loggia/cluster/port"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node/apitable"
+	"loggia/node/controller/importer"
+	"loggia/node/data/download"
+	"loggia/node/data/feeds"
+	"loggia/node/member"
+	"loggia/node/router"
+)
+
+// clientAPI returns the handler of all APIs that clients use.
+func (n *Node) clientAPI(p *parts) (http.Handler, error) {
+	r, who, log := p.region, p.rights.Access, n.log.With("component", "api")
+	ui, err := n.newConsole(p.svc, who, p.board)
+	if err != nil {
+		return nil, err
+	}
+	rt := router.New(router.Options{Self: n.id.Node, Region: n.id.Region, URL: n.opts.API.URL, Leader: n.raft, Peers: n.peers,
+		Uploads: r.uploads, Nodes: n.nodesIn, CaughtUp: n.reads.CaughtUp, Position: n.position, Confirm: n.reads.Confirm, Log: log})
+	mux := rt.NewMux(who, p.rights.Names, p.svc.Reads)
+	server, health := fileserver.NewServer(r.log("files")), status.Health(p.board)
+	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.m.View, Settle: n.reads.Settle, CaughtUp: n.reads.CaughtUp,
+		ClusterSecret: n.id.Secret, Access: who, Disks: p.files})
+	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who, Console: ui,
+		V1: apitable.Handlers{
+			Manage: manage.New(manage.Options{Services: p.svc.ForV1(), Keys: n.keyRotation(), Backup: p.backup, Scrub: r.checker,
+				Files: importer.NewStreams(r.importing), Base: rt.Base, API: mux, Log: log}),
+			Chunks: chunks.New(r.uploads, r.reader, log),
+			Files: fileserver.New(fileserver.Options{Service: p.svc.Downloads, Server: server, Resolve: p.files.Resolve,
+				Sign: p.signer.SignDownload, Creator: who.URLCreator}, rt.Base, log),
+			Status:  status.New(p.board, log),
+			Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}).ServeHTTP,
+			Join:    n.joinHandler().ServeHTTP,
+		},
+		ARM: rt.ARM(p.arm),
+		STS: rt.STS(p.tokens, n.ownOrigin),
+		SAS: n.sasHandler(p, server),
+		Direct: map[string]http.Handler{
+			"GET /livez":           health,
+			"GET /readyz":          health,
+			feed.FilesPath:         files.Handler(catalog, server, log),
+			feed.RegistryPath:      oci.Handler(catalog, server, rt.Base, log),
+			feed.SimplestreamsPath: simplestreams.Handler(catalog, server, log),
+		}})
+	return audit.Handler(all, n.recordActivity, n.downloads.Add, router.IsForwarded), nil
+}
+
+// sasHandler serves SAS URLs: downloads of snapshots, and uploads of page blobs.
+func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
+	log := n.log.With("component", "links")
+	disks := download.SASDisks{Files: p.files, Allowed: p.rights.Allowed, Now: n.clock.Now}
+	uploads := sas.PageBlobs{Signer: p.signer, Route: p.region.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
+		Now: n.clock.Now, Log: log}
+	return authn.Optional(p.rights.Access, uploads.Handler(sas.Handler(p.signer, disks, server, n.clock.Now, log)))
+}
+
+func (n *Node) joinHandler() *member.JoinHandler {
+	return &member.JoinHandler{Propose: n.reports.Propose, Identity: n.id, Version: n.clusterVersion, Now: time.Now, Log: n.log,
+		Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
+		Admit: func(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
+			return admit(n.m.View(), time.Now(), id, secret, request)
+		}}
+}
+
+// admit finds the seat that a join token gives. Its error doesn't tell a wrong secret from a token that is not there.
+func admit(v *state.View, now time.Time, id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
+	if t := v.JoinToken(id); t != nil && t.Hash == secret && now.Before(t.Expires) {
+		return t.Seat, nil
+	}
+	if v.Request(request) != nil { // it joined, and asks again because the answer was lost
+		return gallery.SeatStandby, nil
+	}
+	return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "join", Message: "the join token is invalid, already used or expired; create one with loggia members join-token"}
+}
+
+// peerAPI returns the handler of requests from other nodes, including the client requests that they forward.
+func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
+	log := n.log.With("component", "peers")
+	service := &peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer, forwarded: router.Forwarded(clients)}
+	h := peer.Handler(service, peerOf, log)
+	h = peer.DataKeyHandler(r.exportDataKey, h, log)
+	h = peer.UsableKeysHandler(r.keys.UsableKeys, h)
+	h = peer.FlushDownloadsHandler(n.flushDownloadsForPeer, h)
+	h = peer.ActivityHandler(n.segmentForPeer, h)
+	return n.directory.Handler(peerOf, h)
+}
+
+// serve runs HTTP servers for clients and for peers.
+func (n *Node) serve(clients, peers http.Handler) {
+	run := func(name string, l net.Listener, h http.Handler) {
+		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 5 * time.Minute, MaxHeaderBytes: 64 << 10, ConnContext: port.PeerContext,
+			ErrorLog: slog.NewLogLogger(n.log.With("component", name).Handler(), slog.LevelDebug)}
+		port.ConfigureHTTP(s)
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			if err := s.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+				n.log.Error("HTTP server stopped", "server", name, "error", err)
+			}
+		}()
+		n.life.after(name, func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+			defer cancel()
+			// Streams do not end by themselves: what is left after a moment is cut.
+			err := s.Shutdown(ctx)
+			if errors.Is(err, context.DeadlineExceeded) {
+				err = s.Close()
+			}
+			<-done
+			return err
+		})
+	}
+	run("peer server", n.port.Peers(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Date", n.world.Now().UTC().Format(http.TimeFormat)) // a new leader compares its clock with this
+		peers.ServeHTTP(w, r)
+	}))
+	run("client server", n.port.Clients(), n.behindProxies(clients))
+}
+
+// peerOf tells which node sent a request over the peer port.
+func peerOf(r *http.Request) (gallery.NodeID, error) {
+	id, ok := port.PeerFrom(r.Context())
+	if !ok {
+		return "", &gallery.Error{Kind: gallery.ErrForbidden, Message: "not a peer connection"}
+	}
+	return gallery.NodeID(id), nil
+}

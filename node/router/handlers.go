@@ -1,0 +1,95 @@
+package router
+
+import (
+	"net/http"
+	"time"
+
+	"loggia/api/authn"
+	"loggia/api/authz"
+	"loggia/api/azure"
+	"loggia/api/console"
+	"loggia/api/resource"
+	"loggia/api/respond"
+	"loggia/api/sas"
+	"loggia/api/sts"
+	"loggia/node/apitable"
+)
+
+// Handlers are the APIs that a node serves to clients.
+type Handlers struct {
+	V1       apitable.Handlers
+	Mux      *apitable.Mux  // from Router.NewMux; Router.Handler registers V1 in it
+	Verifier authn.Verifier // checks the bearer tokens of /v1
+	ARM, STS http.Handler   // from the Router's methods of these names
+	SAS      http.Handler
+	Console  *console.Console // may be nil
+	// Direct maps patterns to handlers that do their own authentication and also run while the node is catching up.
+	Direct map[string]http.Handler
+}
+
+// Handler combines the APIs into the handler of the client port.
+func (rt *Router) Handler(h Handlers) http.Handler {
+	table, current := h.V1.Table(), rt.current(rt.refuseV1)
+	h.Mux.Register(table)
+	guarded := authn.Require(h.Verifier, rt.monotonic(rt.refuseV1, rt.caller(h.Mux)), rt.refuseV1)
+	mux := http.NewServeMux()
+	for _, route := range table {
+		switch route.Auth {
+		case apitable.TokenOrSignature:
+			mux.Handle(route.Pattern, current(h.V1.Files.Authenticate(rt.caller(h.Mux), guarded)))
+		case apitable.Anonymous:
+			mux.Handle(route.Pattern, current(h.Mux.Handler(route)))
+		case apitable.OwnToken:
+			mux.Handle(route.Pattern, h.Mux.Handler(route))
+		}
+	}
+	for pattern, handler := range h.Direct {
+		mux.Handle(pattern, handler)
+	}
+	mux.Handle(sas.Path, current(h.SAS))
+	mux.Handle("/", current(guarded))
+	return rt.withConsole(h.Console, dispatch(h.STS, h.ARM, sas.AcceptEscaped(mux)))
+}
+
+// dispatch picks out the paths of the token service and of ARM before a ServeMux can redirect their double slashes.
+func dispatch(tokens, arm, rest http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case sts.Owns(r.URL.Path):
+			tokens.ServeHTTP(w, r)
+		case azure.Owns(r.URL.EscapedPath()):
+			arm.ServeHTTP(w, r)
+		default:
+			// Events, progress and disks are streamed, and a buffering nginx would hold them back.
+			w.Header().Set("X-Accel-Buffering", "no")
+			rest.ServeHTTP(w, r)
+		}
+	})
+}
+
+func (rt *Router) refuseV1(w http.ResponseWriter, r *http.Request, err error) {
+	respond.Error(rt.o.Log, w, r, err)
+}
+
+// NewMux returns an empty mux for /v1, which authorizes each request and forwards it as its route's mode requires.
+func (rt *Router) NewMux(access authz.Access, names authz.Names, reads resource.Reads) *apitable.Mux {
+	return apitable.NewMux(apitable.Options{Guard: authz.New(access, names, rt.refuseV1), Reads: reads, Refuse: rt.refuseV1,
+		ToLeader: rt.forward(rt.refuseV1), ToRegion: rt.regional(rt.refuseV1),
+		FindHolder: rt.confirmUpload, ToHolder: rt.toHolder(rt.refuseV1)})
+}
+
+// STS returns the token service, which forwards its writes to the leader. own reports whether an origin is this node's.
+func (rt *Router) STS(service sts.Service, own func(origin string) bool) http.Handler {
+	refuse := func(w http.ResponseWriter, r *http.Request, err error) { sts.Refuse(rt.o.Log, time.Now(), w, r, err) }
+	return rt.whenCurrent(refuse, sts.Handler(sts.Options{Service: service, Writer: rt.forward(refuse), Base: rt.Base, Own: own,
+		Now: time.Now, Log: rt.o.Log}))
+}
+
+// ARM returns the Resource Manager API. It sets the options that concern routing.
+func (rt *Router) ARM(o azure.Options) http.Handler {
+	refuse := func(w http.ResponseWriter, r *http.Request, err error) { azure.Refuse(rt.o.Log, w, r, err) }
+	o.Writer, o.Base, o.Log = rt.forward(refuse), rt.Base, rt.o.Log
+	o.Caller = func(next http.Handler) http.Handler { return rt.monotonic(refuse, rt.caller(next)) }
+	o.Challenge = func(base string) string { return base + "/adfs" }
+	return rt.whenCurrent(refuse, azure.Handler(o))
+}
