@@ -40,7 +40,7 @@ func routesPage() string {
 	var b strings.Builder
 	b.WriteString(strings.ReplaceAll(routesPreface, "'", "`"))
 	tag := ""
-	for _, route := range (routes.Handlers{}).Table() {
+	for _, route := range (apitable.Handlers{}).Table() {
 		if route.Tag != tag {
 			tag = route.Tag
 			fmt.Fprintf(&b, "\n## %s\n\n| Route | Purpose | Action |\n|---|---|---|\n", tag)
