@@ -31,7 +31,7 @@ func newCaller(ctx context.Context, t *testing.T, c *memservice.Cluster) caller 
 	here := func(h http.Handler) http.Handler { return h }
 	table := apitable.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log})}.Table()
 	h := apitable.NewMux(apitable.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
-		ToLeader: here, ToRegion: here, Refuse: refuse})
+		ToLeader: here, ToRegion: here, FindHolder: here, ToHolder: here, Refuse: refuse})
 	h.Register(table)
 	return func(status int, request, body string, texts ...string) string {
 		t.Helper()
